@@ -25,7 +25,7 @@ async function withNode(guest: Guest, args: string, use: () => Promise<void>): P
 /** Returns the message of a container that must refuse to start. */
 async function refusalOf(guest: Guest, args: string): Promise<string> {
   const { code, stderr } = await guest.attempt(`${RUN} --rm ${args}`)
-  assert.equal(code, 2, stderr)
+  assert.equal(code, 1, stderr)
   return stderr
 }
 

@@ -126,7 +126,7 @@ describe('a container', () => {
 
   test('names the user that must own the volume', async () => {
     const container = engine.start({ environment: ADDRESS, volumes: volumeOf('of-root', 0) })
-    assert.equal(await container.ended, 2)
+    assert.equal(await container.ended, 1)
     assert.match(container.program.output, /user 65534 may not write to \/var\/lib\/chronik\/.*\n$/)
   })
 

@@ -265,17 +265,29 @@ export const EXCEPTIONS: readonly Exception[] = [
   },
   {
     check: 'tests',
-    releases: ['0.5.0', '0.6.0', '0.7.0'],
+    releases: ['0.5.0', '0.7.0'],
     names: ['storage/new-disk:73'],
     kind: 'wording',
     reason: 'The hint for a second lost disk names only its own part of the id. The whole id is still accepted.',
   },
   {
     check: 'tests',
-    releases: ['0.7.0'],
+    releases: ['0.6.0', '0.7.0'],
     names: ['jobs/unique-jobs:137', 'jobs/unique-jobs:146', 'jobs/unique-jobs:149', 'jobs/waiting-count:87'],
     kind: 'faulty-test',
     reason: "It lists all of a queue's warnings, and `add` with a string and options has a new one.",
+  },
+  {
+    check: 'tests',
+    releases: ['0.7.0'],
+    names: [
+      'cluster/controlled-shutdown:333',
+      'cluster/controlled-shutdown:336 ends',
+      'cluster/controlled-shutdown:351',
+    ],
+    kind: 'conflict',
+    reason:
+      'By default, a stopping node waits 15 s for silent peers in 0.7.0. In 0.6.0 it exits before Docker kills it, after 10 s.',
   },
 ]
 

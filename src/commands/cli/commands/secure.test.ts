@@ -42,7 +42,7 @@ test('each node of a new cluster gets its configuration, its certificate and the
   assert.equal(textOf('node-1/http-token'), textOf('node-2/http-token'))
   assert.match(
     textOf('node-3/chronik.toml'),
-    /^listeners = \["SASL_SSL:\/\/:9092"\]\nadvertised\.listeners = \["SASL_SSL:\/\/c\.example:9092"\]$/m,
+    /^listeners = \["SASL_SSL:\/\/0\.0\.0\.0:9092"\]\nadvertised\.listeners = \["SASL_SSL:\/\/c\.example:9092"\]$/m,
   )
   assert.equal(textOf('node-1/secret'), textOf('node-3/secret'))
   assert.equal(textOf('node-1/first-user'), textOf('node-2/first-user'))
@@ -65,7 +65,7 @@ test("init keeps an existing cluster's secret, and uses the given ports", async 
   const moved = (name: string): string => readFileSync(join(folder, 'moved', name), 'utf8')
   assert.equal(moved('node-2/secret'), 'the-secret-of-old-times\n')
   assert.match(moved('node-1/chronik.toml'), /SASL_SSL:\/\/a:9093/)
-  assert.match(moved('node-1/chronik.toml'), /http = ":7001"\npeers = \["1@a:7000"/)
+  assert.match(moved('node-1/chronik.toml'), /http = "0.0.0.0:7001"\npeers = \["1@a:7000"/)
   assert.match(moved('admin.properties'), /^chronik\.http=https:\/\/a:7001,/m)
   assert.match(moved('admin.properties'), /^bootstrap\.servers=a:9093,b:9093,c:9093$/m)
   assert.equal(await secure('init --dir x --kafka-port 9192'), 'exit code 2')
@@ -118,7 +118,7 @@ test('an added node gets the ports, paths and secrets of the others, and joins t
   const file = (name: string): string => readFileSync(join(folder, 'grown', name), 'utf8')
   await secure('init --dir grown --node a.example --kafka-port 9093 --target /etc/chronik')
   assert.match(await secure('node 10.0.0.2 --dir grown'), /node-1 was standalone[^]*node-2 to \/etc\/chronik/)
-  assert.match(file('node-1/chronik.toml'), /^raft = ":9192"\nadvertised.raft = "a.example:9192"$/m)
+  assert.match(file('node-1/chronik.toml'), /^raft = "0.0.0.0:9192"\nadvertised.raft = "a.example:9192"$/m)
   assert.doesNotMatch(await secure('node c.example,kafka.example --dir grown'), /standalone/)
   const config = file('node-3/chronik.toml')
   assert.match(config, /^join = \["a.example:9192","10.0.0.2:9192"\]$/m)

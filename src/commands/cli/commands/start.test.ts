@@ -111,6 +111,13 @@ describe('starting', () => {
     assert.deepEqual(world.said, ['stopping (SIGTERM) …', 'stopped'])
   })
 
+  test('exits with 2 under systemd if it may not write, so that it is not restarted', async () => {
+    const world = new FakeWorld()
+    world.environment = { NOTIFY_SOCKET: '/run/systemd/notify' }
+    world.failure = new DiskError('EACCES', 'makeDirectory', '/d', '')
+    assert.equal((await run(world)).code, 2)
+  })
+
   test('listens in both families for an empty host, but not for 0.0.0.0', async () => {
     const boundBy = async (...args: string[]) => {
       const world = new FakeWorld()
@@ -312,6 +319,7 @@ describe('startup failures exit with 1 and say what to do', () => {
     [used(9092), /127\.0\.0\.1:9092 is in use by another program; stop that program, or .*--kafka/],
     [used(6092), /127\.0\.0\.1:6092 is in use by another program; stop that program, or .*--http off/],
     [new DiskError('LOCKED', 'lock', '/d/lock', 'held by process 7'), /in use, held by process 7; stop that/],
+    [new DiskError('EACCES', 'makeDirectory', '/d', ''), /may not write to \/d/],
     [new Error('a defect'), /unexpected failure[^]*a defect\n {4}at /],
   ]
   for (const [failure, message] of cases) {
@@ -344,7 +352,7 @@ describe('in a container, messages name the options for the container engine', (
     world.container = { userId: 1000 }
     world.failure = new DiskError('EACCES', 'makeDirectory', '/d', '')
     const { code, errors } = await run(world)
-    assert.equal(code, 2)
+    assert.equal(code, 1)
     assert.match(errors, /user 1000 may not write to \/d: give the volume to this user \(chown 1000 /)
   })
 })

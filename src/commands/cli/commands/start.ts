@@ -170,7 +170,7 @@ async function start(flags: Given, context: StartCliContext): Promise<void> {
   const env = await context.makeEnv(asked.log)
   const choice = { configured: asked.dataDir, ofImage: imageDataDir, willReset: flags.reset === true }
   const explain = (error: unknown): never => {
-    throw explainStartFailure(error, asked, context.container)
+    throw explainStartFailure(error, asked, context.container, context.environment)
   }
   const options = { ...asked, dataDir: await chooseDataDirectory(choice, env.disk, context).catch(explain) }
   const kept = await prepare(flags, options, env, context).catch(explain)
@@ -188,7 +188,12 @@ async function start(flags: Given, context: StartCliContext): Promise<void> {
     const startWith = (chosen: NodeOptions): Promise<RunningNode> => startNodes(chosen, env, context, signs)
     const starting = isHttpPortOptional ? startOnFreeHttpPort(options, startWith, context.say) : startWith(options)
     const node = await starting.catch(async (error: unknown) => {
-      throw explainStartFailure(await startFailureRootCause(error, options, env), options, context.container)
+      throw explainStartFailure(
+        await startFailureRootCause(error, options, env),
+        options,
+        context.container,
+        context.environment,
+      )
     })
     const { dataDir, cluster } = options
     const nodeCount = cluster?.peers?.length ?? 1

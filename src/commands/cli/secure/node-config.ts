@@ -55,9 +55,9 @@ export function nodeFiles(node: SecureNodeConfig, shared: SharedSecrets): readon
   ]
 }
 
-/** A node with a host name binds all addresses, because a machine may resolve its own name to a loopback address. */
+/** A node with a host name binds 0.0.0.0, because a machine may resolve its own name to a loopback address. */
 const isHostName = (host: string): boolean => !isLoopback(host) && !/^[\d.]+$|:/.test(host)
-const bound = ({ port }: Address): Address => ({ host: '', port })
+const bound = ({ port }: Address): Address => ({ host: '0.0.0.0', port })
 
 const secretLines = (directory: string): string[] => [
   `cluster.secret.file = ${JSON.stringify(`${directory}/${SECRET_FILE}`)}`,

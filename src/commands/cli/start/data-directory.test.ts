@@ -118,11 +118,10 @@ test('the lock of a directory that may not be written fails with the cause', { s
   assert.equal(stdout, `EACCES ${root}\n`, stderr)
 })
 
-test('an unwritable directory gets its remedy, and the exit code after which systemd gives up', () => {
+test('an unwritable directory gets its remedy', () => {
   const failure = (detail: string, container?: { userId: number }) =>
     diskFailure(new DiskError('EACCES', 'lock', '/d/lock', detail), '/d', container)
   assert.match(failure('EROFS: read-only file system').message, /read-only file system; .*ReadWritePaths=\/d /)
   assert.match(failure('EROFS: read-only file system', { userId: 7 }).message, /read-only file system; .*:ro/)
   assert.match(failure('EACCES: permission denied').message, /owner of \/d with chown/)
-  assert.equal(failure('EACCES: permission denied').exitCode, 2)
 })

@@ -16,10 +16,16 @@ import { LOCK_FILE } from './reset.ts'
 import type { NodeOptions } from '../options/start.ts'
 
 /** Returns the error to throw instead of `error`. A bug, which the user cannot fix, is returned unchanged. */
-export function explainStartFailure(error: unknown, options: NodeOptions, container?: Container): unknown {
+export function explainStartFailure(
+  error: unknown,
+  options: NodeOptions,
+  container?: Container,
+  environment: Readonly<Record<string, string | undefined>> = {},
+): unknown {
   // A usage error has exit code 2, after which systemd does not restart the node.
   if (error instanceof NodeRemovedError || error instanceof WrongClusterError) return usageError(error.message)
-  if (error instanceof DiskError) return diskFailure(error, options.dataDir, container)
+  if (error instanceof DiskError)
+    return diskFailure(error, options.dataDir, container, environment['NOTIFY_SOCKET'] !== undefined)
   const message =
     error instanceof NetError
       ? explainNet(error, options)
@@ -77,9 +83,9 @@ function explainNet(error: NetError, options: NodeOptions): string | undefined {
 }
 
 /** Explains why the data directory cannot be used, and what to do. */
-export function diskFailure(error: DiskError, dataDir: string, container?: Container): Failure {
-  // Only an operator can make a directory writable, so a restart by systemd would not help.
-  const exitCode = error.code === 'EACCES' ? 2 : 1
+export function diskFailure(error: DiskError, dataDir: string, container?: Container, isUnderSystemd = false): Failure {
+  // Only an operator can make a directory writable, so a restart by systemd would not help. Scripts expect 1.
+  const exitCode = error.code === 'EACCES' && isUnderSystemd ? 2 : 1
   return new Failure(explainDiskError(error, dataDir, container), { exitCode, cause: error })
 }
 
