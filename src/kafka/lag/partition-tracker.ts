@@ -348,10 +348,14 @@ export class PartitionTracker {
     // A partition that the saved progress lacks may be much older than this coordinator, and than its leader.
     const isFirstLeader = leaderEpoch === FIRST_LEADER_EPOCH || inheritedMs >= RECONNECT_MS
     if (state.leaderEpoch === -1 ? !isFirstLeader : state.leaderEpoch !== leaderEpoch) state.hasLeaderChanged = true
+    const starts = startsIn(backlog, facts)
+    // A consumer that has left without a commit may start again further on, even over the same connection.
+    if (offset < 0 && starts?.length && facts.memberSinceMs === undefined && !isStandalone) state.isStartInDoubt = true
     if (offset < 0) return undefined
     state.addedAtMs = undefined
+    if (state.isStartInDoubt && starts?.length) starts.push(offset)
     const isOfTool = wasEmpty && !isStandalone
-    return state.hasLeaderChanged || isOfTool ? undefined : lateStartJumpOf(backlog, startsIn(backlog, facts), offset)
+    return state.hasLeaderChanged || isOfTool ? undefined : lateStartJumpOf(backlog, starts, offset)
   }
 
   #hasLostLately(nowMs: number): boolean {

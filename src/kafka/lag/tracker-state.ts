@@ -86,6 +86,8 @@ const partition = json.object({
   addedAtMs: optional(number),
   /** The added partition's leader may not have seen where the group started. */
   hasLeaderChanged: optional(boolean),
+  /** The group may have fetched the added partition, but then had neither a member nor an offset. */
+  isStartInDoubt: optional(boolean),
   /** In a share group: the total of archived records, and how many were archived since the last success. */
   archived: optional(number),
   failures: optional(number),
