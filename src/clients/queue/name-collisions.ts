@@ -36,7 +36,12 @@ export async function refuseCompanionTopic(
 }
 
 /** `requested` is the program's `topicConfig`, which can confirm that the queue is meant to hold dead letters. */
-export function collisionWarning(topic: string, requested: TopicConfig, configs?: TopicConfig): string | undefined {
+export function collisionWarning(
+  topic: string,
+  operation: 'Read' | 'Write',
+  requested: TopicConfig,
+  configs?: TopicConfig,
+): string | undefined {
   if (topic.endsWith(SCHEDULE_TOPIC_SUFFIX)) {
     const other = topic.slice(0, -SCHEDULE_TOPIC_SUFFIX.length)
     const effect = `a queue ${other} can't have delayed, repeating or unique jobs`
@@ -48,7 +53,8 @@ export function collisionWarning(topic: string, requested: TopicConfig, configs?
     const whose = hasPrefix ? `queue ${topic}` : `the default dead-letter topic of queue ${topic}`
     return `${whose} has the name of the topic in which a redrive of a queue ${other} records its progress; ${RENAME}`
   }
-  if (TAKES_DEAD_LETTERS_CONFIG in requested) return undefined
+  // A worker with that prefix is the usual way to process dead letters.
+  if (TAKES_DEAD_LETTERS_CONFIG in requested || (hasPrefix && operation === 'Read')) return undefined
   if (!hasPrefix && configs?.[TAKES_DEAD_LETTERS_CONFIG] !== 'true') return undefined
   const source = hasPrefix ? `a queue ${topic.slice(DEAD_LETTER_PREFIX_DEFAULT.length)}` : 'other queues'
   return (

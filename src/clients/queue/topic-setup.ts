@@ -92,7 +92,7 @@ export async function ensureJobTopic(
   const letters = topic.startsWith('dlq.') && QUEUE_DEAD_LETTER_TOPIC_CONFIGS
   const defaults = wantsQueue ? { ...newQueueDefaults(topicConfig), ...letters } : KEEP_RECORDS
   if (await createIfMissing(cluster, topic, { ...defaults, ...topicConfig, ...(isOrdered && ORDERED) }, operation)) {
-    warn(collisionWarning(topic, topicConfig))
+    warn(collisionWarning(topic, operation, topicConfig))
     if (wantsQueue) warn((letters ? queueWarning : newQueueWarning)(topic, topicConfig))
     return {
       level,
@@ -103,7 +103,7 @@ export async function ensureJobTopic(
   }
   const configs = await topicConfigsOf(cluster, topic)
   await refuseCompanionTopic(cluster, topic, level, configs)
-  warn(collisionWarning(topic, topicConfig, configs))
+  warn(collisionWarning(topic, operation, topicConfig, configs))
   if (isOrdered) await ensureOrdered(context, topic, configs)
   if (configs === undefined) {
     const risk = `can't check that the retention of topic ${topic} keeps waiting jobs`

@@ -178,6 +178,10 @@ test('a redrive topic is refused, and the other names of companions cause a warn
   }
   assert.match(await eventsOf('dlq.mails-redriven'), /records which jobs of dlq.mails were redriven/)
   assert.match(await eventsOf('mails-redriven'), /redrive of a queue mails[^]*choose another deadLetterTopic/)
-  assert.match(await eventsOf('dlq.mails'), /also run the failed jobs of a queue mails/)
-  assert.doesNotMatch(await eventsOf('dlq.mails', { 'errors.deadletterqueue.group.enable': true }), /also run/)
+  assert.doesNotMatch(await eventsOf('dlq.mails'), /also run/)
+  for (const topicConfig of [{ 'errors.deadletterqueue.group.enable': true }, {}]) {
+    const queue = app.queue('dlq.mails', { topicConfig })
+    await app.settle(queue.waitUntilReady().then(() => queue.close()))
+    assert.equal(app.count(/also run the failed jobs of a queue mails/), 1 - Object.keys(topicConfig).length)
+  }
 })
