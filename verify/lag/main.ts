@@ -34,7 +34,7 @@ const BUGS: Readonly<Record<string, { file: string; from: string; to: string; sy
   },
   'old-timestamps-warn': {
     file: 'partition-tracker.ts',
-    from: 'if (isStill)',
+    from: 'if (isStill || isMissing)',
     to: 'if (true)',
     symptom: /backfill is at risk/,
   },
