@@ -82,10 +82,12 @@ describe('a listener', { skip: !hasIpv6 && 'this machine has no ::1' }, () => {
       body: remoteHost,
     }))
     const { port } = listener.address
-    const seen = await fetch(`http://[::1]:${port}/`)
-      .then((response) => response.text())
-      .finally(() => listener.close())
-    assert.equal(seen, '127.0.0.1')
+    try {
+      const response = await fetch(`http://[::1]:${port}/`)
+      assert.equal(await response.text(), '127.0.0.1')
+    } finally {
+      await listener.close()
+    }
     await assert.rejects(network.connect({ host: '::1', port }), { code: 'ECONNREFUSED' })
   })
 })
