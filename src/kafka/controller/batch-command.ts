@@ -20,6 +20,7 @@ import {
   submitDecision,
 } from './commands.ts'
 import { applyRecord, type MetadataState } from './metadata/metadata-state.ts'
+import type { PlacerCache } from './placement.ts'
 
 /**
  * The maximum weight of one chunk. An item that makes one change weighs 1, and takes about ten microseconds to decide
@@ -37,6 +38,8 @@ type BatchArgs = readonly [
 type ItemOf<Args extends BatchArgs> = NoInfer<Args[0][number]>
 
 export interface BatchCommandContext extends CommandContext {
+  /** Belongs to the `nodes` of this chunk. */
+  readonly placers?: PlacerCache
   /** The item keys (from `keyOf`) that occur more than once in the whole request. */
   readonly twice: ReadonlySet<string | undefined>
   /** The context of the first chunk, before the request changed anything. */
@@ -82,7 +85,7 @@ export function defineBatchCommand<Args extends BatchArgs, Result extends Comman
       const state = simulated ?? tip
       const context = host.contextOf(state)
       request ??= { initial: context, twice: duplicatesIn(keyOf ? items.map((item) => keyOf(item, state)) : []) }
-      const { changes, response } = decide(state, piece, { ...context, ...request }, options)
+      const { changes, response } = decide(state, piece, { ...context, ...request, placers: new Map() }, options)
       if (options?.validateOnly !== true) return { changes, response }
       simulated = changes.reduce(applyRecord, state)
       return { changes: [], response }

@@ -3,6 +3,7 @@
 // The *rack rule* says that the loss of any one rack must leave a majority of the voters.
 
 import { asNodeId, type NodeId } from '#foundation/base/brand.ts'
+import { cellsOf } from '#foundation/base/cells.ts'
 import { lowest } from '#foundation/base/collections/lowest.ts'
 import {
   countInRack,
@@ -14,6 +15,8 @@ import {
   replicasPerRackMax,
 } from '#foundation/base/rack-rule.ts'
 import { majorityOf } from '#foundation/base/voter-set.ts'
+import type { InCell } from './cell-choice.ts'
+import { CellPlacer } from './cell-placement.ts'
 import { type CommandResult, commandError } from './commands.ts'
 import { isLeaving } from './members/member-image.ts'
 import type { MetadataImage } from './metadata/metadata-image.ts'
@@ -23,7 +26,7 @@ export type Placement =
   | { readonly ok: true; readonly assignments: ReplicaAssignments }
   | { readonly ok: false; readonly error: CommandResult }
 
-export interface PlacementNode extends NodeLocation {
+export interface PlacementNode extends NodeLocation, InCell {
   readonly nodeId: NodeId
   /**
    * Whether the controller can reach the node. Such nodes are chosen as preferred leaders, and are favored for
@@ -49,6 +52,7 @@ export function nodesEligibleForReplicas(
   isUp: (node: NodeId) => boolean,
   isDemoted: (node: NodeId) => boolean = () => false,
 ): PlacementNode[] {
+  const cells = cellsOf(image.members.values())
   return [...image.brokers.values()]
     .filter(({ nodeId }) => !isLeaving(image, nodeId))
     .map(({ nodeId, rack }) => {
@@ -56,6 +60,7 @@ export function nodesEligibleForReplicas(
         nodeId,
         rack,
         machine: machineNameOf(image, nodeId),
+        cell: cells.get(nodeId) ?? 0,
         up: isUp(nodeId),
         isDemoted: isDemoted(nodeId),
         isDraining: image.draining.has(nodeId),
@@ -115,26 +120,42 @@ function withoutSpareDrainedNodes(all: readonly PlacementNode[], replicas: numbe
   return kept
 }
 
+/** Returns the replicas of the partition that is placed after `turn` others. */
+type Placer = (turn: number) => readonly NodeId[]
+
+/** By replication factor, for one list of nodes. With it, a request for many small topics surveys the nodes once. */
+export type PlacerCache = Map<number, Placer>
+
 /**
  * Spreads partitions over the nodes, like Kafka's StripedReplicaPlacer. Leaders rotate and followers are shifted, so
  * that all other nodes share the load of a failed node. Two replicas of a partition never share a machine, and each
- * goes to the least used rack. `from` is the number of partitions placed before.
+ * goes to the least used rack. On its machine, a follower is in the leader's cell. `from` is the number of partitions placed before.
  */
 export function placeReplicas(
   eligible: readonly PlacementNode[],
   { from, count, replicationFactor }: { from: number; count: number; replicationFactor: number },
+  placers: PlacerCache = new Map(),
 ): Placement {
-  const nodes = withoutSpareDrainedNodes(eligible, replicationFactor)
-  const machines = machineCount(nodes)
-  if (replicationFactor > machines) {
-    const where = machines === nodes.length ? '' : ` on ${machines} machine${machines === 1 ? '' : 's'}`
-    const error = commandError(
-      'INVALID_REPLICATION_FACTOR',
-      `Unable to replicate the partition ${replicationFactor} time(s): ` +
-        `the cluster has ${nodes.length === 1 ? 'one node' : `${nodes.length} nodes`}${where}.`,
-    )
-    return { ok: false, error }
+  if (!placers.has(replicationFactor)) {
+    const nodes = withoutSpareDrainedNodes(eligible, replicationFactor)
+    if (replicationFactor > machineCount(nodes)) return { ok: false, error: tooFewMachines(nodes, replicationFactor) }
+    placers.set(replicationFactor, placerOf(nodes, replicationFactor))
   }
+  const place = placers.get(replicationFactor)!
+  return { ok: true, assignments: Array.from({ length: count }, (_, i) => place(from + i)) }
+}
+
+function tooFewMachines(nodes: readonly PlacementNode[], replicationFactor: number): CommandResult {
+  const machines = machineCount(nodes)
+  const where = machines === nodes.length ? '' : ` on ${machines} machine${machines === 1 ? '' : 's'}`
+  return commandError(
+    'INVALID_REPLICATION_FACTOR',
+    `Unable to replicate the partition ${replicationFactor} time(s): ` +
+      `the cluster has ${nodes.length === 1 ? 'one node' : `${nodes.length} nodes`}${where}.`,
+  )
+}
+
+function placerOf(nodes: readonly PlacementNode[], replicationFactor: number): Placer {
   const up = nodes.filter((node) => node.up)
   const healthy = up.filter(({ isDemoted }) => isDemoted !== true)
   const leaders = interleaveRacks([healthy, up].find(({ length }) => length > 0) ?? nodes)
@@ -145,26 +166,36 @@ export function placeReplicas(
   const perRackMax = keepsRule ? replicasPerRackMax(replicationFactor) : replicationFactor
   const areEnoughUp = keepsRule ? racksAllow(up, replicationFactor) : machineCount(up) >= replicationFactor
   const pool = interleaveRacks(areEnoughUp ? up : nodes)
+  const cells = new CellPlacer(leaders, pool)
+  const striped = (turn: number): PlacementNode[] =>
+    replicasAfter(leaders[turn % leaders.length]!, { pool, turn, replicationFactor, perRackMax })
+  if (!cells.isUniform) {
+    const rounds = new Map<number, ReplicaAssignments>()
+    return (turn) => {
+      const round = Math.floor(turn / leaders.length)
+      if (!rounds.has(round)) {
+        const partitions = leaders.map((_, i) => striped(round * leaders.length + i))
+        rounds.set(round, cells.followEvenly(partitions, round).map(idsOf))
+      }
+      return rounds.get(round)![turn % leaders.length]!
+    }
+  }
   // The replicas depend only on the leader and the shift. There are few such combinations, so cache them.
   const others = Math.max(1, pool.length - 1)
   const chosen = new Map<number, readonly NodeId[]>()
-  const assignments = Array.from({ length: count }, (_, i) => {
-    const turn = from + i
-    const leads = turn % leaders.length
-    const combination = leads * others + (Math.floor(turn / pool.length) % others)
-    const known = chosen.get(combination)
-    if (known !== undefined) return known
-    const replicas = replicasAfter(leaders[leads]!, { pool, turn, replicationFactor, perRackMax })
-    chosen.set(combination, replicas)
-    return replicas
-  })
-  return { ok: true, assignments }
+  return (turn) => {
+    const combination = (turn % leaders.length) * others + (Math.floor(turn / pool.length) % others)
+    if (!chosen.has(combination)) chosen.set(combination, idsOf(cells.follow(striped(turn))))
+    return chosen.get(combination)!
+  }
 }
+
+const idsOf = (nodes: readonly PlacementNode[]): NodeId[] => nodes.map(({ nodeId }) => nodeId)
 
 function replicasAfter(
   leader: PlacementNode,
   options: { pool: readonly PlacementNode[]; turn: number; replicationFactor: number; perRackMax: number },
-): NodeId[] {
+): PlacementNode[] {
   const { pool, turn, replicationFactor, perRackMax } = options
   const others = pool.filter((node) => node !== leader)
   const shift = Math.floor(turn / pool.length) + pool.indexOf(leader)
@@ -180,7 +211,7 @@ function replicasAfter(
     })
     chosen.push(best!)
   }
-  return chosen.map(({ nodeId }) => nodeId)
+  return chosen
 }
 
 /** Keeps `size` replicas. Drops those that are down first, then those of the most used rack, then the last ones. */

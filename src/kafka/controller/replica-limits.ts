@@ -23,7 +23,7 @@ const limitOf = (node: NodeId, { buildOf }: Pick<BatchCommandContext, 'buildOf'>
 export function placeAroundFullNodes(
   { replicaCounts }: ReplicaCounts,
   wanted: Parameters<typeof placeReplicas>[1],
-  context: Pick<BatchCommandContext, 'nodes' | 'buildOf'>,
+  context: Pick<BatchCommandContext, 'nodes' | 'buildOf' | 'placers'>,
 ): Placement {
   const { nodes } = context
   const free = new Map(nodes.map(({ nodeId }) => [nodeId, limitOf(nodeId, context) - (replicaCounts.get(nodeId) ?? 0)]))
@@ -34,7 +34,8 @@ export function placeAroundFullNodes(
     const usable = nodes.filter(({ nodeId }) => !isFull(nodeId))
     if (!spreadsAsWell(usable, nodes, wanted.replicationFactor)) return placeReplicas(nodes, wanted)
     const done = assignments.length
-    const placed = placeReplicas(usable, { ...wanted, from: wanted.from + done, count: wanted.count - done })
+    const rest = { ...wanted, from: wanted.from + done, count: wanted.count - done }
+    const placed = placeReplicas(usable, rest, usable.length === nodes.length ? context.placers : undefined)
     if (!placed.ok) return placeReplicas(nodes, wanted)
     for (const replicas of placed.assignments) {
       if (replicas.some(isFull)) break

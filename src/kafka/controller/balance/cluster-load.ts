@@ -5,6 +5,7 @@
 // leaderships.
 
 import type { LogId, NodeId } from '#foundation/base/brand.ts'
+import { cellsOf } from '#foundation/base/cells.ts'
 import type { Timers } from '#foundation/env/env.ts'
 import { Turns } from '#foundation/env/turns.ts'
 import { isLeaving } from '../members/member-image.ts'
@@ -92,16 +93,17 @@ export async function fetchClusterLoad(
     }
   }
   const machines = brokers.map(({ nodeId }) => machineNameOf(image, nodeId))
+  const cells = cellsOf(image.members.values())
   const nodes = brokers.map(({ nodeId, rack }, i): BalanceNode => {
-    const [disk, machine] = [disks[i], machines[i]!]
+    const [disk, machine, cell] = [disks[i], machines[i]!, cells.get(nodeId) ?? 0]
     if (disk === undefined || !probe.takesReplicas(nodeId) || isLeaving(image, nodeId)) {
-      return { nodeId, rack, machine, spareBytes: -1 }
+      return { nodeId, rack, machine, cell, spareBytes: -1 }
     }
     // Divide the free space among the nodes of one machine, because they may share a disk.
     const sharers = machines.filter((other) => other === machine).length
     const usableBytes = (disk.freeBytes - DISK_HEADROOM * disk.totalBytes) / sharers
     const spareBytes = usableBytes - (incomingBytes.get(nodeId) ?? 0)
-    return { nodeId, rack, machine, spareBytes, isDraining: image.draining.has(nodeId) }
+    return { nodeId, rack, machine, cell, spareBytes, isDraining: image.draining.has(nodeId) }
   })
   const silent = brokers.filter((_, i) => disks[i] === undefined).map(({ nodeId }) => nodeId)
   return { nodes, partitions, silent }

@@ -56,8 +56,7 @@ export function* balanceDiskUsage(layout: ReplicaLayout, thresholds: DiskBalance
     const order = nodesByAscendingTotal(bytes)
     yield order.length ** 2
     for (const from of order.toReversed()) {
-      for (const to of order) {
-        if (!isGapWide(layout, { from, to }, thresholds)) break
+      for (const to of targetsOf(layout, from, { order, thresholds })) {
         const pair = from * order.length + to
         if (exhausted.has(pair)) continue
         const hasShifted = new Exchange(layout, { from, to }, thresholds).run()
@@ -71,6 +70,19 @@ export function* balanceDiskUsage(layout: ReplicaLayout, thresholds: DiskBalance
     }
     return hasMoved
   }
+}
+
+/** The nodes that hold far less than `from`, in `order`. Those of its cell go first, if they are below the mean. */
+function targetsOf(
+  layout: ReplicaLayout,
+  from: number,
+  { order, thresholds }: { order: readonly number[]; thresholds: DiskBalanceThresholds },
+): number[] {
+  const { bytes, cells } = layout
+  const meanBytes = sum(bytes) / bytes.length
+  const targets = order.filter((to) => isGapWide(layout, { from, to }, thresholds))
+  const isPreferred = (to: number): boolean => cells[to] === cells[from] && bytes[to]! < meanBytes
+  return [...targets.filter(isPreferred), ...targets.filter((to) => !isPreferred(to))]
 }
 
 interface Pair {

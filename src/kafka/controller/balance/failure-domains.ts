@@ -32,9 +32,9 @@ function isCrowded(layout: ReplicaLayout, planned: PlannedPartition, node: numbe
   return layout.sharingMachine(planned, node, node) + layout.sharingRack(planned, node, node) > 0
 }
 
-/** Returns the step with the highest gain. Ties go to the step that best evens out the replica counts. */
+/** Returns the step with the highest gain. Ties go to the other replicas' cell, then to more even replica counts. */
 function bestStep(layout: ReplicaLayout, planned: PlannedPartition): Step | undefined {
-  let best: { step: Step; gain: number; surplus: number } | undefined
+  let best: { step: Step; gain: number; cellGain: number; surplus: number } | undefined
   for (const from of planned.nodes) {
     const onMachine = layout.sharingMachine(planned, from, from)
     const inRack = layout.sharingRack(planned, from, from)
@@ -43,8 +43,9 @@ function bestStep(layout: ReplicaLayout, planned: PlannedPartition): Step | unde
       const gain = onMachine * planned.nodes.length + inRack - layout.sharingRack(planned, from, to)
       if (gain <= 0 || !layout.canTake(planned, from, to)) continue
       const surplus = layout.replicas[from]! - layout.replicas[to]!
-      if (best !== undefined && (gain - best.gain || surplus - best.surplus) <= 0) continue
-      best = { step: { from, to, reason: onMachine > 0 ? 'machines' : 'racks' }, gain, surplus }
+      const cellGain = layout.cellGain(planned, from, to)
+      if (best !== undefined && (gain - best.gain || cellGain - best.cellGain || surplus - best.surplus) <= 0) continue
+      best = { step: { from, to, reason: onMachine > 0 ? 'machines' : 'racks' }, gain, cellGain, surplus }
     }
   }
   return best?.step

@@ -1,12 +1,14 @@
 // Plans the reassignments that balance a cluster. The plan is a pure function of its input. Its goals, in order:
 // machines, racks, replica counts, bytes, preferred leaders. Every step improves one goal and worsens no earlier one,
 // so planning ends, and a cluster that has carried out a plan gets an empty one next (decision 0044).
+// Cells are no goal: they decide between steps, and never cause a plan (decision 0228).
 //
 // A *machine* may run several nodes. The first two goals spread each partition's replicas over machines and racks.
 // `PausableWork` is a generator that yields how many operations it has done, so that its caller can pause it.
 
 import type { NodeId } from '#foundation/base/brand.ts'
 import type { Timers } from '#foundation/env/env.ts'
+import { balanceCells } from './cell-counts.ts'
 import { balanceDiskUsage, BALANCE_START_THRESHOLDS, BALANCE_STOP_THRESHOLDS } from './disk-usage.ts'
 import { spreadOverFailureDomains } from './failure-domains.ts'
 import {
@@ -53,6 +55,9 @@ export function* planBalance({ nodes, partitions }: BalanceInput): PausableWork<
   const layout = new ReplicaLayout(nodes)
   yield* layout.load(partitions)
   const before = loadsOf(layout)
+  // Only once, because it may leave single nodes less even, and only if the counts call for a plan anyway.
+  if (new Set(layout.cells).size > 1 && (yield* balanceReplicaCounts(layout, { isDryRun: true })))
+    yield* balanceCells(layout)
   // Balancing the bytes starts only at a large imbalance, and then continues down to a smaller one.
   let thresholds = BALANCE_START_THRESHOLDS
   // Restart from the first goal after every move, because a move for a later goal can enable one for an earlier goal.

@@ -7,6 +7,7 @@
 import type { NodeId } from '#foundation/base/brand.ts'
 import { lowest } from '#foundation/base/collections/lowest.ts'
 import { dependsOnOneRack, type NodeLocation } from '#foundation/base/rack-rule.ts'
+import { chooseReplica, countInCell, type InCell } from '../cell-choice.ts'
 import type { BalanceNode, BalancePartition, PausableWork } from './replica-layout.ts'
 import type { BalanceInput } from './planner.ts'
 
@@ -117,31 +118,36 @@ class ReplicaChooser {
   }
 
   /**
-   * Picks the node in the least used rack. Ties go to an undrained node, with the fewest replicas of the topic, then of
-   * all topics.
+   * Picks the node in the least used rack. Ties go to an undrained node, in the cell of the other replicas, with the
+   * fewest replicas of the topic, then of all topics.
    */
   add({ topic, bytes }: BalancePartition, replicas: readonly NodeId[]): NodeId | undefined {
     const able = [...this.#loads.values()].filter(
       ({ node, spareBytes }) =>
         bytes <= spareBytes && !replicas.includes(node.nodeId) && this.#sharing('machine', node.nodeId, replicas) === 0,
     )
-    const best = lowest(able, ({ node: { nodeId, isDraining } }) => [
-      this.#sharing('rack', nodeId, replicas),
-      Number(isDraining === true),
-      ...this.#counts(nodeId, topic),
-    ])
+    const best = chooseReplica(
+      able.map(({ node }) => node),
+      replicas.map((nodeId) => this.#cellOf(nodeId)),
+      {
+        rules: ({ nodeId, isDraining }) => [this.#sharing('rack', nodeId, replicas), Number(isDraining === true)],
+        loads: ({ nodeId }) => this.#counts(nodeId, topic),
+      },
+    )
     if (best === undefined) return undefined
-    best.spareBytes -= bytes
-    this.#change(best.node.nodeId, topic, 1)
-    return best.node.nodeId
+    this.#loads.get(best.nodeId)!.spareBytes -= bytes
+    this.#change(best.nodeId, topic, 1)
+    return best.nodeId
   }
 
   drop({ topic }: BalancePartition, replicas: readonly NodeId[], isInSync: (nodeId: NodeId) => boolean): NodeId {
+    const cells = replicas.map((nodeId) => this.#cellOf(nodeId))
     const dropped = lowest(replicas, (nodeId) => [
       isInSync(nodeId) ? 1 : 0,
       nodeId === replicas[0] ? 1 : 0,
       -this.#sharing('machine', nodeId, replicas),
       -this.#sharing('rack', nodeId, replicas),
+      countInCell(cells, this.#cellOf(nodeId)),
       ...this.#counts(nodeId, topic).map((count) => -count),
     ])!
     this.#change(dropped, topic, -1)
@@ -161,6 +167,10 @@ class ReplicaChooser {
       .some((other) =>
         added.some((replaced) => !dependsOnOneRack(target.map((id) => locate(id === replaced ? other : id)))),
       )
+  }
+
+  #cellOf(nodeId: NodeId): InCell {
+    return this.#loads.get(nodeId)?.node ?? {}
   }
 
   #counts(nodeId: NodeId, topic: string): number[] {

@@ -2,8 +2,9 @@
 // Nodes and topics are dense indexes here, so that 150,000 replicas can be planned without a hash lookup per candidate.
 
 import type { NodeId } from '#foundation/base/brand.ts'
+import type { InCell } from '../cell-choice.ts'
 
-export interface BalanceNode {
+export interface BalanceNode extends InCell {
   readonly nodeId: NodeId
   /** Null if the node is its own failure domain. */
   readonly rack: string | null
@@ -58,6 +59,7 @@ export class ReplicaLayout {
    * How many more bytes each node can take. Outgoing replicas free no space here, because moves may run in any order.
    */
   readonly spareBytes: number[]
+  readonly cells: readonly number[]
   readonly #indexes: ReadonlyMap<NodeId, number>
   readonly #racks: readonly number[]
   readonly #machines: readonly number[]
@@ -70,6 +72,7 @@ export class ReplicaLayout {
     this.#indexes = new Map(this.nodes.map(({ nodeId }, index) => [nodeId, index]))
     this.#racks = domainsOf(this.nodes.map(({ rack }) => rack))
     this.#machines = domainsOf(this.nodes.map(({ machine }) => machine))
+    this.cells = this.nodes.map(({ cell = 0 }) => cell)
     this.movable = this.nodes.map(() => new Set())
     this.replicas = this.nodes.map(() => 0)
     this.bytes = this.nodes.map(() => 0)
@@ -117,6 +120,11 @@ export class ReplicaLayout {
 
   sharingMachine(planned: PlannedPartition, except: number, node: number): number {
     return sharing(this.#machines, planned, except, node)
+  }
+
+  /** How many more of the partition's other replicas are in the cell of `to` than in that of `from`. */
+  cellGain(planned: PlannedPartition, from: number, to: number): number {
+    return sharing(this.cells, planned, from, to) - sharing(this.cells, planned, from, from)
   }
 
   /** How many more replicas of the partition's topic `from` holds than `to`. */

@@ -6,8 +6,8 @@
 // of the voters. New replicas avoid nodes that are *draining* (about to stop) or *demoted* (unhealthy).
 
 import type { NodeId } from '#foundation/base/brand.ts'
-import { lowest } from '#foundation/base/collections/lowest.ts'
 import { countInRack, machineOf, racksAllow, replicasPerRackMax } from '#foundation/base/rack-rule.ts'
+import { chooseReplica } from '../cell-choice.ts'
 import { internalTopicsIn } from '../internal-topics.ts'
 import type { MetadataImage, PartitionImage, TopicImage } from '../metadata/metadata-image.ts'
 import type { MetadataView } from '../metadata/metadata-view.ts'
@@ -247,7 +247,7 @@ class TargetPlanner {
     const canKeepRule = (this.#canKeepRule[size] ??= racksAllow([...this.#awaited], size))
     const keepsRule = (node: PlacementNode): boolean =>
       this.#awaited.has(node) && countInRack(others, node) < replicasPerRackMax(size)
-    const costs = (node: PlacementNode): number[] => [
+    const rules = (node: PlacementNode): number[] => [
       Number(canKeepRule && !keepsRule(node)),
       Number(!node.up),
       Number(!target.includes(node.nodeId)),
@@ -255,10 +255,9 @@ class TargetPlanner {
       Number(this.#image.draining.has(node.nodeId)),
       Number(node.isDemoted === true),
       Number(!holders.includes(node.nodeId)),
-      this.#loadOf(node.nodeId),
     ]
     const able = this.#context.nodes.filter((node) => others.every((other) => machineOf(other) !== machineOf(node)))
-    return lowest(able, costs)?.nodeId
+    return chooseReplica(able, others, { rules, loads: ({ nodeId }) => [this.#loadOf(nodeId)] })?.nodeId
   }
 
   #loadOf(nodeId: NodeId): number {

@@ -7,6 +7,7 @@
 import type { NodeId } from '#foundation/base/brand.ts'
 import { lowest } from '#foundation/base/collections/lowest.ts'
 import { countInRack, dependsOnOneRack, machineOf, racksAllow } from '#foundation/base/rack-rule.ts'
+import { chooseReplica } from '../cell-choice.ts'
 import { internalTopicsIn } from '../internal-topics.ts'
 import type { MetadataImage, TopicImage } from '../metadata/metadata-image.ts'
 import { type PlacementNode, trimReplicas } from '../placement.ts'
@@ -88,7 +89,10 @@ export class RackRepairPlanner {
     const able = this.#context.nodes
       .filter(({ up, isDraining, isDemoted }) => up && isDraining !== true && isDemoted !== true)
       .filter((node) => others.every((other) => machineOf(other) !== machineOf(node)))
-    const best = lowest(able, (node) => [countInRack(others, node), this.#loadOf(node)])
+    const best = chooseReplica(able, others, {
+      rules: (node) => [countInRack(others, node)],
+      loads: (node) => [this.#loadOf(node)],
+    })
     if (best === undefined || countInRack(others, best) >= countInRack(others, crowded)) return undefined
     return this.#spread(replicas.map((node) => (node === crowded ? best : node)))
   }
