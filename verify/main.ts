@@ -2,17 +2,18 @@
 //
 //   npm run verify                      the gate: every part and every planted bug, within three hours on two cores
 //   npm run verify simulation clients   these parts
-//   --rotation                          every choice that the gate takes only with some seeds, and the development image's suite
-//   --soak                              every client, scenario and model, and many more seeds; takes about 13 hours
+//   --release                           what a release must pass: the gate, the upgrades, the real failures and the hour's soak
+//   --rotation                          every choice that the gate takes only with some seeds, and the suites that it has no room for
 //   --sample                            what CI runs, always with the same seeds; it writes no report
 //   --nightly                           use the seed of today's date (UTC) instead of the commit's
 //   --seed N                            use this seed instead of the commit's, to repeat another commit's run; it writes no report
 //   --list                              print the parts and their commands, and run nothing
 //   --only TEXT                         only the commands that contain this text; may be repeated
+//   --share I/N                         only every Nth of the commands, from the Ith on
 //   --report FILE                       the report (default: verify-report.md)
 //   --again                             also run the commands that have passed
 //   --check-release                     run nothing, and fail unless this commit may be tagged (verify/releasing.md)
-//   --node-downloads URL                where --check-release finds Node's releases: https://nodejs.org/dist
+//   --release-commit                    run nothing, and print the commit to tag for the version in package.json
 //
 // The seed is derived from the latest commit that changed more than Markdown, pictures and benchmark results. It decides the seeds of all
 // random searches, and which clients and scenarios the gate takes.
@@ -27,11 +28,12 @@ import path from 'node:path'
 import { exitOnUsageError, parseProgramArguments, UsageError, wholeNumberOf } from '../harness/command-line.ts'
 import { ROOT } from '../harness/paths.ts'
 import { LAST_RELEASE } from '../harness/released/releases.ts'
+import { parseShare, testsOfShare } from '../harness/share.ts'
 import { VERSION } from '#foundation/base/version.ts'
 import { partsOf } from './parts.ts'
 import { Checkout, seedOfCommit, seedOfDay } from './runner/checkout.ts'
 import { budgetSecondsOf, type Job, jobsOf, type Part, textOf, type Tier } from './runner/part.ts'
-import { problemsOfChangelog, problemsOfParts, problemsOfReport } from './runner/release-check.ts'
+import { frozenCommitOf, notesOfReport, problemsOfChangelog, problemsOfReport } from './runner/release-check.ts'
 import { ReportFile } from './runner/report-file.ts'
 import type { Step } from './runner/report.ts'
 import { type Finished, planOf, runInOrder, runOverlapped, summarize } from './runner/run-jobs.ts'
@@ -40,31 +42,30 @@ const { values: options, positionals: names } = parseProgramArguments(import.met
   allowPositionals: true,
   options: {
     rotation: { type: 'boolean', default: false },
-    soak: { type: 'boolean', default: false },
+    release: { type: 'boolean', default: false },
     sample: { type: 'boolean', default: false },
     nightly: { type: 'boolean', default: false },
     seed: { type: 'string' },
     list: { type: 'boolean', default: false },
     only: { type: 'string', multiple: true, default: [] },
+    share: { type: 'string' },
     report: { type: 'string' },
     again: { type: 'boolean', default: false },
     'check-release': { type: 'boolean', default: false },
-    'node-downloads': { type: 'string' },
+    'release-commit': { type: 'boolean', default: false },
   },
 })
 
 const RELEASE_REPORT = path.join(ROOT, 'verify/report.md')
 
-const reportFile = options['check-release'] ? RELEASE_REPORT : path.resolve(options.report ?? 'verify-report.md')
+const question = (['check-release', 'release-commit'] as const).find((name) => options[name])
+const reportFile = question === undefined ? path.resolve(options.report ?? 'verify-report.md') : RELEASE_REPORT
 const checkout = new Checkout(ROOT, reportFile)
+const readChangelog = (): string => readFileSync(path.join(ROOT, 'CHANGELOG.md'), 'utf8')
 
 function chooseTier(): Tier {
-  const otherFlags = process.argv.slice(2).filter((word) => /^--(?!check-release|node-downloads)/.test(word))
-  if (options['check-release'] && otherFlags.length + names.length > 0)
-    throw new UsageError('--check-release takes no other arguments than --node-downloads')
-  if (!options['check-release'] && options['node-downloads'] !== undefined)
-    throw new UsageError('--node-downloads needs --check-release')
-  const [tier = 'gate', other] = (['rotation', 'soak', 'sample'] as const).filter((name) => options[name])
+  if (question !== undefined && process.argv.length > 3) throw new UsageError(`--${question} takes no other arguments`)
+  const [tier = 'gate', other] = (['release', 'rotation', 'sample'] as const).filter((name) => options[name])
   if (other !== undefined) throw new UsageError(`choose either --${tier} or --${other}`)
   return tier
 }
@@ -95,7 +96,8 @@ function chooseJobs(parts: readonly Part[], tier: Tier, seed: number): Job[] {
   if (unmatched.length > 0) {
     throw new UsageError(`no command contains: ${unmatched.join(', ')}. --list shows the commands.`)
   }
-  return jobs.filter((job) => options.only.length === 0 || options.only.some((text) => contains(job, text)))
+  const matching = jobs.filter((job) => options.only.length === 0 || options.only.some((text) => contains(job, text)))
+  return options.share === undefined ? matching : testsOfShare(matching, parseShare(options.share))
 }
 
 function list(jobs: readonly Job[]): void {
@@ -120,17 +122,29 @@ function openReport(parts: readonly Part[], seed: number): ReportFile {
 async function checkRelease(): Promise<number> {
   const { seed } = chooseSeed()
   const parts = partsOf(seed)
+  const [report, plan] = [openReport(parts, seed), planOf(parts, seed)]
   // Only this check needs the parser of TypeScript.
-  const { problemsOfMutants } = await import('./mutants/counts.ts')
+  const { notesOfMutants } = await import('./mutants/counts.ts')
+  const notes = [...(await notesOfMutants(LAST_RELEASE.commit)), ...notesOfReport(report, plan)]
   const problems = [
     ...(checkout.isClean() ? [] : ['There are uncommitted changes, which the tag would not have.']),
-    ...problemsOfChangelog(readFileSync(path.join(ROOT, 'CHANGELOG.md'), 'utf8'), VERSION, checkout),
-    ...problemsOfReport(openReport(parts, seed), planOf(parts, seed)),
-    ...(await problemsOfMutants(LAST_RELEASE.commit)),
-    ...problemsOfParts(options['node-downloads']),
+    ...problemsOfChangelog(readChangelog(), VERSION, checkout),
+    ...problemsOfReport(report, plan),
   ]
-  console.log([...problems, `This commit may ${problems.length === 0 ? '' : 'not '}be tagged v${VERSION}.`].join('\n'))
+  const verdict = `This commit may ${problems.length === 0 ? '' : 'not '}be tagged v${VERSION}.`
+  console.log([...notes, ...problems, verdict].join('\n'))
   return problems.length === 0 ? 0 : 1
+}
+
+function printReleaseCommit(): number {
+  const frozen = frozenCommitOf(readChangelog(), VERSION)
+  const commit = frozen === undefined ? undefined : checkout.lastWithSourcesOf(frozen)
+  if (commit !== undefined) console.log(commit)
+  else
+    console.error(
+      `The changelog of ${VERSION} must begin with "Commit ID.", naming a commit of this checkout's history.`,
+    )
+  return commit === undefined ? 1 : 0
 }
 
 function run(jobs: readonly Job[], parts: readonly Part[], seed: number): Promise<Finished[]> {
@@ -147,7 +161,7 @@ function run(jobs: readonly Job[], parts: readonly Part[], seed: number): Promis
 
 async function main(): Promise<number> {
   const tier = exitOnUsageError(chooseTier)
-  if (options['check-release']) return checkRelease()
+  if (question !== undefined) return question === 'check-release' ? checkRelease() : printReleaseCommit()
   const { seed, origin } = exitOnUsageError(chooseSeed)
   const parts = partsOf(seed)
   const jobs = exitOnUsageError(() => chooseJobs(parts, tier, seed))

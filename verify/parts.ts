@@ -7,7 +7,7 @@ import { simulationParts } from './parts/simulations.ts'
 import { sourceParts } from './parts/sources.ts'
 import type { Part } from './runner/part.ts'
 
-/** `seed` is the first seed of every random search of the gate and the soak. The samples ignore it. */
+/** `seed` is the first seed of every random search. The samples ignore it. */
 export const partsOf = (seed: number): readonly Part[] => [
   ...sourceParts(seed),
   ...simulationParts(seed),

@@ -35,8 +35,10 @@ jobs:
             echo "::error::the tag is $GITHUB_REF_NAME, but package.json calls for $expected"
             exit 1
           fi
-      - name: Check that the changelog and the report are of these sources, and that Node has every security fix
-        run: npm run verify -- --check-release --node-downloads https://nodejs.org/dist
+      - name: Check that the changelog and the report are of these sources
+        run: npm run verify -- --check-release
+      - name: Check that Node has every security fix, and that each platform's parts exist
+        run: npx node tools/dist/check-parts.ts --node-downloads https://nodejs.org/dist
 
   settings:
     needs: version

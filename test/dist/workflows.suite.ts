@@ -175,9 +175,12 @@ test('the workflows run only scripts that package.json has', () => {
 test('a release needs the tag of the version, and the changelog and report of its sources', async () => {
   await passes('Check that the tag is the version', { GITHUB_REF_NAME: 'v1.2.3' })
   assert.equal((await runStep('Check that the tag is the version', { GITHUB_REF_NAME: 'v1.2.31' })).code, 1)
-  assert.equal(
-    jobs['version']?.steps?.at(-1)?.run,
-    'npm run verify -- --check-release --node-downloads https://nodejs.org/dist',
+  assert.deepEqual(
+    jobs['version']?.steps?.slice(-2).map((step) => step.run),
+    [
+      'npm run verify -- --check-release',
+      'npx node tools/dist/check-parts.ts --node-downloads https://nodejs.org/dist',
+    ],
   )
 })
 
@@ -336,10 +339,14 @@ test('a Mac runs npm start in a fresh checkout, and then npm test', () => {
   assert.deepEqual(workflow.match(/(?<=run: ).*/g), ['sh test/dist/smoke.sh checkout', 'npm test'])
 })
 
-test('the nightly gate takes its seed from the date', () => {
-  assert.match(
-    readFileSync(path.join(ROOT, '.github/workflows/nightly.yml'), 'utf8'),
-    /run: npm run verify -- --nightly$/m,
+test('each night runs the gate and every share of the rotation, with the seed of the date', () => {
+  const nightly = readFileSync(path.join(ROOT, '.github/workflows/nightly.yml'), 'utf8')
+  assert.match(nightly, /run: npm run verify -- --nightly \$\{\{ matrix\.tier \}\}$/m)
+  const [gate, ...shares] = /tier: \[(.*)\]/.exec(nightly)![1]!.split(', ')
+  assert.equal(gate, "''")
+  assert.deepEqual(
+    shares,
+    shares.map((_, i) => `--rotation --share ${i + 1}/${shares.length}`),
   )
 })
 

@@ -1,5 +1,5 @@
 // Checks the third-party parts of a release: that its Node has every security fix, and that each platform's Node and
-// packages can be downloaded and match their checksums. `npm run verify -- --check-release` runs it.
+// packages can be downloaded and match their checksums. The release workflow runs it, before anything is published.
 //
 //   --node-downloads URL   Node's download site, https://nodejs.org/dist; without it, the check fails
 //

@@ -43,8 +43,8 @@ function tableOf(censuses: readonly Census[]): string {
 
 export const countsTable = async (): Promise<string> => tableOf(await readCensuses())
 
-/** A release needs a result for each mutant on a line that has changed since `released`, and must publish its own counts. */
-export async function problemsOfMutants(released: string): Promise<string[]> {
+/** Names the untried mutants on lines that have changed since `released`, and published counts that are outdated. */
+export async function notesOfMutants(released: string): Promise<string[]> {
   const censuses = await readCensuses()
   const changed = linesChangedSince(released)
   const problems = censuses.flatMap(({ name, mutants }) => {

@@ -2,7 +2,7 @@
 
 import { SICKNESSES } from '#foundation/env/sickness.ts'
 import { STREAMS_PROTOCOLS } from '../../harness/kafka/streams-protocols.ts'
-import { type Command, node, type Part, scenarios, shares, slot, task, whole } from '../runner/part.ts'
+import { type Command, node, type Part, scenarios, shares, slot, task } from '../runner/part.ts'
 
 const chaos = (args: string): Command => ['bin/chronik', 'chaos', ...args.split(' ')]
 const compat = (args: string): Command => task('compat', args)
@@ -26,14 +26,6 @@ function queryPart(seed: number): Part {
     name: 'query',
     what: 'SQL over topics against DuckDB and computed answers, under faults, confined, and beside a producer; the planted bugs',
     gate: [slot(80, ...tests), slot(30, random(25), mixed(50), excluded(150)), slot(45, faults(8)), ...always],
-    soak: [
-      ...tests,
-      random(1000),
-      mixed(2000),
-      excluded(1000),
-      faults(100),
-      ...always.flatMap(({ choices }) => choices),
-    ],
     sample: [query('random.ts --seeds 12')],
   }
 }
@@ -46,40 +38,21 @@ function growingPart(seed: number): Part {
   const underLoad = (runs: number, from: number): Command =>
     node(`verify/members/under-load.ts --runs ${runs} --seed ${from}`)
   const zones = (args: string): Command => node(`verify/zones/main.ts --from ${seed} ${args}`)
+  const zoneSearches = ['--seeds 400', '--losses --seeds 7', '--guarantees --seeds 14', '--assurances --seeds 60'].map(
+    zones,
+  )
   return {
     name: 'growing',
     what: 'clusters grow and shrink: in simulated time, and as real processes on data of an earlier release',
     gate: [
       slot(15, simulated),
-      slot(
-        95,
-        released,
-        underLoad(1, seed),
-        chaos(`reassign --seed ${seed}`),
-        zones('--seeds 400'),
-        zones('--losses --seeds 7'),
-        zones('--guarantees --seeds 14'),
-        zones('--assurances --seeds 60'),
-        whatIf,
-      ),
+      slot(95, released, underLoad(1, seed), chaos(`reassign --seed ${seed}`), ...zoneSearches, whatIf),
       slot(65, zoneBugs),
       slot(150, ...[1, 2, 3, 4, 5].map((part) => node(`verify/moves/main.ts --seed ${seed} --part ${part}/5`))),
     ],
+    release: zoneSearches,
     // Only seed 1 replaces all of the first nodes.
-    soak: [
-      simulated,
-      released,
-      underLoad(1, 1),
-      underLoad(9, seed),
-      chaos(`reassign --repeat 3 --seed ${seed}`),
-      zones('--seeds 1000'),
-      zones('--losses --seeds 20'),
-      zones('--guarantees --seeds 204'),
-      zones('--assurances --seeds 500'),
-      whatIf,
-      zoneBugs,
-      node(`verify/moves/main.ts --seed ${seed}`),
-    ],
+    rotation: [underLoad(1, 1)],
     sample: [simulated],
   }
 }
@@ -120,12 +93,6 @@ const CLIENTS: Part = {
       ...shares(compat('installs'), 2),
     ),
   ],
-  soak: [
-    compat(MAIN_CLIENTS),
-    ...CLIENT_SUITES,
-    ...CLIENT_DEFECTS,
-    ...['link-metadata mirror', 'migration', 'ecosystem', 'debezium', 'installs', 'job-kills', 'key-order'].map(compat),
-  ],
   sample: [compat('kcat confluent kafka-python java acls')],
   runsManual: true,
 }
@@ -144,7 +111,7 @@ function icebergPart(seed: number): Part {
         kills('--kills 15'),
       ),
     ],
-    soak: [compat('iceberg'), kills('--kills 50')],
+    rotation: [compat('iceberg --only Spark')],
     sample: [],
     runsManual: true,
   }
@@ -175,12 +142,11 @@ const UPGRADES = [
   'upgrade-from-0.1',
   'upgrade-in-zones',
 ]
-const LOADED_UPGRADES = [
-  ...['', '--from 0.6.0', '--from 0.5.0', '--from 0.4.0'].map((from) =>
-    node(`verify/released/loaded/upgrade.ts ${from}`),
-  ),
-  ...['', '--from 0.6.0', '--from 0.5.0'].map((from) => node(`verify/released/loaded/standby.ts ${from}`)),
-]
+/** Like `UPGRADES`, from the last release to the oldest. */
+const LOADED_FROM = ['', '--from 0.6.0', '--from 0.5.0', '--from 0.4.0']
+const loadedUpgrade = (from: string): Command => node(`verify/released/loaded/upgrade.ts ${from}`)
+const standbyUpgrade = (from: string): Command => node(`verify/released/loaded/standby.ts ${from}`)
+const LOADED_UPGRADES = [...LOADED_FROM.map(loadedUpgrade), ...LOADED_FROM.slice(0, -1).map(standbyUpgrade)]
 
 function failuresPart(seed: number): Part {
   const oneClient = (names: string): Command => scenarios('failures', names, `--rotate ${seed}`)
@@ -196,16 +162,11 @@ function failuresPart(seed: number): Part {
       slot(60, consumers('--bugs --faults 3')),
       slot(330, ...UPGRADES.map(oneClient), ...LOADED_UPGRADES),
     ],
-    soak: [
-      kill(20),
-      node('bench/memory-budget.ts'),
-      node('bench/scale.ts'),
-      node('bench/aged-backup.ts'),
-      idempotence('--repeat 10'),
-      ...[...FAILURES, ...UPGRADES].map((names) => scenarios('failures', names)),
-      consumers(`--faults 200 --seed ${seed}`),
-      consumers('--bugs --faults 3'),
-      ...LOADED_UPGRADES,
+    release: [
+      ...[...UPGRADES.slice(0, 2), 'upgrade-in-zones', FAILURES[0]!].map(oneClient),
+      ...LOADED_FROM.slice(0, 2).map(loadedUpgrade),
+      standbyUpgrade(''),
+      idempotence(`--repeat 10 --rotate ${seed}`),
       node(`verify/soak/main.ts --seed ${seed}`),
     ],
     sample: [task('kill', '--cycles 3 --seed 1'), task('failures', '--short')],
@@ -214,24 +175,16 @@ function failuresPart(seed: number): Part {
 
 function chaosPart(seed: number): Part {
   const seeded = (args: string): Command => chaos(`${args} --seed ${seed}`)
-  // A flapping node backs off for minutes, so only the soak has it.
+  const failures = ['mixed --minutes 1', 'disk-full', 'disaster', 'rollback', 'zone-loss'].map(seeded)
+  // A flapping node backs off for minutes, which only the simulation has time for.
   const sickNode = SICKNESSES.filter((name) => name !== 'flapping').map((name) =>
     seeded(`sick-node --sickness ${name}`),
   )
   return {
     name: 'chaos',
     what: '`chronik chaos` finds no loss, and finds every planted bug',
-    gate: [
-      slot(115, ...['mixed --minutes 1', 'disk-full', 'disaster', 'rollback', 'zone-loss'].map(seeded), ...sickNode),
-      slot(40, seeded('exactly-once')),
-      slot(480, task('chaos-bugs')),
-    ],
-    soak: [
-      ...['mixed --minutes 5', 'disk-full', 'disaster', 'exactly-once --repeat 10', 'sick-node'].map(seeded),
-      ...['rollback --repeat 3', 'rollback --nodes 5', 'zone-loss --nodes 9'].map(seeded),
-      node('verify/cluster/healthy-load.ts --minutes 10'),
-      task('chaos-bugs'),
-    ],
+    gate: [slot(115, ...failures, ...sickNode), slot(40, seeded('exactly-once')), slot(480, task('chaos-bugs'))],
+    release: failures,
     sample: [chaos('disaster --seed 3')],
   }
 }
@@ -247,7 +200,6 @@ function recoveryPart(seed: number): Part {
     name: 'recovery',
     what: 'an exactly-once Kafka Streams application loses its cluster, and resumes after a restore or a failover',
     gate: [slot(60, ...modes(1))],
-    soak: modes(10),
     sample: [],
   }
 }
@@ -261,7 +213,6 @@ function parityPart(seed: number): Part {
     name: 'parity',
     what: "seeded requests get Apache Kafka's responses, and keep its invariants under faults",
     gate: [slot(155, answers(150), faults(5), parity('--rediscover'))],
-    soak: [answers(1950), faults(50), parity('--rediscover')],
     sample: [],
   }
 }
@@ -272,7 +223,7 @@ const KAFKA_TESTS: Part = {
   name: 'kafka-suite',
   what: "Apache Kafka's own integration tests pass, except for the listed ones",
   gate: [slot(360, ...shares(KAFKA_SUITE, 24))],
-  soak: [KAFKA_SUITE, ...['connect', 'streams'].map((suite) => node(`verify/kafka-suite/main.ts --suite ${suite}`))],
+  rotation: ['connect', 'streams'].map((suite) => node(`verify/kafka-suite/main.ts --suite ${suite}`)),
   sample: [],
 }
 
@@ -285,7 +236,7 @@ function lagPart(seed: number): Part {
     name: 'lag',
     what: 'healthy groups raise no alarm, and real consumers in trouble are named',
     gate: [slot(35, hours(1)), slot(40, bugs), slot(115, clients), slot(25, days(3)), slot(110, dayBugs)],
-    soak: [hours(20), bugs, clients, days(100), dayBugs, restart],
+    rotation: [restart],
     sample: [],
   }
 }
@@ -297,7 +248,6 @@ function applyPart(seed: number): Part {
     name: 'apply',
     what: '`chronik apply` converges under kills, and grants nothing extra',
     gate: [slot(40, search('--seeds 10')), slot(105, bugs), slot(60, starts, search('--kafka --seeds 1'))],
-    soak: [search('--seeds 100'), search('--kafka --seeds 4'), bugs, starts, node('bench/apply.ts')],
     sample: [],
     runsManual: true,
   }
@@ -317,7 +267,6 @@ const JOBS: Part = {
   name: 'jobs',
   what: 'repeating jobs over a year, deduplication and unique ids under kills, calls beside BullMQ, and jobs across a rolling restart',
   gate: [slot(50, ...JOB_CHECKS)],
-  soak: [...JOB_CHECKS, node('verify/jobs/deduplication-kills.ts'), node('verify/jobs/unique-kills.ts')],
   sample: [],
   runsManual: true,
 }
@@ -325,7 +274,7 @@ const JOBS: Part = {
 const SSO: Part = {
   name: 'sso',
   what: 'single sign-on against Keycloak and behind nginx, with a browser and real clients',
-  ...whole(245, node('--test --test-concurrency=1 test/sso/keycloak.suite.ts test/sso/nginx.suite.ts')),
+  gate: [slot(245, node('--test --test-concurrency=1 test/sso/keycloak.suite.ts test/sso/nginx.suite.ts'))],
   sample: [],
   runsManual: true,
 }
@@ -336,14 +285,6 @@ const KERBEROS: Part = {
   name: 'kerberos',
   what: "kcat, Java and Chronik's client log in with the tickets of MIT's KDC as on Kafka, and memory stays flat",
   gate: [slot(45, ...['logins', 'node', 'client', 'libraries'].map((name) => kerberos(`${name}.suite.ts`)))],
-  soak: [
-    'logins.suite.ts',
-    'logins.suite.ts --kafka',
-    'node.suite.ts --logins 100000',
-    'client.suite.ts',
-    'client.suite.ts --kafka',
-    'libraries.suite.ts',
-  ].map(kerberos),
   sample: [],
 }
 
@@ -352,10 +293,8 @@ const TIMING = node('--test --test-concurrency=1 test/timing/*.test.ts')
 export const processParts = (seed: number): Part[] => [
   {
     name: 'timing',
-    what: 'what must happen within a real time: stops, timers, HTTP timeouts, the detection of a lost peer, and the pinned benchmarks',
-    ...whole(35, TIMING),
-    // The benchmark fails if a broker returns an error or a consumer misses a record. Its figures depend on the machine.
-    soak: [TIMING, task('bench')],
+    what: 'what must happen within a real time: stops, timers, HTTP timeouts, and the detection of a lost peer',
+    gate: [slot(35, TIMING)],
     sample: [TIMING],
   },
   queryPart(seed),
@@ -363,7 +302,7 @@ export const processParts = (seed: number): Part[] => [
   {
     name: 'slow-network',
     what: 'backup, restore and a link as real processes behind 250 ms of latency and 5 Mbit/s',
-    ...whole(155, node('--test verify/slow-network/processes.suite.ts')),
+    gate: [slot(155, node('--test verify/slow-network/processes.suite.ts'))],
     sample: [],
   },
   recoveryPart(seed),

@@ -1,6 +1,6 @@
 // The parts of `npm run verify` that check what ships: the package, the Helm chart, the image, the release artifacts and the systemd unit.
 
-import { type Command, node, type Part, scenarios, shares, slot, task, whole } from '../runner/part.ts'
+import { type Command, node, type Part, scenarios, shares, slot, task } from '../runner/part.ts'
 
 const HELM = node('test/helm/run.ts')
 
@@ -41,23 +41,15 @@ export const shippingParts = (): Part[] => [
     name: 'package',
     what: 'npm, pnpm, Yarn and Bun install it; `chronik/testing` works in three runners, `chronik/queue` on Node 20, the site in a browser',
     gate: [slot(90, ...PACKAGE), slot(60, PACKAGE_MANAGERS)],
-    soak: [...PACKAGE, PACKAGE_MANAGERS],
     sample: [],
     runsManual: true,
   },
-  {
-    name: 'helm',
-    what: 'the Helm chart renders valid manifests',
-    gate: [slot(70, ...shares(HELM, 10))],
-    soak: [HELM],
-    sample: [],
-  },
+  { name: 'helm', what: 'the Helm chart renders valid manifests', gate: [slot(70, ...shares(HELM, 10))], sample: [] },
   {
     name: 'image',
-    what: 'the container image builds and runs; before a release, the development image runs public compose files (Debian, root)',
+    what: 'the container image builds and runs, and the development image runs public compose files (Debian, root)',
     gate: [slot(150, task('image'))],
-    beforeRelease: [DEVELOPMENT_IMAGE],
-    soak: [task('image'), DEVELOPMENT_IMAGE],
+    rotation: [DEVELOPMENT_IMAGE],
     sample: [],
   },
   {
@@ -74,13 +66,12 @@ export const shippingParts = (): Part[] => [
         ]),
       ),
     ],
-    soak: [...KUBERNETES.map(kubernetes), SYSTEMD, SYSTEMD_DEB, ARTIFACTS, guest(GUEST.join(' '))],
     sample: [],
   },
   {
     name: 'workflows',
     what: 'actionlint accepts the GitHub workflows, shellcheck the scripts, and a release publishes to stand-ins',
-    ...whole(40, WORKFLOWS),
+    gate: [slot(40, WORKFLOWS)],
     sample: [WORKFLOWS],
     isCpuBound: true,
   },

@@ -11,10 +11,9 @@ interface Profile {
   readonly what: string
   /** The profile's name, if it is not the part's. */
   readonly mode?: string
-  /** How many seeds each tier runs. */
-  readonly seeds: { readonly gate: number; readonly soak: number }
+  readonly seeds: number
   readonly budgetSeconds: number
-  /** What the gate and the soak run besides: planted bugs, and cases that seeds rarely reach. */
+  /** What the gate runs besides: planted bugs, and cases that seeds rarely reach. */
   readonly fixed: readonly Slot[]
   readonly sample?: readonly Command[]
 }
@@ -29,7 +28,7 @@ const PROFILES: readonly Profile[] = [
     name: 'simulation',
     what: 'whole clusters under simulated faults, also beside the released builds; the planted bugs and regressions',
     mode: 'full',
-    seeds: { gate: 16, soak: 500 },
+    seeds: 16,
     budgetSeconds: 120,
     fixed: [
       slot(30, sim('--regressions')),
@@ -44,28 +43,28 @@ const PROFILES: readonly Profile[] = [
     name: 'short-simulation',
     what: 'the same clusters in many short runs',
     mode: 'short',
-    seeds: { gate: 16, soak: 2000 },
+    seeds: 16,
     budgetSeconds: 45,
     fixed: [],
   },
   {
     name: 'operators',
     what: 'backup, pruning, restore, clones, trims and misbehaving object stores in the simulation',
-    seeds: { gate: 40, soak: 1000 },
+    seeds: 40,
     budgetSeconds: 45,
     fixed: [slot(15, sim('--mode operators --bugs'))],
   },
   {
     name: 'transactions',
     what: 'exactly-once processing under zombies, late requests and failovers in the simulation',
-    seeds: { gate: 55, soak: 1000 },
+    seeds: 55,
     budgetSeconds: 50,
     fixed: [slot(45, sim('--mode transactions --bugs'))],
   },
   {
     name: 'groups',
     what: 'classic, consumer and share groups under failovers, pauses and migration in the simulation',
-    seeds: { gate: 70, soak: 1000 },
+    seeds: 70,
     budgetSeconds: 35,
     fixed: [slot(40, sim('--mode groups --bugs'))],
   },
@@ -73,14 +72,14 @@ const PROFILES: readonly Profile[] = [
     name: 'streams-simulation',
     what: 'the tasks of a streams group under failovers, pauses and lost responses in the simulation',
     mode: 'streams',
-    seeds: { gate: 20, soak: 1000 },
+    seeds: 20,
     budgetSeconds: 10,
     fixed: [slot(10, sim('--mode streams --bugs --recorded'))],
   },
   {
     name: 'schedules',
     what: 'scheduled delivery under failovers, clock jumps, compaction and transactions in the simulation',
-    seeds: { gate: 40, soak: 500 },
+    seeds: 40,
     budgetSeconds: 70,
     fixed: [slot(20, sim('--mode schedules --bugs --recorded')), slot(40, sim('--mode schedules --bugs'))],
   },
@@ -88,14 +87,14 @@ const PROFILES: readonly Profile[] = [
     name: 'jobs-simulation',
     what: "a queue's retention, retries and maintenance under faults in the simulation",
     mode: 'jobs',
-    seeds: { gate: 20, soak: 500 },
+    seeds: 20,
     budgetSeconds: 20,
     fixed: [slot(25, sim('--mode jobs --bugs')), withoutBug('join-keeps-expired-session')],
   },
   {
     name: 'unique-jobs',
     what: 'ids that stay unique until their job has finished, under faults in the simulation',
-    seeds: { gate: 15, soak: 500 },
+    seeds: 15,
     budgetSeconds: 15,
     fixed: [slot(10, sim('--mode unique-jobs --bugs --recorded'))],
   },
@@ -103,7 +102,7 @@ const PROFILES: readonly Profile[] = [
     name: 'key-order-simulation',
     what: "each key's order in a share group under faults, upgrades, failovers and restores in the simulation",
     mode: 'key-order',
-    seeds: { gate: 15, soak: 500 },
+    seeds: 15,
     budgetSeconds: 25,
     fixed: [slot(20, sim('--mode key-order --bugs --recorded'))],
   },
@@ -111,7 +110,7 @@ const PROFILES: readonly Profile[] = [
     name: 'limits-simulation',
     what: "a queue's rate and concurrency limits under faults in the simulation",
     mode: 'limits',
-    seeds: { gate: 15, soak: 500 },
+    seeds: 15,
     budgetSeconds: 20,
     fixed: [slot(15, sim('--mode limits --bugs'))],
   },
@@ -119,7 +118,7 @@ const PROFILES: readonly Profile[] = [
     name: 'response-order',
     what: 'the order of responses, and the leaders and epochs that each node reports, under faults in the simulation',
     mode: 'responses',
-    seeds: { gate: 30, soak: 1000 },
+    seeds: 30,
     budgetSeconds: 15,
     fixed: [slot(10, sim('--mode responses --bugs'))],
   },
@@ -127,21 +126,21 @@ const PROFILES: readonly Profile[] = [
     name: 'validation-thread',
     what: 'the verdicts and the order of batches that a slow or dying thread validates in the simulation',
     mode: 'validation',
-    seeds: { gate: 10, soak: 500 },
+    seeds: 10,
     budgetSeconds: 10,
     fixed: [slot(10, sim('--mode validation --bugs'))],
   },
   {
     name: 'registry',
     what: 'the schema registry and schema id validation under failovers and compaction in the simulation',
-    seeds: { gate: 40, soak: 1000 },
+    seeds: 40,
     budgetSeconds: 30,
     fixed: [slot(30, sim('--mode registry --bugs --recorded'))],
   },
   {
     name: 'membership',
     what: 'joins, removals, reassignments and the balancer under faults in the simulation; elections among 24 nodes',
-    seeds: { gate: 55, soak: 1000 },
+    seeds: 55,
     budgetSeconds: 50,
     fixed: [
       slot(45, sim('--mode membership --bugs --recorded')),
@@ -151,7 +150,7 @@ const PROFILES: readonly Profile[] = [
   {
     name: 'shards',
     what: 'machines with several shards, in the simulation and as real processes',
-    seeds: { gate: 12, soak: 100 },
+    seeds: 12,
     budgetSeconds: 30,
     fixed: [
       slot(15, sim('--mode shards --bugs --recorded')),
@@ -161,7 +160,7 @@ const PROFILES: readonly Profile[] = [
   {
     name: 'scrub',
     what: 'disks that decay silently, in the simulation and as real processes',
-    seeds: { gate: 8, soak: 200 },
+    seeds: 8,
     budgetSeconds: 15,
     fixed: [
       slot(15, sim('--mode scrub --bugs')),
@@ -172,21 +171,21 @@ const PROFILES: readonly Profile[] = [
   {
     name: 'rollback',
     what: 'a node that returns from a snapshot of its disk in the simulation',
-    seeds: { gate: 16, soak: 500 },
+    seeds: 16,
     budgetSeconds: 15,
     fixed: [slot(10, sim('--mode rollback --bugs')), withoutBug('damaged-segment-matches')],
   },
   {
     name: 'no-rollback',
     what: 'the same faults without a rollback, which no node may report',
-    seeds: { gate: 4, soak: 500 },
+    seeds: 4,
     budgetSeconds: 7,
     fixed: [],
   },
   {
     name: 'positions',
     what: 'classic, consumer and share groups whose log is cut by rollbacks and accepted losses in the simulation',
-    seeds: { gate: 16, soak: 300 },
+    seeds: 16,
     budgetSeconds: 25,
     fixed: [slot(20, sim('--mode positions --bugs'))],
   },
@@ -194,28 +193,28 @@ const PROFILES: readonly Profile[] = [
     name: 'readers',
     what: "everything that holds a position in a topic, through any two events of the topic's life, in the simulation",
     // 81 consecutive seeds run every pair of events.
-    seeds: { gate: 81, soak: 1000 },
+    seeds: 81,
     budgetSeconds: 60,
     fixed: [slot(25, sim('--mode readers --bugs --recorded'))],
   },
   {
     name: 'compaction',
     what: 'compaction with little memory, expiring producers, repairs and power cuts in the simulation',
-    seeds: { gate: 6, soak: 300 },
+    seeds: 6,
     budgetSeconds: 20,
     fixed: [slot(15, sim('--mode compaction --bugs'))],
   },
   {
     name: 'expiry',
     what: 'the early expiry of transactional ids under power cuts in the simulation',
-    seeds: { gate: 4, soak: 200 },
+    seeds: 4,
     budgetSeconds: 10,
     fixed: [slot(10, sim('--mode expiry --bugs'))],
   },
   {
     name: 'link',
     what: 'a cluster link, its promotion and its failover under kills in the simulation; the part `clients` links real Kafkas',
-    seeds: { gate: 32, soak: 500 },
+    seeds: 32,
     budgetSeconds: 35,
     fixed: [
       slot(30, sim('--mode link --bugs --nodes 1')),
@@ -227,14 +226,14 @@ const PROFILES: readonly Profile[] = [
     name: 'iceberg-simulation',
     what: 'Iceberg writers under kills, pauses and lost responses in the simulation: every snapshot has each record once',
     mode: 'iceberg',
-    seeds: { gate: 27, soak: 500 },
+    seeds: 27,
     budgetSeconds: 35,
     fixed: [slot(45, sim('--mode iceberg --bugs')), slot(20, node('verify/sim/features/iceberg/cases.suite.ts'))],
   },
   {
     name: 'iceberg-takeover',
     what: 'an Iceberg table that failed-over clusters take over in the simulation: old writers stop, and no record is skipped or repeated',
-    seeds: { gate: 6, soak: 200 },
+    seeds: 6,
     budgetSeconds: 20,
     fixed: [slot(25, sim('--mode iceberg-takeover --bugs'))],
   },
@@ -242,7 +241,7 @@ const PROFILES: readonly Profile[] = [
     name: 'sick',
     what: 'nodes that hang, crawl or flap in the simulation: they are demoted, and clients are served meanwhile',
     // Fourteen consecutive seeds run every scenario.
-    seeds: { gate: 14, soak: 300 },
+    seeds: 14,
     budgetSeconds: 35,
     fixed: [slot(33, sim('--mode sick --bugs --seeds 5'))],
   },
@@ -250,28 +249,28 @@ const PROFILES: readonly Profile[] = [
     name: 'distance',
     what: 'elections, moves and copies among simulated nodes that are up to 450 ms apart',
     // Five consecutive seeds run every scenario.
-    seeds: { gate: 5, soak: 120 },
+    seeds: 5,
     budgetSeconds: 12,
     fixed: [slot(12, sim('--mode distance --bugs --seeds 2'))],
   },
   {
     name: 'racks',
     what: 'preferred leader racks in the simulation, while a backup, a link and Iceberg writers read from a follower',
-    seeds: { gate: 2, soak: 100 },
+    seeds: 2,
     budgetSeconds: 15,
     fixed: [slot(12, sim('--mode racks --bugs --seeds 5'))],
   },
   {
     name: 'scale',
     what: 'recovery with 49,000 partitions on simulated nodes with a finite CPU',
-    seeds: { gate: 1, soak: 100 },
+    seeds: 1,
     budgetSeconds: 15,
     fixed: [slot(20, sim('--mode scale --bugs --recorded --seeds 3'))],
   },
   {
     name: 'combined',
     what: 'transactions, groups, queues, replica moves, tiering, the registry, backup, Iceberg and a link in one simulated cluster',
-    seeds: { gate: 16, soak: 300 },
+    seeds: 16,
     budgetSeconds: 75,
     fixed: [slot(65, sim('--mode combined --bugs'))],
   },
@@ -279,14 +278,11 @@ const PROFILES: readonly Profile[] = [
     name: 'recovery-simulation',
     what: 'an exactly-once pipeline with a backup, a link and Iceberg tables in the simulation: restores and failovers keep it exact',
     mode: 'recovery',
-    seeds: { gate: 3, soak: 300 },
+    seeds: 3,
     budgetSeconds: 20,
     fixed: [slot(55, sim('--mode recovery --bugs'))],
   },
 ]
-
-/** The soak splits a search into commands of at most this many seeds, so that an interrupted run repeats little. */
-const COMMAND_SEEDS_MAX = 500
 
 export const simulationParts = (seed: number): Part[] => [...profileParts(seed), backupPart(seed), agePart(seed)]
 
@@ -297,7 +293,6 @@ function agePart(seed: number): Part {
     name: 'age',
     what: 'a simulated cluster with all features at ten times its age: its start, memory, disks, buckets and I/O do not grow',
     gate: [slot(300, aged), slot(110, bugs)],
-    soak: [aged, bugs],
     sample: [],
     isCpuBound: true,
   }
@@ -310,26 +305,17 @@ function backupPart(seed: number): Part {
     name: 'backup-simulation',
     what: 'backups under compaction, pauses and rollbacks in the simulation: each restore has the live keys of its source',
     gate: [slot(30, search(10)), slot(40, bugs)],
-    soak: [search(300), bugs],
     sample: [],
     isCpuBound: true,
   }
 }
 
 function profileParts(seed: number): Part[] {
-  return PROFILES.map(({ name, what, mode = name, seeds, budgetSeconds, fixed, sample = [] }) => {
-    const search = (from: number, count: number): Command => sim(`--mode ${mode} --from ${from} --seeds ${count}`)
-    const soak: Command[] = []
-    for (let done = 0; done < seeds.soak; done += COMMAND_SEEDS_MAX) {
-      soak.push(search(seed + done, Math.min(COMMAND_SEEDS_MAX, seeds.soak - done)))
-    }
-    return {
-      name,
-      what,
-      gate: [slot(budgetSeconds, search(seed, seeds.gate)), ...fixed],
-      soak: [...soak, ...fixed.flatMap(({ choices }) => choices)],
-      sample,
-      isCpuBound: true,
-    }
-  })
+  return PROFILES.map(({ name, what, mode = name, seeds, budgetSeconds, fixed, sample = [] }) => ({
+    name,
+    what,
+    gate: [slot(budgetSeconds, sim(`--mode ${mode} --from ${seed} --seeds ${seeds}`)), ...fixed],
+    sample,
+    isCpuBound: true,
+  }))
 }

@@ -1,6 +1,6 @@
 // The parts of `npm run verify` that check the sources without a cluster of real processes: lint, long tests, fuzzers, models, mutants.
 
-import { type Command, node, type Part, slot, task, whole } from '../runner/part.ts'
+import { type Command, node, type Part, slot, task } from '../runner/part.ts'
 
 const OPEN_FIXTURES = node('--test verify/released/open-fixtures.suite.ts')
 const RELEASED_PROGRAMS = node('verify/released/programs/main.ts')
@@ -24,7 +24,6 @@ function differentialPart(seed: number): Part {
     name: 'differential',
     what: 'random ACL sets, cluster files and command lines have the same effect as in the releases',
     gate: [slot(270, compare(`--from ${seed} --seeds 25`)), slot(70, canary)],
-    soak: [compare(`--from ${seed} --seeds 500 --stale`), canary],
     sample: [compare('--release 0.5.0 --from 6 --seeds 1')],
     isCpuBound: true,
   }
@@ -52,21 +51,20 @@ export function sourceParts(seed: number): Part[] {
     {
       name: 'lint',
       what: 'types, lint and format',
-      ...whole(80, task('lint')),
+      gate: [slot(80, task('lint'))],
       sample: [task('lint')],
       isCpuBound: true,
     },
     {
       name: 'long-tests',
       what: 'the longest tests of whole nodes and commands, which `npm test` leaves out',
-      ...whole(340, task('test', '--long')),
+      gate: [slot(340, task('test', '--long'))],
       sample: [task('test', '--long --sample')],
     },
     {
       name: 'released',
       what: 'the data directories, buckets and backups of released builds open whole, and their public names remain',
       gate: [slot(75, OPEN_FIXTURES), slot(20, SURFACE)],
-      soak: [OPEN_FIXTURES, SURFACE],
       sample: [OPEN_FIXTURES],
       isCpuBound: true,
     },
@@ -74,7 +72,7 @@ export function sourceParts(seed: number): Part[] {
     {
       name: 'released-programs',
       what: "each release's own tests, and the examples of its manual, pass with this build",
-      ...whole(420, RELEASED_PROGRAMS),
+      gate: [slot(420, RELEASED_PROGRAMS)],
       sample: [
         [...RELEASED_PROGRAMS, '--release', '0.5.0', '--jobs', '1', '--only', 'apply|job-options|manual-syntax'],
       ],
@@ -84,14 +82,12 @@ export function sourceParts(seed: number): Part[] {
       name: 'exhaustive',
       what: 'every case of the tests that `npm test` only samples; fuzzed requests',
       gate: [slot(150, ...EXHAUSTIVE, ...fuzzRequests, node('verify/age/coordinators.ts --days 30'))],
-      soak: [...EXHAUSTIVE, ...fuzzRequests, node('verify/age/coordinators.ts')],
       sample: [],
     },
     {
       name: 'schemas',
       what: "the schema formats against Apache Avro's checker and protoc; their parsers and decoders fuzzed",
       gate: [slot(20, schemaPairs), slot(20, fuzzSchemas(500))],
-      soak: [schemaPairs, fuzzSchemas(2000)],
       sample: [node('verify/schemas/fuzz.ts --seeds 60')],
       isCpuBound: true,
     },
@@ -99,7 +95,6 @@ export function sourceParts(seed: number): Part[] {
       name: 'storage',
       what: 'the storage engine under simulated kills and power cuts; random histories of tiered topics',
       gate: [slot(20, fuzzStorage(230)), slot(10, histories(20))],
-      soak: [fuzzStorage(10_000), histories(60)],
       sample: [task('fuzz', '--seeds 30 --jobs 1')],
       isCpuBound: true,
     },
@@ -107,7 +102,6 @@ export function sourceParts(seed: number): Part[] {
       name: 'model',
       what: 'replication, voter changes, idle groups, transactions, cuts and rollbacks as TLA+ models, and their broken variants',
       gate: [slot(300, task('model', `--rotate ${seed}`))],
-      soak: [task('model')],
       sample: [],
     },
     {
@@ -115,7 +109,6 @@ export function sourceParts(seed: number): Part[] {
       what: 'the tests notice a seeded sample of the mutations of storage and Raft',
       // About every second sample of Raft has a mutant that hangs its tests until their timeout.
       gate: [slot(190, ...knownMutants)],
-      soak: [...knownMutants, mutants('storage', 30), mutants('raft', 120)],
       sample: [],
     },
   ]

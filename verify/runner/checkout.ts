@@ -52,6 +52,19 @@ export class Checkout {
     return this.#changedSince(commit, this.#sources)?.length === 0
   }
 
+  /** The last of HEAD's first parents before the sources change after this commit. Undefined if HEAD does not descend from it. */
+  lastWithSourcesOf(commit: string): string | undefined {
+    if (this.#git('merge-base', '--is-ancestor', commit, 'HEAD') === undefined) return undefined
+    const changes = this.#git('rev-list', '--first-parent', `${commit}..HEAD`, '--', ...this.#sources)
+    return this.#git('rev-parse', changes ? `${changes.split('\n').at(-1)}^` : 'HEAD')
+  }
+
+  /** In the form of ISO 8601, and in UTC. Undefined if the commit is unknown. */
+  timeOf(commit: string): string | undefined {
+    const seconds = this.#git('log', '-1', '--format=%ct', commit, '--')
+    return seconds === undefined ? undefined : new Date(1000 * Number(seconds)).toISOString()
+  }
+
   /** Whether everything is committed, including Markdown. */
   isClean(): boolean {
     return this.#changedSince('HEAD', ['.'])?.length === 0

@@ -15,10 +15,10 @@ export interface Part {
   readonly what: string
   /** What `npm run verify` runs. */
   readonly gate: readonly Slot[]
-  /** What no slot of the gate has room for, but `--rotation` must run before a release. */
-  readonly beforeRelease?: readonly Command[]
-  /** What `--soak` runs: every choice of the gate, and many more seeds. */
-  readonly soak: readonly Command[]
+  /** What a release must pass on its frozen commit besides the gate, whichever choices its seed takes. */
+  readonly release?: readonly Command[]
+  /** What `--rotation` runs besides the gate's choices, because no slot has room for it. */
+  readonly rotation?: readonly Command[]
   /** What CI runs on every change. */
   readonly sample: readonly Command[]
   /** The sample does not depend on real time, so CI runs it at a low priority beside the samples of real processes. */
@@ -27,7 +27,7 @@ export interface Part {
   readonly runsManual?: true
 }
 
-export type Tier = 'gate' | 'rotation' | 'soak' | 'sample'
+export type Tier = 'gate' | 'release' | 'rotation' | 'sample'
 
 /** A command that a run has chosen. */
 export interface Job {
@@ -54,15 +54,21 @@ export const scenarios = (name: string, names: string, args = ''): Command =>
 export const shares = (command: Command, count: number): Command[] =>
   Array.from({ length: count }, (_, i) => [...command, '--share', `${i + 1}/${count}`])
 
-/** The gate and the soak of a part that both run whole. */
-export const whole = (budgetSeconds: number, command: Command): Pick<Part, 'gate' | 'soak'> => ({
-  gate: [slot(budgetSeconds, command)],
-  soak: [command],
-})
-
 export function jobsOf(part: Part, tier: Tier, seed: number): Job[] {
-  if (tier === 'rotation') return rotationOf(part)
-  if (tier !== 'gate') return part[tier].map((command) => ({ part, command }))
+  const unbudgeted = (commands: readonly Command[] = []): Job[] => commands.map((command) => ({ part, command }))
+  switch (tier) {
+    case 'gate':
+      return gateOf(part, seed)
+    case 'release':
+      return distinct([...gateOf(part, seed), ...unbudgeted(part.release)])
+    case 'rotation':
+      return distinct([...choicesOf(part), ...unbudgeted(part.rotation)])
+    case 'sample':
+      return unbudgeted(part.sample)
+  }
+}
+
+function gateOf(part: Part, seed: number): Job[] {
   return part.gate.map(({ budgetSeconds, choices }) => {
     const command = choices[seed % choices.length]
     if (command === undefined) throw new Error(`a slot of ${part.name} has no command`)
@@ -70,16 +76,14 @@ export function jobsOf(part: Part, tier: Tier, seed: number): Job[] {
   })
 }
 
-/** Each command that some seeds leave out of the gate, once. */
-function rotationOf(part: Part): Job[] {
-  const jobs = [
-    ...part.gate
-      .filter(({ choices }) => choices.length > 1)
-      .flatMap(({ budgetSeconds, choices }) => choices.map((command) => ({ part, command, budgetSeconds }))),
-    ...(part.beforeRelease ?? []).map((command) => ({ part, command })),
-  ]
-  return [...new Map(jobs.map((job) => [textOf(job.command), job])).values()]
-}
+/** The commands that some seeds leave out of the gate. */
+const choicesOf = (part: Part): Job[] =>
+  part.gate
+    .filter(({ choices }) => choices.length > 1)
+    .flatMap(({ budgetSeconds, choices }) => choices.map((command) => ({ part, command, budgetSeconds })))
+
+const distinct = (jobs: readonly Job[]): Job[] =>
+  jobs.filter((job, i) => jobs.findIndex(({ command }) => textOf(command) === textOf(job.command)) === i)
 
 export const budgetSecondsOf = (jobs: readonly Job[]): number =>
   jobs.reduce((sum, { budgetSeconds = 0 }) => sum + budgetSeconds, 0)

@@ -9,23 +9,22 @@ import { partsOf } from '../parts.ts'
 import { BUGS } from '../sim/profiles.ts'
 import { bugsSelectedBy } from '../sim/runner/options.ts'
 import { budgetSecondsOf, type Command, jobsOf, textOf } from './part.ts'
-import { isHourOfSoak } from './release-check.ts'
 import { lastRowsOf } from './report.ts'
 import { planOf } from './run-jobs.ts'
 
 const SEED = 123_456_789
 const PARTS = partsOf(SEED)
-const SOAK = PARTS.flatMap(({ soak }) => soak)
+const BESIDE_GATE = PARTS.flatMap(({ release = [], rotation = [] }) => [...release, ...rotation])
 const GATE_CHOICES = PARTS.flatMap(({ gate }) => gate.flatMap(({ choices }) => choices))
 
 test('the gate has every part, and its budgets add up to three hours at most', () => {
-  for (const { name, gate, soak } of PARTS) assert.ok(gate.length > 0 && soak.length > 0, name)
+  for (const { name, gate } of PARTS) assert.ok(gate.length > 0, name)
   const seconds = budgetSecondsOf(PARTS.flatMap((part) => jobsOf(part, 'gate', SEED)))
   assert.ok(seconds <= 3 * 3600, `${seconds} s`)
 })
 
-test('every search of the gate and the soak follows the seed, and the sample does not', () => {
-  const searches = [...GATE_CHOICES, ...SOAK]
+test('every search follows the seed, except in the sample', () => {
+  const searches = [...GATE_CHOICES, ...BESIDE_GATE]
     .map(textOf)
     .filter((text) => /seeds/i.test(text) && !text.includes('--bugs'))
   assert.ok(searches.length > 20)
@@ -37,9 +36,9 @@ test('every search of the gate and the soak follows the seed, and the sample doe
   assert.deepEqual(sampleOf(SEED), sampleOf(1))
 })
 
-test("the report of one seed has a row for every command of another, and for the release's hour of soak", () => {
+test('the report of one seed has a row for every command of another', () => {
   const [earlier, later] = [planOf(partsOf(1_000_001), 1_000_001), planOf(PARTS, SEED)]
-  const stepsOf = ({ gate, rotation, soak }: typeof later) => [...gate, ...rotation, ...soak]
+  const stepsOf = ({ release, rotation }: typeof later) => [...release, ...rotation]
   const distinct = new Map(stepsOf(earlier).map((step) => [JSON.stringify(step), step]))
   const rows = [...distinct.values()].map((step) => ({
     ...step,
@@ -53,14 +52,33 @@ test("the report of one seed has a row for every command of another, and for the
     stepsOf(later).filter((step) => lastRowOf(step) === undefined),
     [],
   )
-  assert.equal(later.soak.filter(isHourOfSoak).length, 1)
 })
 
-test('whatever the seed, the gate has every command of the soak that plants bugs, and every bug of the simulation', () => {
+test("whatever the seed, a release runs the gate, the upgrades, the real failures and the hour's soak, each once", () => {
+  const required = [
+    '--scenario upgrade ',
+    'loaded/upgrade.ts',
+    'loaded/standby.ts',
+    '--scenario leader-kill',
+    '--scenario idempotence',
+    'chaos zone-loss',
+    '--guarantees',
+    'verify/soak/main.ts',
+  ]
+  for (let seed = SEED; seed < SEED + 20; seed++) {
+    const plan = planOf(partsOf(seed), seed)
+    const commands = plan.release.map(({ command }) => command)
+    assert.equal(new Set(commands).size, commands.length)
+    for (const { command } of plan.gate) assert.ok(commands.includes(command), command)
+    for (const text of required) assert.ok(commands.join('\n').includes(text), text)
+  }
+})
+
+test('whatever the seed, the gate has every command that plants bugs, and every bug of the simulation', () => {
   const always = PARTS.flatMap(({ gate }) => gate.flatMap(({ choices }) => (choices.length === 1 ? choices : [])))
   const planting = (commands: readonly Command[]) =>
     commands.map(textOf).filter((text) => /-bugs|--regressions/.test(text))
-  assert.deepEqual(planting(always).toSorted(), planting(SOAK).toSorted())
+  assert.deepEqual(planting(always).toSorted(), planting([...GATE_CHOICES, ...BESIDE_GATE]).toSorted())
   const planted = always
     .filter((command) => command[2] === 'sim')
     .flatMap((command) => bugsSelectedBy(command.slice(3)))
@@ -78,7 +96,7 @@ const RUNNERS = {
 }
 
 for (const [task, folder] of Object.entries(RUNNERS)) {
-  test(`the soak names everything that "npm run ${task}" lists once, and the gate rotates through it`, async () => {
+  test(`the gate rotates through everything that "npm run ${task}" lists`, async () => {
     const { stdout } = await runOrThrow(process.execPath, [`${ROOT}/${folder}/run.ts`, '--list'], {
       timeoutMs: 240_000,
     })
@@ -95,14 +113,15 @@ for (const [task, folder] of Object.entries(RUNNERS)) {
               .match(/\S+/g) ?? [],
         )
         .toSorted()
-    assert.deepEqual(namedBy(SOAK), listed)
     assert.deepEqual([...new Set(namedBy(GATE_CHOICES))], listed)
   })
 }
 
 test('the exhaustive part runs every test file that has an exhaustive mode', () => {
-  const { soak } = PARTS.find(({ name }) => name === 'exhaustive')!
-  const filters = soak.flatMap((command) => command.slice(command.indexOf('test') + 1))
+  const { gate } = PARTS.find(({ name }) => name === 'exhaustive')!
+  const filters = gate
+    .flatMap(({ choices }) => choices)
+    .flatMap((command) => command.slice(command.indexOf('test') + 1))
   const sampled = globSync('{src,console,harness,test,verify}/**/*.test.ts', { cwd: ROOT }).filter((file) =>
     /env\W+EXHAUSTIVE_TESTS/.test(readFileSync(`${ROOT}/${file}`, 'utf8')),
   )
@@ -115,7 +134,7 @@ test('--only selects commands by their text, and refuses a text that selects non
   const list = (...args: string[]) =>
     run(
       process.execPath,
-      [`${ROOT}/verify/main.ts`, '--list', '--soak', '--seed', '2', '--only', 'disk-full', ...args],
+      [`${ROOT}/verify/main.ts`, '--list', '--release', '--seed', '2', '--only', 'disk-full', ...args],
       { timeoutMs: 240_000 },
     )
   assert.deepEqual((await list()).stdout.toString().match(/(?<=^ {4}).*/gm), ['bin/chronik chaos disk-full --seed 2'])

@@ -14,6 +14,7 @@ import {
   type Row,
   rowOf,
   type Step,
+  type TimeOfCommit,
 } from './report.ts'
 
 export interface ReportFileOptions {
@@ -45,24 +46,34 @@ export class ReportFile {
     return row?.result === 'passed' && this.#isCurrent(row) ? row : undefined
   }
 
-  /** The step's row, if its last run passed, with any seed, and on a commit of this history after the last release. */
+  /** The step's last run, with any seed and on any commit. */
+  lastRunOf(step: Step): Row | undefined {
+    return lastRowsOf(this.#options.plan, this.#read())(step)
+  }
+
+  /** The step's last run, if it passed on a commit of this history after the last release. */
   passSinceReleaseOf(step: Step): Row | undefined {
-    const { checkout, plan, released } = this.#options
-    const row = lastRowsOf(plan, this.#read())(step)
+    const { checkout, released } = this.#options
+    const row = this.lastRunOf(step)
     return row?.result === 'passed' && checkout.hasAfter(released, row.commit) ? row : undefined
   }
 
   /** Saves the row, or returns false if the sources changed since the command began. Rereads the file, so that runs can share it. */
   record(row: Row): boolean {
-    const { file, plan, manualSuites } = this.#options
+    const { checkout, file, plan, manualSuites } = this.#options
     const known = new Map<string, boolean>()
     const isCurrent: IsCurrent = (one) =>
       getOrInsert(known, `${one.commit} ${manualSuites.includes(one.suite)}`, () => this.#isCurrent(one))
     if (!isCurrent(row)) return false
     // Git may take seconds on a busy machine, so ask it first, and then read what other runs have recorded meanwhile.
-    this.#read().forEach(isCurrent)
+    const times = new Map<string, string | undefined>()
+    const timeOf: TimeOfCommit = (commit) => getOrInsert(times, commit, () => checkout.timeOf(commit))
+    for (const earlier of [...this.#read(), row]) {
+      isCurrent(earlier)
+      timeOf(earlier.commit)
+    }
     const staging = `${file}.${process.pid}`
-    writeFileSync(staging, formatReport(plan, mergeReportRow(plan, this.#read(), row, isCurrent), isCurrent))
+    writeFileSync(staging, formatReport(plan, mergeReportRow(plan, this.#read(), row, isCurrent), isCurrent, timeOf))
     renameSync(staging, file)
     return true
   }

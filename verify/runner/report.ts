@@ -23,25 +23,29 @@ export interface Row extends Step {
 export interface Plan {
   readonly seed: number
   readonly gate: readonly Step[]
+  readonly release: readonly Step[]
   readonly rotation: readonly Step[]
-  readonly soak: readonly Step[]
 }
 
 /** Whether a result applies to the sources that are checked out. */
 export type IsCurrent = (row: Row) => boolean
 
+/** The time of a commit in the form of ISO 8601 and in UTC. Undefined if the checkout does not have it. */
+export type TimeOfCommit = (commit: string) => string | undefined
+
 const HEAD = ['suite', 'command', 'last ran on', 'result', 'seconds', 'note']
+const SUITES_HEAD = ['suite', 'last pass', 'commit', 'last runs of its commands']
 const FAILED_BEFORE = 'failed before on this commit: '
 const NOT_RUNNABLE_SINCE = /(; )?not runnable on \w+: .*/
 
 const SECTIONS = [
   { tier: 'gate', title: 'Gate', what: '`npm run verify` runs these with this seed.' },
+  { tier: 'release', title: 'Release', what: '`npm run verify -- --release` runs these besides the gate.' },
   {
     tier: 'rotation',
     title: 'Rotating choices',
     what: 'With this seed, the gate leaves these out. `npm run verify -- --rotation` runs them.',
   },
-  { tier: 'soak', title: 'Soak', what: 'Only `npm run verify -- --soak` runs these.' },
 ] as const
 
 const keyOf = ({ suite, command }: Step): string => `${suite}: ${command}`
@@ -56,8 +60,8 @@ export const rowOf = (rows: readonly Row[], step: Step): Row | undefined =>
  * Returns a function that finds the last run of a step of the plan, which may have had another seed. Steps that differ only in their
  * seeds never share a row.
  */
-export function lastRowsOf({ gate, rotation, soak }: Plan, rows: readonly Row[]): (step: Step) => Row | undefined {
-  const planned = new Map([...gate, ...rotation, ...soak].map((step) => [keyOf(step), step]))
+export function lastRowsOf({ gate, release, rotation }: Plan, rows: readonly Row[]): (step: Step) => Row | undefined {
+  const planned = new Map([...gate, ...release, ...rotation].map((step) => [keyOf(step), step]))
   const withOtherSeeds = Map.groupBy(
     rows.filter((row) => !planned.has(keyOf(row))),
     seedlessKeyOf,
@@ -85,7 +89,7 @@ export function mergeReportRow(plan: Plan, rows: readonly Row[], row: Row, isCur
 }
 
 /** Lists every command of the plan once, as it last ran. Results of commands that no longer exist are dropped. */
-export function formatReport(plan: Plan, rows: readonly Row[], isCurrent: IsCurrent): string {
+export function formatReport(plan: Plan, rows: readonly Row[], isCurrent: IsCurrent, timeOf: TimeOfCommit): string {
   const lastRowOf = lastRowsOf(plan, rows)
   const listed = new Map<string, Step>()
   const summaryOf = (steps: readonly Step[]): string => countsOf(steps.map(lastRowOf), isCurrent)
@@ -93,21 +97,36 @@ export function formatReport(plan: Plan, rows: readonly Row[], isCurrent: IsCurr
     const steps = plan[tier].filter((step) => !listed.has(keyOf(step)))
     for (const step of steps) listed.set(keyOf(step), step)
     if (steps.length === 0) return []
-    const cells = steps.map((step) => cellsOf(step, lastRowOf(step)))
+    const cells = steps.map((step) => cellsOf(step, lastRowOf(step), isCurrent))
     return [`## ${title}`, `${what} ${summaryOf(steps)}`, markdownTable(HEAD, cells)]
   })
+  const suites = [...Map.groupBy(listed.values(), ({ suite }) => suite)].map(([suite, steps]) => [
+    suite,
+    ...suiteCellsOf(steps.map(lastRowOf), timeOf),
+  ])
   const blocks = [
     '# Verification report',
-    `Written by \`npm run verify\`, with seed ${plan.seed}. It lists every command, with the seed and the commit of its last recorded run.`,
+    `Written by \`npm run verify\`, with seed ${plan.seed}. A date is that of the commit on which a command ran.`,
+    markdownTable(SUITES_HEAD, suites),
     summaryOf([...listed.values()]),
     ...sections,
   ]
   return `${blocks.join('\n\n')}\n`
 }
 
-function cellsOf({ suite, command }: Step, row: Row | undefined): string[] {
+function suiteCellsOf(rows: readonly (Row | undefined)[], timeOf: TimeOfCommit): string[] {
+  const passes = rows.flatMap((row) =>
+    row?.result === 'passed' ? [[timeOf(row.commit) ?? '', row.commit] as const] : [],
+  )
+  const [time, commit] = passes.toSorted(([a], [b]) => a.localeCompare(b)).at(-1) ?? ['never', '']
+  const states = rows.map((row) => (row === undefined || row.result === 'not runnable' ? 'never ran' : row.result))
+  return [time.slice(0, 10), commit, tally(states)]
+}
+
+function cellsOf({ suite, command }: Step, row: Row | undefined, isCurrent: IsCurrent): string[] {
   if (row === undefined) return [suite, `\`${command}\``, 'never', '', '', '']
-  return [suite, `\`${row.command}\``, row.commit, row.result, String(row.seconds), withoutFolders(row.note)]
+  const note = row.note.startsWith(FAILED_BEFORE) && !isCurrent(row) ? '' : withoutFolders(row.note)
+  return [suite, `\`${row.command}\``, row.commit, row.result, String(row.seconds), note]
 }
 
 /** The report is published, and a path means nothing on another machine. */
@@ -120,8 +139,12 @@ function countsOf(rows: readonly (Row | undefined)[], isCurrent: IsCurrent): str
     if (row === undefined || row.result === 'not runnable') return 'never ran'
     return isCurrent(row) ? `${row.result} on the sources of commit ${commit}` : `last ${row.result} on other sources`
   })
+  return `Of ${rows.length} commands, ${tally(states)}.`
+}
+
+function tally(states: readonly string[]): string {
   const counts = [...Map.groupBy(states, (state) => state)].toSorted(([, a], [, b]) => b.length - a.length)
-  return `Of ${rows.length} commands, ${counts.map(([state, { length }]) => `${length} ${state}`).join(', ')}.`
+  return counts.map(([state, { length }]) => `${length} ${state}`).join(', ')
 }
 
 export function parseReport(text: string): Row[] {

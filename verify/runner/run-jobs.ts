@@ -29,7 +29,7 @@ export const stepOf = ({ part, command }: Job): Step => ({ suite: part.name, com
 
 export function planOf(parts: readonly Part[], seed: number): Plan {
   const stepsOf = (tier: Tier): Step[] => parts.flatMap((part) => jobsOf(part, tier, seed)).map(stepOf)
-  return { seed, gate: stepsOf('gate'), rotation: stepsOf('rotation'), soak: stepsOf('soak') }
+  return { seed, gate: stepsOf('gate'), release: stepsOf('release'), rotation: stepsOf('rotation') }
 }
 
 const titleOf = ({ part, command }: Job): string => `${part.name}: ${textOf(command)}`

@@ -7,7 +7,7 @@ import { PassThrough } from 'node:stream'
 import { test, type TestContext } from 'node:test'
 import { Checkout, seedOfCommit, seedOfDay } from './checkout.ts'
 import { type Command, type Job, jobsOf, type Part, slot } from './part.ts'
-import { problemsOfChangelog, problemsOfReport } from './release-check.ts'
+import { frozenCommitOf, notesOfReport, problemsOfChangelog, problemsOfReport } from './release-check.ts'
 import { ReportFile } from './report-file.ts'
 import type { Plan, Result, Step } from './report.ts'
 import { runCommand } from './run-command.ts'
@@ -15,10 +15,10 @@ import { runOverlapped, summarize } from './run-jobs.ts'
 
 const FIRST = { suite: 'storage', command: 'fuzz | tee' }
 const SECOND = { suite: 'image', command: 'build' }
-const SOAK = { suite: 'storage', command: 'fuzz for long' }
+const RARE = { suite: 'storage', command: 'fuzz for long' }
 const CHOICE = { suite: 'clients', command: 'other client' }
 const HOUR = { suite: 'failures', command: 'node verify/soak/main.ts --seed 7' }
-const PLAN = { seed: 7, gate: [FIRST, SECOND], rotation: [SECOND, CHOICE], soak: [SOAK, SECOND, HOUR] }
+const PLAN = { seed: 7, gate: [FIRST, SECOND], release: [FIRST, SECOND, HOUR], rotation: [SECOND, CHOICE, RARE] }
 
 function checkout(t: TestContext) {
   const root = mkdtempSync(path.join(tmpdir(), 'chronik-verify-'))
@@ -104,7 +104,7 @@ test('the report lists each command of every tier once, and its summary counts a
   record(SECOND, 'passed')
   assert.match(text(), /Of 5 commands, 3 never ran, 2 passed on the sources of commit \w{8}\.\s+## Gate/)
   assert.match(text(), /## Gate\s+.* Of 2 commands, 2 passed on the sources of commit \w{8}\.\n/)
-  assert.match(text(), /## Rotating choices[^]*`other client` \| never \|[^]*## Soak[^]*`fuzz for long` \| never \|/)
+  assert.match(text(), /## Release[^]*--seed 7` \| never \|[^]*## Rotating choices[^]*`other client` \| never \|/)
   assert.equal(text().match(/`build`/g)?.length, 1)
 })
 
@@ -115,42 +115,82 @@ test('a result survives later commits, their seeds and their choices, also if th
     seed: 1_000_000,
     gate: [search(1_000_000), FIRST],
     rotation: [],
-    soak: [search(1_000_500)],
+    release: [search(1_000_500)],
   })
   const first = sources.head()!
   record(search(1_000_000), 'passed', '', earlier)
   record(FIRST, 'failed', 'lost', earlier)
   write('source', 'two')
   commit()
-  const later = reportOf({ seed: 2_000_000, gate: [search(2_000_000)], rotation: [FIRST], soak: [search(2_000_500)] })
+  const later = reportOf({
+    seed: 2_000_000,
+    gate: [search(2_000_000)],
+    rotation: [FIRST],
+    release: [search(2_000_500)],
+  })
   for (const why of ['needs Debian', 'needs root']) record(FIRST, 'not runnable', why, later)
   assert.ok(text().includes(`\`fuzz --from 1000000 --seeds 500\` | ${first} | passed |`))
   assert.ok(text().includes(`| ${first} | failed | 3 | lost; not runnable on ${sources.head()}: needs root |`))
   assert.ok(text().includes('`fuzz --from 2000500 --seeds 500` | never |'))
   assert.equal(later.passOf(search(2_000_000)), undefined)
   record(search(2_000_000), 'passed', '', later)
-  assert.match(text(), /Of 3 commands, 1 passed on the sources of .*, 1 last failed on other sources, 1 never ran/)
+  assert.match(text(), /Of 3 commands, 1 passed on the sources of .*, 1 never ran, 1 last failed on other sources/)
 })
 
-test('a release needs the gate and the hour of soak on its sources, and each choice since the last release', (t) => {
+test('the report says when each suite last passed', (t) => {
+  const { sources, record, text } = checkout(t)
+  record(FIRST, 'passed')
+  record(SECOND, 'failed')
+  const commit = sources.head()!
+  assert.ok(
+    text().includes(`| storage | ${sources.timeOf(commit)!.slice(0, 10)} | ${commit} | 1 passed, 1 never ran |`),
+  )
+  assert.match(text(), /\| storage \| 2\d{3}-\d\d-\d\d \|[^]*\| image \| never \| +\| 1 failed \|/)
+})
+
+test('a release needs its own commands on its sources, refuses a failed choice, and only lists a stale one', (t) => {
   const { root, report, record, write, commit } = checkout(t)
-  const missing = () => problemsOfReport(report, PLAN).flatMap((problem) => problem.match(/(?<=^ {4}\w+: ).*/gm) ?? [])
+  const commandsIn = (messages: string[]) => messages.flatMap((message) => message.match(/(?<=^ {4}\w+: ).*/gm) ?? [])
+  const refused = () => commandsIn(problemsOfReport(report, PLAN))
+  const stale = () => commandsIn(notesOfReport(report, PLAN))
   record(CHOICE, 'passed')
   write('source', 'two')
   commit()
-  assert.ok(missing().includes(CHOICE.command), 'a pass on the released commit does not count')
+  assert.deepEqual(stale(), [CHOICE.command, RARE.command], 'a pass on the released commit is stale')
   for (const step of [CHOICE, FIRST, SECOND, HOUR]) record(step, 'passed')
   mkdirSync(path.join(root, 'bench/results'), { recursive: true })
   write('bench/results/figures.json', '{}')
   mkdirSync(path.join(root, 'docs/images'))
   write('docs/images/latency.svg', '<svg/>')
   commit()
-  assert.deepEqual(missing(), [])
+  assert.deepEqual([refused(), stale()], [[], [RARE.command]])
+  assert.match(notesOfReport(report, PLAN).at(-1)!, /^3 of the 3 required commands have passed/)
+  record(RARE, 'failed')
+  assert.deepEqual([refused(), stale()], [[RARE.command], []])
   write('source', 'three')
   commit()
-  assert.deepEqual(missing(), [FIRST.command, SECOND.command, HOUR.command])
-  record(CHOICE, 'failed')
-  assert.ok(missing().includes(CHOICE.command))
+  record(RARE, 'not runnable', 'needs root')
+  assert.deepEqual(refused(), [FIRST.command, SECOND.command, HOUR.command, RARE.command])
+})
+
+test('the commit to tag is the last one with the frozen sources, also after main has gone on', (t) => {
+  const { sources, write, commit, git } = checkout(t)
+  const head = () => git('rev-parse', 'HEAD').toString().trim()
+  const frozen = frozenCommitOf(`## Unreleased\n\nMore.\n\n## 1.2.0\n\nCommit ${sources.head()}.\n`, '1.2.0')!
+  for (const page of ['CHANGELOG.md', 'README.md']) {
+    write(page, 'A description.')
+    commit()
+  }
+  const described = head()
+  assert.equal(sources.lastWithSourcesOf(frozen), described)
+  for (const file of ['source', 'README.md', 'other']) {
+    write(file, 'later')
+    commit()
+  }
+  assert.equal(sources.lastWithSourcesOf(frozen), described)
+  const later = head()
+  git('checkout', '-q', described)
+  assert.equal(sources.lastWithSourcesOf(later), undefined)
 })
 
 test('a release refuses the results of a commit that a clone of the tag would not have', (t) => {
@@ -160,7 +200,7 @@ test('a release refuses the results of a commit that a clone of the tag would no
   for (const step of [CHOICE, FIRST, SECOND, HOUR]) record(step, 'passed')
   assert.deepEqual(problemsOfReport(report, PLAN), [])
   git('commit', '--amend', '-qm', 'reworded')
-  assert.equal(problemsOfReport(report, PLAN).length, 3)
+  assert.match(problemsOfReport(report, PLAN).join(), /no pass on these sources.*(\n {4}.*){3}$/)
 })
 
 test("the changelog of a release begins with its version, and names a commit with the release's sources", (t) => {
@@ -202,16 +242,16 @@ test('the exit code decides the result, and the last line is the reason', async 
   ])
 })
 
-const PART: Part = { name: 'part', what: '', gate: [slot(5, ['a'], ['b'], ['c'])], soak: [], sample: [] }
+const PART: Part = { name: 'part', what: '', gate: [slot(5, ['a'], ['b'], ['c'])], sample: [] }
 
 test('consecutive seeds take each choice of a slot in turn', () => {
   const chosen = [30, 31, 32, 33].map((seed) => jobsOf(PART, 'gate', seed)[0]?.command[0])
   assert.deepEqual(chosen, ['a', 'b', 'c', 'a'])
 })
 
-test('the rotation has each choice once, and what only a release needs', () => {
+test('the rotation has each choice once, and what the gate has no room for', () => {
   const gate = [slot(5, ['a'], ['b'], ['a'], ['c']), slot(5, ['always'])]
-  const jobs = jobsOf({ ...PART, gate, beforeRelease: [['d']] }, 'rotation', 1)
+  const jobs = jobsOf({ ...PART, gate, rotation: [['d']] }, 'rotation', 1)
   assert.deepEqual(
     jobs.map(({ command }) => command[0]),
     ['a', 'b', 'c', 'd'],
