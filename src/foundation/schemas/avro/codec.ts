@@ -4,6 +4,7 @@
 import { BinaryReader, BinaryWriter } from '@bufbuild/protobuf/wire'
 import type { RecordCodec } from '../records/codec.ts'
 import type { SchemaWithReferences } from '../schema.ts'
+import { avroChecker } from './check.ts'
 import { AvroDecoder } from './decode.ts'
 import { encodeAvro } from './encode.ts'
 import { avroJsonKinds, UnwrappedUnionBranches } from './json-kinds.ts'
@@ -29,6 +30,8 @@ export function avroCodec(source: SchemaWithReferences): RecordCodec {
       const bytes = encodeAvro(root, value, bare, warn)
       return isRaw ? bytes.subarray(bytes.length - new BinaryReader(bytes).sint32()) : bytes
     },
+    check: isRaw ? () => undefined : avroChecker(root),
+    whyUncheckable: () => undefined,
     fieldKinds: (name) => fields.get(name)?.flatMap(({ type }) => avroJsonKinds(type)),
   }
 }

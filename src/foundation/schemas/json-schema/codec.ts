@@ -1,32 +1,54 @@
-// JSON Schema records. The payload is JSON text, so the schema matters only for encoding, where Ajv compiles it and
-// validates the record.
+// JSON Schema records. The payload is JSON text, so the schema matters only for checking and encoding.
 
-import type { AnySchema, ValidateFunction } from 'ajv'
+import { isUtf8 } from 'node:buffer'
 import { InvalidSchemaError } from '../errors.ts'
-import { type ExactJson, ExactJsonObject, printExactJson } from '../exact-json.ts'
-import { type JsonKind, jsonKindOf, parseRecordJson, type RecordCodec, InvalidRecordError } from '../records/codec.ts'
-import type { SchemaWithReferences } from '../schema.ts'
+import { printExactJson } from '../exact-json.ts'
+import {
+  InvalidRecordError,
+  type JsonKind,
+  jsonKindOf,
+  parseRecordJson,
+  type RecordCodec,
+  type RecordProblem,
+  recordProblem,
+} from '../records/codec.ts'
+import type { ReferencedSchema, SchemaWithReferences } from '../schema.ts'
 import { createAjv } from './ajv.ts'
-import { draftOf } from './drafts.ts'
-import { readArrayKeyword, readObjectKeyword, parseJsonPointer } from './keywords.ts'
+import { readArrayKeyword, readObjectKeyword } from './keywords.ts'
 import { alternativesOf, loadJsonSchema } from './load.ts'
+import { compileValidator, type JsonValidator } from './validator.ts'
+import { parseJsonValue } from './values.ts'
 
 const KINDS: readonly JsonKind[] = ['null', 'boolean', 'number', 'string', 'array', 'object']
 
 export function jsonSchemaCodec(source: SchemaWithReferences): RecordCodec {
   const graph = loadJsonSchema(source, true)
   const objects = alternativesOf(graph, [graph.root])
-  let validate: ValidateFunction | undefined
+  let compiled: JsonValidator | InvalidSchemaError | undefined
+  const validator = (): JsonValidator | InvalidSchemaError => (compiled ??= compile(source))
+  const checkText = (text: string): RecordProblem | undefined => {
+    const validate = validator()
+    if (validate instanceof InvalidSchemaError) throw validate
+    try {
+      const failed = validate(parseJsonValue(text))
+      return failed && recordProblem(failed.reason, failed.path)
+    } catch (error) {
+      if (!(error instanceof InvalidRecordError)) throw error
+      return recordProblem(error.message)
+    }
+  }
   return {
-    decode: (payload) => ({ json: printExactJson(parseRecordJson(Buffer.from(payload).toString())) }),
+    decode: (payload) => ({ json: printExactJson(parseRecordJson(textOf(payload))) }),
     encode(value) {
-      validate ??= compile(source, graph.root)
       const text = printExactJson(value)
-      if (passes(validate, text)) return Buffer.from(text)
-      const error = validate.errors?.at(-1)
-      const extra: unknown = error?.params['additionalProperty'] ?? error?.params['unevaluatedProperty']
-      const path = [...parseJsonPointer(error?.instancePath ?? ''), ...(typeof extra === 'string' ? [extra] : [])]
-      throw new InvalidRecordError(error?.message ?? 'does not match the schema', path.join('.'))
+      const problem = checkText(text)
+      if (problem !== undefined) throw new InvalidRecordError(problem.reason, problem.path)
+      return Buffer.from(text)
+    },
+    check: (payload) => (isUtf8(payload) ? checkText(textOf(payload)) : recordProblem('invalid JSON: not UTF-8')),
+    whyUncheckable() {
+      const validate = validator()
+      return validate instanceof InvalidSchemaError ? validate.message : undefined
     },
     fieldKinds(name) {
       const declared = objects.map((schema) => readObjectKeyword(schema, 'properties').get(name) ?? true)
@@ -39,31 +61,25 @@ export function jsonSchemaCodec(source: SchemaWithReferences): RecordCodec {
   }
 }
 
-function compile({ text, references }: SchemaWithReferences, root: ExactJson): ValidateFunction {
-  // Strip `$async`, which would make Ajv return a promise.
-  const plain = (json: string): AnySchema =>
-    JSON.parse(json, (key, value: unknown) => (key === '$async' && value === true ? undefined : value)) as AnySchema
-  const id = root instanceof ExactJsonObject ? (root.get('$id') ?? root.get('id')) : undefined
-  const ajv = createAjv(draftOf(root))
+function textOf(payload: Uint8Array): string {
+  return Buffer.from(payload.buffer, payload.byteOffset, payload.length).toString()
+}
+
+function compile(source: SchemaWithReferences): JsonValidator | InvalidSchemaError {
   try {
-    for (const reference of references) {
-      const uri = typeof id === 'string' ? ajv.opts.uriResolver.resolve(id, reference.name) : reference.name
-      ajv.addSchema(plain(reference.text), uri)
-    }
-    return ajv.compile(plain(text))
+    const references = [...source.references, ...metaSchemasUsedBy(source)]
+    return compileValidator(loadJsonSchema({ ...source, references }, true, 'of the root'))
   } catch (error) {
-    if (!(error instanceof Error)) throw error
-    throw new InvalidSchemaError(`records cannot be validated against this schema: ${error.message}`)
+    if (!(error instanceof InvalidSchemaError)) throw error
+    return new InvalidSchemaError(`records cannot be validated against this schema: ${error.message}`)
   }
 }
 
-function passes(validate: ValidateFunction, text: string): boolean {
-  try {
-    return validate(JSON.parse(text))
-  } catch (error) {
-    // Two errors from Ajv are caused by user input: a RangeError if a schema refers directly to itself, and a TypeError
-    // if the record has a member named `valueOf`.
-    if (!(error instanceof RangeError || error instanceof TypeError)) throw error
-    throw new InvalidRecordError(`the record cannot be validated: ${error.message}`)
-  }
+/** A schema may refer to the drafts' meta-schemas without listing them as references. Ajv has copies of them. */
+function metaSchemasUsedBy({ text, references }: SchemaWithReferences): ReferencedSchema[] {
+  const texts = [text, ...references.map((reference) => reference.text)]
+  if (!texts.some((each) => /"\$ref"\s*:\s*"https?:\/\/json-schema\.org\//.test(each))) return []
+  return ([4, 7, 2019, 2020] as const).flatMap((draft) =>
+    Object.entries(createAjv(draft).schemas).map(([name, meta]) => ({ name, text: JSON.stringify(meta?.schema) })),
+  )
 }

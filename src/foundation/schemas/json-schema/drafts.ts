@@ -26,3 +26,29 @@ export function draftOf(root: ExactJson): JsonSchemaDraft {
 export function metaSchemaUri(draft: JsonSchemaDraft): string {
   return META_SCHEMAS[draft]
 }
+
+/** The first and last draft of each keyword that affects validation. */
+const KEYWORD_DRAFTS: ReadonlyMap<string, readonly [JsonSchemaDraft, JsonSchemaDraft]> = new Map(
+  (
+    [
+      [
+        4,
+        2020,
+        '$ref type enum multipleOf maximum exclusiveMaximum minimum exclusiveMinimum maxLength minLength pattern',
+      ],
+      [4, 2020, 'items additionalItems maxItems minItems uniqueItems maxProperties minProperties required'],
+      [4, 2020, 'properties patternProperties additionalProperties allOf anyOf oneOf not'],
+      [4, 7, 'dependencies'],
+      [6, 2020, 'const contains propertyNames'],
+      [7, 2020, 'if then else'],
+      [2019, 2020, 'dependentRequired dependentSchemas maxContains minContains unevaluatedItems unevaluatedProperties'],
+      [2019, 2019, '$recursiveRef'],
+      [2020, 2020, '$dynamicRef prefixItems'],
+    ] as const
+  ).flatMap(([first, last, keywords]) => keywords.split(' ').map((keyword) => [keyword, [first, last]] as const)),
+)
+
+export function isKeywordOfDraft(keyword: string, draft: JsonSchemaDraft): boolean {
+  const drafts = KEYWORD_DRAFTS.get(keyword)
+  return drafts !== undefined && draft >= drafts[0] && draft <= drafts[1]
+}

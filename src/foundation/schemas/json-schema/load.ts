@@ -15,30 +15,68 @@ export interface ResolvedRef {
 export interface JsonSchemaGraph {
   readonly root: ExactJson
   readonly refs: ReadonlyMap<ExactJsonObject, ResolvedRef>
+  /** Has every schema object, including those of the references. */
+  readonly places: ReadonlyMap<ExactJsonObject, SchemaPlace>
+  /** Returns what a reference within `from` leads to, or undefined if it cannot be resolved. */
+  resolve(ref: string, from: ExactJsonObject): ExactJson | undefined
 }
+
+/** What `$schema` says about a schema and its subschemas. */
+interface Dialect {
+  readonly draft: JsonSchemaDraft
+  readonly isDraftDeclared: boolean
+  /** False under a meta-schema whose `$vocabulary` leaves out validation. */
+  readonly hasAssertions: boolean
+}
+
+export interface SchemaPlace extends Dialect {
+  /** The URI of the enclosing schema resource. */
+  readonly base: string
+}
+
+const DEFAULT_DIALECT: Dialect = { draft: draftOf(true), isDraftDeclared: false, hasAssertions: true }
 
 /** The base URI of a schema without `$id`. */
 const ROOT_URI = 'schema:///'
 const URI_LENGTH_MAX = 2048
 
-interface Place {
-  readonly base: string
-  readonly draft: JsonSchemaDraft
+interface Place extends SchemaPlace {
+  /** Up to draft 7, an id beside a `$ref` does not change the base of that `$ref`, which is then this one. */
+  readonly refBase?: string | undefined
   readonly text: string
   /** The name of the referenced schema that contains this place. Undefined in the root schema. */
   readonly reference: string | undefined
 }
 
-/** With `lenient`, an unresolvable `$ref` accepts every value instead of throwing. */
-export function loadJsonSchema(source: SchemaWithReferences, lenient: boolean): JsonSchemaGraph {
-  const resolver = new RefResolver()
+/**
+ * With `lenient`, an unresolvable `$ref` accepts every value instead of throwing. `referenceDraft` is the draft of a
+ * referenced schema that has no `$schema`.
+ */
+export function loadJsonSchema(
+  source: SchemaWithReferences,
+  lenient: boolean,
+  referenceDraft: 'default' | 'of the root' = 'default',
+): JsonSchemaGraph {
   const root = parseDocument(source.text)
-  const base = resolver.add(root, ROOT_URI, { text: source.text, reference: undefined })
-  for (const { name, text } of source.references) {
-    const document = withReferenceNameInErrors(name, () => parseDocument(text))
-    resolver.add(document, resolveUri(name, base), { text, reference: name })
+  const references = source.references.map(({ name, text }) => ({
+    name,
+    text,
+    document: withReferenceNameInErrors(name, () => parseDocument(text)),
+  }))
+  const resolver = new RefResolver(new Map(references.map(({ name, document }) => [name, document])))
+  const top = resolver.add(root, { ...DEFAULT_DIALECT, base: ROOT_URI, text: source.text, reference: undefined })
+  const { draft, isDraftDeclared } = referenceDraft === 'default' ? DEFAULT_DIALECT : top
+  for (const { name, text, document } of references) {
+    const base = resolveUri(name, top.base)
+    resolver.add(document, { draft, isDraftDeclared, hasAssertions: true, base, text, reference: name })
   }
-  return { root, refs: resolver.resolveAll(lenient) }
+  const { places } = resolver
+  return {
+    root,
+    refs: resolver.resolveAll(lenient),
+    places,
+    resolve: (ref, from) => resolver.resolve(ref, places.get(from)!),
+  }
 }
 
 function parseDocument(text: string): ExactJson {
@@ -58,24 +96,48 @@ function resolveUri(uri: string, base: string): string {
 class RefResolver {
   /** Maps a URI to its document or to the subschema with that id. Anchors are keyed as `uri#anchor`. */
   readonly #byUri = new Map<string, ExactJson>()
-  readonly #byReferenceName = new Map<string, ExactJson>()
-  readonly #places = new Map<ExactJsonObject, Place>()
+  readonly #byReferenceName: ReadonlyMap<string, ExactJson>
+  readonly places = new Map<ExactJsonObject, Place>()
 
-  /** Indexes a document and its subschemas, and returns the document's base URI. */
-  add(root: ExactJson, uri: string, origin: Pick<Place, 'text' | 'reference'>): string {
-    this.#name(uri, root)
-    if (origin.reference !== undefined) this.#byReferenceName.set(origin.reference, root)
-    this.#index(root, { ...origin, base: uri, draft: draftOf(root) })
-    return this.#placeOf(root)?.base ?? uri
+  constructor(byReferenceName: ReadonlyMap<string, ExactJson>) {
+    this.#byReferenceName = byReferenceName
+  }
+
+  /** Indexes a document and its subschemas, and returns the document's place. */
+  add(root: ExactJson, origin: Place): Place {
+    this.#name(origin.base, root)
+    this.#index(root, { ...origin, ...this.#dialectOf(root) }, true)
+    return this.#placeOf(root) ?? origin
+  }
+
+  resolve(ref: string, from: Place): ExactJson | undefined {
+    const outside =
+      from.refBase === undefined || ref.startsWith('#') ? undefined : this.#target(ref, { ...from, base: from.refBase })
+    return outside ?? this.#target(ref, from)
+  }
+
+  /** `$schema` names a draft, or a meta-schema among the references. */
+  #dialectOf(schema: ExactJson): Dialect | undefined {
+    const uri = jsonChild(schema, '$schema')
+    if (typeof uri !== 'string') return undefined
+    const draft = draftOfUri(uri)
+    if (draft !== undefined) return { draft, isDraftDeclared: true, hasAssertions: true }
+    const meta = this.#byReferenceName.get(uri)
+    if (meta === undefined) return undefined
+    const vocabularies = jsonChild(meta, '$vocabulary')
+    const hasAssertions =
+      !(vocabularies instanceof ExactJsonObject) ||
+      [...vocabularies.keys()].some((each) => each.endsWith('/validation'))
+    return { draft: draftOf(meta), isDraftDeclared: true, hasAssertions }
   }
 
   resolveAll(lenient: boolean): Map<ExactJsonObject, ResolvedRef> {
     const refs = new Map<ExactJsonObject, ResolvedRef>()
-    for (const [schema, place] of this.#places) {
+    for (const [schema, place] of this.places) {
       const targets = REF_KEYWORDS.flatMap((keyword) => {
         const ref = schema.get(keyword)
         if (typeof ref !== 'string') return []
-        const target = this.#target(ref, place)
+        const target = this.resolve(ref, place)
         if (target !== undefined || lenient || place.reference !== undefined) return [target ?? true]
         throw new InvalidSchemaError(
           `${keyword} ${quoteExcerpt(ref)} is neither in the schema nor among its references; nothing is fetched`,
@@ -87,11 +149,15 @@ class RefResolver {
     return refs
   }
 
-  #index(schema: ExactJson, outer: Place): void {
-    if (!(schema instanceof ExactJsonObject) || this.#places.has(schema)) return
+  #index(schema: ExactJson, outer: Place, isRoot = false): void {
+    if (!(schema instanceof ExactJsonObject) || this.places.has(schema)) return
     const id = schema.get(outer.draft === 4 ? 'id' : '$id')
-    const place = typeof id === 'string' ? { ...outer, base: resolveUri(id, outer.base) } : outer
-    this.#places.set(schema, place)
+    const place =
+      typeof id === 'string'
+        ? { ...outer, ...this.#dialectOf(schema), base: resolveUri(id, outer.base), refBase: undefined }
+        : outer
+    const ignoresId = place !== outer && !isRoot && place.draft <= 7 && schema.has('$ref')
+    this.places.set(schema, ignoresId ? { ...place, refBase: outer.base } : place)
     if (place !== outer) this.#name(place.base, schema)
     const idAnchor = typeof id === 'string' ? id.split('#')[1] : undefined
     for (const anchor of [idAnchor, schema.get('$anchor'), schema.get('$dynamicAnchor')]) {
@@ -105,7 +171,7 @@ class RefResolver {
   }
 
   #placeOf(schema: ExactJson | undefined): Place | undefined {
-    return schema instanceof ExactJsonObject ? this.#places.get(schema) : undefined
+    return schema instanceof ExactJsonObject ? this.places.get(schema) : undefined
   }
 
   #target(ref: string, from: Place): ExactJson | undefined {
@@ -122,7 +188,7 @@ class RefResolver {
     if (!(target instanceof ExactJsonObject)) return typeof target === 'boolean' ? target : undefined
     // Index the target now, because it may lie under an unknown keyword that indexing skipped, such as OpenAPI's
     // `components`.
-    this.#index(target, place)
+    this.#index(target, { ...place, refBase: undefined })
     return target
   }
 }

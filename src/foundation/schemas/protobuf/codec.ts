@@ -18,17 +18,19 @@ import {
 import { BinaryWriter } from '@bufbuild/protobuf/wire'
 import { InvalidSchemaError, quoteExcerpt } from '../errors.ts'
 import { type ExactJson, ExactJsonNumber, ExactJsonObject } from '../exact-json.ts'
-import { type JsonKind, type RecordCodec, InvalidRecordError } from '../records/codec.ts'
+import { type JsonKind, type RecordCodec, InvalidRecordError, recordProblem } from '../records/codec.ts'
 import type { RecordSchema } from '../records/record-schema.ts'
+import { ProtobufChecker } from './check.ts'
 import type { ProtoFile } from './file.ts'
 import { loadProtobuf, type ProtoSchema } from './load.ts'
 import { messagesInIndexOrder } from './message-indexes.ts'
-import { messageNamed, readProtobufMessage, RecordMessages } from './record-messages.ts'
+import { messageNamed, readProtobufMessage, RecordMessages, wrapProtobufErrors } from './record-messages.ts'
 
 export function protobufCodec(source: RecordSchema): RecordCodec {
   const schema = loadProtobuf(source, { lenient: true })
   const { registry } = schema
   const messages = new RecordMessages(schema, source.unframed)
+  const checker = new ProtobufChecker(registry)
   return {
     decode: (payload) =>
       wrapProtobufErrors(() => {
@@ -47,6 +49,17 @@ export function protobufCodec(source: RecordSchema): RecordCodec {
       const bytes = wrapProtobufErrors(() => toBinary(type, fromJson(type, forLibrary(value), { registry })))
       return writer.raw(bytes).finish()
     },
+    check(payload) {
+      try {
+        const { type, other, bodyStart } = messages.candidatesOf(payload)
+        const problem = checker.check(type, payload, bodyStart)
+        return problem && other && checker.check(other, payload, bodyStart) === undefined ? undefined : problem
+      } catch (error) {
+        if (!(error instanceof InvalidRecordError)) throw error
+        return recordProblem(error.message)
+      }
+    },
+    whyUncheckable: () => undefined,
     fieldKinds(column, name) {
       const field = messageNamed(schema, name).fields.find((each) => each.name === column || each.jsonName === column)
       return field && kindsOf(field)
@@ -101,14 +114,4 @@ function forLibrary(value: ExactJson): JsonValue {
   if (!(value instanceof ExactJsonNumber)) return value
   const number = Number(value.text)
   return /^-?\d+$/.test(value.text) && !Number.isSafeInteger(number) ? value.text : number
-}
-
-/** Runs `work` and converts the Protobuf library's errors, which are plain Errors, to InvalidRecordError. */
-export function wrapProtobufErrors<T>(work: () => T): T {
-  try {
-    return work()
-  } catch (error) {
-    if (!(error instanceof Error)) throw error
-    throw new InvalidRecordError(error.message)
-  }
 }

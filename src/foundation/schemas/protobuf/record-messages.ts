@@ -7,8 +7,9 @@ import { type DescMessage, fromBinary, type Message } from '@bufbuild/protobuf'
 import { BinaryReader } from '@bufbuild/protobuf/wire'
 import type { DescriptorProto } from '@bufbuild/protobuf/wkt'
 import { InvalidSchemaError, quoteExcerpt } from '../errors.ts'
-import { InvalidRecordError, RECORD_DEPTH_MAX } from '../records/codec.ts'
+import { InvalidRecordError } from '../records/codec.ts'
 import type { RecordSchema } from '../records/record-schema.ts'
+import { PROTO_DEPTH_MAX } from './cursor.ts'
 import { packageScopeName } from './file.ts'
 import type { ProtoSchema } from './load.ts'
 import { messagesInIndexOrder, placeholderMessagesOf } from './message-indexes.ts'
@@ -22,7 +23,7 @@ export interface RecordMessage {
 }
 
 export const readProtobufMessage = (type: DescMessage, body: Uint8Array): Message =>
-  fromBinary(type, body, { recursionLimit: RECORD_DEPTH_MAX })
+  fromBinary(type, body, { recursionLimit: PROTO_DEPTH_MAX + 1 })
 
 export class RecordMessages {
   readonly #schema: ProtoSchema
@@ -42,9 +43,7 @@ export class RecordMessages {
    * chosen. If both or neither match, the result includes a warning. Throws InvalidRecordError.
    */
   of(payload: Uint8Array): RecordMessage {
-    if (this.#unframed !== undefined) return this.#unframed
-    const { indexes, bodyStart } = payload[0] === 0 ? FIRST_MESSAGE : readIndexes(payload)
-    const [type, other] = this.#candidates.get(indexes) ?? this.#resolve(indexes)
+    const { type, other, bodyStart } = this.candidatesOf(payload)
     if (other === undefined) return { type, bodyStart }
     const body = payload.subarray(bodyStart)
     const fits = declaresAllFields(type, body)
@@ -53,6 +52,14 @@ export class RecordMessages {
       `decoded as ${type.typeName}, but it is ${other.typeName} if its producer counts maps and groups in ` +
       'message indexes, as protoc does; see "Message indexes" in docs/reference/schema-compatibility.md'
     return { type, bodyStart, warning }
+  }
+
+  /** Returns the type that the indexes select, and `other` if they are ambiguous. Throws InvalidRecordError. */
+  candidatesOf(payload: Uint8Array): RecordMessage & { readonly other?: DescMessage | undefined } {
+    if (this.#unframed !== undefined) return this.#unframed
+    const { indexes, bodyStart } = payload[0] === 0 ? FIRST_MESSAGE : readIndexes(payload)
+    const [type, other] = this.#candidates.get(indexes) ?? this.#resolve(indexes)
+    return { type, other, bodyStart }
   }
 
   #resolve(dotted: string): readonly [DescMessage, DescMessage | undefined] {
@@ -76,7 +83,7 @@ function readIndexes(payload: Uint8Array): { readonly indexes: string; readonly 
   const reader = new BinaryReader(payload)
   try {
     const count = reader.sint32()
-    if (count < 0 || count > RECORD_DEPTH_MAX) throw new InvalidRecordError('invalid message indexes')
+    if (count < 0 || count > PROTO_DEPTH_MAX) throw new InvalidRecordError('invalid message indexes')
     const indexes = count === 0 ? [0] : Array.from({ length: count }, () => reader.sint32())
     return { indexes: indexes.join('.'), bodyStart: reader.pos }
   } catch (error) {
@@ -146,4 +153,14 @@ function resolveMessageIndexes(
     siblings = message.nestedType
   }
   return registry.getMessage(name.slice(1))
+}
+
+/** Runs `work` and converts the Protobuf library's errors, which are plain Errors, to InvalidRecordError. */
+export function wrapProtobufErrors<T>(work: () => T): T {
+  try {
+    return work()
+  } catch (error) {
+    if (!(error instanceof Error)) throw error
+    throw new InvalidRecordError(error.message)
+  }
 }

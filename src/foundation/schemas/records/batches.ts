@@ -12,6 +12,7 @@ import {
   keepFieldWarning,
   withFieldPath,
 } from './codec.ts'
+import { loadRecordCodec } from './load-codec.ts'
 
 export type RecordCodecResult<T> =
   | { readonly ok: true; readonly value: T; readonly warnings?: ReadonlyMap<string, string> }
@@ -85,21 +86,10 @@ export class RecordCodecRunner {
       this.#codecs.clear()
       this.#characters = 0
     }
-    const codec = await loadCodec(schema)
+    const codec = await loadRecordCodec(schema)
     this.#codecs.set(key, codec)
     this.#characters += key.length
     return codec
-  }
-}
-
-async function loadCodec(schema: SchemaWithReferences): Promise<RecordCodec> {
-  switch (schema.type) {
-    case 'AVRO':
-      return (await import('../avro/codec.ts')).avroCodec(schema)
-    case 'PROTOBUF':
-      return (await import('../protobuf/codec.ts')).protobufCodec(schema)
-    case 'JSON':
-      return (await import('../json-schema/codec.ts')).jsonSchemaCodec(schema)
   }
 }
 

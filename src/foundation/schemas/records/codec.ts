@@ -13,14 +13,37 @@ export interface DecodedRecord {
 }
 
 /**
- * Converts between payloads and JSON. A payload is what follows the schema id (`payloadAfterSchemaId`). The methods
- * throw InvalidRecordError.
+ * Converts between payloads and JSON. A payload is what follows the schema id (`payloadAfterSchemaId`), or the
+ * whole of a plain JSON record. `decode` and `encode` throw InvalidRecordError.
  */
 export interface RecordCodec {
   decode(payload: Uint8Array): DecodedRecord
   encode(value: ExactJson, message: string | undefined, warn?: OnFieldWarning): Uint8Array
+  /**
+   * Returns undefined for a valid payload, without building output. Throws InvalidSchemaError if `whyUncheckable` gives
+   * a reason. A schema's patterns can take any time, so call it only in a worker.
+   */
+  check(payload: Uint8Array): RecordProblem | undefined
+  /** Returns why no record can be checked or encoded with the schema, such as an invalid pattern, or undefined. */
+  whyUncheckable(): string | undefined
   /** Returns the JSON kinds that a top-level field accepts, or undefined if the schema does not have the field. */
   fieldKinds(name: string, message: string | undefined): readonly JsonKind[] | undefined
+}
+
+/** Why a payload is invalid. It may name members of a JSON object, but never contains a value of the record. */
+export interface RecordProblem {
+  /** The field, such as `lines[2].price`. Empty for the record as a whole. */
+  readonly path: string
+  readonly reason: string
+}
+
+const PROBLEM_CHARACTERS_MAX = 300
+
+/** Shortens both texts, because a record or a schema decides their length. */
+export function recordProblem(reason: string, path = ''): RecordProblem {
+  const shorten = (text: string): string =>
+    (text.length > PROBLEM_CHARACTERS_MAX ? `${text.slice(0, PROBLEM_CHARACTERS_MAX)}…` : text).toWellFormed()
+  return { path: shorten(path.replace(/^\./, '')), reason: shorten(reason) }
 }
 
 /** Called for a value that is valid, but probably not what was meant. */
@@ -46,8 +69,8 @@ export class InvalidRecordError extends Error {
   }
 }
 
-/** The maximum nesting depth of a record. Protobuf's runtimes have the same limit. */
-export const RECORD_DEPTH_MAX = 100
+/** The maximum nesting depth of an Avro or JSON record. Jackson has the same limit. */
+export const RECORD_DEPTH_MAX = 1000
 
 export type JsonKind = 'null' | 'boolean' | 'number' | 'string' | 'array' | 'object'
 

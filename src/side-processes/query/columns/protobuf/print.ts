@@ -4,9 +4,9 @@
 
 import { create, type DescMessage, isMessage, type JsonValue, toBinary, toJson } from '@bufbuild/protobuf'
 import { AnySchema, BytesValueSchema } from '@bufbuild/protobuf/wkt'
-import { protobufJsonOptions, wrapProtobufErrors } from '#foundation/schemas/protobuf/codec.ts'
+import { protobufJsonOptions } from '#foundation/schemas/protobuf/codec.ts'
 import type { ProtoSchema } from '#foundation/schemas/protobuf/load.ts'
-import { readProtobufMessage } from '#foundation/schemas/protobuf/record-messages.ts'
+import { readProtobufMessage, wrapProtobufErrors } from '#foundation/schemas/protobuf/record-messages.ts'
 
 /** The library takes the type from the end of the URL. So with this suffix, it prints the Any as a BytesValue. */
 const OPAQUE_SUFFIX = `/(opaque)/${BytesValueSchema.typeName}`

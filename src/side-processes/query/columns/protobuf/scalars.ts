@@ -9,7 +9,7 @@ import type { ColumnBuffer } from '../buffer.ts'
 import { utf8Text } from '../json/cursor.ts'
 import { codecJsonWriter } from '../json/read.ts'
 import { isIntegerKind } from '../types.ts'
-import { type ProtoCursor, WIRE } from './cursor.ts'
+import { type ProtoCursor, WIRE } from '#foundation/schemas/protobuf/cursor.ts'
 
 /** Consumes one value, and stores it in a row, replacing any earlier value. */
 export type ProtoRead = (cursor: ProtoCursor, row: number) => void

@@ -10,7 +10,7 @@ import { DECIMAL_SIZE_MAX, decimalText, twosComplement } from '#foundation/schem
 import { type ColumnBuffer, MisfitError } from '../buffer.ts'
 import { utf8Text } from '../json/cursor.ts'
 import { codecJsonWriter } from '../json/read.ts'
-import { WIRE } from './cursor.ts'
+import { WIRE } from '#foundation/schemas/protobuf/cursor.ts'
 import {
   CONFLUENT_DECIMAL,
   GOOGLE_DATE,

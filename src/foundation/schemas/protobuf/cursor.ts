@@ -1,8 +1,11 @@
 // Reads the primitives of Protobuf's wire format.
 
-import { InvalidRecordError, RECORD_DEPTH_MAX } from '#foundation/schemas/records/codec.ts'
+import { InvalidRecordError } from '../records/codec.ts'
 
 export const WIRE = { varint: 0, fixed64: 1, sized: 2, groupStart: 3, groupEnd: 4, fixed32: 5 } as const
+
+/** The most messages that may be nested within a record's own. Google's parsers have the same limit. */
+export const PROTO_DEPTH_MAX = 100
 
 const TWO_TO_32 = 2 ** 32
 /** With a high word of less than this magnitude, a 64-bit integer is a safe integer. */
@@ -86,8 +89,9 @@ export class ProtoCursor {
 
   /** Returns a field's number times 8, plus its wire type. */
   tag(): number {
+    const start = this.at
     const tag = this.varint() >>> 0
-    if (this.high !== 0 || tag < 8) throw new InvalidRecordError('invalid field number')
+    if (this.high !== 0 || tag < 8 || this.at - start > 5) throw new InvalidRecordError('invalid field number')
     return tag
   }
 
@@ -145,8 +149,8 @@ export class ProtoCursor {
   }
 
   descend(): void {
-    if (++this.#depth > RECORD_DEPTH_MAX) {
-      throw new InvalidRecordError(`the record is nested more than ${RECORD_DEPTH_MAX} levels deep`)
+    if (++this.#depth > PROTO_DEPTH_MAX) {
+      throw new InvalidRecordError(`the record is nested more than ${PROTO_DEPTH_MAX} levels deep`)
     }
   }
 
