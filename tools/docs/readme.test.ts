@@ -23,7 +23,7 @@ test('the README has at most 800 words', () => {
   assert.ok(words <= 800, `${words} words`)
 })
 
-test("the README's five figures are those of the benchmarks, and the last is their worst", () => {
+test("the README's figures are those of the benchmarks, and the last is their worst", () => {
   const page = readFileSync(path.join(ROOT, 'docs/reference/benchmarks.md'), 'utf8')
   const tablesEndingIn = (title: string): string[] =>
     page.match(new RegExp(`^\\|.*\\| ${title} \\|\n(?:\\|.*\n)+`, 'gm')) ?? []
@@ -31,8 +31,12 @@ test("the README's five figures are those of the benchmarks, and the last is the
     ...tablesEndingIn('Ratio'),
     ...tablesEndingIn('Ratio to Kafka with fsync').map(withoutFsyncColumns),
   ].flatMap(comparisons)
+  for (const [, ours, theirs] of page.matchAll(/\| Chronik \| ([\d.]+) .*\n.*\| default Kafka \| ([\d.]+) /g)) {
+    const ratio = (Number(theirs) / Number(ours)).toFixed(2)
+    all.push({ figures: `${ours} | ${theirs} | ${ratio}`, ratio: Number(ratio) })
+  }
   const shown = comparisons(readme)
-  assert.equal(shown.length, 5)
+  assert.equal(shown.length, 6)
   for (const { figures } of shown) {
     assert.ok(
       all.some((row) => row.figures === figures),
