@@ -49,7 +49,8 @@ export function fixedLimitsTable(): string {
       [
         'Connections to the HTTP port',
         String(HTTP_CONNECTIONS_MAX),
-        'Connections beyond the limit can request only `/livez` and `/readyz`; other requests get status 503 `TOO_MANY_CONNECTIONS`.',
+        'Connections beyond the limit can request only `/livez` and `/readyz`; other requests get status 503 `TOO_MANY_CONNECTIONS`. ' +
+          'Open [tails](tail.md#limits) do not count.',
       ],
       ['The body of an HTTP request', `${HTTP_BODY_BYTES_MAX / 1024} KiB`, 'The request is rejected with status 413.'],
       [

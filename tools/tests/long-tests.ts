@@ -115,6 +115,8 @@ export const LONG_TESTS: readonly string[] = [
   'test/integration/http/queues.test.ts',
   'test/integration/http/record-browsing.test.ts',
   'test/integration/http/schedules.test.ts',
+  'test/integration/http/tail-limits.test.ts',
+  'test/integration/http/tail.test.ts',
   'test/integration/iceberg/hold.test.ts',
   'test/integration/iceberg/writer.test.ts',
   'test/integration/identity/command-line.test.ts',

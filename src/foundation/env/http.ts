@@ -77,6 +77,18 @@ export interface HttpRequest {
    * handler must limit its own time.
    */
   readonly watchExchange?: () => AbortSignal
+  /**
+   * For a response that stays open. The connection no longer counts towards HTTP_CONNECTIONS_MAX, so the caller must
+   * limit the number of its streams. The connection closes after the response.
+   */
+  readonly detach?: () => HttpStream
+}
+
+export interface HttpStream {
+  /** Aborted when the client has disconnected, or the response is sent. */
+  readonly over: AbortSignal
+  /** Closes the connection, and discards what it has not sent. */
+  close(): void
 }
 
 export interface HttpResponse {
@@ -84,9 +96,10 @@ export interface HttpResponse {
   readonly contentType: string
   /**
    * An iterable body is streamed with backpressure, and iteration stops if the client disconnects. If the iterator
-   * throws, the connection is closed so that the client cannot mistake a partial body for a complete one.
+   * throws, the connection is closed so that the client cannot mistake a partial body for a complete one. After a piece
+   * of bytes, the next one is requested only when the OS has taken all of it.
    */
-  readonly body: string | Uint8Array | AsyncIterable<string>
+  readonly body: string | Uint8Array | AsyncIterable<string | Uint8Array>
   readonly headers?: Readonly<Record<string, string>>
   /** The values of the Set-Cookie headers. */
   readonly cookies?: readonly string[]

@@ -49,6 +49,7 @@ import type { ServeCatalog } from './iceberg/catalog-http.ts'
 import { METRICS_PATH } from './metrics-page.ts'
 import { serveRegistryRequest, asRegistryResponse, REGISTRY_BODY_RULES } from './registry-http.ts'
 import { httpsConsoleUrl, type RequestGuardOptions, checkCallbackGuard, checkRequestGuard } from './request-guard.ts'
+import { answerTailRequest, isTailRequest } from './tail/tail-http.ts'
 
 export interface HttpApiOptions {
   readonly readiness: (when?: ReadinessCriteria) => Readiness
@@ -70,6 +71,8 @@ export interface HttpApiOptions {
   readonly fingerprint?: () => string | undefined
   /** The checks of a request's source address, host name and origin, which precede authentication. */
   readonly guard: RequestGuardOptions
+  /** The origins of other sites whose pages may open tails. */
+  readonly tailOrigins?: readonly string[]
   readonly callers: HttpAuthenticator
   /** If true, plain HTTP serves only health checks and directs callers to HTTPS. */
   readonly httpsOnly?: boolean
@@ -88,7 +91,15 @@ export function createHttpApiHandler(api: HttpApiOptions): AnswerHttp {
   let router: Promise<Router> | undefined
   // Load schemas and handlers lazily, to save memory on nodes whose API is never called.
   const load = () => (router ??= loadRouter(api))
+  const answerApi = async (request: HttpRequest): Promise<HttpResponse> => {
+    try {
+      return await answer(request, api, load)
+    } catch (error) {
+      return errorResponse(asApiError(error, request, api))
+    }
+  }
   return async (request) => {
+    if (isTailRequest(request)) return answerTailRequest(request, api.tailOrigins ?? [], answerApi)
     if (isRegistryPath(request.path)) {
       const path = request.path.slice(REGISTRY_PATH.length)
       return answerRegistry({ ...request, path }, api, api.guard)
@@ -96,11 +107,7 @@ export function createHttpApiHandler(api: HttpApiOptions): AnswerHttp {
     if (request.path.startsWith(`${ICEBERG_CATALOG_PATH}/v1/`)) {
       return answerCatalog({ ...request, path: request.path.slice(ICEBERG_CATALOG_PATH.length) }, api)
     }
-    try {
-      return await answer(request, api, load)
-    } catch (error) {
-      return errorResponse(asApiError(error, request, api))
-    }
+    return answerApi(request)
   }
 }
 
@@ -182,6 +189,9 @@ async function answer(request: HttpRequest, api: HttpApiOptions, router: () => P
   const refusal = checkRequestGuard(request, api.guard)
   if (refusal !== undefined) return jsonErrorResponse(refusal.status, refusal.code, refusal.message)
   if (path === IDENTITY_PATH) return identityResponse(request, api)
+  // A starting node may not know a user or an ACL yet, and a tail's client would take that refusal as final.
+  if (isTailRequest(request) && api.fingerprint?.() === undefined)
+    throw new ApiError('NOT_READY', 'the node is starting')
   const staleness = (): Staleness | undefined => stalenessFor(path, api)
   refuseIfStale(staleness())
   const caller = await authenticateCaller(request, api, LOGIN_PATHS.includes(path))

@@ -32,6 +32,9 @@ const TESTED_ELSEWHERE: Readonly<Record<string, Readonly<Record<string, readonly
     'the nodes that found a cluster': ['Nodes that found a cluster'],
     'overlapping DeleteAcls filters': ['ACLs that the filters of one DeleteAcls request match repeatedly'],
   },
+  'test/integration/http/tail-limits.test.ts': {
+    'and EventSource is told to try again': ['chronik.tails.max', 'chronik.tails.per.principal.max'],
+  },
   'test/integration/limits/memory-budget.test.ts': {
     'one request may name every partition': ['array elements'],
     'a repeated name is answered once': ['a response, without records', 'a name that a describing request repeats'],

@@ -172,12 +172,12 @@ export function requireLogin({ holds }: Pick<CallerIdentity, 'holds'>): void {
 }
 
 /** Yields the chunks of a streamed response for as long as the caller stays authenticated and authorized. */
-export async function* streamWhileAuthorized(
-  pieces: AsyncIterable<string>,
+export async function* streamWhileAuthorized<Piece>(
+  pieces: AsyncIterable<Piece>,
   operation: Operation,
   params: Readonly<Record<string, string>>,
   { requester, authorizer, visit, isStale }: Caller,
-): AsyncIterable<string> {
+): AsyncIterable<Piece> {
   const quiet = withoutDenialLogging(authorizer)
   for await (const piece of pieces) {
     if (!visit.holds || isStale?.() === true) return

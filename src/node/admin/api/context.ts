@@ -15,6 +15,7 @@ import type { DataLossAdmin } from '../loss-admin.ts'
 import type { HttpQueues } from '../queues/http-queues.ts'
 import type { ClusterScrub } from '../scrub/cluster-scrub.ts'
 import type { SqlService } from '../sql/sql-service.ts'
+import type { Tails } from '../tail/tails.ts'
 import type { ClusterTraffic } from '../traffic/cluster-traffic.ts'
 import type { TierAdmin } from '#kafka/tiering/tier-admin.ts'
 import type { RegistryService } from '#kafka/schema-registry/registry-service.ts'
@@ -63,6 +64,8 @@ export interface ApiContext {
   readonly scans: Limiter
   /** Lets HTTP callers consume from share groups. Loads its code on first use. */
   readonly queues: () => Promise<Pick<HttpQueues, 'receive' | 'acknowledge' | 'share'>>
+  /** The streams of topics' records. */
+  readonly tails: () => Pick<Tails, 'open'>
   /** Loads the query code on first use. */
   readonly sql: () => Promise<Pick<SqlService, 'run'>>
   /**
@@ -128,6 +131,7 @@ export function startupApiContext(there: Pick<ApiContext, 'losses' | 'timers'>, 
     timers,
     sql: refuse,
     queues: refuse,
+    tails: refuse,
     get admin() {
       return refuse()
     },

@@ -136,18 +136,14 @@ export class CursorCheck {
 
   /** Returns the function that writes the response's cursors. `isAhead` is true if an offset is beyond its log's end. */
   writer(positions: CheckedPositions, isAhead: boolean): (offsets: ReadonlyMap<number, number>) => string {
+    return (offsets) => cursorText(this.#request.topic, offsets, this.stampOf(offsets, positions, isAhead))
+  }
+
+  stampOf(offsets: ReadonlyMap<number, number>, positions: CheckedPositions, isAhead: boolean): CursorStamp {
     const { topic } = this.#request
-    return (offsets) => {
-      const historyOf = (partition: number) => positions.get(clientPartitionKey({ topic, partition }))!.history
-      const histories = new Map(Array.from(offsets.keys(), (partition) => [partition, historyOf(partition)]))
-      return cursorText(topic, offsets, {
-        ...this.#identity,
-        scope: this.#scope(),
-        isAhead,
-        histories,
-        witnessEpoch: this.#witnessEpoch,
-      })
-    }
+    const historyOf = (partition: number) => positions.get(clientPartitionKey({ topic, partition }))!.history
+    const histories = new Map(Array.from(offsets.keys(), (partition) => [partition, historyOf(partition)]))
+    return { ...this.#identity, scope: this.#scope(), isAhead, histories, witnessEpoch: this.#witnessEpoch }
   }
 
   #scope(): CursorScope {

@@ -49,25 +49,56 @@ const STAMP_NUMBER_MIN = 2 ** 40
 export const fingerprintOf = (text: string): number => crc32c(Buffer.from(text)) >>> 0
 
 export function cursorText(topic: string, offsets: ReadonlyMap<number, number>, stamp: CursorStamp): string {
-  const plain = offsetsText(offsets)
-  const histories = Array.from(offsets.keys(), (partition) => stamp.histories.get(partition)!)
-  const detailed = historyBits(histories)
-  const body =
-    bitsOf(VERSION, 2) +
-    bitsOf(SCOPES.indexOf(stamp.scope), 2) +
-    bitsOf(Number(stamp.isAhead), 1) +
-    bitsOf(stamp.cluster, 32) +
-    bitsOf(stamp.topic, 32) +
-    (detailed.length <= DETAILED_BITS_MAX ? detailed : historyBits(currentErasOf(histories))) +
-    witnessBits(stamp.witnessEpoch)
-  const pairs = Math.ceil((CHECKSUM_BITS + body.length) / BITS_PER_PAIR)
-  const padded = body.padEnd(pairs * BITS_PER_PAIR - CHECKSUM_BITS, '0')
-  const bits = checksumOf(topic, plain, padded) + padded
-  const [first, offset] = offsets.entries().next().value!
-  const numbers = Array.from({ length: pairs }, (_, i) =>
-    parseInt(bits.slice(i * BITS_PER_PAIR, (i + 1) * BITS_PER_PAIR), 2),
-  )
-  return [plain, ...[...numbers, offset].map((number) => `${first}:${number}`)].join(',')
+  return new CursorWriter(topic, offsets, stamp).text()
+}
+
+/** Writes the cursors of a reader that moves record by record. It does only once what does not depend on the offsets. */
+export class CursorWriter {
+  readonly #topic: string
+  readonly #indexes = new Map<number, number>()
+  readonly #pairs: string[] = []
+  readonly #body: string
+  /** The body's bits in the pair that begins with the checksum, and the text of the pairs after that. */
+  readonly #head: number
+  readonly #rest: string
+  readonly #first: number
+
+  constructor(topic: string, offsets: ReadonlyMap<number, number>, stamp: CursorStamp) {
+    this.#topic = topic
+    for (const [partition, offset] of offsets)
+      this.#indexes.set(partition, this.#pairs.push(`${partition}:${offset}`) - 1)
+    const histories = Array.from(offsets.keys(), (partition) => stamp.histories.get(partition)!)
+    const detailed = historyBits(histories)
+    const body =
+      bitsOf(VERSION, 2) +
+      bitsOf(SCOPES.indexOf(stamp.scope), 2) +
+      bitsOf(Number(stamp.isAhead), 1) +
+      bitsOf(stamp.cluster, 32) +
+      bitsOf(stamp.topic, 32) +
+      (detailed.length <= DETAILED_BITS_MAX ? detailed : historyBits(currentErasOf(histories))) +
+      witnessBits(stamp.witnessEpoch)
+    const pairs = Math.ceil((CHECKSUM_BITS + body.length) / BITS_PER_PAIR)
+    this.#body = body.padEnd(pairs * BITS_PER_PAIR - CHECKSUM_BITS, '0')
+    this.#first = offsets.keys().next().value!
+    const numberAt = (pair: number): number =>
+      parseInt(
+        this.#body.slice(Math.max(0, pair * BITS_PER_PAIR - CHECKSUM_BITS), (pair + 1) * BITS_PER_PAIR - CHECKSUM_BITS),
+        2,
+      )
+    this.#head = numberAt(0)
+    this.#rest = Array.from({ length: pairs - 1 }, (_, i) => `,${this.#first}:${numberAt(i + 1)}`).join('')
+  }
+
+  /** The cursor must have the partition. */
+  move(partition: number, offset: number): void {
+    this.#pairs[this.#indexes.get(partition)!] = `${partition}:${offset}`
+  }
+
+  text(): string {
+    const plain = this.#pairs.join(',')
+    const checked = checksumOf(this.#topic, plain, this.#body) * 2 ** (BITS_PER_PAIR - CHECKSUM_BITS) + this.#head
+    return `${plain},${this.#first}:${checked}${this.#rest},${this.#pairs[0]}`
+  }
 }
 
 /** `text` must be a list of partition:offset pairs. */
@@ -76,7 +107,7 @@ export function parseCursor(topic: string, text: string): PageCursor {
   const pairs = text.split(',').slice(offsets.size, -1)
   const bits = pairs.map((pair) => bitsOf(Number(pair.split(':')[1]), BITS_PER_PAIR)).join('')
   const body = bits.slice(CHECKSUM_BITS)
-  const isStamped = bits.startsWith(checksumOf(topic, offsetsText(offsets), body))
+  const isStamped = bits.startsWith(bitsOf(checksumOf(topic, offsetsText(offsets), body), CHECKSUM_BITS))
   const stamp = isStamped ? readStamp(new BitReader(body), [...offsets.keys()]) : undefined
   const isLarge = (pair: string): boolean => Number(pair.split(':')[1]) > STAMP_NUMBER_MIN
   return { offsets, stamp, isAltered: stamp === undefined && pairs.length > 0 && text.split(',').some(isLarge) }
@@ -89,8 +120,8 @@ function witnessBits(epoch: number): string {
 }
 
 /** It covers the offsets, so that a stamp does not vouch for a cursor that a program has edited. */
-function checksumOf(topic: string, plain: string, body: string): string {
-  return bitsOf(fingerprintOf(`${topic} ${plain} ${body}`) % 2 ** CHECKSUM_BITS, CHECKSUM_BITS)
+function checksumOf(topic: string, plain: string, body: string): number {
+  return fingerprintOf(`${topic} ${plain} ${body}`) % 2 ** CHECKSUM_BITS
 }
 
 /** The distinct histories, and each partition's index among them. One bit if no partition has lost records. */

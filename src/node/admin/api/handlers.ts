@@ -20,6 +20,7 @@ import { scrubHandlers } from './handlers/scrub.ts'
 import { securityHandlers } from './handlers/security.ts'
 import { sessionHandlers } from './handlers/session.ts'
 import { sqlHandlers } from './handlers/sql.ts'
+import { tailHandlers } from './handlers/tail.ts'
 import { tierHandlers } from './handlers/tiers.ts'
 import { topicHandlers } from './handlers/topics.ts'
 import { trafficHandlers } from './handlers/traffic.ts'
@@ -39,6 +40,7 @@ export const handlers: Handlers<Operations> = {
   ...linkHandlers,
   ...icebergHandlers,
   ...recordHandlers,
+  ...tailHandlers,
   ...produceHandlers,
   ...sqlHandlers,
   ...groupHandlers,

@@ -26,7 +26,7 @@ test('a short response is sent in one piece, and a long one in chunks without lo
   const { body } = await chunkedJsonResponse(200, { rows }, turns)
   assert.ok(typeof body !== 'string' && !(body instanceof Uint8Array))
   const pieces: string[] = []
-  for await (const piece of body) pieces.push(piece)
+  for await (const piece of body) pieces.push(piece as string)
   assert.ok(pieces.length > 10)
   assert.deepEqual(JSON.parse(pieces.join('')), { rows })
 })

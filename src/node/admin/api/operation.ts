@@ -2,6 +2,7 @@
 // OpenAPI description and the console's types are all derived from it.
 
 import type * as z from 'zod/mini'
+import type { HttpRequest } from '#foundation/env/http.ts'
 import type { AuditAction } from '#foundation/security/audit.ts'
 import type {
   AclOperation,
@@ -63,6 +64,8 @@ interface OperationFacts {
   readonly answer?: z.ZodMiniType
   /** The content type of a response that is text instead of JSON. */
   readonly text?: string
+  /** With `text`: the handler returns a stream of bytes, which several responses may share. */
+  readonly streamsBytes?: true
   readonly headers?: Readonly<Record<string, string>>
   /** Defaults to 200. */
   readonly status?: 201 | 204
@@ -140,6 +143,8 @@ export type ParamsOf<Path extends string> = Path extends `${string}{${infer Name
   : unknown
 
 export interface OperationInput<O extends Operation> {
+  /** Absent only in tests. */
+  readonly request?: Pick<HttpRequest, 'headers' | 'detach'>
   readonly params: ParamsOf<O['path']>
   readonly query: ValueOf<O['query']>
   readonly body: ValueOf<O['body']>
@@ -164,7 +169,9 @@ type ValueOf<Schema> = Schema extends z.ZodMiniType ? z.output<Schema> : undefin
 export type OperationResponse<O extends Operation> = O extends { answer: infer Schema extends z.ZodMiniType }
   ? DeepReadonly<z.output<Schema>>
   : O extends { text: string }
-    ? string | AsyncIterable<string>
+    ? O extends { streamsBytes: true }
+      ? AsyncIterable<Uint8Array>
+      : string | AsyncIterable<string>
     : O extends { warnsInHeader: true }
       ? readonly string[]
       : void

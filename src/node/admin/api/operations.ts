@@ -21,6 +21,7 @@ import { scrubOperations } from './operations/scrub.ts'
 import { securityOperations } from './operations/security.ts'
 import { sessionOperations } from './operations/session.ts'
 import { sqlOperations } from './operations/sql.ts'
+import { tailOperations } from './operations/tail.ts'
 import { topicOperations } from './operations/topics.ts'
 import { tierOperations } from './operations/tiers.ts'
 import { trafficOperations } from './operations/traffic.ts'
@@ -37,6 +38,7 @@ export const operations = {
   ...linkOperations,
   ...icebergOperations,
   ...recordOperations,
+  ...tailOperations,
   ...produceOperations,
   ...sqlOperations,
   ...groupOperations,

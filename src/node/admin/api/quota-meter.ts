@@ -145,7 +145,7 @@ export class QuotaMeter {
     return response
   }
 
-  async *#paced(pieces: AsyncIterable<string>): AsyncIterable<string> {
+  async *#paced(pieces: AsyncIterable<string | Uint8Array>): AsyncIterable<string | Uint8Array> {
     for await (const piece of pieces) {
       const debt = this.#debt(['request_percentage'])
       if (debt !== undefined) await this.#waitFor(debt)
@@ -173,6 +173,7 @@ export class QuotaMeter {
 
   /** Returns the exceeded quota with the longest throttle time, if any. */
   #debt(names: readonly ClientQuotaName[] = QUOTAS_OF[this.#kind]): Debt | undefined {
+    if (this.#node?.quotas.hasQuotas !== true) return undefined
     return names
       .flatMap((name) => this.#usage(name) ?? [])
       .map((usage) => ({ usage, waitMs: usage.waitMs(this.#nowMs()) }))

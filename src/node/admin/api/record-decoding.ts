@@ -33,6 +33,30 @@ type DecodedFields = Pick<RecordJson, 'keyDecoded' | 'valueDecoded'>
 const LOOKUP_MS_MAX = 2000
 const OVER_LIMIT = 'the response reached its limit on decoding; ask for fewer records'
 
+interface DecodingQuery extends UnframedRequest {
+  readonly decode?: 'true' | 'false' | undefined
+  readonly keyFormat?: KeyValueFormats['key']
+  readonly valueFormat?: KeyValueFormats['value']
+}
+
+/** Returns undefined if the query asks for no decoding. */
+export function decoderFactoryOf(
+  context: ApiContext,
+  {
+    topic,
+    query,
+    requester,
+  }: { readonly topic: string; readonly query: DecodingQuery; readonly requester: Requester | undefined },
+): (() => RecordBrowserDecoder) | undefined {
+  const { registry } = context
+  const formats = { key: query.keyFormat, value: query.valueFormat }
+  const useRegistry = query.decode === 'true' || (query.keySchema ?? query.valueSchema) !== undefined
+  const decodes = useRegistry || (formats.key ?? formats.value) !== undefined
+  if (!decodes || registry === undefined || requester === undefined) return undefined
+  // The query may name a schema for unframed records, which are those without a schema id.
+  return () => new RecordBrowserDecoder(context, registry, { topic, requester, formats, useRegistry, unframed: query })
+}
+
 export class RecordBrowserDecoder {
   /** Scanned records whose key or value failed to decode, so that filters saw its raw bytes. */
   undecoded = 0

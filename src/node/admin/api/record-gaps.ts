@@ -92,6 +92,15 @@ export const recordGap = {
         'pass "next" unchanged, or only one pair for each partition',
     ),
 
+  unreadable: (partition: number, offset: number, end: number, why: string): RecordGap => ({
+    partition,
+    reason: 'unreadable',
+    offset,
+    resumedAt: end,
+    missed: { from: offset, to: end },
+    message: `skipped ${range(offset, end)} of partition ${partition}: ${why}; read it with a Kafka consumer`,
+  }),
+
   olderTrimmed: (partition: number, offset: number): RecordGap => ({
     partition,
     reason: 'trimmed',

@@ -124,7 +124,14 @@ async function answer(
     : undefined
   let value: unknown
   try {
-    value = await handle(input as never, own?.context ?? context, asked.may, caller.visit, meter, caller.requester)
+    value = await handle(
+      { ...input, request } as never,
+      own?.context ?? context,
+      asked.may,
+      caller.visit,
+      meter,
+      caller.requester,
+    )
   } catch (error) {
     const refusal = refusalOf(error)
     const isRejected = refusal !== undefined && (refusal.status < 500 || refusal.code === 'NOT_READY')
@@ -150,7 +157,7 @@ async function answer(
     return meter.charged(await chunkedJsonResponse(status, value, new Turns(context.timers)))
   }
   const { text, headers = {} } = operation
-  const body = value as string | AsyncIterable<string>
+  const body = value as string | AsyncIterable<string | Uint8Array>
   const content = typeof body === 'string' ? body : streamWhileAuthorized(body, operation, params, caller)
   return meter.charged({ status, contentType: text, headers, body: content })
 }

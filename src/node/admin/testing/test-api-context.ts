@@ -49,6 +49,7 @@ export function testApiContext(
     links: { names: () => [], status: () => undefined, problems: () => [], hasReport: () => false },
     scans: new Limiter(1),
     queues: () => assert.fail('the test asks for something that takes a Kafka client'),
+    tails: () => assert.fail('the test asks for something that takes a Kafka client'),
     sql: () => assert.fail('the test asks for a query'),
   })
 }

@@ -23,6 +23,7 @@ import type { HttpQueues } from '#node/admin/queues/http-queues.ts'
 import { REGISTRY_BODY_RULES } from '#node/admin/registry-http.ts'
 import { isFromLocalProxy } from '#node/admin/request-guard.ts'
 import { SqlMetrics } from '#node/admin/sql/sql-metrics.ts'
+import { TailMetrics } from '#node/admin/tail/tail-metrics.ts'
 import { type RawConfigValues, resolveBrokerConfigs } from '#foundation/base/config/resolve.ts'
 import { isLoopback, parseListenHostPort } from '#foundation/base/hosts.ts'
 import type { MemoryBudget } from '#foundation/base/memory-budget.ts'
@@ -120,6 +121,7 @@ export class AdminHttp {
         publicUrl: state.sso?.redirectUrl ?? publicUrl,
         isCertified: (name) => certificates.http?.isValidFor(name) === true,
       },
+      tailOrigins: config['http.tail.origins'],
       httpsOnly: options.httpEncryption === 'required',
       // With `rights`, reading the metrics needs the Describe ACL on the cluster.
       guardsMetrics: options.httpMetrics === 'rights',
@@ -202,7 +204,7 @@ export class AdminHttp {
   /** Enables the full admin API. From now on, `readiness` determines whether the node is ready. */
   serve(
     options: NodeMonitoringOptions &
-      Omit<LazyAdminKafkaClientOptions, 'watching' | 'reports' | 'registry' | 'sqlMetrics' | 'queues'> &
+      Omit<LazyAdminKafkaClientOptions, 'watching' | 'reports' | 'registry' | 'sqlMetrics' | 'queues' | 'tails'> &
       ServedBy,
     readiness: (when?: ReadinessCriteria) => Readiness,
   ): void {
@@ -220,6 +222,7 @@ export class AdminHttp {
     }
     this.#state.sso?.serve(broker.logins, controller, options)
     const sqlMetrics = new SqlMetrics(options.metrics)
+    const tails = { metrics: new TailMetrics(options.metrics), memory: this.#state.memory }
     this.#loadQueues = async () => {
       const { openHttpQueues } = await options.env.host.compute(() => import('./open-http-queues.ts'))
       return openHttpQueues({ ...options, share: broker.share, memory: this.#state.memory })
@@ -241,6 +244,7 @@ export class AdminHttp {
             registry: broker.registry,
             sqlMetrics,
             queues,
+            tails,
           }),
       )
       const kafka = await loading

@@ -11,6 +11,7 @@ import { ApiError } from '#node/admin/errors.ts'
 import type { SqlRegistry } from '#node/admin/sql/caller-schemas.ts'
 import type { SqlMetrics } from '#node/admin/sql/sql-metrics.ts'
 import type { SqlService } from '#node/admin/sql/sql-service.ts'
+import { Tails, type TailsOptions } from '#node/admin/tail/tails.ts'
 import type { NodeMonitoring } from '#node/admin/watch/node-monitoring.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
 import { Producer } from '#clients/client/producer/producer.ts'
@@ -38,6 +39,7 @@ export interface LazyAdminKafkaClientOptions extends NodeClientOptions {
   readonly sqlMetrics: SqlMetrics
   /** Lets HTTP callers consume from share groups. */
   readonly queues: ApiContext['queues']
+  readonly tails: Pick<TailsOptions, 'memory' | 'metrics'>
   readonly traffic: ApiContext['traffic']
   /** Checks the tiered storage bucket, or takes it over from a clone of the cluster. It is not the log compactor. */
   readonly cleaner?: ApiContext['cleaner']
@@ -51,6 +53,7 @@ export class LazyAdminKafkaClient implements LocalKafkaClient {
   #cluster: Cluster | undefined
   #producer: Producer | undefined
   #sql: SqlService | undefined
+  #tails: Tails | undefined
   #isClosed = false
 
   constructor(options: LazyAdminKafkaClientOptions) {
@@ -70,6 +73,7 @@ export class LazyAdminKafkaClient implements LocalKafkaClient {
     const context: ApiContext = {
       sql,
       queues: this.#options.queues,
+      tails: () => (this.#tails ??= new Tails({ ...this.#options.tails, env, context })),
       traffic: this.#options.traffic,
       links,
       iceberg: this.#iceberg,
@@ -124,6 +128,7 @@ export class LazyAdminKafkaClient implements LocalKafkaClient {
   /** Resolves when the processes of all queries have ended. */
   async close(): Promise<void> {
     this.#isClosed = true
+    this.#tails?.close()
     this.#producer?.abort()
     this.#cluster?.close()
     await this.#sql?.close()

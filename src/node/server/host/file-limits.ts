@@ -11,15 +11,21 @@ const CONNECTIONS = 'max.connections'
 const RESERVED_DESCRIPTORS = 512
 /** The part of the other descriptors that segment files get if there are too few. */
 const FILES_FRACTION = 0.25
+const TAILS = 'chronik.tails.max'
+/** So many tails fit into the reserve. */
+const TAILS_MIN = 64
 
 /** Returns the given configs, plus those whose default the limit lowers. */
 export async function fitToFileLimit(
-  staticConfigs: RawConfigValues,
+  given: RawConfigValues,
   { host, log }: { readonly host: Pick<Env['host'], 'descriptors'>; readonly log: Env['log'] },
 ): Promise<RawConfigValues> {
   const limit = (await host.descriptors())?.max ?? Infinity
-  const config = resolveBrokerConfigs({ staticBroker: staticConfigs })
+  const config = resolveBrokerConfigs({ staticBroker: given })
   const needed = RESERVED_DESCRIPTORS + config[FILES] + config[CONNECTIONS]
+  // Tails get only the descriptors that are left, so that they lower no other limit.
+  const tails = Math.max(TAILS_MIN, limit - needed)
+  const staticConfigs = given.has(TAILS) || tails >= config[TAILS] ? given : new Map([...given, [TAILS, String(tails)]])
   if (needed <= limit) return staticConfigs
   const usable = Math.max(limit - RESERVED_DESCRIPTORS, Math.floor(limit / 2))
   const filesMax = Math.max(

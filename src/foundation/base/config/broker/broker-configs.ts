@@ -42,6 +42,7 @@ import { schemaRegistryConfigs } from './schema-registry-configs.ts'
 import { shareGroupConfigs } from '../group/share-group-configs.ts'
 import { sharePartitionConfigs } from '../group/share-partition-configs.ts'
 import { sqlConfigs } from './sql-configs.ts'
+import { tailConfigs } from './tail-configs.ts'
 
 const MIB = 1024 * 1024
 const AUTO_OR_POSITIVE = (value: number): string | undefined =>
@@ -428,6 +429,7 @@ export const brokerConfigs = {
   ...sharePartitionConfigs,
   ...schemaRegistryConfigs,
   ...sqlConfigs,
+  ...tailConfigs,
   ...icebergBrokerConfigs,
   ...balanceConfigs,
   'chronik.groups.max': intConfig({

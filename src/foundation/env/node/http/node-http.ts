@@ -13,6 +13,7 @@ import {
   type HttpListenOptions,
   type HttpRequest,
   type HttpResponse,
+  type HttpStream,
 } from '../../http.ts'
 import type { ListenAddress, NetListener } from '../../network.ts'
 import { otherSideOf } from '../tls/handshakes.ts'
@@ -67,10 +68,12 @@ export class NodeHttp implements Http {
       const crowded = crowd.has(otherSideOf(request.socket))
       const overTls = tlsFacts.get(socket) ?? tlsFactsOf(socket)
       tlsFacts.set(socket, overTls)
-      void serve(request, response, { answer, crowded, overTls, bodies, unsent }).finally(() => bodies.release(request))
+      void serve(request, response, { answer, crowded, overTls, bodies, unsent, uncount }).finally(() =>
+        bodies.release(request),
+      )
     })
     server.setTimeout(IDLE_TIMEOUT_MS)
-    const crowd = boundConnections(server)
+    const { crowd, uncount } = boundConnections(server)
     // Loaded lazily, because few nodes use TLS.
     const speakBoth = tls && (await import('./node-https.ts')).speakBoth
     const onHttp = (socket: Socket): void => shortenIdleTimeout(socket, crowd)
@@ -85,25 +88,31 @@ export class NodeHttp implements Http {
   }
 }
 
-/** Limits the server's connections. Returns the live set of overflow connections, keyed by `otherSideOf`. */
-function boundConnections(server: Server): ReadonlySet<string> {
+/**
+ * Limits the server's connections. `crowd` is the live set of overflow connections, keyed by `otherSideOf`. `uncount`
+ * exempts a connection from the limit.
+ */
+function boundConnections(server: Server): { crowd: ReadonlySet<string>; uncount: (socket: Socket) => void } {
   const crowd = new Set<string>()
-  server.maxConnections = HTTP_CONNECTIONS_MAX + OVERFLOW_CONNECTIONS_MAX
-  let open = 0
+  /** A TLS socket is not the one that was accepted, so it is found by its address. */
+  const uncounts = new Map<string, () => void>()
+  const counted = new Set<Socket>()
   server.on('connection', (socket) => {
-    // `maxConnections` does not count the second socket of a dual-stack listener.
-    if (open >= server.maxConnections) return void socket.destroy()
+    if (counted.size >= HTTP_CONNECTIONS_MAX + OVERFLOW_CONNECTIONS_MAX) return void socket.destroy()
     const key = otherSideOf(socket)
-    open++
-    socket.on('close', () => {
-      open--
+    const uncount = (): void => {
+      if (!counted.delete(socket)) return
       crowd.delete(key)
-    })
-    if (open <= HTTP_CONNECTIONS_MAX) return
+      if (uncounts.get(key) === uncount) uncounts.delete(key)
+    }
+    counted.add(socket)
+    uncounts.set(key, uncount)
+    socket.on('close', uncount)
+    if (counted.size <= HTTP_CONNECTIONS_MAX) return
     crowd.add(key)
     shortenIdleTimeout(socket, crowd)
   })
-  return crowd
+  return { crowd, uncount: (socket) => uncounts.get(otherSideOf(socket))?.() }
 }
 
 function shortenIdleTimeout(socket: Socket, crowd: ReadonlySet<string>): void {
@@ -119,12 +128,14 @@ async function serve(
     overTls,
     bodies,
     unsent,
+    uncount,
   }: {
     readonly answer: AnswerHttp
     readonly crowded: boolean
     readonly overTls: TlsFacts
     readonly bodies: RequestBodies
     readonly unsent: UnsentBodies | undefined
+    readonly uncount: (socket: Socket) => void
   },
 ): Promise<void> {
   const { method = 'GET', url = '/' } = request
@@ -137,7 +148,12 @@ async function serve(
   const headers = Object.fromEntries(Object.entries(request.headers).map(([name, value]) => [name, String(value)]))
   const asked = { method, path, query: query.join('?'), headers, body: body.text, remoteHost }
   const watch = new ExchangeWatch(request.socket, response)
-  const answered = await answer({ ...asked, ...overTls, crowded, watchExchange: () => watch.start() })
+  const detach = (): HttpStream => {
+    response.shouldKeepAlive = false
+    uncount(request.socket)
+    return { over: watch.start(), close: () => request.socket.destroy() }
+  }
+  const answered = await answer({ ...asked, detach, ...overTls, crowded, watchExchange: () => watch.start() })
   watch.restoreIdleTimeout()
   const { body: sent } = answered
   const bytes = typeof sent === 'string' || sent instanceof Uint8Array ? sent.length : 0
@@ -197,10 +213,15 @@ async function send(response: ServerResponse, method: string, answer: HttpRespon
   else await sendPieces(response, body)
 }
 
-async function sendPieces(response: ServerResponse, pieces: AsyncIterable<string>): Promise<void> {
+async function sendPieces(response: ServerResponse, pieces: AsyncIterable<string | Uint8Array>): Promise<void> {
+  let onWritten = (): void => {}
+  response.once('close', () => onWritten())
   try {
     for await (const piece of pieces) {
-      if (!response.destroyed && !response.write(piece)) await takenOrGone(response)
+      if (response.destroyed) return
+      if (typeof piece !== 'string')
+        await new Promise<void>((resolve) => response.write(piece, (onWritten = () => resolve())))
+      else if (!response.write(piece)) await takenOrGone(response)
       if (response.destroyed) return
     }
     response.end()

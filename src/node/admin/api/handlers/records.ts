@@ -18,7 +18,7 @@ import { findNewestRecords } from '../newest-records.ts'
 import type { OperationInput } from '../operation.ts'
 import { RECORDS_PER_PAGE_DEFAULT, type recordOperations } from '../operations/records.ts'
 import { recordJson } from '../record-json.ts'
-import { RecordBrowserDecoder } from '../record-decoding.ts'
+import { decoderFactoryOf } from '../record-decoding.ts'
 import { RecordFilter } from '../record-filter.ts'
 import { backwardPageCursor, type RecordPageRange } from '../record-pages.ts'
 import { newScanBudget, scanRecords } from '../record-scan.ts'
@@ -38,20 +38,7 @@ export const recordHandlers: Handlers<typeof recordOperations> = {
     })
     const partitions = check.partitions()
     let filter = new RecordFilter(query)
-    const formats = { key: query.keyFormat, value: query.valueFormat }
-    const useRegistry = query.decode === 'true' || (query.keySchema ?? query.valueSchema) !== undefined
-    const decodes = useRegistry || (formats.key ?? formats.value) !== undefined
-    const decoding =
-      decodes && context.registry !== undefined && requester !== undefined
-        ? new RecordBrowserDecoder(context, context.registry, {
-            topic,
-            requester,
-            formats,
-            useRegistry,
-            // The query may name a schema for unframed records, which are those without a schema id.
-            unframed: query,
-          })
-        : undefined
+    const decoding = decoderFactoryOf(context, { topic, query, requester })?.()
     const filtersContent = (query.key ?? query.contains ?? query.jsonPath) !== undefined
     const { ranges, result, decoded, positions, isAhead } = await withScanConcurrencyLimit(context, async () => {
       meter.beginFetch()

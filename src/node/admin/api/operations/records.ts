@@ -87,8 +87,9 @@ const gap = namedSchema(
     reason: withDescription(
       '`trimmed`: retention or a deletion has removed unread records. `recreated`: the topic was deleted and created ' +
         'again. `lost`: an accepted loss or a rollback has removed records, and new ones reuse their offsets. `unlisted`: ' +
-        'the partition was added, and is not read. `unverified`: the offset may not refer to this log, but is used.',
-      z.enum(['trimmed', 'recreated', 'lost', 'unlisted', 'unverified']),
+        'the partition was added, and is not read. `unverified`: the offset may not refer to this log, but is used. ' +
+        '`unreadable`: a tail has skipped a batch with too many records and headers.',
+      z.enum(['trimmed', 'recreated', 'lost', 'unlisted', 'unverified', 'unreadable']),
     ),
     offset: withDescription('Where the reader stood.', integerField()),
     resumedAt: withDescription('Where it goes on; null if it does not read the partition.', z.nullable(integerField())),

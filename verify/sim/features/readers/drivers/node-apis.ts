@@ -1,5 +1,7 @@
 // The HTTP API of the simulated nodes. They have no HTTP port, so this gives each node's handlers the context that the port would.
 
+import { MEMORY_BUDGET_BYTES_MIN, MemoryBudget } from '#foundation/base/memory-budget.ts'
+import { Metrics } from '#foundation/base/metrics/registry.ts'
 import type { SimHost } from '#foundation/env/sim/sim-host.ts'
 import { apiErrorOfClientError } from '#node/admin/api/client-errors.ts'
 import { handlers } from '#node/admin/api/handlers.ts'
@@ -9,6 +11,7 @@ import { QuotaMeter } from '#node/admin/api/quota-meter.ts'
 import { ApiError } from '#node/admin/errors.ts'
 import { parseRequestBody, parseRequestQuery } from '#node/admin/api/input.ts'
 import type { Operation } from '#node/admin/api/operation.ts'
+import { TailMetrics } from '#node/admin/tail/tail-metrics.ts'
 import { AdminHttp } from '#node/server/admin/admin-http.ts'
 import { LazyAdminKafkaClient, type LazyAdminKafkaClientOptions } from '#node/server/client/kafka-access.ts'
 import { replaceMethod } from '../../../world/replace.ts'
@@ -28,7 +31,8 @@ export class NodeApis {
     world.instrument(
       replaceMethod(AdminHttp.prototype, 'serve', (_self, original, args) => {
         // The operations on records use none of the parts that are missing.
-        const options = { ...args[0], watching: {}, registry: args[0].broker.registry }
+        const tails = { metrics: new TailMetrics(new Metrics()), memory: new MemoryBudget(MEMORY_BUDGET_BYTES_MIN) }
+        const options = { ...args[0], watching: {}, registry: args[0].broker.registry, tails }
         this.#clients.set(
           options.listeners[0]!.host,
           new LazyAdminKafkaClient(options as unknown as LazyAdminKafkaClientOptions),
@@ -39,20 +43,25 @@ export class NodeApis {
   }
 
   /** Calls an operation on the topic. */
-  async call<Name extends 'records' | 'produceBatch'>(
+  async call<Name extends 'records' | 'produceBatch' | 'tail'>(
     host: SimHost,
     name: Name,
-    { query = {}, body }: { readonly query?: Record<string, string>; readonly body?: unknown },
+    {
+      query = {},
+      body,
+      headers,
+    }: { readonly query?: Record<string, string>; readonly body?: unknown; readonly headers?: Record<string, string> },
   ): Promise<OperationResponse<Operations[Name]> | ApiError> {
     const operation: Operation = operations[name]
     const request = {
       ...operation,
       query: String(new URLSearchParams(query)),
-      headers: { 'content-type': 'application/json' },
+      headers: { 'content-type': 'application/json', ...headers },
       remoteHost: '',
       body: JSON.stringify(body) ?? '',
     }
     const input = {
+      request,
       params: { name: TOPIC },
       query: parseRequestQuery(operation.query, request),
       body: parseRequestBody(operation.body, request),
@@ -62,7 +71,7 @@ export class NodeApis {
     const silence = this.#world.sleep(RESPONSE_MS_MAX).then(() => new ApiError('NOT_READY', 'no response'))
     try {
       return await Promise.race([
-        handle(input, this.#clients.get(host.name)!.context, () => true, undefined, meter),
+        handle(input, this.#clients.get(host.name)!.context, () => true, { holds: true }, meter),
         silence,
       ])
     } catch (error) {

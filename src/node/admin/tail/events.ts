@@ -1,0 +1,25 @@
+// The text of server-sent events. All data is JSON, which has no line breaks, so no record can forge a field.
+
+import type { ApiError } from '../errors.ts'
+
+export const EVENT_STREAM_TYPE = 'text/event-stream'
+
+/** Tells EventSource how many milliseconds to wait before it reconnects. */
+export const retryField = (delayMs: number): string => `retry: ${delayMs}\n`
+
+/** An event without a type is a `message`. */
+export function eventText(
+  data: unknown,
+  { type, id }: { readonly type?: string; readonly id?: string | undefined },
+): string {
+  return `${type === undefined ? '' : `event: ${type}\n`}${id === undefined ? '' : `id: ${id}\n`}data: ${JSON.stringify(data)}\n\n`
+}
+
+/** Moves the client's position without an event. */
+export const idText = (id: string): string => `id: ${id}\n\n`
+
+/** The type is not `error`, which EventSource uses for a lost connection. */
+export const problemText = ({ code, message }: Pick<ApiError, 'code' | 'message'>, id?: string): string =>
+  eventText({ code, message }, { type: 'problem', id })
+
+export const HEARTBEAT_TEXT = ':\n\n'

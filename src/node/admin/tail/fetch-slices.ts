@@ -1,0 +1,97 @@
+// One Fetch request for the partitions of many tails, which may belong to different topics.
+
+import { KafkaError, ClientError, RequestError } from '#clients/client/client-error.ts'
+import type { ConnectionPoolKey } from '#clients/client/cluster.ts'
+import type { Isolation } from '#clients/client/consumer/consumer-options.ts'
+import { fetchBatches } from '#clients/client/consumer/fetch-request.ts'
+import { clientPartitionKey } from '#clients/client/partition-offsets.ts'
+import type { NetAddress } from '#foundation/env/network.ts'
+import type { AbortedTransactionStart } from '#foundation/records/aborted-batch-filter.ts'
+import { completeBatchSizeAt, nextOffsetAt } from '#foundation/records/batch-header.ts'
+import type { LocalKafkaClient } from '../api/context.ts'
+
+export interface FetchPlace {
+  readonly topic: string
+  readonly topicId: string
+  readonly partition: number
+  readonly leaderEpoch: number
+  readonly offset: number
+}
+
+/** Whole batches with all records of a partition from `from` up to `to`. Empty if the two are equal. */
+export interface Slice {
+  readonly from: number
+  readonly to: number
+  readonly bytes: Uint8Array
+  readonly aborted: readonly AbortedTransactionStart[]
+  /** Whether the partition had no further readable records. */
+  readonly isLast: boolean
+}
+
+export interface FetchRoute {
+  readonly node: NetAddress
+  readonly lane: ConnectionPoolKey
+  readonly isolation: Isolation
+  readonly waitMs: number
+}
+
+const FETCH_BYTES_MAX = 512 * 1024
+const PARTITION_BYTES_MAX = 128 * 1024
+/** Small enough that one fetch does not block a leader for long. */
+const PARTITIONS_PER_FETCH = 500
+
+/** The places of one request, which can name a partition only once, and a topic by only one id. */
+export class FetchPlan {
+  readonly #topics = new Map<string, { readonly id: string; readonly partitions: Set<number> }>()
+  #size = 0
+
+  /** Returns false if the place does not fit. */
+  add({ topic, topicId, partition }: Omit<FetchPlace, 'offset'>): boolean {
+    const known = this.#topics.get(topic) ?? { id: topicId, partitions: new Set() }
+    if (this.#size === PARTITIONS_PER_FETCH || known.id !== topicId || known.partitions.has(partition)) return false
+    known.partitions.add(partition)
+    this.#topics.set(topic, known)
+    this.#size++
+    return true
+  }
+
+  delete({ topic, partition }: Omit<FetchPlace, 'offset'>): void {
+    const { partitions } = this.#topics.get(topic)!
+    partitions.delete(partition)
+    if (partitions.size === 0) this.#topics.delete(topic)
+    this.#size--
+  }
+}
+
+/** Returns a slice for each place, or undefined where the fetch has failed. The places must fit a `FetchPlan`. */
+export async function fetchSlices(
+  { cluster }: LocalKafkaClient,
+  route: FetchRoute,
+  places: readonly FetchPlace[],
+): Promise<(Slice | undefined)[]> {
+  const { isolation, waitMs } = route
+  const limits = { fetchBytesMax: FETCH_BYTES_MAX, partitionBytesMax: PARTITION_BYTES_MAX }
+  const options = { ...limits, isolation, fetchWaitMs: waitMs, fetchBytesMin: waitMs > 0 ? 1 : 0 }
+  const responses = await fetchBatches(cluster, route, places, options).catch((error: unknown) => {
+    if (error instanceof RequestError || error instanceof KafkaError || error instanceof ClientError) return undefined
+    throw error
+  })
+  return places.map((place) => {
+    if (responses === undefined) return undefined
+    const { offset: from } = place
+    const response = responses.get(clientPartitionKey(place))
+    // The leader has no records ready, for example because it is reading them from tiered storage.
+    if (response === undefined) return { from, to: from, bytes: NO_BYTES, aborted: [], isLast: false }
+    const { errorCode, bytes, aborted, highWatermark, lastStableOffset } = response
+    if (errorCode !== 0) return undefined
+    let [at, to] = [0, from]
+    for (let length; (length = completeBatchSizeAt(bytes, at)) !== undefined; at += length) {
+      to = Math.max(to, nextOffsetAt(bytes, at))
+    }
+    const isLast = to >= (isolation === 'read_committed' ? lastStableOffset : highWatermark)
+    // A copy, because a view would keep the whole response in memory.
+    return { from, to, bytes: to === from ? NO_BYTES : new Uint8Array(bytes.subarray(0, at)), aborted, isLast }
+  })
+}
+
+const NO_BYTES = new Uint8Array(0)

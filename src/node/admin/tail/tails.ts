@@ -1,0 +1,232 @@
+// The tails of a node: their limits, their memory and their pace. A *tail* is one response that streams a topic's records
+// as server-sent events. The README beside this file explains how tails share their work.
+
+import { stackOfError } from '#foundation/base/error-text.ts'
+import type { MemoryBudget } from '#foundation/base/memory-budget.ts'
+import type { Env, Timer } from '#foundation/env/env.ts'
+import type { HttpRequest } from '#foundation/env/http.ts'
+import { Limiter } from '#foundation/env/limiter.ts'
+import { sleepFor } from '#foundation/env/retry.ts'
+import { Turns } from '#foundation/env/turns.ts'
+import { BadBatchError } from '#foundation/records/read.ts'
+import { apiErrorOfClientError } from '../api/client-errors.ts'
+import { type ApiContext, refuseIfClosing } from '../api/context.ts'
+import { noLeaderError } from '../api/leaders.ts'
+import { ApiError } from '../errors.ts'
+import { Convoy, type ConvoyParts, type ConvoyState, FIRST_STATE, gapsText, readyText } from './convoy.ts'
+import { problemText, retryField } from './events.ts'
+import { Feeds } from './feeds.ts'
+import { BUDGET_BYTES_PER_TAIL, PARTITIONS_PER_TAIL, TAIL_STALL_MS_MAX, TAIL_SWEEP_MS } from './limits.ts'
+import { type Page, type PageLimit, type TailView, textPage } from './page.ts'
+import { locate, type TailPosition, type TailStart } from './position.ts'
+import { Tail, type TailCaller, type TailOwner } from './tail.ts'
+import type { TailMetrics } from './tail-metrics.ts'
+
+export interface TailsOptions {
+  readonly env: Pick<Env, 'clock' | 'timers' | 'log' | 'random'>
+  readonly context: ApiContext
+  readonly memory: MemoryBudget
+  readonly metrics: TailMetrics
+}
+
+export interface TailRequest {
+  readonly view: TailView
+  readonly start: TailStart
+  readonly caller: TailCaller
+  readonly detach: HttpRequest['detach']
+}
+
+const FULL_PAGE: PageLimit = { bytes: 256 * 1024, allowsLargeRecord: true }
+/** While stalled clients hold the memory, the tails that keep up go on with these. */
+const SMALL_PAGE: PageLimit = { bytes: 8 * 1024, allowsLargeRecord: false }
+/** A write costs about the same however few records it has. So the more tails get a page, the longer the next one waits. */
+const PACE = { msPerTail: 0.04, msMax: 40 }
+const BUILDS_MAX = 2
+/** Clients reconnect at different times within this range. */
+const RETRY_MS = { min: 500, spread: 1_000 }
+
+export class Tails implements TailOwner {
+  readonly clock: Env['clock']
+  readonly #options: TailsOptions
+  readonly #parts: ConvoyParts
+  /** With the number of tails that each counts as. */
+  readonly #tails = new Map<Tail, number>()
+  readonly #countOfPrincipal = new Map<string, number>()
+  #count = 0
+  readonly #convoys = new Map<string, Convoy>()
+  /** The pages that are being sent, with the number of their tails. */
+  readonly #pages = new Map<Page, number>()
+  #pageBytes = 0
+  readonly #pageBytesMax: number
+  /** Decoding waits for the registry, which must not delay the other tails. */
+  readonly #builds = { plain: new Limiter(BUILDS_MAX), decoding: new Limiter(BUILDS_MAX) }
+  readonly #turns: Turns
+  #round: Promise<void> | undefined
+  #roundMs = -Infinity
+  #servedInRound = 0
+  #sweeper: Timer | undefined
+
+  constructor(options: TailsOptions) {
+    const { env, context, memory } = options
+    this.#options = options
+    this.clock = env.clock
+    this.#turns = new Turns(env.timers)
+    this.#pageBytesMax = memory.bytesOf('http') / 2
+    const feeds = new Feeds(context, memory.bytesOf('http') / 2, (work) => this.#watch(work))
+    memory.track('http', () => this.#pageBytes + feeds.cache.bytes)
+    this.#parts = { context, env, feeds, inTurn: (convoy, build) => this.#inTurn(convoy, build) }
+  }
+
+  /** The stream's first bytes hold its position. Throws ApiError and the errors of the Kafka client. */
+  async open({ view, start, caller, detach }: TailRequest): Promise<AsyncIterable<Uint8Array>> {
+    const { context, env, metrics } = this.#options
+    this.#requireRoom(caller, 1)
+    const located = await locate(context, view, start)
+    const { position, silent } = located
+    refuseIfClosing(context)
+    if (position === undefined) throw noLeaderError({ topic: view.topic, partition: silent[0]! })
+    const count = 1 + Math.floor(position.offsets.size / PARTITIONS_PER_TAIL)
+    this.#requireRoom(caller, count)
+    const stream = detach?.()
+    const tail = new Tail(this, view, caller, stream)
+    this.#tails.set(tail, count)
+    this.#addCount(caller, count)
+    metrics.open++
+    this.#sweeper ??= env.timers.after(TAIL_SWEEP_MS, () => this.#sweep())
+    const retry = retryField(RETRY_MS.min + Math.floor(env.random.float() * RETRY_MS.spread))
+    // The gaps come first, because an id that has passed them must not arrive without them.
+    tail.take(textPage(retry + gapsText(located) + readyText(position), position), FIRST_STATE)
+    if (stream?.over.aborted === true) tail.end()
+    stream?.over.addEventListener('abort', () => tail.end())
+    return { [Symbol.asyncIterator]: () => tail }
+  }
+
+  /** Ends all tails without waiting for their clients. */
+  close(): void {
+    for (const tail of this.#tails.keys()) tail.end()
+  }
+
+  join(tail: Tail, position: TailPosition, state: ConvoyState): () => void {
+    const key = `${tail.view.key} ${position.id}`
+    const known = this.#convoys.get(key)
+    const convoy = known ?? new Convoy(this.#parts, tail.view, position, state)
+    convoy.members.add(tail)
+    if (known === undefined) {
+      this.#convoys.set(key, convoy)
+      this.#watch(this.#serve(key, convoy))
+    }
+    return () => {
+      convoy.members.delete(tail)
+      if (convoy.members.size === 0) this.#convoys.delete(key)
+    }
+  }
+
+  hold(page: Page): void {
+    const holders = this.#pages.get(page) ?? 0
+    this.#pages.set(page, holders + 1)
+    this.#options.metrics.sentBytes.add(page.bytes.length)
+    if (holders > 0) return
+    this.#pageBytes += page.bytes.length
+    this.#options.metrics.encodedBytes.add(page.bytes.length)
+  }
+
+  release(page: Page): void {
+    const holders = this.#pages.get(page)! - 1
+    if (holders > 0) return void this.#pages.set(page, holders)
+    this.#pages.delete(page)
+    this.#pageBytes -= page.bytes.length
+  }
+
+  onEnd(tail: Tail): void {
+    this.#addCount(tail.caller, -this.#tails.get(tail)!)
+    this.#tails.delete(tail)
+    this.#options.metrics.open--
+    if (this.#tails.size > 0) return
+    this.#sweeper?.cancel()
+    this.#sweeper = undefined
+    this.#parts.feeds.clear()
+  }
+
+  async #serve(key: string, convoy: Convoy): Promise<void> {
+    const page = await convoy.nextPage().catch((error: unknown) => textPage(problemText(refusalOf(error))))
+    if (page === undefined || convoy.members.size === 0) return
+    this.#convoys.delete(key)
+    for (const member of convoy.members) member.take(page, convoy.state)
+  }
+
+  async #inTurn<T>(convoy: Convoy, build: (limit: PageLimit, turns: Turns) => Promise<T>): Promise<T> {
+    await (this.#round ??= this.#nextRound())
+    this.#servedInRound += convoy.members.size
+    return this.#builds[convoy.view.newDecoder === undefined ? 'plain' : 'decoding'].within(() =>
+      build(this.#pageBytes < this.#pageBytesMax ? FULL_PAGE : SMALL_PAGE, this.#turns),
+    )
+  }
+
+  /** Convoys build their pages together, so that those at different positions reach the same one. */
+  async #nextRound(): Promise<void> {
+    const dueMs = this.#roundMs + Math.min(PACE.msMax, this.#servedInRound * PACE.msPerTail)
+    await sleepFor(this.#options.env.timers, Math.max(0, dueMs - this.clock.monotonicMs()))
+    this.#round = undefined
+    this.#roundMs = this.clock.monotonicMs()
+    this.#servedInRound = 0
+  }
+
+  #sweep(): void {
+    const { env, metrics } = this.#options
+    this.#sweeper = env.timers.after(TAIL_SWEEP_MS, () => this.#sweep())
+    const isShortOfMemory = this.#pageBytes >= this.#pageBytesMax
+    for (const tail of this.#tails.keys()) {
+      const isEvicted = isShortOfMemory && tail.stalledMs > TAIL_STALL_MS_MAX
+      if (isEvicted) metrics.evicted.add()
+      if (isEvicted || !tail.caller.isAuthorized()) tail.end()
+      else tail.keepAlive()
+    }
+    this.#parts.feeds.sweep()
+  }
+
+  #requireRoom({ principal }: TailCaller, count: number): void {
+    const { context, memory, metrics } = this.#options
+    const config = context.controller.brokerConfigs()
+    const limits = [
+      [this.#count, config['chronik.tails.max'], 'this node', 'chronik.tails.max'],
+      [this.#count, Math.floor(memory.bytes / BUDGET_BYTES_PER_TAIL), 'this node', 'chronik.memory.bytes'],
+      [
+        this.#countOfPrincipal.get(principal) ?? 0,
+        config['chronik.tails.per.principal.max'],
+        principal,
+        'chronik.tails.per.principal.max',
+      ],
+    ] as const
+    for (const [open, max, who, name] of limits) {
+      if (open + count <= max) continue
+      metrics.refused.add()
+      throw new ApiError(
+        'TOO_MANY_STREAMS',
+        `${who} may have ${max} tails; close some, use another node, or raise ${name}`,
+      )
+    }
+  }
+
+  #addCount({ principal }: TailCaller, change: number): void {
+    this.#count += change
+    const count = (this.#countOfPrincipal.get(principal) ?? 0) + change
+    if (count === 0) this.#countOfPrincipal.delete(principal)
+    else this.#countOfPrincipal.set(principal, count)
+  }
+
+  /** A failure is a defect. It ends all tails, so that their clients reconnect instead of waiting for ever. */
+  #watch(work: Promise<void>): void {
+    work.catch((error: unknown) => {
+      this.#options.env.log.error('a tail failed unexpectedly; please report this', { cause: stackOfError(error) })
+      this.close()
+    })
+  }
+}
+
+/** Throws any error that indicates a defect. */
+function refusalOf(error: unknown): ApiError {
+  const refusal = error instanceof ApiError ? error : apiErrorOfClientError(error)
+  if (refusal !== undefined) return refusal
+  if (error instanceof BadBatchError) return new ApiError('CORRUPT_MESSAGE', error.message)
+  throw error
+}
