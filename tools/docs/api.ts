@@ -81,7 +81,7 @@ const intro = [
   '  last page.',
   '- **Names** in a path are percent-encoded. A path cannot hold an empty name, `.` or `..`: for such a name, write `-` in the path and',
   '  give the name in the query, as in `/groups/-?id=..`. Any other name can be given in the query in the same way.',
-  '- A request body is limited to 64 KiB, except when producing. Unknown parameters and fields are rejected.',
+  '- A request body is limited to 64 KiB, except when producing or posting events. Unknown parameters and fields are rejected.',
   `- \`GET ${API_PATH}/openapi.json\` returns this reference as OpenAPI.`,
   '',
   'Below, `name?` is optional, `[string]` is a list of strings, and `...Type` stands for all fields of that [type](#schemas).',

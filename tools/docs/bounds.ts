@@ -2,7 +2,12 @@
 
 import { BLOCKED_RECORDS_MAX } from '#foundation/base/features/order-terms.ts'
 import { EVENT_STREAM_READERS_MAX } from '#node/admin/watch/feed.ts'
-import { BODY_VALUES_MAX, PRODUCE_BODY_BYTES_MAX, PRODUCE_RECORDS_MAX } from '#node/admin/api/record-limits.ts'
+import {
+  BODY_VALUES_MAX,
+  EVENT_LINES_MAX,
+  PRODUCE_BODY_BYTES_MAX,
+  PRODUCE_RECORDS_MAX,
+} from '#node/admin/api/record-limits.ts'
 import { RECEIVES_MAX } from '#node/admin/queues/limits.ts'
 import { HTTP_BODY_BYTES_MAX, HTTP_CONNECTIONS_MAX } from '#foundation/env/http.ts'
 import { BATCH_BYTES_MAX } from '#foundation/records/batch-header.ts'
@@ -57,6 +62,11 @@ export function fixedLimitsTable(): string {
         'An HTTP request that produces',
         `${PRODUCE_BODY_BYTES_MAX / MIB} MiB, ${PRODUCE_RECORDS_MAX} records, ${BODY_VALUES_MAX} JSON values`,
         'The request is rejected with status 413 or 400.',
+      ],
+      [
+        'A body of posted events',
+        `${PRODUCE_BODY_BYTES_MAX / MIB} MiB, ${EVENT_LINES_MAX} lines`,
+        'The request is [rejected](webhooks.md#limits) with status 413.',
       ],
       [
         'Records of a share partition that wait for their key',

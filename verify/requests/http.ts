@@ -12,6 +12,7 @@ import { REGISTRY_ROUTES } from '#kafka/schema-registry/rest/routes.ts'
 import { Chronik } from '#node/server/chronik.ts'
 import { avroRecordSchemaRequestBody } from '#node/server/testing/registry-client.ts'
 import { SMALL_INTERNAL_TOPICS } from '#node/server/testing/transaction-script.ts'
+import { postOddEvents } from './events.ts'
 import { CONFIG_NAMES, type FuzzResult, ODD_STRINGS, oddInteger } from './values.ts'
 
 const REQUESTS = 1_000
@@ -105,6 +106,12 @@ export async function fuzzHttp(seed: number): Promise<FuzzResult> {
   const createTopic = (): Call => ({ route: `POST ${API_PATH}/topics`, query: {}, body: { name: nameOf(chance) } })
   try {
     for (; result.requests < REQUESTS; result.requests++) {
+      if (chance.chance(0.15)) {
+        const posted = await postOddEvents(chance, node.http!, (text) => (doing = text))
+        if (posted.problem !== undefined) report(posted.problem)
+        if (posted.status < 300) result.accepted.add(`POST ${API_PATH}${operations.postEvents.path}`)
+        continue
+      }
       const { route, query, body } = (
         chance.chance(0.05) ? createTopic : chance.pick([apiCall, apiCall, registryCall])
       )(chance)

@@ -65,6 +65,13 @@ export async function readSecret(file: string, kind: SecretKind, context: Secret
   throw new Failure(`the ${kind.name} file ${path} is empty; make one with: ${making(path, kind)}`)
 }
 
+/** Returns the whole input, trimmed. */
+export async function secretFromInput(input: AsyncIterable<Uint8Array>): Promise<string> {
+  const chunks: Uint8Array[] = []
+  for await (const chunk of input) chunks.push(chunk)
+  return Buffer.concat(chunks).toString().trim()
+}
+
 /** Reads `name:password` from a file. Throws like `readSecret`. */
 export async function readInitialUserCredentials(
   file: string,

@@ -197,9 +197,11 @@ export const FeatureLevel = {
   SAVED_PROGRESS: 32,
   /** A topic may have `chronik.share.ordering`, and share partitions report what blocks a key (decision 0221). */
   KEY_ORDER: 33,
+  /** The metadata holds topics' webhook secrets (decision 0222). */
+  WEBHOOKS: 34,
 } as const
 
-export const SUPPORTED_FEATURE_LEVELS: FeatureLevelRange = { min: FeatureLevel.FIRST, max: FeatureLevel.KEY_ORDER }
+export const SUPPORTED_FEATURE_LEVELS: FeatureLevelRange = { min: FeatureLevel.FIRST, max: FeatureLevel.WEBHOOKS }
 
 /** The feature name under which Kafka clients and tools see Chronik's feature level. */
 export const CHRONIK_FEATURE_NAME = 'chronik.version'

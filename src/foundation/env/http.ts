@@ -40,6 +40,8 @@ export interface BodyRules {
   readonly bytesMax: number
   /** Refuses a body that is not UTF-8. Otherwise malformed bytes become replacement characters. */
   readonly requiresUtf8?: boolean
+  /** Passes the body as `HttpRequest.bytes` instead of as text. */
+  readonly isBinary?: boolean
   /** Builds the error response. Default: that of the HTTP API. */
   readonly refusal?: (status: number, message: string) => HttpResponse
 }
@@ -59,6 +61,13 @@ export interface HttpRequest {
    * handler is called.
    */
   readonly body: string
+  /** Present on a path whose rules say `isBinary`. `body` is then empty. */
+  readonly bytes?: Uint8Array | undefined
+  /**
+   * Counts the request as holding this many bytes until it is answered, if that is more than before. Returns false if
+   * the listener's memory for bodies is used up. The handler must then drop them.
+   */
+  readonly hold?: (bytes: number) => boolean
   /** The peer's address, which is that of the last proxy if there is one. */
   readonly remoteHost: string
   /** True if the request came over HTTPS. */

@@ -14,7 +14,7 @@ import { deniedSourceOf, type TopicAccess } from './copied-topics.ts'
 import { type DenialCause, denialText } from './denial-text.ts'
 import { hiddenGroupDenial, type SeenGroups } from './hidden-groups.ts'
 import { AclDecision } from './operation-sets.ts'
-import { isNodePrincipal, principalText, USER_GROUP_PREFIX } from './principal.ts'
+import { isNodePrincipal, isWebhookPrincipal, principalText, USER_GROUP_PREFIX } from './principal.ts'
 import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from './acl-operations.ts'
 import { normalizeAclHost } from './acl-host.ts'
 import { type IpAddress, parseIpAddress } from './subnet.ts'
@@ -191,6 +191,13 @@ export class AclAuthorizer implements Authorizer {
       host: normalizeAclHost(requester.clientHost),
       allowsSubnets: allowsSubnets?.() === true,
       addressOf: this.#addressOf,
+    }
+    if (isWebhookPrincipal(requester.principal)) {
+      // The secret stands for an Allow of writes to its topic, and as always, a Deny takes precedence.
+      const topic = requester.principal.name
+      if (operation !== AclOperation.write || resource !== AclResource.topic || name !== topic) return DENIED
+      const isDenied = rules.decide(who, operation, resource, topic) === AclDecision.denied
+      return isDenied ? this.#denial(rules, who, operation, resource, topic) : ALLOWED
     }
     const verdict = this.#verdictOfAcls(rules, who, operation, resource, name)
     const { type, name: user, otherGroups, hasUnknownGroups } = requester.principal

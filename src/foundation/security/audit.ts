@@ -27,6 +27,9 @@ export type AuditAction =
   | 'user.delete'
   | 'user.revoke'
   | 'user.reinstate'
+  | 'webhook.set'
+  | 'webhook.rotate'
+  | 'webhook.remove'
   | 'session.open'
   | 'session.close'
   | 'quota.alter'
@@ -129,7 +132,7 @@ export interface FailedLogin {
   readonly listener: string
   /** The interface used. Defaults to the Kafka protocol. */
   readonly via?: RequestEntryPoint
-  /** A SASL mechanism, `TLS`, or `Basic`, `Bearer` or `OIDC` over HTTP. */
+  /** A SASL mechanism, `TLS`, or `Basic`, `Bearer`, `OIDC` or `webhook-SCHEME` over HTTP. */
   readonly mechanism?: string | undefined
   /** Set only if the user exists, because an unknown name may be a password that was typed into the wrong field. */
   readonly user?: string | undefined

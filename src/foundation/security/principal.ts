@@ -45,6 +45,12 @@ const NODE = 'Node'
 
 export const isNodePrincipal = ({ type }: Principal): boolean => type === NODE
 
+/** The principal of a sender that has signed its request with a webhook secret of the topic. */
+export const webhookPrincipal = (topic: string): Principal => ({ type: WEBHOOK, name: topic })
+const WEBHOOK = 'Webhook'
+
+export const isWebhookPrincipal = ({ type }: Principal): boolean => type === WEBHOOK
+
 /** Formats a principal as `Type:name`, as in ACLs and log lines. */
 export function principalText({ type, name }: Principal): string {
   return `${type}:${name}`

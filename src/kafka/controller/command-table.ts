@@ -21,6 +21,7 @@ import { nodeCommands } from './node-commands.ts'
 import { reassignmentCommands } from './reassignment/commands.ts'
 import { revocationCommands } from './revocation-commands.ts'
 import { tokenCommands } from './token-commands.ts'
+import { webhookCommands } from './webhook-commands.ts'
 
 const TABLE = {
   ...topicCreationCommands,
@@ -35,6 +36,7 @@ const TABLE = {
   ...tokenCommands,
   ...revocationCommands,
   ...deniedGroupCommands,
+  ...webhookCommands,
   ...quotaCommands,
   ...tierCommands,
   ...bucketLeaseCommands,

@@ -66,6 +66,7 @@ export async function revokeAndReport(
     ),
     ...otherNameWarnings(subject),
     ...superuserWarnings(subject),
+    ...webhookWarnings(image, [user, ...otherNames]),
   ]
   const acls = [...accessRules.matching({ ...MATCH_ALL_ACL_FILTER, principal })].length
   const oauthSkewMs = Math.max(0, ...names.listeners.map(({ skewMs }) => skewMs))
@@ -88,6 +89,15 @@ export async function reinstateAnotherUser(
   for (const name of names) results.push(await controller.reinstateUser(name))
   const found = results.filter(({ errorCode }) => errorCode !== ErrorCode.RESOURCE_NOT_FOUND)
   return found.find(({ errorCode }) => errorCode !== ErrorCode.NONE) ?? found[0] ?? results.at(-1)!
+}
+
+/** It names no topic, because the caller may not be allowed to describe them. */
+function webhookWarnings({ webhooks }: MetadataImage, users: readonly string[]): string[] {
+  const principals = new Set<string | undefined>(users.map((name) => principalText(userPrincipal(name))))
+  const isKnown = [...webhooks.values()].some(
+    ({ current, previous }) => principals.has(current.by) || principals.has(previous?.by),
+  )
+  return isKnown ? ['this user has set webhook secrets, which still work; find them with "chronik webhook list"'] : []
 }
 
 const namesAt = (controller: MetadataView, user: string): NamesOfPerson =>

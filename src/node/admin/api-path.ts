@@ -13,6 +13,8 @@ export const CONTINUE_LOGIN_PARAMETER = 'sso'
  * there. The fingerprint is a hash of the cluster id and the id of the data directory.
  */
 export const IDENTITY_PATH = '/identity'
+/** Relative to API_PATH. A POST there has a raw body, and may be signed instead of authenticated. */
+export const EVENTS_ROUTE = '/topics/{name}/events'
 /** The base path of the schema registry. */
 export const REGISTRY_PATH = '/schema-registry'
 /** The base path of the Iceberg REST catalog. */

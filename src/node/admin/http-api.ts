@@ -23,6 +23,8 @@ import {
 } from '#foundation/security/authorizer.ts'
 import { ANONYMOUS } from '#foundation/security/principal.ts'
 import { AclOperation } from '#foundation/security/acl-operations.ts'
+import { webhookSchemeOf } from '#foundation/security/webhook-signatures.ts'
+import type { WebhookScheme } from '#foundation/security/webhook.ts'
 import type { Router } from './api/router.ts'
 import type { ApiContext } from './api/context.ts'
 import { type NodeQuotas, QuotaMeter } from './api/quota-meter.ts'
@@ -31,6 +33,7 @@ import { seriesFilter } from './api/visible.ts'
 import {
   API_PATH,
   CONSOLE_HEADER,
+  EVENTS_ROUTE,
   ICEBERG_CATALOG_PATH,
   IDENTITY_PATH,
   OIDC_LOGIN_PATH,
@@ -40,6 +43,7 @@ import {
 import type { HttpAuthenticator, IdentifiedCaller } from './callers/callers.ts'
 import { HTTP_LISTENER, requestSourceOf } from './callers/credentials.ts'
 import { RequestIdentity } from './callers/request-identity.ts'
+import type { WebhookCallers } from './callers/webhook-callers.ts'
 import type { Readiness } from './cluster-admin.ts'
 import { serveConsoleFile, type ConsoleFiles } from './console-files.ts'
 import { errorResponse, ApiError, jsonErrorResponse } from './errors.ts'
@@ -48,7 +52,13 @@ import { asCatalogResponse } from './iceberg/catalog-entry.ts'
 import type { ServeCatalog } from './iceberg/catalog-http.ts'
 import { METRICS_PATH } from './metrics-page.ts'
 import { serveRegistryRequest, asRegistryResponse, REGISTRY_BODY_RULES } from './registry-http.ts'
-import { httpsConsoleUrl, type RequestGuardOptions, checkCallbackGuard, checkRequestGuard } from './request-guard.ts'
+import {
+  httpsConsoleUrl,
+  type RequestGuardOptions,
+  checkCallbackGuard,
+  checkCallerAddress,
+  checkRequestGuard,
+} from './request-guard.ts'
 import { answerTailRequest, isTailRequest } from './tail/tail-http.ts'
 
 export interface HttpApiOptions {
@@ -74,6 +84,8 @@ export interface HttpApiOptions {
   /** The origins of other sites whose pages may open tails. */
   readonly tailOrigins?: readonly string[]
   readonly callers: HttpAuthenticator
+  /** Returns undefined until the node serves. */
+  readonly webhooks?: () => WebhookCallers | undefined
   /** If true, plain HTTP serves only health checks and directs callers to HTTPS. */
   readonly httpsOnly?: boolean
   /** If true, reading metrics requires Describe on the cluster. */
@@ -113,10 +125,14 @@ export function createHttpApiHandler(api: HttpApiOptions): AnswerHttp {
 
 const isRegistryPath = (path: string): boolean => path === REGISTRY_PATH || path.startsWith(`${REGISTRY_PATH}/`)
 const PRODUCE_PATH = new RegExp(`^${API_PATH}/topics/[^/]+/(records|records/batch|schedules)$`)
+const EVENTS_PATH = new RegExp(`^${API_PATH}${EVENTS_ROUTE.replace('{name}', '[^/]+')}$`)
+/** A browser posts forms and text to another site without asking it, but names its origin, which the guard checks. */
+const ANY_MEDIA_TYPE = /^/
 
 /** See `HttpListenOptions.bodyRules`. */
 export function bodyRulesOf(path: string): BodyRules | undefined {
   if (isRegistryPath(path)) return REGISTRY_BODY_RULES
+  if (EVENTS_PATH.test(path)) return { bytesMax: PRODUCE_BODY_BYTES_MAX, isBinary: true }
   return PRODUCE_PATH.test(path) ? { bytesMax: PRODUCE_BODY_BYTES_MAX, requiresUtf8: true } : undefined
 }
 
@@ -186,7 +202,11 @@ async function answer(request: HttpRequest, api: HttpApiOptions, router: () => P
   if (path !== IDENTITY_PATH && !path.startsWith(`${API_PATH}/`)) {
     return (api.files && serveConsoleFile(request, await api.files(), api.nodes?.())) ?? notFound
   }
-  const refusal = checkRequestGuard(request, api.guard)
+  const postsEvents = request.method === 'POST' && EVENTS_PATH.test(path)
+  // A signed request is judged by its signature alone, so that a wrong one never falls back to anonymous access.
+  const scheme = postsEvents ? webhookSchemeOf(request.headers) : undefined
+  const guard = postsEvents ? { ...api.guard, mediaTypes: ANY_MEDIA_TYPE } : api.guard
+  const refusal = scheme === undefined ? checkRequestGuard(request, guard) : checkCallerAddress(request, guard)
   if (refusal !== undefined) return jsonErrorResponse(refusal.status, refusal.code, refusal.message)
   if (path === IDENTITY_PATH) return identityResponse(request, api)
   // A starting node may not know a user or an ACL yet, and a tail's client would take that refusal as final.
@@ -194,7 +214,10 @@ async function answer(request: HttpRequest, api: HttpApiOptions, router: () => P
     throw new ApiError('NOT_READY', 'the node is starting')
   const staleness = (): Staleness | undefined => stalenessFor(path, api)
   refuseIfStale(staleness())
-  const caller = await authenticateCaller(request, api, LOGIN_PATHS.includes(path))
+  const caller =
+    scheme === undefined
+      ? await authenticateCaller(request, api, LOGIN_PATHS.includes(path))
+      : authenticateSender(request, scheme, api)
   const context = api.context()
   if (context === undefined) {
     const readiness = api.readiness()
@@ -265,6 +288,12 @@ async function authenticateCaller(
     if (!(error instanceof ApiError) || error.status !== 401 || 'www-authenticate' in error.headers) throw error
     throw unauthorized(request, api, error.message)
   }
+}
+
+function authenticateSender(request: HttpRequest, scheme: WebhookScheme, api: HttpApiOptions): IdentifiedCaller {
+  const webhooks = api.webhooks?.()
+  if (webhooks === undefined) throw new ApiError('NOT_READY', 'the node is starting; try again')
+  return webhooks.identify(request, scheme)
 }
 
 /**

@@ -26,7 +26,11 @@ import { hostPort } from '#foundation/base/hosts.ts'
 import type { ClusterView } from '#kafka/broker/cluster-view.ts'
 import type { Partitions } from '#kafka/broker/partitions.ts'
 import type { MetadataView } from '#kafka/controller/metadata/metadata-view.ts'
-import { metadataImageForBackup, revocationsForBackup } from '#kafka/controller/metadata/backup-image.ts'
+import {
+  metadataImageForBackup,
+  revocationsForBackup,
+  secretsForBackup,
+} from '#kafka/controller/metadata/backup-image.ts'
 import { encodeMetadataSnapshot } from '#kafka/controller/metadata/metadata-snapshot.ts'
 import type { NodeBuildLookup } from '#kafka/controller/levels.ts'
 import {
@@ -270,7 +274,7 @@ export class NodeClusterAdmin implements ClusterAdmin {
     const { clusterId, offset } = image
     // The `open` snapshot has no credentials. Those are in the `secret` one.
     const open = (): Uint8Array => encodeMetadataSnapshot(metadataImageForBackup(image, aclReach), 'open')
-    const secret = secrets ? (): Uint8Array => encodeMetadataSnapshot(image, 'secret') : undefined
+    const secret = secrets ? (): Uint8Array => secretsForBackup(image) : undefined
     const deletedTopics = this.#deletedTopics.ids
     const revocations = (): Uint8Array | undefined => revocationsForBackup(image)
     return { ok: true, value: { clusterId, offset, open, secret, revocations, deletedTopics } }

@@ -32,12 +32,9 @@ export interface GuardRejection {
 
 /** Returns the reason to reject the request, or undefined if it is allowed. */
 export function checkRequestGuard(request: HttpRequest, guard: RequestGuardOptions): GuardRejection | undefined {
-  const { headers, method, remoteHost, encrypted = false } = request
-  if (guard.access === 'loopback' && !isLoopback(remoteHost)) {
-    return forbidden(
-      'the API accepts only callers on the same machine, through a loopback address; set http.api=all to accept others',
-    )
-  }
+  const { headers, method, encrypted = false } = request
+  const refusal = checkCallerAddress(request, guard)
+  if (refusal !== undefined) return refusal
   const host = headers['host']
   const name = host === undefined ? undefined : hostName(host)
   if (host === undefined || name === undefined) {
@@ -67,6 +64,20 @@ export function checkRequestGuard(request: HttpRequest, guard: RequestGuardOptio
   const type = headers['content-type'] ?? ''
   if ((guard.mediaTypes ?? /^application\/json(\s*;|$)/i).test(type)) return undefined
   return { status: 415, code: 'UNSUPPORTED_MEDIA_TYPE', message: 'send JSON, with content-type: application/json' }
+}
+
+/**
+ * The only check for a signed webhook. The others protect credentials that a browser sends by itself, and a signature is
+ * none of those. So a webhook may arrive under any host name, such as a tunnel's.
+ */
+export function checkCallerAddress(
+  { remoteHost }: HttpRequest,
+  guard: RequestGuardOptions,
+): GuardRejection | undefined {
+  if (guard.access === 'all' || isLoopback(remoteHost)) return undefined
+  return forbidden(
+    'the API accepts only callers on the same machine, through a loopback address; set http.api=all to accept others',
+  )
 }
 
 /**

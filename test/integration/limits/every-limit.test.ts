@@ -88,6 +88,7 @@ const TESTED_ELSEWHERE: Readonly<Record<string, Readonly<Record<string, readonly
   'test/integration/groups/http-queues.test.ts': {
     'receives and memberships are limited': ['HTTP receives in progress on a node'],
   },
+  'test/integration/http/post-events.test.ts': { 'the limits of a body': ['A body of posted events'] },
   'test/integration/http/queues.test.ts': { 'a produce request is limited': ['An HTTP request that produces'] },
   'test/integration/schedules/refusals.test.ts': {
     'the delay, the id and the copy have limits': ['chronik.schedule.delay.max.ms'],

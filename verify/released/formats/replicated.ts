@@ -69,6 +69,7 @@ type Later =
   | 'revocation'
   | 'logouts'
   | 'deniedGroups'
+  | 'webhook'
   | 'reservedEra'
   | 'clientQuota'
   | 'partitionVoters'
@@ -137,6 +138,7 @@ const laterParts: readonly string[] = [
   'logouts',
   'reservedEra',
   'deniedGroups',
+  'webhooks',
   'clientQuotas',
   'reassignments',
   'metadataGroup',

@@ -110,6 +110,9 @@ const laterCommands: { readonly [Name in LaterCommand]: readonly Exchange<Name>[
   reinstateUser: [[['alice'], COMMAND_OK]],
   endSession: [[[{ owner: 'o', id: 's', expiresMs: LARGE }], COMMAND_OK]],
   rememberDeniedGroups: [[[{ user: 'alice', groups: ['g'], issuedMs: LARGE }], COMMAND_OK]],
+  setWebhook: [[[{ topic: 't', secret: 's', by: 'User:admin', scheme: 'stripe' }], COMMAND_OK]],
+  rotateWebhook: [[[{ topic: 't', secret: 's', by: 'User:admin', overlapMs: 1000 }], COMMAND_OK]],
+  removeWebhook: [[[{ topic: 't', onlyPrevious: true }], COMMAND_OK]],
   alterClientQuotas: [
     [
       [

@@ -136,8 +136,9 @@ export class ProduceSender {
   }
 
   async #request(node: NodeInfo, batches: readonly ProduceBatch[], settle: Settle): Promise<void> {
-    const connection = await this.#cluster.connectionTo(node)
+    // Take the ids first: while the connection opens, a name may pass to a topic for which the batches were not made.
     const ids = this.#topicIds(batches)
+    const connection = await this.#cluster.connectionTo(node)
     const body = (): Parameters<typeof produce.request.encode>[0] => ({
       transactionalId: this.#transaction?.transactionalId ?? null,
       acks: this.#options.acks === 'all' ? -1 : this.#options.acks,

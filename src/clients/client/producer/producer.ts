@@ -27,6 +27,7 @@ import { RecordPartitioner, type PendingProducerRecord, type ProducerRecord } fr
 
 /** The estimated bytes per record beyond key, value and headers, for buffer accounting. */
 const RECORD_OVERHEAD_BYTES = 64
+const RECREATED = 'the topic was deleted and created again'
 
 export class Producer {
   readonly #cluster: Cluster
@@ -146,7 +147,13 @@ export class Producer {
     return this.#cluster.env.clock.monotonicMs()
   }
 
+  #isForOtherTopic({ topic, topicId }: ProducerRecord): boolean {
+    return topicId !== undefined && topicId !== this.#cluster.topic(topic)?.topicId
+  }
+
   #append(queue: ProduceQueue, item: PendingProducerRecord): void {
+    if (this.#isForOtherTopic(item.record))
+      return item.reject(new ProduceError('refused', RECREATED, 'UNKNOWN_TOPIC_ID'))
     const timestampMs = item.record.timestampMs ?? this.#cluster.env.clock.nowMs()
     const { key, value, headers = [] } = item.record
     const record = { key, value, headers, timestampMs }
@@ -232,6 +239,10 @@ export class Producer {
     this.#topicIds.set(topic, this.#cluster.topic(topic)?.topicId)
     const items = queues.flatMap((queue) =>
       queue.all().flatMap((batch) => {
+        if (batch.uncertain && batch.items.some(({ record }) => this.#isForOtherTopic(record))) {
+          queue.remove(batch)
+          batch.fail(RECREATED, 'UNKNOWN_TOPIC_ID')
+        }
         if (batch.uncertain || (this.#transaction !== undefined && batch.identity !== undefined)) return []
         queue.remove(batch)
         return batch.items

@@ -15,6 +15,8 @@ import type { ProducerOptions } from './producer-options.ts'
 
 export interface ProducerRecord {
   readonly topic: string
+  /** If present, the record is never written to another topic of this name. Not for transactions. */
+  readonly topicId?: string
   /** If absent, the partition is chosen by the key's hash, or by the sticky partitioner if there is no key. */
   readonly partition?: number
   readonly key: Uint8Array | null

@@ -398,13 +398,13 @@ export class AdminClient {
     },
   ): Promise<Outcome> {
     const { method, base = CLUSTER_PATH, path, body, signal } = asked
-    // `check` throws if a password would cross the network unencrypted, and `checkSecrets` if secrets in the response
+    // `check` throws if a password would cross the network unencrypted, and `checkSecrets` if secrets in the exchange
     // would. `verify` throws unless an address that the cluster reported belongs to that cluster.
     const { check, checkSecrets, verify, oauthHeaders, kerberosHeaders, ...entry } = (await this.#locate()).entry
     const headerSource = oauthHeaders ?? kerberosHeaders
     const timeoutMs = Math.min(asked.timeoutMs ?? Infinity, this.#target.timeoutMs)
     check(address)
-    if (path.startsWith(`${METADATA_PATH}?secrets=true`)) checkSecrets(address)
+    if (/^\/(metadata\?secrets=true|webhooks\/(set|rotate))/.test(path)) checkSecrets(address)
     try {
       await verify?.(address)
       const answer = await this.#context.callHttp(address, {

@@ -63,7 +63,7 @@ export async function resolveHttpCredentials(
           `enable TLS on that port (docs/operations/security.md), or use http://${at} to allow it`,
       )
     }
-  const open = { ...tls, check: () => undefined, checkSecrets: guard('user credentials') }
+  const open = { ...tls, check: () => undefined, checkSecrets: guard('credentials') }
   // Credentials from an explicit --command-config take precedence over a token file named in the environment.
   const isToldLogin = login !== undefined && access.commandConfig !== undefined
   const path = access.tokenFile ?? (isToldLogin ? '' : context.environment[TOKEN_FILE_ENV_VAR])

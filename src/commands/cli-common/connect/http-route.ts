@@ -25,7 +25,7 @@ export interface HttpRequestCredentials extends Pick<HttpCall, 'tls' | 'headers'
   readonly kerberosHeaders?: HeaderSource
   /** Throws if a request to this address would send a password unencrypted over the network. */
   check(address: Address): void
-  /** Throws if secrets in a response from this address would cross the network unencrypted. */
+  /** Throws if secrets in a request to this address, or in its response, would cross the network unencrypted. */
   checkSecrets(address: Address): void
   /**
    * Present if the addresses came from the cluster and not from the user. Await it before each request: it throws

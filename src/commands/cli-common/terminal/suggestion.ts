@@ -34,7 +34,7 @@ const SELECTORS = [
 type Selector = (typeof SELECTORS)[number]
 
 /** These commands use only the HTTP API, and --bootstrap only to find it. The others use the Kafka protocol. */
-const HTTP_COMMANDS: readonly string[] = ['cluster', 'tier', 'schema', 'iceberg status', 'iceberg drop']
+const HTTP_COMMANDS: readonly string[] = ['cluster', 'tier', 'schema', 'webhook', 'iceberg status', 'iceberg drop']
 
 const isHttpCommand = (words: string): boolean => HTTP_COMMANDS.some((name) => `${words} `.startsWith(`${name} `))
 

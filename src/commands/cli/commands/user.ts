@@ -32,7 +32,7 @@ import {
   type AclResourceOptions,
 } from '../acl-options.ts'
 import { clientFiles } from '../secure/client-files.ts'
-import { readSecret, USER_PASSWORD_SECRET_KIND } from '#commands/cli-common/secret.ts'
+import { readSecret, secretFromInput, USER_PASSWORD_SECRET_KIND } from '#commands/cli-common/secret.ts'
 import { suggestedCommand } from '#commands/cli-common/terminal/suggestion.ts'
 import { textTable } from '#commands/cli-common/terminal/text-table.ts'
 import { revocationSubcommands } from './user-revoke.ts'
@@ -180,7 +180,7 @@ async function passwordFor(
   { passwordFile, clientFiles: directory }: Add,
   context: CliContext,
 ): Promise<string> {
-  if (passwordFile === '-') return checked(await textOf(context.input))
+  if (passwordFile === '-') return checked(await secretFromInput(context.input))
   if (passwordFile !== undefined) return readSecret(passwordFile, USER_PASSWORD_SECRET_KIND, context)
   if (directory !== undefined) return Buffer.from(context.env.random.bytes(20)).toString('hex')
   const { askSecret } = context
@@ -190,12 +190,6 @@ async function passwordFor(
   const password = checked(await askSecret(`Password for ${name}: `))
   if ((await askSecret('Repeat the password: ')) === password) return password
   throw new Failure('the passwords do not match; nothing was changed')
-}
-
-async function textOf(input: AsyncIterable<Uint8Array>): Promise<string> {
-  const chunks: Uint8Array[] = []
-  for await (const chunk of input) chunks.push(chunk)
-  return Buffer.concat(chunks).toString().trim()
 }
 
 function checked(password: string): string {

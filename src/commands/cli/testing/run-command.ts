@@ -26,6 +26,7 @@ import { command as tier } from '../commands/tier.ts'
 import { command as top } from '../commands/top.ts'
 import { command as topic } from '../commands/topic.ts'
 import { command as user } from '../commands/user.ts'
+import { command as webhook } from '../commands/webhook.ts'
 import { commands } from '../commands.ts'
 import type { IcebergCliContext } from '../iceberg/context.ts'
 import { absolutePath } from '#commands/cli-common/paths.ts'
@@ -140,6 +141,7 @@ async function run(
     top: () => top(() => ({ ...withSanitizedOutput(context), terminal: terminalOf(process.stdout) })),
     topic,
     user,
+    webhook,
   }
   const table = Object.entries(modules).map(([name, command]) => ({
     name,

@@ -6,7 +6,7 @@ import { ACL_REACH, ACL_REACH_CODES, aclReachOf } from '#foundation/base/feature
 import { FeatureLevel, CHRONIK_FEATURE_NAME } from '#foundation/base/format-level.ts'
 import { activeFeatureLevelOf, type MetadataImage, type TopicImage } from './metadata-image.ts'
 import { encodeMetadataRecord } from './metadata-records.ts'
-import { encodeSnapshotOfRecords } from './metadata-snapshot.ts'
+import { encodeMetadataSnapshot, encodeSnapshotOfRecords } from './metadata-snapshot.ts'
 import { nodeIdsOf, targetVotersOf } from '../reassignment/membership.ts'
 import { parseSubnet } from '#foundation/security/subnet.ts'
 import { isUserGroupAcl } from '#foundation/security/user-group-acls.ts'
@@ -74,6 +74,13 @@ export function metadataImageForBackup(image: MetadataImage, aclReach = aclReach
     ]),
   }
 }
+
+/**
+ * The credentials that a backup may store. Webhook secrets stay behind: unlike a password's hash, they would let
+ * whoever reads the backup write to this cluster.
+ */
+export const secretsForBackup = (image: MetadataImage): Uint8Array =>
+  encodeMetadataSnapshot({ ...image, webhooks: new Map() }, 'secret')
 
 /**
  * A snapshot of only the revocations, if there are any. It is sent apart, so that revoking a user does not stop an

@@ -14,6 +14,7 @@ import type { QuotaEntity, QuotaValues } from '#foundation/security/client-quota
 import type { SeenGroups } from '#foundation/security/hidden-groups.ts'
 import type { Logouts, Revocations } from '#foundation/security/revocation.ts'
 import type { ScramCredential, ScramMechanism } from '#foundation/security/sasl/scram-credential.ts'
+import type { Webhook } from '#foundation/security/webhook.ts'
 import type { RaftGroupMembership, PartitionKey } from '../reassignment/membership.ts'
 import type { MembersImage } from '../members/member-image.ts'
 
@@ -43,6 +44,8 @@ export interface MetadataImage extends MembersImage {
   readonly logouts: ReadonlyMap<string, Logouts>
   /** By user name: the groups last seen in the user's OAuth tokens, so that their Deny ACLs always apply. */
   readonly deniedGroups: ReadonlyMap<string, SeenGroups>
+  /** By topic id, so that a secret never passes to another topic of the same name. */
+  readonly webhooks: ReadonlyMap<string, Webhook>
   /** Seeds the fake SCRAM credentials that hide which users exist. Undefined until the first user is created. */
   readonly decoySeed: Uint8Array | undefined
   /** The partitions that are being reassigned (`movingPartitions`). */

@@ -42,6 +42,7 @@ import { topicConfig } from '../records/topic-config.ts'
 import { topicDeleted } from '../records/topic-deleted.ts'
 import { splitPartitionsIntoRecords } from '../records/topics.ts'
 import { user } from '../records/user.ts'
+import { webhookRecord } from '../records/webhook.ts'
 
 /**
  * In snapshot order: each type follows those that it depends on. The feature level comes first, because any other
@@ -75,6 +76,7 @@ const KINDS = {
   partitionVoters,
   metadataVoters,
   topicConfig,
+  webhook: webhookRecord,
   topicLink,
   linkReport,
   icebergTable,

@@ -70,6 +70,7 @@ function plain(state: MetadataState): unknown {
     revocations: sorted(state.revocations),
     logouts: sorted(state.logouts),
     deniedGroups: sorted(state.deniedGroups),
+    webhooks: sorted(state.webhooks),
     clientQuotas: sorted(clientQuotas),
     tiers: sorted(tiers),
     icebergTables: sorted(state.icebergTables),
@@ -316,6 +317,19 @@ const ICEBERG_WARNINGS: readonly MetadataRecord[] = [
   ...['b', 'a', 'c', 'a'].map((topic) => ({ type: 'icebergNameRetired', topic }) as const),
 ]
 
+const webhookSecret = { text: 'whsec_änother-secret', createdMs: 2 ** 41, by: 'User:admin' }
+const WEBHOOKS: readonly MetadataRecord[] = [...STATE.topicsById.keys()]
+  .toSorted()
+  .map((topicId, i) => ({
+    type: 'webhook',
+    topicId,
+    webhook: {
+      scheme: 2 - (i % 3),
+      current: webhookSecret,
+      previous: i === 0 ? { text: 'whsec_first', createdMs: 5, by: 'Token:http', expiresMs: 2 ** 42 } : null,
+    },
+  }))
+
 /** Keyed by feature level. */
 const STATES: Readonly<Record<string, MetadataState>> = {
   'metadata-snapshot-v1': STATE,
@@ -324,6 +338,7 @@ const STATES: Readonly<Record<string, MetadataState>> = {
   'metadata-snapshot-users': WITH_USERS,
   'metadata-snapshot-delegation-tokens': TOKENS.reduce(applyRecord, STATE),
   'metadata-snapshot-revocations': REVOCATIONS.reduce(applyRecord, STATE),
+  'metadata-snapshot-webhooks': WEBHOOKS.reduce(applyRecord, STATE),
   'metadata-snapshot-reserved-era': applyRecord(STATE, { type: 'reservedEra', era: 3 }),
   'metadata-snapshot-client-quotas': QUOTAS.reduce(applyRecord, STATE),
   'metadata-snapshot-tiers': TIERS.reduce(applyRecord, STATE),

@@ -24,7 +24,7 @@ const HEADER_BYTES = 5
 
 /**
  * Which records a snapshot holds. The `secret` and `open` parts together equal `all`. The secret records are the SCRAM
- * credentials and the seed for fake ones.
+ * credentials, the seed for fake ones, and the webhook secrets.
  */
 export type MetadataSnapshotScope = 'all' | 'open' | 'secret'
 

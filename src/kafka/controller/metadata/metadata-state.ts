@@ -22,6 +22,7 @@ export interface MetadataState extends MetadataImage {
   readonly revocations: MapOf<MetadataImage['revocations']>
   readonly logouts: MapOf<MetadataImage['logouts']>
   readonly deniedGroups: MapOf<MetadataImage['deniedGroups']>
+  readonly webhooks: MapOf<MetadataImage['webhooks']>
   readonly clientQuotas: MapOf<MetadataImage['clientQuotas']>
   readonly links: MapOf<MetadataImage['links']>
   readonly linkReports: MapOf<MetadataImage['linkReports']>
@@ -54,6 +55,7 @@ export const EMPTY_METADATA: MetadataState = {
   revocations: PersistentMap.empty(),
   logouts: PersistentMap.empty(),
   deniedGroups: PersistentMap.empty(),
+  webhooks: PersistentMap.empty(),
   decoySeed: undefined,
   namesByCollision: PersistentMap.empty(),
   reassignments: PersistentMap.empty(),

@@ -27,6 +27,7 @@ export const topicDeleted = defineRecord({
       reassignments,
       // A topic has an entry here if a cluster link copies it from another cluster, or has done so.
       links: state.links.without(id),
+      webhooks: state.webhooks.without(id),
       partitionCount: state.partitionCount - partitions.length,
       replicaCounts: recountReplicas(state.replicaCounts, partitions, []),
     }

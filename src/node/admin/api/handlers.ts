@@ -8,6 +8,7 @@ import { deadLetterHandlers } from './handlers/dead-letters.ts'
 import { groupHandlers } from './handlers/groups.ts'
 import { icebergHandlers } from './handlers/iceberg.ts'
 import { linkHandlers } from './handlers/links.ts'
+import { postEventHandlers } from './handlers/post-events.ts'
 import { produceHandlers } from './handlers/produce.ts'
 import { queueListHandlers } from './handlers/queue-lists.ts'
 import { queueHandlers } from './handlers/queues.ts'
@@ -42,6 +43,7 @@ export const handlers: Handlers<Operations> = {
   ...recordHandlers,
   ...tailHandlers,
   ...produceHandlers,
+  ...postEventHandlers,
   ...sqlHandlers,
   ...groupHandlers,
   ...queueListHandlers,

@@ -3,7 +3,7 @@
 import type * as z from 'zod/mini'
 import type { HttpRequest } from '#foundation/env/http.ts'
 import { ApiError } from '../errors.ts'
-import type { FieldsSchema } from './operation.ts'
+import type { FieldsSchema, PostedBody } from './operation.ts'
 import { BODY_VALUES_MAX } from './record-limits.ts'
 import { jsonSchemaOf, describeAcceptedValues } from './accepted-values.ts'
 
@@ -32,6 +32,15 @@ export function parseRequestBody(schema: FieldsSchema | undefined, { body }: Htt
     throw bad('the body is not a JSON object')
   }
   return checked(schema, value, 'field')
+}
+
+export function rawRequestBody({
+  headers,
+  body,
+  bytes = Buffer.from(body),
+  hold = () => true,
+}: HttpRequest): PostedBody {
+  return { headers, bytes, hold }
 }
 
 /** Counts the commas and opening brackets outside strings, without building any value. */

@@ -74,6 +74,7 @@ function described(name: string, operation: Operation, components: Components): 
             content: { 'application/json': { schema: toOpenApiSchema(body, 'input', components) } },
           },
         }),
+    ...(operation.rawBody && { requestBody: { content: { '*/*': {} } } }),
     responses: {
       [String(operation.status ?? 200)]: answerOf(operation, components),
       default: {

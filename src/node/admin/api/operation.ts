@@ -60,6 +60,8 @@ interface OperationFacts {
   readonly details?: string
   readonly query?: FieldsSchema
   readonly body?: FieldsSchema
+  /** Instead of `body`: the handler gets a PostedBody. The path's `BodyRules` must say `isBinary`. */
+  readonly rawBody?: true
   /** The schema of the JSON response. If absent, the response is `text` or empty (204). */
   readonly answer?: z.ZodMiniType
   /** The content type of a response that is text instead of JSON. */
@@ -147,7 +149,12 @@ export interface OperationInput<O extends Operation> {
   readonly request?: Pick<HttpRequest, 'headers' | 'detach'>
   readonly params: ParamsOf<O['path']>
   readonly query: ValueOf<O['query']>
-  readonly body: ValueOf<O['body']>
+  readonly body: O extends { rawBody: true } ? PostedBody : ValueOf<O['body']>
+}
+
+/** A request body of any content type, as it was sent. */
+export interface PostedBody extends Required<Pick<HttpRequest, 'headers' | 'hold'>> {
+  readonly bytes: Uint8Array
 }
 
 /** The query parameters as a caller supplies them. On the wire they are all strings. */

@@ -9,6 +9,7 @@ import { configOperations } from './operations/configs.ts'
 import { groupOperations } from './operations/groups.ts'
 import { icebergOperations } from './operations/iceberg.ts'
 import { linkOperations } from './operations/links.ts'
+import { postEventOperations } from './operations/post-events.ts'
 import { produceOperations } from './operations/produce.ts'
 import { queueListOperations } from './operations/queue-lists.ts'
 import { queueOperations } from './operations/queues.ts'
@@ -40,6 +41,7 @@ export const operations = {
   ...recordOperations,
   ...tailOperations,
   ...produceOperations,
+  ...postEventOperations,
   ...sqlOperations,
   ...groupOperations,
   ...queueListOperations,

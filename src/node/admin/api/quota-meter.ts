@@ -64,7 +64,7 @@ export class QuotaMeter {
   }
 
   /** Resolves when the request may start, and charges it. Rejects with ApiError if the delay would be too long. */
-  async admit(body: string): Promise<void> {
+  async admit(body: string | Uint8Array): Promise<void> {
     let delayedMs = 0
     for (let debt = this.#debt(); debt !== undefined; debt = this.#debt()) {
       delayedMs += debt.waitMs
@@ -75,6 +75,13 @@ export class QuotaMeter {
     const bytes = Buffer.byteLength(body)
     this.#add('producer_byte_rate', bytes)
     this.#addTime(REQUEST_MS + bytes / BYTES_PER_MS)
+  }
+
+  /** Charges the bytes by which a request's records exceed its body, as after decompression. */
+  expanded(bytes: number): void {
+    if (bytes <= 0) return
+    this.#add('producer_byte_rate', bytes)
+    this.#addTime(bytes / BYTES_PER_MS)
   }
 
   /** Throws ApiError if the fetch quota was exhausted while the request waited for its turn to read records. */

@@ -20,7 +20,7 @@ import { apiErrorOfClientError } from './client-errors.ts'
 import { handlers } from './handlers.ts'
 import type { ApiContext } from './context.ts'
 import { chunkedJsonResponse } from './json.ts'
-import { parseRequestBody, parseRequestQuery } from './input.ts'
+import { parseRequestBody, parseRequestQuery, rawRequestBody } from './input.ts'
 import type { IsAuthorized, Method, Operation, CallerIdentity } from './operation.ts'
 import { operations } from './operations.ts'
 import { pathParams } from './path-params.ts'
@@ -107,13 +107,13 @@ async function answer(
   const { params, query } = pathParams(route.segments, segments, request.query)
   const meter = new QuotaMeter(caller.quotas, caller.requester.principal, operation.quota)
   // Charge the quota before authorizing, as for Kafka requests, because denied requests also cost time.
-  await meter.admit(request.body)
+  await meter.admit(request.bytes ?? request.body)
   requireLogin(caller.visit)
   authorizeOperation(operation, params, caller)
   const input = {
     params,
     query: parseRequestQuery(operation.query, { ...request, query }),
-    body: parseRequestBody(operation.body, request),
+    body: operation.rawBody ? rawRequestBody(request) : parseRequestBody(operation.body, request),
   }
   const audit = (outcome: AuditOutcome, answer?: unknown): void =>
     auditHttpRequest(log, caller.requester, { operation, ...input, outcome, answer })

@@ -1,6 +1,6 @@
 // The HTTP authentication methods, and the maximum lifetime of a browser session.
 
-/** `nothing` means no credentials, `token` the node's configured bearer token, and `session` a console login. */
+/** `nothing` means no credentials, `token` the node's bearer token or a webhook secret, and `session` a console login. */
 export const HTTP_AUTH_METHODS = [
   'nothing',
   'certificate',

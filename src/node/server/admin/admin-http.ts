@@ -9,6 +9,7 @@ import type { DataLossAdmin } from '#node/admin/loss-admin.ts'
 import type { Readiness } from '#node/admin/cluster-admin.ts'
 import { type UserAccounts, HttpAuthenticator } from '#node/admin/callers/callers.ts'
 import type { SingleSignOn } from '#node/admin/callers/sso/single-sign-on.ts'
+import { WebhookCallers } from '#node/admin/callers/webhook-callers.ts'
 import type { ReadinessCriteria } from '#node/admin/health.ts'
 import {
   type HttpApiOptions,
@@ -126,6 +127,7 @@ export class AdminHttp {
       // With `rights`, reading the metrics needs the Describe ACL on the cluster.
       guardsMetrics: options.httpMetrics === 'rights',
       callers: callersOf(options, parts, state, publicUrl),
+      webhooks: () => state.webhooks,
       authorizer: parts.authorizer,
       quotas: () => state.quotas,
       metrics: metricsPage(metrics, env, options.shard),
@@ -220,6 +222,7 @@ export class AdminHttp {
       passwords: broker.passwords,
       refusalDelayMs: () => controller.brokerConfigs()['connection.failed.authentication.delay.ms'],
     }
+    this.#state.webhooks = new WebhookCallers({ ...options, image: () => controller.image })
     this.#state.sso?.serve(broker.logins, controller, options)
     const sqlMetrics = new SqlMetrics(options.metrics)
     const tails = { metrics: new TailMetrics(options.metrics), memory: this.#state.memory }
@@ -314,6 +317,7 @@ interface State {
   health?: NodeHealthView
   sso?: SingleSignOn
   accounts?: UserAccounts
+  webhooks?: WebhookCallers
   quotas?: NodeQuotas
   nodes?: () => readonly string[]
 }

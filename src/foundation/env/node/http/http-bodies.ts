@@ -13,12 +13,16 @@ import {
 const DEFAULT_RULES: Required<BodyRules> = {
   bytesMax: HTTP_BODY_BYTES_MAX,
   requiresUtf8: false,
+  isBinary: false,
   refusal: (status, message) => ({
     status,
     contentType: 'application/json',
     body: JSON.stringify({ error: { code: status === 400 ? 'BAD_REQUEST' : 'TOO_LARGE', message } }),
   }),
 }
+
+/** Chunks are joined in runs of this many, because a client can send single bytes, and each costs a buffer object. */
+const LOOSE_CHUNKS_MAX = 256
 
 export class RequestBodies {
   readonly #rules: HttpListenOptions['bodyRules']
@@ -45,11 +49,16 @@ export class RequestBodies {
    * Returns the body, an error response if it is rejected, or `gone` if the client disconnected first. Always call
    * `release` afterwards.
    */
-  read(request: IncomingMessage, path: string): Promise<{ text: string } | HttpResponse | 'gone'> {
-    const { bytesMax, requiresUtf8, refusal } = this.rulesOf(path)
+  read(request: IncomingMessage, path: string): Promise<{ text: string; bytes?: Uint8Array } | HttpResponse | 'gone'> {
+    const { bytesMax, requiresUtf8, isBinary, refusal } = this.rulesOf(path)
     return new Promise((resolve) => {
       const chunks: Uint8Array[] = []
+      let joinedChunks = 0
       let bytes = 0
+      const keep = (chunk: Uint8Array): void => {
+        if (chunks.push(chunk) - joinedChunks < LOOSE_CHUNKS_MAX) return
+        joinedChunks = chunks.push(Buffer.concat(chunks.splice(joinedChunks)))
+      }
       const refuse = (status: number, message: string): void => {
         request.off('data', onData)
         chunks.length = 0
@@ -59,18 +68,27 @@ export class RequestBodies {
       const onData = (chunk: Uint8Array): void => {
         bytes += chunk.length
         if (bytes > bytesMax) refuse(413, `the request body exceeds the limit of ${bytesMax} bytes`)
-        else if (this.#hold(request, bytes - HTTP_BODY_BYTES_MAX, bytesMax)) chunks.push(chunk)
+        else if (this.#hold(request, bytes - HTTP_BODY_BYTES_MAX, bytesMax)) keep(chunk)
         else refuse(503, 'too many large requests are in progress; try again')
       }
       request.on('data', onData)
       request.on('end', () => {
         const body = Buffer.concat(chunks.splice(0))
-        if (requiresUtf8 && !isUtf8(body)) resolve(refusal(400, 'the body is not UTF-8; send other bytes as base64'))
+        if (isBinary) resolve({ text: '', bytes: body })
+        else if (requiresUtf8 && !isUtf8(body))
+          resolve(refusal(400, 'the body is not UTF-8; send other bytes as base64'))
         else resolve({ text: body.toString('utf8') })
       })
       request.on('close', () => resolve('gone'))
       request.on('error', () => resolve('gone'))
     })
+  }
+
+  /** See `HttpRequest.hold`. A request that is alone may hold any amount, so that it can always succeed. */
+  hold(request: IncomingMessage, path: string, bytes: number): boolean {
+    const charged = bytes - HTTP_BODY_BYTES_MAX
+    if (charged <= (this.#held.get(request) ?? 0)) return true
+    return this.#hold(request, charged, Math.max(charged, this.rulesOf(path).bytesMax))
   }
 
   release(request: IncomingMessage): void {

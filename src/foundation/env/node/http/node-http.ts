@@ -146,14 +146,15 @@ async function serve(
   if ('status' in body) return await send(response, method, body)
   const remoteHost = clientHostOf(request.socket)
   const headers = Object.fromEntries(Object.entries(request.headers).map(([name, value]) => [name, String(value)]))
-  const asked = { method, path, query: query.join('?'), headers, body: body.text, remoteHost }
+  const asked = { method, path, query: query.join('?'), headers, body: body.text, bytes: body.bytes, remoteHost }
+  const hold = (bytes: number): boolean => bodies.hold(request, path, bytes)
   const watch = new ExchangeWatch(request.socket, response)
   const detach = (): HttpStream => {
     response.shouldKeepAlive = false
     uncount(request.socket)
     return { over: watch.start(), close: () => request.socket.destroy() }
   }
-  const answered = await answer({ ...asked, detach, ...overTls, crowded, watchExchange: () => watch.start() })
+  const answered = await answer({ ...asked, detach, ...overTls, crowded, hold, watchExchange: () => watch.start() })
   watch.restoreIdleTimeout()
   const { body: sent } = answered
   const bytes = typeof sent === 'string' || sent instanceof Uint8Array ? sent.length : 0

@@ -1,0 +1,39 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { FeatureLevel } from '#foundation/base/format-level.ts'
+import { ErrorCode } from '#foundation/protocol/error-codes.ts'
+import { encodeMetadataRecord, isSecretRecord, type MetadataRecord } from './metadata/metadata-records.ts'
+import { applyRecord } from './metadata/metadata-state.ts'
+import { LoglessController } from './testing/logless-controller.ts'
+
+const ID = 'A'.repeat(21) + 'Q'
+const SET = { topic: 'hooks', scheme: 'github', secret: 'x'.repeat(16), by: 'User:admin' } as const
+const topic = { type: 'topic', id: ID, name: 'hooks', isInternal: false, assignments: [[]] } satisfies MetadataRecord
+
+function controllerWith(level: number, ...records: MetadataRecord[]): LoglessController {
+  const commands = new LoglessController()
+  commands.state = records.reduce(applyRecord, applyRecord(commands.state, { type: 'level', level }))
+  return commands
+}
+
+test('nothing is written below the feature level', async () => {
+  const commands = controllerWith(FeatureLevel.WEBHOOKS - 1, topic)
+  assert.equal((await commands.setWebhook(SET)).errorCode, ErrorCode.UNSUPPORTED_VERSION)
+  assert.equal(commands.state.webhooks.size, 0)
+})
+
+test('internal and schedule topics get no secret', async () => {
+  const schedules = { type: 'topicConfig', topicId: ID, name: 'chronik.schedule.target.topic', value: 'other' } as const
+  for (const records of [[{ ...topic, isInternal: true }], [topic, schedules]]) {
+    const { errorCode } = await controllerWith(FeatureLevel.WEBHOOKS, ...records).setWebhook(SET)
+    assert.equal(errorCode, ErrorCode.INVALID_REQUEST)
+  }
+})
+
+test('a deleted topic leaves no secret behind, and a dump hides the record', async () => {
+  const commands = controllerWith(FeatureLevel.WEBHOOKS, topic)
+  await commands.setWebhook(SET)
+  assert.equal(commands.state.webhooks.size, 1)
+  assert.equal(applyRecord(commands.state, { type: 'topicDeleted', topicId: ID }).webhooks.size, 0)
+  assert.ok(isSecretRecord(encodeMetadataRecord({ type: 'webhook', topicId: ID, webhook: null })))
+})

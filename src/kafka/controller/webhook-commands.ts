@@ -1,0 +1,106 @@
+// Controller commands that set, rotate and remove a topic's webhook secrets (decision 0222). Each may be repeated after
+// an unknown outcome.
+
+import { scheduleTargetOf } from '#foundation/base/config/topic/schedule-configs.ts'
+import { isLedgerTopic, isLinkStagingTopic } from '#foundation/base/features/link-status.ts'
+import { CHRONIK_FEATURE_NAME, FeatureLevel } from '#foundation/base/format-level.ts'
+import { json } from '#foundation/protocol/json.ts'
+import {
+  livePreviousSecretOf,
+  type Webhook,
+  WEBHOOK_OVERLAP_MS,
+  WEBHOOK_SCHEMES,
+  webhookSecretProblem,
+} from '#foundation/security/webhook.ts'
+import {
+  COMMAND_OK,
+  commandError,
+  type CommandResult,
+  commandResult,
+  defineCommand,
+  type MetadataDecision,
+} from './commands.ts'
+import { activeFeatureLevelOf, type TopicImage } from './metadata/metadata-image.ts'
+import type { MetadataState } from './metadata/metadata-state.ts'
+import { webhookRecordFields } from './records/webhook.ts'
+
+const SECRET_ARGS = { topic: json.string, secret: json.string, by: json.string }
+const COMMON = {
+  since: FeatureLevel.WEBHOOKS,
+  result: commandResult,
+  refuse: (error: CommandResult) => error,
+  waitsForAllNodes: () => true,
+}
+
+export const webhookCommands = {
+  /** The earlier secrets end at once. */
+  setWebhook: defineCommand({
+    ...COMMON,
+    args: json.tuple(json.object({ ...SECRET_ARGS, scheme: json.oneOf(...WEBHOOK_SCHEMES) })),
+    decide: (state, [{ topic, scheme, secret, by }], { nowMs }) =>
+      decideWebhook(state, topic, (_before, image) => {
+        const problem = topicProblem(image) ?? webhookSecretProblem(scheme, secret)
+        if (problem !== undefined) return commandError('INVALID_REQUEST', problem)
+        return { scheme, current: { text: secret, createdMs: Math.floor(nowMs), by }, previous: null }
+      }),
+  }),
+  rotateWebhook: defineCommand({
+    ...COMMON,
+    args: json.tuple(json.object({ ...SECRET_ARGS, overlapMs: json.integerIn(0, WEBHOOK_OVERLAP_MS.max) })),
+    decide: (state, [{ topic, secret, by, overlapMs }], context) =>
+      decideWebhook(state, topic, (before) => {
+        if (before === undefined) return noWebhook(topic)
+        const { scheme, current } = before
+        if (secret === current.text) return before
+        const problem = webhookSecretProblem(scheme, secret)
+        if (problem !== undefined) return commandError('INVALID_REQUEST', problem)
+        const nowMs = Math.floor(context.nowMs)
+        // Dropping the oldest secret unasked would lock out a sender that still uses it.
+        if (livePreviousSecretOf(before, nowMs) !== null) {
+          return commandError('INVALID_REQUEST', `Topic ${topic} has two live secrets; remove the previous one first.`)
+        }
+        const previous = overlapMs === 0 ? null : { ...current, expiresMs: nowMs + overlapMs }
+        return { scheme, current: { text: secret, createdMs: nowMs, by }, previous }
+      }),
+  }),
+  removeWebhook: defineCommand({
+    ...COMMON,
+    args: json.tuple(json.object({ topic: json.string, onlyPrevious: json.boolean })),
+    decide: (state, [{ topic, onlyPrevious }]) =>
+      decideWebhook(state, topic, (before) => {
+        if (before === undefined) return noWebhook(topic)
+        return onlyPrevious ? { ...before, previous: null } : null
+      }),
+  }),
+}
+
+/** `change` returns the topic's new webhook, null to remove it, or an error. */
+function decideWebhook(
+  state: MetadataState,
+  name: string,
+  change: (before: Webhook | undefined, topic: TopicImage) => Webhook | null | CommandResult,
+): MetadataDecision<CommandResult> {
+  const refuse = (response: CommandResult): MetadataDecision<CommandResult> => ({ changes: [], response })
+  if (activeFeatureLevelOf(state) < FeatureLevel.WEBHOOKS) {
+    const text = `Webhook secrets need ${CHRONIK_FEATURE_NAME} ${FeatureLevel.WEBHOOKS}: run "chronik cluster upgrade".`
+    return refuse(commandError('UNSUPPORTED_VERSION', text))
+  }
+  const topic = state.topics.get(name)
+  if (topic === undefined) return refuse(commandError('UNKNOWN_TOPIC_OR_PARTITION', `There is no topic ${name}.`))
+  const after = change(state.webhooks.get(topic.id), topic)
+  if (after !== null && 'errorCode' in after) return refuse(after)
+  return {
+    changes: [{ type: 'webhook', topicId: topic.id, webhook: after && webhookRecordFields(after) }],
+    response: COMMAND_OK,
+  }
+}
+
+function topicProblem({ name, isInternal, configs }: TopicImage): string | undefined {
+  if (isInternal || isLedgerTopic(name) || isLinkStagingTopic(name)) return `Only Chronik writes to ${name}.`
+  return scheduleTargetOf(configs) === ''
+    ? undefined
+    : `${name} is a schedule topic, which writes to another topic. A webhook secret permits only one topic.`
+}
+
+const noWebhook = (topic: string): CommandResult =>
+  commandError('RESOURCE_NOT_FOUND', `Topic ${topic} has no webhook secret.`)

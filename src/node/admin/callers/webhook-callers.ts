@@ -1,0 +1,125 @@
+// Authenticates the sender of a webhook by its signature (decision 0222). The sender becomes the principal
+// `Webhook:TOPIC`, and only for a POST to that topic's events route.
+
+import type { Counter, LabelledMetric, Metrics } from '#foundation/base/metrics/registry.ts'
+import type { Env } from '#foundation/env/env.ts'
+import type { HttpRequest } from '#foundation/env/http.ts'
+import { SeldomLog } from '#foundation/env/seldom-log.ts'
+import { auditActorLogFields, FailedLoginLog } from '#foundation/security/audit.ts'
+import { principalText, webhookPrincipal } from '#foundation/security/principal.ts'
+import {
+  isSignatureFresh,
+  isSignedWith,
+  readWebhookSignature,
+  WEBHOOK_TOLERANCE_MS,
+  webhookKeyOf,
+  type WebhookSignature,
+} from '#foundation/security/webhook-signatures.ts'
+import { liveSecretsOf, type Webhook, type WebhookScheme, type WebhookSecret } from '#foundation/security/webhook.ts'
+import type { MetadataImage } from '#kafka/controller/metadata/metadata-image.ts'
+import { pathParams } from '../api/path-params.ts'
+import { API_PATH, EVENTS_ROUTE } from '../api-path.ts'
+import { ApiError } from '../errors.ts'
+import type { IdentifiedCaller } from './callers.ts'
+import { HTTP_LISTENER } from './credentials.ts'
+
+export interface WebhookCallersOptions {
+  readonly env: Pick<Env, 'clock' | 'log'>
+  readonly metrics: Metrics
+  readonly image: () => Pick<MetadataImage, 'topics' | 'webhooks'>
+}
+
+const ROUTE_SEGMENTS = `${API_PATH}${EVENTS_ROUTE}`.split('/')
+const LIVE_SECRETS_MAX = 2
+/** Stands in for a missing secret. What it verifies is never accepted. */
+const DECOY_KEY = new Uint8Array(32)
+/** The same for every cause, so that nobody learns which topics exist or have a secret. */
+const REFUSED = "the signature does not match a webhook secret of this topic; the node's log says why"
+
+export class WebhookCallers {
+  readonly #options: WebhookCallersOptions
+  readonly #failedLogins: FailedLoginLog
+  readonly #logins: SeldomLog
+  readonly #signatures: LabelledMetric<Counter>
+
+  constructor(options: WebhookCallersOptions) {
+    this.#options = options
+    this.#failedLogins = new FailedLoginLog(options.env)
+    this.#logins = new SeldomLog(options.env)
+    this.#signatures = options.metrics.counters(SIGNATURES)
+    for (const result of ['valid', 'wrong', 'stale']) this.#signatures.of(result)
+  }
+
+  /** The request must be a POST to the events route, with a signature header of the scheme. Throws ApiError. */
+  identify(request: HttpRequest, scheme: WebhookScheme): IdentifiedCaller {
+    const { env, image } = this.#options
+    const { name = '' } = pathParams(ROUTE_SEGMENTS, request.path.split('/'), request.query).params
+    const topicId = image().topics.get(name)?.id ?? ''
+    const webhook = image().webhooks.get(topicId)
+    const signature = readWebhookSignature(scheme, request.headers)
+    const nowMs = env.clock.nowMs()
+    const secrets = webhook?.scheme === scheme ? liveSecretsOf(webhook, nowMs) : []
+    const secret = matchingSecret(secrets, signature, request.bytes ?? new Uint8Array())
+    const principal = webhookPrincipal(name)
+    const from = {
+      host: request.remoteHost,
+      listener: HTTP_LISTENER,
+      via: 'http',
+      mechanism: `webhook-${scheme}`,
+    } as const
+    const refusal = (result: string, reason: string, message: string): ApiError => {
+      this.#signatures.of(result).add()
+      this.#failedLogins.record({ ...from, user: topicId === '' ? undefined : principalText(principal), reason })
+      return new ApiError('UNAUTHORIZED', message)
+    }
+    if (webhook === undefined || secret === undefined) {
+      throw refusal('wrong', topicId === '' ? 'there is no such topic' : whyWrong(webhook, signature), REFUSED)
+    }
+    if (!isSignatureFresh(signature, nowMs)) {
+      const reason = `the signature's time is more than ${WEBHOOK_TOLERANCE_MS / 60_000} minutes from the node's clock`
+      throw refusal('stale', reason, reason)
+    }
+    this.#signatures.of('valid').add()
+    const used = secret === webhook.current ? 'current' : 'previous'
+    this.#logins.write('info', `${topicId} ${secret.createdMs} ${used}`, 'a webhook signature was accepted', {
+      ...auditActorLogFields({ principal, clientHost: from.host, listener: from.listener, via: from.via }),
+      action: 'login',
+      outcome: 'done',
+      mechanism: from.mechanism,
+      signedWith: used,
+    })
+    const holds = (): boolean => {
+      const now = image().webhooks.get(topicId)
+      return now?.scheme === scheme && liveSecretsOf(now, env.clock.nowMs()).some(({ text }) => text === secret.text)
+    }
+    return { principal, by: 'token', holds }
+  }
+}
+
+/** A refusal always costs the same number of HMACs, so that its time does not show whether the topic has secrets. */
+function matchingSecret(
+  secrets: readonly WebhookSecret[],
+  signature: WebhookSignature,
+  body: Uint8Array,
+): WebhookSecret | undefined {
+  for (let i = 0; i < LIVE_SECRETS_MAX; i++) {
+    const secret = secrets[i]
+    const key = secret === undefined ? DECOY_KEY : webhookKeyOf(signature.scheme, secret.text)
+    if (isSignedWith(key, signature, body) && secret !== undefined) return secret
+  }
+  return undefined
+}
+
+function whyWrong(webhook: Webhook | undefined, { scheme, macs }: WebhookSignature): string {
+  if (webhook === undefined) return 'the topic has no webhook secret'
+  if (webhook.scheme !== scheme) return `the topic's secret is for the scheme ${webhook.scheme}`
+  return macs.length === 0
+    ? 'the signature headers are malformed or incomplete'
+    : 'the sender has another secret, or the body was changed on its way'
+}
+
+const SIGNATURES = {
+  name: 'chronik_webhook_signatures_total',
+  help: 'Signed webhook requests by result: valid, wrong or stale',
+  labels: ['result'],
+}

@@ -1,0 +1,41 @@
+// The error response for a POST of which some events were not stored. Senders look only at the status, so it is never
+// a 2xx, and it is a 5xx whenever a retry could store more.
+
+import { ProduceError } from '#clients/client/producer/produce-batch.ts'
+import { apiErrorOfClientError } from '../api/client-errors.ts'
+import { ApiError } from '../errors.ts'
+import type { PostedEvent } from './posted-events.ts'
+
+/** Further failures have only their code, so that the response stays small. */
+const MESSAGES_MAX = 100
+
+/** `results` are the producer's, one for each event. At least one is a rejection. */
+export function failureOfEvents(
+  events: readonly PostedEvent[],
+  results: readonly PromiseSettledResult<unknown>[],
+): ApiError {
+  // The records of a batch share one error.
+  const errors = new Map<unknown, ApiError>()
+  const failures = results.flatMap((result, i) => {
+    if (result.status === 'fulfilled') return []
+    const cause: unknown = result.reason
+    const error = errors.get(cause) ?? apiErrorOfClientError(cause)
+    if (error === undefined) throw cause
+    errors.set(cause, error)
+    return [{ line: events[i]!.line, error, status: cause instanceof ProduceError ? cause.outcome : 'refused' }]
+  })
+  const { line, error } = failures.find((failure) => failure.error.status >= 500) ?? failures[0]!
+  if (line === undefined) return error
+  const stored = events.length - failures.length
+  const unknown = failures.filter(({ status }) => status === 'unknown').length
+  const listed = failures.map(({ line, status, error: { code, message } }, i) => ({
+    line,
+    status,
+    code,
+    ...(i < MESSAGES_MAX && { message }),
+  }))
+  return new ApiError(error.code, `line ${line}: ${error.message}; ${stored} of ${events.length} events were stored`, {
+    status: error.status,
+    more: { stored, refused: failures.length - unknown, unknown, failures: listed },
+  })
+}

@@ -1,0 +1,157 @@
+// Finds the value at a JSON pointer (RFC 6901) in the bytes of a document. It builds no other value, so a large event
+// costs no memory, and a number keeps all of its digits. It follows the document's structure, but does not validate it.
+
+export type JsonAtPointer =
+  /** `text` is a string's content, or a number or boolean as it is written. */
+  | { readonly kind: 'scalar'; readonly text: string }
+  /** Null counts as missing. */
+  | { readonly kind: 'missing' | 'container' | 'malformed' }
+
+/** Returns the pointer's steps, or undefined if it is invalid. */
+export function stepsOfJsonPointer(pointer: string): string[] | undefined {
+  if (!pointer.startsWith('/') || /~(?![01])/.test(pointer)) return undefined
+  return pointer
+    .slice(1)
+    .split('/')
+    .map((step) => step.replaceAll('~1', '/').replaceAll('~0', '~'))
+}
+
+/** If a member is repeated, the last one counts, as in `JSON.parse`. */
+export function jsonAtPointer(document: Uint8Array, steps: readonly string[]): JsonAtPointer {
+  try {
+    return new Scanner(document, steps).document()
+  } catch (error) {
+    if (error instanceof SyntaxError) return { kind: 'malformed' }
+    throw error
+  }
+}
+
+export const startsWithBom = (bytes: Uint8Array): boolean => bytes[0] === 0xef && bytes[1] === 0xbb && bytes[2] === 0xbf
+export const BOM_BYTES = 3
+export const isJsonSpace = (byte: number | undefined): boolean =>
+  byte === 0x20 || byte === 0x0a || byte === 0x0d || byte === 0x09
+
+const [QUOTE, COMMA, COLON, BACKSLASH] = [0x22, 0x2c, 0x3a, 0x5c]
+const [OPEN_ARRAY, CLOSE_ARRAY, OPEN_OBJECT, CLOSE_OBJECT] = [0x5b, 0x5d, 0x7b, 0x7d]
+const MISSING: JsonAtPointer = { kind: 'missing' }
+const LITERAL = /^(?:true|false|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?)$/
+const UTF8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
+
+/** Its methods throw SyntaxError. It recurses once for each step, however deep the document is. */
+class Scanner {
+  readonly #bytes: Uint8Array
+  readonly #steps: readonly string[]
+  #at: number
+
+  constructor(bytes: Uint8Array, steps: readonly string[]) {
+    this.#bytes = bytes
+    this.#steps = steps
+    this.#at = startsWithBom(bytes) ? BOM_BYTES : 0
+  }
+
+  document(): JsonAtPointer {
+    const opening = this.#peek()
+    const found = this.#find(0)
+    if (this.#peek() !== undefined) throw new SyntaxError('text after the value')
+    // One word, such as a form's fields, is no document.
+    if (opening !== OPEN_OBJECT && opening !== OPEN_ARRAY) JSON.parse(this.#text(0, this.#at).trim())
+    if (found === undefined) return MISSING
+    const first = this.#bytes[found.from]
+    if (first === OPEN_OBJECT || first === OPEN_ARRAY) return { kind: 'container' }
+    const text = this.#text(found.from, found.to)
+    if (first === QUOTE) return { kind: 'scalar', text: JSON.parse(text) as string }
+    if (text === 'null') return MISSING
+    return LITERAL.test(text) ? { kind: 'scalar', text } : { kind: 'malformed' }
+  }
+
+  /** Consumes one value, and returns where in it the steps from `depth` on lead. */
+  #find(depth: number): { readonly from: number; readonly to: number } | undefined {
+    const first = this.#peek()
+    const step = this.#steps[depth]
+    if (step === undefined || (first !== OPEN_OBJECT && first !== OPEN_ARRAY)) {
+      const from = this.#at
+      this.#skipValue()
+      return step === undefined ? { from, to: this.#at } : undefined
+    }
+    this.#at++
+    const close = first === OPEN_OBJECT ? CLOSE_OBJECT : CLOSE_ARRAY
+    if (this.#accept(close)) return undefined
+    const wantedIndex = /^(?:0|[1-9]\d*)$/.test(step) ? Number(step) : -1
+    let found
+    let index = 0
+    do {
+      const isWanted = first === OPEN_OBJECT ? this.#isName(step) : index++ === wantedIndex
+      if (isWanted) found = this.#find(depth + 1)
+      else this.#skipValue()
+    } while (this.#accept(COMMA))
+    if (!this.#accept(close)) throw new SyntaxError('an unclosed object or array')
+    return found
+  }
+
+  /** Consumes a member's name and colon. */
+  #isName(wanted: string): boolean {
+    if (this.#peek() !== QUOTE) throw new SyntaxError('a member without a name')
+    const from = this.#at
+    this.#skipString()
+    const to = this.#at
+    if (!this.#accept(COLON)) throw new SyntaxError('a name without a colon')
+    // Names are decoded only from the first escape or non-ASCII byte on, because an object may have a million.
+    for (let at = from + 1; at < to - 1; at++) {
+      const byte = this.#bytes[at]!
+      if (byte === BACKSLASH || byte >= 0x80) return JSON.parse(this.#text(from, to)) === wanted
+      if (byte !== wanted.charCodeAt(at - from - 1)) return false
+    }
+    return to - from - 2 === wanted.length
+  }
+
+  #skipValue(): void {
+    const bytes = this.#bytes
+    const first = this.#peek()
+    if (first === QUOTE) return this.#skipString()
+    if (first !== OPEN_OBJECT && first !== OPEN_ARRAY) {
+      const from = this.#at
+      while (!endsLiteral(bytes[this.#at])) this.#at++
+      if (this.#at === from) throw new SyntaxError('a missing value')
+      return
+    }
+    let depth = 0
+    do {
+      const byte = bytes[this.#at]
+      if (byte === undefined) throw new SyntaxError('an unclosed object or array')
+      if (byte === QUOTE) this.#skipString()
+      else this.#at++
+      if (byte === OPEN_OBJECT || byte === OPEN_ARRAY) depth++
+      else if (byte === CLOSE_OBJECT || byte === CLOSE_ARRAY) depth--
+    } while (depth > 0)
+  }
+
+  #skipString(): void {
+    const bytes = this.#bytes
+    let at = this.#at + 1
+    while (at < bytes.length && bytes[at] !== QUOTE) at += bytes[at] === BACKSLASH ? 2 : 1
+    if (at >= bytes.length) throw new SyntaxError('an unclosed string')
+    this.#at = at + 1
+  }
+
+  #text(from: number, to: number): string {
+    try {
+      return UTF8.decode(this.#bytes.subarray(from, to))
+    } catch (error) {
+      throw new SyntaxError('not UTF-8', { cause: error })
+    }
+  }
+
+  #accept(byte: number): boolean {
+    if (this.#peek() !== byte) return false
+    this.#at++
+    return true
+  }
+
+  #peek(): number | undefined {
+    while (isJsonSpace(this.#bytes[this.#at])) this.#at++
+    return this.#bytes[this.#at]
+  }
+}
+
+const endsLiteral = (byte: number | undefined): boolean =>
+  byte === undefined || byte === COMMA || byte === CLOSE_OBJECT || byte === CLOSE_ARRAY || isJsonSpace(byte)

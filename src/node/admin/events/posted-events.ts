@@ -1,0 +1,145 @@
+// Turns a POST to a topic's events route into records. An *event* is the whole body, or one line of NDJSON. Every
+// check here precedes the first write, so a request that fails one stores nothing.
+
+import type { HttpRequest } from '#foundation/env/http.ts'
+import { STEP_BYTES, type Turns } from '#foundation/env/turns.ts'
+import { decompress } from '#foundation/records/codecs.ts'
+import { contentBytes } from '#foundation/records/content-bytes.ts'
+import type { RecordHeader } from '#foundation/records/record-cursor.ts'
+import type { PostedBody } from '../api/operation.ts'
+import { EVENT_LINES_MAX, PRODUCE_BODY_BYTES_MAX } from '../api/record-limits.ts'
+import { ApiError } from '../errors.ts'
+import {
+  cloudEventKeyOf,
+  headerBytes,
+  isBinaryCloudEvent,
+  recordHeadersOf,
+  storableHeaderName,
+} from './event-headers.ts'
+import { BOM_BYTES, isJsonSpace, jsonAtPointer, stepsOfJsonPointer, startsWithBom } from './json-pointer.ts'
+
+export interface EventOptions {
+  readonly key?: string | undefined
+  readonly keyHeader?: string | undefined
+  readonly keyPointer?: string | undefined
+  readonly keyOptional: boolean
+  /** Comma-separated. */
+  readonly headers?: string | undefined
+}
+
+export interface PostedEvent {
+  /** Counted from 1, with blank lines. Undefined unless the body is NDJSON. */
+  readonly line: number | undefined
+  readonly key: Uint8Array | null
+  readonly value: Uint8Array
+  readonly headers: readonly RecordHeader[]
+}
+
+const NDJSON = /^application\/(?:x-ndjson|ndjson|jsonl)\s*(?:;|$)/i
+const FORM = /^application\/x-www-form-urlencoded/i
+const [LINE_FEED, CARRIAGE_RETURN] = [0x0a, 0x0d]
+/** What the producer keeps for a record beside its bytes: a promise, its callbacks and its place in a batch. */
+const RECORD_OVERHEAD_BYTES = 256
+/** Each line repeats the key and the headers, so the records may be far larger than the body. */
+const RECORDS_BYTES_MAX = PRODUCE_BODY_BYTES_MAX + 4 * 1024 * 1024
+
+/** Throws ApiError. */
+export async function postedEventsOf(body: PostedBody, options: EventOptions, turns: Turns): Promise<PostedEvent[]> {
+  const chosen = options.headers?.split(',').map(storableHeaderName) ?? []
+  const keyOf = keyFinder(options, body.headers)
+  const bytes = decodedBody(body)
+  const isNdjson = NDJSON.test(body.headers['content-type'] ?? '') && !isBinaryCloudEvent(body.headers)
+  const sent = isNdjson ? { ...body.headers, 'content-type': 'application/json' } : body.headers
+  const headers = recordHeadersOf(sent, chosen, bytes)
+  const events: PostedEvent[] = []
+  let recordsBytes = 0
+  for (const { line, value } of isNdjson ? linesOf(bytes) : [{ line: undefined, value: bytes }]) {
+    if (events.length === EVENT_LINES_MAX) throw tooLarge(`the body has more than ${EVENT_LINES_MAX} events`)
+    await turns.take(value.length / STEP_BYTES)
+    const event = { line, key: keyOf(value, line), value, headers }
+    events.push(event)
+    recordsBytes += contentBytes(event)
+    if (recordsBytes > RECORDS_BYTES_MAX) {
+      throw tooLarge(`with their keys and headers, the events exceed ${RECORDS_BYTES_MAX} bytes`)
+    }
+  }
+  hold(body, recordsBytes + events.length * RECORD_OVERHEAD_BYTES)
+  return events
+}
+
+/** The caller is authorized by now, so no unverified body is ever decompressed. */
+function decodedBody(body: PostedBody): Uint8Array {
+  const encoding = (body.headers['content-encoding'] ?? 'identity').toLowerCase()
+  if (encoding === 'identity') return body.bytes
+  if (encoding !== 'gzip' && encoding !== 'x-gzip') {
+    const headers = { 'accept-encoding': 'gzip' }
+    throw new ApiError('UNSUPPORTED_MEDIA_TYPE', 'the only supported content-encoding is gzip', { headers })
+  }
+  const result = decompress('gzip', body.bytes, PRODUCE_BODY_BYTES_MAX)
+  if (result.kind === 'corrupt') throw bad(`the body can't be decompressed: ${result.message}`)
+  if (result.kind === 'too-large') throw tooLarge(`the body decompresses to more than ${PRODUCE_BODY_BYTES_MAX} bytes`)
+  hold(body, result.bytes.length)
+  return result.bytes
+}
+
+function hold(body: PostedBody, bytes: number): void {
+  if (body.hold(bytes)) return
+  throw new ApiError('NOT_READY', 'too many large requests are in progress; try again', {
+    headers: { 'retry-after': '1' },
+  })
+}
+
+/** Leaves out a leading byte order mark, the line ends and blank lines. */
+function* linesOf(bytes: Uint8Array): Generator<{ readonly line: number; readonly value: Uint8Array }, void, void> {
+  let from = startsWithBom(bytes) ? BOM_BYTES : 0
+  for (let at = from, line = 1; at < bytes.length; at++) {
+    if (!isJsonSpace(bytes[at])) {
+      const found = bytes.indexOf(LINE_FEED, at)
+      at = found < 0 ? bytes.length : found
+      yield { line, value: bytes.subarray(from, bytes[at - 1] === CARRIAGE_RETURN ? at - 1 : at) }
+    }
+    if (bytes[at] !== LINE_FEED) continue
+    from = at + 1
+    line++
+  }
+}
+
+type KeyFinder = (value: Uint8Array, line: number | undefined) => Uint8Array | null
+
+function keyFinder(
+  { key, keyHeader, keyPointer, keyOptional }: EventOptions,
+  headers: HttpRequest['headers'],
+): KeyFinder {
+  if ([key, keyHeader, keyPointer].filter((source) => source !== undefined).length > 1) {
+    throw bad('give only one of key, keyHeader and keyPointer')
+  }
+  const missing = (problem: string): null => {
+    if (keyOptional) return null
+    throw bad(`${problem}, so nothing was stored; with keyOptional=true, such an event is stored without a key`)
+  }
+  const same =
+    (bytes: Uint8Array | null): KeyFinder =>
+    () =>
+      bytes
+  if (key !== undefined) return same(Buffer.from(key))
+  if (keyHeader !== undefined) {
+    const name = storableHeaderName(keyHeader)
+    return same(headerBytes(headers, name) ?? missing(`the request has no header ${name}`))
+  }
+  if (keyPointer === undefined) return same(cloudEventKeyOf(headers))
+  const steps = stepsOfJsonPointer(keyPointer)
+  if (steps === undefined) throw bad('keyPointer: give a JSON pointer, such as /customer/id')
+  return (value, line) => {
+    const found = jsonAtPointer(value, steps)
+    if (found.kind === 'scalar') return Buffer.from(found.text)
+    const where = line === undefined ? 'the body' : `line ${line}`
+    if (found.kind === 'missing') return missing(`${where} has no value at ${keyPointer}`)
+    if (found.kind === 'container')
+      throw bad(`${where} has an object or an array at ${keyPointer}, which can't be a key`)
+    const advice = FORM.test(headers['content-type'] ?? '') ? '; let the sender post JSON instead of a form' : ''
+    throw bad(`${where} is not JSON, which keyPointer needs, so nothing was stored${advice}`)
+  }
+}
+
+const bad = (message: string): ApiError => new ApiError('BAD_REQUEST', message)
+const tooLarge = (problem: string): ApiError => new ApiError('MESSAGE_TOO_LARGE', `${problem}; split the request`)

@@ -1,0 +1,210 @@
+// Tests webhook secrets on a real node: what they permit, how they end, and that nothing reveals them.
+
+import assert from 'node:assert/strict'
+import { after, before, test } from 'node:test'
+import { gzipSync } from 'node:zlib'
+import { addAcls } from '#clients/client/admin/acls.ts'
+import { setPassword } from '#clients/client/admin/users.ts'
+import { createCommandRunner } from '#commands/cli/testing/run-command.ts'
+import { callHttp } from '#foundation/env/node/http/http-client.ts'
+import { HANG_MS } from '#foundation/env/node/testing/event-loop.ts'
+import { AclOperation, AclResource } from '#foundation/security/acl-operations.ts'
+import { WEBHOOK_SCHEMES, type WebhookScheme } from '#foundation/security/webhook.ts'
+import { API_PATH } from '#node/admin/api-path.ts'
+import { ApiCaller } from '#node/admin/testing/call-api.ts'
+import { type EventPost, signatureHeaders } from '#node/admin/testing/post-events.ts'
+import { type EventsNode, startEventsNode } from './events-node.ts'
+
+const [FIRST, SECOND, THIRD] = ['first', 'second', 'third'].map((word) => `whsec_${word.padEnd(32, 'Z')}`) as [
+  string,
+  string,
+  string,
+]
+const BODY = '{"id":"evt_1"}'
+const [DENY, ALLOW] = [2, 3] as const
+let node: EventsNode
+
+before(async () => void (node = await startEventsNode()))
+after(() => node.stop())
+
+async function createWithSecret(topic: string, scheme: WebhookScheme = 'github'): Promise<void> {
+  await node.create(topic)
+  await node.api.call('setWebhook', { body: { topic, scheme, secret: FIRST } })
+}
+
+function deliver(
+  topic: string,
+  secret: string,
+  how: Partial<EventPost> & { scheme?: WebhookScheme; ageMs?: number } = {},
+) {
+  const { scheme = 'github', ageMs = 0, body = BODY } = how
+  const signature = signatureHeaders(scheme, secret, body, { atMs: node.clock.nowMs() - ageMs })
+  return node.post({ ...how, topic, body, headers: { ...signature, ...how.headers } })
+}
+
+const statusesOf = (topic: string, secrets: readonly string[]): Promise<number[]> =>
+  Promise.all(secrets.map(async (secret) => (await deliver(topic, secret)).status))
+
+const addAcl = (principal: string, permission: 2 | 3, operation: AclOperation, resourceName: string) =>
+  addAcls(node.client, [
+    { resourceType: AclResource.topic, resourceName, patternType: 3, principal, host: '*', operation, permission },
+  ])
+
+test('each scheme stores a signed body with its delivery id, under any host name', async () => {
+  const expected = {
+    github: { 'x-github-event': 'push', 'webhook-id': 'delivery-1' },
+    stripe: { 'webhook-id': 'evt_1' },
+    standard: { 'webhook-id': 'delivery-1' },
+  }
+  for (const scheme of WEBHOOK_SCHEMES) {
+    await createWithSecret(scheme, scheme)
+    const headers = { host: 'tunnel.invalid', 'x-github-event': 'push' }
+    assert.equal((await deliver(scheme, FIRST, { scheme, headers })).status, 201)
+    assert.equal((await deliver(scheme, SECOND, { scheme })).status, 401)
+    if (scheme !== 'github') {
+      for (const ageMs of [310_000, -400_000]) {
+        assert.match((await deliver(scheme, FIRST, { scheme, ageMs })).text, /more than 5 minutes/)
+      }
+    }
+    assert.deepEqual(await node.read(scheme), [{ key: null, value: BODY, headers: expected[scheme] }])
+  }
+})
+
+test('the response does not tell a missing topic or secret from a wrong signature', async () => {
+  await createWithSecret('known')
+  await node.create('plain')
+  const replies = await Promise.all([
+    ...['known', 'plain', 'absent'].map((topic) => deliver(topic, SECOND, { query: 'unknown=1' })),
+    deliver('known', FIRST, { scheme: 'stripe' }),
+    deliver('known', FIRST, { headers: { 'x-hub-signature-256': '' } }),
+    // The verifier's stand-in for a missing secret is a key of zeros, which HMAC does not tell from an empty one.
+    deliver('plain', ''),
+    deliver('known', ''),
+  ])
+  assert.equal(replies[0].status, 401)
+  assert.equal(new Set(replies.map(({ text }) => text)).size, 1)
+  const failed = node.log.lines.map(({ fields }) => fields).filter(({ outcome }) => outcome === 'failed')
+  assert.equal(failed.find(({ user }) => user === 'Webhook:plain')?.['reason'], 'the topic has no webhook secret')
+})
+
+test('an anonymous caller cannot leave the signature out, or sign for another topic', async () => {
+  await createWithSecret('guarded')
+  await node.create('other')
+  assert.match((await node.post({ topic: 'guarded', body: BODY })).text, /sign the request, or authenticate/)
+  assert.equal((await node.post({ topic: '-', query: 'name=guarded', body: BODY })).status, 401)
+  assert.equal((await deliver('-', FIRST, { query: 'name=other' })).status, 401)
+  assert.equal((await deliver('guarded', FIRST, { query: 'name=other' })).status, 400)
+  assert.deepEqual([await node.read('guarded'), await node.read('other')], [[], []])
+  const signed = new ApiCaller(node.http, signatureHeaders('github', FIRST, '', { atMs: 0 }))
+  assert.equal((await signed.call('session')).principal, 'User:ANONYMOUS')
+})
+
+test('the signature covers the compressed body, and the quota counts the decompressed one', async () => {
+  const topic = 'zipped'
+  await createWithSecret(topic)
+  const text = 'x'.repeat(100_000)
+  const how = { headers: { 'content-encoding': 'gzip' }, body: gzipSync(text) }
+  const ofText = signatureHeaders('github', FIRST, text, { atMs: 0 })
+  assert.equal((await deliver(topic, FIRST, { ...how, headers: { ...how.headers, ...ofText } })).status, 401)
+  assert.equal((await deliver(topic, SECOND, { ...how, body: 'not gzip' })).status, 401)
+  await node.limitBytes(`Webhook:${topic}`, 100)
+  assert.equal((await deliver(topic, FIRST, how)).status, 201)
+  assert.equal((await deliver(topic, FIRST, how)).status, 429)
+})
+
+test('a secret ends with its topic', async () => {
+  const topic = 'recreated'
+  await createWithSecret(topic)
+  assert.deepEqual(await statusesOf(topic, [FIRST]), [201])
+  await node.api.call('deleteTopic', { params: { name: topic } })
+  await node.create(topic)
+  assert.deepEqual(await statusesOf(topic, [FIRST]), [401])
+  await node.api.call('setWebhook', { body: { topic, scheme: 'github', secret: SECOND } })
+  assert.deepEqual(await statusesOf(topic, [FIRST, SECOND]), [401, 201])
+})
+
+test('setting a secret needs AlterConfigs and Write, and a Deny stops its holder', async () => {
+  const topic = 'owned'
+  await node.create(topic)
+  await setPassword(node.client, 'ann', 'password')
+  const login = { authorization: `Basic ${btoa('ann:password')}` }
+  const ann = new ApiCaller(node.http, login)
+  const body = { topic, scheme: 'github', secret: FIRST }
+  assert.match((await ann.refused('setWebhook', { body })).message, /alter-?configs/i)
+  assert.equal((await ann.refused('removeWebhook', { body: { topic } })).status, 403)
+  await addAcl('User:ann', ALLOW, AclOperation.alterConfigs, topic)
+  assert.match((await ann.refused('setWebhook', { body })).message, /write/i)
+  assert.match((await ann.refused('rotateWebhook', { body: { topic, secret: SECOND } })).message, /write/i)
+  await addAcl('User:ann', ALLOW, AclOperation.write, topic)
+  const row = await ann.call('setWebhook', { body })
+  assert.deepEqual([row.by, (await ann.call('webhooks')).webhooks], ['User:ann', [row]])
+  assert.equal((await node.post({ topic, headers: login, body: BODY })).status, 201)
+  assert.equal((await deliver(topic, SECOND, { headers: login })).status, 401)
+  const { warnings } = await node.api.call('revokeUser', { body: { user: 'ann' } })
+  assert.match(warnings.join(), /has set webhook secrets/)
+  assert.deepEqual(await statusesOf(topic, [FIRST]), [201])
+  await addAcl('User:*', DENY, AclOperation.write, topic)
+  assert.deepEqual(await statusesOf(topic, [FIRST]), [403])
+})
+
+test('the commands set, rotate, list and remove secrets', async () => {
+  const topic = 'rotated'
+  await node.create(topic)
+  const run = (line: string, input?: string) =>
+    createCommandRunner(node.bootstrap)(`webhook ${line} --http 127.0.0.1:${node.http.port}`, { input: [input ?? ''] })
+  const all = [FIRST, SECOND, THIRD]
+  assert.match((await run(`rotate ${topic} --generate`)).said, /has no webhook secret/)
+  assert.match((await run(`set ${topic} --scheme github`)).said, /no terminal/)
+  assert.match((await run(`set ${topic} --scheme github --secret-file -`, 'short')).said, /16 to 256 characters/)
+  assert.equal((await run(`set ${topic} --scheme github --secret-file -`, `${FIRST}\n`)).code, 0)
+  // The second is a retry after an unknown outcome.
+  for (let i = 0; i < 2; i++) assert.equal((await run(`rotate ${topic} --secret-file - --overlap 10m`, SECOND)).code, 0)
+  assert.match((await run(`rotate ${topic} --secret-file -`, THIRD)).said, /two live secrets/)
+  assert.deepEqual(await statusesOf(topic, all), [201, 201, 401])
+  assert.match((await run('list')).out, /rotated +github .* User:ANONYMOUS +\d/)
+  node.advanceClock(600_000)
+  assert.deepEqual(await statusesOf(topic, all), [401, 201, 401])
+  await run(`rotate ${topic} --secret-file -`, THIRD)
+  assert.deepEqual(await statusesOf(topic, all), [401, 201, 201])
+  await run(`remove ${topic} --previous`)
+  assert.deepEqual(await statusesOf(topic, all), [401, 401, 201])
+  const generated = (await run(`set ${topic} --scheme github --generate`)).out.trim()
+  assert.deepEqual(await statusesOf(topic, [THIRD, generated]), [401, 201])
+  assert.equal((await run(`remove ${topic}`)).code, 0)
+  assert.deepEqual(await statusesOf(topic, [generated]), [401])
+  assert.doesNotMatch((await run('list --json')).out, /rotated/)
+})
+
+test('the audit log names changes and senders, and no log line, response or backup holds a secret', async () => {
+  const topic = 'private'
+  await createWithSecret(topic)
+  await node.api.call('rotateWebhook', { body: { topic, secret: SECOND } })
+  await deliver(topic, FIRST)
+  const audited = node.log.lines
+    .map(({ fields }) => fields)
+    .filter(
+      (fields) => fields['event'] === 'access' && (fields['topic'] === topic || fields['by'] === `Webhook:${topic}`),
+    )
+  assert.deepEqual(
+    audited.map(({ action, signedWith }) => signedWith ?? action),
+    ['webhook.set', 'webhook.rotate', 'previous'],
+  )
+  await setPassword(node.client, 'saver', 'password')
+  const resourceType = AclResource.cluster
+  const rule = {
+    resourceType,
+    resourceName: 'kafka-cluster',
+    patternType: 3,
+    principal: 'User:saver',
+    host: '*',
+  } as const
+  await addAcls(node.client, [{ ...rule, operation: AclOperation.clusterAction, permission: ALLOW }])
+  const saver = new ApiCaller(node.http, { authorization: `Basic ${btoa('saver:password')}` })
+  const { metadata, secrets } = await saver.call('metadataCopy', { query: { secrets: true } })
+  const paths = ['/cluster/webhooks', `/topics/${topic}`, '/events'].map((path) => API_PATH + path)
+  const responses = await Promise.all(
+    paths.map((path) => callHttp(node.http, { method: 'GET', path, timeoutMs: HANG_MS })),
+  )
+  assert.match(atob(secrets!), /saver/)
+  assert.doesNotMatch(JSON.stringify([node.log.lines, responses, atob(metadata!), atob(secrets!)]), /ZZZZZZZZ/)
+})
