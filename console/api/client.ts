@@ -4,6 +4,7 @@ import { API_PATH, CONSOLE_HEADER, NAME_IN_QUERY_PLACEHOLDER } from '#node/admin
 import type { OperationResponse, BodyOf, Method, ParamsOf, QueryOf } from '#node/admin/api/operation.ts'
 import type { OperationForRoute, PathOf } from '#node/admin/api/operations.ts'
 import { Observable } from '../live/observable.ts'
+import { EventStreamParser, type StreamEvent } from './event-stream.ts'
 import { REGISTRY_PATH } from './registry.ts'
 
 const TOKEN_KEY = 'chronik.token'
@@ -59,6 +60,19 @@ export class Api {
     const { target, others } = expandPath(path, asked as Values)
     const answer = await this.request('GET', withQuery(target, others), undefined, signal)
     return (await answer.json()) as OperationResponse<OperationForRoute<'GET', Path>>
+  }
+
+  /** Yields the server-sent events of each chunk, which may be none. Throws TypeError if the connection breaks. */
+  async *stream<Path extends PathOf<'GET'>>(
+    path: Path,
+    asked: GetRequestParams<Path>,
+    signal: AbortSignal,
+  ): AsyncGenerator<StreamEvent[]> {
+    const { target, others } = expandPath(path, asked as Values)
+    const answer = await this.request('GET', withQuery(target, others), undefined, signal)
+    const reader = answer.body!.pipeThrough(new TextDecoderStream()).getReader()
+    const parser = new EventStreamParser()
+    for (let piece; !(piece = await reader.read()).done;) yield parser.push(piece.value)
   }
 
   /**

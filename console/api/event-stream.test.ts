@@ -11,7 +11,7 @@ test('any split of the stream gives the same events', () => {
     const events = [...parser.push(text.slice(0, cut)), ...parser.push(text.slice(cut))]
     assert.deepEqual(events, [
       { event: 'stats', data: '{"a":1}' },
-      { event: 'message', data: 'one\ntwo' },
+      { event: 'message', data: 'one\ntwo', id: '7' },
     ])
   }
 })

@@ -3,6 +3,7 @@
 export interface StreamEvent {
   readonly event: string
   readonly data: string
+  readonly id?: string
 }
 
 /** `push` returns the complete events and buffers the incomplete remainder. */
@@ -19,7 +20,8 @@ export class EventStreamParser {
           .filter((line) => line.startsWith(`${field}:`))
           .map((line) => line.slice(field.length + 1).replace(/^ /, ''))
       const data = valuesOf('data')
-      return data.length === 0 ? [] : [{ event: valuesOf('event')[0] ?? 'message', data: data.join('\n') }]
+      const [id] = valuesOf('id')
+      return data.length === 0 ? [] : [{ event: valuesOf('event')[0] ?? 'message', data: data.join('\n'), ...(id && { id }) }]
     })
   }
 }

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Api } from '../api/client.ts'
+import type { StreamEvent } from '../api/event-stream.ts'
 import type { RecordPage, RecordRow } from '../api/types.ts'
 import { RecordReader, type RecordSearch } from './records.ts'
 
@@ -30,7 +31,7 @@ function record(offset: number): RecordRow {
   return { partition: 0, offset, timestampMs: offset, key: null, value: text, ...rest }
 }
 
-/** Creates a reader whose fake API returns these pages in order and records the requests. */
+/** Creates a reader whose fake API returns these pages in order and records the requests. A tail sends one page, and ends. */
 function reader(some: Partial<RecordSearch>, pages: readonly Partial<RecordPage>[]) {
   const asked: unknown[] = []
   const get = async (path: string, values: object): Promise<never> => {
@@ -38,8 +39,15 @@ function reader(some: Partial<RecordSearch>, pages: readonly Partial<RecordPage>
     asked.push({ path, ...values })
     return { records: [], next: '', older: null, atEnd: false, scanned: 10, ...page } as never
   }
-  return { asked, reader: new RecordReader({ get: get as Api['get'] }, { ...search, ...some }) }
+  async function* stream(path: string, values: object): AsyncGenerator<StreamEvent[]> {
+    const { gaps, next, ...page }: RecordPage = await get(path, values)
+    if (gaps !== undefined) yield [{ event: 'gaps', data: JSON.stringify({ gaps }) }]
+    yield [{ event: 'message', data: JSON.stringify(page), id: next }]
+  }
+  return { asked, reader: new RecordReader({ get: get as Api['get'], stream: stream as Api['stream'] }, { ...search, ...some }) }
 }
+
+const SHOWN = { hidden: false, hasFocus: () => true }
 
 const page = (...numbers: number[]) => ({ records: numbers.map(record), atEnd: true })
 
@@ -86,7 +94,7 @@ test('the newest records come first, and paging stops at the end', async () => {
 
 test('the list is frozen while the pointer is over it, and no record is lost', async () => {
   const live = reader({ from: 'newest' }, [page(1, 2), page(3), page(4, 5), page(6)])
-  const more = (): Promise<void> => live.reader.poll()
+  const more = (): Promise<unknown> => live.reader.listen(SHOWN)
   await live.reader.more()
   live.reader.hold(true)
   await more()
@@ -120,21 +128,37 @@ test('a scan that ends before the newest records is repeated over fewer, or repo
 })
 
 test('a live list has no gap: what is left out can be read as older records', async () => {
-  const many = Array.from({ length: 500 }, (_, i) => 101 + i)
+  const many = (from: number, length: number) => page(...Array.from({ length }, (_, i) => from + i))
   const { asked, reader: live } = reader({ from: 'newest' }, [
     page(1),
-    { ...page(2), atEnd: false },
-    { ...page(100), older: '0:100' },
-    page(...many),
-    page(100),
+    many(2, 201),
+    { ...page(300), older: '0:300' },
+    page(),
+    many(301, 200),
+    many(501, 200),
+    many(701, 100),
+    page(300),
   ])
   await live.more()
-  await live.poll()
-  assert.deepEqual([offsets(live), live.state.value.hasMore], [[100], true])
-  await live.poll()
-  assert.equal(offsets(live).at(-1), 101)
+  for (let i = 0; i < 2; i++) await live.listen(SHOWN)
+  assert.deepEqual([offsets(live), live.state.value.hasMore], [[300], true])
+  for (let i = 0; i < 3; i++) await live.listen(SHOWN)
+  assert.equal(offsets(live).at(-1), 301)
   await live.more()
-  assert.partialDeepStrictEqual(asked.at(-1), { before: '0:101' })
+  assert.partialDeepStrictEqual(asked.at(-1), { before: '0:301' })
+})
+
+test('the tail resumes at its last id, and is not opened while the page is hidden or paused', async () => {
+  const { asked, reader: live } = reader({ from: 'newest', key: 'k' }, [{ ...page(1), next: '0:2' }, { ...page(2), next: '0:3' }])
+  await live.more()
+  await live.listen({ ...SHOWN, hidden: true })
+  await live.listen(SHOWN)
+  live.pause(true)
+  await live.listen(SHOWN)
+  live.pause(false)
+  await live.listen(SHOWN)
+  const common = { path: '/topics/{name}/events', name: 'a/b', key: 'k', decode: 'true', batch: true }
+  assert.deepEqual(asked.slice(1), [{ ...common, from: '0:2' }, { ...common, from: '0:3' }])
 })
 
 test('the untested-record counts of the newest page and of older pages are summed', async () => {
@@ -153,7 +177,7 @@ const lostFrom = (resumedAt: number): NonNullable<RecordPage['gaps']> => [
 test('the live list starts over after a loss, because new records have the offsets of listed ones', async () => {
   const { reader: live } = reader({ from: 'newest' }, [page(0, 1, 2), { ...page(1), gaps: lostFrom(1) }, page(0, 1)])
   await live.more()
-  await live.poll()
+  for (let i = 0; i < 2; i++) await live.listen(SHOWN)
   assert.deepEqual([offsets(live), live.state.value.gaps], [[1, 0], lostFrom(1)])
 })
 

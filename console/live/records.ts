@@ -6,6 +6,7 @@ import type { PrimitiveFormat } from '#foundation/base/text/primitive-formats.ts
 import { EMPTY_SCAN_COUNTS, type ScanCounts, addScanCounts } from './scan-counts.ts'
 import { parseLocalTime } from '../words/when.ts'
 import { Observable } from './observable.ts'
+import { readTail, TAIL_TICK_MS, type TailUpdate } from './tail.ts'
 
 /** The filter names, as used in the API and in the page's URL. */
 export const RECORD_FILTERS = ['key', 'contains', 'headerKey', 'headerValue', 'jsonPath', 'jsonValue'] as const
@@ -47,6 +48,11 @@ export interface RecordListState extends ScanCounts {
 
 export type RecordGap = NonNullable<RecordPage['gaps']>[number]
 
+interface PageState {
+  readonly hidden: boolean
+  hasFocus(): boolean
+}
+
 type Start = Omit<GetRequestParams<'/topics/{name}/records'>, 'name'>
 
 /** A contiguous run of the newest records. `older` is the cursor below which more may exist. */
@@ -58,10 +64,16 @@ interface Tail {
 const PAGE_ROWS = 50
 /** How many of the newest records to scan when a filter is set. */
 const FILTERED_ROWS = 500
-const FOLLOWED_ROWS = 200
+/** Beyond this many records a second, the list skips to the newest instead of reading them all. */
+const FOLLOWED_MAX = { rows: 200, scanned: 20_000 }
 const ROWS_KEPT = 500
 const GAPS_KEPT = 5
-const FOLLOW_MS = 1000
+const SECOND_MS = 1000
+/**
+ * A browser has six connections to a node for all its windows, and each window that follows a topic holds two. So one
+ * without the focus gives up its tail this often, which lets the waiting requests through.
+ */
+const UNFOCUSED_MS_MAX = 2000
 /** The divisor applied to the requested record count when the node cannot scan that many in one request. */
 const SHRINK_FACTOR = 5
 
@@ -87,18 +99,19 @@ export class RecordReader {
     waiting: 0,
     gaps: [],
   })
-  readonly #api: Pick<Api, 'get'>
+  readonly #api: Pick<Api, 'get' | 'stream'>
   readonly #search: RecordSearch
   readonly #gone = new AbortController()
   #next: string | undefined
   #held = false
+  #mustRestart = false
   /**
    * The newest records, if the search starts at the newest. While `hold` freezes the list, this includes records not
    * yet shown.
    */
   #tail: Tail | undefined
 
-  constructor(api: Pick<Api, 'get'>, search: RecordSearch) {
+  constructor(api: Pick<Api, 'get' | 'stream'>, search: RecordSearch) {
     this.#api = api
     this.#search = search
   }
@@ -131,34 +144,66 @@ export class RecordReader {
     if (!held && this.#tail !== undefined) this.#show(this.#tail)
   }
 
-  /** Polls each second until stopped, except while `hidden`. */
-  async follow(hidden: () => boolean): Promise<void> {
+  /** Follows the topic's tail until stopped, except while the page is hidden. */
+  async follow(page: PageState): Promise<void> {
     while (!this.#gone.signal.aborted) {
-      if (!hidden()) await this.poll()
-      await new Promise((resolve) => setTimeout(resolve, FOLLOW_MS))
+      const delayMs = await this.listen(page)
+      await new Promise((resolve) => setTimeout(resolve, delayMs))
     }
   }
 
   /**
-   * Adds new records. If more arrived than one page holds, the list restarts at the newest, so that it never has a gap.
-   * So it does if the listed records are gone, and their offsets may now be those of others.
+   * Adds new records for as long as one connection lasts, and returns the delay before the next one. If too many arrive,
+   * the list restarts at the newest, so that it never has a gap. So it does if the listed records are gone, and their
+   * offsets may now be those of others.
    */
-  async poll(): Promise<void> {
-    const isResting = (): boolean => this.state.value.paused || this.state.value.busy
-    if (isResting()) return
+  async listen(page: PageState): Promise<number> {
+    const isResting = (): boolean => page.hidden || this.state.value.paused || this.state.value.busy
+    if (isResting()) return TAIL_TICK_MS
+    let delayMs = SECOND_MS
     await this.#reporting(async () => {
-      const tail = this.#tail
-      const fresh = tail && (await this.#ask({ from: this.#next, limit: FOLLOWED_ROWS }))
-      const page = fresh?.atEnd === true && !replacesRecords(fresh) ? fresh : await this.#askNewest()
-      // Discard the page if the list was paused or replaced meanwhile. The cursor has not advanced, so a later poll
-      // rereads it.
-      if (isResting() || tail !== this.#tail) return
-      if (fresh !== undefined) this.#noteGaps(fresh)
-      if (tail === undefined || page !== fresh) return this.#restart(page)
-      this.#next = page.next
-      this.#count(page)
-      if (page.records.length > 0) this.#keep(withNewer(tail, page.records))
+      if (this.#tail === undefined || this.#mustRestart) {
+        const before = this.#tail
+        const newest = await this.#askNewest()
+        if (isResting() || before !== this.#tail) return
+        this.#restart(newest)
+      }
+      let from = this.#next
+      let rate = { second: 0, rows: 0, scanned: 0 }
+      const take = (updates: readonly TailUpdate[], openMs: number): boolean => {
+        // Discard the updates if the list was paused or replaced meanwhile. The cursor has not advanced, so they come again.
+        if (isResting() || from !== this.#next) return false
+        const second = Math.floor(openMs / SECOND_MS)
+        if (second !== rate.second) rate = { second, rows: 0, scanned: 0 }
+        for (const update of updates) {
+          if (update.type === 'message') {
+            rate.rows += update.page.records.length
+            rate.scanned += update.page.scanned
+            this.#mustRestart = rate.rows > FOLLOWED_MAX.rows || rate.scanned > FOLLOWED_MAX.scanned
+          }
+          if (!this.#mustRestart) this.#apply(update)
+          if (this.#mustRestart) return false
+        }
+        from = this.#next
+        return openMs < UNFOCUSED_MS_MAX || page.hasFocus()
+      }
+      const isClosed = await readTail(this.#api, { ...this.#selection(), from }, { take }, this.#gone.signal)
+      if (isClosed && !this.#mustRestart) delayMs = 0
     })
+    return delayMs
+  }
+
+  #apply(update: TailUpdate): void {
+    this.#next = update.id ?? this.#next
+    if (update.type === 'ready') this.#change({ error: undefined })
+    else if (update.type === 'problem') this.#change({ error: update.error })
+    else if (update.type === 'gaps') {
+      this.#noteGaps(update.page)
+      this.#mustRestart = replacesRecords(update.page)
+    } else {
+      this.#change(addScanCounts(this.state.value, update.page))
+      if (update.page.records.length > 0) this.#keep(withNewer(this.#tail!, update.page.records))
+    }
   }
 
   async #readForwards(): Promise<void> {
@@ -216,6 +261,7 @@ export class RecordReader {
   }
 
   #restart(page: RecordPage): void {
+    this.#mustRestart = false
     this.#next = page.next
     this.#change({ ...addScanCounts(EMPTY_SCAN_COUNTS, page), error: undefined })
     this.#keep({ records: page.records.toReversed(), older: page.older })
@@ -233,7 +279,7 @@ export class RecordReader {
     this.#change({ records, hasMore: older !== null, waiting: 0 })
   }
 
-  #noteGaps({ gaps }: RecordPage): void {
+  #noteGaps({ gaps }: Pick<RecordPage, 'gaps'>): void {
     if (gaps !== undefined) this.#change({ gaps: [...this.state.value.gaps, ...gaps].slice(-GAPS_KEPT) })
   }
 
@@ -242,15 +288,16 @@ export class RecordReader {
   }
 
   #ask(start: Start): Promise<RecordPage> {
+    return this.#api.get('/topics/{name}/records', { ...start, ...this.#selection() }, this.#gone.signal)
+  }
+
+  /** The parameters that pages and the tail share. */
+  #selection() {
     const { topic: name, isolation, jsonIn, keyFormat, valueFormat, valueSchema, valueMessage } = this.#search
     const formats = { ...(keyFormat && { keyFormat }), ...(valueFormat && { valueFormat }) }
     const unframed = valueSchema ? { valueSchema, ...(valueMessage && { valueMessage }) } : {}
-    const asked = { name, ...start, ...filtersOf(this.#search), ...(isolation && { isolation }) }
-    return this.#api.get(
-      '/topics/{name}/records',
-      { ...asked, ...formats, ...unframed, ...(jsonIn && { jsonIn }), decode: 'true' },
-      this.#gone.signal,
-    )
+    const asked = { name, ...filtersOf(this.#search), ...(isolation && { isolation }) }
+    return { ...asked, ...formats, ...unframed, ...(jsonIn && { jsonIn }), decode: 'true' }
   }
 
   async #reporting(read: () => Promise<void>): Promise<void> {
@@ -283,7 +330,7 @@ function withNewer(tail: Tail, newer: readonly RecordRow[]): Tail {
 
 const isReplacement = ({ reason }: RecordGap): boolean => reason === 'recreated' || reason === 'lost'
 
-function replacesRecords({ gaps = [] }: RecordPage): boolean {
+function replacesRecords({ gaps = [] }: Pick<RecordPage, 'gaps'>): boolean {
   return gaps.some(isReplacement)
 }
 

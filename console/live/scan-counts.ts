@@ -12,7 +12,7 @@ export interface ScanCounts {
 
 export const EMPTY_SCAN_COUNTS: ScanCounts = { scanned: 0, undecoded: 0, untested: undefined, field: undefined }
 
-export function addScanCounts(before: ScanCounts, page: RecordPage): ScanCounts {
+export function addScanCounts(before: ScanCounts, page: Pick<RecordPage, keyof ScanCounts>): ScanCounts {
   return {
     scanned: before.scanned + page.scanned,
     undecoded: before.undecoded + (page.undecoded ?? 0),

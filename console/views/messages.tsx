@@ -122,7 +122,7 @@ function Found(props: {
   const filtered = isFiltered(search)
   const rest = newest ? 'older' : 'newer'
   useEffect(() => {
-    void reader.more().then(() => (newest ? reader.follow(() => document.hidden) : undefined))
+    void reader.more().then(() => (newest ? reader.follow(document) : undefined))
     return () => reader.stop()
   }, [])
   if (error !== undefined && records.length === 0) {

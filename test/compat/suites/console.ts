@@ -20,6 +20,7 @@ import { resendTests } from './console-resend.ts'
 import { schemaTests } from './console-schemas.ts'
 import { searchTests } from './console-search.ts'
 import { securityTests } from './console-security.ts'
+import { TAIL_PAGE_PORT, tailTests } from './console-tail.ts'
 import { timingTests } from './console-timing.ts'
 import { transactionTests } from './console-transactions.ts'
 import { consoleWorkflowTests } from './console-use.ts'
@@ -60,6 +61,7 @@ export const consoleSuite: Suite = {
       icebergTests,
       securityTests,
       timingTests,
+      tailTests,
       failureTests,
     ]
       .flatMap((tests) => tests(bench))
@@ -75,7 +77,7 @@ async function prepare(context: SuiteContext): Promise<ConsoleFixture> {
     directory,
     nodes: 3,
     portBase: PORT_BASE,
-    settings: ['--set', `chaos.reports.dir=${reports}`, '--set', 'chronik.sql.enable=true'],
+    settings: [`chaos.reports.dir=${reports}`, 'chronik.sql.enable=true', `http.tail.origins=http://127.0.0.1:${TAIL_PAGE_PORT}`].flatMap((setting) => ['--set', setting]),
   })
   context.atEnd(() => cluster.close())
   const [browser] = await Promise.all([openBrowser(), cluster.open()])
