@@ -13,6 +13,9 @@ import { OffsetMender } from '#kafka/groups/offset-mender.ts'
 import { KeyScanner } from '#kafka/share/delivery/key-scanner.ts'
 import { ShareStateTable } from '#kafka/share/state/state-table.ts'
 import { CursorCheck } from '#node/admin/api/cursor-check.ts'
+import { CursorWriter } from '#node/admin/api/cursor-stamp.ts'
+import { TopicFeeds } from '#node/admin/tail/feeds.ts'
+import { PageDraft } from '#node/admin/tail/page.ts'
 import { FollowedPartition } from '#side-processes/cluster-reader/followed-partition.ts'
 import { TableWriter } from '#side-processes/iceberg/writer/table/table-writer.ts'
 import { TopicCopyState } from '#side-processes/link/copy/topic-copy.ts'
@@ -23,7 +26,7 @@ import { backup } from './rows/backup.ts'
 import { orderedShareGroup } from './rows/ordered-share-group.ts'
 import { consumeCommand } from './rows/consume-command.ts'
 import { classicGroup, consumerGroup, consumerGroupInTransactions, offsetTool } from './rows/groups.ts'
-import { httpCursor, httpProduce } from './rows/http.ts'
+import { httpCursor, httpProduce, httpTail } from './rows/http.ts'
 import { iceberg } from './rows/iceberg.ts'
 import { link } from './rows/link.ts'
 import { consumer } from './rows/own-client.ts'
@@ -100,6 +103,35 @@ export const READER_BUGS: readonly Bug[] = [
     what: 'the HTTP cursor keeps its offsets in a topic that was created again',
     needs: { readers: { row: httpCursor, life: 'stopped', events: ['recreated'] } },
     plant: () => replaceMethod(CursorCheck.prototype, 'isRecreated', () => false),
+  },
+  {
+    name: 'tail-id-lags',
+    what: "a tail's event has the id of its page's start, so a connection that breaks within a page repeats records",
+    needs: { readers: { row: httpTail, life: 'stopped', events: ['restart', 'leader moved'] } },
+    plant() {
+      const first = new WeakMap<CursorWriter, string>()
+      const written = new WeakMap<CursorWriter, number>()
+      return replaceMethod(CursorWriter.prototype, 'text', (self, original) => {
+        written.set(self, (written.get(self) ?? 0) + 1)
+        if (!first.has(self)) first.set(self, original())
+        return written.get(self) === 2 ? first.get(self)! : original()
+      })
+    },
+  },
+  {
+    name: 'tail-ignores-epochs',
+    what: 'R17: a tail fetches under any leader epoch, and so reads on in a log that has lost records',
+    needs: { readers: { row: httpTail, life: 'paused', nodes: 3, events: ['older snapshot'] } },
+    plant: () => replaceMethod(TopicFeeds.prototype, 'feedOf', (_self, original, [partition]) => original(partition, -1)),
+  },
+  {
+    name: 'tail-misses-partitions',
+    what: 'a tail reads only the partitions that the topic began with',
+    needs: { readers: { row: httpTail, life: 'running', events: ['partitions added'] } },
+    plant: () =>
+      replaceMethod(PageDraft.prototype, 'read', (_self, original, [feed]) =>
+        feed.place.partition < 2 ? original(feed) : Promise.resolve(),
+      ),
   },
   {
     name: 'consume-misses-partitions',

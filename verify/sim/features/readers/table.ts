@@ -4,7 +4,7 @@ import type { DrivenRow, Row } from './row.ts'
 import { backup } from './rows/backup.ts'
 import { consumeCommand } from './rows/consume-command.ts'
 import * as groups from './rows/groups.ts'
-import { httpCursor, httpProduce } from './rows/http.ts'
+import { httpCursor, httpProduce, httpTail } from './rows/http.ts'
 import { iceberg } from './rows/iceberg.ts'
 import { link } from './rows/link.ts'
 import * as own from './rows/own-client.ts'
@@ -40,6 +40,7 @@ export const ROWS: readonly Row[] = [
   backup,
   link,
   iceberg,
+  httpTail,
   referred.copiedGroupOffsets,
   referred.consoleLiveView,
   referred.queueRetention,

@@ -9,7 +9,7 @@ export const consoleLiveView: ReferredRow = {
   name: "console's live view",
   cells: TELLS_OF_EVERY_GAP,
   evidence: [
-    { row: 'HTTP cursor' },
+    { row: 'HTTP tail' },
     { file: 'console/live/records.test.ts', test: 'the live list starts over after a loss' },
   ],
 }
