@@ -21,7 +21,9 @@ export class EventStreamParser {
           .map((line) => line.slice(field.length + 1).replace(/^ /, ''))
       const data = valuesOf('data')
       const [id] = valuesOf('id')
-      return data.length === 0 ? [] : [{ event: valuesOf('event')[0] ?? 'message', data: data.join('\n'), ...(id && { id }) }]
+      return data.length === 0
+        ? []
+        : [{ event: valuesOf('event')[0] ?? 'message', data: data.join('\n'), ...(id && { id }) }]
     })
   }
 }

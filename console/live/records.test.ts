@@ -44,7 +44,10 @@ function reader(some: Partial<RecordSearch>, pages: readonly Partial<RecordPage>
     if (gaps !== undefined) yield [{ event: 'gaps', data: JSON.stringify({ gaps }) }]
     yield [{ event: 'message', data: JSON.stringify(page), id: next }]
   }
-  return { asked, reader: new RecordReader({ get: get as Api['get'], stream: stream as Api['stream'] }, { ...search, ...some }) }
+  return {
+    asked,
+    reader: new RecordReader({ get: get as Api['get'], stream: stream as Api['stream'] }, { ...search, ...some }),
+  }
 }
 
 const SHOWN = { hidden: false, hasFocus: () => true }
@@ -149,7 +152,10 @@ test('a live list has no gap: what is left out can be read as older records', as
 })
 
 test('the tail resumes at its last id, and is not opened while the page is hidden or paused', async () => {
-  const { asked, reader: live } = reader({ from: 'newest', key: 'k' }, [{ ...page(1), next: '0:2' }, { ...page(2), next: '0:3' }])
+  const { asked, reader: live } = reader({ from: 'newest', key: 'k' }, [
+    { ...page(1), next: '0:2' },
+    { ...page(2), next: '0:3' },
+  ])
   await live.more()
   await live.listen({ ...SHOWN, hidden: true })
   await live.listen(SHOWN)
@@ -158,7 +164,10 @@ test('the tail resumes at its last id, and is not opened while the page is hidde
   live.pause(false)
   await live.listen(SHOWN)
   const common = { path: '/topics/{name}/events', name: 'a/b', key: 'k', decode: 'true', batch: true }
-  assert.deepEqual(asked.slice(1), [{ ...common, from: '0:2' }, { ...common, from: '0:3' }])
+  assert.deepEqual(asked.slice(1), [
+    { ...common, from: '0:2' },
+    { ...common, from: '0:3' },
+  ])
 })
 
 test('the untested-record counts of the newest page and of older pages are summed', async () => {

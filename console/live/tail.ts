@@ -6,7 +6,10 @@ import type { RecordPage } from '../api/types.ts'
 
 export type TailUpdate = { readonly id: string | undefined } & (
   | { readonly type: 'ready' }
-  | { readonly type: 'message'; readonly page: Pick<RecordPage, 'records' | 'scanned' | 'undecoded' | 'untested' | 'field'> }
+  | {
+      readonly type: 'message'
+      readonly page: Pick<RecordPage, 'records' | 'scanned' | 'undecoded' | 'untested' | 'field'>
+    }
   | { readonly type: 'gaps'; readonly page: Pick<RecordPage, 'gaps'> }
   | { readonly type: 'problem'; readonly error: ApiError }
 )

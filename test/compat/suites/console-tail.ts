@@ -27,17 +27,27 @@ const PAGE = `<!doctype html><link rel="icon" href="data:,"><script>
 </script>`
 
 export function tailTests(bench: ConsoleFixture): readonly Test[] {
-  return [{ name: 'EventSource gets every record once through a rolling restart and added partitions', run: () => rollingRestart(bench) }]
+  return [
+    {
+      name: 'EventSource gets every record once through a rolling restart and added partitions',
+      run: () => rollingRestart(bench),
+    },
+  ]
 }
 
 async function rollingRestart({ cluster, console, open }: ConsoleFixture): Promise<void> {
   const site = createServer((_request, response) => response.writeHead(200, { 'content-type': 'text/html' }).end(PAGE))
   await once(site.listen(TAIL_PAGE_PORT, '127.0.0.1'), 'listening')
   const { page } = await open(TAIL_PAGE_PORT)
-  const urlOf = (id: number, target: string): string => `http://127.0.0.1:${cluster.httpPort(id)}/api/v1/topics/${target}`
+  const urlOf = (id: number, target: string): string =>
+    `http://127.0.0.1:${cluster.httpPort(id)}/api/v1/topics/${target}`
   /** Records that get no response may be stored all the same, so the tails are compared with the log. */
   const post = (id: number, target: string, body: unknown): Promise<boolean> =>
-    fetch(urlOf(id, target), { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) }).then(
+    fetch(urlOf(id, target), {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify(body),
+    }).then(
       ({ ok }) => ok,
       () => false,
     )
@@ -49,7 +59,8 @@ async function rollingRestart({ cluster, console, open }: ConsoleFixture): Promi
     for (const name of ['rolling', 'quiet']) await console.api('/topics', 'POST', { name, partitions: 2 })
     for (const id of cluster.ids) await page.evaluate(`follow(${id}, '${urlOf(id, 'rolling/events')}')`)
     await page.evaluate(`follow('quiet', '${urlOf(1, 'quiet/events')}')`)
-    const allReady = (times: number) => () => page.evaluate<boolean>(`Object.values(tails).every((tail) => tail.readies >= ${times})`)
+    const allReady = (times: number) => () =>
+      page.evaluate<boolean>(`Object.values(tails).every((tail) => tail.readies >= ${times})`)
     await waitFor('the tails to be ready', WAIT_MS_MAX, allReady(1))
     posting = (async () => {
       for (let n = 0; !finished.signal.aborted; await sleep(20)) {
@@ -65,29 +76,48 @@ async function rollingRestart({ cluster, console, open }: ConsoleFixture): Promi
         return ((await (await fetch(urlOf(other, 'rolling'))).json()) as { partitions: number }).partitions === 2 + id
       })
       // The tail of this topic has seen no record, and its node is down.
-      if (id === 1) equal(await post(other, 'quiet/records', { value: 'meanwhile' }), true, 'a record for the quiet topic')
+      if (id === 1)
+        equal(await post(other, 'quiet/records', { value: 'meanwhile' }), true, 'a record for the quiet topic')
       await cluster.start(id)
-      await waitFor(`node ${id} to be ready`, WAIT_MS_MAX, async () => (await fetch(new URL('/readyz', urlOf(id, '')))).ok)
+      await waitFor(
+        `node ${id} to be ready`,
+        WAIT_MS_MAX,
+        async () => (await fetch(new URL('/readyz', urlOf(id, '')))).ok,
+      )
     }
     await waitFor('the tails to reconnect', WAIT_MS_MAX, allReady(2))
     await sleep(1000)
     finished.abort()
     await posting
-    for (const [topic, names] of [['rolling', cluster.ids], ['quiet', ['quiet']]] as const) {
+    for (const [topic, names] of [
+      ['rolling', cluster.ids],
+      ['quiet', ['quiet']],
+    ] as const) {
       const stored: [number, string][] = []
       for (let start = 'offset=0', isAtEnd = false; !isAtEnd;) {
         const { records, next, atEnd } = await console.api<RecordPage>(`/topics/${topic}/records?limit=500&${start}`)
-        for (const { partition, offset, value } of records) stored.push([partition, `${offset} ${(value as { text: string }).text}`])
+        for (const { partition, offset, value } of records)
+          stored.push([partition, `${offset} ${(value as { text: string }).text}`])
         ;[start, isAtEnd] = [`from=${next}`, atEnd]
       }
       equal(new Set(stored.map(([partition]) => partition)).size, topic === 'quiet' ? 1 : 5, 'partitions with records')
       for (const name of names) {
         const tail = `tails['${name}']`
-        await waitFor(`the records of ${tail}`, WAIT_MS_MAX, () => page.evaluate<boolean>(`${tail}.records.length >= ${stored.length}`))
+        await waitFor(`the records of ${tail}`, WAIT_MS_MAX, () =>
+          page.evaluate<boolean>(`${tail}.records.length >= ${stored.length}`),
+        )
         const got = await page.evaluate<[number, string][]>(`${tail}.records`)
         // The sort is stable, so it keeps the order of arrival within each partition.
-        equal(got.toSorted(([a], [b]) => a - b), stored.toSorted(([a], [b]) => a - b), `the records of ${tail}`)
-        equal(await page.evaluate(`[${tail}.gaps, ${tail}.source.readyState]`), [0, 1], `the gaps and the state of ${tail}`)
+        equal(
+          got.toSorted(([a], [b]) => a - b),
+          stored.toSorted(([a], [b]) => a - b),
+          `the records of ${tail}`,
+        )
+        equal(
+          await page.evaluate(`[${tail}.gaps, ${tail}.source.readyState]`),
+          [0, 1],
+          `the gaps and the state of ${tail}`,
+        )
       }
     }
   } finally {

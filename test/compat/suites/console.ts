@@ -77,7 +77,11 @@ async function prepare(context: SuiteContext): Promise<ConsoleFixture> {
     directory,
     nodes: 3,
     portBase: PORT_BASE,
-    settings: [`chaos.reports.dir=${reports}`, 'chronik.sql.enable=true', `http.tail.origins=http://127.0.0.1:${TAIL_PAGE_PORT}`].flatMap((setting) => ['--set', setting]),
+    settings: [
+      `chaos.reports.dir=${reports}`,
+      'chronik.sql.enable=true',
+      `http.tail.origins=http://127.0.0.1:${TAIL_PAGE_PORT}`,
+    ].flatMap((setting) => ['--set', setting]),
   })
   context.atEnd(() => cluster.close())
   const [browser] = await Promise.all([openBrowser(), cluster.open()])

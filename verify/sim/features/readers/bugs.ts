@@ -122,7 +122,8 @@ export const READER_BUGS: readonly Bug[] = [
     name: 'tail-ignores-epochs',
     what: 'R17: a tail fetches under any leader epoch, and so reads on in a log that has lost records',
     needs: { readers: { row: httpTail, life: 'paused', nodes: 3, events: ['older snapshot'] } },
-    plant: () => replaceMethod(TopicFeeds.prototype, 'feedOf', (_self, original, [partition]) => original(partition, -1)),
+    plant: () =>
+      replaceMethod(TopicFeeds.prototype, 'feedOf', (_self, original, [partition]) => original(partition, -1)),
   },
   {
     name: 'tail-misses-partitions',

@@ -43,7 +43,10 @@ export class NodeApis {
   }
 
   /** Opens a tail of the topic. `next` resolves with undefined at its end. */
-  async tail(host: SimHost, asked: { readonly query: Record<string, string>; readonly headers: Record<string, string> }) {
+  async tail(
+    host: SimHost,
+    asked: { readonly query: Record<string, string>; readonly headers: Record<string, string> },
+  ) {
     const body = await this.call(host, 'tail', asked)
     if (body instanceof ApiError) return body
     const pieces: AsyncIterator<Uint8Array, undefined> = body[Symbol.asyncIterator]()

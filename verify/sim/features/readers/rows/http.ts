@@ -9,7 +9,10 @@ import { TailEventParser } from '#node/admin/testing/tail-events.ts'
 import { POLL_MS, runApplication } from '../drivers/application.ts'
 import { ALWAYS_EXACT, type ReaderRow, type RowContext, TELLS_OF_EVERY_GAP, type WriterRow } from '../row.ts'
 
-function enter({ site, id, account }: RowContext, page: { records?: readonly RecordJson[]; gaps?: readonly RecordGap[] | undefined }): void {
+function enter(
+  { site, id, account }: RowContext,
+  page: { records?: readonly RecordJson[]; gaps?: readonly RecordGap[] | undefined },
+): void {
   for (const { partition, reason, missed, message } of page.gaps ?? []) {
     site.world.note(`${id}: ${message}`)
     const { from = 0, to = 0 } = missed ?? {}
@@ -18,7 +21,11 @@ function enter({ site, id, account }: RowContext, page: { records?: readonly Rec
     else account.toldOfChange()
   }
   account.receiveOnce(
-    (page.records ?? []).map(({ partition, offset, value }) => ({ partition, offset, value: (value as { text: string }).text })),
+    (page.records ?? []).map(({ partition, offset, value }) => ({
+      partition,
+      offset,
+      value: (value as { text: string }).text,
+    })),
   )
 }
 
@@ -88,7 +95,8 @@ export const httpTail: ReaderRow = {
     return () =>
       runApplication(context, ({ env }) => ({
         async step() {
-          if (site.cluster.up.length > 0) await Promise.all([connect('judged', env.timers), connect('other', env.timers)])
+          if (site.cluster.up.length > 0)
+            await Promise.all([connect('judged', env.timers), connect('other', env.timers)])
           await sleepFor(env.timers, POLL_MS)
         },
         close: () => undefined,
