@@ -39,7 +39,6 @@ const PAGES: Readonly<Record<string, string>> = {
 /** Command prefixes that are skipped, with the reason. */
 const SKIPPED: Readonly<Record<string, string>> = {
   'chronik chaos leader-kill': 'starts a cluster of its own',
-  'chronik cluster drain 2': 'needs a second node',
   'chronik acl remove --user alice --host inactive-': 'needs an ACL that an earlier version stored',
   'chronik schema import --from': 'needs another registry',
   'chronik backup --bootstrap 10.0.0.1:9092 --store s3://': 'needs an S3 server',
