@@ -78,7 +78,7 @@ const intro = [
   '  unknown. A node that is starting or has [stale metadata](../operations/health.md#stale-metadata) responds with status 503 and',
   '  `NOT_READY`; ask another node.',
   '- **Pages**: if a response has the field `next`, pass its value as the `after` parameter to get the next page; `next` is null on the',
-  '  last page.',
+  '  last page. The parameter `limit` is the maximum number of entries in a response.',
   '- **Names** in a path are percent-encoded. A path cannot hold an empty name, `.` or `..`: for such a name, write `-` in the path and',
   '  give the name in the query, as in `/groups/-?id=..`. Any other name can be given in the query in the same way.',
   '- A request body is limited to 64 KiB, except when producing or posting events. Unknown parameters and fields are rejected.',
@@ -115,12 +115,15 @@ function inputTypeOf(schema: JsonSchema): string {
     .replace(/^a list, each (.*)/, '[$1]')
 }
 
+/** The introduction explains the parameter `limit`. */
+const PAGE_SIZE = /^The maximum number of entries; default/
+
 function inputsOf({ properties = {}, required = [] }: JsonSchema): Input[] {
   return Object.entries(properties).map(([name, schema]) => ({
     name,
     isOptional: !required.includes(name),
     type: inputTypeOf(schema),
-    description: schema.description ?? '',
+    description: (schema.description ?? '').replace(PAGE_SIZE, 'Default'),
   }))
 }
 
@@ -148,9 +151,7 @@ function section(operation: Operation, components: Components, shared: SharedInp
   }
   if (answer !== undefined) {
     const schema = toOpenApiSchema(answer, 'output', components)
-    const type = typeNameOf(schema, components)
-    const named = type === undefined ? `:\n\n${shape(schema, components)}` : ` [${type}](#${type.toLowerCase()}).`
-    parts.push(`Returns${status === undefined ? '' : ` status ${status} with`}${named}`)
+    parts.push(`Returns${status === undefined ? '' : ` status ${status} with`}${responseOf(schema, components)}`)
   } else if (text !== undefined) {
     parts.push(`Returns \`${text}\`.`)
   } else {
@@ -162,15 +163,40 @@ function section(operation: Operation, components: Components, shared: SharedInp
   return parts
 }
 
+const INLINE_RESPONSE_LENGTH_MAX = 80
+
+/** Continues the word "Returns" with a type's name, with a short object that needs no explanation, or with an outline. */
+function responseOf(schema: JsonSchema, components: Components): string {
+  const type = typeNameOf(schema, components)
+  if (type !== undefined) return ` [${type}](#${type.toLowerCase()}).`
+  const inline = lines(schema, '', components)
+    .map((line) => line.trim())
+    .join('\n')
+    .replaceAll(/(?<!{)\n(?!})/g, ', ')
+    .replaceAll('\n', ' ')
+  const isShort = inline.length <= INLINE_RESPONSE_LENGTH_MAX && !inline.includes('//')
+  return isShort ? ` \`${inline}\`.` : `:\n\n${shape(schema, components)}`
+}
+
+/** A single input needs no table. */
+function inputsText(head: 'parameter' | 'field', inputs: readonly Input[]): string {
+  const rows = inputs.map(({ name, isOptional, type, description }) => [
+    `\`${name}${isOptional ? '?' : ''}\``,
+    type,
+    description,
+  ])
+  if (rows.length > 1) return markdownTable([head, 'type', 'description'], rows)
+  const [name, type, description] = rows[0]!
+  return `${head === 'field' ? 'Field' : 'Parameter'} ${name} (${type})${description === '' ? '.' : `: ${description}`}`
+}
+
 function fields(head: 'parameter' | 'field', schema: JsonSchema, shared: SharedInputs): string[] {
   const inputs = inputsOf(schema)
   const isShared = (input: Input): boolean => isDeepStrictEqual(shared.get(input.name), input)
-  const rows = inputs
-    .filter((input) => !isShared(input))
-    .map(({ name, isOptional, type, description }) => [`\`${name}${isOptional ? '?' : ''}\``, type, description])
+  const own = inputs.filter((input) => !isShared(input))
   const names = inputs.filter(isShared).map(({ name }) => `\`${name}\``)
   return [
-    ...(rows.length > 0 ? [markdownTable([head, 'type', 'description'], rows)] : []),
+    ...(own.length > 0 ? [inputsText(head, own)] : []),
     ...(names.length > 0 ? [`[Shared ${head}s](#shared-inputs): ${names.join(', ')}.`] : []),
   ]
 }

@@ -6,7 +6,7 @@ export interface ClientRow {
   readonly runs: string
 }
 
-const library = 'produce and consume with every codec, groups, offsets, admin'
+const library = 'the basics'
 const withTransactions = `${library}, transactions`
 
 export const clients: readonly ClientRow[] = [

@@ -51,12 +51,19 @@ function leavesOf(name: string, command: Command): NamedCommand[] {
 const optionsOf = ({ options }: Command): Option[] => options.filter(({ hidden }) => !hidden)
 const escaped = (text: string): string => text.replaceAll(/\s+/g, ' ').replaceAll(/[<*]/g, '\\$&')
 
+/** The page's introduction explains the ellipsis that replaces these words. */
+const REPEATABLE = /; (may be repeated|repeatable)(?=$| \()/
+const FORMATS = /one of Kafka's standard serializers \(string, .*\)$/
+
 function rowOf({ flags, description, argChoices, defaultValue }: Option): [string, string] {
   const notes = [
     ...(argChoices === undefined ? [] : [argChoices.join(', ')]),
     ...(typeof defaultValue === 'string' ? [`default: ${defaultValue}`] : []),
   ]
-  return [`\`${flags}\``, escaped(description + (notes.length === 0 ? '' : ` (${notes.join('; ')})`))]
+  const meaning = escaped(description + (notes.length === 0 ? '' : ` (${notes.join('; ')})`))
+    .replace(REPEATABLE, '')
+    .replace(FORMATS, "[one of Kafka's standard serializers](consume.md#binary-keys-and-values)")
+  return [`\`${flags}\`${REPEATABLE.test(description) ? '…' : ''}`, meaning]
 }
 
 const keyOf = (option: Option): string => rowOf(option).join()
@@ -65,7 +72,9 @@ const among = (options: readonly Option[], others: readonly Option[]): Option[] 
   options.filter((option) => others.some((other) => keyOf(other) === keyOf(option)))
 const without = (options: readonly Option[], others: readonly Option[]): Option[] =>
   options.filter((option) => among([option], others).length === 0)
-const tableOf = (options: readonly Option[]): string => markdownTable(['Option', 'Meaning'], options.map(rowOf))
+/** A single option needs no table. */
+const tableOf = (options: readonly Option[]): string =>
+  options.length === 1 ? `${rowOf(options[0]!).join(': ')}.` : markdownTable(['Option', 'Meaning'], options.map(rowOf))
 const familyOf = (name: string): string | undefined => FAMILIES[name] ?? name.split(' ')[1]
 const linkTo = (title: string): string => `[${title}](#${anchorOf(title)})`
 
@@ -146,7 +155,7 @@ export async function commandLinePage(): Promise<string> {
       'A command exits with 0 on success, 1 on a failure, and 2 on a usage error.',
     '## Shared options',
     'With `--json`, a command prints JSON. With `--yes`, it does not ask for confirmation. ' +
-      'Most commands also take one of these sets of options.',
+      'An option that is followed by … may be repeated. Most commands also take one of these sets of options.',
     ...shared.flatMap(({ title, options }) => [`### ${title}`, tableOf(options)]),
     ...earlier.map(({ text }) => text),
   ].join('\n\n')}\n`

@@ -42,8 +42,7 @@ export function compatibilityPage(): string {
       Object.values(clientDefects).map(({ client, what, remedy }) => [client, what, remedy]),
     ),
     '### Authentication',
-    loginsIntro,
-    loginsTable(),
+    loginsText(),
     'GSSAPI ([Kerberos](../operations/authentication.md#kerberos)) is tested only with ' +
       'Java kafka-clients and kcat (librdkafka).',
   ].join('\n\n')}\n`
@@ -109,7 +108,8 @@ const furtherReading = [
 
 const clientsIntro = [
   '`npm run compat` runs the clients in the following table, unmodified, against a node started from this repository.',
-  'Records that one client produces, with each codec, are consumed by the others.',
+  'Records that one client produces, with each codec, are consumed by the others. *The basics* are producing and consuming with every',
+  'codec, groups, offsets and the admin API.',
 ].join('\n')
 
 const defectsIntro = [
@@ -118,23 +118,22 @@ const defectsIntro = [
   'without and with its remedy.',
 ].join('\n')
 
-const loginsIntro = [
-  'On a [secured](../operations/security.md) node, each client authenticates, produces a record and consumes it as a group member. The',
-  'last column shows which clients re-authenticate on the same connection (KIP-368) when `connections.max.reauth.ms`',
-  'requires it; the others reconnect.',
-].join('\n')
-
-function loginsTable(): string {
+/** Nearly every client supports everything, so the text names only the exceptions. */
+function loginsText(): string {
   const rows: readonly ClientAuthSupport[] = Object.values(clientAuthSupport)
-  const yesOrNo = (isSo: boolean): string => (isSo ? 'yes' : 'no')
-  return markdownTable(
-    ['client', ...CLIENT_AUTH_METHODS.map((way) => (way === 'certificate' ? 'mTLS' : way)), 're-authenticates'],
-    rows.map(({ client, ways, again }) => [
-      client,
-      ...CLIENT_AUTH_METHODS.map((way) => yesOrNo(ways.includes(way))),
-      yesOrNo(again),
-    ]),
-  )
+  const namesOf = (some: readonly ClientAuthSupport[]): string => some.map(({ client }) => client).join(', ')
+  const methods = CLIENT_AUTH_METHODS.map((way) => {
+    const name = way === 'certificate' ? 'mTLS' : way
+    const lacking = rows.filter(({ ways }) => !ways.includes(way))
+    return lacking.length === 0 ? name : `${name} (except ${namesOf(lacking)})`
+  })
+  return [
+    'On a [secured](../operations/security.md) node, each of these clients authenticates, produces a record and consumes it as a group',
+    `member: ${namesOf(rows)}. Each is tested with ${methods.join(', ')}.`,
+    '',
+    'When `connections.max.reauth.ms` requires it, most of them re-authenticate on the same connection (KIP-368).',
+    `These reconnect instead: ${namesOf(rows.filter(({ again }) => !again))}.`,
+  ].join('\n')
 }
 
 /** Groups API keys by subject, for the list of APIs that are not served. */

@@ -49,7 +49,8 @@ export function configurationPage(): string {
 const intro = [
   'A node takes its settings from flags, from the environment and from a file (`--config chronik.toml` or `CHRONIK_CONFIG`). Flags',
   'override the environment, the environment overrides the file, and the file overrides the defaults. An unknown name, an invalid value',
-  'or a value that would have no effect is rejected with the reason.',
+  'or a value that would have no effect is rejected with the reason. Where a table gives no values, a setting takes text, or',
+  '`true` and `false` if its default is one of these.',
   '',
   '- **Flags**: `--set` gives any setting by name, as in `--set log.retention.hours=24`.',
   '  The tables show the settings with a flag of their own.',
@@ -86,12 +87,14 @@ const otherIntro = [
 
 function otherTable(): string {
   return markdownTable(
-    ['name', 'why Chronik does not have it', 'accepted values'],
-    kafkaOnlyConfigs.map(({ names, why, only, harmless }) => [
-      names.map((name) => `\`${name}${name.endsWith('.') ? '*' : ''}\``).join(', '),
-      why,
-      only === undefined ? (harmless?.values ?? '') : only === '' ? 'none' : `\`${only}\``,
-    ]),
+    ['name', 'why Chronik does not have it'],
+    kafkaOnlyConfigs.map(({ names, why, only, harmless }) => {
+      const accepted = only === undefined ? harmless?.values : only === '' ? 'none' : `\`${only}\``
+      return [
+        names.map((name) => `\`${name}${name.endsWith('.') ? '*' : ''}\``).join(', '),
+        accepted === undefined ? why : `${why}. *Accepted values: ${accepted}.*`,
+      ]
+    }),
   )
 }
 
@@ -164,8 +167,8 @@ function defaultOf(definition: AnyConfigDefinition): string {
 function valuesOf(definition: AnyConfigDefinition): string {
   const { type, values, min, max } = definition
   if (values !== undefined) return values.filter((value) => value !== '').join(', ')
-  if (type === 'boolean') return 'true, false'
-  if (type !== 'int' && type !== 'long' && type !== 'double') return type === 'list' ? 'list' : 'text'
+
+  if (type !== 'int' && type !== 'long' && type !== 'double') return type === 'list' ? 'list' : ''
   if (refusesOnlyZero(definition)) return '-1, ≥1'
   const hasMin = min !== undefined && !(type === 'int' && min === -(2 ** 31))
   const hasMax = max !== undefined && max !== (type === 'int' ? 2 ** 31 - 1 : Number.MAX_SAFE_INTEGER)
