@@ -11,7 +11,7 @@ import { membershipVariants } from './model/membership/variants.ts'
 import { variants } from './model/replication/variants.ts'
 import { rollbackVariants } from './model/rollback/variants.ts'
 import { transactionVariants } from './model/transactions/variants.ts'
-import { LISTED_DIFFERENCES } from './parity/answers/listed.ts'
+import { LISTED_DIFFERENCES, type ListedDifference } from './parity/answers/listed.ts'
 import { INVARIANTS } from './parity/faults/invariants.ts'
 import { readersTable } from './sim/features/readers/manual-table.ts'
 import { problemMeanings } from './sim/world/problems.ts'
@@ -35,17 +35,20 @@ const violations = (rows: readonly Readonly<Record<'name' | 'breaks' | 'violates
     rows.map(({ name, breaks, violates }) => [`\`${name}\``, breaks, `\`${violates}\``]),
   )
 
+const differences = (rows: readonly ListedDifference[]): string =>
+  markdownTable(
+    ['API', 'in Chronik', 'why'],
+    rows.map(({ apis, what, why }) => [apis.join(', '), what, why]),
+  )
+
 const tables: Readonly<Record<string, () => string>> = {
   anomalies: () => meanings(anomalyMeanings),
   cut: () => brokenRules(Object.entries(cutVariants)),
-  differences: () =>
-    markdownTable(
-      ['API', 'in Chronik', 'why'],
-      LISTED_DIFFERENCES.map(({ apis, what, why }) => [apis.join(', '), what, why]),
-    ),
+  differences: () => differences(LISTED_DIFFERENCES.filter(({ isNotable }) => isNotable)),
   idle: () => brokenRules(Object.entries(idleVariants)),
   invariants: () => meanings(INVARIANTS),
   membership: () => violations(membershipVariants),
+  minor: () => differences(LISTED_DIFFERENCES.filter(({ isNotable }) => !isNotable)),
   problems: () => meanings(problemMeanings),
   readers: readersTable,
   rollback: () => violations(rollbackVariants),

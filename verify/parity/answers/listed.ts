@@ -1,5 +1,6 @@
-// The differences from Kafka's responses that Chronik keeps. The search fails on any other, and `npm run docs` writes this list into
-// the manual. Keep each entry narrow: it names the field, both values and the circumstances.
+// The differences from Kafka's responses that Chronik keeps. The search fails on any other. `npm run docs` writes the notable ones into
+// the manual, and the others into verify/parity/README.md. Keep each entry narrow: it names the field, both values and the
+// circumstances.
 
 import { APIS } from '#foundation/protocol/apis.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
@@ -37,6 +38,8 @@ export interface ListedDifference {
   readonly why: string
   /** The brokers' states differ afterwards, so the sequence ends. */
   readonly diverges?: true
+  /** The author of a client may have to handle it. */
+  readonly isNotable?: true
 }
 
 const FILLER = 'The field has no meaning there, and each broker sends its own filler.'
@@ -63,6 +66,7 @@ export const LISTED_DIFFERENCES: readonly ListedDifference[] = [
     when: ({ asked }) => asked['intent'] === 'late retry',
     what: 'A retry after five later batches gets `DUPLICATE_SEQUENCE_NUMBER`, not `OUT_OF_ORDER_SEQUENCE_NUMBER`.',
     why: "The batch is in the log. After Kafka's error, a client may write it again in a new epoch.",
+    isNotable: true,
   },
   {
     apis: ['Produce'],
@@ -70,6 +74,7 @@ export const LISTED_DIFFERENCES: readonly ListedDifference[] = [
     when: (d) => d.asked['intent'] === 'late retry' && logStartOf(d) > 0,
     what: 'Such a retry gets `REQUEST_TIMED_OUT` if the stored records have been deleted.',
     why: 'Nothing proves that it is the same batch, or that it is not.',
+    isNotable: true,
   },
   {
     apis: ['Produce'],
@@ -93,6 +98,7 @@ export const LISTED_DIFFERENCES: readonly ListedDifference[] = [
     when: ({ api, version, chronik }) => version < (api === 'Produce' ? 11 : 4) === (chronik === 'INVALID_TXN_STATE'),
     what: 'The version alone decides between `TRANSACTION_ABORTABLE` and `INVALID_TXN_STATE`. Kafka sometimes sends the other.',
     why: 'Only the newer versions know `TRANSACTION_ABORTABLE`.',
+    isNotable: true,
   },
   {
     apis: ['Produce'],
@@ -121,6 +127,7 @@ export const LISTED_DIFFERENCES: readonly ListedDifference[] = [
       isRetry(d) && batchOf(d).transactional === true && batchOf(d).transaction! < d.state.transactional.transactions,
     what: 'A batch that repeats the sequences of an earlier transaction is refused. Kafka acknowledges it as a duplicate.',
     why: 'kafkajs reuses sequences after a failed send, so new records would be acknowledged and dropped.',
+    isNotable: true,
   },
   {
     apis: ['Produce'],
@@ -128,6 +135,7 @@ export const LISTED_DIFFERENCES: readonly ListedDifference[] = [
     when: reusesSequences,
     what: 'A batch with the sequences of a stored batch, but other records, is refused. Kafka acknowledges it as a duplicate.',
     why: 'Its records would be acknowledged and dropped.',
+    isNotable: true,
   },
   {
     apis: ['Produce'],
@@ -197,6 +205,7 @@ export const LISTED_DIFFERENCES: readonly ListedDifference[] = [
       "A deleted topic's id gets `UNKNOWN_TOPIC_ID` in a session too. Kafka's session looks up the former name, and returns " +
       '`INCONSISTENT_TOPIC_ID` or `UNKNOWN_TOPIC_OR_PARTITION`.',
     why: 'Consumers refresh their metadata on each of these errors.',
+    isNotable: true,
   },
   {
     apis: ['Fetch'],
@@ -227,6 +236,7 @@ export const LISTED_DIFFERENCES: readonly ListedDifference[] = [
     why:
       '@platformatic/kafka names the epoch but ignores a diverging one, so it would wait silently and skip the records up to ' +
       'its offset.',
+    isNotable: true,
   },
   {
     apis: ['Fetch'],
@@ -235,7 +245,7 @@ export const LISTED_DIFFERENCES: readonly ListedDifference[] = [
       isIncremental(d) &&
       extraPartitionsOf(d).every((one) => one['errorCode'] === ErrorCode.NONE && isEmpty(one['records'])),
     what: "A session's response may repeat the offsets of a partition without records, where Kafka leaves it out.",
-    why: 'Chronik also reports a changed last stable offset, and the end of the error in the previous row.',
+    why: 'Chronik also reports a changed last stable offset, and that an offset is no longer out of range.',
   },
   {
     apis: ['Fetch'],
@@ -262,6 +272,7 @@ export const LISTED_DIFFERENCES: readonly ListedDifference[] = [
       'The largest timestamp is that of a record that the client can read. Kafka may return a deleted record, or none if the ' +
       'largest is not yet stable.',
     why: 'A consumer can seek to the result.',
+    isNotable: true,
   },
   {
     apis: ['DescribeProducers'],
@@ -287,6 +298,7 @@ export const LISTED_DIFFERENCES: readonly ListedDifference[] = [
     what: 'An InitProducerId that is refused for its old epoch leaves the open transaction alone. Kafka aborts it.',
     why: 'A fenced producer must not fence its successor.',
     diverges: true,
+    isNotable: true,
   },
   {
     apis: ['EndTxn'],
@@ -295,6 +307,7 @@ export const LISTED_DIFFERENCES: readonly ListedDifference[] = [
       version >= 5 && asked['committed'] === true && asked['producerEpoch'] === state.transactional.producerEpoch - 1,
     what: 'From version 5 on, a commit of a transaction that was just aborted gets `PRODUCER_FENCED`.',
     why: 'Clients can recover from that error, but not from `INVALID_TXN_STATE`.',
+    isNotable: true,
   },
   {
     apis: ['EndTxn'],
@@ -303,6 +316,7 @@ export const LISTED_DIFFERENCES: readonly ListedDifference[] = [
     what: 'Before version 5, the connection is closed if a newer connection has added partitions to the transaction.',
     why: 'The request may be a delayed one for the previous transaction, which Kafka applies to the current one.',
     diverges: true,
+    isNotable: true,
   },
   {
     apis: ['OffsetCommit', 'TxnOffsetCommit'],
@@ -343,6 +357,7 @@ export const LISTED_DIFFERENCES: readonly ListedDifference[] = [
     when: ({ inKafka }) => inKafka['groupState'] === 'CompletingRebalance',
     what: "During a rebalance, a member has no assignment. Kafka shows the previous generation's.",
     why: 'That assignment may have been revoked.',
+    isNotable: true,
   },
   {
     apis: ['OffsetFetch'],
@@ -350,6 +365,7 @@ export const LISTED_DIFFERENCES: readonly ListedDifference[] = [
     when: (d) => d.state.hasRestarted && Number(d.inKafka['committedOffset']) > midpointOf(d),
     what: 'A leader epoch that ends before its offset is stored as -1, unless a group member commits it.',
     why: 'It probably comes from another cluster, and would make a consumer rewind.',
+    isNotable: true,
   },
   {
     apis: ['OffsetFetch'],
@@ -364,6 +380,7 @@ export const LISTED_DIFFERENCES: readonly ListedDifference[] = [
     when: (d) => extraPartitionsOf(d).every((one) => one['errorCode'] === ErrorCode.UNSTABLE_OFFSET_COMMIT),
     what: 'A request for all stable offsets reports a partition whose first offset is pending as unstable.',
     why: 'Kafka leaves it out, as if the group had no offset.',
+    isNotable: true,
   },
   {
     apis: ['Metadata', 'DescribeTopicPartitions'],
