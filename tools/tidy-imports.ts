@@ -74,6 +74,7 @@ const sharedWithBrowsers: readonly string[] = [
   'src/foundation/base/text/point-in-time.ts',
   'src/foundation/base/text/primitive-formats.ts',
   'src/foundation/base/features/schedule-terms.ts',
+  'src/foundation/base/features/machine-text.ts',
   'src/foundation/base/features/survival-text.ts',
   'src/foundation/base/features/group-progress.ts',
   'src/foundation/base/features/group-config-types.ts',

@@ -47,13 +47,46 @@ export function rateSeries(
   nodes: readonly number[],
   counter: (sample: LiveNodeStats) => number,
 ): ChartSeries {
-  return curves(history, nodes, (samples, second) => {
-    const before = countAt(samples, second - CHART_STEP_SECONDS, counter)
-    const after = countAt(samples, second, counter)
-    // A counter that decreased means that the node restarted.
-    if (before === null || after === null || after < before) return null
-    return (after - before) / CHART_STEP_SECONDS
-  })
+  return curves(history, nodes, (samples, second) => rateAt(samples, second, counter))
+}
+
+function rateAt(
+  samples: readonly NodeStats[],
+  second: number,
+  counter: (sample: LiveNodeStats) => number,
+): number | null {
+  const before = countAt(samples, second - CHART_STEP_SECONDS, counter)
+  const after = countAt(samples, second, counter)
+  // A counter that decreased means that the node restarted.
+  if (before === null || after === null || after < before) return null
+  return (after - before) / CHART_STEP_SECONDS
+}
+
+/** The per-second rate of a node's counter over the last step of its own samples. */
+export function latestRate(
+  history: StatsByNode,
+  nodeId: number,
+  counter: (sample: LiveNodeStats) => number,
+): number | null {
+  const samples = history.get(nodeId) ?? []
+  const second = Math.floor((samples.at(-1)?.atMs ?? 0) / 1000 / CHART_STEP_SECONDS) * CHART_STEP_SECONDS
+  return rateAt(samples, second, counter)
+}
+
+/** Like `rateSeries`, with one line for the sum of each group of nodes. It is unknown only if all of its nodes' rates are. */
+export function summedRateSeries(
+  history: StatsByNode,
+  groups: readonly (readonly number[])[],
+  counter: (sample: LiveNodeStats) => number,
+): ChartSeries {
+  const { times: seconds, lines } = rateSeries(history, groups.flat(), counter)
+  const left = [...lines]
+  const sumAt = (own: ChartSeries['lines'], at: number): number | null =>
+    own.reduce<number | null>((sum, line) => (line[at] === null ? sum : (sum ?? 0) + line[at]!), null)
+  return {
+    times: seconds,
+    lines: groups.map(({ length }) => left.splice(0, length)).map((own) => seconds.map((_, at) => sumAt(own, at))),
+  }
 }
 
 /** The maximum across all nodes of a gauge such as latency, with one line for each of `values`. */
@@ -64,7 +97,7 @@ export function maxSeries(
   const nodes = [...history.keys()]
   const lines = values.map((value) => {
     const each = curves(history, nodes, (samples, second) => {
-      const sample = samples.findLast(({ atMs }) => atMs <= second * 1000)
+      const sample = samples[firstAtOrAfter(samples, second * 1000 + 1) - 1]
       return sample?.up === true && second * 1000 - sample.atMs < GAP_SECONDS_MAX * 1000 ? value(sample) : null
     })
     return each.times.map((_, i) => {

@@ -8,11 +8,13 @@ import { failOverToOtherNode } from './failover.ts'
 import { type StatsByNode, statsByNode, appendStatsSamples } from './history.ts'
 
 const HISTORY_SECONDS = 900
+/** A larger cluster loads a shorter history, of about the same size. Its charts fill up while the page is open. */
+const FULL_HISTORY_NODES_MAX = 64
 const EVENTS_KEPT = 2000
 const RECONNECT_MS = 2000
 /** The reconnect delay after an authorization failure. ACLs rarely change. */
 const REFUSED_MS = 30_000
-/** The stream counts as lost after this much silence. Statistics arrive every two seconds. */
+/** The stream counts as lost after this much silence. Statistics arrive every two or three seconds. */
 const SILENT_MS_MAX = 7000
 
 /** The state of the event stream. `refused` means that the user is not authorized to read it. */
@@ -61,7 +63,8 @@ export class LiveCluster {
       const answer = await this.#api.request('GET', '/stream', undefined, hidden.signal)
       this.connection.set('live')
       // The history is loaded after the stream has opened, so that no event is missed in between.
-      await Promise.all([this.#read(answer), this.#loadPast(hidden.signal)])
+      const reading = this.#read(answer)
+      await Promise.all([reading, this.#loadPast(reading, hidden.signal)])
       this.connection.set('lost')
     } catch (error) {
       if (!hidden.signal.aborted) this.#failed(error)
@@ -71,9 +74,11 @@ export class LiveCluster {
     }
   }
 
-  async #loadPast(signal: AbortSignal): Promise<void> {
+  async #loadPast(reading: Promise<void>, signal: AbortSignal): Promise<void> {
+    if (this.cluster.value === undefined) await Promise.race([changeOf(this.cluster), reading])
+    const share = Math.min(1, FULL_HISTORY_NODES_MAX / (this.cluster.value?.nodes.length ?? 1))
     const [history, { events }] = await Promise.all([
-      this.#api.get('/stats/history', { seconds: HISTORY_SECONDS }, signal),
+      this.#api.get('/stats/history', { seconds: Math.ceil(share * HISTORY_SECONDS) }, signal),
       this.#api.get('/events', { limit: EVENTS_KEPT }, signal),
     ])
     this.history.set(statsByNode(history))
@@ -87,21 +92,25 @@ export class LiveCluster {
       const piece = await Promise.race([reader?.read(), pause(SILENT_MS_MAX)])
       if (piece === undefined || piece.done) return
       this.heardMs = Date.now()
-      for (const event of parser.push(piece.value)) this.#take(event)
+      const arrived = parser.push(piece.value)
+      for (const event of arrived) this.#take(event)
+      // Merged together, because the failure of a machine with shards causes thousands.
+      const events = arrived
+        .filter(({ event }) => event === 'event')
+        .map(({ data }) => JSON.parse(data) as ClusterEvent)
+      if (events.length > 0) this.events.set(merged(this.events.value, events))
     }
   }
 
   #take({ event, data }: StreamEvent): void {
-    const value: unknown = JSON.parse(data)
     if (event === 'cluster') {
-      this.cluster.set(value as ClusterStatus)
+      this.cluster.set(JSON.parse(data) as ClusterStatus)
       this.problem.set(undefined)
     }
     if (event === 'stats') {
-      const { nodes } = value as { nodes: readonly NodeStats[] }
+      const { nodes } = JSON.parse(data) as { nodes: readonly NodeStats[] }
       this.history.set(appendStatsSamples(this.history.value, nodes, HISTORY_SECONDS))
     }
-    if (event === 'event') this.events.set(merged(this.events.value, [value as ClusterEvent]))
   }
 
   #failed(error: unknown): void {

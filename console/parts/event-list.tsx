@@ -1,10 +1,21 @@
 // A list of cluster events, one per line.
 
+import { useMemo } from 'preact/hooks'
 import type { ClusterEvent } from '../api/types.ts'
+import { useApp } from '../live/app.ts'
+import { useObservable } from '../live/use-observable.ts'
+import { foldEvents, type ShownEvent } from '../words/event-folding.ts'
 import { count, formatDateTime, formatDateToSecond } from '../words/format.ts'
 import { ClientSuppliedName } from './name.tsx'
 
-export function EventList(props: { readonly events: readonly ClusterEvent[] }) {
+/** Oldest first. */
+export function useShownEvents({ isFolded = true } = {}): readonly ShownEvent[] {
+  const { live } = useApp()
+  const [events, cluster] = [useObservable(live.events), useObservable(live.cluster)]
+  return useMemo(() => (isFolded ? foldEvents(events, cluster?.nodes ?? []) : events), [events, cluster, isFolded])
+}
+
+export function EventList(props: { readonly events: readonly ShownEvent[] }) {
   return (
     <ol class="events">
       {props.events.map((event) => (
@@ -12,7 +23,9 @@ export function EventList(props: { readonly events: readonly ClusterEvent[] }) {
           <time dateTime={new Date(event.atMs).toISOString()} title={formatDateTime(event.atMs)}>
             {formatDateToSecond(event.atMs)}
           </time>
-          <span class="who">from node {event.nodeId}</span>
+          <span class="who">
+            from {event.reporters === undefined ? `node ${event.nodeId}` : `${event.reporters} nodes`}
+          </span>
           <span class="message">
             {event.level !== 'info' && <span class="hidden">{event.level}: </span>}
             {event.message}

@@ -2,51 +2,20 @@
 
 import type { ClusterStatus, NodeStatus, LiveNodeStats } from '../api/types.ts'
 import { useApp } from '../live/app.ts'
-import { latestSample, rateSeries } from '../live/history.ts'
+import { latestRate, latestSample } from '../live/history.ts'
 import { useObservable } from '../live/use-observable.ts'
 import { bytes, count, duration, pluralize } from '../words/format.ts'
-import { groupNodesByMachine } from '../words/quorum.ts'
 import { DrainNodeButton } from './drain.tsx'
 import { Icon } from './icons.tsx'
 import { ClientSuppliedName } from './name.tsx'
 
-/** The cards of all nodes, grouped by machine if there are shards. */
-export function NodeCards({ cluster, isStale }: { readonly cluster: ClusterStatus; readonly isStale: boolean }) {
-  const cards = (nodes: readonly NodeStatus[]) => (
-    <div class={isStale ? 'nodes old' : 'nodes'}>
-      {nodes.map((node) => (
-        <NodeCard key={node.nodeId} node={node} cluster={cluster} />
-      ))}
-    </div>
-  )
-  if (cluster.nodes.every(({ machine }) => machine === undefined)) return cards(cluster.nodes)
-  const machines = groupNodesByMachine(cluster.nodes)
-  const sections = machines.map((shards) => {
-    const node = shards.find(({ draining }) => draining) ?? shards[0]!
-    const up = shards.filter((shard) => shard.up).length
-    return (
-      <section key={node.machine} class="machine" aria-label={`Machine ${node.machine}`}>
-        <header>
-          <h2>Machine {node.machine}</h2>
-          <span class="quiet">
-            {up} of {pluralize(shards.length, 'shard')} up
-          </span>
-          {machines.length > 1 && (up > 0 || node.draining) && <DrainNodeButton node={node} cluster={cluster} />}
-        </header>
-        {cards(shards)}
-      </section>
-    )
-  })
-  return <>{sections}</>
-}
-
-function NodeCard(props: { readonly node: NodeStatus; readonly cluster: ClusterStatus }) {
+export function NodeCard(props: { readonly node: NodeStatus; readonly cluster: ClusterStatus }) {
   const { node, cluster } = props
   const { live } = useApp()
   const history = useObservable(live.history)
   const stats = latestSample(history, node.nodeId)
   const controls = cluster.controller.leader === node.nodeId
-  const cpu = rateSeries(history, [node.nodeId], ({ cpuSeconds }) => cpuSeconds).lines[0]?.at(-1)
+  const cpu = latestRate(history, node.nodeId, ({ cpuSeconds }) => cpuSeconds)
   const state = stateOf(node)
   const isSupervised =
     node.machine !== undefined && cluster.nodes.some(({ machine, up }) => up && machine === node.machine)
@@ -84,7 +53,7 @@ function NodeCard(props: { readonly node: NodeStatus; readonly cluster: ClusterS
         )}
       </div>
       <Share part={node.leaders} of={cluster.partitions.total} />
-      {node.up && stats !== undefined && <Figures stats={stats} cpu={cpu} />}
+      {node.up && stats !== undefined && <Figures figures={figuresOf(stats, cpu)} />}
       {!node.up && node.leaving !== true && (
         <p class="quiet">
           {isSupervised ? 'Its supervisor restarts it' : 'Restart it'}; its replicas catch up automatically.
@@ -99,7 +68,7 @@ export function nodeColour(nodeId: number): number {
   return ((nodeId - 1) % 7) + 1
 }
 
-function Share({ part, of }: { readonly part: number; readonly of: number }) {
+export function Share({ part, of }: { readonly part: number; readonly of: number }) {
   return (
     <div class="share">
       <span>
@@ -110,14 +79,16 @@ function Share({ part, of }: { readonly part: number; readonly of: number }) {
   )
 }
 
-function Figures(props: { readonly stats: LiveNodeStats; readonly cpu: number | null | undefined }) {
-  const { stats, cpu } = props
-  const figures = {
-    CPU: cpu === null || cpu === undefined ? '–' : `${Math.round(cpu * 100)}%`,
-    Memory: bytes(stats.memoryBytes),
-    'Disk free': bytes(stats.diskFreeBytes),
-    Uptime: duration(stats.uptimeSeconds * 1000),
-  }
+export const cpuText = (cores: number | null): string => (cores === null ? '–' : `${Math.round(cores * 100)}%`)
+
+const figuresOf = (stats: LiveNodeStats, cpu: number | null): Record<string, string> => ({
+  CPU: cpuText(cpu),
+  Memory: bytes(stats.memoryBytes),
+  'Disk free': bytes(stats.diskFreeBytes),
+  Uptime: duration(stats.uptimeSeconds * 1000),
+})
+
+export function Figures({ figures }: { readonly figures: Readonly<Record<string, string>> }) {
   return (
     <dl class="figures">
       {Object.entries(figures).map(([name, value]) => (
@@ -130,7 +101,7 @@ function Figures(props: { readonly stats: LiveNodeStats; readonly cpu: number | 
   )
 }
 
-function stateOf({ up, draining, health }: NodeStatus): string {
+export function stateOf({ up, draining, health }: NodeStatus): string {
   if (!up) return 'down'
   if (draining) return 'draining'
   return health?.isDemoted === true ? 'demoted' : 'up'

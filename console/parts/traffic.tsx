@@ -1,8 +1,9 @@
 // Charts of cluster throughput and request latency.
 
 import { useMemo } from 'preact/hooks'
+import { groupByMachine, hasShards, type NodeOnMachine } from '#foundation/base/features/machine-text.ts'
 import { useApp } from '../live/app.ts'
-import { type ChartSeries, maxSeries, rateSeries } from '../live/history.ts'
+import { type ChartSeries, maxSeries, summedRateSeries } from '../live/history.ts'
 import { useObservable } from '../live/use-observable.ts'
 import { bytesPerSecond, milliseconds } from '../words/format.ts'
 import { Chart, type Line } from './chart.tsx'
@@ -13,13 +14,20 @@ const quantiles: readonly Line[] = [
   { name: 'p99', colour: 4 },
 ]
 
-export function TrafficCharts({ nodes }: { readonly nodes: readonly number[] }) {
+/** With shards, a line is a machine. */
+export function TrafficCharts({ nodes }: { readonly nodes: readonly NodeOnMachine[] }) {
   const { live } = useApp()
   const history = useObservable(live.history)
-  const names = nodes.join()
-  const lines = nodes.map((nodeId) => ({ name: `node ${nodeId}`, colour: nodeColour(nodeId) }))
-  const written = useMemo(() => rateSeries(history, nodes, (s) => s.producedBytes), [history, names])
-  const read = useMemo(() => rateSeries(history, nodes, (s) => s.fetchedBytes), [history, names])
+  const machines = groupByMachine(nodes)
+  const groups = machines.map((shards) => shards.map(({ nodeId }) => nodeId))
+  const names = groups.join(' ')
+  const unit = hasShards(nodes) ? 'machine' : 'node'
+  const lines = machines.map((shards, at) => {
+    const { nodeId, machine } = shards[0]!
+    return { name: `${unit} ${machine ?? nodeId}`, colour: nodeColour(machine === undefined ? nodeId : at + 1) }
+  })
+  const written = useMemo(() => summedRateSeries(history, groups, (s) => s.producedBytes), [history, names])
+  const read = useMemo(() => summedRateSeries(history, groups, (s) => s.fetchedBytes), [history, names])
   const produce = useMemo(() => maxSeries(history, [(s) => s.produceMs.p50, (s) => s.produceMs.p99]), [history])
   const sync = useMemo(() => maxSeries(history, [(s) => s.syncMs.p50, (s) => s.syncMs.p99]), [history])
   return (
@@ -31,7 +39,7 @@ export function TrafficCharts({ nodes }: { readonly nodes: readonly number[] }) 
         format={bytesPerSecond}
         now={sum(written)}
         nowLabel="total"
-        peakLabel="node peak"
+        peakLabel={`${unit} peak`}
       />
       <Chart
         title="Fetch throughput"
@@ -40,7 +48,7 @@ export function TrafficCharts({ nodes }: { readonly nodes: readonly number[] }) 
         format={bytesPerSecond}
         now={sum(read)}
         nowLabel="total"
-        peakLabel="node peak"
+        peakLabel={`${unit} peak`}
       />
       <Chart
         title="Produce latency"

@@ -2,10 +2,8 @@
 
 import { useState } from 'preact/hooks'
 import type { ClusterEvent } from '../api/types.ts'
-import { useApp } from '../live/app.ts'
 import { changeQuery } from '../live/route.ts'
-import { useObservable } from '../live/use-observable.ts'
-import { EventList } from '../parts/event-list.tsx'
+import { EventList, useShownEvents } from '../parts/event-list.tsx'
 import { Page, Panel } from '../parts/page.tsx'
 import { Search } from '../parts/search.tsx'
 import { EmptyPlaceholder } from '../parts/state.tsx'
@@ -29,10 +27,10 @@ const kinds: Readonly<Record<string, string>> = {
 }
 
 export function Events({ query }: ViewProps) {
-  const { live } = useApp()
-  const events = useObservable(live.events)
   const [shown, setShown] = useState(SHOWN)
   const { kind = '', level = '', search = '' } = query
+  // A search finds every node's own report.
+  const events = useShownEvents({ isFolded: search === '' })
   const find = (changed: Record<string, string>): void => changeQuery(['events'], changed)
   const found = events
     .filter((event) => kind === '' || event.kind === kind)

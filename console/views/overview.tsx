@@ -5,8 +5,8 @@ import type { ClusterStatus } from '../api/types.ts'
 import { useApp } from '../live/app.ts'
 import { href } from '../live/route.ts'
 import { useObservable } from '../live/use-observable.ts'
-import { EventList } from '../parts/event-list.tsx'
-import { NodeCards } from '../parts/node-card.tsx'
+import { EventList, useShownEvents } from '../parts/event-list.tsx'
+import { NodeCards } from '../parts/machine-card.tsx'
 import { Page, Panel } from '../parts/page.tsx'
 import { Reassignments } from '../parts/reassignments.tsx'
 import { EmptyPlaceholder, ErrorPanel } from '../parts/state.tsx'
@@ -39,7 +39,7 @@ export function Overview() {
       {connection !== 'lost' && <State cluster={cluster} />}
       <NodeCards cluster={cluster} isStale={connection === 'lost'} />
       {connection !== 'lost' && isChanging(cluster) && <Reassignments />}
-      <TrafficCharts nodes={cluster.nodes.map(({ nodeId }) => nodeId)} />
+      <TrafficCharts nodes={cluster.nodes} />
       <Latest />
     </Page>
   )
@@ -79,8 +79,7 @@ function State({ cluster }: { readonly cluster: ClusterStatus }) {
 }
 
 function Latest() {
-  const { live } = useApp()
-  const events = useObservable(live.events)
+  const events = useShownEvents()
   return (
     <Panel title="Latest events" note={<a href={href(['events'])}>All events</a>}>
       {events.length === 0 ? (

@@ -49,6 +49,9 @@ export function Top({ path: [topic], query }: ViewProps) {
         {(report) => (
           <>
             <RateTotals report={report} warnings={report.warnings} />
+            {report.machines !== undefined && report.topics.length > 0 && (
+              <Ranking title="Machines" columns={machineColumns} rows={report.machines} keyOf={(row) => row.machine} />
+            )}
             {topic === undefined && (
               <Ranking title="Topics" columns={topicColumns} rows={report.topics} keyOf={(row) => row.topic} />
             )}
@@ -88,6 +91,16 @@ const topicLink = (topic: string, text = topic) => (
     <ClientSuppliedName text={text} />
   </a>
 )
+
+const machineColumns: readonly Column<NonNullable<TopReport['machines']>[number]>[] = [
+  { title: 'Machine', value: ({ machine }) => Number(machine), show: ({ machine }) => machine },
+  {
+    title: 'Busiest shard',
+    value: ({ shards }) => shards[0]?.nodeId ?? 0,
+    show: ({ shards }) => `node ${shards[0]?.nodeId}`,
+  },
+  ...rateColumns,
+]
 
 const topicColumns: readonly Column<TopReport['topics'][number]>[] = [
   { title: 'Topic', value: ({ topic }) => topic, show: ({ topic }) => topicLink(topic) },

@@ -1,5 +1,6 @@
 // Summarizes cluster health in plain words: whether writes are accepted, and what would stop them.
 
+import { capitalized, foldByMachine, groupByMachine, hasShards } from '#foundation/base/features/machine-text.ts'
 import { describeRollback } from '#foundation/base/features/rollback-terms.ts'
 import { survivalWarnings } from '#foundation/base/features/survival-text.ts'
 import { TWO_REPLICAS_RISK } from '#foundation/base/two-replicas.ts'
@@ -14,14 +15,8 @@ export interface HealthSummary {
   readonly detail: string
 }
 
-/** Groups the nodes by machine. Without shards, each node is its own group. */
-export function groupNodesByMachine(nodes: readonly NodeStatus[]): NodeStatus[][] {
-  const names = nodes.map(({ machine, nodeId }) => machine ?? nodeId)
-  return [...new Set(names)].map((name) => nodes.filter((_, i) => names[i] === name))
-}
-
 export function summarizeHealth({ nodes, partitions, controller, spareNodes, survival }: ClusterStatus): HealthSummary {
-  const machines = groupNodesByMachine(nodes)
+  const machines = groupByMachine(nodes)
   const unit = machines.length < nodes.length ? 'machine' : 'node'
   const up = machines.filter((shards) => shards.every((node) => node.up)).length
   const voters = nodes.filter(({ role }) => role !== 'learner')
@@ -136,18 +131,25 @@ export function clusterProblems({ nodes, partitions, joining, survival, acls }: 
   const { underMinInSync, underReplicated, twoReplicas } = partitions
   const down = nodes.filter((node) => !node.up)
   const draining = nodes.filter((node) => node.draining)
-  const troubles = nodes.flatMap(({ nodeId, health }) =>
-    (health?.causes ?? []).map(
-      ({ cause, detail }) =>
-        `Node ${nodeId} is ${health?.isDemoted === true ? 'demoted' : 'degraded'} (${cause}): ${detail}.`,
-    ),
+  const causes = nodes.flatMap(({ nodeId, health }) =>
+    (health?.causes ?? []).map((cause) => ({
+      nodeId,
+      state: health?.isDemoted === true ? 'demoted' : 'degraded',
+      ...cause,
+    })),
+  )
+  const troubles = foldByMachine(causes, nodes, ({ state, cause }) => `${state} ${cause}`).map(
+    ({ subject, findings }) => {
+      const { state, cause, detail } = findings[0]!
+      return `${capitalized(subject)} is ${state} (${cause}): ${detail}.`
+    },
   )
   troubles.unshift(
     ...nodes.flatMap(rollbackProblems),
     ...nodes.flatMap(damageProblems),
     ...nodes.flatMap(bucketProblems),
   )
-  troubles.push(...survivalWarnings(survival))
+  troubles.push(...survivalWarnings(survival, nodes))
   if (underMinInSync > 0) {
     const refuse = underMinInSync === 1 ? 'rejects' : 'reject'
     const why = 'the ISR is smaller than min.insync.replicas'
@@ -155,7 +157,7 @@ export function clusterProblems({ nodes, partitions, joining, survival, acls }: 
   }
   if (underReplicated > 0) {
     const are = underReplicated === 1 ? 'is' : 'are'
-    const why = down.length === 0 ? 'replicas are catching up' : `node ${listed(down)} down`
+    const why = down.length === 0 ? 'replicas are catching up' : `${listed(down, nodes)} down`
     troubles.push(`${pluralize(underReplicated, 'partition')} ${are} under-replicated: ${why}.`)
   }
   if (twoReplicas !== undefined) {
@@ -163,20 +165,22 @@ export function clusterProblems({ nodes, partitions, joining, survival, acls }: 
     troubles.push(`${pluralize(twoReplicas, 'partition')} ${have} two replicas, and ${TWO_REPLICAS_RISK}.`)
   }
   if (draining.length > 0) {
-    const lead = draining.length === 1 ? 'it leads' : 'they lead'
-    troubles.push(`Node ${listed(draining)} drained: ${lead} no partitions until the drain is undone.`)
+    const lead = foldByMachine(draining, nodes).length === 1 ? 'it leads' : 'they lead'
+    troubles.push(`${capitalized(listed(draining, nodes))} drained: ${lead} no partitions until the drain is undone.`)
   }
   const leaving = nodes.filter((node) => node.leaving === true)
-  if (leaving.length > 0) troubles.push(`Node ${listed(leaving)} being removed.`)
-  for (const nodeId of joining ?? []) {
-    troubles.push(`Node ${nodeId} is joining: it is catching up with the metadata.`)
+  if (leaving.length > 0) troubles.push(`${capitalized(listed(leaving, nodes))} being removed.`)
+  if (joining !== undefined && joining.length > 1 && hasShards(nodes)) {
+    troubles.push(`${count(joining.length)} nodes are joining: they are catching up with the metadata.`)
+  } else {
+    for (const nodeId of joining ?? []) troubles.push(`Node ${nodeId} is joining: it is catching up with the metadata.`)
   }
   if (acls !== undefined) troubles.push(acls.warning)
   return troubles
 }
 
-/** Lists node ids with a verb: `2 is`, or `2 and node 3 are`. */
-function listed(nodes: readonly NodeStatus[]): string {
-  const ids = nodes.map(({ nodeId }) => nodeId).join(' and node ')
-  return `${ids} ${nodes.length === 1 ? 'is' : 'are'}`
+/** Lists nodes, or their machines, with a verb: `node 2 is`, or `machine 2 and node 7 are`. */
+function listed(some: readonly NodeStatus[], all: readonly NodeStatus[]): string {
+  const subjects = foldByMachine(some, all).map(({ subject }) => subject)
+  return `${subjects.join(' and ')} ${subjects.length === 1 ? 'is' : 'are'}`
 }

@@ -199,6 +199,25 @@ tests:
           - { labels: '{alertname="ChronikShardDown"}', value: 1 }
           - { labels: '{alertname="ChronikDiskFull"}', value: 1 }
 
+  - name: a machine that cannot be reached is one alert
+    interval: 1m
+    input_series:
+      - { series: 'chronik_peer_up{job="chronik", instance="a", shard="0", node="2"}', values: 0x10 }
+      - { series: 'chronik_peer_up{job="chronik", instance="a", shard="0", node="5"}', values: 0x10 }
+      - { series: 'chronik_peer_up{job="chronik", instance="a", shard="1", node="5"}', values: 0x10 }
+      - { series: 'chronik_machine_unreachable_shards{job="chronik", instance="a", shard="0", machine="2"}', values: 2x10 }
+      - { series: 'chronik_machine_unreachable_shards{job="chronik", instance="a", shard="1", machine="2"}', values: 1x10 }
+      - { series: 'chronik_machine_unreachable_shards{job="chronik", instance="a", shard="0", machine="3"}', values: 0x10 }
+    alert_rule_test:
+      - alertname: ChronikLinkDown
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { job: chronik, instance: a, machine: "2", severity: warning }
+            exp_annotations:
+              summary: a cannot reach machine 2
+              description: All nodes are up, but this one cannot reach the Raft port of 2 shards of machine 2.
+              runbook: docs/operations/alerts.md#chroniklinkdown
+
   - name: leaders change again and again
     interval: 1m
     input_series:

@@ -111,12 +111,19 @@ groups:
           runbook: docs/operations/alerts.md#chroniknodenotready
 
       - alert: ChronikLinkDown
-        expr: min without (shard) (chronik_peer_up) == 0 unless on (job) up == 0 unless on (job) chronik_shard_up == 0
+        # With shards, it fires once for each machine that cannot be reached.
+        expr: >-
+          (
+            max without (shard) (chronik_machine_unreachable_shards) > 0
+            or (min without (shard) (chronik_peer_up) == 0 unless on (job, instance) chronik_machine_unreachable_shards)
+          ) unless on (job) up == 0 unless on (job) chronik_shard_up == 0
         for: 2m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} cannot reach node {{ $labels.node }}"
-          description: All nodes are up, but this one cannot reach the Raft port of node {{ $labels.node }}.
+          summary: "{{ $labels.instance }} cannot reach {{ if $labels.machine }}machine {{ $labels.machine }}{{ else }}node {{ $labels.node }}{{ end }}"
+          description: >-
+            All nodes are up, but this one cannot reach the Raft port of
+            {{ if $labels.machine }}{{ $value }} shards of machine {{ $labels.machine }}{{ else }}node {{ $labels.node }}{{ end }}.
           runbook: docs/operations/alerts.md#chroniklinkdown
 
       - alert: ChronikLeadershipFlapping

@@ -1,7 +1,7 @@
 // The rows, panels and queries of the Grafana dashboard. `dashboard.ts` generates the JSON file from them.
 
 export interface Query {
-  /** A PromQL expression, in which Grafana substitutes $job, $node, $topic, $group and $__rate_interval. */
+  /** A PromQL expression, in which Grafana substitutes $job, $node, $topic, $group, $detail and $__rate_interval. */
   readonly expr: string
   /** The legend format of a series. */
   readonly legend: string
@@ -23,6 +23,9 @@ export interface Row {
 
 const at = 'job="$job", instance=~"$node"'
 const rate = (metric: string, labels = at): string => `rate(${metric}{${labels}}[$__rate_interval])`
+/** Joins the shards of each machine, unless the viewer has chosen to see shards. */
+const byMachine = (operator: 'sum' | 'min' | 'max', expr: string): string =>
+  `${operator} by (instance, $detail) (${expr})`
 
 function quantiles(metric: string, by: string, labels = at): readonly Query[] {
   const name = by.split(', ').map((label) => `{{${label}}}`)
@@ -143,18 +146,18 @@ const replication: Row = {
   title: 'Replication',
   panels: [
     chart('Unhealthy nodes', 'none', "The causes in each node's health verdict. Empty while all nodes are healthy.", {
-      expr: `chronik_unhealthy{${at}} > 0`,
-      legend: '{{instance}} {{cause}}',
+      expr: `max by (instance, $detail, cause) (chronik_unhealthy{${at}}) > 0`,
+      legend: '{{instance}} {{shard}} {{cause}}',
     }),
     chart('Partitions led', 'short', 'By node; balanced while all nodes are up.', {
-      expr: `chronik_partitions_led{${at}}`,
+      expr: byMachine('sum', `chronik_partitions_led{${at}}`),
       legend: '{{instance}} {{shard}}',
     }),
     chart(
       'Replicas behind',
       'short',
-      'Replication lag of a node in records, summed over the partitions that it follows.',
-      { expr: 'sum by (node) (chronik_follower_lag_records{job="$job"})', legend: 'node {{node}}' },
+      'Replication lag of a node in records, summed over the partitions that it follows; the 16 highest.',
+      { expr: 'topk(16, sum by (node) (chronik_follower_lag_records{job="$job"}))', legend: 'node {{node}}' },
     ),
     chart('Elections', 'ops', 'Elections started, by reason.', {
       expr: `sum by (reason) (${rate('chronik_elections_total')})`,
@@ -166,12 +169,19 @@ const replication: Row = {
       'How often per second a node became the leader of a partition or of the metadata log.',
       { expr: `sum by (instance) (${rate('chronik_leader_changes_total')})`, legend: '{{instance}}' },
     ),
-    chart('Peer connectivity', 'short', 'How many other nodes can reach the Raft port of a node.', {
-      expr: 'sum by (node) (chronik_peer_up{job="$job"})',
-      legend: 'node {{node}}',
-    }),
+    chart(
+      'Peer connectivity',
+      'short',
+      'How many other nodes can reach the Raft port of a node or, with shards, those of all shards of a machine.',
+      {
+        expr:
+          'sum by (machine) (chronik_machine_unreachable_shards{job="$job"} == bool 0) or ' +
+          'sum by (node) (chronik_peer_up{job="$job"} unless on (job) chronik_machine_unreachable_shards)',
+        legend: 'node {{node}}{{machine}}',
+      },
+    ),
     chart('Suspect replicas', 'short', 'Replicas that may have lost data, and cannot vote until they have recovered.', {
-      expr: `chronik_suspect_replicas{${at}}`,
+      expr: byMachine('sum', `chronik_suspect_replicas{${at}}`),
       legend: '{{instance}} {{shard}}',
     }),
   ],
@@ -220,15 +230,15 @@ const disk: Row = {
       ...quantiles('chronik_journal_sync_duration_seconds', 'instance'),
     ),
     chart('Bytes per fsync', 'bytes', 'The average size of a group commit.', {
-      expr: `${rate('chronik_journal_group_bytes_sum')} / ${rate('chronik_journal_group_bytes_count')}`,
+      expr: ['sum', 'count'].map((part) => byMachine('sum', rate(`chronik_journal_group_bytes_${part}`))).join(' / '),
       legend: '{{instance}} {{shard}}',
     }),
     chart('Free', 'percentunit', 'In the file system of the data directory.', {
-      expr: `chronik_disk_free_bytes{${at}} / chronik_disk_size_bytes`,
+      expr: byMachine('min', `chronik_disk_free_bytes{${at}} / chronik_disk_size_bytes`),
       legend: '{{instance}} {{shard}}',
     }),
     chart('Compaction backlog', 'bytes', 'The logs that are due for compaction.', {
-      expr: `chronik_compaction_backlog_bytes{${at}}`,
+      expr: byMachine('sum', `chronik_compaction_backlog_bytes{${at}}`),
       legend: '{{instance}} {{shard}}',
     }),
     chart('Topic size', 'bytes', 'The total of all replicas on the selected nodes.', {
@@ -285,10 +295,13 @@ const transactions: Row = {
       'Oldest open transaction',
       's',
       'How long the last stable offset has been held back, in the partitions that a node leads.',
-      { expr: `chronik_partitions_oldest_transaction_age_seconds{${at}}`, legend: '{{instance}} {{shard}}' },
+      {
+        expr: byMachine('max', `chronik_partitions_oldest_transaction_age_seconds{${at}}`),
+        legend: '{{instance}} {{shard}}',
+      },
     ),
     chart('Open transactions', 'short', 'By coordinator.', {
-      expr: `chronik_transactions_open{${at}}`,
+      expr: byMachine('sum', `chronik_transactions_open{${at}}`),
       legend: '{{instance}} {{shard}}',
     }),
     chart(
@@ -298,7 +311,7 @@ const transactions: Row = {
       ...quantiles('chronik_transaction_markers_seconds', 'instance'),
     ),
     chart('Transactional ids', 'short', 'By coordinator; chronik.transactional.ids.max limits them.', {
-      expr: `chronik_transactional_ids{${at}}`,
+      expr: byMachine('max', `chronik_transactional_ids{${at}}`),
       legend: '{{instance}} {{shard}}',
     }),
   ],
@@ -375,11 +388,11 @@ const processes: Row = {
   title: 'Processes',
   panels: [
     chart('Processor', 'short', 'Cores in use.', {
-      expr: rate('process_cpu_seconds_total'),
+      expr: byMachine('sum', rate('process_cpu_seconds_total')),
       legend: '{{instance}} {{shard}}',
     }),
     chart('Memory', 'bytes', 'Resident memory (RSS) of the process.', {
-      expr: `process_resident_memory_bytes{${at}}`,
+      expr: byMachine('sum', `process_resident_memory_bytes{${at}}`),
       legend: '{{instance}} {{shard}}',
     }),
     chart(
@@ -408,7 +421,7 @@ const processes: Row = {
       })),
     ),
     chart('File descriptors', 'percentunit', 'Open file descriptors, as a share of the limit.', {
-      expr: `process_open_fds{${at}} / process_max_fds`,
+      expr: byMachine('max', `process_open_fds{${at}} / process_max_fds`),
       legend: '{{instance}} {{shard}}',
     }),
     chart(
@@ -418,7 +431,7 @@ const processes: Row = {
       { expr: `sum by (instance) (${rate('chronik_throttled_seconds_total')})`, legend: '{{instance}}' },
     ),
     chart('Up for', 's', 'Time since the process started.', {
-      expr: `time() - process_start_time_seconds{${at}}`,
+      expr: byMachine('min', `time() - process_start_time_seconds{${at}}`),
       legend: '{{instance}} {{shard}}',
     }),
   ],

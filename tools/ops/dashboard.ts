@@ -10,6 +10,19 @@ const variables = [
   { name: 'group', label: 'Group', query: 'label_values(chronik_group_members{job="$job"}, group)', several: true },
 ] as const
 
+/** The second label by which `byMachine` groups. `job` is the same for all series, and so divides nothing. */
+const detailVariable = {
+  name: 'detail',
+  label: 'Show',
+  type: 'custom',
+  query: 'machines : job, shards : shard',
+  current: { selected: true, text: 'machines', value: 'job' },
+  options: [
+    { selected: true, text: 'machines', value: 'job' },
+    { selected: false, text: 'shards', value: 'shard' },
+  ],
+}
+
 const source = { type: 'prometheus', uid: '${datasource}' }
 const COLUMNS = 24
 
@@ -38,7 +51,7 @@ export function dashboardText(): string {
     refresh: '30s',
     time: { from: 'now-1h', to: 'now' },
     timezone: 'browser',
-    templating: { list: [sourceVariable, ...variables.map(variable)] },
+    templating: { list: [sourceVariable, ...variables.map(variable), detailVariable] },
     panels,
   }
   return `${JSON.stringify(dashboard, null, 2)}\n`

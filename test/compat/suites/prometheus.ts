@@ -264,6 +264,7 @@ async function dashboard({ prometheus }: MonitoredCluster): Promise<void> {
 function filledIn(expr: string): string {
   const filled = expr
     .replaceAll('$__rate_interval', '10s')
+    .replaceAll('$detail', 'job')
     .replaceAll('$job', JOB)
     .replaceAll(/\$(?:node|topic|group)\b/g, '.*')
   check(!filled.includes('$'), `a variable that nobody fills in: ${expr}`)
@@ -276,6 +277,7 @@ const NOT_THERE = [
   'chronik_backup_behind_seconds',
   'chronik_backup_cut_age_seconds',
   'chronik_shard_up',
+  'chronik_machine_unreachable_shards',
   'chronik_survives_rack_loss',
 ]
 

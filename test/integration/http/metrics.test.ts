@@ -22,6 +22,7 @@ const BOUNDED_LABELS: ReadonlySet<string> = new Set([
   'group',
   'kind',
   'listener',
+  'machine',
   'node',
   'shard',
   'share',

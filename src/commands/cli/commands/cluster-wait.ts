@@ -17,6 +17,7 @@ import { parsePositiveNumber } from '#foundation/base/parse-options.ts'
 import { partitionNamesText } from '../start/draining.ts'
 import { suggestedCommand } from '#commands/cli-common/terminal/suggestion.ts'
 import { Failure } from '#foundation/base/failure.ts'
+import { nodeListText } from '#foundation/base/features/machine-text.ts'
 import { poll } from '#foundation/env/retry.ts'
 import { clusterReplicationWarnings } from '../notes/replication-warnings.ts'
 
@@ -57,7 +58,7 @@ export function clusterWaitCommand(getContext: () => AdminCliContext): Command {
       )
       const all = `${plural(nodes.length, 'node')} up`
       context.say(`${all}, ${plural(partitions.total, 'partition')} in sync`)
-      const warnings = [...clusterReplicationWarnings(partitions), ...uncountedSentences(survival?.uncounted)]
+      const warnings = [...clusterReplicationWarnings(partitions), ...uncountedSentences(survival?.uncounted, nodes)]
       for (const warning of warnings) context.say(`warning: ${warning}`)
     })
 }
@@ -111,7 +112,7 @@ async function aboutLeaderless(client: AdminClient, acceptLossCommand: string): 
 function healthProblemsText({ nodes, controller, partitions }: ClusterStatus): string {
   const down = nodes.filter(({ up }) => !up).map(({ nodeId }) => nodeId)
   return [
-    down.length === 0 ? '' : `down: node ${down.join(', ')}`,
+    down.length === 0 ? '' : `down: ${nodeListText(down, nodes, { isPluralized: false })}`,
     controller.leader === null ? 'no controller is known' : '',
     partitions.offline === 0 ? '' : `${plural(partitions.offline, 'partition')} without a leader`,
     partitions.underReplicated === 0

@@ -2,6 +2,7 @@
 
 import { Command } from 'commander'
 import type { Consequence, WhatIfReport } from '#node/admin/survival/what-if.ts'
+import { nodeListText, type NodeOnMachine } from '#foundation/base/features/machine-text.ts'
 import { uncountedSentences } from '#foundation/base/features/survival-text.ts'
 import { Failure, usageError } from '#foundation/base/failure.ts'
 import { parseWholeNumber } from '#foundation/base/parse-options.ts'
@@ -47,11 +48,12 @@ export function clusterWhatIfCommand(getContext: () => AdminCliContext): Command
       for (const warning of report.warnings) context.say(`warning: ${warning}`)
       if (report.staysOnline) return
       const verdict = isOutageCertain(report) ? 'the cluster does not survive' : 'the cluster is not known to survive'
-      throw new Failure(`${verdict} the loss of ${nodesText(report.nodes)}`)
+      throw new Failure(`${verdict} the loss of ${nodeListText(report.nodes, nodesOnMachines(report))}`)
     })
 }
 
-const nodesText = (ids: readonly number[]): string => `${ids.length === 1 ? 'node' : 'nodes'} ${ids.join(', ')}`
+const nodesOnMachines = ({ machines = [] }: WhatIfReport): NodeOnMachine[] =>
+  machines.flatMap(({ machine, nodes }) => nodes.map((nodeId) => ({ nodeId, machine })))
 
 /** The consequences that include the partitions of another. Version 0.6 does not report those others. */
 const INCLUDED: Partial<Record<Consequence, Consequence>> = {
@@ -75,6 +77,8 @@ function indexesOf(topic: Partial<WhatIfReport['topics'][number]>, consequence: 
 
 function linesOf(report: WhatIfReport): string[] {
   const { nodes, down, metadata, partitions } = report
+  const all = nodesOnMachines(report)
+  const nodesText = (ids: readonly number[]): string => nodeListText(ids, all)
   const noController = metadata.unknownAvailability
     ? 'It is not known whether there would be a controller.'
     : 'There would be no controller: no topic could change, and nodes that enforce ACLs could refuse all requests.'
@@ -105,7 +109,7 @@ function linesOf(report: WhatIfReport): string[] {
     ...outage.map((line) => `  ${line}`),
     `If the data on ${nodesText(nodes)} is lost too:`,
     ...(loss.length === 0 ? ['No acknowledged record would be lost.'] : loss).map((line) => `  ${line}`),
-    ...uncountedSentences(report.uncounted),
+    ...uncountedSentences(report.uncounted, all),
     ...(partitions.reassigning > 0 ? [moving] : []),
   ]
 }

@@ -57,6 +57,7 @@ export function command(
 
 interface StatusFlags extends AdminConnectionOptions {
   readonly json?: boolean
+  readonly shards?: boolean
   readonly partitions?: boolean
   readonly topic?: string
   readonly failOnUnrepairable?: boolean
@@ -66,6 +67,7 @@ function status(context: Context): Command {
   return addAdminConnectionOptions(new Command('status'))
     .description('Shows the nodes, the controller, the health of the partitions, and what the cluster survives.')
     .option('--json', 'print one JSON object')
+    .option('--shards', 'list every shard instead of every machine')
     .option('--partitions', 'also list every partition')
     .option('--topic <name>', 'list the partitions of this topic')
     .option(
@@ -85,7 +87,7 @@ function status(context: Context): Command {
       const text =
         options.json === true
           ? `${JSON.stringify(listed ? { ...whole, page: { partitions: rows, next: null } } : whole)}\n`
-          : `${clusterText(whole)}${listed ? `\n${partitionsText(rows)}` : ''}`
+          : `${clusterText(whole, { listsShards: options.shards })}${listed ? `\n${partitionsText(rows)}` : ''}`
       await output.write(text)
       if (options.failOnUnrepairable === true) await failOnUnrepairable(client, whole)
     })

@@ -14,7 +14,7 @@ import {
 } from '#commands/cli-common/connect/admin-client.ts'
 import { ScreenFrame, type Terminal, terminalOf } from '#commands/cli-common/terminal/screen-frame.ts'
 import { realAdminCliContext } from '../real-admin-context.ts'
-import { topLines, type TopReport, topScreen } from '../top/top-lines.ts'
+import { topLines, type TopReport, topScreen, type TopView } from '../top/top-lines.ts'
 
 export interface TopContext extends AdminCliContext, Pick<CliContext, 'onStop'> {
   /** Unlike `output`, it lets escape sequences through. */
@@ -26,6 +26,7 @@ interface TopFlags extends AdminConnectionOptions {
   readonly sort: 'bytes' | 'records'
   readonly limit: string
   readonly interval?: string
+  readonly shards?: boolean
   readonly once?: boolean
   readonly json?: boolean
 }
@@ -40,6 +41,7 @@ export function command(getContext: () => TopContext = realContext): Command {
     .option('--topic <name>', 'count only this topic')
     .addOption(new Option('--sort <unit>', 'what to rank by').choices(['bytes', 'records']).default('bytes'))
     .option('--limit <rows>', 'length of each list, up to 1000', '20')
+    .option('--shards', 'list the busiest shards instead of every machine')
     .option('--interval <seconds>', `time between updates (default: ${INTERVAL_DEFAULT_S})`)
     .option('--once', 'print once; the default with --json or without a terminal')
     .option('--json', 'print one JSON object per update')
@@ -51,10 +53,11 @@ async function top(context: TopContext, flags: TopFlags): Promise<void> {
   if (once && interval !== undefined) throw usageError('give either --once or --interval')
   const intervalMs = 1000 * (interval === undefined ? INTERVAL_DEFAULT_S : parseWholeNumber(interval, '--interval', 1))
   const query = { topic, sort, limit: parseWholeNumber(flags.limit, '--limit', 1) }
+  const view: TopView = flags.shards === true ? { shards: query } : {}
   const client = await AdminClient.open(context, flags)
   const isLive = context.terminal.redraws && !json && !once
   let update: TopReport | NoNodeAvailable = await client.query('top', query)
-  if (!isLive && interval === undefined) return print(context, update, json)
+  if (!isLive && interval === undefined) return print(context, update, { json, view })
 
   const frame = new ScreenFrame(context.terminal)
   const stopped = new AbortController()
@@ -67,8 +70,8 @@ async function top(context: TopContext, flags: TopFlags): Promise<void> {
   const removeListener = context.onStop(stop)
   try {
     while (!stopped.signal.aborted && !context.output.isClosed) {
-      if (isLive) frame.draw(topScreen(update, context.terminal))
-      else await print(context, update, json)
+      if (isLive) frame.draw(topScreen(update, context.terminal, view))
+      else await print(context, update, { json, view })
       await sleepFor(context.env.timers, intervalMs, stopped.signal)
       if (!stopped.signal.aborted) update = await client.query('top', query, { once: true }).catch(asOutage)
     }
@@ -83,8 +86,12 @@ function asOutage(error: unknown): NoNodeAvailable {
   throw error
 }
 
-async function print(context: TopContext, update: TopReport | NoNodeAvailable, json: boolean): Promise<void> {
+async function print(
+  context: TopContext,
+  update: TopReport | NoNodeAvailable,
+  { json, view }: { json: boolean; view: TopView },
+): Promise<void> {
   if (update instanceof Error) return context.say(`retrying: ${update.message}`)
-  await context.output.write(`${json ? JSON.stringify(update) : topLines(update).join('\n')}\n`)
+  await context.output.write(`${json ? JSON.stringify(update) : topLines(update, view).join('\n')}\n`)
   for (const warning of update.warnings) context.say(`warning: ${warning}`)
 }

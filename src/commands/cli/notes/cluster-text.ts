@@ -9,13 +9,16 @@ import {
   rackSurvivalSentences,
   survivalWarnings,
 } from '#foundation/base/features/survival-text.ts'
+import { foldByMachine, groupByMachine, hasShards } from '#foundation/base/features/machine-text.ts'
 import { plural } from '#commands/cli-common/terminal/amounts.ts'
-import { type TextTableCell, textTable } from '#commands/cli-common/terminal/text-table.ts'
+import { textTable } from '#commands/cli-common/terminal/text-table.ts'
+import { machineTable, nodeTable } from './node-table.ts'
 import { clusterReplicationWarnings } from './replication-warnings.ts'
 import { describeRollback } from '#foundation/base/features/rollback-terms.ts'
 import { formatLocalTime } from '#foundation/env/node/dates.ts'
 
-export function clusterText(status: ClusterStatus): string {
+/** With shards, the table lists machines, unless `listsShards` is set. */
+export function clusterText(status: ClusterStatus, { listsShards = false } = {}): string {
   const { leader, epoch } = status.controller
   const head = [
     ['cluster', status.clusterId],
@@ -39,19 +42,22 @@ export function clusterText(status: ClusterStatus): string {
   return [
     ...head.map(([label = '', value = '']) => `${label.padEnd(12)}${value}`),
     '',
-    nodeTable(status.nodes),
+    hasShards(status.nodes) && !listsShards ? machineTable(status.nodes) : nodeTable(status.nodes),
     ...survivalLines(status),
   ].join('\n')
 }
+
+const NODE_HINT = 'To see what depends on a node: chronik cluster what-if --node ID'
+const MACHINE_HINT = 'To see what depends on a machine: chronik cluster what-if --node ID --machine'
 
 /** Nothing for a single node, or for a node whose version does not report it. */
 function survivalLines(status: ClusterStatus): string[] {
   if (status.survival === undefined || status.nodes.length === 1) return []
   const racks = rackSurvivalSentences(status)
-  const warnings = survivalWarnings(status.survival)
+  const warnings = survivalWarnings(status.survival, status.nodes)
   // With all replicas in sync, nothing else in the status says why no node is spare.
   const isUnexplained = status.spareNodes === 0 && status.partitions.underReplicated + status.partitions.offline === 0
-  const hint = isUnexplained ? ['To see what depends on a node: chronik cluster what-if --node ID'] : []
+  const hint = isUnexplained ? [hasShards(status.nodes) ? MACHINE_HINT : NODE_HINT] : []
   const verdict = [nodeSurvivalSentence(status), ...racks.slice(0, 1)].join(' ')
   return [verdict, ...racks.slice(1), ...warnings, ...hint, '']
 }
@@ -67,16 +73,12 @@ function totalsText(totals: ClusterStatus['partitions']): string {
   return `${totals.total} in ${plural(totals.topics, 'topic')}${state}`
 }
 
-const byMachine = (nodes: readonly NodeStatus[]): NodeStatus[][] => [
-  ...Map.groupBy(nodes, ({ machine, nodeId }) => machine ?? nodeId).values(),
-]
-
 /**
  * Returns the status row about machines, or no row without shards. `spareNodes` can be read as machines, because a
  * partition's replicas are on distinct machines.
  */
 function machinesRow({ nodes, spareNodes }: ClusterStatus): string[][] {
-  const machines = byMachine(nodes)
+  const machines = groupByMachine(nodes)
   if (machines.length === nodes.length) return []
   const up = machines.filter((shards) => shards.every((shard) => shard.up)).length
   const spare = `${spareNodes === 0 ? 'none' : spareNodes} can stop without interrupting writes`
@@ -104,14 +106,16 @@ function encryptionRow(nodes: readonly NodeStatus[]): [string, string][] {
   if (others.length === 0) return []
   const open = others.filter(({ encrypted }) => encrypted === false)
   if (open.length === 0) return [['encryption', 'between nodes']]
-  const names = open.map(({ nodeId }) => `node ${nodeId}`).join(', ')
+  const names = foldByMachine(open, nodes)
+    .map(({ subject }) => subject)
+    .join(', ')
   return [['encryption', open.length === others.length ? 'not between nodes' : `not with ${names}`]]
 }
 
 /** Warns if the founders could form a second cluster among themselves, while other machines hold the first one. */
 function foundingRow(nodes: readonly NodeStatus[]): [string, string][] {
   const able = nodes.filter(({ founders }) => founders !== undefined)
-  const machines = byMachine(nodes).length
+  const machines = groupByMachine(nodes).length
   const names = able
     .filter(({ founders }) => founders! <= able.length && founders! < machines)
     .map(({ nodeId }) => `node ${nodeId}`)
@@ -125,26 +129,45 @@ function foundingRow(nodes: readonly NodeStatus[]): [string, string][] {
   ]
 }
 
-/** One row for each node that the responding node cannot reach, with the reason. */
-const troubleRows = (nodes: readonly NodeStatus[]): [string, string][] =>
-  nodes.flatMap(({ nodeId, up, trouble }) =>
-    up || trouble === undefined ? [] : [['missing', `node ${nodeId}: ${trouble}`]],
-  )
+/**
+ * One row for each node or machine that the responding node cannot reach, with the first reason. A node without a known
+ * reason is left to the table, unless that lists only machines.
+ */
+function troubleRows(nodes: readonly NodeStatus[]): [string, string][] {
+  const missing = nodes.filter(({ up, trouble }) => !up && (trouble !== undefined || hasShards(nodes)))
+  return foldByMachine(missing, nodes).map(({ subject, findings }) => {
+    const reason = findings.find(({ trouble }) => trouble !== undefined)?.trouble
+    return ['missing', reason === undefined ? subject : `${subject}: ${reason}`]
+  })
+}
 
-/** One row for each cause in a node's health verdict. */
-const healthRows = (nodes: readonly NodeStatus[]): [string, string][] =>
-  nodes.flatMap(({ nodeId, health }) =>
-    (health?.causes ?? []).map(({ cause, detail }): [string, string] => [
-      health?.isDemoted === true ? 'demoted' : 'degraded',
-      `node ${nodeId}, ${cause}: ${detail}`,
-    ]),
+/** One row for each cause in the health verdicts of a node or machine, with the first shard's detail. */
+function healthRows(nodes: readonly NodeStatus[]): [string, string][] {
+  const causes = nodes.flatMap(({ nodeId, health }) =>
+    (health?.causes ?? []).map((cause) => ({
+      nodeId,
+      label: health?.isDemoted === true ? 'demoted' : 'degraded',
+      ...cause,
+    })),
   )
+  return foldByMachine(causes, nodes, ({ label, cause }) => `${label} ${cause}`).map(({ subject, findings }) => {
+    const { label, cause, detail } = findings[0]!
+    return [label, `${subject}, ${cause}: ${detail}`]
+  })
+}
 
-/** One row for each node whose data directory was replaced by an older copy, such as a disk snapshot. */
-const rollbackRows = (nodes: readonly NodeStatus[]): [string, string][] =>
-  nodes.flatMap(({ nodeId, rollback }) =>
-    rollback ? [['rollback', `node ${nodeId} ${describeRollback(rollback, formatLocalTime)}`]] : [],
+/** One row for each node or machine whose data directory was replaced by an older copy, such as a disk snapshot. */
+function rollbackRows(nodes: readonly NodeStatus[]): [string, string][] {
+  const texts = nodes.flatMap(({ nodeId, rollback }) =>
+    rollback
+      ? [{ nodeId, shortened: rollback.shortened?.count, text: describeRollback(rollback, formatLocalTime) }]
+      : [],
   )
+  // A shard that has lost records keeps its own row, which names them.
+  return foldByMachine(texts, nodes, ({ nodeId, shortened }) => `${shortened} ${shortened ? nodeId : ''}`).map(
+    ({ subject, findings }) => ['rollback', `${subject} ${findings[0]!.text}`],
+  )
+}
 
 /** One row for each damaged range. */
 const damageRows = (nodes: readonly NodeStatus[]): [string, string][] =>
@@ -179,43 +202,6 @@ function suspectsText({ replicas, stuck }: NonNullable<ClusterStatus['suspects']
   const waiting = `${plural(replicas, 'replica')} of this node excluded from quorums until recovered`
   if (stuck === 0) return waiting
   return `${waiting}; ${stuck} cannot recover: too few other replicas are intact`
-}
-
-const NODE_HEAD = ['node', 'state', 'leads', 'replicas', 'rack', 'kafka', 'raft', 'http', 'version']
-
-/**
- * Formats the node table. The role column appears only if some node is a learner, and the machine column only if there
- * are shards.
- */
-function nodeTable(nodes: readonly NodeStatus[]): string {
-  const from = nodes.some(({ machine }) => machine !== undefined) ? 0 : 1
-  const to = nodes.some(({ role }) => role === 'learner') ? undefined : -1
-  const rows = byMachine(nodes)
-    .flat()
-    .map((node) => [node.machine ?? '-', ...nodeRow(node), node.role ?? 'voter'].slice(from, to))
-  return textTable(['machine', ...NODE_HEAD, 'metadata'].slice(from, to), rows)
-}
-
-function stateOf({ up, leaving, draining, leaders, health }: NodeStatus): string {
-  if (leaving === true) return up ? 'leaving' : 'down, leaving'
-  if (!up) return 'down'
-  if (!draining) return health?.isDemoted === true ? 'demoted' : 'up'
-  return leaders === 0 ? 'drained' : 'draining'
-}
-
-function nodeRow(node: NodeStatus): TextTableCell[] {
-  const kafka = Object.values(node.kafka).join(' ')
-  return [
-    node.nodeId,
-    stateOf(node),
-    node.leaders,
-    node.replicas,
-    node.rack ?? '-',
-    kafka,
-    node.raft ?? '-',
-    node.http ?? '-',
-    node.version ?? '-',
-  ]
 }
 
 const PARTITION_HEAD = ['topic', 'partition', 'leader', 'epoch', 'replicas', 'in sync', 'high watermark', 'end']

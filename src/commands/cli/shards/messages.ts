@@ -30,7 +30,7 @@ export interface ShardReadiness {
 }
 
 export interface ServingShardInfo extends Pick<BannerInfo, 'nodeId' | 'listeners' | 'http' | 'registryAddress'> {
-  /** The cluster's feature level, and how many nodes it has. */
+  /** The cluster's feature level, and how many nodes it has. Only shard 0 keeps them current. */
   readonly level: number
   readonly members: number
 }

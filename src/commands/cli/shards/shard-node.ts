@@ -223,7 +223,9 @@ export class ShardNode implements ShardContext {
       inSync: this.#readiness({ inSync: true }),
       voter: this.#readiness({ inSync: true, asVoter: true }),
     }
-    this.#status = { ...this.#status, ...changes, readiness, serving: this.#node && servingOf(this.#node) }
+    // Looking at the cluster takes time for each of its nodes, and the supervisor follows it only through shard 0.
+    const serving = (this.index > 0 ? this.#status.serving : undefined) ?? (this.#node && servingOf(this.#node))
+    this.#status = { ...this.#status, ...changes, readiness, serving }
     const now = { text: JSON.stringify(this.#status), atMs: this.#env.clock.monotonicMs() }
     if (now.text === this.#sent.text && now.atMs - this.#sent.atMs < HEARTBEAT_MS) return
     this.#sent = now

@@ -1,4 +1,4 @@
-// Lays out the four tables of `chronik top`, for a pipe or fitted to a terminal. Clients choose their ids, so every name
+// Lays out the tables of `chronik top`, for a pipe or fitted to a terminal. Clients choose their ids, so every name
 // is escaped before it is measured.
 
 import { bytesText } from '#foundation/base/text/amounts.ts'
@@ -16,6 +16,11 @@ interface Row {
   readonly figures: readonly string[]
 }
 
+/** For a cluster with shards. If `shards` is set, the first table lists the busiest shards instead of the machines. */
+export interface TopView {
+  readonly shards?: { readonly limit: number; readonly sort: 'bytes' | 'records' }
+}
+
 const GAP = '  '
 /** The width of output that is not live. `--json` has the full names. */
 const PRINTED_WIDTH = 120
@@ -28,19 +33,26 @@ const byteRate = (rate: number): string => (rate < 1000 ? `${Math.ceil(rate)} B`
 const recordRate = (rate: number): string => rate.toLocaleString('en-US', { maximumFractionDigits: rate < 10 ? 1 : 0 })
 const sumOf = (numbers: readonly number[]): number => numbers.reduce((sum, number) => sum + number, 0)
 
-export function topLines(report: TopReport): string[] {
-  return [...summaryOf(report, ''), ...tablesOf(report).flatMap((table) => ['', ...tableLines(table, PRINTED_WIDTH)])]
+export function topLines(report: TopReport, view: TopView = {}): string[] {
+  return [
+    ...summaryOf(report, ''),
+    ...tablesOf(report, view).flatMap((table) => ['', ...tableLines(table, PRINTED_WIDTH)]),
+  ]
 }
 
 /** An error replaces the tables, so that old rates are not taken for current ones. */
-export function topScreen(update: TopReport | Error, terminal: Pick<Terminal, 'size' | 'colour'>): string[] {
+export function topScreen(
+  update: TopReport | Error,
+  terminal: Pick<Terminal, 'size' | 'colour'>,
+  view: TopView = {},
+): string[] {
   const { columns, rows } = terminal.size()
   // A character in the last column would be erased with the rest of its line.
   const width = columns - 1
   const fit = (line: string): string => shorten(escapeControlCharacters(line), width)
   if (update instanceof Error) return ['No node responds. Retrying; Ctrl-C quits.', update.message].map(fit)
   const head = [...summaryOf(update, ' Ctrl-C quits.'), ...update.warnings.map((warning) => `${warning}.`)]
-  const tables = tablesOf(update)
+  const tables = tablesOf(update, view)
   const fullHeights = tables.map((table) => table.length)
   const heights = shrinkLargest(fullHeights, { sumMax: rows - 1 - head.length - tables.length, sizeMin: 2 })
   const body = tables.flatMap((table, i) => {
@@ -67,10 +79,30 @@ const figuresOf = (rates: TopReport['total']): string[] => [
   recordRate(rates.recordsOutPerSecond),
 ]
 
-function tablesOf({ topics, partitions, producers, consumers }: TopReport): Row[][] {
+function machineTable({ machines = [] }: TopReport, { shards }: TopView): Row[] {
+  if (shards === undefined) {
+    const rows = machines.map((row) => ({
+      names: [row.machine, `node ${row.shards[0]?.nodeId}`],
+      figures: figuresOf(row),
+    }))
+    return [{ names: ['MACHINE', 'BUSIEST SHARD'], figures: RATE_TITLES }, ...rows]
+  }
+  const weigh = (rates: TopReport['total']): number =>
+    rates[`${shards.sort}InPerSecond`] + rates[`${shards.sort}OutPerSecond`]
+  const rows = machines
+    .flatMap((row) => row.shards.map((shard) => ({ ...shard, machine: row.machine })))
+    .sort((a, b) => weigh(b) - weigh(a))
+    .slice(0, shards.limit)
+    .map((row) => ({ names: [`node ${row.nodeId}`, row.machine], figures: figuresOf(row) }))
+  return [{ names: ['SHARD', 'MACHINE'], figures: RATE_TITLES }, ...rows]
+}
+
+function tablesOf(report: TopReport, view: TopView): Row[][] {
+  const { topics, partitions, producers, consumers } = report
   const topicRows = topics.map((row) => ({ names: [row.topic], figures: figuresOf(row) }))
   const partitionRows = partitions.map((row) => ({ names: [`${row.topic}-${row.partition}`], figures: figuresOf(row) }))
   return [
+    topics.length === 0 ? [] : machineTable(report, view),
     [{ names: ['TOPIC'], figures: RATE_TITLES }, ...topicRows],
     [{ names: ['PARTITION'], figures: RATE_TITLES }, ...partitionRows],
     [{ names: ['PRODUCER', 'USER', 'TOPIC'], figures: ['BYTES', 'RECORDS'] }, ...producers.map(clientRow)],

@@ -1,6 +1,7 @@
 // Describes which losses of nodes or racks the cluster would survive, for `chronik cluster status` and the console.
 
 import { FeatureLevel } from '../format-level.ts'
+import { foldByMachine, nodeListText, type NodeOnMachine } from './machine-text.ts'
 import { describeReplicaFault, parseReplicaFault } from './replica-faults.ts'
 
 export const TOPICS_NAMED_MAX = 5
@@ -85,32 +86,36 @@ export function nodeSurvivalSentence({ spareNodes, nodes, controller, partitions
 }
 
 /** Says which replicas a verdict does not count on, and why. */
-export const uncountedSentences = (uncounted: readonly UncountedReplicas[] = []): string[] =>
-  uncounted.map(({ nodeId, fault, replicas }) => {
-    const subject = `${counted(replicas, 'replica')} on node ${nodeId} ${replicas === 1 ? 'does' : 'do'}`
-    return `${subject} not count: ${describeReplicaFault(parseReplicaFault(fault))}.`
+export const uncountedSentences = (
+  uncounted: readonly UncountedReplicas[] = [],
+  nodes: readonly NodeOnMachine[] = [],
+): string[] =>
+  foldByMachine(uncounted, nodes, ({ fault }) => fault).map(({ subject, findings }) => {
+    const replicas = findings.reduce((sum, finding) => sum + finding.replicas, 0)
+    const why = describeReplicaFault(parseReplicaFault(findings[0]!.fault))
+    return `${counted(replicas, 'replica')} on ${subject} ${replicas === 1 ? 'does' : 'do'} not count: ${why}.`
   })
 
 /** What weakens the verdicts, apart from the racks. */
-export function survivalWarnings(survival: Survival | undefined): string[] {
+export function survivalWarnings(survival: Survival | undefined, nodes: readonly NodeOnMachine[] = []): string[] {
   const count = survival?.unreplicatedInternal
   const unreplicated =
     `${counted(count ?? 0, 'partition')} of internal topics ${count === 1 ? 'has' : 'have'} one replica, so a lost disk ` +
     'takes committed offsets or the state of transactions with it: see docs/concepts/guarantees.md.'
-  return [...uncountedSentences(survival?.uncounted), ...(count === undefined ? [] : [unreplicated])]
+  return [...uncountedSentences(survival?.uncounted, nodes), ...(count === undefined ? [] : [unreplicated])]
 }
 
 /** Warns of nodes that are probably in another rack than they say, which makes any verdict on racks too optimistic. */
-export function rackSettingWarnings(
-  nodes: readonly { readonly nodeId: number; readonly rack: string | null }[],
-): string[] {
+export function rackSettingWarnings(nodes: readonly (NodeOnMachine & { readonly rack: string | null })[]): string[] {
   const unknown = nodes.filter(({ rack }) => rack === null).map(({ nodeId }) => nodeId)
   const names = [...new Set(nodes.flatMap(({ rack }) => rack ?? []))].sort()
   const alike = [...Map.groupBy(names, (name) => name.toLowerCase().replaceAll(/[\s_-]/g, '')).values()]
   return [
     ...(unknown.length === 0
       ? []
-      : [`No rack is set on node ${unknown.join(', ')}, so no rack's loss includes it: set broker.rack.`]),
+      : [
+          `No rack is set on ${nodeListText(unknown, nodes, { isPluralized: false })}, so no rack's loss includes it: set broker.rack.`,
+        ]),
     ...alike
       .filter((spellings) => spellings.length > 1)
       .map(

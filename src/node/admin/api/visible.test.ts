@@ -12,6 +12,7 @@ test('the stream names only the damaged topics that its reader may describe', as
     JSON.stringify({ nodes: [{ damage: { ranges: topics.map((topic) => ({ topic })) } }] })
   const feed = new ClusterEventStream({
     timers: new FakeClock(),
+    nodeCount: () => 3,
     log: new FakeLogger(),
     watch: { stats: () => Promise.resolve([]), events: () => Promise.resolve({ events: [], next: '' }) },
     cluster: () => Promise.resolve(status(['open', 'secret'])),

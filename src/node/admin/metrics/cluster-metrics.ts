@@ -18,6 +18,7 @@ import type { LagMonitor } from '#kafka/lag/lag-monitor.ts'
 import { declareIcebergMetrics } from '../iceberg/iceberg-metrics.ts'
 import { declareLinkedTopicMetrics, LinkedTopics } from '../linked-topics.ts'
 import { HighWatermarkCache } from './end-offsets.ts'
+import { declarePeerMetrics } from './peer-metrics.ts'
 import { type ReaderPosition, LagExclusionCounter, type LagExclusionCounterOptions } from './skipped-offsets.ts'
 import { declareUncommittedPartitionGauge } from './uncommitted-partitions.ts'
 
@@ -35,7 +36,7 @@ export interface ClusterMetricsOptions {
 }
 
 export function declareClusterMetrics(metrics: Metrics, parts: ClusterMetricsOptions): void {
-  const { nodeId, host, controller, groups, share, cluster } = parts
+  const { nodeId, controller, groups, share, cluster } = parts
   metrics.read(
     'gauge',
     { name: 'chronik_controller_id', help: 'Node id of the controller; -1 if none is known' },
@@ -51,29 +52,7 @@ export function declareClusterMetrics(metrics: Metrics, parts: ClusterMetricsOpt
     },
     () => (controller.controllerId === nodeId ? findTwoVoterPartitions(controller.image).count : 0),
   )
-  metrics.readEach(
-    'gauge',
-    { name: 'chronik_peer_up', help: 'Whether this node can reach the peer: 1 or 0', labels: ['node'] },
-    function* () {
-      for (const { nodeId: peer } of controller.image.brokers.values()) {
-        if (peer !== nodeId) yield { labels: [String(peer)], value: host.isUp(peer) ? 1 : 0 }
-      }
-    },
-  )
-  metrics.readEach(
-    'gauge',
-    {
-      name: 'chronik_peer_encrypted',
-      help: 'Whether all traffic between this node and the peer uses TLS: 1 or 0; absent while they are not connected',
-      labels: ['node'],
-    },
-    function* () {
-      for (const peer of cluster.peers) {
-        const encrypted = cluster.encryptsWith(peer)
-        if (encrypted !== undefined) yield { labels: [String(peer)], value: encrypted ? 1 : 0 }
-      }
-    },
-  )
+  declarePeerMetrics(metrics, parts)
   // A linked topic is one that a cluster link copies from another cluster.
   declareLinkedTopicMetrics(
     metrics,

@@ -85,7 +85,8 @@ export class LossModel {
   readonly #up: ReadonlySet<number>
   /** The live nodes that have reported. */
   readonly #states = new Map<number, NodeState>()
-  readonly #brokenLinks: (readonly [number, number])[] = []
+  /** By node, the live peers that it does not reach. Two machines that are cut off from each other have hundreds. */
+  readonly #unreached = new Map<number, ReadonlySet<number>>()
   /** By log, the voter sets that some replica has and the metadata lacks. */
   readonly #reportedSets = new Map<string, (readonly number[])[]>()
   /** By node and fault, the number of replicas in the groups that were looked at so far. */
@@ -106,7 +107,8 @@ export class LossModel {
     for (const [nodeId, report] of survey.reports) {
       if (!this.#up.has(nodeId)) continue
       this.#states.set(nodeId, indexReport(report))
-      for (const peer of report.unreachable) if (this.#up.has(peer)) this.#brokenLinks.push([nodeId, peer])
+      const unreached = report.unreachable.filter((peer) => this.#up.has(peer))
+      if (unreached.length > 0) this.#unreached.set(nodeId, new Set(unreached))
       for (const { log, sets } of report.voters) getOrInsert(this.#reportedSets, log, () => []).push(...sets)
     }
     const { sets, inSync } = admin.metadataQuorum()
@@ -190,10 +192,15 @@ export class LossModel {
       voters: set,
       minInSync: Math.min(group.minInSync, set.length),
       faults: faults ?? NO_FAULTS,
-      brokenLinks: this.#brokenLinks,
+      brokenLinks: this.#brokenLinksAmong(set),
       holders,
     }))
     return { quorums, voters, isOffline: group.isOffline }
+  }
+
+  #brokenLinksAmong(voters: readonly number[]): Quorum['brokenLinks'] {
+    if (this.#unreached.size === 0) return []
+    return voters.flatMap((a) => voters.filter((b) => this.#unreached.get(a)?.has(b)).map((b) => [a, b] as const))
   }
 
   #faultsOf(voter: number, { log, leader, outsideIsr }: SeenGroup, formerlyLagging: readonly number[]): ReplicaFault[] {

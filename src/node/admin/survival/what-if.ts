@@ -1,6 +1,13 @@
 // Lists what the loss of chosen nodes would take offline, and what could be lost with their disks.
 
 import { NO_NODES } from '#foundation/base/availability.ts'
+import {
+  capitalized,
+  foldByMachine,
+  groupByMachine,
+  hasShards,
+  type NodeOnMachine,
+} from '#foundation/base/features/machine-text.ts'
 import type { UncountedReplicas } from '#foundation/base/features/survival-text.ts'
 import type { Timers } from '#foundation/env/env.ts'
 import type { ClusterAdmin, PartitionView } from '../cluster-admin.ts'
@@ -35,6 +42,8 @@ export interface WhatIfReport {
   readonly nodes: readonly number[]
   /** The other nodes that are down, and are assumed to stay so. */
   readonly down: readonly number[]
+  /** The shards of every machine. Absent without shards. */
+  readonly machines?: readonly { readonly machine: string; readonly nodes: readonly number[] }[] | undefined
   readonly staysOnline: boolean
   readonly metadata: Readonly<Record<'offline' | 'mayLoseRecords' | 'unknownAvailability' | 'unknownRecords', boolean>>
   readonly partitions: Readonly<Record<Consequence | 'total' | 'reassigning', number>>
@@ -75,6 +84,11 @@ export async function computeWhatIf(
   return (await predict(parts, lost, shows, (topic, view) => leaderless.has(nameOf(topic, view)))).report
 }
 
+const machineEntryOf = (shards: readonly NodeOnMachine[]) => ({
+  machine: shards[0]!.machine!,
+  nodes: shards.map(({ nodeId }) => nodeId).sort((a, b) => a - b),
+})
+
 async function predict(
   { admin, timers }: WhatIfParts,
   lost: ReadonlySet<number>,
@@ -108,10 +122,12 @@ async function predict(
   })
   const [effect, risk] = [model.effect(model.metadata, lost), model.dataRisk(model.metadata, lost)]
   const down = model.nodes.filter(({ up, nodeId }) => !up && !lost.has(nodeId)).map(({ nodeId }) => nodeId)
+  const earlier = model.earlierVersions.filter((nodeId) => !lost.has(nodeId)).map((nodeId) => ({ nodeId }))
   const report = {
     nodeId: admin.view().nodeId,
     nodes: [...lost].sort((a, b) => a - b),
     down: down.sort((a, b) => a - b),
+    ...(hasShards(model.nodes) && { machines: groupByMachine(model.nodes).map(machineEntryOf) }),
     staysOnline: effect === 'writable' && partitions.offline + partitions.alreadyOffline === 0,
     metadata: {
       offline: effect !== 'writable',
@@ -122,11 +138,10 @@ async function predict(
     partitions,
     topics,
     uncounted: model.uncounted.filter(({ nodeId }) => !lost.has(nodeId)),
-    warnings: model.earlierVersions
-      .filter((nodeId) => !lost.has(nodeId))
-      .map(
-        (nodeId) => `Node ${nodeId} runs an earlier version, which notices a full or hung disk only when it writes.`,
-      ),
+    warnings: foldByMachine(earlier, model.nodes).map(
+      ({ subject }) =>
+        `${capitalized(subject)} runs an earlier version, which notices a full or hung disk only when it writes.`,
+    ),
   }
   return { report, hasController: !model.metadata.isOffline }
 }

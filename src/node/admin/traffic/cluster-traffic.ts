@@ -2,6 +2,7 @@
 // node's HTTP callers. Nodes exchange nothing until a caller asks.
 
 import { asNodeId, type NodeId } from '#foundation/base/brand.ts'
+import { hasShards } from '#foundation/base/features/machine-text.ts'
 import { RATE_WINDOW_SECONDS, type TrafficAmount } from '#foundation/base/metrics/rate-counter.ts'
 import { Limiter } from '#foundation/env/limiter.ts'
 import type { PassEnv } from '#foundation/env/turns.ts'
@@ -49,14 +50,16 @@ export class ClusterTraffic {
     return this.#rankings.within(async () => {
       const ranking = new TrafficRanking(request)
       const missingNodes: { nodeId: number; reason: MissingReason }[] = []
-      const asked = admin.view().nodes.map(async ({ nodeId }) => {
+      const { nodes } = admin.view()
+      const asked = nodes.map(async ({ nodeId }) => {
         const report = await this.#reportOf(asNodeId(nodeId), { topic: request.topic, sort: request.sort })
         if (typeof report === 'string') missingNodes.push({ nodeId, reason: report })
-        else await ranking.add(env, report)
+        else await ranking.add(env, nodeId, report)
       })
       await Promise.all(asked)
       missingNodes.sort((a, b) => a.nodeId - b.nodeId)
-      return { windowSeconds: RATE_WINDOW_SECONDS, ...ranking.result(), missingNodes }
+      const machines = hasShards(nodes) && { machines: ranking.machines(nodes) }
+      return { windowSeconds: RATE_WINDOW_SECONDS, ...ranking.result(), ...machines, missingNodes }
     })
   }
 

@@ -5,6 +5,7 @@
 // whichever the caller sorts by. `visitInTurns` yields to the event loop between rows.
 
 import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
+import { groupByMachine, type NodeOnMachine } from '#foundation/base/features/machine-text.ts'
 import { RATE_WINDOW_SECONDS, type TrafficAmount } from '#foundation/base/metrics/rate-counter.ts'
 import type { PassEnv } from '#foundation/env/turns.ts'
 import {
@@ -44,6 +45,7 @@ export class TrafficRanking {
   readonly #request: RankingRequest
   readonly #isTopicShown = new Map<string, boolean>()
   readonly #total = { ...NO_TRAFFIC }
+  readonly #byNode = new Map<number, InAndOut>()
   readonly #topics = new Map<string, InAndOut & { topic: string }>()
   readonly #partitions = new Map<string, InAndOut & { topic: string; partition: number }>()
   readonly #producers = new Map<string, ClientSum>()
@@ -55,13 +57,16 @@ export class TrafficRanking {
     this.#request = request
   }
 
-  async add(env: PassEnv, { topics, partitions, producers, consumers }: TrafficReport): Promise<void> {
+  async add(env: PassEnv, nodeId: number, report: TrafficReport): Promise<void> {
+    const { topics, partitions, producers, consumers } = report
+    const ofNode = getOrInsert(this.#byNode, nodeId, () => ({ ...NO_TRAFFIC }))
     this.#omittedPartitionMax = Math.max(this.#omittedPartitionMax, partitions.omittedMax)
     this.#hasAllTopicsAndClients &&= topics.omittedMax === 0 && producers.isComplete && consumers.isComplete
     await visitInTurns(env, topics.rows, (row) => {
       if (!this.#shows(row.topic)) return
       const sum = getOrInsert(this.#topics, row.topic, () => ({ ...row, ...NO_TRAFFIC }))
       addTraffic(sum, row)
+      addTraffic(ofNode, row)
       addTraffic(this.#total, row)
     })
     await visitInTurns(env, partitions.rows, (row) => {
@@ -86,6 +91,26 @@ export class TrafficRanking {
       consumers: this.#rankClients(this.#consumers),
       isApproximate: !this.#hasAllTopicsAndClients || this.#omittedPartitionMax > weightToBeListed,
     }
+  }
+
+  /** The machines and their shards, busiest first. Nodes that have not reported are left out. */
+  machines(nodes: readonly NodeOnMachine[]) {
+    const weigh = ({ sum }: { sum: InAndOut }): number => weightOf(sum, this.#request.sort)
+    const reported = nodes
+      .flatMap((node) => (this.#byNode.has(node.nodeId) ? [{ ...node, sum: this.#byNode.get(node.nodeId)! }] : []))
+      .sort((a, b) => weigh(b) - weigh(a) || a.nodeId - b.nodeId)
+    return groupByMachine(reported)
+      .map((shards) => {
+        const sum = { ...NO_TRAFFIC }
+        for (const shard of shards) addTraffic(sum, shard.sum)
+        return { sum, shards }
+      })
+      .sort((a, b) => weigh(b) - weigh(a))
+      .map(({ sum, shards }) => ({
+        machine: shards[0]!.machine!,
+        ...ratesOf(sum),
+        shards: shards.map((shard) => ({ nodeId: shard.nodeId, ...ratesOf(shard.sum) })),
+      }))
   }
 
   #shows(topic: string): boolean {

@@ -50,6 +50,8 @@ export interface ClusterMonitorOptions {
 
 /** How long statistics are cached, so that concurrent callers share one query. */
 const FRESH_MS = 500
+/** A query for events first fetches at most this many times as many as it returns. */
+const FULL_ANSWERS_MAX = 8
 
 export class ClusterMonitor {
   readonly #options: ClusterMonitorOptions
@@ -74,13 +76,32 @@ export class ClusterMonitor {
 
   /** `after` holds the last sequence number seen from each node. For other nodes, the newest events are returned. */
   async events(limit: number, after: ReadonlyMap<number, number>): Promise<Events> {
-    const answers = await this.#askAll((nodeId) => {
+    const isNewest = after.size === 0
+    const questionFor = (nodeId: number, count: number) => {
       const last = after.get(nodeId)
-      return { kind: 'events', limit, ...(last === undefined ? {} : { after: last }) } as const
-    })
-    const all = merged(answers.map(([nodeId, events]) => ({ nodeId, events: events ?? [] })))
-    const chosen = after.size === 0 ? all.slice(-limit) : all.slice(0, limit)
+      return { kind: 'events', limit: count, ...(last === undefined ? {} : { after: last }) } as const
+    }
+    const choose = (lists: ReadonlyMap<number, readonly NodeEvent[]>): SourcedEvent[] =>
+      isNewest ? merged(lists).slice(-limit) : merged(lists).slice(0, limit)
+    // In a large cluster, few events of each node are chosen. So each is asked for a share, and for more only if the
+    // event at the end of its share was chosen.
+    const share = Math.ceil(limit * Math.min(1, FULL_ANSWERS_MAX / this.#options.nodes().length))
+    const askedOf = (nodeId: number): number => (isNewest || after.has(nodeId) ? share : limit)
+    const answers = await this.#askAll((nodeId) => questionFor(nodeId, askedOf(nodeId)))
+    const lists = new Map(answers.map(([nodeId, events]) => [nodeId, events ?? []]))
+    const first = new Set(choose(lists).map(({ event }) => event))
+    const mayHaveMore = (nodeId: number): boolean => {
+      const events = lists.get(nodeId) ?? []
+      return askedOf(nodeId) < limit && events.length === share && first.has(events.at(isNewest ? 0 : -1)!)
+    }
+    for (const [nodeId, events] of await this.#askAll((nodeId) => questionFor(nodeId, limit), mayHaveMore)) {
+      if (events !== undefined) lists.set(nodeId, events)
+    }
+    const chosen = choose(lists)
     const next = new Map(after)
+    // A node whose events were all too old to be chosen needs a position too, or they would follow as if they were new.
+    for (const [nodeId, events] of isNewest ? lists : [])
+      if (events.length > 0) next.set(nodeId, events.at(-1)!.sequence)
     for (const { nodeId, event } of chosen) next.set(nodeId, event.sequence)
     return {
       events: chosen.map(({ nodeId, event }) => eventOf(nodeId, event)),
@@ -96,14 +117,17 @@ export class ClusterMonitor {
 
   async #askAll<Q extends MonitoringQuery>(
     questionFor: (nodeId: number) => Q,
+    isAsked: (nodeId: number) => boolean = () => true,
   ): Promise<(readonly [number, MonitoringResponses[Q['kind']] | undefined])[]> {
     const { nodeId: own, nodes, ask } = this.#options
     return Promise.all(
-      nodes().map(async ({ nodeId, up }) => {
-        const question = questionFor(nodeId)
-        if (nodeId === own) return [nodeId, await this.#options.own.answer(question)] as const
-        return [nodeId, up ? await ask(nodeId, question) : undefined] as const
-      }),
+      nodes()
+        .filter(({ nodeId }) => isAsked(nodeId))
+        .map(async ({ nodeId, up }) => {
+          const question = questionFor(nodeId)
+          if (nodeId === own) return [nodeId, await this.#options.own.answer(question)] as const
+          return [nodeId, up ? await ask(nodeId, question) : undefined] as const
+        }),
     )
   }
 }
@@ -114,21 +138,13 @@ interface SourcedEvent {
 }
 
 /** Merges events by time. Each node's events keep their order, because readers resume by sequence number. */
-function merged(nodes: readonly { readonly nodeId: number; readonly events: readonly NodeEvent[] }[]): SourcedEvent[] {
-  const left = nodes.map(({ nodeId, events }) => ({ nodeId, events, at: 0 }))
-  const all: SourcedEvent[] = []
-  for (;;) {
-    let oldest: { readonly sourced: SourcedEvent; readonly from: (typeof left)[number] } | undefined
-    for (const from of left) {
-      const event = from.events[from.at]
-      if (event === undefined) continue
-      if (oldest !== undefined && oldest.sourced.event.atMs <= event.atMs) continue
-      oldest = { sourced: { nodeId: from.nodeId, event }, from }
-    }
-    if (oldest === undefined) return all
-    all.push(oldest.sourced)
-    oldest.from.at++
-  }
+function merged(lists: ReadonlyMap<number, readonly NodeEvent[]>): SourcedEvent[] {
+  return [...lists]
+    .flatMap(([nodeId, events]) => {
+      let latestMs = -Infinity
+      return events.map((event) => ({ nodeId, event, atMs: (latestMs = Math.max(latestMs, event.atMs)) }))
+    })
+    .sort((a, b) => a.atMs - b.atMs)
 }
 
 function eventOf(nodeId: number, { first, sequence: _, count, ...event }: NodeEvent): Event {

@@ -14,6 +14,7 @@ function setUp(cluster: () => string, events: readonly Event[] = []) {
   let asked = 0
   const feed = new ClusterEventStream({
     timers,
+    nodeCount: () => 3,
     log: createLogger({ write: assert.fail }),
     watch: {
       stats: () => {

@@ -13,6 +13,7 @@ export interface ClusterEventStreamOptions {
   readonly watch: Pick<ClusterMonitor, 'stats' | 'events'>
   /** The state of the cluster, as JSON. */
   readonly cluster: () => Promise<string>
+  readonly nodeCount: () => number
 }
 
 /** Called for each batch of events, since the reader's ACLs may have changed. */
@@ -22,11 +23,14 @@ type NewFilter = () => (event: Event) => boolean
 type StatusFilter = (status: ClusterStatus) => ClusterStatus
 
 const TICK_MS = 1_000
-/** Statistics come with every second tick. */
+/** Each tick asks every node, so ticks are further apart in a larger cluster: by `TICK_MS` for this many nodes. */
+const NODES_PER_TICK_MS = 100
+/** Statistics come with every second tick, or with every tick if those are further apart. */
 const STATS_TICKS = 2
 export const EVENT_STREAM_READERS_MAX = 64
 /** The buffer limit per reader: about half a minute of events in a busy cluster. */
 const WAITING_BYTES_MAX = 1024 * 1024
+/** For one tick. It grows with the square of the slowdown, because every node reports every other that fails. */
 const EVENTS_MAX = 200
 
 export class ClusterEventStream {
@@ -86,8 +90,12 @@ export class ClusterEventStream {
     this.#cluster = ''
   }
 
+  get #slowdown(): number {
+    return Math.max(1, Math.ceil(this.#options.nodeCount() / NODES_PER_TICK_MS))
+  }
+
   #scheduleTick(): void {
-    this.#timer = this.#options.timers.after(TICK_MS, () => {
+    this.#timer = this.#options.timers.after(this.#slowdown * TICK_MS, () => {
       this.#run(async () => {
         await this.#tick()
         if (this.#timer !== undefined && this.#readers.size > 0) this.#scheduleTick()
@@ -114,13 +122,14 @@ export class ClusterEventStream {
       const shows = reader.newFilter()
       for (const { event, text } of events) if (shows(event)) reader.give(text)
     }
-    if (++this.#ticks % STATS_TICKS === 0) this.#broadcast(frame('stats', { nodes: await watch.stats() }))
+    if (++this.#ticks % STATS_TICKS === 0 || this.#slowdown > 1)
+      this.#broadcast(frame('stats', { nodes: await watch.stats() }))
   }
 
   /** Returns the events since the previous call. The first call only records the position and returns none. */
   async #newEvents(): Promise<readonly Event[]> {
     const after = this.#seen
-    const { events, next } = await this.#options.watch.events(EVENTS_MAX, after ?? new Map())
+    const { events, next } = await this.#options.watch.events(EVENTS_MAX * this.#slowdown ** 2, after ?? new Map())
     this.#seen = parseEventCursor(next)
     return after === undefined ? [] : events
   }

@@ -55,6 +55,7 @@ export class NodeMonitoring {
       log: env.log,
       watch: this.watch,
       cluster: async () => JSON.stringify(await computeClusterStatus(admin, timers)),
+      nodeCount: () => admin.view().nodes.length,
     })
     this.#ends = [() => this.feed.close(), () => stats.close()]
   }

@@ -1,5 +1,6 @@
 // Ranks the traffic that the caller's ACLs allow it to see, and says what the ranking lacks.
 
+import { capitalized, foldByMachine } from '#foundation/base/features/machine-text.ts'
 import { AclOperation, AclResource } from '#foundation/security/acl-operations.ts'
 import { principalText } from '#foundation/security/principal.ts'
 import type { MissingReason } from '../../traffic/cluster-traffic.ts'
@@ -32,8 +33,11 @@ export const trafficHandlers: Handlers<typeof trafficOperations> = {
       showsTopic: (name) => mayDescribeTopic(may, name),
       showsUser: (user) => seesAllUsers || user === caller,
     })
+    const missing = foldByMachine(ranking.missingNodes, context.admin.view().nodes, ({ reason }) => reason)
     const warnings = [
-      ...ranking.missingNodes.map(({ nodeId, reason }) => `Node ${nodeId} is not counted: ${MISSING[reason]}`),
+      ...missing.map(
+        ({ subject, findings }) => `${capitalized(subject)} is not counted: ${MISSING[findings[0]!.reason]}`,
+      ),
       ...(ranking.isApproximate ? [APPROXIMATE] : []),
       ...(seesAllUsers ? [] : [ONLY_OWN_CLIENTS]),
     ]

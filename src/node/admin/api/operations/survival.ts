@@ -96,6 +96,10 @@ export const survivalOperations = {
       nodeId: withDescription('The responding node.', nodeIdOrPartitionField()),
       nodes: withDescription('The nodes that are assumed lost.', ids()),
       down: withDescription('Other nodes that are down. They are assumed to stay down.', ids()),
+      machines: withDescription(
+        'The shards of every machine. Absent in a cluster without shards.',
+        z.optional(z.array(z.strictObject({ machine: z.string(), nodes: ids() }))),
+      ),
       staysOnline: withDescription('Whether there would be a controller, and no offline partition.', z.boolean()),
       metadata: z.strictObject({
         offline: withDescription(NO_CONTROLLER, z.boolean()),

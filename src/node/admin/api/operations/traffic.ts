@@ -46,10 +46,25 @@ export const trafficOperations = {
       producers: z.array(clientTraffic),
       consumers: z.array(clientTraffic),
       isApproximate: withDescription('Whether a node left out its least busy entries.', z.boolean()),
+      machines: withDescription(
+        'All machines and shards that are counted, busiest first. Absent in a cluster without shards.',
+        z.optional(
+          z.array(
+            z.strictObject({
+              machine: z.string(),
+              ...rates(),
+              shards: z.array(z.strictObject({ nodeId: nodeIdOrPartitionField(), ...rates() })),
+            }),
+          ),
+        ),
+      ),
       missingNodes: z.array(
         z.strictObject({ nodeId: nodeIdOrPartitionField(), reason: z.enum(['down', 'too-old', 'no-response']) }),
       ),
-      warnings: withDescription('What the lists lack, beginning with each missing node.', z.array(z.string())),
+      warnings: withDescription(
+        'What the lists lack, beginning with each missing node or machine.',
+        z.array(z.string()),
+      ),
     }),
     errors: ['UNKNOWN_TOPIC_OR_PARTITION'],
   },
