@@ -86,8 +86,12 @@ export function sourceParts(seed: number): Part[] {
     },
     {
       name: 'schemas',
-      what: "the schema formats against Apache Avro's checker and protoc; their parsers and decoders fuzzed",
-      gate: [slot(20, schemaPairs), slot(20, fuzzSchemas(500))],
+      what: 'the schema formats and record codecs against their reference implementations and test suites, and fuzzed',
+      gate: [
+        slot(20, schemaPairs),
+        slot(20, fuzzSchemas(500)),
+        slot(30, node(`test/compat/records/run.ts --seed ${seed}`)),
+      ],
       sample: [node('verify/schemas/fuzz.ts --seeds 60')],
       isCpuBound: true,
     },

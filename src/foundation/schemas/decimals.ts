@@ -39,14 +39,18 @@ export function decimalTextOfBytes(unscaled: Uint8Array, scale: number): string 
 
 /**
  * Without `scale`, the text's own is used. Returns undefined if the text is malformed or has further digits that are
- * not zero.
+ * not zero. It may have an exponent, as JSON's numbers and the decimals of Python and Java do.
  */
 export function parseDecimal(
   text: string,
   scale?: number,
 ): { readonly unscaled: bigint; readonly scale: number } | undefined {
-  const [, whole, fraction = ''] = /^(-?\d{1,1000})(?:\.(\d+))?$/.exec(text) ?? []
-  scale ??= Math.min(fraction.length, DECIMAL_SIZE_MAX)
-  if (whole === undefined || /[1-9]/.test(fraction.slice(scale))) return undefined
-  return { unscaled: BigInt(whole + fraction.slice(0, scale).padEnd(scale, '0')), scale }
+  const [, sign, whole, fraction = '', power = '0'] = /^(-?)(\d{1,1000})(?:\.(\d+))?(?:e([+-]?\d+))?$/i.exec(text) ?? []
+  const places = fraction.length - Number(power)
+  if (whole === undefined || whole.length + Number(power) > DECIMAL_SIZE_MAX) return undefined
+  scale ??= Math.max(0, Math.min(places, DECIMAL_SIZE_MAX))
+  const digits = whole + fraction
+  const kept = Math.max(0, digits.length + scale - places)
+  if (/[1-9]/.test(digits.slice(kept))) return undefined
+  return { unscaled: BigInt(`${sign}0${digits.slice(0, kept).padEnd(kept, '0')}`), scale }
 }

@@ -48,20 +48,30 @@ const WALK_DEPTH_MAX = 500
  * is exceeded.
  */
 export class SchemaTraversalBudget {
+  readonly #stepsMax: number
+  readonly #depthMax: number
   #steps = 0
   #depth = 0
 
+  constructor({
+    stepsMax = SCHEMA_LIMITS.stepsMax,
+    depthMax = WALK_DEPTH_MAX,
+  }: { stepsMax?: number; depthMax?: number } = {}) {
+    this.#stepsMax = stepsMax
+    this.#depthMax = depthMax
+  }
+
   spend(steps = 1): void {
     this.#steps += steps
-    if (this.#steps > SCHEMA_LIMITS.stepsMax) {
-      throw new SchemaTooComplexError(`it takes more than ${SCHEMA_LIMITS.stepsMax} steps`)
+    if (this.#steps > this.#stepsMax) {
+      throw new SchemaTooComplexError(`it takes more than ${this.#stepsMax} steps`)
     }
   }
 
   descend<T>(walk: () => T): T {
     this.spend()
-    if (this.#depth >= WALK_DEPTH_MAX) {
-      throw new SchemaTooComplexError(`its types are nested more than ${WALK_DEPTH_MAX} levels deep`)
+    if (this.#depth >= this.#depthMax) {
+      throw new SchemaTooComplexError(`its types are nested more than ${this.#depthMax} levels deep`)
     }
     this.#depth += 1
     try {

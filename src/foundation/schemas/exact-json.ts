@@ -42,16 +42,18 @@ export function isJsonNumberText(text: string): boolean {
 }
 
 /** Throws InvalidSchemaError for malformed JSON. If a key is duplicated, the last value wins. */
-export function parseExactJson(text: string, options: { comments?: boolean } = {}): ExactJson {
-  return new JsonParser(text, options.comments ?? false).document()
+export function parseExactJson(text: string, options: { comments?: boolean; depthMax?: number } = {}): ExactJson {
+  return new JsonParser(text, options.comments ?? false, options.depthMax ?? SCHEMA_LIMITS.depthMax).document()
 }
 
 class JsonParser {
   readonly #text: string
   readonly #comments: boolean
+  readonly #depthMax: number
   #at = 0
 
-  constructor(text: string, comments: boolean) {
+  constructor(text: string, comments: boolean, depthMax: number) {
+    this.#depthMax = depthMax
     this.#text = text
     this.#comments = comments
   }
@@ -66,9 +68,7 @@ class JsonParser {
     const first = this.#peek()
     if (first === '"') return this.#string()
     if (first === '{' || first === '[') {
-      if (depth >= SCHEMA_LIMITS.depthMax) {
-        this.#fail(`nested more than ${SCHEMA_LIMITS.depthMax} levels deep`)
-      }
+      if (depth >= this.#depthMax) this.#fail(`nested more than ${this.#depthMax} levels deep`)
       return first === '{' ? this.#object(depth + 1) : this.#array(depth + 1)
     }
     NUMBER.lastIndex = this.#at

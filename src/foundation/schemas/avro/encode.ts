@@ -6,7 +6,9 @@ import { BinaryWriter } from '@bufbuild/protobuf/wire'
 import { parseDecimal, twosComplementBytes } from '../decimals.ts'
 import { quoteExcerpt, SchemaTraversalBudget } from '../errors.ts'
 import { jsonIntegerAsBigInt, type ExactJson, ExactJsonNumber, ExactJsonObject, printExactJson } from '../exact-json.ts'
-import { jsonKindOf, InvalidRecordError, type OnFieldWarning } from '../records/codec.ts'
+import { SCHEMA_LIMITS } from '../limits.ts'
+import { jsonKindOf, InvalidRecordError, type OnFieldWarning, RECORD_DEPTH_MAX } from '../records/codec.ts'
+import { shortestFloat } from './decode.ts'
 import { avroJsonKinds, UnwrappedUnionBranches } from './json-kinds.ts'
 import { bytesLogicalType, integerLogicalType, isVariableScaleDecimal } from './logical-types.ts'
 import {
@@ -32,18 +34,47 @@ interface Place {
    * unions.
    */
   readonly isDefault: boolean
+  readonly takesWholeFloats?: boolean | undefined
   readonly warn?: OnFieldWarning | undefined
 }
 
-export const encodeAvro = (
+/** The steps that each value of a record adds to the budget, enough for the branches of a wide union. */
+const STEPS_PER_VALUE = 100
+
+/**
+ * A number such as 1.0 or 1e3 is taken for an int or a long only if the record cannot be encoded otherwise, because in
+ * a union it means the double.
+ */
+export function encodeAvro(
   type: AvroType,
   value: ExactJson,
   bare: UnwrappedUnionBranches,
   warn?: OnFieldWarning,
-): Uint8Array => written(new AvroEncoder(bare).plan(type, value, { path: '', isDefault: false, warn }))
+): Uint8Array {
+  const stepsMax = SCHEMA_LIMITS.stepsMax + STEPS_PER_VALUE * countValues(value)
+  const plan = (takesWholeFloats: boolean): Write => {
+    // A level of the record may take one step for a union and one for its branch.
+    const budget = new SchemaTraversalBudget({ stepsMax, depthMax: 2 * (RECORD_DEPTH_MAX + 1) })
+    return new AvroEncoder(bare, budget).plan(type, value, { path: '', isDefault: false, takesWholeFloats, warn })
+  }
+  try {
+    return written(plan(false))
+  } catch (error) {
+    if (!(error instanceof InvalidRecordError)) throw error
+    return written(plan(true))
+  }
+}
 
 export function encodeAvroDefault({ name, type, default: value = null }: AvroField): Uint8Array {
-  return written(new AvroEncoder(new UnwrappedUnionBranches()).plan(type, value, { path: name, isDefault: true }))
+  const encoder = new AvroEncoder(new UnwrappedUnionBranches(), new SchemaTraversalBudget())
+  return written(encoder.plan(type, value, { path: name, isDefault: true }))
+}
+
+function countValues(value: ExactJson): number {
+  let count = 1
+  if (Array.isArray(value) || value instanceof ExactJsonObject)
+    for (const each of value.values()) count += countValues(each)
+  return count
 }
 
 function written(write: Write): Uint8Array {
@@ -59,9 +90,10 @@ function written(write: Write): Uint8Array {
 class AvroEncoder {
   readonly #bare: UnwrappedUnionBranches
   /** Limits the steps and the depth of the encoding, because nested unions multiply the attempts. */
-  readonly #budget = new SchemaTraversalBudget()
+  readonly #budget: SchemaTraversalBudget
 
-  constructor(bare: UnwrappedUnionBranches) {
+  constructor(bare: UnwrappedUnionBranches, budget: SchemaTraversalBudget) {
+    this.#budget = budget
     this.#bare = bare
   }
 
@@ -109,7 +141,11 @@ class AvroEncoder {
         if (field.default === undefined && !avroJsonKinds(field.type).includes('null')) {
           throw new InvalidRecordError('the field is missing and has no default', path)
         }
-        return this.plan(field.type, field.default ?? null, { path, isDefault: true })
+        return this.plan(field.type, field.default ?? null, {
+          path,
+          isDefault: true,
+          takesWholeFloats: place.takesWholeFloats,
+        })
       }),
     )
   }
@@ -140,13 +176,29 @@ class AvroEncoder {
     const wrapped = (value instanceof ExactJsonObject && value.size === 1 ? [...value] : []).flatMap(([key, inner]) =>
       union.branches.filter((branch) => avroTypeName(branch) === key).map((branch) => [branch, inner] as const),
     )
-    const fits = ([branch]: readonly [AvroType, ExactJson]): number => Number(avroJsonKinds(branch).includes(kind))
+    const fits = ([branch]: readonly [AvroType, ExactJson]): number =>
+      avroJsonKinds(branch).includes(kind) ? 2 - lostDigits(branch, value) : 0
     const others = unwrapped.filter(([branch]) => branch !== bare).sort((a, b) => fits(b) - fits(a))
     return [...unwrapped.filter(([branch]) => branch === bare), ...wrapped, ...others]
   }
 }
 
-function scalar(type: AvroType, value: ExactJson, { path, isDefault, warn }: Place): Write | undefined {
+/** Returns 0 if the type holds the number as it is written, and otherwise less than 1: more for a float than a double. */
+function lostDigits({ kind }: AvroType, value: ExactJson): number {
+  if (!(value instanceof ExactJsonNumber) || (kind !== 'float' && kind !== 'double')) return 0
+  const double = Number(value.text)
+  const integer = jsonIntegerAsBigInt(value, 64)
+  const isExactDouble = integer === undefined || BigInt(double) === integer
+  if (kind === 'double') return isExactDouble ? 0 : 0.25
+  const float = Math.fround(double)
+  return isExactDouble && (float === double || (integer === undefined && shortestFloat(float) === double)) ? 0 : 0.5
+}
+
+function scalar(
+  type: AvroType,
+  value: ExactJson,
+  { path, isDefault, takesWholeFloats, warn }: Place,
+): Write | undefined {
   const text = typeof value === 'string' ? value : undefined
   switch (type.kind) {
     case 'boolean':
@@ -157,8 +209,9 @@ function scalar(type: AvroType, value: ExactJson, { path, isDefault, warn }: Pla
       const parsed = text === undefined ? undefined : integerLogicalType(type)?.parse(text)
       // Many programs write 64-bit integers as strings.
       const number = text === undefined ? value : new ExactJsonNumber(String(parsed ?? text))
-      const integer = jsonIntegerAsBigInt(number, bits)
-      if (integer === undefined) return undefined
+      const isWholeFloat = takesWholeFloats === true && value instanceof ExactJsonNumber
+      const integer = isWholeFloat ? parseDecimal(value.text, 0)?.unscaled : jsonIntegerAsBigInt(number, bits)
+      if (integer === undefined || BigInt.asIntN(bits, integer) !== integer) return undefined
       return (writer) => {
         const message = parsed === undefined ? unlikelyTimeWarning(type, integer) : undefined
         if (message !== undefined) warn?.(path, message)

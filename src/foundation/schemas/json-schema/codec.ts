@@ -51,18 +51,26 @@ export function jsonSchemaCodec(source: SchemaWithReferences): RecordCodec {
       return validate instanceof InvalidSchemaError ? validate.message : undefined
     },
     fieldKinds(name) {
-      const declared = objects.map((schema) => readObjectKeyword(schema, 'properties').get(name) ?? true)
-      const kinds = alternativesOf(graph, declared).flatMap((schema) => {
+      const declared = objects.flatMap((schema) => [readObjectKeyword(schema, 'properties').get(name) ?? []].flat())
+      const others = objects
+        .filter((schema) => !schema.has('patternProperties'))
+        .map((schema) => schema.get('additionalProperties') ?? true)
+      const schemas = alternativesOf(graph, declared.length > 0 ? declared : others)
+      const kinds = schemas.flatMap((schema) => {
         const types = [schema.get('type')].flat().map((type) => (type === 'integer' ? 'number' : type))
         return [...KINDS.filter((kind) => types.includes(kind)), ...readArrayKeyword(schema, 'enum').map(jsonKindOf)]
       })
-      return kinds.length === 0 ? undefined : kinds
+      if (kinds.length > 0) return kinds
+      const constants = schemas.map((schema) => schema.get('const')).filter((constant) => constant !== undefined)
+      return constants.length === 0 ? undefined : constants.map(jsonKindOf)
     },
   }
 }
 
+/** Skips a byte order mark, as the parsers of Java and Python do. */
 function textOf(payload: Uint8Array): string {
-  return Buffer.from(payload.buffer, payload.byteOffset, payload.length).toString()
+  const start = payload[0] === 0xef && payload[1] === 0xbb && payload[2] === 0xbf ? 3 : 0
+  return Buffer.from(payload.buffer, payload.byteOffset + start, payload.length - start).toString()
 }
 
 function compile(source: SchemaWithReferences): JsonValidator | InvalidSchemaError {

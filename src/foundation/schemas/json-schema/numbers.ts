@@ -8,10 +8,13 @@ export class BigDecimal {
   /** Has no leading or trailing zeros, and is empty for 0. */
   readonly digits: string
   readonly exponent: bigint
+  /** The nearest double. Numbers are in the order of these, unless they are equal. */
+  readonly rounded: number
 
   /** `text` is a JSON number. */
   constructor(text: string) {
     const [, minus, whole = '', fraction = '', power = '0'] = /^(-?)(\d+)(?:\.(\d+))?(?:e(.+))?$/i.exec(text) ?? []
+    this.rounded = Number(text)
     const all = whole + fraction
     let [start, end] = [0, all.length]
     while (end > 0 && all[end - 1] === '0') end--
@@ -39,7 +42,8 @@ export function parseJsonNumber(text: string): JsonNumber {
   const double = Number(text)
   if (String(double) === text) return double
   const exact = new BigDecimal(text)
-  return Number.isFinite(double) && compareNumbers(exact, double) === 0 ? double : exact
+  // No double is printed with more than 17 digits.
+  return Number.isFinite(double) && exact.digits.length <= 17 && compareNumbers(exact, double) === 0 ? double : exact
 }
 
 const decimalOf = (value: JsonNumber): BigDecimal => (typeof value === 'number' ? new BigDecimal(String(value)) : value)
@@ -47,6 +51,8 @@ const decimalOf = (value: JsonNumber): BigDecimal => (typeof value === 'number' 
 /** Returns a negative number, 0 or a positive number. */
 export function compareNumbers(left: JsonNumber, right: JsonNumber): number {
   if (typeof left === 'number' && typeof right === 'number') return left - right
+  const [x, y] = [typeof left === 'number' ? left : left.rounded, typeof right === 'number' ? right : right.rounded]
+  if (x !== y) return x < y ? -1 : 1
   const [a, b] = [decimalOf(left), decimalOf(right)]
   if (a.sign !== b.sign) return a.sign - b.sign
   const orders = a.exponent - b.exponent + BigInt(a.digits.length - b.digits.length)

@@ -55,8 +55,12 @@ function compilePattern(pattern: string, setOf: SetOf): Pattern {
     )
   }
   if (flags !== '' || pieces.some(({ re2 }) => re2 === undefined)) return native
+  // For a pattern that begins with `^`, RE2 copies each class once for each repetition: 5 MB for `^\p{L}{1,255}$`. An
+  // empty group at the start turns that optimization off.
+  const hasLargeClass = pieces.some(({ re2 = '' }) => re2.length > 1000)
+  const guard = hasLargeClass && pieces.some(({ js }) => js.startsWith('{')) ? '()' : ''
   try {
-    return RE2JS.compile(pieces.map(({ re2 }) => re2).join(''))
+    return RE2JS.compile(guard + pieces.map(({ re2 }) => re2).join(''))
   } catch (error) {
     // RE2 also refuses to repeat more than 1,000 times.
     if (error instanceof RE2JSException) return native

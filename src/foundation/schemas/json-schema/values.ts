@@ -21,11 +21,20 @@ export function parseJsonValue(text: string): unknown {
       `invalid JSON${/ at position \d+(?= \(line \d+ column \d+\)$)/.exec(error.message)?.[0] ?? ''}`,
     )
   }
-  return hasOnlyDoubles(text) ? value : JSON.parse(text, withExactNumber)
+  const big: BigDecimal[] = []
+  const marked = markBigDecimals(text, big)
+  return big.length === 0 ? value : replaceMarks(JSON.parse(marked), big)
 }
 
-function withExactNumber(_key: string, value: unknown, context?: { readonly source: string }): unknown {
-  return typeof value === 'number' ? parseJsonNumber(context!.source) : value
+/** Changes the value in place. This takes less than half the time of a reviver. */
+function replaceMarks(value: unknown, big: readonly BigDecimal[]): unknown {
+  if (typeof value !== 'object' || value === null) return value
+  const members = value as Record<string | number, unknown>
+  if (Array.isArray(value) && value[0] === Infinity) return big[value[1] as number]
+  for (const key of Array.isArray(value) ? value.keys() : Object.keys(value)) {
+    if (typeof members[key] === 'object') members[key] = replaceMarks(members[key], big)
+  }
+  return value
 }
 
 const code = (char: string): number => char.charCodeAt(0)
@@ -42,30 +51,36 @@ const [QUOTE, BACKSLASH, MINUS, PLUS, POINT, ZERO, NINE] = [
 const CASE_BIT = 0x20
 const [OPEN, CLOSE, EXPONENT] = [code('{'), code('}'), code('e')]
 
-/** Tells whether `JSON.parse` keeps every number of the valid JSON text. Throws if the text is nested too deeply. */
-function hasOnlyDoubles(text: string): boolean {
-  let isExact = true
+/**
+ * Moves each number that a double would change from the valid JSON text to `big`. Its place is marked by an array of
+ * Infinity, which no other number gives, and its index. Throws if the text is nested too deeply.
+ */
+function markBigDecimals(text: string, big: BigDecimal[]): string {
+  let marked = ''
+  let copied = 0
   let depth = 0
   for (let at = 0; at < text.length;) {
     const start = at
     let char = text.charCodeAt(at++)
     if (char === QUOTE) {
       while ((char = text.charCodeAt(at++)) !== QUOTE) if (char === BACKSLASH) at++
-    } else if (char >= ZERO && char <= NINE) {
+    } else if (char === MINUS || (char >= ZERO && char <= NINE)) {
       let hasExponent = false
       for (; at < text.length; at++) {
         char = text.charCodeAt(at)
         if ((char | CASE_BIT) === EXPONENT) hasExponent = true
         else if ((char < ZERO || char > NINE) && char !== POINT && char !== MINUS && char !== PLUS) break
       }
-      const isDoubtful = hasExponent || at - start > EXACT_DIGITS_MAX
-      if (isExact && isDoubtful) isExact = typeof parseJsonNumber(text.slice(start, at)) === 'number'
+      const number = hasExponent || at - start > EXACT_DIGITS_MAX ? parseJsonNumber(text.slice(start, at)) : 0
+      if (typeof number === 'number') continue
+      marked += `${text.slice(copied, start)}[1e999,${big.push(number) - 1}]`
+      copied = at
     } else if ((char | CASE_BIT) === CLOSE) depth--
     else if ((char | CASE_BIT) === OPEN && ++depth > RECORD_DEPTH_MAX) {
       throw new InvalidRecordError(`the record is nested more than ${RECORD_DEPTH_MAX} levels deep`)
     }
   }
-  return isExact
+  return marked + text.slice(copied)
 }
 
 /** Converts a value that is part of a schema, such as a `const`. */

@@ -4,7 +4,7 @@
 
 import * as pb from '@bufbuild/protobuf/wkt'
 
-const WELL_KNOWN = [
+export const WELL_KNOWN_FILES = [
   pb.file_google_protobuf_any,
   pb.file_google_protobuf_api,
   pb.file_google_protobuf_compiler_plugin,
@@ -110,5 +110,5 @@ const TEXTS: ReadonlyMap<string, string> = new Map([
 export function builtInProtoFile(path: string): pb.FileDescriptorProto | string | undefined {
   const text = TEXTS.get(path)
   if (text !== undefined) return `syntax = "proto3"; ${text}`
-  return WELL_KNOWN.find(({ proto }) => proto.name === path)?.proto
+  return WELL_KNOWN_FILES.find(({ proto }) => proto.name === path)?.proto
 }

@@ -2,14 +2,21 @@
 // accept, with one exception: they take a declared field with the wrong wire type for an unknown field, and so accept
 // nearly every record of another message.
 
-import { type DescExtension, type DescField, type DescMessage, type Registry, ScalarType } from '@bufbuild/protobuf'
+import {
+  type DescEnum,
+  type DescExtension,
+  type DescField,
+  type DescMessage,
+  type Registry,
+  ScalarType,
+} from '@bufbuild/protobuf'
 import { isReflectMessage, reflect, type ReflectMessage } from '@bufbuild/protobuf/reflect'
 import { FeatureSet_FieldPresence } from '@bufbuild/protobuf/wkt'
 import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { InvalidRecordError, type RecordProblem, recordProblem } from '../records/codec.ts'
 import { isUtf8Range, NOT_UTF8 } from '../records/utf8.ts'
 import { ProtoCursor, WIRE } from './cursor.ts'
-import { readProtobufMessage, wrapProtobufErrors } from './record-messages.ts'
+import { readProtobufMessage } from './read-message.ts'
 
 interface FieldRule {
   /** The field's part of a path, such as `.name`. */
@@ -22,6 +29,8 @@ interface FieldRule {
   readonly inner: (() => MessageRules) | undefined
   /** The field's bit in `MessageRules.required`, or 0. */
   readonly bit: number
+  /** For a closed enum, its values. Any other counts as an unknown field, and so leaves the field unset. */
+  readonly closedEnum?: DescEnum['value'] | undefined
 }
 
 interface MessageRules {
@@ -47,20 +56,20 @@ export class ProtobufChecker {
 
   /** Checks the whole message, which fills the payload from `start` on. */
   check(type: DescMessage, payload: Uint8Array, start: number): RecordProblem | undefined {
-    const problem = this.checkWireFormat(type, payload, start)
+    const problem = this.#checkWireFormat(type, payload, start)
     if (problem !== undefined || !this.#mayLackRequired) return problem
     // A message may come in parts that are merged, or be replaced by a later one. So only the parsed result tells.
-    const message = wrapProtobufErrors(() => readProtobufMessage(type, payload.subarray(start)))
+    const message = readProtobufMessage(type, payload.subarray(start))
     const path = missingField(reflect(type, message, false))
     return path === undefined ? undefined : recordProblem('the required field is missing', path)
   }
 
-  /** Like `check`, but required fields may be missing. */
-  checkWireFormat(type: DescMessage, payload: Uint8Array, start: number): RecordProblem | undefined {
+  #checkWireFormat(type: DescMessage, payload: Uint8Array, start: number): RecordProblem | undefined {
     this.#path = ''
     this.#mayLackRequired = false
     try {
-      this.#fields(this.#rulesOf(type), this.#cursor.start(payload, start), undefined)
+      this.#cursor.start(payload, start).descend()
+      this.#fields(this.#rulesOf(type), this.#cursor, undefined)
       return undefined
     } catch (error) {
       if (!(error instanceof InvalidRecordError)) throw error
@@ -79,13 +88,13 @@ export class ProtobufChecker {
         cursor.skip(tag)
         continue
       }
-      seen |= field.bit
       try {
         this.#value(field, cursor, tag)
       } catch (error) {
         this.#path = field.step + this.#path
         throw error
       }
+      if (field.bit !== 0 && (field.closedEnum === undefined || cursor.low in field.closedEnum)) seen |= field.bit
     }
     if (seen !== required) this.#mayLackRequired = true
   }
@@ -117,7 +126,11 @@ export class ProtobufChecker {
       for (const field of [...type.fields, ...(this.#extensions.get(type.typeName) ?? [])]) {
         const bit = isRequired(field) && count++ < REQUIRED_BITS ? 1 << (count - 1) : 0
         required |= count > REQUIRED_BITS ? 1 << REQUIRED_BITS : bit
-        fields.set(field.number, { ...this.#ruleOf(field), bit })
+        fields.set(field.number, {
+          ...this.#ruleOf(field),
+          bit,
+          closedEnum: field.enum?.open === false ? field.enum.value : undefined,
+        })
       }
       return { fields, required }
     })

@@ -5,60 +5,49 @@
 // The exception is an `unframed` schema. It is for plain Protobuf records, which have neither a schema id nor indexes,
 // so the user names the message type.
 
-import {
-  type DescField,
-  type DescMessage,
-  fromJson,
-  type JsonValue,
-  type JsonWriteOptions,
-  ScalarType,
-  toBinary,
-  toJsonString,
-} from '@bufbuild/protobuf'
+import { createRegistry, type DescField, type DescMessage, ScalarType } from '@bufbuild/protobuf'
 import { BinaryWriter } from '@bufbuild/protobuf/wire'
 import { InvalidSchemaError, quoteExcerpt } from '../errors.ts'
-import { type ExactJson, ExactJsonNumber, ExactJsonObject } from '../exact-json.ts'
-import { type JsonKind, type RecordCodec, InvalidRecordError, recordProblem } from '../records/codec.ts'
+import { type JsonKind, type RecordCodec, InvalidRecordError } from '../records/codec.ts'
 import type { RecordSchema } from '../records/record-schema.ts'
-import { ProtobufChecker } from './check.ts'
+import { WELL_KNOWN_FILES } from './built-ins.ts'
 import type { ProtoFile } from './file.ts'
-import { loadProtobuf, type ProtoSchema } from './load.ts'
+import { encodeProtobufJson } from './from-json.ts'
+import { loadProtobuf } from './load.ts'
 import { messagesInIndexOrder } from './message-indexes.ts'
-import { messageNamed, readProtobufMessage, RecordMessages, wrapProtobufErrors } from './record-messages.ts'
+import { readProtobufMessage } from './read-message.ts'
+import { messageNamed, RecordMessages } from './record-messages.ts'
+import { ProtobufJsonPrinter } from './to-json.ts'
 
 export function protobufCodec(source: RecordSchema): RecordCodec {
   const schema = loadProtobuf(source, { lenient: true })
-  const { registry } = schema
+  // An Any may hold a well-known type that the schema does not import.
+  const registry = createRegistry(...WELL_KNOWN_FILES, schema.registry)
   const messages = new RecordMessages(schema, source.unframed)
-  const checker = new ProtobufChecker(registry)
+  const printer = new ProtobufJsonPrinter(registry)
   return {
-    decode: (payload) =>
-      wrapProtobufErrors(() => {
-        const { type, bodyStart, warning: ambiguity } = messages.of(payload)
-        const message = readProtobufMessage(type, payload.subarray(bodyStart))
-        const decoded = { json: toJsonString(type, message, protobufJsonOptions(schema)), message: type.typeName }
-        const isSuspect = source.unframed !== undefined && message.$unknown !== undefined
-        const warning = isSuspect ? unknownFieldsWarning(type) : ambiguity
-        return warning === undefined ? decoded : { ...decoded, warning }
-      }),
+    decode(payload) {
+      const problem = messages.check(payload)
+      if (problem !== undefined) throw new InvalidRecordError(problem.reason, problem.path)
+      const { type, bodyStart, warning: ambiguity } = messages.of(payload)
+      const message = readProtobufMessage(type, payload.subarray(bodyStart))
+      const decoded = { json: printer.print(type, message), message: type.typeName }
+      const isSuspect = source.unframed !== undefined && message.$unknown !== undefined
+      const warning = isSuspect ? unknownFieldsWarning(type) : ambiguity
+      return warning === undefined ? decoded : { ...decoded, warning }
+    },
     encode(value, name) {
       const type = messageNamed(schema, name)
       const indexes = indexesOf(schema.file, type)
       const writer = new BinaryWriter()
       for (const number of indexes.join() === '0' ? [0] : [indexes.length, ...indexes]) writer.sint32(number)
-      const bytes = wrapProtobufErrors(() => toBinary(type, fromJson(type, forLibrary(value), { registry })))
-      return writer.raw(bytes).finish()
+      const body = encodeProtobufJson(registry, type, value)
+      // Each level of a Struct takes three levels of messages, so the library may write more than parsers read.
+      const problem = messages.checker.check(type, body, 0)
+      if (problem !== undefined) throw new InvalidRecordError(problem.reason, problem.path)
+      return writer.raw(body).finish()
     },
-    check(payload) {
-      try {
-        const { type, other, bodyStart } = messages.candidatesOf(payload)
-        const problem = checker.check(type, payload, bodyStart)
-        return problem && other && checker.check(other, payload, bodyStart) === undefined ? undefined : problem
-      } catch (error) {
-        if (!(error instanceof InvalidRecordError)) throw error
-        return recordProblem(error.message)
-      }
-    },
+    check: (payload) => messages.check(payload),
     whyUncheckable: () => undefined,
     fieldKinds(column, name) {
       const field = messageNamed(schema, name).fields.find((each) => each.name === column || each.jsonName === column)
@@ -76,11 +65,6 @@ function indexesOf(file: ProtoFile, { parent, proto, typeName }: DescMessage): n
     )
   }
   return parent === undefined ? [index] : [...indexesOf(file, parent), index]
-}
-
-/** How records are printed. `fromBinary` and `toJson` throw plain Errors; see `wrapProtobufErrors`. */
-export function protobufJsonOptions({ registry }: ProtoSchema): Partial<JsonWriteOptions> {
-  return { registry, useProtoFieldName: true, alwaysEmitImplicit: true }
 }
 
 /** Without a schema id, unknown fields are the only sign that the user has named the wrong message. */
@@ -101,17 +85,4 @@ function kindsOf(field: DescField): JsonKind[] {
   }
   if (field.scalar === ScalarType.BOOL) return ['null', 'boolean']
   return ['null', field.scalar === ScalarType.STRING || field.scalar === ScalarType.BYTES ? 'string' : 'number']
-}
-
-/**
- * Converts JSON for the Protobuf library. Integers too large for a double become strings, which the library accepts for
- * numeric fields.
- */
-function forLibrary(value: ExactJson): JsonValue {
-  if (Array.isArray(value)) return value.map(forLibrary)
-  if (value instanceof ExactJsonObject)
-    return Object.fromEntries([...value].map(([key, member]) => [key, forLibrary(member)]))
-  if (!(value instanceof ExactJsonNumber)) return value
-  const number = Number(value.text)
-  return /^-?\d+$/.test(value.text) && !Number.isSafeInteger(number) ? value.text : number
 }

@@ -4,8 +4,8 @@ import { InvalidRecordError } from '../records/codec.ts'
 
 export const WIRE = { varint: 0, fixed64: 1, sized: 2, groupStart: 3, groupEnd: 4, fixed32: 5 } as const
 
-/** The most messages that may be nested within a record's own. Google's parsers have the same limit. */
-export const PROTO_DEPTH_MAX = 100
+/** The limit on nesting. Like Google's parsers, it allows 100 levels within the record's own message. */
+export const PROTO_DEPTH_MAX = 101
 
 const TWO_TO_32 = 2 ** 32
 /** With a high word of less than this magnitude, a 64-bit integer is a safe integer. */
@@ -150,7 +150,7 @@ export class ProtoCursor {
 
   descend(): void {
     if (++this.#depth > PROTO_DEPTH_MAX) {
-      throw new InvalidRecordError(`the record is nested more than ${PROTO_DEPTH_MAX} levels deep`)
+      throw new InvalidRecordError(`the record is nested more than ${PROTO_DEPTH_MAX - 1} levels deep`)
     }
   }
 

@@ -3,7 +3,7 @@
 // Linking resolves a file's type names. `lenient` tolerates missing imports, invalid options and other faults that
 // don't affect decoding, because other registries accept them.
 
-import { create, createFileRegistry, type FileRegistry, fromBinary } from '@bufbuild/protobuf'
+import { create, createFileRegistry, type DescMessage, type FileRegistry, fromBinary } from '@bufbuild/protobuf'
 import { type FileDescriptorProto, FileDescriptorProtoSchema, FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt'
 import { withReferenceNameInErrors, InvalidSchemaError, quoteExcerpt } from '../errors.ts'
 import { isProtoDescriptor, type SchemaParseOptions, type SchemaWithReferences } from '../schema.ts'
@@ -27,7 +27,23 @@ const ROOT_NAME = '(schema)'
 export function loadProtobuf(source: SchemaWithReferences, options: SchemaParseOptions = {}): ProtoSchema {
   const loader = new ProtoLoader(source, options.lenient ?? false)
   const file = loader.load(ROOT_NAME, source.text, options.lenient ?? false)
-  return { file, symbols: loader.symbols, registry: loader.registry() }
+  const registry = loader.registry()
+  for (const type of registry) if (type.kind === 'message') separateCamelCaseNames(type)
+  return { file, symbols: loader.symbols, registry }
+}
+
+/**
+ * The library keeps a field's value under its name in camel case, where `foo_bar` and `fooBar` are the same. proto2
+ * allows both in one message, so they get separate properties, and a field's own name wins over another's JSON name.
+ */
+function separateCamelCaseNames({ fields, oneofs }: DescMessage): void {
+  const names = new Set(fields.map(({ name }) => name))
+  const taken = new Set<string>()
+  for (const member of [...fields, ...oneofs]) {
+    if (taken.has(member.localName)) Object.assign(member, { localName: `${member.localName}$${taken.size}` })
+    taken.add(member.localName)
+    if (member.kind === 'field' && names.has(member.jsonName)) Object.assign(member, { jsonName: member.name })
+  }
 }
 
 class ProtoLoader {

@@ -3,16 +3,18 @@
 // An `unframed` record is plain Protobuf, with neither a schema id nor indexes, so the user names its type. A
 // placeholder is an empty message in the stored schema that reserves the index of a map entry or a group.
 
-import { type DescMessage, fromBinary, type Message } from '@bufbuild/protobuf'
+import type { DescMessage } from '@bufbuild/protobuf'
 import { BinaryReader } from '@bufbuild/protobuf/wire'
 import type { DescriptorProto } from '@bufbuild/protobuf/wkt'
 import { InvalidSchemaError, quoteExcerpt } from '../errors.ts'
-import { InvalidRecordError } from '../records/codec.ts'
+import { InvalidRecordError, type RecordProblem, recordProblem } from '../records/codec.ts'
 import type { RecordSchema } from '../records/record-schema.ts'
+import { ProtobufChecker } from './check.ts'
 import { PROTO_DEPTH_MAX } from './cursor.ts'
 import { packageScopeName } from './file.ts'
 import type { ProtoSchema } from './load.ts'
 import { messagesInIndexOrder, placeholderMessagesOf } from './message-indexes.ts'
+import { readProtobufMessage } from './read-message.ts'
 
 export interface RecordMessage {
   readonly type: DescMessage
@@ -22,18 +24,17 @@ export interface RecordMessage {
   readonly warning?: string
 }
 
-export const readProtobufMessage = (type: DescMessage, body: Uint8Array): Message =>
-  fromBinary(type, body, { recursionLimit: PROTO_DEPTH_MAX + 1 })
-
 export class RecordMessages {
   readonly #schema: ProtoSchema
   /** The types that valid indexes select: in the stored text, and as protoc counts if that differs. */
   readonly #candidates = new Map<string, readonly [DescMessage, DescMessage | undefined]>()
+  readonly checker: ProtobufChecker
   readonly #unframed: RecordMessage | undefined
 
   /** Throws InvalidSchemaError if the schema lacks the message that `unframed` names. */
   constructor(schema: ProtoSchema, unframed?: RecordSchema['unframed']) {
     this.#schema = schema
+    this.checker = new ProtobufChecker(schema.registry)
     this.#unframed = unframed && { type: messageNamed(schema, unframed.message), bodyStart: 0 }
   }
 
@@ -43,19 +44,39 @@ export class RecordMessages {
    * chosen. If both or neither match, the result includes a warning. Throws InvalidRecordError.
    */
   of(payload: Uint8Array): RecordMessage {
-    const { type, other, bodyStart } = this.candidatesOf(payload)
+    const { type, other, bodyStart } = this.#candidatesOf(payload)
     if (other === undefined) return { type, bodyStart }
     const body = payload.subarray(bodyStart)
-    const fits = declaresAllFields(type, body)
-    if (fits !== declaresAllFields(other, body)) return { type: fits ? type : other, bodyStart }
+    const [fit, otherFit] = [this.#fit(type, body), this.#fit(other, body)]
+    if (fit !== otherFit && Math.max(fit, otherFit) === FIT.exact)
+      return { type: fit > otherFit ? type : other, bodyStart }
+    const [chosen, rival] = otherFit > fit ? [other, type] : [type, other]
+    const counts = chosen === type ? 'counts' : 'does not count'
     const warning =
-      `decoded as ${type.typeName}, but it is ${other.typeName} if its producer counts maps and groups in ` +
+      `decoded as ${chosen.typeName}, but it is ${rival.typeName} if its producer ${counts} maps and groups in ` +
       'message indexes, as protoc does; see "Message indexes" in docs/reference/schema-compatibility.md'
-    return { type, bodyStart, warning }
+    return { type: chosen, bodyStart, warning }
+  }
+
+  /** Returns undefined if the payload is a valid message of a type that its indexes may select. */
+  check(payload: Uint8Array): RecordProblem | undefined {
+    try {
+      const { type, other, bodyStart } = this.#candidatesOf(payload)
+      const problem = this.checker.check(type, payload, bodyStart)
+      return problem && other && this.checker.check(other, payload, bodyStart) === undefined ? undefined : problem
+    } catch (error) {
+      if (!(error instanceof InvalidRecordError)) throw error
+      return recordProblem(error.message)
+    }
+  }
+
+  #fit(type: DescMessage, body: Uint8Array): number {
+    if (this.checker.check(type, body, 0) !== undefined) return FIT.invalid
+    return readProtobufMessage(type, body).$unknown === undefined ? FIT.exact : FIT.withUnknownFields
   }
 
   /** Returns the type that the indexes select, and `other` if they are ambiguous. Throws InvalidRecordError. */
-  candidatesOf(payload: Uint8Array): RecordMessage & { readonly other?: DescMessage | undefined } {
+  #candidatesOf(payload: Uint8Array): RecordMessage & { readonly other?: DescMessage | undefined } {
     if (this.#unframed !== undefined) return this.#unframed
     const { indexes, bodyStart } = payload[0] === 0 ? FIRST_MESSAGE : readIndexes(payload)
     const [type, other] = this.#candidates.get(indexes) ?? this.#resolve(indexes)
@@ -76,6 +97,9 @@ export class RecordMessages {
   }
 }
 
+/** How well a body fits a type. */
+const FIT = { invalid: 0, withUnknownFields: 1, exact: 2 } as const
+
 const FIRST_MESSAGE = { indexes: '0', bodyStart: 1 } as const
 
 /** Returns the indexes joined by dots. */
@@ -88,18 +112,7 @@ function readIndexes(payload: Uint8Array): { readonly indexes: string; readonly 
     return { indexes: indexes.join('.'), bodyStart: reader.pos }
   } catch (error) {
     if (!(error instanceof Error)) throw error
-    throw new InvalidRecordError(error.message)
-  }
-}
-
-function declaresAllFields(type: DescMessage, body: Uint8Array): boolean {
-  try {
-    return readProtobufMessage(type, body).$unknown === undefined
-  } catch (error) {
-    // A parse error just means that this type does not match. If no type matches, the caller reports the error when it
-    // decodes the body.
-    if (error instanceof Error) return false
-    throw error
+    throw new InvalidRecordError('invalid message indexes')
   }
 }
 
@@ -153,14 +166,4 @@ function resolveMessageIndexes(
     siblings = message.nestedType
   }
   return registry.getMessage(name.slice(1))
-}
-
-/** Runs `work` and converts the Protobuf library's errors, which are plain Errors, to InvalidRecordError. */
-export function wrapProtobufErrors<T>(work: () => T): T {
-  try {
-    return work()
-  } catch (error) {
-    if (!(error instanceof Error)) throw error
-    throw new InvalidRecordError(error.message)
-  }
 }

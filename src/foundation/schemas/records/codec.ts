@@ -83,7 +83,7 @@ export function jsonKindOf(value: ExactJson): JsonKind {
 
 export function parseRecordJson(text: string, path = ''): ExactJson {
   try {
-    return parseExactJson(text)
+    return parseExactJson(text, { depthMax: RECORD_DEPTH_MAX })
   } catch (error) {
     if (!(error instanceof InvalidSchemaError)) throw error
     throw new InvalidRecordError(`invalid JSON: ${error.message}`, path)

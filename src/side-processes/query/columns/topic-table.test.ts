@@ -167,7 +167,7 @@ test('the number of columns, the width of structs and the depth are limited', ()
   assert.ok(JSON.stringify(huge.types()).split(' ').length < 2 * COLUMN_LIMITS.nestedTypesMax)
   assert.match(huge.table.scan([]).append(0, huge.records[0]!)!, /expands to more than/)
   const deep = new TestTable(['{"a":1}', `{"b":${'['.repeat(100_000)}`])
-  assert.match(deep.table.scan([]).append(0, deep.records[1]!)!, /nested more than 200 levels/)
+  assert.match(deep.table.scan([]).append(0, deep.records[1]!)!, /nested more than 1000 levels/)
 })
 
 test('a chunk and a row are limited in size', () => {

@@ -1,7 +1,6 @@
 // Reads JSON from its UTF-8 bytes without building values, so that a field that the query does not use is only checked.
 
-import { InvalidRecordError } from '#foundation/schemas/records/codec.ts'
-import { SCHEMA_LIMITS } from '#foundation/schemas/limits.ts'
+import { InvalidRecordError, RECORD_DEPTH_MAX } from '#foundation/schemas/records/codec.ts'
 
 export const QUOTE = 0x22
 export const OPEN_BRACE = 0x7b
@@ -68,8 +67,8 @@ export class JsonCursor {
   /** Consumes an opening bracket or brace, and returns whether a member follows. */
   enter(close: number): boolean {
     this.at++
-    if (this.#depth >= SCHEMA_LIMITS.depthMax) {
-      throw new InvalidRecordError(`the JSON is nested more than ${SCHEMA_LIMITS.depthMax} levels deep`)
+    if (this.#depth >= RECORD_DEPTH_MAX) {
+      throw new InvalidRecordError(`the JSON is nested more than ${RECORD_DEPTH_MAX} levels deep`)
     }
     if (this.peek() === close) {
       this.at++

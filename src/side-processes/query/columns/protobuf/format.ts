@@ -4,13 +4,12 @@
 
 import type { DescMessage } from '@bufbuild/protobuf'
 import { unknownFieldsWarning } from '#foundation/schemas/protobuf/codec.ts'
+import { ProtoCursor } from '#foundation/schemas/protobuf/cursor.ts'
 import { loadProtobuf } from '#foundation/schemas/protobuf/load.ts'
 import { messageAt, RecordMessages } from '#foundation/schemas/protobuf/record-messages.ts'
 import type { RecordSchema } from '#foundation/schemas/records/record-schema.ts'
 import { NO_FIELDS, type ValueFormat } from '../value-format.ts'
-import { ProtoCursor } from '#foundation/schemas/protobuf/cursor.ts'
 import { describeMessageFields, isStructMessage } from './describe.ts'
-import { printProtobuf } from './print.ts'
 import { ProtoReaders } from './read.ts'
 import type { ProtoRead } from './scalars.ts'
 
@@ -47,7 +46,7 @@ export function protobufColumns(source: RecordSchema): ValueFormat {
     },
     setText(buffer, row, payload) {
       const { type, bodyStart } = messages.of(payload)
-      buffer.setText(row, printProtobuf(schema, type, payload.subarray(bodyStart)))
+      buffer.setText(row, readers.print(type, payload.subarray(bodyStart)))
     },
   }
 }

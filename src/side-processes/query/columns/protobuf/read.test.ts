@@ -208,7 +208,7 @@ test('an Any of an unknown type, or a time without a JSON form, leaves the recor
     ],
   )
   assert.deepEqual([JSON.parse(first![2]!), JSON.parse(first![3]!)], [printed, { id: '7', a: printed }])
-  assert.match(table.table.warnings().join(), /^The record in .* offset 1 has no JSON form/)
+  assert.deepEqual(JSON.parse(second![3]!), { id: '8', a: [], t: { seconds: '1700000000000', nanos: 0 } })
 })
 
 test("Google's dates, times and decimals are single values, and durations compare as such", async () => {

@@ -4,14 +4,15 @@
 import { type DescField, type DescMessage } from '@bufbuild/protobuf'
 import { FeatureSet_FieldPresence } from '@bufbuild/protobuf/wkt'
 import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
+import { ProtoCursor, WIRE } from '#foundation/schemas/protobuf/cursor.ts'
 import type { ProtoSchema } from '#foundation/schemas/protobuf/load.ts'
+import { readProtobufMessage } from '#foundation/schemas/protobuf/read-message.ts'
+import { ProtobufJsonPrinter } from '#foundation/schemas/protobuf/to-json.ts'
 import { InvalidRecordError } from '#foundation/schemas/records/codec.ts'
 import type { ColumnBuffer, FieldBuffers } from '../buffer.ts'
 import { codecJsonWriter } from '../json/read.ts'
 import { NO_FIELDS } from '../value-format.ts'
-import { ProtoCursor, WIRE } from '#foundation/schemas/protobuf/cursor.ts'
 import { isStructMessage, wrappedFieldOf } from './describe.ts'
-import { printProtobuf } from './print.ts'
 import { protoEnumReader, type ProtoRead, protoScalarReader, readMapKey, scalarSkipper, wireTypeOf } from './scalars.ts'
 import { valueMessageReader } from './value-messages.ts'
 
@@ -39,11 +40,16 @@ const ZEROS = new Uint8Array(8)
 
 /** The readers of one schema. */
 export class ProtoReaders {
-  readonly #schema: ProtoSchema
+  readonly #printer: ProtobufJsonPrinter
   readonly #skips = new Map<DescMessage, ProtoRead>()
 
   constructor(schema: ProtoSchema) {
-    this.#schema = schema
+    this.#printer = new ProtobufJsonPrinter(schema.registry)
+  }
+
+  /** Returns a message as JSON, or with `field` only that field. Throws InvalidRecordError. */
+  print(type: DescMessage, body: Uint8Array, field?: DescField): string {
+    return this.#printer.print(type, readProtobufMessage(type, body), field)
   }
 
   /** Returns a reader of the bytes up to the cursor's end. */
@@ -155,15 +161,15 @@ export class ProtoReaders {
   }
 
   #messageAsJson(type: DescMessage, buffer: ColumnBuffer): ProtoRead {
-    const write = mergingWriter(buffer, (body) => printProtobuf(this.#schema, type, body))
+    const write = mergingWriter(buffer, (body) => this.print(type, body))
     return (cursor, row) => write(row, cursor.bytes.subarray(cursor.at, cursor.end))
   }
 
-  /** Collects a repeated field or map, and lets the library print it as the only field of its message. */
+  /** Collects a repeated field or map, and prints it as the only field of its message. */
   #collectionAsJson(field: DescField, buffer: ColumnBuffer): CompiledField {
     const { parent } = field
     const skip = this.#field(field, undefined).read
-    const write = mergingWriter(buffer, (body) => printProtobuf(this.#schema, parent, body, field.name))
+    const write = mergingWriter(buffer, (body) => this.print(parent, body, field))
     return {
       read: skip,
       finish(row, cursor, start) {

@@ -4,12 +4,12 @@
 import { isUtf8 } from 'node:buffer'
 import { type DescEnum, ScalarType } from '@bufbuild/protobuf'
 import { printFloat, shortestFloat } from '#foundation/schemas/avro/decode.ts'
+import { type ProtoCursor, WIRE } from '#foundation/schemas/protobuf/cursor.ts'
 import { InvalidRecordError } from '#foundation/schemas/records/codec.ts'
 import type { ColumnBuffer } from '../buffer.ts'
 import { utf8Text } from '../json/cursor.ts'
 import { codecJsonWriter } from '../json/read.ts'
 import { isIntegerKind } from '../types.ts'
-import { type ProtoCursor, WIRE } from '#foundation/schemas/protobuf/cursor.ts'
 
 /** Consumes one value, and stores it in a row, replacing any earlier value. */
 export type ProtoRead = (cursor: ProtoCursor, row: number) => void

@@ -7,10 +7,10 @@
 
 import { parseIsoDate } from '#foundation/schemas/avro/time-text.ts'
 import { DECIMAL_SIZE_MAX, decimalText, twosComplement } from '#foundation/schemas/decimals.ts'
+import { WIRE } from '#foundation/schemas/protobuf/cursor.ts'
 import { type ColumnBuffer, MisfitError } from '../buffer.ts'
 import { utf8Text } from '../json/cursor.ts'
 import { codecJsonWriter } from '../json/read.ts'
-import { WIRE } from '#foundation/schemas/protobuf/cursor.ts'
 import {
   CONFLUENT_DECIMAL,
   GOOGLE_DATE,
