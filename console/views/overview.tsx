@@ -8,6 +8,7 @@ import { useObservable } from '../live/use-observable.ts'
 import { EventList, useShownEvents } from '../parts/event-list.tsx'
 import { NodeCards } from '../parts/machine-card.tsx'
 import { Page, Panel } from '../parts/page.tsx'
+import { TopicsWithFindings } from '../parts/payload-findings.tsx'
 import { Reassignments } from '../parts/reassignments.tsx'
 import { EmptyPlaceholder, ErrorPanel } from '../parts/state.tsx'
 import { TrafficCharts } from '../parts/traffic.tsx'
@@ -36,6 +37,7 @@ export function Overview() {
   return (
     <Page title="Overview">
       {connection !== 'lost' && <TroubledGroups />}
+      {connection !== 'lost' && <TopicsWithFindings />}
       {connection !== 'lost' && <State cluster={cluster} />}
       <NodeCards cluster={cluster} isStale={connection === 'lost'} />
       {connection !== 'lost' && isChanging(cluster) && <Reassignments />}

@@ -9,6 +9,7 @@ import { ConfigTable } from '../parts/config-table.tsx'
 import { GroupTable } from '../parts/group-list.tsx'
 import { BlockedPartitionsPanel } from '../parts/held-back.tsx'
 import { Page, Panel } from '../parts/page.tsx'
+import { PayloadPanel } from '../parts/payload-findings.tsx'
 import { RateTotals } from '../parts/rates.tsx'
 import { Replicas } from '../parts/replicas.tsx'
 import { type Column, SortedTable } from '../parts/sorting.tsx'
@@ -64,6 +65,7 @@ export function Topic({ name }: { readonly name: string; readonly query: unknown
       ))}
       {topic.data && <Rates topic={name} />}
       {topic.data && <BlockedPartitionsPanel topic={name} />}
+      {topic.data && <PayloadPanel topic={name} />}
       <QueryResultView answer={topic}>
         {(detail) => (
           <Panel

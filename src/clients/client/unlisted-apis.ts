@@ -10,6 +10,7 @@ import {
   ICEBERG_API_KEYS,
   JOB_API_KEYS,
   LINK_API_KEYS,
+  PAYLOAD_API_KEYS,
   REVOCATION_API_KEYS,
   SCHEDULE_API_KEYS,
 } from '#foundation/protocol/api-keys.ts'
@@ -23,4 +24,5 @@ export const unlistedApisAt = (level: number): readonly { readonly key: number }
   ...(level >= FeatureLevel.REVOCATIONS ? Object.values(REVOCATION_API_KEYS) : []),
   ...(level >= FeatureLevel.UNIQUE_JOBS ? Object.values(JOB_API_KEYS) : []),
   ...(level >= FeatureLevel.GROUP_PROGRESS ? Object.values(GROUP_PROGRESS_API_KEYS) : []),
+  ...(level >= FeatureLevel.PAYLOAD_VALIDATION ? Object.values(PAYLOAD_API_KEYS) : []),
 ]

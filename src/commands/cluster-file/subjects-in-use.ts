@@ -1,15 +1,22 @@
 // Finds the topics that still need a subject which `chronik apply --prune` would delete because no file declares it.
 
 import { ICEBERG_MODE_CONFIG } from '#foundation/base/config/topic/iceberg-configs.ts'
-import { SUBJECT_NAME_STRATEGIES } from '#foundation/base/config/broker/schema-registry-configs.ts'
+import {
+  payloadValidationConfigOf,
+  PLAIN_JSON_SUBJECT_CONFIG,
+  SUBJECT_NAME_STRATEGIES,
+} from '#foundation/base/config/broker/schema-registry-configs.ts'
 import { CONTEXT_CONFIG } from '#kafka/schema-registry/choose-schema.ts'
-import { DEFAULT_CONTEXT, splitSubject } from '#kafka/schema-registry/subjects.ts'
+import { DEFAULT_CONTEXT, qualifySubject, splitSubject } from '#kafka/schema-registry/subjects.ts'
 import type { ClusterPlan } from './plan.ts'
 
 /** The overrides of each topic after the plan. Undefined if they could not be read. */
 export type RemainingTopics = ReadonlyMap<string, ReadonlyMap<string, string | null> | undefined>
 
 const FIELDS = ['key', 'value'] as const
+
+const refusesWithout = (topic: string, does: string, subject: string): string =>
+  `topic ${topic} ${does} with subject ${subject}, and refuses them without it`
 
 /**
  * A subject that the cluster itself uses needs the user's consent (`--allow`). One that only clients may use gets a
@@ -22,11 +29,18 @@ export function checkSubjectsInUse(plan: ClusterPlan, subjects: Iterable<string>
     const named = setting(CONTEXT_CONFIG) ?? 'default'
     const context = named === 'default' ? DEFAULT_CONTEXT : `.${named.replaceAll(/^:?\.?|:$/g, '')}`
     const pruned = byContext.get(context) ?? []
+    const plain = qualifySubject(setting(PLAIN_JSON_SUBJECT_CONFIG) ?? '', context)
+    const needsPlain =
+      setting(payloadValidationConfigOf('value'))?.toLowerCase() === 'reject' &&
+      byContext.get(splitSubject(plain).context)?.includes(plain) === true
+    if (needsPlain) plan.needs('subject-in-use', refusesWithout(topic, 'validates its values', plain))
     for (const field of pruned.length === 0 ? [] : FIELDS) {
-      const validates = setting(`confluent.${field}.schema.validation`)?.toLowerCase() === 'true'
+      const rejects = setting(payloadValidationConfigOf(field))?.toLowerCase() === 'reject'
+      const validates = rejects || setting(`confluent.${field}.schema.validation`)?.toLowerCase() === 'true'
       const strategies: Readonly<Record<string, string>> = SUBJECT_NAME_STRATEGIES
       const strategy = (validates && strategies[setting(`confluent.${field}.subject.name.strategy`) ?? '']) || 'topic'
       for (const subject of pruned) {
+        if (needsPlain && subject === plain) continue
         const { name } = splitSubject(subject)
         const isOwn = name === `${topic}-${field}`
         // Under the record name strategy, a subject is the name of a record type, which can't contain a hyphen.
@@ -35,10 +49,7 @@ export function checkSubjectsInUse(plan: ClusterPlan, subjects: Iterable<string>
         ]
         if (validates && mayValidate === true) {
           const verb = strategy === 'record' ? 'may validate' : 'validates'
-          plan.needs(
-            'subject-in-use',
-            `topic ${topic} ${verb} its ${field}s with subject ${subject}, and refuses them without it`,
-          )
+          plan.needs('subject-in-use', refusesWithout(topic, `${verb} its ${field}s`, subject))
         } else if (isOwn && field === 'value' && setting(ICEBERG_MODE_CONFIG) === 'schema') {
           plan.needs('subject-in-use', `the Iceberg table of topic ${topic} takes its columns from subject ${subject}`)
         } else if (isOwn)

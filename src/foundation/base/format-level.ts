@@ -199,9 +199,14 @@ export const FeatureLevel = {
   KEY_ORDER: 33,
   /** The metadata holds topics' webhook secrets (decision 0222). */
   WEBHOOKS: 34,
+  /** Topics may validate their payloads, and nodes report what they have found (decision 0225). */
+  PAYLOAD_VALIDATION: 35,
 } as const
 
-export const SUPPORTED_FEATURE_LEVELS: FeatureLevelRange = { min: FeatureLevel.FIRST, max: FeatureLevel.WEBHOOKS }
+export const SUPPORTED_FEATURE_LEVELS: FeatureLevelRange = {
+  min: FeatureLevel.FIRST,
+  max: FeatureLevel.PAYLOAD_VALIDATION,
+}
 
 /** The feature name under which Kafka clients and tools see Chronik's feature level. */
 export const CHRONIK_FEATURE_NAME = 'chronik.version'

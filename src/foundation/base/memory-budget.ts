@@ -88,6 +88,15 @@ export const VALIDATION_THREAD_BYTES = 48 * MIB
 /** The thread is part of the runtime's reserve, and may take a fifth of it. That needs a budget of 512 MiB. */
 export const fitsValidationThread = (bytes: number): boolean => VALIDATION_THREAD_BYTES <= runtimeBytesOf(bytes) / 5
 
+/**
+ * The heap of each of the two threads that validate payloads, and the batches that wait for them without a request. Both
+ * are part of the runtime's reserve, and taken only while a topic validates its payloads.
+ */
+export function payloadMemoryOf(bytes: number): { readonly heapMegabytes: number; readonly backlogBytes: number } {
+  const heapMegabytes = Math.min(512, Math.max(64, Math.floor(bytes / 16 / MIB)))
+  return { heapMegabytes, backlogBytes: Math.min(128 * MIB, Math.floor(bytes / 32)) }
+}
+
 interface ShareRule {
   /** Of the budget without the runtime's reserve. */
   readonly percent: number

@@ -8,6 +8,11 @@ export interface WorkerQueueOptions<Request, Response> extends WorkerLimits {
   readonly program: () => Promise<WorkerProgram<Request, Response>>
   /** The timeout of one request, counted from when it leaves the queue. */
   readonly timeoutMs: number
+  /**
+   * If set, the timeout counts the thread's own CPU time, so that a starved thread never reaches it. A thread's first
+   * request, which loads the program, has at least `startMs`.
+   */
+  readonly cpuTime?: { readonly startMs: number }
   readonly idleMs: number
   /** Bounds on the requests that are waiting or running. A single request may exceed `sizeMax`. */
   readonly lengthMax: number
@@ -17,6 +22,9 @@ export interface WorkerQueueOptions<Request, Response> extends WorkerLimits {
 export type QueuedOutcome<Response> = WorkerOutcome<Response> | { readonly kind: 'timeout' | 'queue-full' }
 
 export type WorkerEnv = Pick<Env, 'workers' | 'timers'> & { readonly host: Pick<Host, 'compute'> }
+
+/** A request's CPU time counts from this long after its start, so that short requests are not measured. */
+const UNMEASURED_MS = 50
 
 export class WorkerQueue<Request, Response> {
   readonly #env: WorkerEnv
@@ -34,8 +42,11 @@ export class WorkerQueue<Request, Response> {
     this.#options = options
   }
 
-  /** Queues the request, which counts as `size` towards `sizeMax`. Rejects if the handler throws. */
-  async run(request: Request, size: number): Promise<QueuedOutcome<Response>> {
+  /**
+   * Queues the request, which counts as `size` towards `sizeMax`. Its timeout is at least `timeoutMsMin`. Rejects if the
+   * handler throws.
+   */
+  async run(request: Request, size: number, timeoutMsMin = 0): Promise<QueuedOutcome<Response>> {
     if (this.#closed) return { kind: 'stopped' }
     const { lengthMax, sizeMax, idleMs } = this.#options
     if (this.#length >= lengthMax || (this.#length > 0 && this.#size + size > sizeMax)) {
@@ -45,7 +56,7 @@ export class WorkerQueue<Request, Response> {
     this.#size += size
     this.#idleTimer?.cancel()
     try {
-      return await this.#enqueue(() => this.#execute(request))
+      return await this.#enqueue(() => this.#execute(request, timeoutMsMin))
     } finally {
       this.#length -= 1
       this.#size -= size
@@ -71,7 +82,10 @@ export class WorkerQueue<Request, Response> {
     return result
   }
 
-  async #execute(request: Request): Promise<QueuedOutcome<Response>> {
+  async #execute(request: Request, timeoutMsMin: number): Promise<QueuedOutcome<Response>> {
+    const { cpuTime } = this.#options
+    const startMs = this.#thread === undefined ? (cpuTime?.startMs ?? 0) : 0
+    const timeoutMs = Math.max(this.#options.timeoutMs, timeoutMsMin, startMs)
     if (this.#thread === undefined && !this.#closed) {
       // `compute` only matters in the simulator, which stops its clock until the program is loaded.
       const program = await this.#env.host.compute(this.#options.program)
@@ -79,7 +93,11 @@ export class WorkerQueue<Request, Response> {
     }
     if (this.#thread === undefined) return { kind: 'stopped' }
     const timeout = Promise.withResolvers<QueuedOutcome<Response>>()
-    const timer = this.#env.timers.after(this.#options.timeoutMs, () => timeout.resolve({ kind: 'timeout' }))
+    const expire = (): void => timeout.resolve({ kind: 'timeout' })
+    const timer =
+      cpuTime === undefined
+        ? this.#env.timers.after(timeoutMs, expire)
+        : this.#afterCpuTime(this.#thread, timeoutMs, expire, timeout.reject)
     let outcome: QueuedOutcome<Response> | undefined
     try {
       outcome = await Promise.race([this.#thread.run(request), timeout.promise])
@@ -87,6 +105,31 @@ export class WorkerQueue<Request, Response> {
     } finally {
       timer.cancel()
       if (outcome?.kind !== 'done') await this.#stopThread()
+    }
+  }
+
+  #afterCpuTime(
+    thread: WorkerThread<Request, Response>,
+    ms: number,
+    expire: () => void,
+    fail: (error: unknown) => void,
+  ): Pick<Timer, 'cancel'> {
+    let isCancelled = false
+    let firstMs: number | undefined
+    const measure = async (): Promise<void> => {
+      const nowMs = await thread.cpuMs?.()
+      if (isCancelled) return
+      firstMs ??= nowMs
+      const leftMs = nowMs === undefined ? ms : ms - (nowMs - firstMs!)
+      if (leftMs <= 0) return expire()
+      timer = this.#env.timers.after(Math.max(UNMEASURED_MS, Math.ceil(leftMs)), () => void measure().catch(fail))
+    }
+    let timer = this.#env.timers.after(UNMEASURED_MS, () => void measure().catch(fail))
+    return {
+      cancel() {
+        isCancelled = true
+        timer.cancel()
+      },
     }
   }
 

@@ -25,6 +25,8 @@ export interface WorkerThread<Request, Response> {
    * requests.
    */
   run(request: Request): Promise<WorkerOutcome<Response>>
+  /** The CPU time that the thread has used so far. Undefined if it has ended. The simulator's threads have none. */
+  cpuMs?(): Promise<number | undefined>
   /** Interrupts a running request, whose outcome is then `stopped`. Idempotent. */
   stop(): Promise<void>
 }

@@ -161,6 +161,11 @@ export const GROUP_PROGRESS_API_KEYS = {
   DescribeGroupProgress: { key: 25_017, flexibleSince: 0 },
 } as const satisfies Readonly<Record<string, ApiInfo>>
 
+/** Chronik's own API for the findings of payload validation. */
+export const PAYLOAD_API_KEYS = {
+  DescribePayloadFindings: { key: 25_018, flexibleSince: 0 },
+} as const satisfies Readonly<Record<string, ApiInfo>>
+
 export const ALL_API_KEYS = {
   ...API_KEYS,
   ...LINK_API_KEYS,
@@ -170,6 +175,7 @@ export const ALL_API_KEYS = {
   ...REVOCATION_API_KEYS,
   ...JOB_API_KEYS,
   ...GROUP_PROGRESS_API_KEYS,
+  ...PAYLOAD_API_KEYS,
 }
 
 export type ApiName = keyof typeof ALL_API_KEYS

@@ -12,6 +12,7 @@ export function createSchemaFormats(env: SchemaEnv): SchemaFormats {
     check: (check) => checkInBatches(worker, check),
     render: (schema, format, fileName = 'default') =>
       worker.run({ job: 'render', schema, format, fileName }, schema, schemaTextLength(schema)),
+    whyUncheckable: (schema) => worker.run({ job: 'compile', schema }, schema, schemaTextLength(schema)),
     close: () => worker.close(),
   }
 }

@@ -119,6 +119,8 @@ export interface SchemaFormats {
    * gives the same text for equivalent schemas, and is never stored. Any other format returns the text unchanged.
    */
   render(schema: SchemaWithReferences, format: string, fileName?: string): Promise<SchemaResult<string>>
+  /** Returns why no record can be checked against the schema, or null. */
+  whyUncheckable(schema: SchemaWithReferences): Promise<SchemaResult<string | null>>
   /** Ends the worker thread. Pending and later calls return `busy`. */
   close(): Promise<void>
 }

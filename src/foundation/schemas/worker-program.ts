@@ -21,6 +21,7 @@ export type SchemaJob =
       readonly format: string
       readonly fileName: string
     }
+  | { readonly job: 'compile'; readonly schema: SchemaWithReferences }
   | { readonly job: 'decode'; readonly schema: SchemaWithReferences; readonly payloads: readonly Uint8Array[] }
   | {
       readonly job: 'encode'
@@ -34,6 +35,7 @@ export const workerModuleUrl: string = import.meta.url
 export async function loadWorkerHandler(): Promise<WorkerHandler<SchemaJob, SchemaResult<unknown>>> {
   const operations = await import('./operations.ts')
   const records = new (await import('./records/batches.ts')).RecordCodecRunner()
+  const { loadRecordCodec } = await import('./records/load-codec.ts')
   const formats = new Map<SchemaType, SchemaFormat<unknown>>()
   const formatOf = async ({ type }: SchemaWithReferences): Promise<SchemaFormat<unknown>> => {
     const format = formats.get(type) ?? (await operations.loadSchemaFormat(type))
@@ -46,6 +48,8 @@ export async function loadWorkerHandler(): Promise<WorkerHandler<SchemaJob, Sche
         return operations.canonicalSchema(await formatOf(request.schema), request.schema, request.options)
       case 'check':
         return operations.findSchemaIncompatibilities(await formatOf(request.check.schema), request.check)
+      case 'compile':
+        return (await loadRecordCodec(request.schema)).whyUncheckable() ?? null
       case 'decode':
         return records.decode(request.schema, request.payloads)
       case 'encode':

@@ -27,6 +27,7 @@ import type { ShareManager } from '#kafka/share/share.ts'
 import type { LagMonitor, LagMonitorOptions } from '#kafka/lag/lag-monitor.ts'
 import { PartitionActivity } from '#kafka/lag/partition-activity.ts'
 import { groupProgressApi } from './api-tables/group-progress.ts'
+import { payloadFindingsApi } from './api-tables/payload-findings.ts'
 import { openLagMonitor } from './open-lag.ts'
 import { servedApis } from './api-table.ts'
 import { cutApi } from './api-tables/transaction.ts'
@@ -253,6 +254,7 @@ export class Broker {
     this.transactions.start()
     this.#stopListening = this.#services.controller.onChange((change) => {
       this.#services.fetchSessions.onMetadataChanged()
+      this.registry.findings.prune()
       if (change.brokerConfigsChanged) this.#housekeeping.configsChanged()
       // A restore from a backup can leave orphans: open transactions that no coordinator knows.
       if (completesTopicRestore(change)) this.transactions.checkLocalOrphans()
@@ -375,6 +377,7 @@ function allApis(services: Services, options: BrokerOptions, lag: LagMonitor): S
     ...icebergApis(services, options.runsOnCopy),
     cutApi(services),
     groupProgressApi(services, lag),
+    payloadFindingsApi(services),
   ]
 }
 

@@ -1,7 +1,8 @@
 // Connects the schema registry to this node's metadata, partitions and RPCs.
 
+import { isPayloadValidationOn } from '#foundation/base/config/broker/schema-registry-configs.ts'
 import { FeatureLevel, CHRONIK_FEATURE_NAME } from '#foundation/base/format-level.ts'
-import type { MemoryBudget } from '#foundation/base/memory-budget.ts'
+import { type MemoryBudget, payloadMemoryOf } from '#foundation/base/memory-budget.ts'
 import { Metrics } from '#foundation/base/metrics/registry.ts'
 import type { RpcTransport } from '#log/peers/rpc.ts'
 import { SCHEMAS_TOPIC } from '#foundation/base/topic-names.ts'
@@ -10,6 +11,7 @@ import { activeFeatureLevelOf, logIdOf } from '#kafka/controller/metadata/metada
 import { ErrorCode, isRetriable } from '#foundation/protocol/error-codes.ts'
 import type { RegistryNodeServices } from '#kafka/schema-registry/cluster.ts'
 import { RegistryService } from '#kafka/schema-registry/registry-service.ts'
+import { payloadRulesOf, validatesPayloads } from '#foundation/base/features/payload-rules.ts'
 import { openBudgetedLimit } from './budgeted-limit.ts'
 import { createMetadataBarrier } from './controller-waits.ts'
 import type { Services } from './services.ts'
@@ -30,7 +32,8 @@ export function openSchemaRegistryService(parts: Parts): RegistryService {
   const cluster = registryCluster(parts)
   // The limit on the size of all schemas derives from the node's memory budget, unless a config sets it.
   const bytesMax = openBudgetedLimit(parts, 'schemas', (): number => service.bytes)
-  const service = new RegistryService({ env, cluster, configs, bytesMax, authorizer, calls }, metrics)
+  const payloadMemory = payloadMemoryOf(parts.memory.bytes)
+  const service = new RegistryService({ env, cluster, configs, bytesMax, payloadMemory, authorizer, calls }, metrics)
   partitions.host(SCHEMAS_TOPIC, service)
   return service
 }
@@ -49,6 +52,15 @@ function registryCluster({ env, host, controller }: Parts): RegistryNodeServices
     },
     schemaContextOf: (name) =>
       controller.image.topics.get(name)?.configs.get('confluent.schema.validation.context.name'),
+    validatesPayloads: (topicId) => {
+      const topic = controller.image.topicsById.get(topicId)
+      return isPayloadValidationOn((name) => topic?.configs.get(name))
+    },
+    rejectingScopes: () =>
+      [...controller.image.topics.values()].flatMap((topic) => {
+        const config = controller.topicConfigs(topic)
+        return validatesPayloads(config, 'reject') ? payloadRulesOf(topic.name, config, 'reject').scopes : []
+      }),
     caughtUp: createMetadataBarrier({ env, controller }),
     createTopic: async () => {
       const { image } = controller

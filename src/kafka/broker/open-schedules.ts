@@ -34,6 +34,7 @@ import { SearchedRanges } from '#kafka/schedule/searched-ranges.ts'
 import { TieredReads } from '#kafka/schedule/tiered-reads.ts'
 import { coalesceCalls } from './controller-waits.ts'
 import { withTimeout } from './handlers/with-timeout.ts'
+import { inspectPayloads } from './produce/payloads.ts'
 import { SchemaIdChecks, schemaIdValidationError } from './produce/schema-ids.ts'
 import type { Services } from './services.ts'
 
@@ -156,6 +157,7 @@ async function appendCopies(
       target.produce({ records: batch, acks: -1, inSyncReplicas: cluster.inSyncCount(target), zstdAllowed: true })
     if (result.kind === 'refused') return failed(result.error, result.message)
     options.traffic.countProduced(target, batch)
+    inspectPayloads(options, target, batch, result)
     const errorCode = await errorOf(new Promise((resolve) => onProduceCommitOutcome(log, result, resolve)))
     return { errorCode, errorMessage: null, baseOffset: result.baseOffset ?? -1 }
   }

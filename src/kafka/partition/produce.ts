@@ -71,6 +71,8 @@ export interface ProduceRequest {
   readonly host?: Pick<ReplicatedLogHost, 'peerCondition'>
   /** For a schedule topic: which of the batch's deduplication ids are already in use. */
   readonly ids?: CheckedIds | undefined
+  /** The result if the batch passes the checks of its format and sequence. So the retry of a stored batch still succeeds. */
+  readonly refusal?: ProduceRefused | undefined
 }
 
 /** The hooks of a schedule topic, whose records the leader delivers to another topic when they are due. */
@@ -107,6 +109,7 @@ export interface ProduceRefused {
 /** The batch was appended, or is a duplicate of one in the log. `onProduceCommitOutcome` reports the commit outcome. */
 export interface ProduceAccepted {
   readonly kind: 'accepted'
+  readonly isDuplicate?: true
   /** Undefined for a duplicate whose original offset is no longer known. */
   readonly baseOffset: Offset | undefined
   /** -1 unless the topic uses LogAppendTime. */
@@ -198,7 +201,10 @@ function validateAndAppend(target: ProduceTarget, request: ProduceRequest, nowMs
   const voters = request.acks === -1 ? votersBeyondMajority(target) : undefined
   const batch = { records: stored, valid, voters }
   return (
-    checkProducer(target, batch, request) ?? checkJobs(target, records) ?? admitAndAppend(target, batch, request, nowMs)
+    checkProducer(target, batch, request) ??
+    request.refusal ??
+    checkJobs(target, records) ??
+    admitAndAppend(target, batch, request, nowMs)
   )
 }
 
@@ -343,7 +349,14 @@ function checkProducer(
 function acceptDuplicate(target: ProduceTarget, batch: NewBatch, listed: ProducedBatch): ProduceAccepted {
   const { records, voters } = batch
   const { baseOffset, logAppendTimeMs = -1 } = listed
-  const accepted = { kind: 'accepted', baseOffset, logAppendTimeMs, end: endOfBatch(listed), voters } as const
+  const accepted = {
+    kind: 'accepted',
+    isDuplicate: true,
+    baseOffset,
+    logAppendTimeMs,
+    end: endOfBatch(listed),
+    voters,
+  } as const
   stamp(batch, listed.logAppendTimeMs)
   if ((crcAt(records, 0) | 0) === listed.crc) return accepted
   return { ...accepted, unproven: { batch: records, listed, rewriter: target.schedules } }

@@ -2,6 +2,8 @@
 
 import type { NodeId } from '#foundation/base/brand.ts'
 import type { BrokerConfigs } from '#foundation/base/config/broker/broker-configs.ts'
+import type { PayloadScope } from '#foundation/base/features/payload-rules.ts'
+import type { payloadMemoryOf } from '#foundation/base/memory-budget.ts'
 import type { RpcTransport } from '#log/peers/rpc.ts'
 import type { Env } from '#foundation/env/env.ts'
 import type { Authorizer } from '#foundation/security/authorizer.ts'
@@ -22,6 +24,10 @@ export interface RegistryNodeServices {
   topic(): RegistryTopic | undefined
   /** The schema context that a topic's config names, if it is set. */
   schemaContextOf(topic: string): string | undefined
+  /** Whether the topic exists, and its payload validation is on for keys or values. */
+  validatesPayloads(topicId: string): boolean
+  /** The keys and values of all topics whose payload validation is `reject`. */
+  rejectingScopes(): readonly PayloadScope[]
   /** Resolves to true once this node's metadata holds everything that was committed before the call. */
   caughtUp(): Promise<boolean>
   /** Resolves to the reason why the topic cannot be created, or undefined if it exists or a retry may succeed. */
@@ -34,6 +40,7 @@ export interface RegistryOptions {
   readonly configs: () => BrokerConfigs
   /** `chronik.schema.registry.bytes.max`, or less if the memory budget lowers it. */
   readonly bytesMax: () => number
+  readonly payloadMemory: ReturnType<typeof payloadMemoryOf>
   readonly authorizer: Authorizer
   /** The RPC transport to other nodes. Absent in a single-node cluster. */
   readonly calls?: RpcTransport | undefined

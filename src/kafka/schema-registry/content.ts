@@ -46,6 +46,8 @@ export function contentDigest(content: SchemaContent): string {
 
 export const textDigest = (text: string): string => createHash('sha256').update(text).digest('hex')
 
+export const bytesDigest = (bytes: Uint8Array): string => createHash('sha256').update(bytes).digest('hex')
+
 export const asGuid = (hex: string): string => hex.slice(0, 32).replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-')
 
 /** Later layers win, key by key. */

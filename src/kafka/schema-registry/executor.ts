@@ -128,7 +128,7 @@ export class RegistryExecutor {
   }
 
   #changeContext(table: RegistryTable, floors: MinimumSchemaIds, call: RegistryCall): RegistryChangeContext {
-    const { env, configs, bytesMax } = this.#options
+    const { env, cluster, configs, bytesMax } = this.#options
     const checkLimit = (config: RegistryLimit, amount: number): void => {
       const max = config === 'chronik.schema.registry.bytes.max' ? bytesMax() : configs()[config]
       if (amount <= max) return
@@ -138,7 +138,8 @@ export class RegistryExecutor {
         `The registry has reached its limit (${config}) of ${max} ${LIMITED[config]}.`,
       )
     }
-    return { ...this.#queryContext(table, call), floors, nowMs: env.clock.nowMs(), checkLimit }
+    const rejectingScopes = () => cluster.rejectingScopes()
+    return { ...this.#queryContext(table, call), floors, nowMs: env.clock.nowMs(), checkLimit, rejectingScopes }
   }
 }
 

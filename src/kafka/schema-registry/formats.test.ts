@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
+import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { ProtocolError } from '#foundation/protocol/errors.ts'
 import type { RegistryCommand } from './commands/commands.ts'
 import { contentDigest, contentFingerprint } from './content.ts'
@@ -101,6 +102,21 @@ test('the records and RPCs of level 15 keep their encoding', () => {
 test('the RPC of level 22 carries the groups of its requester', () => {
   const asker = { ...requester, principal: { ...requester.principal, groups: ['finance'] } }
   assertAsStored(22, [], [{ ...call({ kind: 'byId', id: 1, scope: '' }), asker }])
+})
+
+test('the RPCs of payload validation keep their encoding', () => {
+  const scope = { context: '.', topic: 't', field: 'value', strategy: 'topic', plainSubject: 's' } as const
+  const found = { schemas: [{ type: 'JSON', guid: 'a', references: [{ name: 'n', guid: 'b' }] }], problem: null }
+  assertAsStored(
+    FeatureLevel.PAYLOAD_VALIDATION,
+    [],
+    [
+      call({ kind: 'payloadSchemas', ...scope }),
+      call({ kind: 'payloadSchemas', ...scope, schema: { id: 1 } }),
+      call({ kind: 'whyUncheckable', subject: 's' }),
+      { kind: 'result', result: found, appliedTo: 2 },
+    ],
+  )
 })
 
 test('a table replayed from a compacted log still knows its highest id, and its size shrinks back', () => {

@@ -14,12 +14,14 @@ import {
   type RecordAddress,
 } from './resolve.ts'
 import { RegistryApi } from './rest/api.ts'
+import { PayloadValidator } from './payloads/validator.ts'
 import { SchemaIdValidator } from './validation/validator.ts'
 
 export interface LoadedRegistry {
   readonly registry: SchemaRegistry
   readonly api: RegistryApi
   readonly validator: SchemaIdValidator
+  readonly payloads: PayloadValidator
   readonly codecs: RecordCodecs
   /** Fetches a schema with its references. The address is an id, a GUID, a subject's version, or a record's id. */
   resolve(address: SchemaAddress | RecordAddress, requester: Requester): Promise<RegisteredSchema | undefined>
@@ -32,6 +34,7 @@ export function loadRegistry(options: RegistryOptions, refusedBatches: Counter):
     registry,
     api: new RegistryApi(registry, options),
     validator: new SchemaIdValidator(registry, options, refusedBatches),
+    payloads: new PayloadValidator(registry, options),
     codecs: createRecordCodecs(options.env),
     resolve: (address, requester) =>
       'schemaId' in address

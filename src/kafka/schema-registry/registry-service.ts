@@ -6,14 +6,20 @@ import type { ReplicatedLog } from '#log/replicated-log/replicated-log.ts'
 import type { RecordCodecs } from '#foundation/schemas/records/codecs.ts'
 import type { SchemaWithReferences } from '#foundation/schemas/schema.ts'
 import type { Requester } from '#foundation/security/authorizer.ts'
+import { nodePrincipal } from '#foundation/security/principal.ts'
 import type { RegistryOptions } from './cluster.ts'
-import { RegistryErrorCode } from './errors.ts'
+import { RegistryError, RegistryErrorCode } from './errors.ts'
 import type { LoadedRegistry } from './load.ts'
 import type { RecordAddress, RegisteredSchema, SchemaAddress } from './resolve.ts'
 import type { RegistryHttpRequest, RegistryHttpResponse } from './rest/api.ts'
 import { SCHEMA_REGISTRY_RPC } from './rpc.ts'
+import { PayloadFindings } from './payloads/findings.ts'
+
+/** Shorter than the timeouts of admin clients. */
+const ADVICE_WAIT_MS = 4_000
 
 export class RegistryService {
+  readonly findings: PayloadFindings
   readonly #options: RegistryOptions
   readonly #requests: LabelledMetric<Counter>
   readonly #refusedBatches: Counter
@@ -24,6 +30,11 @@ export class RegistryService {
 
   constructor(options: RegistryOptions, metrics: Metrics) {
     this.#options = options
+    this.findings = new PayloadFindings(
+      Math.floor(options.env.clock.nowMs()),
+      (topicId) => options.cluster.validatesPayloads(topicId),
+      metrics,
+    )
     SCHEMA_REGISTRY_RPC.serve(
       options.calls,
       async (call) => (await this.load()).registry.serve(call),
@@ -105,6 +116,20 @@ export class RegistryService {
     return (await this.load()).versions(subject, requester)
   }
 
+  /** Why no payload can be checked against the subject's latest version. Undefined also if the registry is unavailable. */
+  async whyUncheckable(subject: string): Promise<string | undefined> {
+    const { cluster, env } = this.#options
+    const requester = { principal: nodePrincipal(cluster.nodeId), clientHost: '', listener: '', via: 'node' } as const
+    try {
+      const { registry } = await this.load()
+      return (await registry.run({ kind: 'whyUncheckable', subject }, requester, ADVICE_WAIT_MS)) ?? undefined
+    } catch (error) {
+      if (!(error instanceof RegistryError)) throw error
+      env.log.warn('it is unknown whether payloads can be checked against a subject', { subject, cause: error.message })
+      return undefined
+    }
+  }
+
   /** Decodes records for the record browser, in a worker thread that registrations do not use. */
   async decode(schema: SchemaWithReferences, payloads: readonly Uint8Array[]): ReturnType<RecordCodecs['decode']> {
     return (await this.load()).codecs.decode(schema, payloads)
@@ -117,15 +142,18 @@ export class RegistryService {
   async close(): Promise<void> {
     this.#isClosed = true
     this.#log = undefined
-    await Promise.all([this.#loaded?.registry.close(), this.#loaded?.codecs.close()])
+    if (this.#loaded !== undefined) await closeLoaded(this.#loaded)
   }
 
   async #load(): Promise<LoadedRegistry> {
     const { loadRegistry } = await this.#options.env.host.compute(() => import('./load.ts'))
     const loaded = loadRegistry(this.#options, this.#refusedBatches)
     this.#loaded = loaded
-    if (this.#isClosed) await Promise.all([loaded.registry.close(), loaded.codecs.close()])
+    if (this.#isClosed) await closeLoaded(loaded)
     else loaded.registry.setReplica(this.#log)
     return loaded
   }
 }
+
+const closeLoaded = ({ registry, codecs, payloads }: LoadedRegistry): Promise<unknown> =>
+  Promise.all([registry.close(), codecs.close(), payloads.close()])

@@ -7,6 +7,7 @@
 import type { PointInTimeBackupView } from '#side-processes/backup/open-backup.ts'
 import { SHARE_ORDERING_CONFIG } from '#foundation/base/config/topic/ordering-configs.ts'
 import { deadLetterTopicOfQueue } from '#foundation/base/config/topic/queue-configs.ts'
+import { topicPolicyOf } from '#foundation/base/config/topic/topic-policy.ts'
 import { groupTypeOfConfig } from '#foundation/base/features/group-config-types.ts'
 import { isLimitConfig } from '#foundation/base/features/queue-limits.ts'
 import { FeatureLevel } from '#foundation/base/format-level.ts'
@@ -79,6 +80,14 @@ export async function restoreLevelRequirements(
     ...topics
       .filter(({ configs }) => SHARE_ORDERING_CONFIG in configs)
       .map(({ formerName }) => ({ level: FeatureLevel.KEY_ORDER, what: `the ordered keys of topic ${formerName}` })),
+    ...topics
+      .filter(({ configs }) =>
+        Object.keys(configs).some((name) => topicPolicyOf(name)?.level === FeatureLevel.PAYLOAD_VALIDATION),
+      )
+      .map(({ formerName }) => ({
+        level: FeatureLevel.PAYLOAD_VALIDATION,
+        what: `the validated payloads of topic ${formerName}`,
+      })),
     ...(groupConfigs.length === 0 ? [] : [{ level: FeatureLevel.GROUP_CONFIGS, what: 'group configs' }]),
     ...(groupConfigs.some((configs) => [...configs.keys()].map(groupTypeOfConfig).includes('streams'))
       ? [{ level: FeatureLevel.STREAMS_GROUPS, what: 'the configs of streams groups' }]

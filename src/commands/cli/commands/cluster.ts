@@ -11,8 +11,11 @@ import {
   addAdminConnectionOptions,
 } from '#commands/cli-common/connect/admin-client.ts'
 import { plural } from '#commands/cli-common/terminal/amounts.ts'
+import type { PayloadReport } from '#foundation/base/features/payload-findings.ts'
+import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { parsePositiveNumber, parseWholeNumber } from '#foundation/base/parse-options.ts'
 import { clusterText, partitionsText } from '../notes/cluster-text.ts'
+import { clusterPayloadLines } from '../notes/payload-text.ts'
 import { scrubProblems } from '../notes/scrub-text.ts'
 import { drainTargetOf, partitionNamesText, waitUntilDrained } from '../start/draining.ts'
 import { Failure } from '#foundation/base/failure.ts'
@@ -84,13 +87,29 @@ function status(context: Context): Command {
       if (options.topic !== undefined && rows.length === 0) {
         throw new Failure(`there is no topic ${options.topic}`)
       }
+      const payloads = await payloadReportOf(client, whole)
+      const lines = payloads === undefined ? [] : clusterPayloadLines(payloads, rest.env.clock.nowMs())
+      const findings = lines.map((line) => `${line}\n`).join('')
+      const page = listed ? { partitions: rows, next: null } : undefined
       const text =
         options.json === true
-          ? `${JSON.stringify(listed ? { ...whole, page: { partitions: rows, next: null } } : whole)}\n`
-          : `${clusterText(whole, { listsShards: options.shards })}${listed ? `\n${partitionsText(rows)}` : ''}`
+          ? `${JSON.stringify({ ...whole, payloads, page })}\n`
+          : `${clusterText(whole, { listsShards: options.shards })}${findings}${listed ? `\n${partitionsText(rows)}` : ''}`
       await output.write(text)
       if (options.failOnUnrepairable === true) await failOnUnrepairable(client, whole)
     })
+}
+
+/** Undefined unless a topic validates its payloads. The status must not fail for the lack of this part. */
+async function payloadReportOf(client: AdminClient, { level }: ClusterStatus): Promise<PayloadReport | undefined> {
+  if ((level?.inForce ?? 0) < FeatureLevel.PAYLOAD_VALIDATION) return undefined
+  try {
+    const report = await client.query('payloads', {}, { once: true })
+    return report.nodes.length + report.missingNodes.length === 0 ? undefined : report
+  } catch (error) {
+    if (!(error instanceof Failure)) throw error
+    return { topics: [], nodes: [], missingNodes: [], warnings: [`The payload findings are unknown: ${error.message}`] }
+  }
 }
 
 /**

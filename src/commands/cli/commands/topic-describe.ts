@@ -2,6 +2,7 @@
 
 import { Command } from 'commander'
 import { describeConfig } from '#clients/client/admin/configs.ts'
+import { fetchPayloadReport } from '#clients/client/admin/payload-findings.ts'
 import { describeTopics } from '#clients/client/admin/topics.ts'
 import { briefly } from '#clients/client/admin/deletion-amounts.ts'
 import { KafkaError } from '#clients/client/client-error.ts'
@@ -9,6 +10,8 @@ import type { Cluster, TopicInfo } from '#clients/client/cluster.ts'
 import { type PartitionSizes, describePartitionSizes } from '#clients/client/admin/log-dirs.ts'
 import { findOffsets, clientPartitionKey, type TopicPartition } from '#clients/client/partition-offsets.ts'
 import { findLsoBlockedPartitions, type LsoBlockedPartition } from '#clients/client/transactions/held-partitions.ts'
+import { isPayloadValidationOn } from '#foundation/base/config/broker/schema-registry-configs.ts'
+import type { PayloadReport } from '#foundation/base/features/payload-findings.ts'
 import { bytesText, plural } from '#commands/cli-common/terminal/amounts.ts'
 import {
   type KafkaConnectionOptions,
@@ -17,6 +20,7 @@ import {
 } from '#commands/cli-common/connect/cluster-access.ts'
 import type { CliContext } from '#commands/cli-common/cli-context.ts'
 import { openTransactionNote } from '../notes/open-transaction-note.ts'
+import { topicPayloadLines } from '../notes/payload-text.ts'
 import { addTopicOrGroupArgument } from '#commands/cli-common/kafka-option-aliases.ts'
 import { warnOfTwoReplicas } from '../notes/replication-warnings.ts'
 import { suggestedCommand } from '#commands/cli-common/terminal/suggestion.ts'
@@ -57,6 +61,8 @@ interface TopicDescription {
   readonly configs: Readonly<Record<string, string | null>>
   /** The partitions with an open transaction; null if that is not known. */
   readonly heldBack: readonly LsoBlockedPartition[] | null
+  /** Only if the topic validates its payloads. */
+  readonly payloads: PayloadReport | undefined
 }
 
 interface PartitionDescription {
@@ -80,6 +86,8 @@ async function describeTopic(cluster: Cluster, name: string, topic: TopicInfo | 
   const isTiered = configs.some((entry) => entry.name === 'remote.storage.enable' && entry.value === 'true')
   const localStarts = isTiered ? await offsetsAt(cluster, all, 'local') : undefined
   const sizes = await sizesOf(cluster, all, isTiered)
+  const isValidated = isPayloadValidationOn((config) => configs.find((entry) => entry.name === config)?.value)
+  const expectedNodes = partitions.flatMap(({ replicas }) => replicas)
   return {
     name,
     topicId: topic?.topicId ?? '',
@@ -99,6 +107,7 @@ async function describeTopic(cluster: Cluster, name: string, topic: TopicInfo | 
     }),
     configs: Object.fromEntries(configs.filter((entry) => !entry.isDefault).map((entry) => [entry.name, entry.value])),
     heldBack: await findLsoBlockedPartitions(cluster, all),
+    payloads: isValidated ? await fetchPayloadReport(cluster, { topic: name, expectedNodes }) : undefined,
   }
 }
 
@@ -131,7 +140,7 @@ async function sizesOf(
   })
 }
 
-function described({ name, topicId, partitions, configs }: TopicDescription): string {
+function described({ name, topicId, partitions, configs, payloads }: TopicDescription): string {
   const records = sum(partitions.map(({ start, end }) => end - start))
   const set = Object.entries(configs).map(([key, value]) => `${key}=${value ?? ''}`)
   const rows = partitions.map((p) => [
@@ -148,6 +157,7 @@ function described({ name, topicId, partitions, configs }: TopicDescription): st
     `offsets   ${records} in ${plural(partitions.length, 'partition')}`,
     `configs   ${set.length === 0 ? 'all default' : set.join('  ')}`,
     ...placesText(partitions),
+    ...(payloads === undefined ? [] : topicPayloadLines(payloads)),
     '',
     textTable(['partition', 'leader', 'epoch', 'replicas', 'in sync', 'start', 'end'], rows),
     ...placesTable(partitions),

@@ -5,6 +5,7 @@ import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { describeGroupProgressApi } from './group-progress.ts'
+import { describePayloadFindingsApi } from './payload-findings.ts'
 import { alterShareGroupOffsets } from './alter-share-group-offsets.ts'
 import { createAcls } from './create-acls.ts'
 import { describeCluster } from './describe-cluster.ts'
@@ -226,3 +227,22 @@ pin(describeGroupProgressApi.response, 0, {
 const skipped = { records: 8, isUpperBound: true, by: 'reset', fromOffset: 9 }
 const skipping = { groupId: 'g', errorCode: 0, partitions: [{ ...partitionProgress, skipped }], history: [] }
 pin(describeGroupProgressApi.response, 0, { throttleTimeMs: 0, groups: [skipping] }, ' with skipped records')
+
+pin(describePayloadFindingsApi.request, 0, { topic: 't' })
+const latestInvalid = { atMs: 6, partition: 7, offset: 8, message: 'm' }
+const findings = {
+  topic: 't',
+  valid: 2,
+  invalid: 3,
+  skipped: 4,
+  rejectedBatches: 5,
+  latestInvalid,
+  latestSkipped: null,
+}
+pin(describePayloadFindingsApi.response, 0, {
+  throttleTimeMs: 0,
+  errorCode: 0,
+  sinceMs: 1,
+  topics: [findings],
+  omittedTopics: 9,
+})

@@ -16,6 +16,7 @@ import { auditConfigChange } from './log-change.ts'
 import { errorFieldsOf } from './share-groups/coordinator.ts'
 import { warnOfExposedRecords } from './share-groups/exposed-records.ts'
 import { checkDeadLettersStayOn, checkLateStart } from './share-groups/protected-jobs.ts'
+import { mayEnableRejection, uncheckableSchemaProblem } from './uncheckable-schemas.ts'
 
 type Request = RequestOf<typeof alterConfigs>
 type Response = ResponseInputOf<typeof alterConfigs>
@@ -49,6 +50,13 @@ export async function changeConfigs<Changed extends Resource>(
     },
     act: async (allowed) => {
       const refusals = await protectedJobRefusals(services, context, allowed)
+      for (const resource of allowed) {
+        const { resourceType, resourceName: name, configs } = resource
+        if (resourceType !== ResourceType.topic || !mayEnableRejection(resource)) continue
+        const problem = await uncheckableSchemaProblem(services, { name, configs }, { replacesAll })
+        if (problem !== undefined)
+          refusals.set(resource, { ...refused(resource, ErrorCode.INVALID_CONFIG), errorMessage: problem })
+      }
       return handleAuthorizedItems(allowed, {
         refusalOf: (resource) => refusals.get(resource),
         act: (harmless) => change(harmless, { validateOnly }),

@@ -16,6 +16,7 @@ import { BrokerHandler } from './broker-handler.ts'
 import { topicConfigsDenial } from './config-authorization.ts'
 import { auditRequestItems } from './log-change.ts'
 import { handleAuthorizedItems } from './authorized-items.ts'
+import { mayEnableRejection, uncheckableSchemaProblem } from './uncheckable-schemas.ts'
 import { waitForPartitionsOpen } from './wait-for-partitions.ts'
 
 type Request = RequestOf<typeof createTopics>
@@ -109,13 +110,21 @@ export async function createTopicsAsCaller(
   { validateOnly, isQuotaStrict }: { readonly validateOnly: boolean; readonly isQuotaStrict: boolean },
 ): Promise<readonly CreateTopicResult[]> {
   const mayCreate = topicCreationTest(services.authorizer, context)
+  const uncheckable = new Map<Request['topics'][number], string | undefined>()
+  for (const topic of topics) {
+    if (!mayEnableRejection(topic) || !mayCreate(topic.name)) continue
+    uncheckable.set(topic, await uncheckableSchemaProblem(services, topic, { replacesAll: true }))
+  }
   const results = await handleAuthorizedItems(topics, {
-    refusalOf: ({ name, configs, numPartitions, assignments }) => {
+    refusalOf: (topic) => {
+      const { name, configs, numPartitions, assignments } = topic
       if (!mayCreate(name)) return refused(name, ErrorCode.TOPIC_AUTHORIZATION_FAILED)
       // Configs that copy records elsewhere, such as to a dead-letter topic, need further ACLs.
       const missing = topicConfigsDenial(services, context, name, configs)
       if (missing !== undefined)
         return { ...refused(name, ErrorCode.TOPIC_AUTHORIZATION_FAILED), errorMessage: missing }
+      const problem = uncheckable.get(topic)
+      if (problem !== undefined) return { ...refused(name, ErrorCode.INVALID_CONFIG), errorMessage: problem }
       if (validateOnly) return undefined
       const partitions = Math.max(numPartitions, assignments.length) || services.config['num.partitions']
       const isOverQuota = context.charge?.mayMutatePartitions(partitions, { refusable: isQuotaStrict }) === false

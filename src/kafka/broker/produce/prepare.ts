@@ -7,10 +7,12 @@ import type { Partition } from '#kafka/partition/partition.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { BATCH_HEADER_BYTES, producerIdAt } from '#foundation/records/batch-header.ts'
 import { UNCOMPRESSED_BYTES_MAX } from '#foundation/records/codecs.ts'
-import { withoutDenialLogging } from '#foundation/security/authorizer.ts'
+import { AclOperation } from '#foundation/security/acl-operations.ts'
+import { allowsOnCluster, withoutDenialLogging } from '#foundation/security/authorizer.ts'
 import { localCommitTimeoutMs, withTimeout } from '../handlers/with-timeout.ts'
 import type { Services } from '../services.ts'
 import { isTransactionalBatch, ProduceTransactionVerifier } from './joins.ts'
+import { mayRejectPayloads, PayloadChecks } from './payloads.ts'
 import type { ProduceEntry } from './produce-entry.ts'
 import type { PreAppendCheckResults, ProduceOperation, ProduceServices } from './produce-operation.ts'
 import { beginTargetCheck, mayWriteToTarget, validatingTargetOf } from './schedule-target.ts'
@@ -23,7 +25,7 @@ export const isTransactionalProduceEntry = ({ isRestore, records }: ProduceEntry
 export function mayWaitBeforeAppend(batch: ProduceEntry): boolean {
   const { target } = batch
   if (typeof target === 'number') return target === ErrorCode.NOT_LEADER_OR_FOLLOWER
-  if (target.schedules !== undefined) return true
+  if (target.schedules !== undefined || mayRejectPayloads(target)) return true
   return lacksProducerState(target, batch) || validatesSchemaIds(target.config) || isTransactionalProduceEntry(batch)
 }
 
@@ -53,15 +55,20 @@ export function prepareProduce<Result>(
   return after(whenLoaded(shared, batches), timeoutMs, () => {
     const checks = checkSchemaIds(services, batches)
     const targetChecks = checkTargetSchemaIds(services, operation)
+    const payloads = checkPayloads(services, operation)
     const { ids, answered } = checkUniqueIds(services, operation) ?? {}
-    const answers = [checks?.answered, targetChecks?.answered, answered].filter((answer) => answer !== undefined)
+    const answers = [checks?.answered, targetChecks?.answered, payloads?.answered, answered].filter(
+      (answer) => answer !== undefined,
+    )
     return after(answers.length > 1 ? Promise.all(answers) : answers[0], localCommitTimeoutMs(timeoutMs), () => {
       const joins = new ProduceTransactionVerifier(services.transactions, { transactionalId, version: context.version })
       for (const { target, records, isRestore } of batches) {
         if (typeof target === 'number' || isRestore) continue
         if (isTransactionalBatch(records)) joins.begin(target, records)
       }
-      return after(joins.answered, localCommitTimeoutMs(timeoutMs), () => append({ joins, checks, targetChecks, ids }))
+      return after(joins.answered, localCommitTimeoutMs(timeoutMs), () =>
+        append({ joins, checks, targetChecks, payloads, ids }),
+      )
     })
   })
 }
@@ -107,6 +114,30 @@ function checkTargetSchemaIds(services: Services, { batches, context }: ProduceO
     if (!mayWriteToTarget(withoutDenialLogging(services.authorizer), context, partition)) continue
     checks ??= new SchemaIdChecks(services.registry)
     beginTargetCheck(checks, target, partition, records)
+  }
+  return checks
+}
+
+function checkPayloads(
+  services: Services,
+  { batches, context, acks, timeoutMs }: ProduceOperation,
+): PayloadChecks | undefined {
+  let checks: PayloadChecks | undefined
+  for (const { target, records, isRestore } of batches) {
+    if (typeof target === 'number' || isRestore || !mayRejectPayloads(target) || !mayBeAppended(target, records))
+      continue
+    const authorizer = withoutDenialLogging(services.authorizer)
+    if (target.schedules && !mayWriteToTarget(authorizer, context, target)) continue
+    checks ??= new PayloadChecks(
+      services,
+      { waitMs: localCommitTimeoutMs(timeoutMs), isRetried: acks !== 0 },
+      context.charge,
+    )
+    checks.begin(
+      target,
+      records,
+      target.schedules !== undefined && allowsOnCluster(authorizer, context, AclOperation.alter),
+    )
   }
   return checks
 }

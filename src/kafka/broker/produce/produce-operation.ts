@@ -30,6 +30,13 @@ import type { Services } from '../services.ts'
 import { DUPLICATE_REFUSALS, type DuplicateChecks } from './duplicate-checks.ts'
 import type { ProduceHoldQueues } from './holds.ts'
 import { PRODUCE_TRANSACTION_V2_SINCE, type ProduceTransactionVerifier } from './joins.ts'
+import {
+  countPayloadRefusal,
+  inspectPayloads,
+  mayRejectPayloads,
+  type PayloadChecks,
+  payloadRefusal,
+} from './payloads.ts'
 import { type ProduceEntry, type ProduceTopic, produceTopicOf, resolveProducePartitions } from './produce-entry.ts'
 import { scheduleTargetRefusal } from './schedule-target.ts'
 import { type SchemaIdChecks, schemaIdValidationError } from './schema-ids.ts'
@@ -54,6 +61,7 @@ export interface PreAppendCheckResults {
   readonly checks?: SchemaIdChecks | undefined
   /** The schema id checks of scheduled records, by the rules of the topics that they will be delivered to. */
   readonly targetChecks?: SchemaIdChecks | undefined
+  readonly payloads?: PayloadChecks | undefined
   /** For each batch of scheduled records, which of its deduplication ids are already in use. */
   readonly ids?: WeakMap<Uint8Array, CheckedIds> | undefined
 }
@@ -175,9 +183,13 @@ export class ProduceOperation {
 
   #produce(i: number, partition: Partition, records: Uint8Array | null): void {
     const { version, charge, summaries } = this.context
+    const { services } = this.#shared
+    const refusal = mayRejectPayloads(partition)
+      ? payloadRefusal(services, partition, records, this.#prepared?.payloads)
+      : undefined
     const result =
       (partition.schedules &&
-        scheduleTargetRefusal(this.#shared.services, this.context, partition, records, this.#prepared?.targetChecks)) ??
+        scheduleTargetRefusal(services, this.context, partition, records, this.#prepared?.targetChecks)) ??
       schemaIdValidationError(partition, records, this.#prepared?.checks) ??
       partition.produce({
         records,
@@ -190,11 +202,14 @@ export class ProduceOperation {
         // A quota on request time would not see the time of another thread.
         summaries: charge?.countsTime === true ? undefined : summaries,
         throttle: this,
-        host: this.#shared.services.host,
+        host: services.host,
         ids: records === null ? undefined : this.#prepared?.ids?.get(records),
+        refusal,
       })
+    if (result === refusal) countPayloadRefusal(services, partition, refusal)
+    if (records !== null) inspectPayloads(services, partition, records, result, charge)
     // Without a controller, the topic may already have been deleted. This checks later, and logs a warning if so.
-    if (result.kind === 'accepted') this.#shared.services.unconfirmedWrites.onAppended(partition)
+    if (result.kind === 'accepted') services.unconfirmedWrites.onAppended(partition)
     this.#track(i, partition, records, result)
   }
 

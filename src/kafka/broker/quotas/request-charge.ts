@@ -2,7 +2,8 @@
 // time, and the connection is muted until it has elapsed.
 //
 // Request time is the time that the shared event loop spends on the request: decoding, the handler's synchronous part
-// and encoding. Waiting for disks or other nodes does not count, because it delays no other client.
+// and encoding, and the check of its payloads. Waiting for disks or other nodes does not count, because it delays no
+// other client.
 
 import { type Clock, TIMER_MS_MAX } from '#foundation/env/env.ts'
 import type { ClientQuotaUsages } from './client-quotas.ts'
@@ -54,6 +55,11 @@ export class RequestQuotaCharge {
 
   resume(): void {
     if (this.countsTime) this.#busySinceMs ??= this.#nowMs()
+  }
+
+  /** Counts the time that a shared thread has spent on this request, possibly after the response. */
+  addThreadTime(ms: number): void {
+    this.#options.limits.request_percentage?.add(ms * PERCENT_PER_MS, this.#nowMs())
   }
 
   /**

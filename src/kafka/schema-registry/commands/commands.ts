@@ -3,6 +3,7 @@
 // all nodes understand it. A `scope` is a subject, a context (a namespace of subjects), or the whole registry.
 
 import { json } from '#foundation/protocol/json.ts'
+import { SCHEMA_TYPES } from '#foundation/schemas/schema.ts'
 import { schemaContentJsonFields, REGISTRY_MODES, registryConfig, subjectVersionJsonFields } from '../model.ts'
 
 const { array, boolean, nullable, number, object, oneOf, optional, string } = json
@@ -64,14 +65,25 @@ export interface ListPage<Item> {
 const listPage = <Item>(item: json.Type<Item>): json.Type<ListPage<Item>> =>
   object({ items: array(item), skipped: number, next: optional(listCursor) })
 
-const schemaIdQuestion = {
-  schema: json.union(object({ id: number }), object({ guid: string })),
+const schemaId = json.union(object({ id: number }), object({ guid: string }))
+const subjectRule = {
   context: string,
   topic: string,
   field: oneOf('key', 'value'),
   strategy: oneOf('topic', 'record', 'topic-record'),
 }
+const schemaIdQuestion = { schema: schemaId, ...subjectRule }
 export type SchemaIdValidationRequest = json.ObjectOf<typeof schemaIdQuestion>
+
+const payloadScope = { ...subjectRule, plainSubject: string }
+
+/** The references are in dependency order. */
+const payloadSchemaRef = object({
+  type: oneOf(...SCHEMA_TYPES),
+  guid: string,
+  references: array(object({ name: string, guid: string })),
+})
+export type PayloadSchemaRef = json.Infer<typeof payloadSchemaRef>
 
 const plannedVersion = object({
   subject: string,
@@ -134,6 +146,13 @@ const QUERIES = {
   contexts: command({ ...sliced, prefix: string }, array(string)),
   /** Why a record with this schema id may not be produced; null if it may. */
   validateId: command(schemaIdQuestion, nullable(string)),
+  /** The schemas that a payload may match, newest first, or why there are none. From feature level PAYLOAD_VALIDATION. */
+  payloadSchemas: command(
+    { ...payloadScope, schema: optional(schemaId) },
+    object({ schemas: array(payloadSchemaRef), problem: nullable(string) }),
+  ),
+  /** Why no payload can be checked against the subject's latest version, or null. From the same level. */
+  whyUncheckable: command({ subject: string }, nullable(string)),
   checkImport: command(importPlan, importVerdict),
 }
 

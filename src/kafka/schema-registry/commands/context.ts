@@ -2,6 +2,7 @@
 // and the lookups that commands share. This execution context is unrelated to Confluent's schema contexts.
 
 import type { BrokerConfigs } from '#foundation/base/config/broker/broker-configs.ts'
+import type { PayloadScope } from '#foundation/base/features/payload-rules.ts'
 import type { SchemaFormats } from '#foundation/schemas/schema.ts'
 import { RegistryError, subjectNotFound, versionNotFound } from '../errors.ts'
 import type { SchemaContent, SubjectVersion } from '../model.ts'
@@ -29,6 +30,8 @@ export interface RegistryChangeContext extends RegistryQueryContext {
   /** The lowest schema id that each schema context may still assign. */
   readonly floors: MinimumSchemaIds
   readonly nowMs: number
+  /** The keys and values of all topics whose payload validation is `reject`. */
+  rejectingScopes(): readonly PayloadScope[]
   /** Throws RegistryError if `amount` exceeds the config. */
   checkLimit(config: RegistryLimit, amount: number): void
 }

@@ -15,7 +15,9 @@ import {
   joinSubject,
   canIdLookupSkipOtherContexts,
 } from '../subjects.ts'
+import { payloadSchemasOf } from '../payloads/query.ts'
 import { schemaIdProblem } from '../validation/subject-names.ts'
+import { whyLatestUncheckable } from './checkable.ts'
 import { LATEST_VERSION, type RegistryCommand, type RegistryQueryKind, type RegistryResult } from './commands.ts'
 import { followAlias, isLiveVersion, type RegistryQueryContext, requireVersion, requireVersions } from './context.ts'
 import { requestedContract } from './data-contract.ts'
@@ -135,6 +137,10 @@ const QUERIES: Queries = {
   },
 
   validateId: ({ table }, question) => schemaIdProblem(table, question) ?? null,
+
+  payloadSchemas: ({ table }, question) => payloadSchemasOf(table, question),
+
+  whyUncheckable: (context, { subject }) => whyLatestUncheckable(context, subject),
 
   checkImport: dryRunSchemaImport,
 }

@@ -13,6 +13,7 @@ import { nextSchemaId } from '../state/ids.ts'
 import type { RegistryRecord } from '../state/records.ts'
 import { estimateRegistryEntryBytes, type RegistryTable } from '../state/table.ts'
 import { contextOfSubject, DEFAULT_CONTEXT, GLOBAL_CONTEXT } from '../subjects.ts'
+import { requireCheckable } from './checkable.ts'
 import { LATEST_VERSION, type RegistryCommand, type RegistryResult } from './commands.ts'
 import {
   isLiveVersion,
@@ -81,6 +82,8 @@ export async function decideRegister(
   if (isNew && contextOfSubject(subject) === GLOBAL_CONTEXT) {
     throw new RegistryError('invalidSubject', `The context ${GLOBAL_CONTEXT} has no subjects.`)
   }
+  // An import must be able to copy all that its source has.
+  if (isNew && !isImport) await requireCheckable(context, version)
   const records = isNew ? recordsOfVersion(context, version) : []
   return { records, result: { registered: await applySchemaOutputFormat(context, version, command.format), isNew } }
 }

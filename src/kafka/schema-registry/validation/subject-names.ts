@@ -2,7 +2,7 @@
 
 import { tryParseJson } from '#foundation/base/try-parse.ts'
 import type { SchemaIdValidationRequest } from '../commands/commands.ts'
-import type { SchemaContent } from '../model.ts'
+import type { SchemaContent, SubjectVersion } from '../model.ts'
 import type { RegistryTable } from '../state/table.ts'
 import { joinSubject, qualifySubject } from '../subjects.ts'
 
@@ -10,10 +10,17 @@ import { joinSubject, qualifySubject } from '../subjects.ts'
  * Returns undefined if a live version of the subject has the schema. The error text does not reveal whether the schema
  * exists elsewhere.
  */
-export function schemaIdProblem(
+export function schemaIdProblem(table: RegistryTable, question: SchemaIdValidationRequest): string | undefined {
+  const { versions, subjects, problem } = registrationsOfId(table, question)
+  const isRegistered = versions.some(({ subject, deleted }) => !deleted && subjects.has(subject))
+  return isRegistered ? undefined : `the ${question.field}'s ${problem}`
+}
+
+/** The versions that have the id, the subjects that the strategy accepts, and what to say if no version has one. */
+export function registrationsOfId(
   table: RegistryTable,
   { schema, context, topic, field, strategy }: SchemaIdValidationRequest,
-): string | undefined {
+): { readonly versions: readonly SubjectVersion[]; readonly subjects: ReadonlySet<string>; readonly problem: string } {
   const versions =
     'id' in schema
       ? table.withId(context, schema.id)
@@ -21,18 +28,15 @@ export function schemaIdProblem(
   const prefix = strategy === 'record' ? '' : `${topic}-`
   const [first] = versions
   const names = strategy === 'topic' ? [field] : first === undefined ? [] : recordNamesOf(first)
-  const subjects = new Set(
-    names.map((name) => {
-      // Serializers that register under an alias get the ids of the subject that it stands for.
-      const subject = joinSubject(context, prefix + name)
-      return qualifySubject(table.config(subject)?.alias || subject, context)
-    }),
-  )
-  if (versions.some(({ subject, deleted }) => !deleted && subjects.has(subject))) return undefined
+  const subjects = new Set(names.map((name) => followedSubject(table, joinSubject(context, prefix + name), context)))
   const subject = joinSubject(context, prefix + (strategy === 'topic' ? field : '<record name>'))
   const named = 'id' in schema ? `id ${schema.id}` : `GUID ${schema.guid}`
-  return `the ${field}'s schema ${named} is not registered under the subject ${subject}`
+  return { versions, subjects, problem: `schema ${named} is not registered under the subject ${subject}` }
 }
+
+/** Serializers that register under an alias get the ids of the subject that it stands for. */
+export const followedSubject = (table: RegistryTable, subject: string, context: string): string =>
+  qualifySubject(table.config(subject)?.alias || subject, context)
 
 /** An Avro schema's full name, a JSON Schema's title, or the full names of all messages of a Protobuf schema. */
 export function recordNamesOf({ schemaType, schema }: SchemaContent): readonly string[] {

@@ -24,6 +24,7 @@ import { sqlHandlers } from './handlers/sql.ts'
 import { tailHandlers } from './handlers/tail.ts'
 import { tierHandlers } from './handlers/tiers.ts'
 import { topicHandlers } from './handlers/topics.ts'
+import { payloadHandlers } from './handlers/payloads.ts'
 import { trafficHandlers } from './handlers/traffic.ts'
 import { transactionHandlers } from './handlers/transactions.ts'
 import { monitoringHandlers } from './handlers/watch.ts'
@@ -56,6 +57,7 @@ export const handlers: Handlers<Operations> = {
   ...revocationHandlers,
   ...monitoringHandlers,
   ...trafficHandlers,
+  ...payloadHandlers,
   ...chaosHandlers,
   ...sessionHandlers,
   openApi: (_input, { timers }) => {

@@ -25,6 +25,7 @@ import { sqlOperations } from './operations/sql.ts'
 import { tailOperations } from './operations/tail.ts'
 import { topicOperations } from './operations/topics.ts'
 import { tierOperations } from './operations/tiers.ts'
+import { payloadOperations } from './operations/payloads.ts'
 import { trafficOperations } from './operations/traffic.ts'
 import { transactionOperations } from './operations/transactions.ts'
 import { monitoringOperations } from './operations/watch.ts'
@@ -54,6 +55,7 @@ export const operations = {
   ...revocationOperations,
   ...monitoringOperations,
   ...trafficOperations,
+  ...payloadOperations,
   ...chaosOperations,
   ...sessionOperations,
   ...openApiDocumentOperations,

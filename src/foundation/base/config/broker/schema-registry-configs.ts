@@ -1,5 +1,5 @@
-// The broker configs of the schema registry, and the topic configs of schema id validation, which have Confluent's
-// names.
+// The broker configs of the schema registry, and the topic configs of payload validation and of schema id validation.
+// The latter have Confluent's names.
 
 import { parseListenHostPort } from '../../hosts.ts'
 import { booleanConfig, enumConfig, intConfig, longConfig, stringConfig } from '../definition.ts'
@@ -71,19 +71,50 @@ const validation = (field: string) =>
       `A null ${field} is accepted.`,
   })
 
-const strategy = (field: string) =>
+export const payloadValidationConfigOf = <Field extends 'key' | 'value'>(field: Field) =>
+  `chronik.${field}.payload.validation` as const
+export const PLAIN_JSON_SUBJECT_CONFIG = 'chronik.value.schema.subject'
+
+/** `overrideOf` returns the text of a topic's override. */
+export const isPayloadValidationOn = (overrideOf: (name: string) => string | null | undefined): boolean =>
+  (['key', 'value'] as const).some(
+    (field) => (overrideOf(payloadValidationConfigOf(field)) ?? 'off').trim().toLowerCase() !== 'off',
+  )
+
+const payloadValidation = (field: string) =>
+  enumConfig({
+    default: 'off',
+    values: ['off', 'warn', 'reject'],
+    documentation:
+      `Whether the broker checks each ${field} against its schema. With warn, it stores every record and counts the ` +
+      `invalid ones. With reject, an invalid ${field} fails its batch. A null ${field} is valid.`,
+  })
+
+const strategy = (field: 'key' | 'value') =>
   enumConfig({
     default: TOPIC_NAME_STRATEGY,
     values: Object.keys(SUBJECT_NAME_STRATEGIES) as (keyof typeof SUBJECT_NAME_STRATEGIES)[],
-    documentation: `How confluent.${field}.schema.validation derives the subject under which a schema id must be registered.`,
+    documentation: `How id and payload validation derive the subject under which a ${field}'s schema id must be registered.`,
   })
 
 export const schemaValidationConfigs = {
+  'chronik.key.payload.validation': payloadValidation('key'),
+  'chronik.value.payload.validation': payloadValidation('value'),
+  [PLAIN_JSON_SUBJECT_CONFIG]: stringConfig({
+    default: '',
+    documentation:
+      'The subject whose JSON Schemas chronik.value.payload.validation applies to values without a schema id. Any of ' +
+      'its last ten live versions may match. If this config is empty, a value without an id is invalid.',
+    refuse: (value) =>
+      /^(:\.[\w.-]{0,254}:)?(?!:[.*]|\*$)\P{Cc}{1,512}$|^$/u.test(value) && value.isWellFormed()
+        ? undefined
+        : 'give the name of a subject, such as orders-value, with up to 512 characters',
+  }),
   'confluent.key.schema.validation': validation('key'),
   'confluent.key.subject.name.strategy': strategy('key'),
   'confluent.schema.validation.context.name': stringConfig({
     default: 'default',
-    documentation: 'The schema context in which schema id validation looks up ids and subjects.',
+    documentation: 'The schema context in which schema id validation and payload validation look up ids and subjects.',
     refuse: (value) =>
       /^\.?[\w.-]{1,254}$/.test(value)
         ? undefined

@@ -109,6 +109,7 @@ const TIERING = { ...PLAIN, link: 'once' } as const
 const THROTTLE = { ...PLAIN, link: 'never', file: 'transient' } as const
 const RESTORE = { ...PLAIN, level: FeatureLevel.TIERS, link: 'never', file: 'transient' } as const
 const VALIDATION = { ...PLAIN, level: FeatureLevel.SCHEMA_REGISTRY } as const
+const PAYLOADS = { ...PLAIN, level: FeatureLevel.PAYLOAD_VALIDATION } as const
 /** A table has one writer, so it stays with a link's source. */
 const ICEBERG = { ...PLAIN, level: FeatureLevel.ICEBERG, link: 'never' } as const
 const SCHEDULE = { ...PLAIN, level: FeatureLevel.SCHEDULES } as const
@@ -176,6 +177,9 @@ export const topicPolicies = {
   'confluent.schema.validation.context.name': VALIDATION,
   'confluent.value.schema.validation': VALIDATION,
   'confluent.value.subject.name.strategy': VALIDATION,
+  'chronik.key.payload.validation': PAYLOADS,
+  'chronik.value.payload.validation': PAYLOADS,
+  'chronik.value.schema.subject': PAYLOADS,
 
   'chronik.iceberg.mode': {
     ...ICEBERG,

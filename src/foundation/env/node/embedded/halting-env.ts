@@ -207,7 +207,8 @@ export class HaltingEnv {
       start: (program, limits) => {
         const worker = workers.start(program, limits)
         const stop = this.#holding('now', () => worker.stop())
-        return { run: (request) => this.#gated(() => worker.run(request)), stop }
+        const cpuMs = () => this.#gated(async () => worker.cpuMs?.())
+        return { run: (request) => this.#gated(() => worker.run(request)), cpuMs, stop }
       },
     }
   }

@@ -1,0 +1,84 @@
+// Asks every node what its payload validation has found, and adds up the answers. A node that fails is named as missing,
+// and does not fail the caller.
+
+import { isDefect } from '#foundation/base/assert.ts'
+import { messageOfError } from '#foundation/base/error-text.ts'
+import {
+  addFindings,
+  type ClusterTopicFindings,
+  latestFirst,
+  noFindings,
+  type PayloadReport,
+  REPORTED_TOPICS_MAX,
+} from '#foundation/base/features/payload-findings.ts'
+import type { NetAddress } from '#foundation/env/network.ts'
+import { raceTimeout } from '#foundation/env/retry.ts'
+import { ErrorCode, errorName } from '#foundation/protocol/error-codes.ts'
+import type { ResponseOf } from '#foundation/protocol/message.ts'
+import { describePayloadFindingsApi } from '#foundation/protocol/messages/payload-findings.ts'
+import type { Cluster } from '../cluster.ts'
+
+const WAIT_MS_MAX = 2_000
+
+type Answer = ResponseOf<typeof describePayloadFindingsApi>
+
+export interface PayloadReportRequest {
+  /** Null asks for all topics. */
+  readonly topic: string | null
+  /** Nodes that are missing if they are down. Metadata lists only the live ones. */
+  readonly expectedNodes: readonly number[]
+}
+
+export async function fetchPayloadReport(cluster: Cluster, request: PayloadReportRequest): Promise<PayloadReport> {
+  const metadata = await orReason(cluster, cluster.refresh([]))
+  const live = new Map(typeof metadata === 'string' ? [] : metadata.nodes.map((node) => [node.id, node]))
+  const absence = typeof metadata === 'string' ? `its address is unknown (${metadata})` : 'it is down'
+  const ids = [...new Set([...request.expectedNodes, ...live.keys()])].toSorted((a, b) => a - b)
+  const answers = await Promise.all(
+    ids.map(async (id) => (live.has(id) ? orReason(cluster, askNode(cluster, live.get(id)!, request.topic)) : absence)),
+  )
+  const topics = new Map<string, ClusterTopicFindings>()
+  const [nodes, missingNodes, warnings]: [PayloadReport['nodes'][number][], number[], string[]] = [[], [], []]
+  for (const [i, nodeId] of ids.entries()) {
+    const answer = answers[i]!
+    if (typeof answer === 'string') {
+      missingNodes.push(nodeId)
+      warnings.push(`The payload findings of node ${nodeId} are missing: ${answer}`)
+      continue
+    }
+    nodes.push({ nodeId, sinceMs: answer.sinceMs })
+    if (answer.omittedTopics > 0)
+      warnings.push(`Node ${nodeId} left out ${answer.omittedTopics} topics with older findings`)
+    for (const found of answer.topics) {
+      const known = topics.get(found.topic) ?? { ...noFindings(found.topic), skippedOnNodes: [] }
+      const skippedOnNodes = found.skipped > 0 ? [...known.skippedOnNodes, nodeId] : known.skippedOnNodes
+      topics.set(found.topic, { ...addFindings(known, found), skippedOnNodes })
+    }
+  }
+  const omitted = topics.size - REPORTED_TOPICS_MAX
+  if (omitted > 0) warnings.push(`The report leaves out ${omitted} topics with older findings`)
+  return {
+    topics: [...topics.values()].toSorted(latestFirst).slice(0, REPORTED_TOPICS_MAX),
+    nodes,
+    missingNodes,
+    warnings,
+  }
+}
+
+/** Resolves to the answer, or to the reason why there is none. */
+async function askNode(cluster: Cluster, node: NetAddress, topic: string | null): Promise<Answer | string> {
+  // On the main lane, the request could wait behind a batch.
+  const connection = await cluster.connectionTo(node, 'progress')
+  if (connection.versionOf(describePayloadFindingsApi) === undefined) return 'its version is too old'
+  const answer = await connection.request(describePayloadFindingsApi, () => ({ topic }))
+  return answer.errorCode === ErrorCode.NONE ? answer : `it responded with ${errorName(answer.errorCode)}`
+}
+
+async function orReason<Result>(cluster: Cluster, request: Promise<Result>): Promise<Result | string> {
+  try {
+    return (await raceTimeout(cluster.env.timers, request, WAIT_MS_MAX)) ?? 'no response in time'
+  } catch (error) {
+    if (isDefect(error)) throw error
+    return messageOfError(error)
+  }
+}

@@ -1,0 +1,53 @@
+// What a topic's configs ask of its payloads (decision 0225).
+
+import { payloadValidationConfigOf, SUBJECT_NAME_STRATEGIES } from '../config/broker/schema-registry-configs.ts'
+import type { TopicConfigs } from '../config/topic/topic-configs.ts'
+
+/** The keys or the values of one topic, and where the registry has their schemas. */
+export interface PayloadScope {
+  /** The schema context, which begins with a dot. */
+  readonly context: string
+  readonly topic: string
+  readonly field: 'key' | 'value'
+  readonly strategy: 'topic' | 'record' | 'topic-record'
+  /** Has the schemas of payloads without an id. Empty if they need one. */
+  readonly plainSubject: string
+}
+
+export type PayloadMode = 'warn' | 'reject'
+
+export interface PayloadRules {
+  /** The parts of a record that are checked in this mode. */
+  readonly scopes: readonly PayloadScope[]
+  /** Equal for equal rules. A verdict counts only under the rules that it was made under. */
+  readonly key: string
+}
+
+/** The configs that `payloadRulesOf` reads. */
+export const PAYLOAD_CONFIGS = [
+  'chronik.key.payload.validation',
+  'chronik.value.payload.validation',
+  'chronik.value.schema.subject',
+  'confluent.key.subject.name.strategy',
+  'confluent.value.subject.name.strategy',
+  'confluent.schema.validation.context.name',
+] as const
+export type PayloadConfigs = Pick<TopicConfigs, (typeof PAYLOAD_CONFIGS)[number]>
+
+const FIELDS = ['key', 'value'] as const
+
+export const validatesPayloads = (config: PayloadConfigs, mode: PayloadMode): boolean =>
+  config['chronik.value.payload.validation'] === mode || config['chronik.key.payload.validation'] === mode
+
+export function payloadRulesOf(topic: string, config: PayloadConfigs, mode: PayloadMode): PayloadRules {
+  const contextName = config['confluent.schema.validation.context.name']
+  const context = contextName === 'default' ? '.' : contextName.replace(/^\.?/, '.')
+  const scopes = FIELDS.filter((field) => config[payloadValidationConfigOf(field)] === mode).map((field) => ({
+    context,
+    topic,
+    field,
+    strategy: SUBJECT_NAME_STRATEGIES[config[`confluent.${field}.subject.name.strategy`]],
+    plainSubject: field === 'value' ? config['chronik.value.schema.subject'] : '',
+  }))
+  return { scopes, key: JSON.stringify(scopes) }
+}

@@ -1,0 +1,37 @@
+// Chronik's own API that asks a node what its payload validation has found (`base/features/payload-findings.ts`).
+
+import { defineApi } from '../message.ts'
+import { array, field, int16, int32, int64, nullable, string, struct } from '../schema.ts'
+
+const finding = struct([
+  field('atMs', int64),
+  field('partition', int32),
+  field('offset', int64),
+  field('message', string),
+])
+
+const topic = struct([
+  field('topic', string),
+  field('valid', int64),
+  field('invalid', int64),
+  field('skipped', int64),
+  field('rejectedBatches', int64),
+  field('latestInvalid', nullable(finding)),
+  field('latestSkipped', nullable(finding)),
+])
+
+export const describePayloadFindingsApi = defineApi({
+  name: 'DescribePayloadFindings',
+  versions: [0, 0],
+  /** Null asks for all topics. */
+  request: struct([field('topic', nullable(string))]),
+  response: struct([
+    field('throttleTimeMs', int32, { default: 0 }),
+    field('errorCode', int16),
+    /** When the node began to count. */
+    field('sinceMs', int64),
+    field('topics', array(topic)),
+    /** How many further topics the node has findings of. */
+    field('omittedTopics', int32),
+  ]),
+})

@@ -1,0 +1,32 @@
+// The handler that tells what this node's payload validation has found.
+
+import { latestFirst, REPORTED_TOPICS_MAX, withoutReason } from '#foundation/base/features/payload-findings.ts'
+import { ErrorCode } from '#foundation/protocol/error-codes.ts'
+import type { RequestOf, ResponseInputOf } from '#foundation/protocol/message.ts'
+import { describePayloadFindingsApi } from '#foundation/protocol/messages/payload-findings.ts'
+import { AclOperation, AclResource } from '#foundation/security/acl-operations.ts'
+import { withoutDenialLogging } from '#foundation/security/authorizer.ts'
+import { type ApiHandler, defineServedApi, type ServedApi } from '../dispatcher.ts'
+import type { Services } from '../services.ts'
+
+type Api = typeof describePayloadFindingsApi
+
+export function payloadFindingsApi({ authorizer, registry: { findings } }: Services): ServedApi {
+  const { describe, read } = AclOperation
+  const handler: ApiHandler<RequestOf<Api>, ResponseInputOf<Api>> = {
+    notes: 'It leaves out the topics that the caller may not describe, and the reasons for those that it may not read.',
+    failed: (_, errorCode) => ({ errorCode, sinceMs: -1, topics: [], omittedTopics: 0 }),
+    handle(context, request) {
+      const may = (operation: AclOperation, topic: string): boolean =>
+        withoutDenialLogging(authorizer).allows(context, operation, AclResource.topic, topic)
+      const visible = findings.all().filter(({ topic }) => (request.topic ?? topic) === topic && may(describe, topic))
+      const topics = visible
+        .toSorted(latestFirst)
+        .slice(0, REPORTED_TOPICS_MAX)
+        .map((found) => (may(read, found.topic) ? found : withoutReason(found)))
+      const { sinceMs } = findings
+      return { errorCode: ErrorCode.NONE, sinceMs, topics, omittedTopics: visible.length - topics.length }
+    },
+  }
+  return defineServedApi(describePayloadFindingsApi, 'keep-repeats', handler, { each: { topic: [describe, read] } })
+}

@@ -1,0 +1,219 @@
+// The work of a payload thread: decompresses batches, finds each record's schema id, and checks its payload. It reads a
+// batch as leniently as the broker's repair does, so it sees the keys and values that would be stored.
+
+import { BadBatchError, openRecordCursor } from '#foundation/records/read.ts'
+import type { RecordCursor } from '#foundation/records/record-cursor.ts'
+import { RECORD_ERRORS_MAX, type RecordError } from '#foundation/records/validate.ts'
+import { InvalidSchemaError, SchemaTooComplexError } from '#foundation/schemas/errors.ts'
+import { type RecordCodec, withFieldPath } from '#foundation/schemas/records/codec.ts'
+import { payloadAfterSchemaId, readSchemaId, SCHEMA_ID_HEADERS } from '#foundation/schemas/records/framing.ts'
+import { loadRecordCodec } from '#foundation/schemas/records/load-codec.ts'
+import type { SchemaWithReferences } from '#foundation/schemas/schema.ts'
+import { schemaTextLength } from '#foundation/schemas/worker.ts'
+import {
+  type BatchResult,
+  type BatchToCheck,
+  NO_ID,
+  type PartToCheck,
+  type PayloadJobResult,
+  SCHEMA_IDS_PER_BATCH_MAX,
+  type SchemaRef,
+} from './jobs.ts'
+
+const COMPILED_MAX = 1000
+const COMPILED_CHARACTERS_MAX = 4 * 1024 * 1024
+/** A response carries up to 100 messages for each batch. */
+const MESSAGE_CHARACTERS_MAX = 400
+
+/** A codec, or the reason why the schema has none. */
+type Compiled = Pick<RecordCodec, 'check'> | string
+
+/** What one id's payloads are checked with. `lastMatch` is tried first, because a batch's records are usually alike. */
+interface Candidates {
+  readonly schemas: readonly Compiled[]
+  lastMatch: number
+  hasMismatch: boolean
+}
+
+export class PayloadChecker {
+  /** The least recently used comes first. */
+  readonly #compiled = new Map<string, { readonly compiled: Compiled; readonly characters: number }>()
+  #characters = 0
+
+  async compile(key: string, schema: SchemaWithReferences, keep: ReadonlySet<string>): Promise<void> {
+    for (const [other, { characters }] of this.#compiled) {
+      if (this.#compiled.size < COMPILED_MAX && this.#characters <= COMPILED_CHARACTERS_MAX) break
+      if (keep.has(other)) continue
+      this.#compiled.delete(other)
+      this.#characters -= characters
+    }
+    const characters = schemaTextLength(schema)
+    const compiled = await compileSchema(schema)
+    this.#compiled.set(key, { compiled, characters })
+    this.#characters += characters
+  }
+
+  check(batches: readonly BatchToCheck[]): PayloadJobResult {
+    const used = new Set<string>()
+    const compiledOf = (key: string): Compiled | undefined => {
+      used.add(key)
+      const entry = this.#compiled.get(key)
+      if (entry !== undefined && this.#compiled.delete(key)) this.#compiled.set(key, entry)
+      return entry?.compiled
+    }
+    const results = batches.map((batch) => checkBatch(batch, compiledOf))
+    const keys = [...used].filter((key) => !this.#compiled.has(key))
+    return keys.length > 0 ? { kind: 'uncompiled', keys, used } : { kind: 'results', results }
+  }
+}
+
+async function compileSchema(schema: SchemaWithReferences): Promise<Compiled> {
+  let reason: string | undefined
+  try {
+    const codec = await loadRecordCodec(schema)
+    reason = codec.whyUncheckable()
+    if (reason === undefined) return codec
+  } catch (error) {
+    if (!(error instanceof InvalidSchemaError || error instanceof SchemaTooComplexError)) throw error
+    reason = error.message
+  }
+  return `its schema cannot be checked: ${reason}`
+}
+
+type CompiledOf = (key: string) => Compiled | undefined
+
+function checkBatch(batch: BatchToCheck, compiledOf: CompiledOf): BatchResult {
+  let cursor: RecordCursor
+  try {
+    cursor = openRecordCursor(batch.bytes, 0, batch.uncompressedBytesMax)
+  } catch (error) {
+    if (!(error instanceof BadBatchError)) throw error
+    return { kind: 'unreadable', message: error.message }
+  }
+  const keyHeader = batch.keyHeader === undefined ? undefined : Buffer.from(batch.keyHeader)
+  const exemptHeader = batch.exemptHeader === undefined ? undefined : Buffer.from(batch.exemptHeader)
+  const parts = batch.parts.map((part) => new PartChecker(part, keyHeader, compiledOf))
+  const errors: RecordError[] = []
+  let last: RecordError | undefined
+  let [index, invalid] = [0, 0]
+  for (; cursor.next(); index++) {
+    // A schedule without a value is a cancellation, and has no copy.
+    if (keyHeader !== undefined && cursor.valueBytes < 0) continue
+    if (exemptHeader !== undefined && lastHeaderOf(cursor, exemptHeader) !== undefined) continue
+    let message: string | undefined
+    for (const part of parts) message ??= part.problemOf(cursor)
+    if (message === undefined) continue
+    last = { index, message: shorten(message) }
+    if (++invalid <= RECORD_ERRORS_MAX) errors.push(last)
+  }
+  if (cursor.fault !== undefined) return { kind: 'unreadable', message: `record ${index}: ${cursor.fault}` }
+  if (parts.some(({ unbound }) => unbound.length > 0)) {
+    return { kind: 'unbound', refs: parts.map(({ unbound }) => unbound) }
+  }
+  return { kind: 'checked', records: index, invalid, errors, last, uses: parts.map((part) => part.uses()) }
+}
+
+/** Checks the keys or the values of one batch. */
+class PartChecker {
+  readonly unbound: SchemaRef[] = []
+  readonly #rule: PartToCheck
+  readonly #idHeader: Uint8Array
+  readonly #keyHeader: Uint8Array | undefined
+  readonly #compiledOf: CompiledOf
+  /** Null for an id that lacks a binding or a compiled schema. The batch is then checked again. */
+  readonly #candidates = new Map<SchemaRef, Candidates | null>()
+
+  constructor(rule: PartToCheck, keyHeader: Uint8Array | undefined, compiledOf: CompiledOf) {
+    this.#rule = rule
+    this.#idHeader = Buffer.from(SCHEMA_ID_HEADERS[rule.part])
+    this.#keyHeader = keyHeader
+    this.#compiledOf = compiledOf
+  }
+
+  uses(): Map<SchemaRef, boolean> {
+    return new Map(Array.from(this.#candidates, ([ref, candidates]) => [ref, candidates?.hasMismatch === true]))
+  }
+
+  problemOf(cursor: RecordCursor): string | undefined {
+    const { part } = this.#rule
+    const bytes = this.#bytesOf(cursor)
+    if (bytes === null) return undefined
+    const header = lastHeaderOf(cursor, this.#idHeader)
+    const schemaId = readSchemaId(bytes, header)
+    const ref = schemaId === undefined ? NO_ID : 'id' in schemaId ? schemaId.id : schemaId.guid
+    let candidates = this.#candidates.get(ref)
+    if (candidates === undefined) {
+      if (this.#candidates.size >= SCHEMA_IDS_PER_BATCH_MAX) {
+        return `the batch has more than ${SCHEMA_IDS_PER_BATCH_MAX} schema ids in its ${part}s`
+      }
+      candidates = this.#candidatesOf(ref)
+      this.#candidates.set(ref, candidates)
+    }
+    if (candidates === null) return undefined
+    const problem = mismatchOf(candidates, schemaId === undefined ? bytes : payloadAfterSchemaId(bytes, header))
+    if (problem === undefined) return undefined
+    candidates.hasMismatch = true
+    return `invalid ${part}: ${problem}`
+  }
+
+  #bytesOf(cursor: RecordCursor): Uint8Array | null {
+    if (this.#rule.part === 'value') return sliceOf(cursor, cursor.valueAt, cursor.valueBytes)
+    if (this.#keyHeader === undefined) return sliceOf(cursor, cursor.keyAt, cursor.keyBytes)
+    return lastHeaderOf(cursor, this.#keyHeader) ?? null
+  }
+
+  #candidatesOf(ref: SchemaRef): Candidates | null {
+    const binding = this.#rule.bindings.get(ref)
+    if (binding === undefined) {
+      this.unbound.push(ref)
+      return null
+    }
+    const schemas = 'problem' in binding ? [binding.problem] : binding.keys.map(this.#compiledOf)
+    return schemas.every((schema) => schema !== undefined) ? { schemas, lastMatch: 0, hasMismatch: false } : null
+  }
+}
+
+/** If no schema matches, returns the reason of the newest one. */
+function mismatchOf(candidates: Candidates, payload: Uint8Array): string | undefined {
+  const { schemas, lastMatch } = candidates
+  let newest = problemWith(schemas[lastMatch]!, payload)
+  if (newest === undefined) return undefined
+  for (let i = 0; i < schemas.length; i++) {
+    if (i === lastMatch) continue
+    const problem = problemWith(schemas[i]!, payload)
+    if (problem === undefined) {
+      candidates.lastMatch = i
+      return undefined
+    }
+    if (i === 0) newest = problem
+  }
+  return newest
+}
+
+function problemWith(schema: Compiled, payload: Uint8Array): string | undefined {
+  if (typeof schema === 'string') return schema
+  const problem = schema.check(payload)
+  return problem && withFieldPath(problem.reason, problem.path)
+}
+
+const sliceOf = ({ bytes }: RecordCursor, at: number, length: number): Uint8Array | null =>
+  length < 0 ? null : bytes.subarray(at, at + length)
+
+/** The value of the current record's last header with this name. It builds no list, which could have millions. */
+function lastHeaderOf(cursor: RecordCursor, name: Uint8Array): Uint8Array | null | undefined {
+  if (cursor.headerCount === 0) return undefined
+  const { bytes } = cursor
+  let value: Uint8Array | null | undefined
+  let [isName, isWanted] = [true, false]
+  cursor.visitHeaders((at, length) => {
+    if (isName) isWanted = length === name.length && name.every((byte, i) => bytes[at + i] === byte)
+    else if (isWanted) value = sliceOf(cursor, at, length)
+    isName = !isName
+  })
+  return value
+}
+
+const shorten = (text: string): string =>
+  text.length <= MESSAGE_CHARACTERS_MAX
+    ? text
+    : `${text.slice(0, MESSAGE_CHARACTERS_MAX / 2)}…${text.slice(-MESSAGE_CHARACTERS_MAX / 2)}`.toWellFormed()

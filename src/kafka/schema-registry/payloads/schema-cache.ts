@@ -1,0 +1,139 @@
+// A node's cache of the schemas that payloads are checked with. An answer that accepts is reused for a while. One that
+// refuses is never cached, so a schema may be used as soon as its registration has returned, through any node.
+
+import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
+import type { PayloadScope } from '#foundation/base/features/payload-rules.ts'
+import type { Timer } from '#foundation/env/env.ts'
+import { NO_ID, type SchemaBinding, type SchemaRef } from './jobs.ts'
+import type { SchemaWithReferences } from '#foundation/schemas/schema.ts'
+import type { Requester } from '#foundation/security/authorizer.ts'
+import { nodePrincipal } from '#foundation/security/principal.ts'
+import type { RegistryOptions } from '../cluster.ts'
+import type { PayloadSchemaRef } from '../commands/commands.ts'
+import { textDigest } from '../content.ts'
+import { RegistryError } from '../errors.ts'
+import type { SchemaRegistry } from '../registry.ts'
+
+/** An answer in use is renewed in the background after `REFRESH_MS`, and no longer trusted after `EXPIRY_MS`. */
+const REFRESH_MS = 10_000
+const EXPIRY_MS = 30_000
+const LOOKUPS_IN_FLIGHT_MAX = 2000
+
+export interface SchemaAnswer {
+  readonly binding: SchemaBinding
+  /** By the binding's keys. */
+  readonly schemas: ReadonlyMap<string, SchemaWithReferences>
+  /** The GUIDs of the schemas and their references. */
+  readonly guids: readonly string[]
+  /** The lookup's number. The answer reflects every registration that had returned when `lookups` was lower. */
+  readonly lookup: number
+  readonly askedMs: number
+}
+
+export class PayloadSchemaCache {
+  readonly #registry: Pick<SchemaRegistry, 'run'>
+  readonly #env: RegistryOptions['env']
+  readonly #requester: Requester
+  /** By scope. */
+  readonly #answers = new Map<string, Map<SchemaRef, SchemaAnswer>>()
+  /** By GUID, so that the schemas that share a reference share its text. */
+  readonly #texts = new Map<string, string>()
+  readonly #inFlight = new Map<string, { readonly lookup: number; readonly answer: Promise<SchemaAnswer> }>()
+  #lookups = 0
+  #sweep: Timer | undefined
+  #isClosed = false
+
+  constructor(registry: Pick<SchemaRegistry, 'run'>, { env, cluster }: RegistryOptions) {
+    this.#registry = registry
+    this.#env = env
+    this.#requester = { principal: nodePrincipal(cluster.nodeId), clientHost: '', listener: '', via: 'node' }
+  }
+
+  /** How many lookups have begun. */
+  get lookups(): number {
+    return this.#lookups
+  }
+
+  /** A copy of the scope's answers that are still trusted. */
+  trusted(scope: PayloadScope): Map<SchemaRef, SchemaAnswer> {
+    const oldestMs = this.#env.clock.monotonicMs() - EXPIRY_MS
+    const answers = this.#answers.get(JSON.stringify(scope)) ?? []
+    return new Map([...answers].filter(([, { askedMs }]) => askedMs >= oldestMs))
+  }
+
+  onUsed(scope: PayloadScope, ref: SchemaRef, answer: SchemaAnswer): void {
+    if (this.#env.clock.monotonicMs() - answer.askedMs <= REFRESH_MS) return
+    const cached = this.#answers.get(JSON.stringify(scope))?.get(ref)
+    // If this lookup fails, the answer expires, and the batch that needs it then reports the failure.
+    if (cached === answer) void Promise.allSettled([this.lookUp(scope, ref, 0)])
+  }
+
+  /** Resolves to the answer of a lookup whose number is above `after`. Throws RegistryError. */
+  async lookUp(scope: PayloadScope, ref: SchemaRef, after: number): Promise<SchemaAnswer> {
+    const key = JSON.stringify([scope, ref])
+    const earlier = this.#inFlight.get(key)
+    if (earlier !== undefined && earlier.lookup <= after) await earlier.answer
+    const shared = this.#inFlight.get(key)
+    if (shared !== undefined) return shared.answer
+    if (this.#inFlight.size >= LOOKUPS_IN_FLIGHT_MAX) {
+      throw new RegistryError('unavailable', 'too many schemas are being looked up')
+    }
+    const lookup = ++this.#lookups
+    const answer = this.#ask(scope, ref, lookup).finally(() => this.#inFlight.delete(key))
+    this.#inFlight.set(key, { lookup, answer })
+    return answer
+  }
+
+  close(): void {
+    this.#isClosed = true
+    this.#sweep?.cancel()
+  }
+
+  async #ask(scope: PayloadScope, ref: SchemaRef, lookup: number): Promise<SchemaAnswer> {
+    const askedMs = this.#env.clock.monotonicMs()
+    const schema = ref === NO_ID ? undefined : typeof ref === 'number' ? { id: ref } : { guid: ref }
+    const found = await this.#registry.run({ kind: 'payloadSchemas', ...scope, schema }, this.#requester)
+    const schemas = new Map<string, SchemaWithReferences>()
+    for (const each of found.schemas) schemas.set(textDigest(JSON.stringify(each)), await this.#fetch(each))
+    const guids = found.schemas.flatMap(({ guid, references }) => [guid, ...references.map((each) => each.guid)])
+    const binding = found.problem === null ? { keys: [...schemas.keys()] } : { problem: found.problem }
+    const answer = { binding, schemas, guids, lookup, askedMs }
+    const scopeKey = JSON.stringify(scope)
+    if (found.problem === null) getOrInsert(this.#answers, scopeKey, () => new Map()).set(ref, answer)
+    else this.#answers.get(scopeKey)?.delete(ref)
+    this.#sweepLater()
+    return answer
+  }
+
+  async #fetch({ type, guid, references }: PayloadSchemaRef): Promise<SchemaWithReferences> {
+    const texts = references.map(async (each) => ({ name: each.name, text: await this.#textOf(each.guid) }))
+    const [text, ofReferences] = await Promise.all([this.#textOf(guid), Promise.all(texts)])
+    return { type, text, references: ofReferences }
+  }
+
+  async #textOf(guid: string): Promise<string> {
+    const text = this.#texts.get(guid) ?? (await this.#registry.run({ kind: 'byGuid', guid }, this.#requester)).schema
+    this.#texts.set(guid, text)
+    this.#sweepLater()
+    return text
+  }
+
+  /** Drops the answers that have expired, and the texts that no answer needs. */
+  #sweepLater(): void {
+    if (this.#isClosed) return
+    this.#sweep ??= this.#env.timers.after(EXPIRY_MS, () => {
+      this.#sweep = undefined
+      const oldestMs = this.#env.clock.monotonicMs() - EXPIRY_MS
+      const needed = new Set<string>()
+      for (const [scope, answers] of this.#answers) {
+        for (const [ref, { askedMs, guids }] of answers) {
+          if (askedMs < oldestMs) answers.delete(ref)
+          else for (const guid of guids) needed.add(guid)
+        }
+        if (answers.size === 0) this.#answers.delete(scope)
+      }
+      for (const guid of this.#texts.keys()) if (!needed.has(guid)) this.#texts.delete(guid)
+      if (this.#answers.size > 0) this.#sweepLater()
+    })
+  }
+}

@@ -1,0 +1,189 @@
+// Runs payload checks on two threads, so that one topic's costly schema or records can't stop the others (decision
+// 0225). Every topic begins on the *fast* thread, where topics take turns and a job gets little CPU time. A topic whose
+// job exceeds it moves to the *slow* thread for a while. Only there can a batch exhaust its limit, and only on its own.
+
+import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
+import type { Env } from '#foundation/env/env.ts'
+import { type QueuedOutcome, type WorkerEnv, WorkerQueue } from '#foundation/env/worker-queue.ts'
+import type { SchemaWithReferences } from '#foundation/schemas/schema.ts'
+import type { BatchResult, BatchToCheck, PayloadJob, PayloadJobResult } from './jobs.ts'
+
+export const PAYLOAD_LIMITS = {
+  /** The CPU time of a job on the fast thread. Starting the thread or compiling a schema may take `setUpMs`. */
+  fastMs: 250,
+  setUpMs: 2_000,
+  /** The CPU time of one batch, or of compiling one schema, on the slow thread. */
+  slowMs: 10_000,
+  /** How long a topic stays on the slow thread after its last slow job. */
+  demotedMs: 60_000,
+  /** A batch that has waited this long for its turn is not checked. */
+  queuedMsMax: 60_000,
+} as const
+
+/** A job on the fast thread takes a topic's further batches up to this size. */
+const JOB_BYTES = 256 * 1024
+const IDLE_MS = { fast: 10 * 60_000, slow: 30_000 }
+
+export interface PayloadCheck {
+  readonly topic: string
+  readonly batch: BatchToCheck
+  /** By the keys in the batch's bindings. */
+  readonly schemas: ReadonlyMap<string, SchemaWithReferences>
+  /** Called when the batch joins the queue of the slow thread. */
+  readonly onSlow: () => void
+  /** Called with the time that a thread has spent on the batch. */
+  readonly onTime: (ms: number) => void
+}
+
+/** `exhausted`: the batch alone exceeds a limit. `busy`: it was not checked, and may be tried again. */
+type Failure = { readonly kind: 'exhausted' | 'busy'; readonly message: string }
+export type PayloadCheckResult = BatchResult | Failure
+
+interface Queued extends PayloadCheck {
+  readonly queuedMs: number
+  readonly resolve: (result: PayloadCheckResult) => void
+}
+
+interface Lane {
+  readonly thread: WorkerQueue<PayloadJob, PayloadJobResult>
+  /** By topic, in the order of their turns. No list is empty. */
+  readonly waiting: Map<string, Queued[]>
+  isRunning: boolean
+}
+
+type JobOutcome = readonly BatchResult[] | Exclude<QueuedOutcome<unknown>['kind'], 'done'>
+export type PayloadThreadsEnv = WorkerEnv & Pick<Env, 'clock' | 'log'>
+
+const busy = (message: string): Failure => ({ kind: 'busy', message })
+
+export class PayloadThreads {
+  readonly #env: PayloadThreadsEnv
+  readonly #heapMegabytesMax: number
+  readonly #fast: Lane
+  readonly #slow: Lane
+  /** When each topic returns to the fast thread, earliest first. */
+  readonly #demotedUntilMs = new Map<string, number>()
+
+  /** Each thread starts on first use. */
+  constructor(env: PayloadThreadsEnv, heapMegabytesMax: number) {
+    this.#env = env
+    this.#heapMegabytesMax = heapMegabytesMax
+    const lane = (timeoutMs: number, idleMs: number): Lane => ({
+      thread: new WorkerQueue(env, {
+        program: () => import('./program.ts'),
+        heapMegabytesMax,
+        timeoutMs,
+        cpuTime: { startMs: PAYLOAD_LIMITS.setUpMs },
+        idleMs,
+        lengthMax: 1,
+        sizeMax: 1,
+      }),
+      waiting: new Map(),
+      isRunning: false,
+    })
+    this.#fast = lane(PAYLOAD_LIMITS.fastMs, IDLE_MS.fast)
+    this.#slow = lane(PAYLOAD_LIMITS.slowMs, IDLE_MS.slow)
+  }
+
+  /** Never rejects. The caller limits how many batches wait. */
+  check(check: PayloadCheck): Promise<PayloadCheckResult> {
+    const queuedMs = this.#env.clock.monotonicMs()
+    for (const [topic, untilMs] of this.#demotedUntilMs) {
+      if (untilMs > queuedMs) break
+      this.#demotedUntilMs.delete(topic)
+    }
+    const lane = this.#demotedUntilMs.has(check.topic) ? this.#slow : this.#fast
+    return new Promise((resolve) => this.#enqueue(lane, { ...check, queuedMs, resolve }))
+  }
+
+  async close(): Promise<void> {
+    await Promise.all([this.#fast.thread.close(), this.#slow.thread.close()])
+  }
+
+  #enqueue(lane: Lane, check: Queued): void {
+    if (lane === this.#slow) check.onSlow()
+    getOrInsert(lane.waiting, check.topic, () => []).push(check)
+    if (!lane.isRunning) void this.#drain(lane)
+  }
+
+  async #drain(lane: Lane): Promise<void> {
+    lane.isRunning = true
+    for (const [topic, waiting] of lane.waiting) {
+      const checks = this.#nextJob(lane, waiting)
+      try {
+        if (checks.length > 0) await this.#run(lane, topic, checks)
+      } catch (error) {
+        const cause = error instanceof Error ? error.stack : String(error)
+        this.#env.log.error('a payload check failed unexpectedly; please report this', { topic, cause })
+        for (const { resolve } of checks) resolve(busy("internal error; see the node's log"))
+      }
+      // A topic with further batches goes to the end of the map, where this loop meets it again.
+      lane.waiting.delete(topic)
+      if (waiting.length > 0) lane.waiting.set(topic, waiting)
+    }
+    lane.isRunning = false
+  }
+
+  #nextJob(lane: Lane, waiting: Queued[]): Queued[] {
+    const oldestMs = this.#env.clock.monotonicMs() - PAYLOAD_LIMITS.queuedMsMax
+    const checks: Queued[] = []
+    let [taken, bytes] = [0, 0]
+    for (const check of waiting) {
+      if (checks.length > 0 && (lane === this.#slow || bytes + check.batch.bytes.length > JOB_BYTES)) break
+      taken++
+      if (check.queuedMs < oldestMs) check.resolve(busy('the batch waited too long for its check'))
+      else bytes += checks[checks.push(check) - 1]!.batch.bytes.length
+    }
+    waiting.splice(0, taken)
+    return checks
+  }
+
+  async #run(lane: Lane, topic: string, checks: readonly Queued[]): Promise<void> {
+    const { clock } = this.#env
+    const startMs = clock.monotonicMs()
+    let outcome = await this.#job(lane, checks)
+    // The heap also held the schemas and the garbage of earlier jobs. The second attempt has a new thread.
+    if (outcome === 'out-of-memory') outcome = await this.#job(lane, checks)
+    const tookMs = clock.monotonicMs() - startMs
+    for (const { onTime } of checks) onTime(tookMs / checks.length)
+    const isExhausted = outcome === 'timeout' || outcome === 'out-of-memory'
+    if (isExhausted || (lane === this.#slow && tookMs > PAYLOAD_LIMITS.fastMs)) {
+      this.#demotedUntilMs.delete(topic)
+      this.#demotedUntilMs.set(topic, clock.monotonicMs() + PAYLOAD_LIMITS.demotedMs)
+    }
+    if (isExhausted && lane === this.#fast) {
+      for (const check of [...checks, ...lane.waiting.get(topic)!.splice(0)]) this.#enqueue(this.#slow, check)
+      return
+    }
+    for (const [i, { resolve }] of checks.entries()) {
+      resolve(typeof outcome === 'string' ? this.#failureOf(outcome) : outcome[i]!)
+    }
+  }
+
+  async #job({ thread }: Lane, checks: readonly Queued[]): Promise<JobOutcome> {
+    const batches = checks.map(({ batch }) => batch)
+    for (;;) {
+      const outcome = await thread.run({ job: 'check', batches }, 1)
+      if (outcome.kind !== 'done') return outcome.kind
+      const { response } = outcome
+      if (response.kind === 'results') return response.results
+      if (response.kind !== 'uncompiled') throw new Error(`a check got the response ${response.kind}`)
+      for (const key of response.keys) {
+        const schema = checks.find(({ schemas }) => schemas.has(key))!.schemas.get(key)!
+        const compiled = await thread.run(
+          { job: 'compile', key, schema, keep: response.used },
+          1,
+          PAYLOAD_LIMITS.setUpMs,
+        )
+        if (compiled.kind !== 'done') return compiled.kind
+      }
+    }
+  }
+
+  #failureOf(outcome: JobOutcome & string): Failure {
+    if (outcome !== 'timeout' && outcome !== 'out-of-memory') return busy('the node is stopping')
+    const limit = outcome === 'timeout' ? `${PAYLOAD_LIMITS.slowMs} ms of CPU time` : `${this.#heapMegabytesMax} MB`
+    const message = `checking the batch takes more than ${limit}; send smaller batches, or simplify the schema`
+    return { kind: 'exhausted', message }
+  }
+}

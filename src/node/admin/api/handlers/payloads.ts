@@ -1,0 +1,33 @@
+// Collects the findings of payload validation from all nodes, as far as the caller's ACLs let it see them.
+
+import { fetchPayloadReport } from '#clients/client/admin/payload-findings.ts'
+import { isPayloadValidationOn } from '#foundation/base/config/broker/schema-registry-configs.ts'
+import { withoutReason } from '#foundation/base/features/payload-findings.ts'
+import { AclOperation, AclResource } from '#foundation/security/acl-operations.ts'
+import { requirePermission } from '../access.ts'
+import type { Handlers } from '../context.ts'
+import { requirePartitionsExist } from '../leaders.ts'
+import type { payloadOperations } from '../operations/payloads.ts'
+import { mayDescribeTopic } from '../visible.ts'
+
+export const payloadHandlers: Handlers<typeof payloadOperations> = {
+  payloads: async ({ query: { topic = null } }, context, may) => {
+    if (topic !== null) {
+      requirePermission(may, AclOperation.describe, AclResource.topic, topic)
+      requirePartitionsExist(context, topic, [])
+    }
+    const { topics } = context.controller.image
+    const isValidated = (name: string): boolean =>
+      isPayloadValidationOn((config) => topics.get(name)?.configs.get(config)) && mayDescribeTopic(may, name)
+    if (!(topic === null ? [...topics.keys()].some(isValidated) : isValidated(topic))) {
+      return { topics: [], nodes: [], missingNodes: [], warnings: [] }
+    }
+    const expectedNodes = context.admin.view().nodes.map(({ nodeId }) => nodeId)
+    // The node's own client may see everything.
+    const report = await fetchPayloadReport(context.kafka.cluster, { topic, expectedNodes })
+    const visible = report.topics
+      .filter((found) => mayDescribeTopic(may, found.topic))
+      .map((found) => (may(AclOperation.read, AclResource.topic, found.topic) ? found : withoutReason(found)))
+    return { ...report, topics: visible }
+  },
+}
