@@ -4,7 +4,7 @@
 import { tlsConfigs } from '#foundation/base/config/security/tls-configs.ts'
 import type { AnyConfigDefinition } from '#foundation/base/config/definition.ts'
 import { envVarNameOfSetting, settings } from '#commands/cli/options/options.ts'
-import { MEMBERS_MAX } from '#kafka/controller/members/member-image.ts'
+import { WATCHED_MEMBERS_MAX } from '#kafka/controller/members/member-image.ts'
 import { APPLY_CONSENTS } from '#commands/cluster-file/plan.ts'
 import { PRUNE_KINDS } from '#commands/cluster-file/prune-scopes.ts'
 import { clusterFileExtensions, clusterFileSections } from './cluster-file-schema.ts'
@@ -70,7 +70,7 @@ function mayBeEmpty({ type, pattern, required }: Schema = {}): boolean {
   return type === 'array' || (type === 'object' && required === undefined)
 }
 
-const nodeCount: Schema = { ...whole, minimum: 1, maximum: MEMBERS_MAX }
+const nodeCount: Schema = { ...whole, minimum: 1, maximum: WATCHED_MEMBERS_MAX }
 const topicPatterns: Schema = { type: 'array', items: matching('^[A-Za-z0-9._*-]+$') }
 const linkSchema = among({
   enabled: isOn,
@@ -124,7 +124,7 @@ export function chartSchemaText(): string {
             externalTrafficPolicy: matching('^(Cluster|Local)?$'),
             annotations: textMap,
           },
-          { loadBalancers: { ...whole, minimum: 0, maximum: MEMBERS_MAX } },
+          { loadBalancers: { ...whole, minimum: 0, maximum: WATCHED_MEMBERS_MAX } },
         ),
         spread: exactly(
           { machines: oneOf('required', 'preferred'), zones: oneOf('required', 'preferred') },

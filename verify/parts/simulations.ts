@@ -158,6 +158,13 @@ const PROFILES: readonly Profile[] = [
     ],
   },
   {
+    name: 'cells',
+    what: 'quiet peers among 24 shards, under power cuts, freezes, one-way links and rollbacks in the simulation',
+    seeds: 4,
+    budgetSeconds: 25,
+    fixed: [slot(20, sim('--mode cells --bugs --recorded'))],
+  },
+  {
     name: 'scrub',
     what: 'disks that decay silently, in the simulation and as real processes',
     seeds: 8,

@@ -5,6 +5,7 @@
 //   --mode M      the profile: full (30 virtual seconds, the default), short (5), operators (backup, restore, clones and odd object
 //                 stores), transactions, groups (classic, consumer and share groups), membership (nodes join and leave, partitions
 //                 move), registry (the schema registry and schema id validation), link (a cluster link, promotion and failover), shards,
+//                 cells (quiet peers among 24 shards),
 //                 iceberg (writers of Iceberg tables), iceberg-takeover (a table that passes from cluster to cluster),
 //                 schedules (scheduled delivery under clock jumps and compaction), responses (their order, leaders and epochs),
 //                 recovery (an exactly-once pipeline with a backup, a link and Iceberg tables), jobs (queues, retries and locks),
@@ -17,10 +18,10 @@
 //                 a finite CPU), or combined (transactions, consumer and share groups, moves, tiered storage, registry, backup,
 //                 Iceberg and link in one cluster)
 //   --every-mode  with --seeds: run them in the same processes, which saves cold starts, in every profile but the slow ones: full, scale,
-//                 compaction, shards, racks and iceberg-takeover
+//                 compaction, shards, cells, racks and iceberg-takeover
 //   --features L  run these features (a,b,c) under the faults of the profile (default: combined): membership, transactions, transfers,
 //                 consumers, queues, jobs, limits, registry, responses, schedules, operators, backup, iceberg, iceberg-takeover, link,
-//                 replication, tiering, streams, unique-jobs, key-order, validation, shards, sick, distance, racks, scale
+//                 replication, tiering, streams, unique-jobs, key-order, validation, shards, cells, sick, distance, racks, scale
 //   --nodes N     that many nodes (default: as many as --bug needs, or as the seed draws, mostly 3)
 //   --builds B    one: today's build on every node; two: a released one on some; or the version of that release, such as 0.2.0
 //                 (default: as the seed draws, mostly one)
@@ -82,7 +83,15 @@ const { first, regressions, searches, seeds, without, jobs, minutes } = exitOnUs
     minutes: Number(values.minutes ?? Infinity),
   }
 })
-const SLOW_PROFILES: readonly ProfileName[] = ['full', 'scale', 'compaction', 'shards', 'racks', 'iceberg-takeover']
+const SLOW_PROFILES: readonly ProfileName[] = [
+  'full',
+  'scale',
+  'compaction',
+  'shards',
+  'cells',
+  'racks',
+  'iceberg-takeover',
+]
 const QUICK_PROFILES = PROFILE_NAMES.filter((name) => !SLOW_PROFILES.includes(name))
 const bug = BUGS.find(({ name }) => name === first.bug)
 

@@ -25,6 +25,7 @@ import { rollback } from './features/rollback/feature.ts'
 import { scale } from './features/scale/feature.ts'
 import { schedules } from './features/schedules/feature.ts'
 import { scrub } from './features/scrub/feature.ts'
+import { cells } from './features/cells/feature.ts'
 import { shards } from './features/shards/feature.ts'
 import { sick } from './features/sick/feature.ts'
 import { streams } from './features/streams/feature.ts'
@@ -63,6 +64,7 @@ export const FEATURES: readonly Feature[] = [
   replication,
   tiering,
   shards,
+  cells,
   scrub,
   rollback,
   positions,
@@ -175,6 +177,7 @@ export const PROFILES = {
   },
   link: { faults: 'own', features: [link] },
   shards: { faults: 'own', features: [shards] },
+  cells: { faults: 'own', features: [cells] },
   scrub: { faults: 'own', features: [scrub] },
   rollback: { faults: 'own', features: [rollback] },
   'no-rollback': {

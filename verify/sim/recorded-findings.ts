@@ -136,6 +136,15 @@ export const EXPECTED_BUG_FINDINGS: Partial<Record<ProfileName, Readonly<Record<
     'shards-skip-turn-agreement': { seed: 1, finding: /the restart of two machines does not finish/ },
     'shards-skip-stage-agreement': { seed: 1, finding: /hands over while it is needed/ },
   },
+  cells: {
+    'quiet-partner': { seed: 1, finding: /a follower in another cell notices its lost leader/ },
+    'late-partner-ignored': { seed: 1, finding: /count as down/ },
+    'quiet-history-skipped': { seed: 1, finding: /the rollback is reported|diverged/ },
+    'quiet-progress-unsent': { seed: 1, finding: /the rollback is reported/ },
+    'quiet-probe-unawaited': { seed: 1, finding: /a broken quiet link is noticed/ },
+    'quiet-findings-unfetched': { seed: 1, finding: /all nodes know why a shard is sick/ },
+    'quiet-below-level': { seed: 1, finding: /quiet below the feature level/ },
+  },
   scale: {
     // A storm, not a single wrong declaration.
     'election-storm-of-0.3.0': { seed: 1, finding: /^wrongly-down: [^:]*: \d{2,} times/ },

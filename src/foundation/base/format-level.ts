@@ -201,12 +201,11 @@ export const FeatureLevel = {
   WEBHOOKS: 34,
   /** Topics may validate their payloads, and nodes report what they have found (decision 0225). */
   PAYLOAD_VALIDATION: 35,
+  /** Shards that do not depend on each other may be quiet, and a cluster may have 256 members (decision 0226). */
+  QUIET_PEERS: 36,
 } as const
 
-export const SUPPORTED_FEATURE_LEVELS: FeatureLevelRange = {
-  min: FeatureLevel.FIRST,
-  max: FeatureLevel.PAYLOAD_VALIDATION,
-}
+export const SUPPORTED_FEATURE_LEVELS: FeatureLevelRange = { min: FeatureLevel.FIRST, max: FeatureLevel.QUIET_PEERS }
 
 /** The feature name under which Kafka clients and tools see Chronik's feature level. */
 export const CHRONIK_FEATURE_NAME = 'chronik.version'

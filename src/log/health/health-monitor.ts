@@ -8,6 +8,9 @@
 // - A *flapping* node goes down or stalls repeatedly.
 // - A *stale* node may have outdated metadata, and refuses clients.
 //
+// In a large cluster of shards, a node is compared only with its partners (`peers/partners.ts`). It fetches another
+// peer's report only if that peer's heartbeats say that it has a finding, or if the peer is a metadata voter.
+//
 // The reports also carry findings for the cluster status: damaged replicas, missing objects in tiered storage
 // (`bucket`), and whether the data directory was restored from an older copy (`rollback`).
 
@@ -35,6 +38,7 @@ import { SignalMeter } from './signal-meter.ts'
 import {
   describeCauses,
   faultsOfVerdict,
+  HEALTHY,
   type HealthVerdict,
   type ServiceFinding,
   isSick,
@@ -54,6 +58,15 @@ const GRACEFUL_CHECKS = 3
 /** After this many checks, a sick node closes its client connections even if it still leads. */
 const HANDING_OVER_CHECKS = 6
 
+/**
+ * A peer that is no partner is asked for its report at most this often. With the checks a second apart, that is every
+ * four seconds. An unanswered request also has the link tested, which is how a node notices that it has lost the metadata
+ * voters.
+ */
+const POLL_MS = 3_500
+/** The next request, and the intervals for which it must be pending before the link is tested. */
+const POLL_DELAY_MS_MAX = 4_300
+
 const WRITE_TEST_MS = 1_000
 
 /** `link-backlog` is the time for which log entries queue on the *data lane*, the connection that carries them. */
@@ -68,6 +81,7 @@ export interface HealthMonitorOptions {
   readonly probePath: string
   readonly metadata: Pick<MetadataFreshnessOptions, 'appliedOffset' | 'couldCommitWithout'> & {
     readonly progress: () => MetadataProgress
+    readonly isVoter: (peer: NodeId) => boolean
   }
   readonly measureSpace: () => Promise<void>
   readonly enforcesAcls: boolean
@@ -130,7 +144,11 @@ export class HealthMonitor implements NodeHealthView {
     HEALTH_REPORT_RPC.serve(cluster.calls, (_, from) => this.#reportFor(from))
     DATA_LANE_PING_RPC.serve(cluster.calls, () => null)
     LINK_TEST_RPC.serve(cluster.calls, () => null)
-    cluster.setHealthPolicy({ isDemoted: (node) => this.#isAvoided(node), onPeerDown: (peer) => this.#peerDown(peer) })
+    cluster.setHealthPolicy({
+      isDemoted: (node) => this.#isAvoided(node),
+      onPeerDown: (peer) => this.#peerDown(peer),
+      hasFindings: () => this.#hasFindings,
+    })
   }
 
   /** Starts measuring. Call it when startup is over, because recovery keeps the disk and the event loop busy. */
@@ -146,7 +164,16 @@ export class HealthMonitor implements NodeHealthView {
 
   /** Undefined for a peer that is down, runs an older version, or has not reported yet. */
   verdictOf(node: NodeId): HealthVerdict | undefined {
-    return node === this.#options.cluster.nodeId ? this.#reportedVerdict : this.#reportOf(node)?.verdict
+    const { cluster } = this.#options
+    if (node === cluster.nodeId) return this.#reportedVerdict
+    const saysItIsWell = cluster.partners.mayBeQuiet(node) && cluster.isUp(node) && !cluster.hasFindings(node)
+    return saysItIsWell ? HEALTHY : this.#reportOf(node)?.verdict
+  }
+
+  get #hasFindings(): boolean {
+    if (this.#loop === undefined) return false
+    const stored = this.#damage ?? this.#bucket ?? this.#options.rollback()
+    return stored !== undefined || this.#reportedVerdict.causes.length > 0 || this.staleness()?.kind === 'behind'
   }
 
   get #reportedVerdict(): HealthVerdict {
@@ -268,9 +295,15 @@ export class HealthMonitor implements NodeHealthView {
 
   #peerDown(peer: NodeId): void {
     const { cluster } = this.#options
-    if (cluster.stopOrder.isStopRequested(peer)) return
+    if (cluster.stopOrder.isStopRequested(peer) || !this.#isComparedWith(peer)) return
     const nowMs = this.#nowMs
     this.#outages.wentDown(peer, { nowMs, upForMs: nowMs - (cluster.upSinceMs(peer) ?? nowMs) })
+  }
+
+  /** Unlike `mayBeQuiet`, this also holds while the peer is down. */
+  #isComparedWith(peer: NodeId): boolean {
+    const { partners } = this.#options.cluster
+    return !partners.isSelective || partners.has(peer)
   }
 
   #reportFor(caller: NodeId): HealthReport {
@@ -299,10 +332,13 @@ export class HealthMonitor implements NodeHealthView {
   #check(loop: LoopSample): void {
     const { env, cluster, disk, metadata, mayDemote } = this.#options
     const nowMs = this.#nowMs
-    const nodes = cluster.peers.length + 1
+    const nodes = cluster.peers.filter((peer) => this.#isComparedWith(peer)).length + 1
     if (loop.lagMs >= FROZEN_MS) this.#outages.paused(nowMs)
     this.#outages.settle(nowMs, nodes)
-    this.#freshness.check(metadata.progress())
+    this.#freshness.check({
+      ...metadata.progress(),
+      noticedLateMs: cluster.partners.isSelective ? POLL_DELAY_MS_MAX : 0,
+    })
     const links = this.#probedLinks()
     const peers = [...links.keys()].flatMap((nodeId) => {
       const report = this.#reportOf(nodeId)
@@ -365,15 +401,19 @@ export class HealthMonitor implements NodeHealthView {
 
   /** The links to probe now. The others record an empty sample. */
   #probedLinks(): ReadonlyMap<NodeId, PeerLink> {
-    const { env, cluster } = this.#options
+    const { env, cluster, metadata } = this.#options
     const probed = new Map<NodeId, PeerLink>()
-    for (const peer of this.#links.keys()) if (!cluster.peers.includes(peer)) this.#links.delete(peer)
-    for (const peer of cluster.peers) {
+    const peers = cluster.peers.filter(
+      (peer) => this.#isComparedWith(peer) || cluster.hasFindings(peer) || metadata.isVoter(peer),
+    )
+    for (const peer of this.#links.keys()) if (!peers.includes(peer)) this.#links.delete(peer)
+    for (const peer of peers) {
       const onReport = (report: HealthReport, askedMs: number): void => this.#freshness.reported(peer, report, askedMs)
       const link = getOrInsert(this.#links, peer, () => new PeerLink({ peer, clock: env.clock, cluster, onReport }))
       if (!cluster.isUp(peer)) this.#outages.stillDown(peer, this.#nowMs)
-      if (cluster.isUp(peer) && this.#reports(peer)) probed.set(peer, link)
-      else link.skip()
+      if (!cluster.isUp(peer) || !this.#reports(peer)) link.skip()
+      else if (this.#isComparedWith(peer)) probed.set(peer, link)
+      else link.poll(POLL_MS)
     }
     return probed
   }

@@ -22,6 +22,8 @@ export interface MetadataProgress {
   readonly followsController: boolean
   /** True if the metadata voters that this node cannot reach form a quorum. */
   readonly isCutOff: boolean
+  /** How much later than with regular heartbeats this node may have noticed that. Default 0. */
+  readonly noticedLateMs?: number
   /** The longest time since a peer that is still up has responded. Default 0. */
   readonly silenceMs?: number
 }
@@ -55,14 +57,14 @@ export class MetadataFreshness {
 
   /** Must be called about once a second. */
   check(progress: MetadataProgress): void {
-    const { committed, isController, knowsController, isCutOff, applied, silenceMs = 0 } = progress
+    const { committed, isController, knowsController, isCutOff, applied, silenceMs = 0, noticedLateMs = 0 } = progress
     const nowMs = this.#options.clock.monotonicMs()
     const fromMs = this.#checkedMs ?? nowMs
     if (nowMs - fromMs >= STALE_MS) this.#pause = { fromMs, untilMs: nowMs, reporters: new Set() }
     this.#checkedMs = nowMs
     this.#isLeaderless = !knowsController
     this.#followsController = progress.followsController
-    this.#cutOffSinceMs = isCutOff ? (this.#cutOffSinceMs ?? this.#pause?.fromMs ?? nowMs) : undefined
+    this.#cutOffSinceMs = isCutOff ? (this.#cutOffSinceMs ?? this.#pause?.fromMs ?? nowMs - noticedLateMs) : undefined
     // A controller that was paused with this node may yet step down, and a silent peer may yet turn out to be
     // unreachable.
     const hasWaited = nowMs - (this.#pause?.untilMs ?? nowMs) >= (isCutOff ? STALE_MS : CONFIRM_MS_MAX)

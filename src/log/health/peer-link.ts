@@ -101,6 +101,7 @@ export class PeerLink {
   #roundTripMs = 0
   /** The peer's gain since the last probe that met no queue was sent. */
   #gainedBytes = 0
+  #askedMs = -Infinity
 
   constructor(options: PeerLinkOptions) {
     this.#options = options
@@ -163,9 +164,16 @@ export class PeerLink {
     this.#gainedBytes = 0
   }
 
+  /** For a peer that is no partner: measures nothing, and fetches its report once in `intervalMs`. */
+  poll(intervalMs: number): void {
+    this.skip()
+    const isDue = this.#options.clock.monotonicMs() - this.#askedMs >= intervalMs
+    if (isDue) void this.#control.measure(() => this.#fetchReport())
+  }
+
   async #fetchReport(): Promise<'answered' | 'failed'> {
     const { peer, clock, cluster, onReport } = this.#options
-    const askedMs = clock.monotonicMs()
+    const askedMs = (this.#askedMs = clock.monotonicMs())
     const report = await HEALTH_REPORT_RPC.tryCall(cluster.calls, peer, null, PROBE_MS_MAX)
     if (report === undefined) return 'failed'
     this.report = report

@@ -28,7 +28,7 @@ export interface ClusterNodeOptions {
    */
   readonly store: Pick<
     Store,
-    'directoryId' | 'presentId' | 'replacedDirectories' | 'levelAge' | 'suspect' | 'full' | 'probe' | 'stats'
+    'directoryId' | 'presentId' | 'replacedDirectories' | 'level' | 'levelAge' | 'suspect' | 'full' | 'probe' | 'stats'
   >
   /** The other nodes. Empty on a standalone node, which has no listener. */
   readonly peers: readonly NodeId[]
@@ -38,6 +38,8 @@ export interface ClusterNodeOptions {
   readonly replicasMax?: number | undefined
   /** The number of nodes with which this one would found a new cluster if its data directory were empty. */
   readonly founders?: number | undefined
+  /** Whether other nodes run on this machine. */
+  readonly isShard?: boolean | undefined
 }
 
 export interface ClusterJoinOptions {
@@ -78,6 +80,8 @@ export interface ClusterHandlers extends Pick<
   hasReportedOn(peer: NodeId): boolean
   /** How many replicas this node holds. */
   replicaCount(): number
+  /** The peers that this node's Raft groups depend on (`partners.ts`). */
+  groupPeers(): Iterable<NodeId>
 }
 
 /** The part of the health monitor that leadership depends on. */
@@ -85,4 +89,6 @@ export interface HealthPolicy {
   /** Whether the node, which may be this one, should lead only where no other node can. */
   isDemoted(node: NodeId): boolean
   onPeerDown(peer: NodeId): void
+  /** Whether this node's health report says anything other than that all is well. */
+  hasFindings(): boolean
 }

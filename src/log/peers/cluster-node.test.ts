@@ -52,6 +52,7 @@ class Member {
         accept: (): Promise<void> => Promise.resolve(),
       },
       levelAge: { hasCoveredCopies: false, ms: 0, persistIfDue: () => Promise.resolve() },
+      level: levels.max,
       suspect: false,
       full: false,
       probe: () => Promise.resolve(),
@@ -72,6 +73,7 @@ class Member {
         return kind === KNOWN_KIND
       },
       onFit: () => {},
+      groupPeers: () => [],
       replicaCount: () => this.replicas,
       hasReportedOn: () => true,
       onHandOver: () => {},

@@ -14,10 +14,12 @@ import type { Connection, NetAddress } from '#foundation/env/network.ts'
 import { ProtocolError } from '#foundation/protocol/errors.ts'
 import { Reader } from '#foundation/protocol/reader.ts'
 import { Rpc } from './rpc.ts'
-import { DiskHealth, type DiskStalls } from './disk-health.ts'
+import type { DiskHealth, DiskStalls } from './disk-health.ts'
 import type { ClusterFormation } from './formation.ts'
-import { FrameKind, KINDS_BEFORE_ADMISSION, LIVENESS_HEAD, FORMATION_HEAD } from './frame-kinds.ts'
-import { Liveness } from './liveness/liveness.ts'
+import { FrameKind, KINDS_BEFORE_ADMISSION, FORMATION_HEAD } from './frame-kinds.ts'
+import { LatePartners } from './late-partners.ts'
+import type { Liveness } from './liveness/liveness.ts'
+import { Partners } from './partners.ts'
 import { type NodeBuildInfo, PeerBuildTracker } from './peer-build-tracker.ts'
 import { PeerDoubts } from './peer-doubts.ts'
 import { ShutdownSequencer } from './stop-order.ts'
@@ -31,14 +33,12 @@ import type {
   ClusterTiming,
   HealthPolicy,
 } from './cluster-node-options.ts'
-import { graceMsFor, stallGraceMsFor } from './grace.ts'
+import { stallGraceMsFor } from './grace.ts'
 import { RollbackGuard } from './history/rollback-guard.ts'
+import { watchDisk, watchPeers } from './watchers.ts'
 
 /** RPC requests and responses are refused while more than this is queued on the control lane. Raft messages are not. */
 const CALL_PENDING_BYTES_MAX = 4 << 20
-
-/** Estimates a peer's replicas from its leaderships. */
-const REPLICAS_PER_LEADERSHIP = 3
 
 const NO_PEERS: ReadonlySet<NodeId> = new Set()
 
@@ -49,6 +49,8 @@ export class ClusterNode {
   readonly calls: Rpc
   readonly stopOrder: ShutdownSequencer
   readonly doubts: PeerDoubts
+  readonly partners: Partners
+  readonly #latePartners: LatePartners
   readonly #levels: PeerBuildTracker
   readonly #upSinceMs = new Map<NodeId, number>()
   #peers: readonly NodeId[]
@@ -63,7 +65,16 @@ export class ClusterNode {
   #onMemberRequest: ((from: NodeIdentity, connection: Connection) => void) | undefined
 
   /** A standalone node is ready once constructed. A node with peers must also call `join`. */
-  constructor({ env, nodeId, store, peers, levels, replicasMax = 0, founders = 0 }: ClusterNodeOptions) {
+  constructor({
+    env,
+    nodeId,
+    store,
+    peers,
+    levels,
+    replicasMax = 0,
+    founders = 0,
+    isShard = false,
+  }: ClusterNodeOptions) {
     this.nodeId = nodeId
     this.store = store
     this.#peers = peers
@@ -85,6 +96,16 @@ export class ClusterNode {
       knownForMs: () => store.levelAge.ms,
     }
     this.#levels = new PeerBuildTracker({ ...env, calls: this.calls, own })
+    this.partners = new Partners({
+      nodeId,
+      isShard,
+      clock: env.clock,
+      peers: () => this.#peers,
+      level: () => store.level,
+      levelMaxOf: (peer) => this.#levels.of(peer)?.levels.max,
+      groupPeers: () => this.#handlers?.groupPeers() ?? [],
+    })
+    this.#latePartners = new LatePartners(env.clock, this)
     this.doubts = new PeerDoubts(env, this)
     this.stopOrder = new ShutdownSequencer({
       nodeId,
@@ -122,7 +143,9 @@ export class ClusterNode {
       ...(encryption === undefined ? {} : { encryption }),
       frameBytesMax,
       memory: options.memory,
-      graceMs: () => stallGraceMsFor(handlers.replicaCount(), liveness.ownStallMs),
+      graceMs: () => stallGraceMsFor(handlers.replicaCount(), liveness.ownStallMs, this.partners.isLarge),
+      partners: this.partners,
+      isQuiet: (peer) => liveness.isQuiet(peer),
       clusterId: () => this.#formation?.clusterId,
       handlers: {
         onFrame: (from, lane, frame) => this.#onFrame(from, lane, frame, handlers),
@@ -146,7 +169,8 @@ export class ClusterNode {
         },
       },
     })
-    this.#diskHealth = this.#watchDisk(env, handlers)
+    const hasFindings = (): boolean => this.partners.isSelective && this.#health?.hasFindings() === true
+    this.#diskHealth = watchDisk(env, this.store, handlers, { hasFindings, say: (bytes) => liveness.setStatus(bytes) })
     liveness.start()
     this.doubts.peersChanged()
   }
@@ -180,18 +204,10 @@ export class ClusterNode {
   }
 
   #watchPeers(env: Env, timing: ClusterTiming, handlers: ClusterHandlers): Liveness {
-    const replicasWith = (peer: NodeId): number =>
-      Math.max(handlers.replicaCount(), REPLICAS_PER_LEADERSHIP * this.leadershipsOf(peer))
-    const liveness: Liveness = new Liveness({
-      env,
-      self: { nodeId: this.nodeId, bootId: this.bootId },
-      peers: this.peers,
-      intervalMs: timing.heartbeatMs,
-      electionTimeoutMs: timing.electionTimeoutMs,
-      graceMsOf: (peer) => graceMsFor(replicasWith(peer)),
-      overdueMsOf: (peer) => stallGraceMsFor(replicasWith(peer), liveness.ownStallMs),
+    return watchPeers(env, this, timing, {
+      replicaCount: () => handlers.replicaCount(),
+      onLate: (partner) => this.#latePartners.report(partner),
       onInterval: () => this.#rollbacks?.tick(),
-      send: (to, frame) => this.send(to, 'control', [LIVENESS_HEAD, ...frame]),
       handlers: {
         onPeerUp: (peer) => {
           this.#upSinceMs.set(peer, env.clock.monotonicMs())
@@ -216,25 +232,6 @@ export class ClusterNode {
         },
       },
     })
-    return liveness
-  }
-
-  /** Law R8: a stalled disk stops campaigns, and a stalled or full disk makes the node transfer its leaderships. */
-  #watchDisk({ clock, timers }: Env, handlers: ClusterHandlers): DiskHealth {
-    const diskHealth = new DiskHealth({
-      clock,
-      timers,
-      flush: () => this.store.probe(),
-      syncs: () => this.store.stats().syncs,
-      graceMs: () => graceMsFor(handlers.replicaCount()),
-      isFull: () => this.store.full,
-      isSuspect: () => this.store.suspect,
-      onChanged: (fit) => handlers.onFit(fit),
-      onHandOver: () => handlers.onHandOver(),
-      say: (status) => this.#liveness?.setStatus(status),
-    })
-    diskHealth.start()
-    return diskHealth
   }
 
   // ── The other nodes ────────────────────────────────────────────────────────────────────────────────────────────────
@@ -332,11 +329,8 @@ export class ClusterNode {
 
   /** What the data lane to the peer has sent on its current connection, and what it still holds. */
   dataLaneOf(peer: NodeId): { readonly sentBytes: number; readonly pendingBytes: number } {
-    const transport = this.#transport
-    return {
-      sentBytes: transport?.sentBytes(peer, 'data') ?? 0,
-      pendingBytes: transport?.pendingBytes(peer, 'data') ?? 0,
-    }
+    const sentBytes = this.#transport?.sentBytes(peer, 'data') ?? 0
+    return { sentBytes, pendingBytes: this.#transport?.pendingBytes(peer, 'data') ?? 0 }
   }
 
   /** See `Transport.flush`. */
@@ -393,6 +387,11 @@ export class ClusterNode {
   /** Whether the node is unhealthy, and so should lead only where no other node can. */
   isDemoted(node: NodeId): boolean {
     return this.#health?.isDemoted(node) ?? false
+  }
+
+  /** Whether the peer asks the nodes that are not its partners to fetch its health report. */
+  hasFindings(peer: NodeId): boolean {
+    return this.#diskHealth?.hasFindings(peer) ?? false
   }
 
   /** How many groups the node leads, by its own account. 0 on a standalone node. */
@@ -462,6 +461,8 @@ export class ClusterNode {
         return this.#rollbacks?.onProgress(from.nodeId, reader)
       case FrameKind.LIVENESS:
         return this.#liveness?.receive(from, reader.rest())
+      case FrameKind.LATE_PARTNER:
+        return this.#latePartners.receive(reader)
       case FrameKind.CALL:
       case FrameKind.ANSWER:
         return this.calls.receive(from.nodeId, kind, reader)

@@ -27,6 +27,8 @@ const STATUS_VERSION = 1
 const UNFIT = 1
 const FULL = 2
 const SUSPECT = 4
+/** From `FeatureLevel.QUIET_PEERS`: the node's health report has a finding, so peers that are no partners fetch it too. */
+const FINDINGS = 8
 
 export interface DiskHealthOptions {
   readonly clock: Clock
@@ -44,6 +46,8 @@ export interface DiskHealthOptions {
   readonly isFull: () => boolean
   /** True if this node may have lost acknowledged data, so that its new replicas start as suspect (law R5). */
   readonly isSuspect: () => boolean
+  /** Whether to ask all peers to fetch this node's health report. Default false. */
+  readonly hasFindings?: () => boolean
   /** Called when this node's `fit` changes. */
   readonly onChanged: (fit: boolean) => void
   /** Called as soon as this node should transfer its leaderships, and again with every probe while that holds. */
@@ -62,6 +66,7 @@ export class DiskHealth {
   readonly #fullPeers = new Set<NodeId>()
   /** Peers that have reported that they cannot have lost acknowledged data. */
   readonly #trustedPeers = new Set<NodeId>()
+  readonly #peersWithFindings = new Set<NodeId>()
   #probing: Timer | undefined
   #probedMs = 0
   /** When the pending flush began. */
@@ -128,6 +133,11 @@ export class DiskHealth {
     return this.#fullPeers
   }
 
+  /** Whether the peer's latest status asks for its health report to be fetched. */
+  hasFindings(peer: NodeId): boolean {
+    return this.#peersWithFindings.has(peer)
+  }
+
   get leaves(): boolean {
     return this.#leaving
   }
@@ -157,11 +167,14 @@ export class DiskHealth {
     else this.#fullPeers.delete(peer)
     if ((flags & SUSPECT) === 0) this.#trustedPeers.add(peer)
     else this.#trustedPeers.delete(peer)
+    if ((flags & FINDINGS) !== 0) this.#peersWithFindings.add(peer)
+    else this.#peersWithFindings.delete(peer)
   }
 
   peerDown(peer: NodeId): void {
     this.#unfitPeers.delete(peer)
     this.#fullPeers.delete(peer)
+    this.#peersWithFindings.delete(peer)
     this.#trustedPeers.delete(peer)
   }
 
@@ -224,8 +237,9 @@ export class DiskHealth {
    */
   get #flags(): number {
     const isSteady = this.fit && this.#steadyMs >= STEADY_MS
-    const { isFull, isSuspect } = this.#options
-    return (isSteady ? 0 : UNFIT) | (isFull() ? FULL : 0) | (isSuspect() ? SUSPECT : 0)
+    const { isFull, isSuspect, hasFindings } = this.#options
+    const findings = hasFindings?.() === true ? FINDINGS : 0
+    return (isSteady ? 0 : UNFIT) | (isFull() ? FULL : 0) | (isSuspect() ? SUSPECT : 0) | findings
   }
 
   #check(): void {

@@ -19,6 +19,8 @@ export const FrameKind = {
   GROUP_BATCH: 8,
   /** From `FeatureLevel.ROLLBACKS`: the durable end of the sender's write-ahead log (`history/history-messages.ts`). */
   PROGRESS: 9,
+  /** From `FeatureLevel.QUIET_PEERS`: names a peer that has not answered the sender's heartbeats (`late-partners.ts`). */
+  LATE_PARTNER: 10,
 } as const
 
 /**

@@ -14,9 +14,9 @@ export const graceMsFor = (replicas: number): number => GRACE_MS * stepsOf(repli
 /**
  * A further extension for a silent peer: the length of this node's own recent event loop stall, up to a limit.
  * Otherwise nodes that are all short of CPU declare each other down, and the elections keep them overloaded (decision
- * 0180).
+ * 0180). In a large cluster (`partners.ts`), the new sessions would do the same, however few replicas it has.
  */
-export function stallGraceMsFor(replicas: number, ownStallMs: number): number {
+export function stallGraceMsFor(replicas: number, ownStallMs: number, isLarge = false): number {
   const { perStep, max } = OWN_STALL_GRACE_MS
-  return Math.min(ownStallMs, perStep * stepsOf(replicas), max)
+  return Math.min(ownStallMs, isLarge ? max : perStep * stepsOf(replicas), max)
 }

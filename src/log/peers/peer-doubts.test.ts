@@ -6,8 +6,20 @@ import { asLeaderEpoch, asLogId, asNodeId, type NodeId } from '#foundation/base/
 import { SUPPORTED_FEATURE_LEVELS } from '#foundation/base/format-level.ts'
 import { FakeClock } from '#foundation/env/testing/fake-clock.ts'
 import { RpcMethodId } from './methods.ts'
+import { Partners } from './partners.ts'
 import { type DoubtedCluster, PeerDoubts } from './peer-doubts.ts'
 import { type RawRpcHandler, Rpc, type RpcTransport } from './rpc.ts'
+
+const partnersAmong = (peers: readonly NodeId[]): Partners =>
+  new Partners({
+    nodeId: asNodeId(0),
+    clock: new FakeClock(),
+    isShard: false,
+    peers: () => peers,
+    level: () => SUPPORTED_FEATURE_LEVELS.max,
+    levelMaxOf: () => undefined,
+    groupPeers: () => [],
+  })
 
 test("a returning peer's claims hold until it has had time to send them again, however late it begins", async () => {
   const time = new FakeClock()
@@ -16,6 +28,7 @@ test("a returning peer's claims hold until it has had time to send them again, h
     { clock: time, timers: time },
     {
       peers: [peer],
+      partners: partnersAmong([peer]),
       calls: new Rpc({ timers: time, send: () => false }),
       liveness: undefined,
       isUp: () => true,
@@ -45,10 +58,12 @@ function threeNodes() {
       handle: (method, handler) => void handlers.set(`${id} ${method}`, handler),
       call: (to, method, body) => handlers.get(`${to} ${method}`)!(id, body),
     }
+    const peers = [self, relay, lost].filter((peer) => peer !== id)
     return new PeerDoubts(
       { clock: time, timers: time },
       {
-        peers: [self, relay, lost].filter((peer) => peer !== id),
+        peers,
+        partners: partnersAmong(peers),
         calls,
         liveness: undefined,
         isUp: (peer) => reached.has(peer),

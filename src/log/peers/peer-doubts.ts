@@ -14,11 +14,11 @@
 // one asks whether it still reaches the peer.
 
 import type { LeaderEpoch, LogId, NodeId } from '#foundation/base/brand.ts'
-import { majorityOf } from '#foundation/base/voter-set.ts'
 import type { Env, Timer } from '#foundation/env/env.ts'
 import { backoffMs, poll } from '#foundation/env/retry.ts'
 import type { PeerBuild } from './define-rpc.ts'
 import type { Liveness } from './liveness/liveness.ts'
+import type { Partners } from './partners.ts'
 import type { RpcTransport } from './rpc.ts'
 import { LIVE_PEERS_RPC, PEER_CLAIMS_RPC } from './witness-rpc.ts'
 
@@ -27,6 +27,9 @@ const SETTLING = { delay: 10, timeoutMs: 1_000 }
 const CHECK_DELAY = { firstMs: 10, maxMs: 250 }
 /** The delay between checks while no peer is `doubted`. */
 const RECHECK_MS = 1_000
+/** In a large cluster, where hundreds of nodes check at once, and some node is starting more often. */
+const LARGE_CHECK_DELAY = { firstMs: 50, maxMs: 1_000 }
+const LARGE_RECHECK_MS = 3_000
 /**
  * A peer that has been up for less may have been paused along with this node, so it can't confirm that another is down.
  */
@@ -63,6 +66,7 @@ export interface DoubtedCluster {
   readonly peers: readonly NodeId[]
   readonly calls: RpcTransport
   readonly liveness: Pick<Liveness, 'claimsOf' | 'claimsVersionOf'> | undefined
+  readonly partners: Pick<Partners, 'isLarge' | 'witnesses'>
   isUp(peer: NodeId): boolean
   upSinceMs(peer: NodeId): number | undefined
   buildOf(peer: NodeId): PeerBuild | undefined
@@ -76,6 +80,8 @@ export class PeerDoubts {
   readonly #absences = new Map<NodeId, Absence>()
   #timer: Timer | undefined
   #checks = 0
+  /** The number of checks that are waiting for witnesses. */
+  #running = 0
   #isClosed = false
 
   constructor(env: Pick<Env, 'clock' | 'timers'>, cluster: DoubtedCluster) {
@@ -175,6 +181,10 @@ export class PeerDoubts {
   }
 
   async #check(): Promise<void> {
+    const { isLarge } = this.#cluster.partners
+    // Slow witnesses must not get more and more requests. The running check schedules the next one.
+    if (isLarge && this.#running > 0) return
+    this.#running++
     for (const [peer, { state, sinceMs }] of this.#absences) {
       if (state === 'returning' && this.#nowMs - sinceMs >= RETURNING_MS) this.#absences.delete(peer)
     }
@@ -183,15 +193,18 @@ export class PeerDoubts {
       const testimony = await this.#askWitnesses()
       await Promise.all(absent.map(([peer, absence]) => this.#decide(peer, absence, testimony)))
     }
+    this.#running--
     const isUrgent = [...this.#absences.values()].some(({ state }) => state === 'doubted')
-    this.#checkAfter(isUrgent ? backoffMs(CHECK_DELAY, ++this.#checks) : RECHECK_MS)
+    if (isUrgent) this.#checkAfter(backoffMs(isLarge ? LARGE_CHECK_DELAY : CHECK_DELAY, ++this.#checks))
+    else this.#checkAfter(isLarge ? LARGE_RECHECK_MS : RECHECK_MS)
   }
 
   /** A build without the RPC counts as reaching no peer. */
   async #askWitnesses(): Promise<Testimony> {
     const cluster = this.#cluster
     const reached = new Map<NodeId, readonly NodeId[]>()
-    let witnesses = 1
+    const { peers, needed } = cluster.partners.witnesses((peer) => cluster.isUp(peer))
+    let witnesses = 0
     const ask = async (peer: NodeId): Promise<void> => {
       const isSettled = this.#nowMs - cluster.upSinceMs(peer)! >= WITNESS_UP_MS_MIN
       if (PEER_CLAIMS_RPC.isSupportedBy(cluster.buildOf(peer))) {
@@ -201,8 +214,8 @@ export class PeerDoubts {
       }
       if (isSettled) witnesses++
     }
-    await Promise.all(cluster.peers.filter((peer) => cluster.isUp(peer)).map(ask))
-    return { reached, isMajority: witnesses >= majorityOf(cluster.peers.length + 1) }
+    await Promise.all(peers.map(ask))
+    return { reached, isMajority: witnesses >= needed }
   }
 
   /**

@@ -82,6 +82,8 @@ export class Rpc implements RpcTransport {
   /** The kind of error that each method has logged since it last succeeded. Callers retry, and would flood the log. */
   readonly #failures = new Map<number, string>()
   readonly #pending = new Map<number, Pending>()
+  /** How many of `#pending` go to each peer. */
+  readonly #pendingCounts = new Map<NodeId, number>()
   readonly #inFlight = new Map<NodeId, number>()
   /** The number of sessions with each peer that have ended. */
   readonly #sessions = new Map<NodeId, number>()
@@ -134,7 +136,13 @@ export class Rpc implements RpcTransport {
         this.#settle(id)?.reject(new CallError(`node ${to} did not respond within ${timeoutMs} ms`)),
       )
       this.#pending.set(id, { to, timer, resolve, reject })
+      this.#pendingCounts.set(to, (this.#pendingCounts.get(to) ?? 0) + 1)
     })
+  }
+
+  /** Whether a call to the peer is pending. */
+  awaits(peer: NodeId): boolean {
+    return (this.#pendingCounts.get(peer) ?? 0) > 0
   }
 
   /** Throws ProtocolError. */
@@ -182,8 +190,10 @@ export class Rpc implements RpcTransport {
 
   #settle(id: number): Pending | undefined {
     const pending = this.#pending.get(id)
+    if (pending === undefined) return undefined
     this.#pending.delete(id)
-    pending?.timer.cancel()
+    this.#pendingCounts.set(pending.to, this.#pendingCounts.get(pending.to)! - 1)
+    pending.timer.cancel()
     return pending
   }
 

@@ -37,6 +37,11 @@ export const SHUTDOWN_ORDER_RPC = defineRpc({
 
 type Stopping = RpcRequestOf<typeof SHUTDOWN_ORDER_RPC>
 
+interface PeerStopState extends Omit<Stopping, 'reaches'> {
+  readonly bootId: string
+  readonly reaches: ReadonlySet<number>
+}
+
 export interface ShutdownSequencerOptions {
   readonly nodeId: NodeId
   readonly peers: () => readonly NodeId[]
@@ -71,7 +76,7 @@ export class ShutdownSequencer {
   /** The highest shutdown position that any peer has reported. */
   #latest = 0
   /** The latest message from each peer. It is kept after the process exits, until a new one runs on that node. */
-  readonly #peerStates = new Map<NodeId, Stopping & { readonly bootId: string }>()
+  readonly #peerStates = new Map<NodeId, PeerStopState>()
 
   constructor(options: ShutdownSequencerOptions) {
     this.#options = options
@@ -132,7 +137,7 @@ export class ShutdownSequencer {
   reaches(peer: NodeId, other: NodeId): boolean | undefined {
     const said = this.#peerStates.get(peer)
     if (said === undefined || said.bootId !== this.#options.bootIdOf(peer)) return undefined
-    return said.reaches.includes(other)
+    return said.reaches.has(other)
   }
 
   /**
@@ -169,6 +174,6 @@ export class ShutdownSequencer {
     const bootId = this.#options.bootIdOf(from)
     if (bootId === undefined) return
     this.#latest = Math.max(this.#latest, value.turn)
-    this.#peerStates.set(from, { ...value, bootId })
+    this.#peerStates.set(from, { ...value, reaches: new Set(value.reaches), bootId })
   }
 }

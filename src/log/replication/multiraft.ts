@@ -67,8 +67,8 @@ export class MultiRaft {
   #closed = false
 
   private constructor(options: StandaloneRaftOptions, peers: readonly NodeId[], memoryBytes?: number) {
-    const { env, nodeId, store, replicasMax, founders, levels = SUPPORTED_FEATURE_LEVELS } = options
-    const cluster = new ClusterNode({ env, nodeId, store, peers, levels, replicasMax, founders })
+    const { env, nodeId, store, replicasMax, founders, isShard, levels = SUPPORTED_FEATURE_LEVELS } = options
+    const cluster = new ClusterNode({ env, nodeId, store, peers, levels, replicasMax, founders, isShard })
     const { calls } = cluster
     const { clock, timers } = env
     const get = (id: LogId): RaftGroup | undefined => this.#groups.get(id)
@@ -169,6 +169,7 @@ export class MultiRaft {
       onHigherEpoch: (group, epoch, from) => this.#groups.get(group)?.higherEpoch(from, epoch),
       epochOf: (group) => this.#groups.get(group)?.trustedEpoch,
       replicaCount: () => Math.max(this.#groups.size, this.#storedCount),
+      groupPeers: () => [...this.#groups.values()].flatMap((group) => group.peers.partners),
       // A node is *fit* to campaign unless its disk has stalled or it is stopping.
       onFit: () => forEachInTurns(this.#env, this.#groups.values(), (group) => group.setDiskHealthy(this.cluster.fit)),
       onHandOver: () => void this.transfers.handOver({ withinMs: this.services.timing.transferMs }),
@@ -279,8 +280,9 @@ export class MultiRaft {
     const raft = this.#groups.get(id)?.raft
     let best: { readonly nodeId: NodeId; readonly epoch: LeaderEpoch } | undefined
     if (raft?.leader !== undefined) best = { nodeId: raft.leader, epoch: raft.term }
-    for (const nodeId of this.cluster.peers) {
-      const claim = this.cluster.liveness?.claimsOf(nodeId).get(id)
+    const { liveness } = this.cluster
+    for (const nodeId of liveness?.claimantsOf(id) ?? []) {
+      const claim = liveness?.claimsOf(nodeId).get(id)
       if (claim === undefined || (best !== undefined && best.epoch >= claim.epoch)) continue
       best = { nodeId, epoch: claim.epoch }
     }

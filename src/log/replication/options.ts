@@ -24,6 +24,8 @@ export interface StandaloneRaftOptions {
   readonly replicasMax?: number | undefined
   /** The number of nodes with which this one would found a new cluster if its data directory were empty. */
   readonly founders?: number | undefined
+  /** Whether other nodes run on this machine. */
+  readonly isShard?: boolean | undefined
 }
 
 export interface MultiRaftOptions extends StandaloneRaftOptions {

@@ -153,6 +153,10 @@ export class ReplicaServices implements RaftGroupServices {
     this.remoteStarts = new TieredRangeVerifier({ calls, verify: (id, range) => groupOf(id)?.verifyRemote(range) })
   }
 
+  addPartner(peer: NodeId): void {
+    this.cluster.partners.add(peer)
+  }
+
   isUp(node: NodeId): boolean {
     return this.cluster.isUp(node)
   }

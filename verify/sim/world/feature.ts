@@ -5,6 +5,7 @@ import type { Prng } from '#foundation/env/sim/prng.ts'
 import type { BuildMix } from '../cluster/builds.ts'
 import type { ForcedPlanChoices, Plan, PlanOverrides } from '../cluster/plan.ts'
 import type { ForcedBackupChoices } from '../features/backup/continuous-backup.ts'
+import type { ForcedCellChoices } from '../features/cells/feature.ts'
 import type { ForcedConsumerChoices } from '../features/consumers/feed.ts'
 import type { ForcedDistanceChoices } from '../features/distance/plan.ts'
 import type { ForcedIcebergChoices, ForcedSuccessionChoices } from '../features/iceberg/plan.ts'
@@ -26,6 +27,7 @@ import type { ForcedRollbackChoices } from '../features/rollback/plan.ts'
 /** The choices that a profile, a feature or a planted bug fixes, instead of leaving them to the seed. */
 export type SeedConstraints = ForcedPlanChoices &
   ForcedBackupChoices &
+  ForcedCellChoices &
   ForcedConsumerChoices &
   ForcedDistanceChoices &
   ForcedKeyOrderChoices &

@@ -33,8 +33,8 @@
 
 {{- define "chronik.checkShards" -}}
 {{- $shards := int (include "chronik.shards" .) -}}
-{{- if gt (mul $shards .Values.nodes) 64 -}}
-{{- fail (printf "shards: each shard is a node, and a cluster has at most 64. With nodes=%d, use at most %d." (int .Values.nodes) (div 64 .Values.nodes)) -}}
+{{- if gt (mul $shards .Values.nodes) 256 -}}
+{{- fail (printf "shards: each shard is a node, and a cluster has at most 256. With nodes=%d, use at most %d." (int .Values.nodes) (div 256 .Values.nodes)) -}}
 {{- end -}}
 {{- if and (gt $shards 1) (eq .Values.outside.type "NodePort") -}}
 {{- fail "shards: each shard needs a port of its own, and outside.type=NodePort gives a pod only one. Use outside.type=LoadBalancer." -}}

@@ -3,7 +3,7 @@
 
 import { isKerberosConfig } from '#foundation/base/config/security/kerberos-configs.ts'
 import { staticConfigDefinition } from '#foundation/base/config/security/listener-configs.ts'
-import { MEMBERS_MAX } from '#kafka/controller/members/member-image.ts'
+import { SHARDS_MAX } from '#kafka/controller/members/member-image.ts'
 import type { LogLevel } from '#foundation/env/env.ts'
 import type { ListenAddress } from '#foundation/env/network.ts'
 import type { ClusterOptions } from '#node/server/members/cluster-options.ts'
@@ -177,8 +177,8 @@ export function startOptionsFromSettings(gathered: MergedSettings, inContainer =
 
 function parseShards({ text, place }: SettingValue): number | 'auto' {
   if (text === 'auto') return text
-  if (/^[1-9]\d*$/.test(text) && Number(text) <= MEMBERS_MAX) return Number(text)
-  throw usageError(`${place}: give a number from 1 to ${MEMBERS_MAX}, or auto`)
+  if (/^[1-9]\d*$/.test(text) && Number(text) <= SHARDS_MAX) return Number(text)
+  throw usageError(`${place}: give a number from 1 to ${SHARDS_MAX}, or auto`)
 }
 
 /**

@@ -6,7 +6,7 @@ import { usageError } from '#foundation/base/failure.ts'
 import type { Address } from '#foundation/base/parse-options.ts'
 import { hostPort, isWildcardAddress, parseListenHostPort } from '#foundation/base/hosts.ts'
 import { isSameAddress } from '#log/peers/membership/member-list.ts'
-import { MEMBERS_MAX } from '#kafka/controller/members/member-image.ts'
+import { WATCHED_MEMBERS_MAX } from '#kafka/controller/members/member-image.ts'
 import type { Resources } from '#foundation/env/node/host/resources.ts'
 import { type ClusterOptions, raftAddressOf } from '#node/server/members/cluster-options.ts'
 import { RAFT_PORT } from '../options/cluster.ts'
@@ -32,7 +32,7 @@ const REGISTRY_ADDRESS = 'chronik.schema.registry.address'
  * node limit. The share allows for max(3, `founders`) machines plus one replacement.
  */
 export function autoShardCount({ cores, memoryBytes }: Resources, founders: number): number {
-  const share = MEMBERS_MAX / (Math.max(3, founders) + 1)
+  const share = WATCHED_MEMBERS_MAX / (Math.max(3, founders) + 1)
   return Math.max(1, Math.floor(Math.min(cores, memoryBytes / SHARD_MEMORY_BYTES, share)))
 }
 

@@ -9,7 +9,7 @@ import type { Readiness } from '#node/admin/cluster-admin.ts'
 import { Failure, usageError } from '#foundation/base/failure.ts'
 import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { VERSION } from '#foundation/base/version.ts'
-import { MEMBERS_MAX } from '#kafka/controller/members/member-image.ts'
+import { higherLimitHint, membersMaxAt } from '#kafka/controller/members/member-image.ts'
 import type { Timer } from '#foundation/env/env.ts'
 import type { Container } from '../start/container.ts'
 import type { NodeOptions } from '../options/start.ts'
@@ -212,12 +212,15 @@ export class ShardSupervisor {
       return undefined
     }
     this.#joins = 'open'
+    const membersMax = membersMaxAt(serving.level)
     const surplus = this.#shards
       .filter(({ nodeId, spec }) => nodeId === undefined && spec === undefined)
-      .slice(MEMBERS_MAX - serving.members)
+      .slice(membersMax - serving.members)
     if (surplus.length === 0) return undefined
     const { count, isAuto } = this.#plan
-    const text = `a cluster has at most ${MEMBERS_MAX} nodes, so this machine can run only ${count - surplus.length} of ${count} shards`
+    const hint = higherLimitHint(serving.level)
+    const limit = `a cluster has at most ${membersMax} nodes${hint && ` (${hint})`}`
+    const text = `${limit}, so this machine can run only ${count - surplus.length} of ${count} shards`
     if (!isAuto && this.#phase === 'starting') return usageError(`${text}; lower --shards`)
     log.warn(text)
     for (const shard of surplus) shard.retire()

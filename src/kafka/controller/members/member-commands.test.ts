@@ -10,7 +10,7 @@ import { decodeMetadataRecord, encodeMetadataRecord, type MetadataRecord } from 
 import { decodeMetadataSnapshot, encodeMetadataSnapshot } from '../metadata/metadata-snapshot.ts'
 import { applyMetadata, EMPTY_METADATA } from '../metadata/metadata-state.ts'
 import { decideMemberChange, type MemberJoinChange, type MemberChange } from './member-commands.ts'
-import { MEMBERS_MAX } from './member-image.ts'
+import { MEMBERS_MAX, WATCHED_MEMBERS_MAX } from './member-image.ts'
 
 const id = asNodeId
 const broker = resolveBrokerConfigs({ staticBroker: new Map() })
@@ -20,9 +20,9 @@ class Cluster {
   voters = [1, 2, 3].map(id)
   state = EMPTY_METADATA
 
-  constructor() {
+  constructor(level: number = FeatureLevel.MEMBERSHIP) {
     const founders = this.voters.map((nodeId) => ({ nodeId, directoryId: `d${nodeId}` }))
-    this.apply(bootstrapMetadataRecords('c', founders, FeatureLevel.MEMBERSHIP))
+    this.apply(bootstrapMetadataRecords('c', founders, level))
   }
 
   apply(records: readonly MetadataRecord[]): void {
@@ -65,9 +65,22 @@ test('a directory gets one id, and the ids and directories of removed nodes are 
   assert.match(cluster.join('x', { nodeId: id(5) }), /belongs to a removed node/)
   assert.equal(cluster.join('x', { raft: 'b:9192' }), '6')
   assert.equal(cluster.join('y', { usedIds: [id(7)] }), '8')
-  for (let i = cluster.state.members.size; i < MEMBERS_MAX; i++) cluster.join(`n${i}`)
-  assert.match(cluster.join('z'), /has 64 nodes/)
+  for (let i = cluster.state.members.size; i < WATCHED_MEMBERS_MAX; i++) cluster.join(`n${i}`)
+  assert.match(cluster.join('z'), /has 64 nodes.* it may have 256: upgrade all nodes/)
   assert.equal(cluster.join('a'), '4')
+})
+
+test('the 65th node joins from its feature level on, and the 257th never', () => {
+  for (const [level, limit] of [
+    [FeatureLevel.QUIET_PEERS - 1, 64],
+    [FeatureLevel.QUIET_PEERS, 256],
+  ] as const) {
+    const cluster = new Cluster(level)
+    const join = (name: string): string => cluster.join(name, { levels: { min: 1, max: level } })
+    for (let i = 0; i < MEMBERS_MAX; i++) join(`n${i}`)
+    assert.equal(cluster.state.members.size, limit)
+    assert.match(join('z'), new RegExp(`has ${limit} nodes, which is the limit`))
+  }
 })
 
 test('a node leaves only if its replicas fit elsewhere, and is removed only when nothing depends on it', () => {

@@ -9,7 +9,7 @@ import type { CommandDecision } from '#log/replicated-log/state-machine.ts'
 import { defineCommand, COMMAND_OK, commandError, COMMAND_RESULT_FIELDS } from '../commands.ts'
 import { activeFeatureLevelOf, type MetadataImage } from '../metadata/metadata-image.ts'
 import type { MetadataRecord } from '../metadata/metadata-records.ts'
-import { type MemberImage, MEMBERS_MAX } from './member-image.ts'
+import { higherLimitHint, type MemberImage, membersMaxAt } from './member-image.ts'
 import { whyNodesCannotLeave, whyNodeCannotBeRemoved } from './removal.ts'
 
 const memberChange = json.variants({
@@ -131,8 +131,10 @@ function decideJoin(image: MetadataImage, join: MemberJoinChange): MemberDecisio
   const problem = identityProblem(image, join, known) ?? compatibilityProblem(image, join)
   if (problem !== undefined) return refused('INVALID_REGISTRATION', problem)
   if (known !== undefined) return updated(known, { raft, machine })
-  if (members.length >= MEMBERS_MAX) {
-    const text = `The cluster has ${MEMBERS_MAX} nodes, which is the limit. Remove a node first.`
+  const level = activeFeatureLevelOf(image)
+  if (members.length >= membersMaxAt(level)) {
+    const hint = higherLimitHint(level)
+    const text = `The cluster has ${members.length} nodes, which is the limit. Remove a node first${hint && `; or ${hint}`}.`
     return refused('INVALID_REGISTRATION', text)
   }
   const used = [...image.members.keys(), ...image.removedMembers.keys(), ...join.usedIds]

@@ -82,7 +82,8 @@ export class HistoryCheck {
     assert(peer.node !== self.node, 'a node compares histories only with other nodes')
     const known = store.state.separations.find(({ directory }) => directory === peer.directory)
     if (known !== undefined && !this.#lift(known, theirs)) return { kind: 'forked', separation: known, isNew: false }
-    const orders = Map.groupBy(theirs, ({ directory, runs }) => compareHistories(store.runsOf(directory), runs))
+    const ours = new Map(store.state.histories.map(({ directory, runs }) => [directory, runs]))
+    const orders = Map.groupBy(theirs, ({ directory, runs }) => compareHistories(ours.get(directory) ?? [], runs))
     const [forked] = orders.get('forked') ?? []
     if (forked !== undefined) {
       const separation = { ...peer, forked: { node: forked.node, directory: forked.directory } }

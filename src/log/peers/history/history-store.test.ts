@@ -9,7 +9,7 @@ import { HistoryCheck } from './history-check.ts'
 import { HISTORY_FILE, type StoredHistories } from './history-file.ts'
 import { decodeProgress, encodeProgress } from './history-messages.ts'
 import { HistoryStore } from './history-store.ts'
-import { PROGRESS_FILE } from './progress-file.ts'
+import { PROGRESS_FILE, PROGRESS_OVERFLOW_FILE } from './progress-file.ts'
 import { StoredCommits } from './stored-commits.ts'
 
 const two = { node: asNodeId(2), directory: 'two' }
@@ -177,4 +177,24 @@ test("an entry from before a corrupt journal does not hide the position of its i
   const { commits } = await reopen()
   commits.retain([successor])
   assert.deepEqual([commits.get(successor), commits.size], [position(0, 5), 1])
+})
+
+test('the progress of 256 nodes survives a power cut, and its second file keeps its bytes', async () => {
+  const { simulation, env, store, reopen } = await saved()
+  const nodes = Array.from({ length: 256 }, (_, i) => ({ node: asNodeId(i + 1), directory: `d${i}` }))
+  store.update({ histories: nodes.map((node) => ({ ...node, runs: [run] })) })
+  await simulation.settle(store.save())
+  for (const node of nodes) store.advance({ ...node, ...run, lsn: LSN + node.node })
+  store.commits.raise(replica(1), position(1, 5))
+  store.expediteSync()
+  await simulation.settle(store.save())
+  const fixture = new URL(`fixtures/v1-${PROGRESS_OVERFLOW_FILE}.bin`, import.meta.url)
+  const bytes = Buffer.from(await simulation.settle(readWholeFile(env.disk, `/data/${PROGRESS_OVERFLOW_FILE}`)))
+  if (process.env.CHRONIK_WRITE_FIXTURE === 'overflow') writeFileSync(fixture, bytes, { flag: 'wx' })
+  assert.deepEqual(bytes, readFileSync(fixture))
+  const reopened = await reopen()
+  assert.deepEqual(
+    nodes.map(({ directory }) => reopened.runsOf(directory)[0]?.lsn),
+    nodes.map(({ node }) => LSN + node),
+  )
 })

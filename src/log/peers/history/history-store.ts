@@ -13,7 +13,7 @@ import type { Env } from '#foundation/env/env.ts'
 import { QuietLog } from '#foundation/env/quiet-log.ts'
 import { CommitTable, WRITE_COST_BYTES } from './commit-table.ts'
 import { readHistoryFile, type StoredHistories, writeHistoryFile } from './history-file.ts'
-import { PROGRESS_ENTRIES_MAX, ProgressFile, type PeerProgress } from './progress-file.ts'
+import { ProgressFile, type PeerProgress } from './progress-file.ts'
 import { type Run, type RunHistory, withLsn } from './run-history.ts'
 
 /** The peers' progress is fsynced this often, and whenever a peer goes down. */
@@ -59,7 +59,7 @@ export class HistoryStore {
   }
 
   async #readProgress(): Promise<void> {
-    const { entries, commits } = await this.#progressFile.read()
+    const { entries, commits } = await this.#progressFile.read(this.#state.histories.length)
     for (const entry of entries) this.advance(entry)
     this.#commits = commits
   }
@@ -183,7 +183,7 @@ export class HistoryStore {
     const isDurable = nowMs >= this.#syncDueMs
     if (isDurable) this.#syncDueMs = nowMs + PROGRESS_SYNC_MS
     const entries = this.#state.histories.flatMap(({ node, runs }) => runs.slice(-1).map((run) => ({ node, ...run })))
-    const isWritten = await this.#attempt(this.#progressFile.write(entries.slice(-PROGRESS_ENTRIES_MAX), { isDurable }))
+    const isWritten = await this.#attempt(this.#progressFile.write(entries, { isDurable }))
     // Fall back on the history file, which holds the progress too. It is written as a new file, so a bad sector in the
     // progress file does not affect it.
     if (isDurable && !isWritten) this.#changes.made++

@@ -39,6 +39,8 @@ export const WITNESS_WAIT_MS = 3_000
 /** After this long, the node asks the peers that it reaches to *relay*: to fetch the histories of the others. */
 const RELAY_AFTER_MS = 1_000
 const RPC_TIMEOUT_MS = 5_000
+/** A quiet peer (`../partners.ts`) is sent the progress only once in this many heartbeat intervals. */
+const QUIET_PROGRESS_TICKS = 100
 const LOG_INTERVAL_MS = 60_000
 
 /** What the server provides. `isRecovering` is true if every replica was a suspect when this process started. */
@@ -54,6 +56,7 @@ export interface RollbackGuardOptions extends RollbackGuardSetup {
     readonly nodeId: NodeId
     readonly peers: readonly NodeId[]
     readonly calls: RpcTransport
+    readonly liveness: { isQuiet(peer: NodeId): boolean } | undefined
     isUp(peer: NodeId): boolean
     isCurrentDirectory(directoryId: string): boolean
     directoryOf(peer: NodeId): string | undefined
@@ -112,6 +115,7 @@ export class RollbackGuard {
   #isRunAnnounced = false
   /** Limits the writes of the peers' progress to two in a heartbeat interval. */
   #hasSavedSinceTick = false
+  #ticks = 0
 
   constructor(options: RollbackGuardOptions) {
     const { env, cluster, store, histories, isRecovering } = options
@@ -279,11 +283,13 @@ export class RollbackGuard {
       this.#callAllAndRelay()
     }
     const { run } = this.#check
+    const lsn = store.durableLsn
+    this.#ticks++
     for (const [peer, session] of this.#sessions) {
       this.#callIfDue(session)
-      const lsn = store.durableLsn
       if (run === undefined || session.isActive === undefined || session.sentLsn === lsn || !cluster.isUp(peer))
         continue
+      if ((this.#ticks + peer) % QUIET_PROGRESS_TICKS !== 0 && cluster.liveness?.isQuiet(peer) === true) continue
       // Advance this node's history only when progress is sent. Otherwise a process that resumes from a memory snapshot
       // could catch up with its peers' copies by local writes alone, which would hide the rollback.
       assert(lsn >= session.sentLsn, 'the durable progress of a process never goes back (law R16.1)')

@@ -133,7 +133,7 @@ test('another version, unknown flags, a frame too long and a count too large are
   for (const version of [1, 3]) {
     assert.equal(decodeHeartbeat(Uint8Array.of(version, ...bytes.subarray(1))), undefined)
   }
-  assert.equal(decodeHeartbeat(Uint8Array.from(bytes, (byte, i) => (i === 1 ? byte | 16 : byte))), undefined)
+  assert.equal(decodeHeartbeat(Uint8Array.from(bytes, (byte, i) => (i === 1 ? byte | 32 : byte))), undefined)
   assert.equal(decodeHeartbeat(new Uint8Array(HEARTBEAT_BYTES_MAX + 1)), undefined)
   const head = encodeHeartbeat({
     ...message,

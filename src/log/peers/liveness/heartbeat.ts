@@ -83,6 +83,11 @@ export interface Heartbeat {
   readonly seq: number
   /** Asks the receiver to reply at once instead of with its next heartbeat. */
   readonly urgent: boolean
+  /**
+   * From `FeatureLevel.QUIET_PEERS`: the sender does not need regular heartbeats. It keeps sending its own until the
+   * receiver has said the same.
+   */
+  readonly quiet?: true
   /** The sender's latest ReadIndex round. */
   readonly round: number
   readonly receipt: HeartbeatAck
@@ -96,8 +101,8 @@ export interface Heartbeat {
   readonly status: { readonly version: number; readonly bytes: Uint8Array } | undefined
 }
 
-const FLAG = { urgent: 1, claims: 2, objections: 4, status: 8 } as const
-const FLAGS_ALL = 15
+const FLAG = { urgent: 1, claims: 2, objections: 4, status: 8, quiet: 16 } as const
+const FLAGS_ALL = 31
 
 /** An upper bound on the encoded size of one claim. */
 export function leaderClaimBytesMax(group: LogId): number {
@@ -108,11 +113,12 @@ export function leaderClaimBytesMax(group: LogId): number {
 export const CLAIM_OBJECTION_BYTES_MAX = 2 * VARINT_BYTES_MAX + 5
 
 export function encodeHeartbeat(heartbeat: Heartbeat): Uint8Array {
-  const { claims, objections, status, urgent } = heartbeat
+  const { claims, objections, status, urgent, quiet } = heartbeat
   const out = new Writer()
   out.u8(HEARTBEAT_VERSION)
   out.u8(
     (urgent ? FLAG.urgent : 0) |
+      (quiet ? FLAG.quiet : 0) |
       (claims === undefined ? 0 : FLAG.claims) |
       (objections === undefined ? 0 : FLAG.objections) |
       (status === undefined ? 0 : FLAG.status),
@@ -191,7 +197,8 @@ function decode(input: Reader): Heartbeat {
   const objections = (flags & FLAG.objections) === 0 ? undefined : decodeDelta(input, decodeObjection)
   const status = (flags & FLAG.status) === 0 ? undefined : decodeStatus(input)
   input.end()
-  return { ...head, urgent: (flags & FLAG.urgent) !== 0, claims, objections, status }
+  const heartbeat = { ...head, urgent: (flags & FLAG.urgent) !== 0, claims, objections, status }
+  return (flags & FLAG.quiet) === 0 ? heartbeat : { ...heartbeat, quiet: true }
 }
 
 function decodeHead(input: Reader): Omit<Heartbeat, 'urgent' | 'claims' | 'objections' | 'status'> {

@@ -48,6 +48,18 @@ export interface LivenessHandlers {
   onStatus(node: NodeId, status: Uint8Array): void
 }
 
+/** What `Liveness` needs in order to stop the regular heartbeats with some peers (`../partners.ts`). */
+export interface QuietPolicy {
+  /** Whether this node can do without the peer's regular heartbeats. */
+  mayBeQuiet(peer: NodeId): boolean
+  /** Whether a call to the peer is pending. */
+  isAwaited(peer: NodeId): boolean
+  /** Called for each heartbeat that offers to be quiet. */
+  onOffered(): void
+  /** Called when a peer that is not quiet has used up half of its timeout. */
+  onLate(peer: NodeId): void
+}
+
 export interface LivenessOptions {
   readonly env: { readonly clock: Clock; readonly timers: Timers; readonly random: Random; readonly log: Logger }
   readonly self: NodeIncarnation
@@ -61,6 +73,8 @@ export interface LivenessOptions {
   readonly graceMsOf?: (peer: NodeId) => number
   /** For how long a peer that has exceeded its timeout still counts as up. Default 0. */
   readonly overdueMsOf?: (peer: NodeId) => number
+  /** If absent, no peer is quiet. */
+  readonly quiet?: QuietPolicy
   /** Called in each interval, just before the heartbeats are sent. */
   readonly onInterval?: () => void
   /** The timeout of `confirm`, the ReadIndex check of a leadership. Default twice the election timeout. */

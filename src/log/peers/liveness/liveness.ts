@@ -17,6 +17,7 @@ import { assert } from '#foundation/base/assert.ts'
 import type { LeaderEpoch, LogId, NodeId } from '#foundation/base/brand.ts'
 import type { VoterSet } from '#foundation/base/voter-set.ts'
 import type { Timer } from '#foundation/env/env.ts'
+import { ClaimIndex } from './claim-index.ts'
 import {
   decodeHeartbeat,
   encodeHeartbeat,
@@ -30,20 +31,10 @@ import {
 } from './heartbeat.ts'
 import type { DownReason, LivenessOptions, NodeIncarnation } from './liveness-options.ts'
 import { OwnStalls } from './own-stalls.ts'
+import { hasTimedOut, needsProbe, paceInterval, skipsIdlePeers } from './pacing.ts'
 import { PeerHeartbeatState, type LocalHeartbeatState, type PeerLeaderClaim, type VersionedNodeStatus } from './peer.ts'
 import { ReadIndexBatcher } from './read-index-batcher.ts'
 import { VersionedList } from './versioned-list.ts'
-
-/**
- * With more peers than this, an idle peer gets a heartbeat only every second interval, because the cost of heartbeats
- * grows with the size of the cluster. Silence is still counted in intervals, so failures are detected as quickly.
- */
-const FULL_RATE_PEERS_MAX = 4
-/**
- * A peer that has been silent for more intervals than this gets a heartbeat in every interval again, even if it is
- * idle.
- */
-const IDLE_UNANSWERED_MAX = 3
 
 const NO_CLAIMS: ReadonlyMap<LogId, PeerLeaderClaim> = new Map()
 
@@ -53,6 +44,7 @@ export class Liveness {
   readonly #electionTimeoutMs: number
   readonly #peers: Map<NodeId, PeerHeartbeatState>
   readonly #claims = new VersionedList<LogId, LeaderEpoch>()
+  readonly #claimants = new ClaimIndex()
   readonly #rounds: ReadIndexBatcher
   readonly #ownStalls: OwnStalls
   #status: VersionedNodeStatus = { version: 0, bytes: new Uint8Array() }
@@ -114,15 +106,25 @@ export class Liveness {
     return peer?.up === true && peer.overdueSinceMs !== undefined
   }
 
-  /** The longest time since a peer that is up has acknowledged a heartbeat. */
+  /** Whether the peer is up, and neither side sends regular heartbeats. */
+  isQuiet(node: NodeId): boolean {
+    return this.#peers.get(node)?.isQuiet === true
+  }
+
+  /** The longest time for which a peer that is up has owed this node a heartbeat. */
   get longestSilenceMs(): number {
     const nowMs = this.#nowMs
-    return Math.max(0, ...[...this.#peers.values()].filter(({ up }) => up).map(({ answeredMs }) => nowMs - answeredMs))
+    return Math.max(0, ...[...this.#peers.values()].filter(({ up }) => up).map((peer) => peer.silenceMs(nowMs)))
   }
 
   /** The groups that the node claims to lead. Empty while it is down. */
   claimsOf(node: NodeId): ReadonlyMap<LogId, PeerLeaderClaim> {
     return this.#peers.get(node)?.pairing.claims ?? NO_CLAIMS
+  }
+
+  /** The peers whose `claimsOf` have the group. */
+  claimantsOf(group: LogId): readonly NodeId[] {
+    return this.#claimants.of(group)
   }
 
   /** Identifies the state of `claimsOf`, on whichever node has received it. Undefined while the node is down. */
@@ -149,8 +151,8 @@ export class Liveness {
   /** Replaces the set of peers. A removed peer is reported down first. */
   setPeers(nodes: readonly NodeId[]): void {
     assert(!nodes.includes(this.#options.self.nodeId), 'a node is no peer of itself')
-    for (const node of [...this.#peers.keys()]) {
-      if (nodes.includes(node)) continue
+    const listed = new Set(nodes)
+    for (const node of [...this.#peers.keys()].filter((known) => !listed.has(known))) {
       this.transportDown(node)
       this.#peers.delete(node)
     }
@@ -224,6 +226,12 @@ export class Liveness {
     return this.#rounds.confirm(group, claim.version, voters)
   }
 
+  /** Tests the link to a quiet peer now, because there is a reason to doubt it. */
+  probe(node: NodeId): void {
+    const peer = this.#peers.get(node)
+    if (peer !== undefined && needsProbe(peer, this.#nowMs)) this.#send(peer, true)
+  }
+
   // ── Events from the transport ─────────────────────────────────────────────────────────────────────────────────────
 
   transportUp({ nodeId, bootId }: NodeIncarnation): void {
@@ -275,6 +283,9 @@ export class Liveness {
     // Ignore the frame's content until the peer is up. Before that, this node would not detect the peer's failure, and
     // could keep stale leadership claims.
     if (!peer.up) return
+    if (peer.isQuiet && frame.quiet !== true) peer.expectedSinceMs = this.#nowMs
+    pairing.quiet.received = frame.quiet === true
+    if (frame.quiet) this.#options.quiet?.onOffered()
     peer.confirmed(frame)
     this.#pruneClaims()
     pairing.roundSeen = frame.round
@@ -301,10 +312,12 @@ export class Liveness {
       if (before !== undefined) pairing.objections.forget(before.version)
       if (epoch === undefined) {
         pairing.claims.delete(group)
+        this.#claimants.delete(group, peer.nodeId)
         handlers.onClaimGone(group, peer.nodeId)
       } else {
         const claim = { epoch, version }
         pairing.claims.set(group, claim)
+        this.#claimants.add(group, peer.nodeId)
         this.#updateObjection(peer, group, claim)
         handlers.onClaim(group, peer.nodeId, epoch)
       }
@@ -358,6 +371,7 @@ export class Liveness {
   }
 
   #wentDown(peer: PeerHeartbeatState, reason: DownReason, claims: ReadonlyMap<LogId, PeerLeaderClaim>): void {
+    this.#claimants.deletePeer(peer.nodeId, claims.keys())
     this.#pruneClaims()
     const { log } = this.#options.env
     const fields = { event: 'node', node: peer.nodeId, reason }
@@ -395,39 +409,28 @@ export class Liveness {
     this.#ticks += 1
     this.#ownStalls.tick(this.#nowMs)
     this.#options.onInterval?.()
-    const skipsIdle = this.#peers.size > FULL_RATE_PEERS_MAX && this.#ticks % 2 === 0
+    const { quiet, graceMsOf, overdueMsOf } = this.#options
+    const timeouts = { intervalMs: this.#intervalMs, timeoutMs: this.#electionTimeoutMs, graceMsOf, overdueMsOf }
+    const interval = { own: this.#own, nowMs: this.#nowMs, skipsIdle: skipsIdlePeers(this.#peers.size, this.#ticks) }
+    const lateIntervals = Math.ceil(this.#electionTimeoutMs / this.#intervalMs / 2)
     for (const peer of this.#peers.values()) {
-      if (peer.up && this.#isSilent(peer) && this.#isTooLate(peer)) {
+      if (peer.up && hasTimedOut(peer, timeouts, this.#options.env.clock)) {
         peer.session = this.#newSession()
         this.#fellSilent(peer)
       }
-      peer.unanswered += 1
-      if (skipsIdle && peer.unanswered <= IDLE_UNANSWERED_MAX && peer.isIdle(this.#own)) continue
-      if (peer.boot !== undefined) this.#send(peer, !peer.up)
+      const { nodeId, isQuiet } = peer
+      const kind = paceInterval(peer, interval, quiet)
+      if (peer.boot !== undefined && kind !== undefined) this.#send(peer, kind === 'urgent')
+      if (peer.up && !isQuiet && peer.unanswered === lateIntervals) quiet?.onLate(nodeId)
     }
     this.#remindOfContests()
     this.#rounds.expire()
   }
 
-  /**
-   * Whether the peer has timed out. Counts unanswered heartbeat intervals instead of elapsed time, so that a pause of
-   * this process is not blamed on the peer.
-   */
-  #isSilent(peer: PeerHeartbeatState): boolean {
-    const timeoutMs = this.#electionTimeoutMs * peer.timeoutFactor(this.#nowMs)
-    return peer.unanswered * this.#intervalMs >= timeoutMs + (this.#options.graceMsOf?.(peer.nodeId) ?? 0)
-  }
-
-  /** Marks the peer as overdue, and tells whether it has been so for too long. */
-  #isTooLate(peer: PeerHeartbeatState): boolean {
-    const nowMs = this.#nowMs
-    peer.overdueSinceMs ??= nowMs
-    return nowMs - peer.overdueSinceMs >= (this.#options.overdueMsOf?.(peer.nodeId) ?? 0)
-  }
-
   #remindOfContests(): void {
     for (const peer of this.#peers.values()) {
       const { pairing } = peer
+      if (pairing.contested.size === 0) continue
       for (const [claim, epoch] of pairing.contested) {
         const own = this.#claims.at(claim)
         if (own !== undefined && peer.pairing === pairing) this.#contest(peer, own.key, epoch)
@@ -436,7 +439,8 @@ export class Liveness {
   }
 
   #send(peer: PeerHeartbeatState, urgent: boolean): void {
-    const frame = peer.compose(this.#own, urgent)
+    if (peer.isQuiet && !peer.awaitsReply) peer.expectedSinceMs = this.#nowMs
+    const frame = peer.compose(this.#own, urgent, peer.up && this.#options.quiet?.mayBeQuiet(peer.nodeId))
     if (this.#options.send(peer.nodeId, [encodeHeartbeat(frame)])) peer.didSend(frame)
   }
 
@@ -463,6 +467,7 @@ export class Liveness {
    * them, because it gets the full list when it returns.
    */
   #pruneClaims(): void {
+    if (!this.#claims.hasRemovals) return
     let through = this.#claims.version
     for (const { up, pairing } of this.#peers.values()) {
       if (up) through = Math.min(through, pairing.claimsConfirmed)

@@ -76,6 +76,10 @@ class Pairing {
   /** The round that the peer should acknowledge, and the last round that was requested from it. */
   roundWanted = 0
   roundAsked = 0
+  /** Whether the last frame in each direction has offered to be quiet. */
+  readonly quiet = { sent: false, received: false }
+  /** The sequence number of the last frame that asked for a reply. */
+  urgentSeq = 0
 
   /**
    * Recomputes the objection to a peer's leadership claim from this node's epoch of the group (undefined if unknown).
@@ -136,6 +140,10 @@ export class PeerHeartbeatState {
   answeredMs = 0
   /** The number of heartbeat intervals since the last acknowledgement. */
   unanswered = 0
+  /** When this node last began to expect a frame from a quiet peer. */
+  expectedSinceMs = 0
+  /** Whether a call to the peer was pending in the last interval. */
+  wasAwaited = false
   /** Since when the peer has exceeded its timeout, without an acknowledgement meanwhile. */
   overdueSinceMs: number | undefined
   /** The time of the last acknowledgement before the peer timed out on this connection. */
@@ -171,6 +179,21 @@ export class PeerHeartbeatState {
   #newPairing(): void {
     this.up = false
     this.pairing = new Pairing()
+  }
+
+  /** Whether neither side sends regular heartbeats. */
+  get isQuiet(): boolean {
+    const { quiet } = this.pairing
+    return quiet.sent && quiet.received && this.up
+  }
+
+  get awaitsReply(): boolean {
+    return this.pairing.urgentSeq > this.answeredSeq
+  }
+
+  /** For how long the peer has been expected to send, and has not. */
+  silenceMs(nowMs: number): number {
+    return this.isQuiet && !this.awaitsReply ? 0 : nowMs - Math.max(this.answeredMs, this.expectedSinceMs)
   }
 
   /** Records the frame's sequence number. Returns false if the frame is stale or from an old session. */
@@ -247,7 +270,7 @@ export class PeerHeartbeatState {
   }
 
   /** Builds the next frame. `urgent` requests an immediate reply even if the frame has no changes to acknowledge. */
-  compose(own: LocalHeartbeatState, urgent: boolean): Heartbeat {
+  compose(own: LocalHeartbeatState, urgent: boolean, quiet = false): Heartbeat {
     assert(this.boot !== undefined, () => `node ${this.nodeId} is not connected`)
     const { pairing } = this
     const { sent } = pairing
@@ -256,13 +279,13 @@ export class PeerHeartbeatState {
     const status = this.#maySendDelta && sent.status < own.status.version ? { ...own.status } : undefined
     const news = claims !== undefined || objections !== undefined || status !== undefined
     this.seq += 1
-    return {
+    const frame = {
       fromBoot: own.bootId,
       toBoot: this.boot,
       session: this.session,
       echoSession: this.remoteSession,
       seq: this.seq,
-      urgent: urgent || news || this.awaitsRound,
+      urgent: urgent || news || this.awaitsRound || quiet !== pairing.quiet.sent,
       round: own.round,
       receipt: {
         seq: this.#receivedSeq,
@@ -276,13 +299,18 @@ export class PeerHeartbeatState {
       objections,
       status,
     }
+    return quiet ? { ...frame, quiet } : frame
   }
 
   /** Records that the transport has accepted the frame. */
   didSend(frame: Heartbeat): void {
     const { pairing } = this
     const { claims, objections, status, round } = frame
-    if (frame.urgent) pairing.roundAsked = round
+    pairing.quiet.sent = frame.quiet === true
+    if (frame.urgent) {
+      pairing.roundAsked = round
+      pairing.urgentSeq = frame.seq
+    }
     if (claims === undefined && objections === undefined && status === undefined) return
     pairing.newsSeq = frame.seq
     if (claims !== undefined) pairing.sent.claims = claims.through

@@ -28,6 +28,10 @@ export class VersionedList<K, V> {
     return this.#entries.size
   }
 
+  get hasRemovals(): boolean {
+    return this.#removals.length > 0
+  }
+
   get(key: K): (VersionedEntry<K, V> & { readonly value: V }) | undefined {
     const entry = this.#entries.get(key)
     return isPresent(entry) ? entry : undefined

@@ -46,6 +46,8 @@ export interface MemberListExchangeOptions {
 
 const FIRST_CHECK_MS = 200
 const CHECK_MS = 1_000
+/** In a large cluster, slow handshakes make many peers look stale at once, and each exchange costs another handshake. */
+const LARGE_EXCHANGES_PER_CHECK = 2
 const TIMEOUT_MS = 3_000
 const LOG_INTERVAL_MS = 60_000
 const OTHER_CLUSTER = 'it belongs to another cluster'
@@ -56,6 +58,8 @@ export class MemberListExchange {
   /** The addresses with an exchange in flight. */
   readonly #calling = new Set<string>()
   #timer: Timer
+  /** Makes the limited exchanges of a large cluster reach each stale peer in turn. */
+  #turn = 0
   #closed = false
 
   /** Starts the periodic exchanges, which run until `close`. */
@@ -100,7 +104,9 @@ export class MemberListExchange {
     const stale = states.filter(
       ({ mismatch }) => mismatch === 'identity' || (mismatch === 'one-way' && membership.list !== undefined),
     )
-    for (const { address, mismatch } of stale) {
+    const count = Math.min(stale.length, cluster.partners.isLarge ? LARGE_EXCHANGES_PER_CHECK : Infinity)
+    for (let i = 0; i < count; i++) {
+      const { address, mismatch } = stale[count < stale.length ? this.#turn++ % stale.length : i]!
       void this.#run(this.#call(address, { isOneWay: mismatch === 'one-way' }))
     }
     for (const address of [...also, ...formerAddresses()]) void this.#run(this.#call(address))

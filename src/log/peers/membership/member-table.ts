@@ -166,7 +166,8 @@ export class MemberTable {
     if (this.#closed || JSON.stringify(list) === JSON.stringify(before)) return
     this.#list = list
     const addressesChanged = list.members.some(
-      ({ nodeId, addressEpoch }) => addressEpoch > ((before && memberOf(before, nodeId))?.addressEpoch ?? 0),
+      ({ nodeId, addressEpoch }) =>
+        addressEpoch > 0 && addressEpoch > ((before && memberOf(before, nodeId))?.addressEpoch ?? 0),
     )
     for (const listener of this.#listeners) listener(list, addressesChanged)
     const written = this.flush()

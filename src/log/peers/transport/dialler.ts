@@ -11,6 +11,8 @@ import type { Lane, PeerAddress } from './transport.ts'
 
 const PAUSE_MS_MIN = 20
 const PAUSE_MS_MAX = 500
+/** For a peer that this node does not depend on. Such a peer dials this node when it starts. */
+const LEISURELY_PAUSE_MS = { min: 200, max: 4_000 }
 /** The minimum time given to an encrypted attempt, which needs two round trips to connect. */
 const ENCRYPTING_MS_MIN = 100
 /** A connected attempt without a handshake response after this long is considered hung. */
@@ -57,10 +59,11 @@ export class Dialler {
   }
 
   /** Dials after a backoff, unless an attempt is in progress. */
-  later(): void {
+  later({ isLeisurely = false } = {}): void {
     if (this.#attempt !== undefined || this.#timer !== undefined) return
     const { random, timers } = this.#context.env
-    const backoff = { firstMs: PAUSE_MS_MIN, maxMs: PAUSE_MS_MAX, jitter: wideJitter(random) }
+    const { min, max } = isLeisurely ? LEISURELY_PAUSE_MS : { min: PAUSE_MS_MIN, max: PAUSE_MS_MAX }
+    const backoff = { firstMs: min, maxMs: max, jitter: wideJitter(random) }
     this.#timer = timers.after(backoffMs(backoff, ++this.#failures), () => {
       this.#timer = undefined
       this.#begin()
@@ -92,6 +95,9 @@ export class Dialler {
    */
   #hangs(attempt: OutgoingLink): boolean {
     const ageMs = this.#context.env.clock.monotonicMs() - attempt.waitsSinceMs
+    // A node of a large cluster makes hundreds of attempts at once, so they are slow, and repeating them makes that worse.
+    const patienceMs = this.#context.patienceMs()
+    if (patienceMs !== undefined) return ageMs >= HANGING_MS_MIN + 2 * patienceMs
     if (attempt.isConnected) return ageMs >= HANGING_MS_MIN
     return ageMs >= (attempt.isEncrypted ? ENCRYPTING_MS_MIN : PAUSE_MS_MIN)
   }

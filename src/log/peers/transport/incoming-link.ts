@@ -16,13 +16,11 @@ import {
   type HandshakeFailure,
 } from './handshake.ts'
 import type { RefusalCause } from './handshake-messages.ts'
-import { HANDSHAKE_MS_MAX } from './outgoing-link.ts'
+import { handshakeMsMax } from './outgoing-link.ts'
 import { PostHandshakeConnection } from './client-lane.ts'
 import type { TransportContext } from './transport-context.ts'
 import type { Lane, NodeIdentity } from './transport.ts'
 
-/** The limit on client and membership connections from all nodes together. Each of 64 nodes needs a few. */
-const CLIENTS_MAX = 512
 /**
  * After its frames have taken this long, a data lane is not read until the next event loop turn, so that heartbeats get
  * through.
@@ -89,8 +87,9 @@ export class IncomingLink {
       lacksEncryption: context.encryption?.policy === 'required' && !this.isEncrypted,
       nonce: withEncryptionOffer(context.nonce(), context.encryption),
     })
-    this.#timeout = env.timers.after(HANDSHAKE_MS_MAX, () => {
-      this.#fail(refuseHandshake('malformed', `no handshake in ${HANDSHAKE_MS_MAX} ms`))
+    const timeoutMs = handshakeMsMax(context)
+    this.#timeout = env.timers.after(timeoutMs, () => {
+      this.#fail(refuseHandshake('malformed', `no handshake in ${timeoutMs} ms`))
     })
     context.opened(connection)
     connection.start({
@@ -215,7 +214,7 @@ export class IncomingLink {
     const { context, connection, onGone } = this.#options
     const { clients, handlers } = context
     const take = purpose === 'client' ? handlers.onClient : handlers.onMemberRequest
-    if (clients.size >= CLIENTS_MAX || take === undefined) {
+    if (clients.size >= this.#options.context.clientsMax() || take === undefined) {
       return this.#fail(refuseHandshake('other', 'this node is not accepting clients at the moment', identity.nodeId))
     }
     this.#timeout.cancel()

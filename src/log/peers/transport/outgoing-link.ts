@@ -17,7 +17,10 @@ const TOO_OLD =
   'this node with chronik.cluster.encryption=preferred until then'
 const HINDERED = 'the other node announced support for TLS, so something on the network may be interfering'
 const CONNECT_MS_MAX = 1_000
-export const HANDSHAKE_MS_MAX = 5_000
+const HANDSHAKE_MS_MAX = 5_000
+
+export const handshakeMsMax = (context: TransportContext): number =>
+  HANDSHAKE_MS_MAX + Math.round(2 * (context.patienceMs() ?? 0))
 
 /**
  * The limit on pending bytes per lane. The control lane's limit holds two of the largest frames, so that a large frame
@@ -75,7 +78,7 @@ export class OutgoingLink {
     this.lane = lane
     this.#waitsSinceMs = context.env.clock.monotonicMs()
     const key = encryptedConnectionOptions(context.encryption, encrypts)
-    context.env.network.connect(to, { timeoutMs: CONNECT_MS_MAX, ...key }).then(
+    context.env.network.connect(to, { timeoutMs: CONNECT_MS_MAX + (context.patienceMs() ?? 0), ...key }).then(
       (connection) => this.#connected(connection),
       (error: unknown) => {
         if (!(error instanceof NetError)) throw error
@@ -167,9 +170,10 @@ export class OutgoingLink {
     const nonce = context.nonce()
     this.#handshake = new DiallerHandshake({ self, to: to.nodeId, lane, secret, nonce })
     connection.write([this.#handshake.hello])
-    this.#timeout = context.env.timers.after(HANDSHAKE_MS_MAX, () => {
+    const timeoutMs = handshakeMsMax(context)
+    this.#timeout = context.env.timers.after(timeoutMs, () => {
       connection.destroy()
-      this.#end('network', `no handshake in ${HANDSHAKE_MS_MAX} ms`)
+      this.#end('network', `no handshake in ${timeoutMs} ms`)
     })
   }
 

@@ -44,6 +44,11 @@ const QUIET_TICKS_MAX = 4
  * congested path may lose several packets in a row.
  */
 const QUIET_DATA_TICKS_MAX = 10
+/**
+ * Between quiet peers (`../partners.ts`), the heartbeats test the control lanes. A data lane that they have opened gets a
+ * keepalive only in one of `keepAliveEvery` ticks, and each tick of its silence counts for `weight`.
+ */
+const QUIET_PEER_TICKS = { keepAliveEvery: 10, weight: 1 / 4 }
 
 interface Session {
   readonly identity: NodeIdentity
@@ -54,6 +59,8 @@ interface Session {
   quietTicks: number
   /** Consecutive ticks without a byte on the peer's established data lane. */
   quietDataTicks: number
+  /** True while the data lane is not dialled, because nothing has needed it. */
+  isDataDeferred?: boolean
 }
 
 export class PeerLinks implements OutgoingLinkOwner, IncomingLinkOwner {
@@ -71,6 +78,7 @@ export class PeerLinks implements OutgoingLinkOwner, IncomingLinkOwner {
   #unreachableSinceMs: number | undefined
   /** True if a frame was refused because the data lane was not established yet. */
   #wantsData = false
+  #ticks = 0
   #closed = false
   #encrypts: boolean
 
@@ -80,6 +88,10 @@ export class PeerLinks implements OutgoingLinkOwner, IncomingLinkOwner {
     this.#encrypts = this.#mustEncrypt
     const dialler = (lane: Lane): Dialler => new Dialler(context, { to: address, lane, owner: this })
     this.#diallers = { control: dialler('control'), data: dialler('data') }
+  }
+
+  get address(): PeerAddress {
+    return this.#address
   }
 
   get state(): PeerState {
@@ -133,7 +145,21 @@ export class PeerLinks implements OutgoingLinkOwner, IncomingLinkOwner {
     const link = this.#session?.outgoing.get(lane)
     if (link !== undefined) return link.send(frame, notes)
     this.#wantsData = true
+    this.#openDataLane()
     return false
+  }
+
+  /** Dials the data lane if that was put off, because the peer was no partner. */
+  #openDataLane(): void {
+    const session = this.#session
+    if (session?.isDataDeferred !== true) return
+    session.isDataDeferred = false
+    this.#diallers.data.now()
+  }
+
+  /** Whether a failed dial is repeated only after a longer time. A peer that has dialled this node is waiting for it. */
+  get #isLeisurely(): boolean {
+    return this.#session === undefined && !this.#context.isPartner(this.#address.nodeId)
   }
 
   queueOf(lane: Lane): FrameEntryQueue | undefined {
@@ -154,14 +180,18 @@ export class PeerLinks implements OutgoingLinkOwner, IncomingLinkOwner {
   tick(): void {
     const session = this.#session
     if (session === undefined) return
-    for (const link of session.outgoing.values()) link.keepAlive()
+    const { nodeId } = this.#address
+    const isQuietPeer = this.#context.isQuiet(nodeId)
+    if (!isQuietPeer) for (const link of session.outgoing.values()) link.keepAlive()
+    else if (++this.#ticks % QUIET_PEER_TICKS.keepAliveEvery === 0) session.outgoing.get('data')?.keepAlive()
+    if (!isQuietPeer && this.#context.isPartner(nodeId)) this.#openDataLane()
     const isUp = session.upSinceMs !== undefined
     const isHeard = session.incoming.get('control')?.takeHeard() === true
-    session.quietTicks = isUp && isHeard ? 0 : session.quietTicks + 1
+    session.quietTicks = isUp && (isHeard || isQuietPeer) ? 0 : session.quietTicks + 1
     // Watch the data lane separately, because a network may drop the packets of just one connection, and TCP takes
     // about 15 minutes to give up.
     const isDataQuiet = isUp && session.incoming.get('data')?.takeHeard() === false
-    session.quietDataTicks = isDataQuiet ? session.quietDataTicks + 1 : 0
+    session.quietDataTicks = isDataQuiet ? session.quietDataTicks + (isQuietPeer ? QUIET_PEER_TICKS.weight : 1) : 0
     if (session.quietTicks > QUIET_TICKS_MAX + this.#context.graceTicks()) {
       this.#endSession(session, isUp ? 'silent' : 'connected one way only')
     } else if (session.quietDataTicks > QUIET_DATA_TICKS_MAX) {
@@ -216,7 +246,8 @@ export class PeerLinks implements OutgoingLinkOwner, IncomingLinkOwner {
       this.#trouble = undefined
       // The connection counts as one-way until the peer has dialled back.
       this.#mismatch = 'one-way'
-      this.#diallers.data.now()
+      session.isDataDeferred = true
+      if (this.#context.isPartner(identity.nodeId)) this.#openDataLane()
       this.#markUpIfReady(session)
     } else if (this.#wantsData) {
       this.#wantsData = false
@@ -235,7 +266,7 @@ export class PeerLinks implements OutgoingLinkOwner, IncomingLinkOwner {
       const isWanted = lane === 'control' || session?.outgoing.has('control') === true
       if (!isWanted || session?.outgoing.has(lane) === true) return
       if (shouldEncrypt) this.#diallers[lane].now()
-      else this.#diallers[lane].later()
+      else this.#diallers[lane].later({ isLeisurely: this.#isLeisurely })
     } else if (session?.outgoing.get(lane) === link) {
       this.#endSession(session, `lost: ${reason}`)
     }
@@ -329,7 +360,7 @@ export class PeerLinks implements OutgoingLinkOwner, IncomingLinkOwner {
       control.resetBackoff()
       data.resetBackoff()
     }
-    control.later()
+    control.later({ isLeisurely: this.#isLeisurely })
     if (upSinceMs === undefined) return
     this.#unreachableSinceMs = env.clock.monotonicMs()
     env.log.debug('a peer disconnected', { peer: identity.nodeId, boot: identity.bootId, reason })

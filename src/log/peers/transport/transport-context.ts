@@ -1,5 +1,6 @@
 // The state shared by the parts of `Transport`, which manages this node's connections to the other nodes.
 
+import type { NodeId } from '#foundation/base/brand.ts'
 import type { Connection } from '#foundation/env/network.ts'
 import type { QuietLog } from '#foundation/env/quiet-log.ts'
 import type { TransportEncryption } from './encryption.ts'
@@ -15,6 +16,12 @@ export interface TransportContext {
   dataBytesPerPeer(): number
   /** How many more one-second ticks than usual a peer may be silent before its connections are closed. */
   graceTicks(): number
+  /** In a large cluster, how much longer than usual a connection may take to be established. Otherwise undefined. */
+  patienceMs(): number | undefined
+  isPartner(peer: NodeId): boolean
+  isQuiet(peer: NodeId): boolean
+  /** The limit on `clients`. */
+  clientsMax(): number
   readonly handlers: TransportHandlers
   readonly quietLog: QuietLog
   /** Returns a fresh nonce for one handshake. */

@@ -15,6 +15,7 @@ import type { MemoryBudget } from '#foundation/base/memory-budget.ts'
 import type { Env, Timer } from '#foundation/env/env.ts'
 import { type Connection, type NetAddress, NetError, type NetListener, OTHER_KEY } from '#foundation/env/network.ts'
 import { QuietLog } from '#foundation/env/quiet-log.ts'
+import { type Partners, SMALL_CLUSTER_MEMBERS_MAX } from '../partners.ts'
 import type { HandshakeFailure } from './handshake.ts'
 import { dialPeerAsKafkaClient, dialMembershipConnection } from './client-lane.ts'
 import { withClusterMark } from './cluster-mark.ts'
@@ -77,6 +78,10 @@ export interface TransportOptions {
   readonly memory?: MemoryBudget | undefined
   /** How much longer than usual a peer may be silent before its session is closed. Default 0. */
   readonly graceMs?: () => number
+  /** A peer that is no partner gets its data lane on first use, and is redialled less often. Default: all are partners. */
+  readonly partners?: Pick<Partners, 'isLarge' | 'has' | 'count'>
+  /** Whether both nodes have agreed to send nothing while they have nothing to say. Default false. */
+  readonly isQuiet?: (peer: NodeId) => boolean
   readonly handlers: TransportHandlers
 }
 
@@ -149,6 +154,8 @@ const FINISH_MS_MAX = 300
 /** The minimum interval between log lines about failed or refused connections, per cause. */
 const LOG_INTERVAL_MS = 60_000
 const LANES = 2
+/** The limit on the connections for Kafka and membership requests from other nodes. */
+const CLIENTS_MAX = { least: 512, perPeer: 8 }
 
 export class Transport {
   readonly #context: TransportContext
@@ -165,14 +172,20 @@ export class Transport {
   #onEmpty: (() => void) | undefined
 
   private constructor(options: TransportOptions) {
-    const { env, self, peers, secret, encryption = 'accepted', frameBytesMax, handlers } = options
+    const { env, self, peers, secret, encryption = 'accepted', frameBytesMax, handlers, partners } = options
     this.#context = {
       env,
       self,
       secret,
       encryption: transportEncryption(encryption, secret),
       frameBytesMax,
-      dataBytesPerPeer: () => (options.memory?.bytesOf('replication') ?? Infinity) / this.#peers.size,
+      dataBytesPerPeer: () =>
+        (options.memory?.bytesOf('replication') ?? Infinity) /
+        (partners?.isLarge === true ? Math.max(partners.count, SMALL_CLUSTER_MEMBERS_MAX - 1) : this.#peers.size),
+      patienceMs: () => (partners?.isLarge === true ? (options.graceMs?.() ?? 0) : undefined),
+      isPartner: (peer) => partners?.has(peer) ?? true,
+      isQuiet: options.isQuiet ?? (() => false),
+      clientsMax: () => Math.max(CLIENTS_MAX.least, CLIENTS_MAX.perPeer * this.#peers.size),
       graceTicks: () => Math.round((options.graceMs?.() ?? 0) / TICK_MS),
       handlers,
       // The *cluster mark* is a hash of the cluster id, by which the handshake recognizes a node of another cluster.
@@ -248,7 +261,7 @@ export class Transport {
     const wanted = new Map(peers.map((peer) => [peer.nodeId, hostPort(peer)]))
     assert(!wanted.has(this.#context.self.nodeId), 'a node is no peer of itself')
     for (const [nodeId, links] of [...this.#peers]) {
-      if (wanted.get(nodeId) === hostPort(links.state.address)) continue
+      if (wanted.get(nodeId) === hostPort(links.address)) continue
       this.#peers.delete(nodeId)
       links.remove(wanted.has(nodeId) ? 'its address has changed' : 'it was removed')
     }

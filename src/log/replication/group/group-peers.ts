@@ -33,7 +33,10 @@ export interface CommittedConfiguration {
 }
 
 export interface GroupPeersOptions {
-  readonly node: Pick<RaftGroupServices, 'nodeId' | 'clock' | 'store' | 'isUp' | 'knowsLevel' | 'peerEventCount'>
+  readonly node: Pick<
+    RaftGroupServices,
+    'nodeId' | 'clock' | 'store' | 'isUp' | 'knowsLevel' | 'peerEventCount' | 'addPartner'
+  >
   readonly stored: Pick<StoredLog, 'epochs'>
   readonly raft: Raft<WireBatch>
   readonly followers: FollowerTracker
@@ -80,6 +83,26 @@ export class GroupPeers {
     return { epoch, startOffset: start, voters: raft.voters.current }
   }
 
+  /**
+   * The nodes whose failure this replica must notice at once (law R8.17 in docs/laws.md). A learner needs none: its leader
+   * watches it during a reassignment, and nothing waits for the learners of the metadata log.
+   */
+  get partners(): readonly NodeId[] {
+    const { raft } = this.#options
+    const voters = raft.isVoter ? raft.voters.nodes : NONE
+    return this.#step === undefined ? voters : [...voters, ...this.#step.voters.map(({ nodeId }) => nodeId)]
+  }
+
+  /** Call at the start, and whenever the voters have changed. */
+  trackVoters(): void {
+    for (const voter of this.#options.raft.voters.nodes) this.track(voter)
+    this.#addPartners()
+  }
+
+  #addPartners(): void {
+    for (const peer of this.partners) this.#options.node.addPartner(peer)
+  }
+
   isTracked(peer: NodeId): boolean {
     return this.#tracked.includes(peer)
   }
@@ -118,6 +141,7 @@ export class GroupPeers {
   setStep(step: TargetVoterSet | undefined): void {
     if (step !== undefined && step.id < (this.#step?.id ?? 0)) return
     this.#step = step
+    this.#addPartners()
     this.#updateLearners()
     this.changeIfReady()
   }

@@ -55,6 +55,8 @@ export interface RaftGroupServices {
   /** The commit positions that survive a restart. Undefined on a standalone node, whose logs no other can truncate. */
   readonly storedCommits?: Pick<StoredCommits, 'positionOf' | 'record' | 'reportTruncation'> | undefined
   isUp(node: NodeId): boolean
+  /** Makes this node watch the peer closely (`peers/partners.ts`). */
+  addPartner(peer: NodeId): void
   /** Whether the node's build supports this feature level. */
   knowsLevel(node: NodeId, level: number): boolean
   /** True if so many of these voters have full disks that no majority can accept records. */

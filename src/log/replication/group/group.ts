@@ -98,7 +98,7 @@ export class RaftGroup {
   start(): void {
     // Handle damage that was found while the log was opened, before the listener existed.
     if (this.stored.damage !== undefined) this.#onDamage()
-    for (const voter of this.voterSet.nodes) this.peers.track(voter)
+    this.peers.trackVoters()
     if (this.isSoleVoter) this.tick()
     this.#node.deadlineMoved(this)
     this.#node.observer?.stepped(this)
@@ -407,7 +407,7 @@ export class RaftGroup {
   }
 
   #votersChanged(): void {
-    for (const voter of this.voterSet.nodes) this.peers.track(voter)
+    this.peers.trackVoters()
     this.#updateEligibility()
     // Retry the repair, because a former sole voter may now have another replica to fetch from.
     if (this.isBarredFrom('leading')) this.#onDamage()

@@ -256,6 +256,7 @@ export class RaftGroupHarness {
       isClientQuiet: () => this.isClientQuiet,
       installs: this.installs,
       observer: { stepped: () => {}, closed: () => tell('closed') },
+      addPartner: () => {},
       isUp: (node) => node === 1 || this.up.has(node),
       lacksSpace: () => this.lacksSpace,
       mayLead: (node) => this.up.has(node),

@@ -4,6 +4,7 @@
 import { FeatureLevel } from '#foundation/base/format-level.ts'
 import type { Member } from '#log/peers/membership/member-list.ts'
 import type { MemberTable } from '#log/peers/membership/member-table.ts'
+import type { Partners } from '#log/peers/partners.ts'
 import type { PeerAddress } from '#log/peers/transport/transport.ts'
 import { activeFeatureLevelOf, type MetadataImage } from '#kafka/controller/metadata/metadata-image.ts'
 import type { MetadataView } from '#kafka/controller/metadata/metadata-view.ts'
@@ -32,6 +33,21 @@ export function syncMembersFromMetadata(
     })
     const removed = [...image.removedMembers.keys()]
     membership.merge({ clusterId: image.clusterId, members, removed })
+  }
+  follow()
+  return metadata.onChange(follow)
+}
+
+/** Tells `partners` the members' machines and ports. Returns a function that unsubscribes. */
+export function syncPartnersFromMetadata(
+  metadata: Pick<MetadataView, 'image' | 'onChange'>,
+  partners: Pick<Partners, 'setMembers'>,
+): () => void {
+  let told: MetadataImage['members'] | undefined
+  const follow = (): void => {
+    if (metadata.image.members === told) return
+    told = metadata.image.members
+    partners.setMembers([...told.values()])
   }
   follow()
   return metadata.onChange(follow)

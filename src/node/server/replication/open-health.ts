@@ -59,6 +59,7 @@ export function openHealth(parts: {
       appliedOffset: () => controller.image.offset,
       couldCommitWithout: (peers) => couldCommitWithout(log, node.cluster, (peer) => peers.has(peer)),
       progress: () => metadataProgress(controller, log, node.cluster),
+      isVoter: (peer) => log.voterSet.has(peer),
     },
     measureSpace: () => node.store.measureSpace(),
     enforcesAcls: parts.authorizer !== ALLOWS_ALL,

@@ -34,7 +34,7 @@ import {
 } from '../members/cluster-options.ts'
 import { JoinRequestHandler } from '../members/join-request-handler.ts'
 import { DuplicateClusterDetector } from '../members/duplicate-cluster-detector.ts'
-import { syncMembersFromMetadata } from '../members/follow-members.ts'
+import { syncMembersFromMetadata, syncPartnersFromMetadata } from '../members/follow-members.ts'
 import type { FoundingGuard } from '../members/founding-guard.ts'
 import { NodeRemovedError } from '../members/node-identity.ts'
 import { createAbortOnRemoval, type AbortOnRemoval } from '../members/abort-on-removal.ts'
@@ -177,6 +177,7 @@ async function openMember(
     levels: options.levels,
     replicasMax: options.replicasMax,
     founders: options.founding.founders,
+    isShard: options.shards > 1,
     ...observing(options),
     cluster: {
       listen: cluster.raft,
@@ -240,6 +241,7 @@ async function openMember(
       membership.bind(metadata.image.clusterId)
     }
     closing.add('members in the metadata', syncMembersFromMetadata(metadata, membership, founders))
+    closing.add('partners', syncPartnersFromMetadata(metadata, node.cluster.partners))
     admission.useController(metadata)
     guard.useMetadata(metadata)
   }

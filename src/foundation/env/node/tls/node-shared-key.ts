@@ -36,6 +36,12 @@ const OTHER_KEY_ALERTS: ReadonlySet<string> = new Set([
   'ERR_SSL_SSLV3_ALERT_ILLEGAL_PARAMETER',
 ])
 
+/**
+ * Shared by all dialled connections, because a context costs more time and memory than its connection. It holds no key,
+ * and trusts no CA, regardless of the environment's settings.
+ */
+const CLIENT_CONTEXT = tls.createSecureContext({ ...PROTOCOL, ca: [] })
+
 /** Listens for both pre-shared key and plaintext connections. Fails with `NetError`. */
 export function listenWithKey(
   address: NetAddress,
@@ -97,11 +103,9 @@ export function connectWithKey(
 ): Promise<Connection> {
   const socket = tls.connect({
     ...SOCKET_OPTIONS,
-    ...PROTOCOL,
     ...address,
+    secureContext: CLIENT_CONTEXT,
     pskCallback: () => ({ psk: pskOf(key), identity: KEY_NAME }),
-    // Trust no CA, regardless of the environment's settings.
-    ca: [],
     rejectUnauthorized: true,
     // Called only if the peer presented a certificate instead of using the key.
     checkServerIdentity: () => new Error('it presents a certificate instead of using the shared key'),

@@ -6,7 +6,7 @@ import { assert } from '#foundation/base/assert.ts'
 import { asLeaderEpoch, asLogId, asNodeId, type LeaderEpoch, type LogId, type NodeId } from '#foundation/base/brand.ts'
 import type { Timer, Timers } from '#foundation/env/env.ts'
 import { Simulation } from '#foundation/env/sim/simulation.ts'
-import type { LivenessOptions } from '../liveness-options.ts'
+import type { LivenessOptions, QuietPolicy } from '../liveness-options.ts'
 import { Liveness } from '../liveness.ts'
 
 /** The default group for tests. */
@@ -38,6 +38,7 @@ export interface LivenessTestClusterOptions {
   readonly electionTimeoutMs?: number
   readonly confirmTimeoutMs?: number
   readonly overdueMsOf?: LivenessOptions['overdueMsOf']
+  readonly quietOf?: (self: NodeId) => QuietPolicy
 }
 
 export class LivenessTestCluster {
@@ -209,7 +210,7 @@ export class TestNode {
     const env = this.#cluster.sim.host(`node-${this.id}`).boot()
     this.boot += 1
     this.alive = true
-    const { intervalMs, electionTimeoutMs, confirmTimeoutMs, overdueMsOf } = this.#cluster.options
+    const { intervalMs, electionTimeoutMs, confirmTimeoutMs, overdueMsOf, quietOf } = this.#cluster.options
     const tell = (event: string): void => void this.events.push(event)
     this.#liveness = new Liveness({
       env: { ...env, timers: this.#pausable(env.timers) },
@@ -219,6 +220,7 @@ export class TestNode {
       ...(electionTimeoutMs === undefined ? {} : { electionTimeoutMs }),
       ...(confirmTimeoutMs === undefined ? {} : { confirmTimeoutMs }),
       ...(overdueMsOf === undefined ? {} : { overdueMsOf }),
+      ...(quietOf === undefined ? {} : { quiet: quietOf(this.id) }),
       send: (to, frame) => this.#cluster.send(this, to, frame),
       handlers: {
         onPeerUp: (node) => tell(`up ${node}`),

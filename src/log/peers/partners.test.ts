@@ -1,0 +1,94 @@
+// Who is a partner, and who a witness, in clusters of different shapes.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { asNodeId, type NodeId } from '#foundation/base/brand.ts'
+import { FeatureLevel } from '#foundation/base/format-level.ts'
+import { FakeClock } from '#foundation/env/testing/fake-clock.ts'
+import { Partners } from './partners.ts'
+
+/** Shard `s` of machine `m` is node `100 * m + s`. */
+function nodeIn(shardsByMachine: readonly number[], self: number, { knowsMembers = true } = {}) {
+  const members = shardsByMachine.flatMap((shards, i) =>
+    Array.from({ length: shards }, (_, shard) => ({
+      nodeId: asNodeId(100 * (i + 1) + shard),
+      machine: shard === 0 ? null : String(100 * (i + 1)),
+      raft: `m${i}:${9192 + shard}`,
+    })),
+  )
+  const peers = members.map(({ nodeId }) => nodeId).filter((id) => id !== self)
+  const state = {
+    level: FeatureLevel.QUIET_PEERS as number,
+    peerLevel: FeatureLevel.QUIET_PEERS as number,
+    groups: [] as NodeId[],
+  }
+  const clock = new FakeClock()
+  const partners = new Partners({
+    nodeId: asNodeId(self),
+    clock,
+    isShard: shardsByMachine[Math.floor(self / 100) - 1]! > 1,
+    peers: () => peers,
+    level: () => state.level,
+    levelMaxOf: () => state.peerLevel,
+    groupPeers: () => state.groups,
+  })
+  if (knowsMembers) partners.setMembers(members)
+  return { partners, state, clock, peers, watched: () => peers.filter((peer) => !partners.mayBeQuiet(peer)) }
+}
+
+test('every peer is a partner in a cluster without shards, and in one of 16 nodes', () => {
+  for (const shape of [Array.from({ length: 40 }, () => 1), [4, 4, 4, 4]]) {
+    for (const knowsMembers of [true, false]) {
+      const { watched, peers, partners } = nodeIn(shape, 100, { knowsMembers })
+      assert.deepEqual(watched(), peers)
+      assert.deepEqual(
+        partners.witnesses(() => true),
+        { peers, needed: Math.floor((peers.length + 1) / 2) },
+      )
+    }
+  }
+})
+
+test('from 17 nodes on, a node watches its cell, or else its neighbours on the machine', () => {
+  assert.deepEqual(nodeIn([4, 4, 4, 5], 102).watched(), [202, 302, 402])
+  assert.deepEqual(nodeIn([4, 4, 4, 5], 404).watched(), [400, 403])
+  assert.deepEqual(nodeIn([10, 10], 103).watched(), [102, 104, 203])
+  assert.deepEqual(nodeIn([8, 8, 1], 300).watched(), [100, 200])
+})
+
+test("nobody is quiet below the feature level, unless a peer's offer proves it, and never an older build", () => {
+  const { watched, peers, partners, state } = nodeIn([6, 6, 6], 101)
+  state.level--
+  assert.deepEqual(watched(), peers)
+  partners.levelProven()
+  assert.deepEqual(watched(), [201, 301])
+  state.peerLevel--
+  assert.deepEqual(watched(), peers)
+})
+
+test('a peer of a group is a partner at once, and until a while after the group has let go of it', async () => {
+  const { watched, partners, state, clock } = nodeIn([6, 6, 6], 101)
+  state.groups = [asNodeId(205)]
+  partners.add(asNodeId(205))
+  const after = (ms: number) => clock.advance(ms).then(() => (partners.review(), watched().includes(asNodeId(205))))
+  assert.deepEqual([await after(0), await after(30_000), await after(30_000)], [true, true, true])
+  state.groups = []
+  assert.deepEqual([await after(30_000), await after(30_000)], [true, false])
+})
+
+test('one shard of each machine is a witness, and a majority of the machines is needed', () => {
+  assert.deepEqual(
+    nodeIn([6, 6, 6], 101).partners.witnesses((peer) => peer !== 201),
+    { peers: [102, 200, 301], needed: 2 },
+  )
+  assert.deepEqual(
+    nodeIn([20], 101).partners.witnesses(() => false),
+    { peers: [], needed: 1 },
+  )
+  assert.deepEqual(
+    nodeIn([8, 8, 1], 300).partners.witnesses(() => true),
+    { peers: [100, 200], needed: 1 },
+  )
+  const { peers, needed } = nodeIn([6, 6, 6], 101, { knowsMembers: false }).partners.witnesses(() => true)
+  assert.deepEqual([peers.length, needed], [4, Infinity])
+})
