@@ -1,4 +1,5 @@
 // Tests "compatible" verdicts on random JSON Schemas with Ajv: the reader must accept every random value that the writer accepts.
+// Our own validator must agree with Ajv on those values.
 // The schemas leave out `oneOf` and `default`, for which the rules are deliberately looser.
 
 import assert from 'node:assert/strict'
@@ -6,6 +7,7 @@ import { Prng } from '#foundation/env/sim/prng.ts'
 import { createAjv } from '#foundation/schemas/json-schema/ajv.ts'
 import { jsonSchemaDifferences } from '#foundation/schemas/json-schema/compatibility.ts'
 import { loadJsonSchema } from '#foundation/schemas/json-schema/load.ts'
+import { compileValidator } from '#foundation/schemas/json-schema/validator.ts'
 
 const NAMES = ['a', 'b', 'xa']
 const SCALARS = [null, true, false, 0, 1, 2, 3, 1.5, -1, '', 'a', 'xa', 'abc']
@@ -26,8 +28,10 @@ export function checkJsonSchemaVerdict(seed: number): boolean {
   if (reader === writer || jsonSchemaDifferences(load(reader), load(writer), false).length > 0) return false
   const compile = (text: string) => ajv.removeSchema().compile(JSON.parse(text) as object)
   const [reads, writes] = [compile(reader), compile(writer)]
+  const ours = compileValidator(load(writer))
   for (let i = 0; i < 300; i++) {
     const value = randomValue(random, 0)
+    assert.equal(ours(value) === undefined, writes(value), `schema ${writer}\nvalue ${JSON.stringify(value)}`)
     assert(!writes(value) || reads(value), `reader ${reader}\nwriter ${writer}\nvalue ${JSON.stringify(value)}`)
   }
   return true

@@ -2,7 +2,7 @@
 // Logical types are not checked: any value of the underlying type can be written and read.
 
 import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
-import { InvalidRecordError, type RecordProblem, recordProblem } from '../records/codec.ts'
+import { InvalidRecordError, RECORD_DEPTH_MAX, type RecordProblem, recordProblem } from '../records/codec.ts'
 import { isUtf8Range, NOT_UTF8 } from '../records/utf8.ts'
 import { AvroCursor, AvroDataError } from './cursor.ts'
 import { type AvroRead, AvroReader, type AvroSink } from './read.ts'
@@ -18,7 +18,7 @@ class CheckingCursor extends AvroCursor {
     return ''
   }
 
-  /** There is no output to limit. The work is bounded by the bytes, because values that take none are not visited. */
+  /** There is no output to limit. Values that take no bytes, of which there may be any number, are not visited. */
   override spend(): void {}
 }
 
@@ -40,12 +40,12 @@ export function avroChecker(root: AvroType): (payload: Uint8Array) => RecordProb
 function checkingSink(): AvroSink<void> {
   const ignore = (): void => {}
   const empty = new Map<AvroType, boolean>()
-  const takesNoBytes = (type: AvroType): boolean => {
+  const takesNoBytes = (type: AvroType, depth = 0): boolean => {
     if (type.kind !== 'record') return type.kind === 'null' || (type.kind === 'fixed' && type.size === 0)
     return getOrInsert(empty, type, () => {
       // A record that contains itself has no finite value, so it must be read until the depth limit refuses it.
       empty.set(type, false)
-      return type.fields.every((field) => takesNoBytes(field.type))
+      return depth < RECORD_DEPTH_MAX && type.fields.every((field) => takesNoBytes(field.type, depth + 1))
     })
   }
   const sink: AvroSink<void> = {

@@ -1,6 +1,6 @@
 // Compiles the patterns of a JSON Schema. They mean what they mean in ECMAScript with the `u` flag, but run in RE2,
 // which takes linear time. RE2's `\s`, `.` and `\p` differ, so each is translated to its code points. A pattern that
-// RE2 cannot run, such as one with a lookahead, uses JavaScript's engine, and only the worker's timeout bounds it.
+// RE2 cannot run, such as one with a lookahead, uses JavaScript's engine, where only the worker's timeout bounds it.
 //
 // The `u` flag forbids much that schemas from Java and Python contain, such as `\-`, `[\w-.]`, a lone `{`, `\A`, `\z`
 // and a leading `(?i)`. These are accepted where their meaning is clear.
@@ -55,12 +55,11 @@ function compilePattern(pattern: string, setOf: SetOf): Pattern {
     )
   }
   if (flags !== '' || pieces.some(({ re2 }) => re2 === undefined)) return native
-  // For a pattern that begins with `^`, RE2 copies each class once for each repetition: 5 MB for `^\p{L}{1,255}$`. An
-  // empty group at the start turns that optimization off.
+  // RE2 copies a class for each repetition, which would take 5 MB for `\p{L}{1,255}`.
   const hasLargeClass = pieces.some(({ re2 = '' }) => re2.length > 1000)
-  const guard = hasLargeClass && pieces.some(({ js }) => js.startsWith('{')) ? '()' : ''
+  if (hasLargeClass && pieces.some(({ js }) => /^\{.*[1-9]\d/.test(js))) return native
   try {
-    return RE2JS.compile(guard + pieces.map(({ re2 }) => re2).join(''))
+    return RE2JS.compile(pieces.map(({ re2 }) => re2).join(''))
   } catch (error) {
     // RE2 also refuses to repeat more than 1,000 times.
     if (error instanceof RE2JSException) return native

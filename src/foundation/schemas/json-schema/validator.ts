@@ -32,7 +32,8 @@ const UNREMEMBERED_REFS_MAX = 1000
  * Throws InvalidSchemaError if the schema cannot be compiled.
  *
  * Some keywords that a draft ignores are honored by popular validators: OpenAPI's `nullable`, the siblings of a `$ref`,
- * and `prefixItems` where no `$schema` is given. A value passes if it is valid either with them or without them.
+ * those of draft 7 in other drafts, and `prefixItems` where no `$schema` is given. A value passes if it is valid either
+ * with them or without them.
  */
 export function compileValidator(graph: JsonSchemaGraph): JsonValidator {
   const patterns = new PatternCompiler()
@@ -93,9 +94,7 @@ class SchemaCompiler {
     } catch (error) {
       if (!(error instanceof RangeError)) throw error
       this.#scope.length = 0
-      return violation(
-        'the record cannot be validated: the references of its schema are nested too deeply, or form a loop',
-      )
+      return violation('the record cannot be validated: a loop of references, or a pattern, has exhausted the stack')
     } finally {
       this.#verdicts = undefined
     }
@@ -129,10 +128,9 @@ class SchemaCompiler {
   }
 
   #keywordsOf(schema: ExactJsonObject, place: SchemaPlace): ExactJsonObject {
-    const isKnown = (keyword: string): boolean =>
-      isKeywordOfDraft(keyword, place.draft) && (place.hasAssertions || !ASSERTION_KEYWORDS.includes(keyword))
-    const standard = new ExactJsonObject([...schema].filter(([keyword]) => isKnown(keyword)))
-    const extended = new ExactJsonObject(standard)
+    const active = [...schema].filter(([keyword]) => place.hasAssertions || !ASSERTION_KEYWORDS.includes(keyword))
+    const standard = new ExactJsonObject(active.filter(([keyword]) => isKeywordOfDraft(keyword, place.draft)))
+    const extended = new ExactJsonObject([...standard, ...active.filter(([keyword]) => isKeywordOfDraft(keyword, 7))])
     const [type, ref, tuple] = [standard.get('type'), schema.get('$ref'), schema.get('prefixItems')]
     if (schema.get('nullable') === true && type !== undefined) extended.set('type', [type, 'null'].flat())
     if (tuple !== undefined && !place.isDraftDeclared) extended.set('prefixItems', tuple)

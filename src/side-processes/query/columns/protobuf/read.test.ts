@@ -211,6 +211,15 @@ test('an Any of an unknown type, or a time without a JSON form, leaves the recor
   assert.deepEqual(JSON.parse(second![3]!), { id: '8', a: [], t: { seconds: '1700000000000', nanos: 0 } })
 })
 
+test('a FieldMask is text even if camel case would change its paths', async () => {
+  const schemas = proto(
+    proto3('import "google/protobuf/field_mask.proto"; message M { google.protobuf.FieldMask m = 1; }'),
+  )
+  const encode = encoder(proto3('message M { Mask m = 1; } message Mask { repeated string paths = 1; }'))
+  const records = [['foo_bar'], ['fooBar', 'a_1']].map((paths) => framed(1, encode({ m: { paths } })))
+  assert.deepEqual(await new TestTable(records, { schemas }).rows('SELECT m FROM t'), [['fooBar'], ['fooBar,a_1']])
+})
+
 test("Google's dates, times and decimals are single values, and durations compare as such", async () => {
   const imports = ['type/date', 'type/timeofday', 'type/decimal', 'protobuf/duration'].map(
     (file) => `import "google/${file}.proto";`,

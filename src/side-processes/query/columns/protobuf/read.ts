@@ -2,7 +2,7 @@
 // others. As the encoding requires, the last value of a scalar wins, and the occurrences of a message are merged.
 
 import { type DescField, type DescMessage } from '@bufbuild/protobuf'
-import { FeatureSet_FieldPresence } from '@bufbuild/protobuf/wkt'
+import { FeatureSet_FieldPresence, type FieldMask, FieldMaskSchema } from '@bufbuild/protobuf/wkt'
 import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { ProtoCursor, WIRE } from '#foundation/schemas/protobuf/cursor.ts'
 import type { ProtoSchema } from '#foundation/schemas/protobuf/load.ts'
@@ -161,7 +161,12 @@ export class ProtoReaders {
   }
 
   #messageAsJson(type: DescMessage, buffer: ColumnBuffer): ProtoRead {
-    const write = mergingWriter(buffer, (body) => this.print(type, body))
+    const isMaskText = type.typeName === FieldMaskSchema.typeName && buffer.type.kind === 'VARCHAR'
+    const write = mergingWriter(buffer, (body) => {
+      const json = this.print(type, body)
+      // Paths that camel case would change are printed as an object, but the column holds text.
+      return isMaskText && json.startsWith('{') ? JSON.stringify((JSON.parse(json) as FieldMask).paths.join()) : json
+    })
     return (cursor, row) => write(row, cursor.bytes.subarray(cursor.at, cursor.end))
   }
 
