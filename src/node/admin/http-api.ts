@@ -65,6 +65,7 @@ export interface HttpApiOptions {
   readonly readiness: (when?: ReadinessCriteria) => Readiness
   /** Returns undefined until the node has loaded the cluster metadata. */
   readonly context: () => Promise<ApiContext> | undefined
+  readonly isServing?: () => boolean
   /** Says why this node's metadata is too old to authorize requests, if it is. */
   readonly staleness?: () => Staleness | undefined
   /** Returns undefined while the node is not serving. */
@@ -209,9 +210,8 @@ async function answer(request: HttpRequest, api: HttpApiOptions, router: () => P
   const refusal = scheme === undefined ? checkRequestGuard(request, guard) : checkCallerAddress(request, guard)
   if (refusal !== undefined) return jsonErrorResponse(refusal.status, refusal.code, refusal.message)
   if (path === IDENTITY_PATH) return identityResponse(request, api)
-  // A starting node may not know a user or an ACL yet, and a tail's client would take that refusal as final.
-  if (isTailRequest(request) && api.fingerprint?.() === undefined)
-    throw new ApiError('NOT_READY', 'the node is starting')
+  // A starting or stopping node may not know a user or an ACL, and a tail's client would take that refusal as final.
+  if (isTailRequest(request) && api.isServing?.() === false) throw new ApiError('NOT_READY', 'the node is starting or stopping')
   const staleness = (): Staleness | undefined => stalenessFor(path, api)
   refuseIfStale(staleness())
   const caller =

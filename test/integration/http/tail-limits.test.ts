@@ -1,11 +1,13 @@
 // Tests who may hold a tail, and what it may cost: ACLs, logins, origins, quotas, limits, slow readers and a stopping node.
 
 import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { connect } from 'node:net'
 import { test, type TestContext } from 'node:test'
 import { HTTP_CONNECTIONS_MAX } from '#foundation/env/http.ts'
 import { callHttp } from '#foundation/env/node/http/http-client.ts'
 import { eventually, HANG_MS } from '#foundation/env/node/testing/event-loop.ts'
-import { PARTITIONS_PER_TAIL } from '#node/admin/tail/limits.ts'
+import { PARTITIONS_PER_TAIL, REQUEST_LENGTH_PER_TAIL, TAIL_ID_LENGTH_MAX } from '#node/admin/tail/limits.ts'
 import { ApiCaller } from '#node/admin/testing/call-api.ts'
 import { Chronik } from '#node/server/chronik.ts'
 import type { ChronikOptions } from '#node/server/options.ts'
@@ -102,6 +104,7 @@ test('chronik.tails.max and chronik.tails.per.principal.max hold, and EventSourc
     assert.partialDeepStrictEqual(browser.events, [{ type: 'problem', data: { code: 'TOO_MANY_STREAMS' } }])
     first.close()
     await eventually(async () => (await metric('chronik_http_tails')) === 1)
+    assert.match(await (await tail({ padding: 'x'.repeat(REQUEST_LENGTH_PER_TAIL) })).refusal(), /^503 TOO_MANY_STREAMS/)
     if (name === 'chronik.tails.max') {
       await api.call('createTopic', { body: { name: 'wide', partitions: PARTITIONS_PER_TAIL } })
       assert.match(await (await tail({}, 'wide')).refusal(), /^503 TOO_MANY_STREAMS/)
@@ -120,6 +123,18 @@ test('tails share their bytes, leave the connections to other requests, and do n
   assert.ok((await metric('chronik_http_tail_encoded_bytes_total')) - before < 11_000)
   await node.stop()
   await eventually(() => tails.every(({ isOver }) => isOver))
+})
+
+test('a stream holds no body and no further request', async (context) => {
+  const { node, metric } = await start(context)
+  const request = (path: string, rest = '\r\n') => `GET /api/v1/topics${path} HTTP/1.1\r\nhost: localhost\r\n${rest}`
+  const socket = connect(node.http!.port, '127.0.0.1')
+  socket.write(request('/t/events', 'content-length: 1\r\n\r\nx'))
+  assert.match(String(await once(socket, 'data')), /^HTTP.1.1 400/)
+  socket.write(request('/t/events'))
+  assert.match(String(await once(socket, 'data')), /^HTTP.1.1 200/)
+  socket.resume().write(request(''))
+  await eventually(async () => socket.destroyed && (await metric('chronik_http_tails')) === 0)
 })
 
 test('a stalled reader holds one page, delays nobody, and then misses nothing', async (context) => {
@@ -157,4 +172,26 @@ test('a tail is charged to the fetch quota, and waits while that is exceeded', a
   assert.equal(limited.records.length, 1)
   await api.call('changeQuotas', { body: { entity: { user: 'ANONYMOUS' }, values: { consumer_byte_rate: null } } })
   await limited.values(2)
+})
+
+test('the longest id can be sent back, and a longer one is refused', async (context) => {
+  const { api, tail } = await start(context)
+  const far = `t?offset=${10 ** 14}`
+  await api.call('addPartitions', { params, body: { total: 5_760 } })
+  const opened = async (...asked: Parameters<typeof tail>): Promise<TailClient> => {
+    let one: TailClient
+    // New partitions take a moment to elect their leaders.
+    await eventually(async () => (one = await tail(...asked)).response.statusCode !== 503)
+    return one!
+  }
+  const first = await opened({}, far)
+  await first.values(0)
+  assert.ok(first.lastId.length > TAIL_ID_LENGTH_MAX - 500)
+  first.close()
+  const resumed = await tail({ 'last-event-id': first.lastId })
+  await resumed.values(0)
+  assert.deepEqual([resumed.lastId, resumed.gaps], [first.lastId, []])
+  resumed.close()
+  await api.call('addPartitions', { params, body: { total: 5_800 } })
+  assert.match(await (await opened({}, far)).refusal(), /^400 .* read fewer partitions/)
 })

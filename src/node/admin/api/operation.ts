@@ -146,7 +146,7 @@ export type ParamsOf<Path extends string> = Path extends `${string}{${infer Name
 
 export interface OperationInput<O extends Operation> {
   /** Absent only in tests. */
-  readonly request?: Pick<HttpRequest, 'headers' | 'detach'>
+  readonly request?: Pick<HttpRequest, 'query' | 'headers' | 'detach'>
   readonly params: ParamsOf<O['path']>
   readonly query: ValueOf<O['query']>
   readonly body: O extends { rawBody: true } ? PostedBody : ValueOf<O['body']>

@@ -65,10 +65,7 @@ export class Feeds {
 
   /** Has the records at `offset` fetched, which no slice holds. If that fails, now or later, the partition is added to `failed`. */
   want(feed: PartitionFeed, offset: number, failed: Set<number>): void {
-    if (feed.live !== undefined && feed.live.offset <= offset) {
-      if (feed.live.offset === offset) feed.live.unreadBytes = 0
-      return
-    }
+    if (feed.live !== undefined && feed.live.offset <= offset) return
     const known = feed.demands.get(offset)
     if (known !== undefined) return void known.failures.add(failed)
     const leader = this.#leaderOf(feed)

@@ -4,6 +4,8 @@
 export const TAIL_ID_LENGTH_MAX = 120_000
 /** A position takes memory for each partition, so a tail counts once more for every so many. */
 export const PARTITIONS_PER_TAIL = 256
+/** A tail keeps its request, so it also counts once more for every so many characters of the URL and the headers. */
+export const REQUEST_LENGTH_PER_TAIL = 16 * 1024
 /** A node serves one tail for every so many bytes of its memory budget. */
 export const BUDGET_BYTES_PER_TAIL = 256 * 1024
 /** Well within the minute after which proxies, and this server, close a silent connection. */

@@ -115,6 +115,7 @@ export class PageDraft {
       }
     }
     if (offset > start) this.#reached.set(partition, offset)
+    if (feed.live?.offset === offset) feed.live.unreadBytes = 0
   }
 
   /** Returns undefined if the position has not moved. */

@@ -16,7 +16,7 @@ import { ApiError } from '../errors.ts'
 import { Convoy, type ConvoyParts, type ConvoyState, FIRST_STATE, gapsText, readyText } from './convoy.ts'
 import { problemText, retryField } from './events.ts'
 import { Feeds } from './feeds.ts'
-import { BUDGET_BYTES_PER_TAIL, PARTITIONS_PER_TAIL, TAIL_STALL_MS_MAX, TAIL_SWEEP_MS } from './limits.ts'
+import { BUDGET_BYTES_PER_TAIL, PARTITIONS_PER_TAIL, REQUEST_LENGTH_PER_TAIL, TAIL_STALL_MS_MAX, TAIL_SWEEP_MS } from './limits.ts'
 import { type Page, type PageLimit, type TailView, textPage } from './page.ts'
 import { locate, type TailPosition, type TailStart } from './position.ts'
 import { Tail, type TailCaller, type TailOwner } from './tail.ts'
@@ -33,7 +33,8 @@ export interface TailRequest {
   readonly view: TailView
   readonly start: TailStart
   readonly caller: TailCaller
-  readonly detach: HttpRequest['detach']
+  /** Absent only in tests. */
+  readonly request: Pick<HttpRequest, 'query' | 'headers' | 'detach'> | undefined
 }
 
 const FULL_PAGE: PageLimit = { bytes: 256 * 1024, allowsLargeRecord: true }
@@ -78,16 +79,17 @@ export class Tails implements TailOwner {
   }
 
   /** The stream's first bytes hold its position. Throws ApiError and the errors of the Kafka client. */
-  async open({ view, start, caller, detach }: TailRequest): Promise<AsyncIterable<Uint8Array>> {
+  async open({ view, start, caller, request }: TailRequest): Promise<AsyncIterable<Uint8Array>> {
     const { context, env, metrics } = this.#options
     this.#requireRoom(caller, 1)
     const located = await locate(context, view, start)
     const { position, silent } = located
     refuseIfClosing(context)
     if (position === undefined) throw noLeaderError({ topic: view.topic, partition: silent[0]! })
-    const count = 1 + Math.floor(position.offsets.size / PARTITIONS_PER_TAIL)
+    const requestLength = JSON.stringify([request?.query, request?.headers]).length
+    const count = 1 + Math.floor(position.offsets.size / PARTITIONS_PER_TAIL) + Math.floor(requestLength / REQUEST_LENGTH_PER_TAIL)
     this.#requireRoom(caller, count)
-    const stream = detach?.()
+    const stream = request?.detach?.()
     const tail = new Tail(this, view, caller, stream)
     this.#tails.set(tail, count)
     this.#addCount(caller, count)
@@ -107,7 +109,7 @@ export class Tails implements TailOwner {
   }
 
   join(tail: Tail, position: TailPosition, state: ConvoyState): () => void {
-    const key = `${tail.view.key} ${position.id}`
+    const key = `${tail.view.key} ${state.isTold} ${position.id}`
     const known = this.#convoys.get(key)
     const convoy = known ?? new Convoy(this.#parts, tail.view, position, state)
     convoy.members.add(tail)

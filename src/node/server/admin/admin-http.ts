@@ -112,6 +112,7 @@ export class AdminHttp {
     const api: HttpApiOptions = {
       readiness: (when) => machineReadiness(state.readiness(when), options, when),
       context: () => state.context?.(),
+      isServing: () => state.registry !== undefined,
       staleness: () => state.health?.staleness(),
       registry: () => state.registry,
       catalog: () => state.catalog,

@@ -24,6 +24,16 @@ test('a low limit lowers the defaults, so that connections leave descriptors for
   assert.deepEqual(await fit(2048, { 'max.connections': '100' }), [1436, 100, 'info'])
 })
 
+test('tails get the descriptors that are left, unless their limit is set', async () => {
+  const tails = async (max: number, given: [string, string][] = []) => {
+    const host = { descriptors: () => Promise.resolve({ open: 20, max }) }
+    const staticBroker = await fitToFileLimit(new Map(given), { host, log: new FakeLogger() })
+    return resolveBrokerConfigs({ staticBroker })['chronik.tails.max']
+  }
+  assert.deepEqual([await tails(100_000), await tails(13_560), await tails(4096)], [4000, 1000, 64])
+  assert.equal(await tails(4096, [['chronik.tails.max', '500']]), 500)
+})
+
 test('explicit settings win, with a warning if they do not fit', async () => {
   assert.deepEqual(await fit(4096, { 'chronik.open.files.max': '84' }), [84, 3500, 'info'])
   assert.deepEqual(await fit(4096, { 'chronik.open.files.max': '5000' }), [5000, 896, 'warn'])

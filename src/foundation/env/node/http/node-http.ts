@@ -66,6 +66,12 @@ export class NodeHttp implements Http {
       count(1)
       response.once('close', () => count(-1))
       const crowded = crowd.has(otherSideOf(request.socket))
+      // Pipelined requests would wait for ever behind a stream, and only the number of connections limits their memory.
+      const uncount = (): void => {
+        if (pipelined.get(socket) !== 1) return
+        pipelined.set(socket, PIPELINED_REQUESTS_MAX)
+        exempt(socket)
+      }
       const overTls = tlsFacts.get(socket) ?? tlsFactsOf(socket)
       tlsFacts.set(socket, overTls)
       void serve(request, response, { answer, crowded, overTls, bodies, unsent, uncount }).finally(() =>
@@ -73,7 +79,7 @@ export class NodeHttp implements Http {
       )
     })
     server.setTimeout(IDLE_TIMEOUT_MS)
-    const { crowd, uncount } = boundConnections(server)
+    const { crowd, exempt } = boundConnections(server)
     // Loaded lazily, because few nodes use TLS.
     const speakBoth = tls && (await import('./node-https.ts')).speakBoth
     const onHttp = (socket: Socket): void => shortenIdleTimeout(socket, crowd)
@@ -89,10 +95,10 @@ export class NodeHttp implements Http {
 }
 
 /**
- * Limits the server's connections. `crowd` is the live set of overflow connections, keyed by `otherSideOf`. `uncount`
- * exempts a connection from the limit.
+ * Limits the server's connections. `crowd` is the live set of overflow connections, keyed by `otherSideOf`. `exempt`
+ * takes a connection out of the count.
  */
-function boundConnections(server: Server): { crowd: ReadonlySet<string>; uncount: (socket: Socket) => void } {
+function boundConnections(server: Server): { crowd: ReadonlySet<string>; exempt: (socket: Socket) => void } {
   const crowd = new Set<string>()
   /** A TLS socket is not the one that was accepted, so it is found by its address. */
   const uncounts = new Map<string, () => void>()
@@ -112,7 +118,7 @@ function boundConnections(server: Server): { crowd: ReadonlySet<string>; uncount
     crowd.add(key)
     shortenIdleTimeout(socket, crowd)
   })
-  return { crowd, uncount: (socket) => uncounts.get(otherSideOf(socket))?.() }
+  return { crowd, exempt: (socket) => uncounts.get(otherSideOf(socket))?.() }
 }
 
 function shortenIdleTimeout(socket: Socket, crowd: ReadonlySet<string>): void {
@@ -135,7 +141,7 @@ async function serve(
     readonly overTls: TlsFacts
     readonly bodies: RequestBodies
     readonly unsent: UnsentBodies | undefined
-    readonly uncount: (socket: Socket) => void
+    readonly uncount: () => void
   },
 ): Promise<void> {
   const { method = 'GET', url = '/' } = request
@@ -151,7 +157,7 @@ async function serve(
   const watch = new ExchangeWatch(request.socket, response)
   const detach = (): HttpStream => {
     response.shouldKeepAlive = false
-    uncount(request.socket)
+    uncount()
     return { over: watch.start(), close: () => request.socket.destroy() }
   }
   const answered = await answer({ ...asked, detach, ...overTls, crowded, hold, watchExchange: () => watch.start() })

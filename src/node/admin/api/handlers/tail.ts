@@ -22,6 +22,10 @@ const EVENT_ID = partitionOffsetsField()
 
 export const tailHandlers: Handlers<typeof tailOperations> = {
   tail: async ({ params: { name: topic }, query, request }, context, may, visit, meter, requester) => {
+    // The path takes bodies for POST, and a stream would hold one in memory.
+    if (Number(request?.headers['content-length']) > 0 || request?.headers['transfer-encoding'] !== undefined) {
+      throw new ApiError('BAD_REQUEST', 'this request takes no body')
+    }
     const lastEventId = request?.headers['last-event-id'] || undefined
     const start = startOf(topic, query, lastEventId)
     const { partition: _partition, offset: _offset, time: _time, from: _from, ...shown } = query
@@ -54,7 +58,7 @@ export const tailHandlers: Handlers<typeof tailOperations> = {
         return meter.fetched(read.bytes) ? undefined : meter.throttleFetch(0, never, signal)
       },
     }
-    return context.tails().open({ view, start, caller, detach: request?.detach })
+    return context.tails().open({ view, start, caller, request })
   },
 }
 

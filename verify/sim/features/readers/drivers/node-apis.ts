@@ -21,6 +21,13 @@ import { TOPIC } from '../fetch.ts'
 /** Longer than any timeout of the handlers. A node that was killed never responds. */
 const RESPONSE_MS_MAX = 12_000
 
+interface Asked {
+  readonly topic?: string
+  readonly query?: Record<string, string>
+  readonly headers?: Record<string, string>
+  readonly body?: unknown
+}
+
 export class NodeApis {
   readonly #world: Pick<World, 'sleep'>
   /** By host, because a seed may have other clusters. */
@@ -45,7 +52,7 @@ export class NodeApis {
   /** Opens a tail of the topic. `next` resolves with undefined at its end. */
   async tail(
     host: SimHost,
-    asked: { readonly query: Record<string, string>; readonly headers: Record<string, string> },
+    asked: Asked,
   ) {
     const body = await this.call(host, 'tail', asked)
     if (body instanceof ApiError) return body
@@ -57,11 +64,7 @@ export class NodeApis {
   async call<Name extends 'records' | 'produceBatch' | 'tail'>(
     host: SimHost,
     name: Name,
-    {
-      query = {},
-      body,
-      headers,
-    }: { readonly query?: Record<string, string>; readonly body?: unknown; readonly headers?: Record<string, string> },
+    { topic = TOPIC, query = {}, body, headers }: Asked,
   ): Promise<OperationResponse<Operations[Name]> | ApiError> {
     const operation: Operation = operations[name]
     const request = {
@@ -73,7 +76,7 @@ export class NodeApis {
     }
     const input = {
       request,
-      params: { name: TOPIC },
+      params: { name: topic },
       query: parseRequestQuery(operation.query, request),
       body: parseRequestBody(operation.body, request),
     }

@@ -1,0 +1,85 @@
+// Takes a tail through what the seeds lack: a partition without a leader, a frozen leader, tiered records and a quiet topic.
+
+import assert from 'node:assert/strict'
+import { test, type TestContext } from 'node:test'
+import { Producer } from '#clients/client/producer/producer.ts'
+import { sleepFor } from '#foundation/env/retry.ts'
+import { ApiError } from '#node/admin/errors.ts'
+import { TAIL_HEARTBEAT_MS } from '#node/admin/tail/limits.ts'
+import { type TailEvent, TailEventParser } from '#node/admin/testing/tail-events.ts'
+import { SimCluster } from '#node/server/testing/sim-cluster.ts'
+import { TieredStorageSimulation } from '#node/server/testing/tiered-cluster.ts'
+import { NodeApis } from './drivers/node-apis.ts'
+import { TOPIC } from './fetch.ts'
+
+/** Call it before the nodes start. */
+function tailsOf(t: TestContext, cluster: SimCluster) {
+  const { timers } = cluster.simulation.host('timers').boot()
+  const apis = new NodeApis({ instrument: (undo) => t.after(undo), sleep: (ms) => sleepFor(timers, ms) })
+  return async (nodeId: number, query: Record<string, string> = {}, topic = TOPIC): Promise<TailEvent[]> => {
+    const stream = await cluster.settle(apis.tail(cluster.host(nodeId), { topic, query, headers: {} }))
+    if (stream instanceof ApiError) throw stream
+    const [events, parser] = [[] as TailEvent[], new TailEventParser()]
+    void (async () => {
+      for (let bytes; (bytes = await stream.next()) !== undefined;) events.push(...parser.push(bytes))
+    })()
+    return events
+  }
+}
+
+const summaryOf = (events: readonly TailEvent[]): string =>
+  events
+    .filter(({ type }) => type !== 'none')
+    .map((event) => (event.type === 'message' ? `${event.data.partition}:${event.data.offset}` : event.type))
+    .join(' ')
+
+function writerOf(cluster: SimCluster) {
+  const producer = new Producer(cluster.client(), { lingerMs: 0 })
+  return (partition: number) => cluster.settle(producer.send({ topic: TOPIC, partition, key: null, value: null }), 60_000)
+}
+
+test('a partition without a leader is reported, and stops no other', async (t) => {
+  const cluster = SimCluster.off({ nodes: 3 })
+  const tail = tailsOf(t, cluster)
+  await cluster.boot(...cluster.ids)
+  await cluster.create(TOPIC, { assignments: [[3], [2]] })
+  const write = writerOf(cluster)
+  await write(0)
+  await write(1)
+  const events = await tail(1)
+  cluster.kill(3)
+  await cluster.until('it is reported', () => summaryOf(events) === 'ready problem')
+  await write(1)
+  await cluster.until('the other is read', () => summaryOf(events) === 'ready problem 1:1')
+  await assert.rejects(tail(2), { code: 'LEADER_NOT_AVAILABLE', status: 503 })
+  await cluster.boot(3)
+  await write(0)
+  await cluster.until('both are read', () => summaryOf(events) === 'ready problem 1:1 ready 0:1')
+})
+
+test('a tail leaves a frozen leader, and gets heartbeats while nothing happens', async (t) => {
+  const cluster = SimCluster.off({ nodes: 3 })
+  const tail = tailsOf(t, cluster)
+  await cluster.boot(...cluster.ids)
+  await cluster.create(TOPIC, { assignments: [[3, 2, 1]] })
+  const write = writerOf(cluster)
+  await write(0)
+  const events = await tail(1)
+  await cluster.pass(2.5 * TAIL_HEARTBEAT_MS)
+  assert.deepEqual(events.map(({ type }) => type), ['ready', 'none', 'none'])
+  cluster.host(3).pause()
+  await cluster.until('another node leads', () => [1, 2].includes(cluster.partition(1, TOPIC).leader ?? 3))
+  await write(0)
+  await cluster.pass(2_000)
+  assert.match(summaryOf(events), /^ready (problem ready )?0:1$/)
+})
+
+test('a tail reads from tiered storage into the local log, and on from there', async (t) => {
+  const cluster = new TieredStorageSimulation().cluster('node', 1)
+  const tail = tailsOf(t, cluster.sim)
+  await cluster.begin(10)
+  assert.ok(cluster.localStart > 5)
+  const events = await tail(1, { offset: '0' }, 't')
+  await cluster.write(2)
+  assert.equal(summaryOf(events), ['ready', ...Array.from({ length: 12 }, (_, offset) => `0:${offset}`)].join(' '))
+})
