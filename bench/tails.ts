@@ -153,7 +153,7 @@ async function measure(cluster: ClusterProcesses, topics: number): Promise<strin
     }
     const { cpuSeconds, peakMegabytes } = sampleProcess(pid)
     if (peakMegabytes * 1024_000 > BUDGET_BYTES) process.exitCode = 1
-    const cores = (cpuSeconds - (await warm).cpuSeconds) / Number(options.seconds)
+    const cores = (cpuSeconds - (await warm).cpuSeconds) / ((performance.now() - run.dueMs(firstMeasured)) / 1000)
     const deliveries = (rate * readers.length) / topics
     const figures = [
       `${run.percentile(0.5)} ms`,
@@ -178,6 +178,7 @@ for (const topics of options.topics.split(',').map(Number)) {
   try {
     await cluster.open()
     console.log(await measure(cluster, topics))
+    await cluster.stop(1)
   } finally {
     await cluster.close()
     rmSync(directory, { recursive: true, force: true })

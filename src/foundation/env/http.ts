@@ -88,7 +88,7 @@ export interface HttpRequest {
   readonly watchExchange?: () => AbortSignal
   /**
    * For a response that stays open. The connection no longer counts towards HTTP_CONNECTIONS_MAX, so the caller must
-   * limit the number of its streams. The connection closes after the response.
+   * limit the number of its streams. The body ends when the connection closes, so it must have a framing of its own.
    */
   readonly detach?: () => HttpStream
 }

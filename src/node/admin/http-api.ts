@@ -211,7 +211,8 @@ async function answer(request: HttpRequest, api: HttpApiOptions, router: () => P
   if (refusal !== undefined) return jsonErrorResponse(refusal.status, refusal.code, refusal.message)
   if (path === IDENTITY_PATH) return identityResponse(request, api)
   // A starting or stopping node may not know a user or an ACL, and a tail's client would take that refusal as final.
-  if (isTailRequest(request) && api.isServing?.() === false) throw new ApiError('NOT_READY', 'the node is starting or stopping')
+  if (isTailRequest(request) && api.isServing?.() === false)
+    throw new ApiError('NOT_READY', 'the node is starting or stopping')
   const staleness = (): Staleness | undefined => stalenessFor(path, api)
   refuseIfStale(staleness())
   const caller =

@@ -104,7 +104,10 @@ test('chronik.tails.max and chronik.tails.per.principal.max hold, and EventSourc
     assert.partialDeepStrictEqual(browser.events, [{ type: 'problem', data: { code: 'TOO_MANY_STREAMS' } }])
     first.close()
     await eventually(async () => (await metric('chronik_http_tails')) === 1)
-    assert.match(await (await tail({ padding: 'x'.repeat(REQUEST_LENGTH_PER_TAIL) })).refusal(), /^503 TOO_MANY_STREAMS/)
+    assert.match(
+      await (await tail({ padding: 'x'.repeat(REQUEST_LENGTH_PER_TAIL) })).refusal(),
+      /^503 TOO_MANY_STREAMS/,
+    )
     if (name === 'chronik.tails.max') {
       await api.call('createTopic', { body: { name: 'wide', partitions: PARTITIONS_PER_TAIL } })
       assert.match(await (await tail({}, 'wide')).refusal(), /^503 TOO_MANY_STREAMS/)

@@ -171,22 +171,35 @@ export function requireLogin({ holds }: Pick<CallerIdentity, 'holds'>): void {
   if (!holds) throw new ApiError('UNAUTHORIZED', 'the login has ended')
 }
 
-/** Yields the chunks of a streamed response for as long as the caller stays authenticated and authorized. */
-export async function* streamWhileAuthorized<Piece>(
+/**
+ * Passes on the chunks of a streamed response for as long as the caller stays authenticated and authorized. It is no
+ * generator, which would double the garbage of each write to a tail.
+ */
+export function streamWhileAuthorized<Piece>(
   pieces: AsyncIterable<Piece>,
   operation: Operation,
   params: Readonly<Record<string, string>>,
   { requester, authorizer, visit, isStale }: Caller,
 ): AsyncIterable<Piece> {
-  const quiet = withoutDenialLogging(authorizer)
-  for await (const piece of pieces) {
-    if (!visit.holds || isStale?.() === true) return
+  const quiet = { requester, authorizer: withoutDenialLogging(authorizer) }
+  const isAuthorized = (): boolean => {
     try {
-      authorizeOperation(operation, params, { requester, authorizer: quiet })
+      authorizeOperation(operation, params, quiet)
+      return visit.holds && isStale?.() !== true
     } catch (error) {
-      if (error instanceof ApiError) return
+      if (error instanceof ApiError) return false
       throw error
     }
-    yield piece
+  }
+  return {
+    [Symbol.asyncIterator]() {
+      const source = pieces[Symbol.asyncIterator]()
+      const end = async (): Promise<IteratorResult<Piece>> => {
+        await source.return?.()
+        return { done: true, value: undefined }
+      }
+      const check = (piece: IteratorResult<Piece>) => (piece.done === true || isAuthorized() ? piece : end())
+      return { next: () => source.next().then(check), return: end }
+    },
   }
 }

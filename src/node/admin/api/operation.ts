@@ -66,7 +66,7 @@ interface OperationFacts {
   readonly answer?: z.ZodMiniType
   /** The content type of a response that is text instead of JSON. */
   readonly text?: string
-  /** With `text`: the handler returns a stream of bytes, which several responses may share. */
+  /** With `text`: the handler returns a stream of bytes, which several responses may share, and charges them itself. */
   readonly streamsBytes?: true
   readonly headers?: Readonly<Record<string, string>>
   /** Defaults to 200. */

@@ -14,7 +14,7 @@ import type { ClientQuotaName } from '#foundation/security/client-quota.ts'
 import { type Principal, principalText } from '#foundation/security/principal.ts'
 import { HTTP_CLIENT_ID } from '../api-path.ts'
 import { ApiError } from '../errors.ts'
-import { type Deadline, sleepFor } from '#foundation/env/retry.ts'
+import { Deadline, sleepFor } from '#foundation/env/retry.ts'
 import type { QuotaKind } from './operation.ts'
 
 export interface NodeQuotas {
@@ -125,6 +125,17 @@ export class QuotaMeter {
       if (debt.waitMs > deadline.leftMs) throw this.#refusal(debt)
       await this.#waitFor(debt, signal)
     }
+  }
+
+  /**
+   * Charges a part of a stream: the bytes that were read for it, and those sent. If a quota is exceeded, it returns a
+   * promise that resolves when the stream may go on, or `signal` is aborted.
+   */
+  streamed(readBytes: number, sentBytes: number, signal: AbortSignal): Promise<void> | undefined {
+    this.#add('consumer_byte_rate', readBytes)
+    this.#addTime((readBytes + sentBytes) / BYTES_PER_MS)
+    if (this.#debt() === undefined) return undefined
+    return this.throttleFetch(0, new Deadline(this.#loadedNode.env.clock, Infinity), signal)
   }
 
   /**

@@ -159,7 +159,8 @@ async function answer(
   const { text, headers = {} } = operation
   const body = value as string | AsyncIterable<string | Uint8Array>
   const content = typeof body === 'string' ? body : streamWhileAuthorized(body, operation, params, caller)
-  return meter.charged({ status, contentType: text, headers, body: content })
+  const response = { status, contentType: text, headers, body: content }
+  return operation.streamsBytes ? response : meter.charged(response)
 }
 
 /** The operations that only move records are too frequent to get a context of their own. */

@@ -39,7 +39,11 @@ const FAILURES_UNTOLD_MAX = 6
 const QUIET_MS = 5_000
 const NO_MEMORY_PAUSE_MS = 100
 
+export const convoyKeyOf = (view: TailView, position: TailPosition, { isTold }: ConvoyState): string =>
+  `${view.key} ${isTold} ${position.id}`
+
 export class Convoy {
+  readonly key: string
   readonly view: TailView
   readonly members = new Set<{ take(page: Page, state: ConvoyState): void }>()
   readonly #parts: ConvoyParts
@@ -49,6 +53,7 @@ export class Convoy {
 
   constructor(parts: ConvoyParts, view: TailView, position: TailPosition, state: ConvoyState) {
     this.#parts = parts
+    this.key = convoyKeyOf(view, position, state)
     this.view = view
     this.#position = position
     this.#state = state

@@ -10,7 +10,7 @@ import { testAuthenticator } from '../testing/test-authenticator.ts'
 
 const CASES: Readonly<Record<string, readonly [Partial<HttpApiOptions>, Partial<HttpRequest>?]>> = {
   'starting or stopping': [{ isServing: () => false }],
-  'cut off': [{ staleness: () => ({ reason: 'it is cut off', isLeaderless: true }) }],
+  'cut off': [{ staleness: () => ({ kind: 'behind', reason: 'it is cut off', isLeaderless: true }) }],
   'connections to this port': [{}, { crowded: true }],
 }
 
@@ -26,7 +26,14 @@ test('a refusal that may pass is an event for EventSource, and status 503 for ot
       log: FakeLogger.failingAt('warn'),
       ...options,
     })
-    const rest = { method: 'GET', path: '/api/v1/topics/t/events', query: '', body: '', remoteHost: '127.0.0.1', ...request }
+    const rest = {
+      method: 'GET',
+      path: '/api/v1/topics/t/events',
+      query: '',
+      body: '',
+      remoteHost: '127.0.0.1',
+      ...request,
+    }
     const ask = (accept: string) => api({ ...rest, headers: { host: 'localhost', accept, 'last-event-id': '0:7' } })
     const { status, contentType, body } = await ask('text/event-stream')
     assert.deepEqual([status, contentType, (await ask('*/*')).status], [200, 'text/event-stream', 503])

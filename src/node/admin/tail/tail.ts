@@ -2,7 +2,7 @@
 
 import type { HttpStream } from '#foundation/env/http.ts'
 import type { Clock } from '#foundation/env/env.ts'
-import { type ConvoyState, FIRST_STATE } from './convoy.ts'
+import { type Convoy, type ConvoyState, FIRST_STATE } from './convoy.ts'
 import { HEARTBEAT_TEXT } from './events.ts'
 import { TAIL_HEARTBEAT_MS } from './limits.ts'
 import type { Page, TailView } from './page.ts'
@@ -11,14 +11,15 @@ import type { TailPosition } from './position.ts'
 export interface TailCaller {
   readonly principal: string
   readonly isAuthorized: () => boolean
-  /** Charges what was read for a page. If a quota is exceeded, it returns a promise of the end of the throttle time. */
-  readonly charge: (read: Page['read'], signal: AbortSignal) => Promise<void> | undefined
+  /** Charges a page that was sent. If a quota is exceeded, it returns a promise of the end of the throttle time. */
+  readonly charge: (page: Page, signal: AbortSignal) => Promise<void> | undefined
 }
 
 export interface TailOwner {
   readonly clock: Clock
-  /** Has `take` called with the next page. Returns a function that cancels that. */
-  join(tail: Tail, position: TailPosition, state: ConvoyState): () => void
+  /** Has `take` called with the next page. */
+  join(tail: Tail, position: TailPosition, state: ConvoyState): Convoy
+  leave(tail: Tail, convoy: Convoy): void
   hold(page: Page): void
   release(page: Page): void
   onEnd(tail: Tail): void
@@ -40,7 +41,7 @@ export class Tail implements AsyncIterator<Uint8Array, undefined> {
   #state = FIRST_STATE
   #activeMs: number
   #resolve: ((piece: Piece) => void) | undefined
-  #leave: (() => void) | undefined
+  #convoy: Convoy | undefined
 
   constructor(owner: TailOwner, view: TailView, caller: TailCaller, stream: HttpStream | undefined) {
     this.#owner = owner
@@ -59,7 +60,7 @@ export class Tail implements AsyncIterator<Uint8Array, undefined> {
     this.#owner.hold(page)
     this.#page = page
     this.#state = state
-    this.#leave = undefined
+    this.#convoy = undefined
     this.#isSending = this.#send(page.bytes)
   }
 
@@ -87,7 +88,7 @@ export class Tail implements AsyncIterator<Uint8Array, undefined> {
   end(): void {
     if (this.#ended.signal.aborted) return
     this.#ended.abort()
-    this.#leave?.()
+    if (this.#convoy !== undefined) this.#owner.leave(this, this.#convoy)
     // The connection would keep the page in memory for as long as the client does not read.
     if (this.#resolve === undefined && this.#page !== undefined) this.#stream?.close()
     if (this.#page !== undefined) this.#owner.release(this.#page)
@@ -99,14 +100,15 @@ export class Tail implements AsyncIterator<Uint8Array, undefined> {
   #goOnAfter(page: Page): void {
     this.#owner.release(page)
     this.#page = undefined
-    const { next, read } = page
-    if (next === undefined) return this.end()
-    const join = (): void => {
-      if (!this.#ended.signal.aborted) this.#leave = this.#owner.join(this, next, this.#state)
-    }
-    const throttled = this.caller.charge(read, this.#ended.signal)
-    if (throttled === undefined) join()
-    else void throttled.then(join)
+    const { next: position } = page
+    if (position === undefined) return this.end()
+    const throttled = this.caller.charge(page, this.#ended.signal)
+    if (throttled === undefined) this.#join(position)
+    else void throttled.then(() => this.#join(position))
+  }
+
+  #join(position: TailPosition): void {
+    if (!this.#ended.signal.aborted) this.#convoy = this.#owner.join(this, position, this.#state)
   }
 
   /** Returns false if the client has not taken the last piece yet. */

@@ -13,10 +13,16 @@ import { apiErrorOfClientError } from '../api/client-errors.ts'
 import { type ApiContext, refuseIfClosing } from '../api/context.ts'
 import { noLeaderError } from '../api/leaders.ts'
 import { ApiError } from '../errors.ts'
-import { Convoy, type ConvoyParts, type ConvoyState, FIRST_STATE, gapsText, readyText } from './convoy.ts'
+import { Convoy, convoyKeyOf, type ConvoyParts, type ConvoyState, FIRST_STATE, gapsText, readyText } from './convoy.ts'
 import { problemText, retryField } from './events.ts'
 import { Feeds } from './feeds.ts'
-import { BUDGET_BYTES_PER_TAIL, PARTITIONS_PER_TAIL, REQUEST_LENGTH_PER_TAIL, TAIL_STALL_MS_MAX, TAIL_SWEEP_MS } from './limits.ts'
+import {
+  BUDGET_BYTES_PER_TAIL,
+  PARTITIONS_PER_TAIL,
+  REQUEST_LENGTH_PER_TAIL,
+  TAIL_STALL_MS_MAX,
+  TAIL_SWEEP_MS,
+} from './limits.ts'
 import { type Page, type PageLimit, type TailView, textPage } from './page.ts'
 import { locate, type TailPosition, type TailStart } from './position.ts'
 import { Tail, type TailCaller, type TailOwner } from './tail.ts'
@@ -65,6 +71,7 @@ export class Tails implements TailOwner {
   #round: Promise<void> | undefined
   #roundMs = -Infinity
   #servedInRound = 0
+  #lastJoined: { readonly position: TailPosition; readonly convoy: Convoy } | undefined
   #sweeper: Timer | undefined
 
   constructor(options: TailsOptions) {
@@ -87,7 +94,8 @@ export class Tails implements TailOwner {
     refuseIfClosing(context)
     if (position === undefined) throw noLeaderError({ topic: view.topic, partition: silent[0]! })
     const requestLength = JSON.stringify([request?.query, request?.headers]).length
-    const count = 1 + Math.floor(position.offsets.size / PARTITIONS_PER_TAIL) + Math.floor(requestLength / REQUEST_LENGTH_PER_TAIL)
+    const count =
+      1 + Math.floor(position.offsets.size / PARTITIONS_PER_TAIL) + Math.floor(requestLength / REQUEST_LENGTH_PER_TAIL)
     this.#requireRoom(caller, count)
     const stream = request?.detach?.()
     const tail = new Tail(this, view, caller, stream)
@@ -108,19 +116,24 @@ export class Tails implements TailOwner {
     for (const tail of this.#tails.keys()) tail.end()
   }
 
-  join(tail: Tail, position: TailPosition, state: ConvoyState): () => void {
-    const key = `${tail.view.key} ${state.isTold} ${position.id}`
-    const known = this.#convoys.get(key)
+  join(tail: Tail, position: TailPosition, state: ConvoyState): Convoy {
+    // A position belongs to one view, and the tails of a page come one after another. That saves comparing long keys.
+    const last = this.#lastJoined
+    const isSame = last?.position === position && last.convoy.members.size > 0
+    const known = isSame ? last.convoy : this.#convoys.get(convoyKeyOf(tail.view, position, state))
     const convoy = known ?? new Convoy(this.#parts, tail.view, position, state)
+    if (!isSame) this.#lastJoined = { position, convoy }
     convoy.members.add(tail)
     if (known === undefined) {
-      this.#convoys.set(key, convoy)
-      this.#watch(this.#serve(key, convoy))
+      this.#convoys.set(convoy.key, convoy)
+      this.#watch(this.#serve(convoy))
     }
-    return () => {
-      convoy.members.delete(tail)
-      if (convoy.members.size === 0) this.#convoys.delete(key)
-    }
+    return convoy
+  }
+
+  leave(tail: Tail, convoy: Convoy): void {
+    convoy.members.delete(tail)
+    if (convoy.members.size === 0) this.#convoys.delete(convoy.key)
   }
 
   hold(page: Page): void {
@@ -149,11 +162,12 @@ export class Tails implements TailOwner {
     this.#parts.feeds.clear()
   }
 
-  async #serve(key: string, convoy: Convoy): Promise<void> {
+  async #serve(convoy: Convoy): Promise<void> {
     const page = await convoy.nextPage().catch((error: unknown) => textPage(problemText(refusalOf(error))))
     if (page === undefined || convoy.members.size === 0) return
-    this.#convoys.delete(key)
+    this.#convoys.delete(convoy.key)
     for (const member of convoy.members) member.take(page, convoy.state)
+    convoy.members.clear()
   }
 
   async #inTurn<T>(convoy: Convoy, build: (limit: PageLimit, turns: Turns) => Promise<T>): Promise<T> {

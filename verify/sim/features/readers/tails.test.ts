@@ -35,7 +35,8 @@ const summaryOf = (events: readonly TailEvent[]): string =>
 
 function writerOf(cluster: SimCluster) {
   const producer = new Producer(cluster.client(), { lingerMs: 0 })
-  return (partition: number) => cluster.settle(producer.send({ topic: TOPIC, partition, key: null, value: null }), 60_000)
+  return (partition: number) =>
+    cluster.settle(producer.send({ topic: TOPIC, partition, key: null, value: null }), 60_000)
 }
 
 test('a partition without a leader is reported, and stops no other', async (t) => {
@@ -66,7 +67,10 @@ test('a tail leaves a frozen leader, and gets heartbeats while nothing happens',
   await write(0)
   const events = await tail(1)
   await cluster.pass(2.5 * TAIL_HEARTBEAT_MS)
-  assert.deepEqual(events.map(({ type }) => type), ['ready', 'none', 'none'])
+  assert.deepEqual(
+    events.map(({ type }) => type),
+    ['ready', 'none', 'none'],
+  )
   cluster.host(3).pause()
   await cluster.until('another node leads', () => [1, 2].includes(cluster.partition(1, TOPIC).leader ?? 3))
   await write(0)

@@ -1,6 +1,5 @@
 // The handler that opens a tail. It checks the request, and ties the stream to the caller's ACLs and quotas.
 
-import { Deadline } from '#foundation/env/retry.ts'
 import { AclOperation, AclResource } from '#foundation/security/acl-operations.ts'
 import { ANONYMOUS, principalText } from '#foundation/security/principal.ts'
 import { ApiError } from '../../errors.ts'
@@ -48,14 +47,12 @@ export const tailHandlers: Handlers<typeof tailOperations> = {
       newDecoder,
     }
     const traffic = context.traffic.ofCaller(requester)
-    const never = new Deadline(context.kafka.cluster.env.clock, Infinity)
     const caller: TailCaller = {
       principal: principalText(requester?.principal ?? ANONYMOUS),
       isAuthorized: () => visit.holds && may(AclOperation.read, AclResource.topic, topic),
-      charge(read, signal) {
-        if (read.records === 0) return undefined
-        traffic.fetched(topic, read)
-        return meter.fetched(read.bytes) ? undefined : meter.throttleFetch(0, never, signal)
+      charge({ read, bytes }, signal) {
+        if (read.records > 0) traffic.fetched(topic, read)
+        return meter.streamed(read.bytes, bytes.length, signal)
       },
     }
     return context.tails().open({ view, start, caller, request })

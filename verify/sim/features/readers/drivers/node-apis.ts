@@ -50,10 +50,7 @@ export class NodeApis {
   }
 
   /** Opens a tail of the topic. `next` resolves with undefined at its end. */
-  async tail(
-    host: SimHost,
-    asked: Asked,
-  ) {
+  async tail(host: SimHost, asked: Asked) {
     const body = await this.call(host, 'tail', asked)
     if (body instanceof ApiError) return body
     const pieces: AsyncIterator<Uint8Array, undefined> = body[Symbol.asyncIterator]()
