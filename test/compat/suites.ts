@@ -46,6 +46,7 @@ import { tieringSuite } from './suites/tiering.ts'
 import { toolsSuite } from './suites/tools.ts'
 import { transactionsSuite } from './suites/transactions.ts'
 import { truncationSuite } from './suites/truncation.ts'
+import { webhooksSuite } from './suites/webhooks.ts'
 
 export const suites: readonly Suite[] = [
   kcatSuite,
@@ -64,6 +65,7 @@ export const suites: readonly Suite[] = [
   schedulesSuite,
   jobKillsSuite,
   keyOrderSuite,
+  webhooksSuite,
   responseParitySuite,
   compactionSuite,
   debianIndexRoundTripSuite,

@@ -88,6 +88,7 @@ const CLIENTS: Part = {
       compat('debezium'),
       compat('job-kills'),
       compat('key-order'),
+      compat('webhooks'),
       ...shares(compat('migration'), 7),
       ...shares(compat('ecosystem'), 5),
       ...shares(compat('installs'), 2),

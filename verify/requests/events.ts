@@ -37,7 +37,7 @@ export async function postOddEvents(
 ): Promise<{ readonly status: number; readonly problem: string | undefined }> {
   const topic = chance.pick(['a', 'b'])
   const scheme = chance.pick(WEBHOOK_SCHEMES)
-  const secret = chance.pick([undefined, SECRET, SECRET, WRONG_SECRET])
+  const secret = chance.chance(0.25) ? undefined : chance.pick([SECRET, SECRET, WRONG_SECRET])
   if (secret !== undefined && chance.chance(0.7)) {
     const body = { topic, scheme, secret: SECRET }
     await callHttp(node, { method: 'POST', path: `${API_PATH}/cluster/webhooks/set`, body, timeoutMs: 60_000 })

@@ -18,7 +18,7 @@ import { CONFIG_NAMES, type FuzzResult, ODD_STRINGS, oddInteger } from './values
 const REQUESTS = 1_000
 /** A stream never ends, SQL has its own fuzzer, and a quota would throttle the run. */
 const OPERATIONS = Object.values<Operation>(operations).filter(
-  ({ path }) => !/^\/(stream|sql|quotas|openapi)/.test(path),
+  ({ path, text }) => text?.startsWith('text/event-stream') !== true && !/^\/(sql|quotas|openapi)/.test(path),
 )
 const STRINGS = ODD_STRINGS.filter((text) => text.length < 1_000)
 
