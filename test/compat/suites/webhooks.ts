@@ -1,4 +1,5 @@
-// Tests the events route with the libraries of real senders, and its guide. COMPAT_WEBHOOK_KILLS says how often nodes are killed (default 8).
+// Tests the events route with the libraries of real senders, and its guide.
+// COMPAT_WEBHOOK_KILLS says how often nodes are killed (default 8).
 
 import { withClusterAt } from '#commands/testbed/clients/addresses.ts'
 import { Consumer } from '#clients/client/consumer/consumer.ts'

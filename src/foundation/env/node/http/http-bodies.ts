@@ -51,7 +51,10 @@ export class RequestBodies {
    */
   read(request: IncomingMessage, path: string): Promise<{ text: string; bytes?: Uint8Array } | HttpResponse | 'gone'> {
     const { bytesMax, requiresUtf8, isBinary, refusal } = this.rulesOf(path)
-    return new Promise((resolve) => {
+    return new Promise((resolvePromise) => {
+      // The listeners live until the response is sent, which a client can put off, and must not keep the body alive.
+      const pending = [resolvePromise]
+      const resolve: typeof resolvePromise = (result) => pending.pop()?.(result)
       const chunks: Uint8Array[] = []
       let joinedChunks = 0
       let bytes = 0

@@ -129,6 +129,27 @@ test('a connection may have 32 pipelined requests', async () => {
   assert.equal(started, 32)
 })
 
+test('pipelined requests share a limit of bytes, which their connection gives back when it closes', async () => {
+  let started = 0
+  let usedBytes = (): number => 0
+  const memory = { bytesMax: Infinity, track: (used: () => number) => (usedBytes = used), onEvicted: () => {} }
+  listener = await new NodeHttp().listen(LOCAL, () => new Promise(() => started++), { memory })
+  const large = `GET / HTTP/1.1\r\nhost: a\r\nx: ${'x'.repeat(100_000)}\r\n\r\n`.repeat(30)
+  const [first, second] = [connect(listener.address), connect(listener.address)]
+  first.write(large)
+  await eventually(() => started === 30)
+  await new Promise((resolve) =>
+    second
+      .on('error', () => {})
+      .on('close', resolve)
+      .resume()
+      .write(large),
+  )
+  assert.equal(started, 43)
+  first.destroy()
+  await eventually(() => usedBytes() === 0)
+})
+
 test('an unread response that fills the memory gets others refused, until it has stalled and is closed', async (t) => {
   // Larger than the socket buffers.
   const body = new Uint8Array(32 * 1024 * 1024)

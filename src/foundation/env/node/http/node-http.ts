@@ -19,6 +19,7 @@ import type { ListenAddress, NetListener } from '../../network.ts'
 import { otherSideOf } from '../tls/handshakes.ts'
 import { peerCertificateOf } from '../tls/peer-certificate.ts'
 import { RequestBodies } from './http-bodies.ts'
+import { PipelinedRequests } from './pipelined-requests.ts'
 import { UnsentBodies } from './unsent-bodies.ts'
 import { listening } from '../network/node-sockets.ts'
 import { clientHostOf } from '../network/dual-stack.ts'
@@ -34,8 +35,6 @@ const LIMITS = {
    */
   maxHeaderSize: 128 * 1024,
 } as const
-/** A connection with more unanswered requests is closed, because Node starts them all at once. */
-const PIPELINED_REQUESTS_MAX = 32
 /** The number of overflow connections beyond HTTP_CONNECTIONS_MAX. Further ones are closed immediately. */
 const OVERFLOW_CONNECTIONS_MAX = 32
 /** The idle timeout of overflow connections. It is short so that they are freed quickly. */
@@ -55,22 +54,17 @@ export class NodeHttp implements Http {
     const { createServer } = process.getBuiltinModule('node:http')
     const bodies = new RequestBodies(bodyRules, memory?.bytesMax)
     const unsent = memory && new UnsentBodies(memory)
-    memory?.track(() => bodies.bytes + (unsent?.bytes ?? 0))
-    const pipelined = new WeakMap<Socket, number>()
+    const pipelined = new PipelinedRequests()
+    memory?.track(() => bodies.bytes + pipelined.bytes + (unsent?.bytes ?? 0))
     // Kept for each connection, because Node decodes all fields of a certificate whenever it is read.
     const tlsFacts = new WeakMap<Socket, TlsFacts>()
     const server = createServer(LIMITS, (request, response) => {
       const { socket } = request
-      const count = (change: number) => pipelined.set(socket, (pipelined.get(socket) ?? 0) + change)
-      if (pipelined.get(socket) === PIPELINED_REQUESTS_MAX) return void socket.destroy()
-      count(1)
-      response.once('close', () => count(-1))
+      if (!pipelined.admit(request, response)) return void socket.destroy()
       const crowded = crowd.has(otherSideOf(request.socket))
-      // Pipelined requests would wait for ever behind a stream, and only the number of connections limits their memory.
+      // Pipelined requests would wait for ever behind a stream, so its connection may have none.
       const uncount = (): void => {
-        if (pipelined.get(socket) !== 1) return
-        pipelined.set(socket, PIPELINED_REQUESTS_MAX)
-        exempt(socket)
+        if (pipelined.refuseFurther(socket)) exempt(socket)
       }
       const overTls = tlsFacts.get(socket) ?? tlsFactsOf(socket)
       tlsFacts.set(socket, overTls)
