@@ -1,7 +1,9 @@
 // Tests that records are read from the search's start position and resume at the node's cursor, even across pages without matches.
 
 import assert from 'node:assert/strict'
+import { once } from 'node:events'
 import { test } from 'node:test'
+import { setImmediate } from 'node:timers/promises'
 import type { Api } from '../api/client.ts'
 import type { StreamEvent } from '../api/event-stream.ts'
 import type { RecordPage, RecordRow } from '../api/types.ts'
@@ -195,4 +197,22 @@ test('a list that is read forwards drops its lost records', async () => {
   await forwards.more()
   await forwards.more()
   assert.deepEqual([offsets(forwards), forwards.state.value.gaps], [[0, 1], lostFrom(1)])
+})
+
+test('a window without the focus gives up its connection every two seconds', async (t) => {
+  t.mock.timers.enable({ apis: ['setInterval'] })
+  const get = async (): Promise<never> => ({ ...page(1), next: '0:2', older: null, scanned: 1 }) as never
+  async function* stream(_path: string, _values: object, signal: AbortSignal): AsyncGenerator<StreamEvent[]> {
+    await once(signal, 'abort')
+    yield []
+  }
+  const live = new RecordReader({ get, stream: stream as Api['stream'] }, { ...search, from: 'newest' })
+  await live.more()
+  let hasFocus = true
+  const listening = live.listen({ hidden: false, hasFocus: () => hasFocus })
+  t.mock.timers.tick(10_000)
+  assert.equal(await Promise.race([listening, setImmediate('open')]), 'open')
+  hasFocus = false
+  t.mock.timers.tick(2_000)
+  assert.equal(await Promise.race([listening, setImmediate('open')]), 0)
 })
