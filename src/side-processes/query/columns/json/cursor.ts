@@ -40,13 +40,14 @@ export class JsonCursor {
    */
   digits = NaN
   places = 0
-  #depth = 0
+  /** The number of objects and arrays that have been entered. */
+  depth = 0
 
   /** Starts on a document, after any byte order mark. */
   start(bytes: Uint8Array): this {
     this.bytes = bytes
     this.at = bytes[0] === 0xef && bytes[1] === 0xbb && bytes[2] === 0xbf ? 3 : 0
-    this.#depth = 0
+    this.depth = 0
     return this
   }
 
@@ -67,14 +68,14 @@ export class JsonCursor {
   /** Consumes an opening bracket or brace, and returns whether a member follows. */
   enter(close: number): boolean {
     this.at++
-    if (this.#depth >= RECORD_DEPTH_MAX) {
+    if (this.depth >= RECORD_DEPTH_MAX) {
       throw new InvalidRecordError(`the JSON is nested more than ${RECORD_DEPTH_MAX} levels deep`)
     }
     if (this.peek() === close) {
       this.at++
       return false
     }
-    this.#depth++
+    this.depth++
     return true
   }
 
@@ -83,7 +84,7 @@ export class JsonCursor {
     const byte = this.peek()
     if (byte !== COMMA && byte !== close) this.#fail(`"," or "${String.fromCharCode(close)}"`)
     this.at++
-    if (byte === close) this.#depth--
+    if (byte === close) this.depth--
     return byte === COMMA
   }
 

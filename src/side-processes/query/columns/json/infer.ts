@@ -49,10 +49,18 @@ function infer(
   if (shape === undefined || first === LETTER_N || logical?.reader !== undefined) return cursor.skipValue()
   shape.isInferred = true
   if (first === OPEN_BRACE) {
+    // Only the last value of a repeated key counts.
+    const starts = new Map<string, number>()
     for (let more = cursor.enter(CLOSE_BRACE); more; more = cursor.next(CLOSE_BRACE)) {
-      const key = cursor.key()
+      starts.set(cursor.key(), cursor.at)
+      cursor.skipValue()
+    }
+    const end = cursor.at
+    for (const [key, start] of starts) {
+      cursor.at = start
       infer(cursor, isWanted?.(key) === false ? undefined : shape.field(key), logical?.fields?.get(key))
     }
+    cursor.at = end
     shape.addStruct()
   } else if (first === OPEN_BRACKET) {
     const element = shape.element('LIST')

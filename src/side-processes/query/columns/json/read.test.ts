@@ -149,3 +149,8 @@ test('random values survive several chunks, nested lists included', async () => 
     values,
   )
 })
+
+test('an earlier value of a repeated key neither widens its column nor fails the query', async () => {
+  const table = new TestTable(['{"n":"bad","o":{"a":[["x"]],"a":[1]},"n":4}', '{"n":{"x":[]},"n":5}'])
+  assert.deepEqual(await table.rows('SELECT sum(n), sum(o.a[1]) FROM t'), [['9', '1']])
+})

@@ -1,7 +1,7 @@
 // Compiles readers that copy JSON values into column buffers, and check that each value fits its column.
 // One that doesn't is rejected as a misfit. A declared column, whose type the user chose, also converts strings.
 
-import type { ColumnBuffer, FieldBuffers } from '../buffer.ts'
+import { type ColumnBuffer, type FieldBuffers, MisfitError } from '../buffer.ts'
 import { isIntegerKind } from '../types.ts'
 import { remedyFor, trySetNumber, trySetParsed } from './convert.ts'
 import {
@@ -63,11 +63,27 @@ export function jsonObjectReader(fields: FieldBuffers, isFromSchema = false, log
       else {
         // The last value of a repeated key wins.
         member.buffer!.setNull(row)
-        member.read(cursor, row)
+        const { at, depth } = cursor
+        try {
+          member.read(cursor, row)
+        } catch (error) {
+          if (!(error instanceof MisfitError)) throw error
+          Object.assign(cursor, { at, depth }).skipValue()
+          if (!hasLaterMember(cursor, member)) throw error
+        }
       }
       previous = member ?? previous
     }
   }
+}
+
+/** Tells whether the rest of the object at the cursor has the member again. Leaves the cursor where it is. */
+function hasLaterMember({ bytes, at }: JsonCursor, { quotedName }: Member): boolean {
+  const rest = Object.assign(new JsonCursor(), { bytes, at })
+  for (; rest.next(CLOSE_BRACE); rest.skipValue()) {
+    if (Buffer.from(JSON.stringify(rest.key())).equals(quotedName)) return true
+  }
+  return false
 }
 
 /**
