@@ -1,15 +1,17 @@
 // Measures what one client pays for the number of brokers, when it uses all 256 partitions of a topic and then idles.
 //   node bench/many-brokers.ts [--brokers 3,64,256] [--seconds 10]
-// The brokers are librdkafka's mocks on loopback, so that hundreds of them fit on a small machine.
+// One node poses as all the brokers, so that hundreds of them fit on a small machine.
 
 import { readdirSync, readlinkSync } from 'node:fs'
 import path from 'node:path'
 import { sleep } from '#commands/testbed/processes/process.ts'
+import { Chronik } from '#node/server/chronik.ts'
 import { parseProgramArguments } from '../harness/command-line.ts'
 import { javaClasses } from '../harness/install/compile.ts'
 import { install, kafkaClassPath, pythonWithNewestClients } from '../harness/install/provide.ts'
 import { sampleProcess } from '../harness/process-sample.ts'
 import { killAll, Program } from '../harness/program.ts'
+import { fanOut } from './many-brokers/fan-out.ts'
 
 const { values: options } = parseProgramArguments(import.meta.filename, {
   options: { brokers: { type: 'string', default: '3,64,256' }, seconds: { type: 'string', default: '10' } },
@@ -45,11 +47,14 @@ async function measure(client: Program): Promise<string[]> {
   return [...counts.map(String), ((100 * (cpuSeconds - before.cpuSeconds)) / Number(options.seconds)).toFixed(1)]
 }
 
+const node = await Chronik.start({
+  listeners: [{ name: 'PLAINTEXT', host: '127.0.0.1', port: 0 }],
+  config: { 'num.partitions': '256' },
+})
 console.log('| Client | Brokers | Threads | Sockets | Open files | Memory, MB | Idle, % of a core |')
 try {
   for (const brokers of options.brokers.split(',')) {
-    const mock = python('mock', brokers)
-    const bootstrap = await mock.lineReader()()
+    const { bootstrap, close } = await fanOut(node.listeners[0]!.port, Number(brokers))
     for (const [name, start] of Object.entries(clients)) {
       for (const role of ['producer', 'consumer']) {
         const client = start(role, bootstrap)
@@ -57,8 +62,9 @@ try {
         await client.kill()
       }
     }
-    await mock.kill()
+    close()
   }
 } finally {
   killAll()
+  await node.stop()
 }

@@ -1,9 +1,8 @@
-"""The mock cluster and the librdkafka clients of bench/many-brokers.ts. Each prints one line, and runs until its input ends.
+"""The librdkafka clients of bench/many-brokers.ts. Each uses every partition, prints one line, and idles until its input ends.
 
-    librdkafka.py mock BROKERS | producer BOOTSTRAP | consumer BOOTSTRAP
+    librdkafka.py producer|consumer BOOTSTRAP
 """
 
-import ctypes
 import select
 import sys
 
@@ -11,21 +10,6 @@ from confluent_kafka import OFFSET_BEGINNING, Consumer, Producer, TopicPartition
 
 TOPIC = "wide"
 PARTITIONS = 256
-
-
-def mock(brokers):
-    """Runs librdkafka's mock brokers, which listen on loopback. The Python package loads them, but has no API for them."""
-    with open("/proc/self/maps") as maps:
-        library = ctypes.CDLL(next(line.split()[-1] for line in maps if "/librdkafka" in line))
-    library.rd_kafka_new.restype = library.rd_kafka_mock_cluster_new.restype = ctypes.c_void_p
-    library.rd_kafka_mock_cluster_bootstraps.restype = ctypes.c_char_p
-    handle = ctypes.c_void_p(library.rd_kafka_new(0, None, ctypes.create_string_buffer(512), 512))
-    cluster = ctypes.c_void_p(library.rd_kafka_mock_cluster_new(handle, brokers))
-    assert library.rd_kafka_mock_topic_create(cluster, TOPIC.encode(), PARTITIONS, 1) == 0
-    for partition in range(PARTITIONS):
-        assert library.rd_kafka_mock_partition_set_leader(cluster, TOPIC.encode(), partition, 1 + partition % brokers) == 0
-    print(library.rd_kafka_mock_cluster_bootstraps(cluster).decode().split(",")[0], flush=True)
-    sys.stdin.read()
 
 
 def idle(client):
@@ -52,8 +36,4 @@ def consumer(bootstrap):
     idle(client)
 
 
-role, argument = sys.argv[1:]
-if role == "mock":
-    mock(int(argument))
-else:
-    {"producer": producer, "consumer": consumer}[role](argument)
+{"producer": producer, "consumer": consumer}[sys.argv[1]](sys.argv[2])
