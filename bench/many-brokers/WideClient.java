@@ -17,7 +17,8 @@ public class WideClient {
     static final int PARTITIONS = 256;
 
     public static void main(String[] args) throws Exception {
-        Map<String, Object> config = Map.of("bootstrap.servers", args[1], "enable.metrics.push", false);
+        // The one node behind all brokers would tell the client that it has reached the wrong one.
+        Map<String, Object> config = Map.of("bootstrap.servers", args[1], "enable.metrics.push", false, "metadata.cluster.check.enable", false);
         if (args[0].equals("producer")) produce(config);
         else consume(config);
     }

@@ -14,7 +14,12 @@ const FRAME_BYTES_MAX = 100 * 2 ** 20
 export async function fanOut(nodePort: number, count: number): Promise<{ bootstrap: string; close: () => void }> {
   const servers = Array.from({ length: count }, () => createServer((client) => forward(client)).listen(0, HOST))
   await Promise.all(servers.map((server) => once(server, 'listening')))
-  const brokers = servers.map((server, i) => ({ nodeId: i + 1, host: HOST, port: (server.address() as AddressInfo).port, rack: null }))
+  const brokers = servers.map((server, i) => ({
+    nodeId: i + 1,
+    host: HOST,
+    port: (server.address() as AddressInfo).port,
+    rack: null,
+  }))
 
   function rewritten(frame: Uint8Array, version: number): Uint8Array[] {
     const { correlationId, body } = decodeResponse(metadata, version, frame)

@@ -9,7 +9,7 @@ import { waitFor } from '../../harness/wait.ts'
 import { createTestMachines, shardPids } from '../../harness/machines.ts'
 import type { ClusterStatus } from '#node/admin/cluster-status.ts'
 import { buildRelease, whyReleasesMissing } from '../../harness/released/checkout.ts'
-import { RELEASE_0_2 } from '../../harness/released/releases.ts'
+import { RELEASE_0_2, RELEASE_0_7 } from '../../harness/released/releases.ts'
 
 const options = { timeout: 900_000 }
 const RECORDS = ['a', 'b', 'c', 'd']
@@ -92,6 +92,24 @@ test(
     await start(1, '--shards 2 --reset --yes').ready()
     await run(`restore --store ${root}/backup`)
     await checkRecords()
+  },
+)
+
+test(
+  'a machine whose shards do not fit leaves no member behind',
+  { ...options, skip: whyReleasesMissing() },
+  async (t) => {
+    const { root, at, launch, start, status } = await shardedMachines(t)
+    // The cluster stays at the release's feature level, which allows 64 nodes.
+    await (await start(1, `--raft ${at('raft')}`, `${buildRelease(RELEASE_0_7)}/bin/chronik`).ready()).stop()
+    await start(1, `--raft ${at('raft')}`).ready()
+    const addresses = `--kafka ${at('kafka', 2)} --http off --raft ${at('raft', 2)} --join ${at('raft')}`
+    const refused = await launch(`--data-dir ${root}/2 --shards 64 ${addresses}`).says(
+      /no room for 64 shards.*--shards 63 or fewer/,
+    )
+    assert.equal((await refused.ended).code, 2)
+    const { nodes, joining } = await status()
+    assert.deepEqual([nodes.length, joining], [1, undefined])
   },
 )
 

@@ -7,7 +7,13 @@ import type { Metrics } from '#foundation/base/metrics/registry.ts'
 import type { HealthMonitor } from './health-monitor.ts'
 import { REPORTED_CAUSES, HEALTHY } from './verdict.ts'
 
-export function declareHealthMetrics(metrics: Metrics, health: HealthMonitor, nodeId: NodeId): void {
+/** `peerSeriesTest` returns a test for the peers that get series. */
+export function declareHealthMetrics(
+  metrics: Metrics,
+  health: HealthMonitor,
+  nodeId: NodeId,
+  peerSeriesTest: () => (peer: NodeId) => boolean,
+): void {
   const verdict = () => health.verdictOf(nodeId) ?? HEALTHY
   metrics.read(
     'gauge',
@@ -23,10 +29,15 @@ export function declareHealthMetrics(metrics: Metrics, health: HealthMonitor, no
     'gauge',
     {
       name: 'chronik_peer_distance_seconds',
-      help: 'The round-trip time to another node that timers and windows allow for; 0 for a near node',
+      help: 'The round-trip time to another node that timers and windows allow for; 0 for a near node; above 64 nodes, only in the cell',
       labels: ['node'],
     },
-    () => Array.from(health.distancesMs, ([peer, ms]) => ({ labels: [String(peer)], value: ms / 1000 })),
+    () => {
+      const hasSeries = peerSeriesTest()
+      return [...health.distancesMs]
+        .filter(([peer]) => hasSeries(peer))
+        .map(([peer, ms]) => ({ labels: [String(peer)], value: ms / 1000 }))
+    },
   )
   metrics.readEach(
     'gauge',

@@ -248,7 +248,7 @@ async function openMember(asked: ChronikOptions, basis: StartBasis, closing: Cle
   const { listeners = DEFAULT_LISTENERS, levels = SUPPORTED_FEATURE_LEVELS } = options
   const metrics = new Metrics()
   const { memory, configs, replicasMax } = planNodeMemory(basis.staticConfigs, baseEnv, options.shard?.count)
-  const fittedConfigs = await fitToFileLimit(configs, baseEnv)
+  const fittedConfigs = await fitToFileLimit(configs, baseEnv, file?.list.members.length)
   const startConfig = resolveBrokerConfigs({ staticBroker: fittedConfigs })
   const trail = auditTrail(startConfig, { nodeId, metrics, clock: baseEnv.clock })
   const known: LateBoundComponents = { broker: Promise.withResolvers() }

@@ -234,4 +234,8 @@ export const commandSamples = [
     'command incrementalAlterConfigs that keeps a protection',
     sampleOf('incrementalAlterConfigs', [keptProtection]),
   ] as const,
+  [
+    'command changeMember that joins a machine',
+    sampleOf('changeMember', [[[{ ...memberChanges.join, joinsWith: 15 }], { ...COMMAND_OK, nodeId }]]),
+  ] as const,
 ]

@@ -129,5 +129,6 @@ export const handshakeSamples: readonly (readonly [name: string, WireMessageSamp
   handshakeSample('hello of a joining node', joinHello),
   ...memberSamples('request', memberRequests, decodeMemberRequest),
   ...memberSamples('request', { 'list with Kafka ports': listWithPorts }, decodeMemberRequest),
+  ...memberSamples('request', { 'join of a machine': { ...memberRequests.join, joinsWith: 15 } }, decodeMemberRequest),
   ...memberSamples('response', memberResponses, decodeMemberResponse),
 ]

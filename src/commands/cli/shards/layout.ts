@@ -1,4 +1,4 @@
-// Decides how many shards a machine runs, and derives each shard's options. The given options are those of shard 0.
+// Derives each shard's options, and checks their ports. The given options are those of shard 0.
 // Shards are nodes that run as separate processes on one machine, to use its cores. The founders are the nodes in
 // `--peers`, which form the cluster.
 
@@ -6,8 +6,6 @@ import { usageError } from '#foundation/base/failure.ts'
 import type { Address } from '#foundation/base/parse-options.ts'
 import { hostPort, isWildcardAddress, parseListenHostPort } from '#foundation/base/hosts.ts'
 import { isSameAddress } from '#log/peers/membership/member-list.ts'
-import { WATCHED_MEMBERS_MAX } from '#kafka/controller/members/member-image.ts'
-import type { Resources } from '#foundation/env/node/host/resources.ts'
 import { type ClusterOptions, raftAddressOf } from '#node/server/members/cluster-options.ts'
 import { RAFT_PORT } from '../options/cluster.ts'
 import type { NodeOptions } from '../options/start.ts'
@@ -19,22 +17,11 @@ import { shardDirectory, type StoredShards } from './directories.ts'
  */
 export type ShardedMachineOptions = NodeOptions & { readonly cluster: ClusterOptions }
 
-/** The memory that one shard needs: a node's default memory budgets plus its heap. */
-const SHARD_MEMORY_BYTES = 768 * 2 ** 20
 /** The distance from the Kafka port to the Raft port, as between the defaults 9092 and 9192. */
 const RAFT_PORT_OFFSET = 100
 const STANDALONE_HOST = '127.0.0.1'
 const PORT_MAX = 65_535
 const REGISTRY_ADDRESS = 'chronik.schema.registry.address'
-
-/**
- * The shard count for `--shards auto`: one per core, limited by memory and by this machine's share of the cluster's
- * node limit. The share allows for max(3, `founders`) machines plus one replacement.
- */
-export function autoShardCount({ cores, memoryBytes }: Resources, founders: number): number {
-  const share = WATCHED_MEMBERS_MAX / (Math.max(3, founders) + 1)
-  return Math.max(1, Math.floor(Math.min(cores, memoryBytes / SHARD_MEMORY_BYTES, share)))
-}
 
 /**
  * Returns the validated options for a machine with shards. On a standalone machine, the shards use Raft over loopback

@@ -17,6 +17,8 @@ export interface ShardSpec {
   readonly options: NodeOptions
   /** For shard 0: the other shards that have no data, with their Raft addresses. */
   readonly emptyShards: readonly (Address & { readonly index: number })[]
+  /** For shard 0: how many other shards must be able to join after it. */
+  readonly joinsWith: number
   readonly container: Container | undefined
   /** The supervisor's version. A shard that restarts after an upgrade was installed may have another version. */
   readonly version: string

@@ -47,6 +47,7 @@ type Link = Pick<ParentLink<MessageFromShard, MessageToShard>, 'send' | 'exit'>
 export class ShardNode implements ShardContext {
   readonly index: number
   readonly count: number
+  readonly joinsWith: number
   readonly machineDataDir: string
   readonly #spec: ShardSpec
   readonly #env: Env
@@ -66,6 +67,7 @@ export class ShardNode implements ShardContext {
   constructor(spec: ShardSpec, env: Env, link: Link) {
     this.index = spec.index
     this.count = spec.count
+    this.joinsWith = spec.joinsWith
     this.machineDataDir = machineDirectory(spec.options.dataDir, spec.index)
     this.#spec = spec
     this.#env = { ...env, log: env.log.child({ shard: spec.index }) }

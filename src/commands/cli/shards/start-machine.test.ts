@@ -7,8 +7,9 @@ import { writeMemberFile } from '#log/peers/membership/member-file.ts'
 import { NetError } from '#foundation/env/network.ts'
 import { Simulation } from '#foundation/env/sim/simulation.ts'
 import { explainStartFailure } from '../start/start-failures.ts'
+import { autoCountOf } from './auto-count.ts'
 import { shardDirectory } from './directories.ts'
-import { autoShardCount, shardOptions } from './layout.ts'
+import { shardOptions } from './layout.ts'
 import { planShardStartup } from './start-machine.ts'
 import { optionsOf } from './testing/options.ts'
 
@@ -46,13 +47,42 @@ function plan(
   return simulation.settle(work())
 }
 
-test('auto is limited by cores, memory and the size of a cluster', () => {
-  const count = (cores: number, gib: number, founders = 1) =>
-    autoShardCount({ cores, memoryBytes: gib * GIB }, founders)
+/** `stored` is how many shards have data. */
+function auto(cores: number, gib: number, sets: readonly string[] = [], stored = 0) {
+  const nodeIds = new Map(Array.from({ length: stored }, (_, index) => [index, index + 1]))
+  return autoCountOf(optionsOf('shards=auto', ...sets), { nodeIds, file: undefined }, { cores, memoryBytes: gib * GIB })
+}
+
+const founders = (count: number): string =>
+  `peers=${Array.from({ length: count }, (_, i) => `${i + 1}@h${i}:9192`).join()}`
+
+test('on a new machine, auto is limited by cores, memory and the size of a cluster', () => {
+  const machines = [auto(8, 64), auto(2.5, 64), auto(0.5, 64), auto(8, 2), auto(32, 128), auto(96, 512, [founders(3)])]
   assert.deepEqual(
-    [count(8, 64), count(2.5, 64), count(0.5, 64), count(8, 2), count(96, 512), count(96, 512, 7)],
-    [8, 2, 1, 2, 16, 8],
+    [...machines, auto(96, 512, [founders(7)])].map(({ count }) => count),
+    [8, 2, 1, 2, 32, 64, 32],
   )
+})
+
+test('auto exceeds 16 shards only as far as the ports and the memory budget allow', () => {
+  assert.equal(auto(64, 512, ['listeners=A://h:9092,B://h:9112']).count, 20)
+  assert.equal(auto(64, 512, ['port.base=7000']).count, 16)
+  assert.equal(auto(64, 512, [`chronik.memory.bytes=${18 * GIB}`]).count, 24)
+  assert.equal(auto(64, 512, [`chronik.memory.bytes=${4 * GIB}`]).count, 16)
+})
+
+test('an existing machine gets no more shards from auto than under the limit of 64 nodes', () => {
+  assert.partialDeepStrictEqual(auto(64, 512, [], 16), { count: 16, membersMax: 64 })
+  assert.match(auto(64, 512, [], 16).notice!, /at most 16 shards .* give --shards 64/)
+  assert.equal(auto(64, 512, [founders(5)], 10).count, 10)
+  assert.equal(auto(12, 512, [], 8).count, 12)
+  assert.deepEqual(auto(32, 512, [], 32), { count: 32, membersMax: 256, notice: undefined })
+  assert.equal(auto(64, 512, [], 32).count, 32)
+})
+
+test('a machine with a lost disk gets as many shards from auto as it had', () => {
+  const lost = (count: number): string => `lost.directory=${Array.from({ length: count }, (_, i) => `d${i}`).join()}`
+  for (const count of [16, 32]) assert.equal(auto(64, 512, [founders(3), lost(count)]).count, count)
 })
 
 test('all Kafka and Raft ports follow those of shard 0', async () => {

@@ -7,8 +7,9 @@ import { availableResources, type Resources } from '#foundation/env/node/host/re
 import type { RunningNode, StartCliContext } from '../commands/start.ts'
 import type { SystemdNotifier } from '../start/supervisor-notifications.ts'
 import type { NodeOptions } from '../options/start.ts'
-import { checkCountCoversStoredShards, passRollbackToShards, readStoredShards, shardsNeeded } from './directories.ts'
-import { autoShardCount, toShardedMachineOptions } from './layout.ts'
+import { autoCountOf } from './auto-count.ts'
+import { checkCountCoversStoredShards, passRollbackToShards, readStoredShards } from './directories.ts'
+import { toShardedMachineOptions } from './layout.ts'
 import { type ShardStartupPlan, ShardSupervisor } from './supervisor.ts'
 
 const SECRET_BYTES = 32
@@ -20,21 +21,25 @@ export async function planShardStartup(
   { say, container }: Pick<StartCliContext, 'say' | 'container'>,
   resources: () => Resources = availableResources,
 ): Promise<ShardStartupPlan | undefined> {
-  const { shards = 1, dataDir, cluster } = flags
-  const isAuto = shards === 'auto'
+  const { shards = 1, dataDir } = flags
   const stored = await readStoredShards(disk, dataDir)
-  const wanted = isAuto ? autoShardCount(resources(), cluster?.peers?.length ?? 1) : shards
-  const count = isAuto ? Math.max(wanted, shardsNeeded(stored)) : wanted
-  if (count > wanted) {
-    say(`warning: --shards auto would run ${wanted} here, but ${dataDir} holds ${count} shards, so all of them run`)
-  }
+  const auto = shards === 'auto' ? autoCountOf(flags, stored, resources()) : undefined
+  const count = auto?.count ?? Number(shards)
+  if (auto?.notice !== undefined) say(auto.notice)
   checkCountCoversStoredShards(stored, count, dataDir)
   // If an operator has marked the data directory as an older copy, that also holds for the shards inside it.
   await passRollbackToShards(disk, dataDir, stored)
   if (count === 1) return undefined
   const secret = Buffer.from(random.bytes(SECRET_BYTES)).toString('base64')
   const options = toShardedMachineOptions(flags, { count, stored, secret })
-  return { options, count, isAuto, nodeIds: stored.nodeIds, container }
+  return {
+    options,
+    count,
+    isAuto: auto !== undefined,
+    membersMax: auto?.membersMax,
+    nodeIds: stored.nodeIds,
+    container,
+  }
 }
 
 /** Resolves when all shards serve. `signs` reports their readiness and shutdown to systemd. Fails with Failure. */

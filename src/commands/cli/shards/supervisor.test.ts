@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { FeatureLevel } from '#foundation/base/format-level.ts'
 import type { LinkedEvents } from '#foundation/env/node/processes/linked-process.ts'
 import { Simulation } from '#foundation/env/sim/simulation.ts'
 import { ShutdownStage } from '#node/server/host/shard.ts'
@@ -125,6 +126,20 @@ test('no shard joins unless all fit into the cluster; auto takes what fits', asy
   auto.report(0, {}, { members: 63 })
   auto.report(1)
   assert.equal((await auto.simulation.settle(auto.supervisor.started)).length, 2)
+})
+
+test('auto takes its share of the limit that the feature level has, and a fixed number asks for room first', () => {
+  const started = (plan: Partial<ShardStartupPlan>, cluster: Partial<ServingShardInfo>) => {
+    const { report, running, last } = machine({ count: 32, isAuto: true, ...plan })
+    report(0, {}, cluster)
+    return [running().length, last(0, 'start')?.spec.joinsWith]
+  }
+  const level = FeatureLevel.QUIET_PEERS
+  assert.deepEqual(started({}, { level, members: 65 }), [32, 0])
+  assert.deepEqual(started({}, { level: level - 1, members: 3 }), [16, 0])
+  assert.deepEqual(started({ isAuto: false }, { level: level - 1, members: 3 }), [32, 31])
+  // The limit of 64 had left this machine short, and the upgrade has lifted that limit.
+  for (const members of [64, 70]) assert.deepEqual(started({ count: 16, membersMax: 64 }, { level, members }), [1, 0])
 })
 
 test('shard 0 serves alone until the feature level allows joins', () => {

@@ -13,6 +13,7 @@ import { higherLimitHint, membersMaxAt } from '#kafka/controller/members/member-
 import type { Timer } from '#foundation/env/env.ts'
 import type { Container } from '../start/container.ts'
 import type { NodeOptions } from '../options/start.ts'
+import { machineShareOf } from './auto-count.ts'
 import { type ShardedMachineOptions, shardOptions, shardRaftAddress } from './layout.ts'
 import { lostDirectoriesHint } from './lost-directories.ts'
 import { MachineShutdown } from './machine-shutdown.ts'
@@ -25,6 +26,8 @@ export interface ShardStartupPlan {
   readonly count: number
   /** True for `--shards auto`: shards beyond the cluster's node limit are left out instead of failing the start. */
   readonly isAuto: boolean
+  /** With `auto`, a limit on the cluster's nodes up to which new shards join, if it is below the cluster's own. */
+  readonly membersMax?: number | undefined
   /** The node ids of the shards that are already cluster members, by shard index. */
   readonly nodeIds: ReadonlyMap<number, number | undefined>
   readonly container: Container | undefined
@@ -189,12 +192,13 @@ export class ShardSupervisor {
   }
 
   #start(shard: ShardProcess, options: NodeOptions): void {
-    const { count, container } = this.#plan
+    const { count, container, isAuto } = this.#plan
     // If shard 0 is refused for its empty directory, it also reports what these shards would be refused for.
     const emptyShards = this.#shards
       .filter(({ index, nodeId }) => shard === this.#first && index > 0 && nodeId === undefined)
       .map(({ index }) => ({ index, ...shardRaftAddress(this.#plan.options, index) }))
-    shard.start({ index: shard.index, count, options, emptyShards, container, version: VERSION })
+    const joinsWith = isAuto ? 0 : emptyShards.length
+    shard.start({ index: shard.index, count, options, emptyShards, joinsWith, container, version: VERSION })
   }
 
   /** Decides whether new shards may join. Returns a `Failure` if the machine cannot start. */
@@ -212,15 +216,21 @@ export class ShardSupervisor {
       return undefined
     }
     this.#joins = 'open'
+    const { count, isAuto, options, membersMax: ownMax = Infinity } = this.#plan
     const membersMax = membersMaxAt(serving.level)
-    const surplus = this.#shards
-      .filter(({ nodeId, spec }) => nodeId === undefined && spec === undefined)
-      .slice(membersMax - serving.members)
+    const waiting = this.#shards.filter(({ nodeId, spec }) => nodeId === undefined && spec === undefined)
+    const present = count - waiting.length
+    // `auto` has planned for the highest limit. Under a lower one, its share is smaller too.
+    const stored = Math.max(0, ...this.#plan.nodeIds.keys()) + 1
+    const share = isAuto ? Math.max(stored, machineShareOf(membersMax, options)) : count
+    const room = Math.min(Math.min(membersMax, ownMax) - serving.members, share - present)
+    const surplus = waiting.slice(Math.max(0, room))
     if (surplus.length === 0) return undefined
-    const { count, isAuto } = this.#plan
-    const hint = higherLimitHint(serving.level)
-    const limit = `a cluster has at most ${membersMax} nodes${hint && ` (${hint})`}`
-    const text = `${limit}, so this machine can run only ${count - surplus.length} of ${count} shards`
+    const [hint, running] = [higherLimitHint(serving.level), `${count - surplus.length} of ${count} shards`]
+    const text =
+      ownMax < membersMax
+        ? `beyond ${ownMax} nodes, auto adds no shards to an existing machine, so it runs ${running}; give --shards a number`
+        : `a cluster has at most ${membersMax} nodes${hint && ` (${hint})`}, so this machine can run only ${running}`
     if (!isAuto && this.#phase === 'starting') return usageError(`${text}; lower --shards`)
     log.warn(text)
     for (const shard of surplus) shard.retire()

@@ -24,6 +24,7 @@ export function explainStartFailure(
 ): unknown {
   // A usage error has exit code 2, after which systemd does not restart the node.
   if (error instanceof NodeRemovedError || error instanceof WrongClusterError) return usageError(error.message)
+  if (error instanceof OptionsError && /no room for \d+ shards/.test(error.message)) return usageError(error.message)
   if (error instanceof DiskError)
     return diskFailure(error, options.dataDir, container, environment['NOTIFY_SOCKET'] !== undefined)
   const message =

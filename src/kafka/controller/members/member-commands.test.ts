@@ -83,6 +83,17 @@ test('the 65th node joins from its feature level on, and the 257th never', () =>
   }
 })
 
+test('the first shard of a machine joins only if there is room for the others', () => {
+  const cluster = new Cluster()
+  assert.match(
+    cluster.join('a', { joinsWith: 61 }),
+    /3 of at most 64 nodes.* no room for 62 shards.*--shards 61 or fewer; or from/,
+  )
+  assert.equal(cluster.state.members.size, 3)
+  assert.equal(cluster.join('a', { joinsWith: 60 }), '4')
+  assert.equal(cluster.join('a', { joinsWith: 60 }), '4')
+})
+
 test('a node leaves only if its replicas fit elsewhere, and is removed only when nothing depends on it', () => {
   const cluster = new Cluster()
   const topic = { name: 't', id: 'kX3tPq9WQ0mZr5uYf2bN1A', isInternal: false, configs: new Map() }

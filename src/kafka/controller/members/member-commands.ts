@@ -29,6 +29,8 @@ const memberChange = json.variants({
      * loss.
      */
     usedIds: json.array(json.nodeId),
+    /** How many more shards of the node's machine need room. It is not reserved for them. */
+    joinsWith: json.optional(json.integer),
   }),
   /** Marks the node as leaving. The controller then moves its replicas away and removes it. */
   leave: json.object({ nodeId: json.nodeId, validateOnly: json.optional(json.boolean) }),
@@ -135,6 +137,14 @@ function decideJoin(image: MetadataImage, join: MemberJoinChange): MemberDecisio
   if (members.length >= membersMaxAt(level)) {
     const hint = higherLimitHint(level)
     const text = `The cluster has ${members.length} nodes, which is the limit. Remove a node first${hint && `; or ${hint}`}.`
+    return refused('INVALID_REGISTRATION', text)
+  }
+  const [room, shards] = [membersMaxAt(level) - members.length, 1 + (join.joinsWith ?? 0)]
+  if (shards > room) {
+    const hint = higherLimitHint(level)
+    const text =
+      `The cluster has ${members.length} of at most ${membersMaxAt(level)} nodes, so it has no room for ${shards} shards, ` +
+      `and none has joined. Give --shards ${room} or fewer${hint && `; or ${hint}`}.`
     return refused('INVALID_REGISTRATION', text)
   }
   const used = [...image.members.keys(), ...image.removedMembers.keys(), ...join.usedIds]

@@ -40,6 +40,8 @@ export interface JoinRequest {
   readonly isEmpty: boolean
   /** Identifies the caller's machine, which may run several nodes. */
   readonly machine: string | null
+  /** How many more shards of its machine need room in the cluster. Versions up to 0.7 ignore it. */
+  readonly joinsWith?: number | undefined
   /** The versions of the stored and wire formats that the caller supports. */
   readonly levels: FeatureLevelRange
   readonly listenerNames: readonly string[]
@@ -80,6 +82,7 @@ const REQUEST_JSON = json.variants({
     levels: json.object({ min: memberJson.count, max: memberJson.count }),
     listenerNames: json.array(memberJson.text),
     lostDirectories: json.array(memberJson.text),
+    joinsWith: json.optional(memberJson.count),
   }),
 })
 const RESPONSE_JSON = json.variants({
@@ -97,11 +100,12 @@ export function decodeMemberRequest(body: Uint8Array): MemberRequest {
     const { kind, kafkaPorts } = request
     return kafkaPorts === undefined ? { kind, list } : { kind, list, kafkaPorts }
   }
-  const { kind, nodeId, machine, listenerNames, lostDirectories } = request
+  const { kind, nodeId, machine, listenerNames, lostDirectories, joinsWith } = request
   const address = { host: request.address.host, port: request.address.port }
   const levels = { min: request.levels.min, max: request.levels.max }
   const isEmpty = request.isEmpty === true
-  return { kind, list, nodeId, address, isEmpty, machine, levels, listenerNames, lostDirectories }
+  const join = { kind, list, nodeId, address, isEmpty, machine, levels, listenerNames, lostDirectories }
+  return joinsWith === undefined ? join : { ...join, joinsWith }
 }
 
 /** Throws ProtocolError. */

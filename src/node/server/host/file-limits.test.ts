@@ -5,16 +5,21 @@ import { FakeLogger } from '#foundation/env/testing/fake-logger.ts'
 import { fitToFileLimit } from './file-limits.ts'
 
 /** Returns the number of files and of connections, and the level of the log line. */
-async function fit(max: number | undefined, given: Record<string, string> = {}) {
+async function fit(max: number | undefined, given: Record<string, string> = {}, members = 1) {
   const log = new FakeLogger()
   const descriptors = () => Promise.resolve(max === undefined ? undefined : { open: 20, max })
-  const staticBroker = await fitToFileLimit(new Map(Object.entries(given)), { host: { descriptors }, log })
+  const staticBroker = await fitToFileLimit(new Map(Object.entries(given)), { host: { descriptors }, log }, members)
   const config = resolveBrokerConfigs({ staticBroker })
   return [config['chronik.open.files.max'], config['max.connections'], log.lines[0]?.level]
 }
 
 test('a sufficient or unknown limit on open files changes nothing', async () => {
   for (const max of [12_560, Infinity, undefined]) assert.deepEqual(await fit(max), [2048, 10_000, undefined])
+})
+
+test('the connections to more than 64 nodes are kept from clients too', async () => {
+  assert.deepEqual(await fit(12_560, {}, 64), [2048, 10_000, undefined])
+  assert.deepEqual(await fit(12_560, {}, 256), [2048, 10_000 - 4 * 192, 'info'])
 })
 
 test('a low limit lowers the defaults, so that connections leave descriptors for storage', async () => {

@@ -25,6 +25,8 @@ export interface ShardShutdownCoordinator {
 
 export interface ShardContext extends ShardShutdownCoordinator, ShardMetrics {
   readonly count: number
+  /** How many other shards must be able to join after this one. If the cluster has no room for them, none joins. */
+  readonly joinsWith: number
   /** The data directory of shard 0, which contains those of the others. */
   readonly machineDataDir: string
   /**

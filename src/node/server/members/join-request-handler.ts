@@ -57,7 +57,7 @@ export class JoinRequestHandler {
       if (verdict !== undefined) return verdict
     }
     if (this.#controller === undefined) return retry('the node is waiting for a controller')
-    const { nodeId, address, machine, levels, listenerNames } = request
+    const { nodeId, address, machine, levels, listenerNames, joinsWith } = request
     const result = await this.#controller.changeMember({
       kind: 'join',
       nodeId,
@@ -67,6 +67,7 @@ export class JoinRequestHandler {
       levels,
       listenerNames,
       usedIds: [...(list?.members.map((member) => member.nodeId) ?? []), ...(list?.removed ?? [])],
+      ...(joinsWith !== undefined && { joinsWith }),
     })
     if (result.nodeId !== null) return this.#admitted(result.nodeId)
     return (isCommandOutcomeUnknown(result) ? retry : refused)(result.errorMessage ?? '')

@@ -126,6 +126,7 @@ function requestOf(
   file: MemberFile | undefined,
 ): Omit<JoinRequest, 'isEmpty'> {
   const { nodeId, machine = null, levels = SUPPORTED_FEATURE_LEVELS, listeners = DEFAULT_LISTENERS } = options
+  const joinsWith = options.shard?.joinsWith ?? 0
   return {
     kind: 'join',
     list: file?.list ?? null,
@@ -136,6 +137,7 @@ function requestOf(
     listenerNames: listeners.map(({ name }) => name),
     // The ids of permanently lost data directories that this node's empty one may replace (`--lost-directory`).
     lostDirectories: cluster.lostDirectory?.split(',').map((name) => name.trim()) ?? [],
+    ...(joinsWith > 0 && { joinsWith }),
   }
 }
 

@@ -8,6 +8,7 @@ import type { Metrics } from '#foundation/base/metrics/registry.ts'
 import type { MetadataView } from '#kafka/controller/metadata/metadata-view.ts'
 import type { Env } from '#foundation/env/env.ts'
 import { AccessWatch } from '#log/health/access-watch.ts'
+import { peerSeriesTest } from '#node/admin/metrics/peer-metrics.ts'
 import { declareHealthMetrics } from '#log/health/health-metrics.ts'
 import type { MetadataProgress } from '#log/health/metadata-freshness.ts'
 import { HealthMonitor } from '#log/health/health-monitor.ts'
@@ -77,7 +78,7 @@ export function openHealth(parts: {
     rollback: () => recentRollback(parts.replication.histories, env.clock),
     damage: () => describeDamage(node.services.damagedReplicas(), controller.image),
   })
-  declareHealthMetrics(parts.metrics, health, node.nodeId)
+  declareHealthMetrics(parts.metrics, health, node.nodeId, () => peerSeriesTest(controller.image, node.nodeId))
   parts.closing.add('health', () => health.close())
   return health
 }

@@ -75,6 +75,7 @@ export class SimMachines {
 const contextOf = (index: number, count: number): ShardContext => ({
   index,
   count,
+  joinsWith: 0,
   machineDataDir: '/data',
   health: () => [],
   pagesOfOthers: () => Promise.resolve([]),

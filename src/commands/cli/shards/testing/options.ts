@@ -9,6 +9,6 @@ export function optionsOf(...sets: readonly string[]): NodeOptions {
   )
   const plain = { ...options, dataDir: '/data', httpToken: undefined, firstUser: undefined }
   if (cluster === undefined) return { ...plain, cluster }
-  const { secretFile: _file, lostDirectory: _lost, ...addresses } = cluster
-  return { ...plain, cluster: addresses }
+  const { secretFile: _file, lostDirectory, ...addresses } = cluster
+  return { ...plain, cluster: lostDirectory === undefined ? addresses : { ...addresses, lostDirectory } }
 }
