@@ -25,6 +25,8 @@ export interface EventOptions {
   readonly keyOptional: boolean
   /** Comma-separated. */
   readonly headers?: string | undefined
+  /** The topic's `max.message.bytes`. */
+  readonly recordBytesMax: number
 }
 
 export interface PostedEvent {
@@ -38,6 +40,7 @@ export interface PostedEvent {
 const NDJSON = /^application\/(?:x-ndjson|ndjson|jsonl)\s*(?:;|$)/i
 const FORM = /^application\/x-www-form-urlencoded/i
 const [LINE_FEED, CARRIAGE_RETURN] = [0x0a, 0x0d]
+const GZIP_SIZE_BYTES = 4
 /** What the producer keeps for a record beside its bytes: a promise, its callbacks and its place in a batch. */
 const RECORD_OVERHEAD_BYTES = 256
 /** Each line repeats the key and the headers, so the records may be far larger than the body. */
@@ -47,8 +50,8 @@ const RECORDS_BYTES_MAX = PRODUCE_BODY_BYTES_MAX + 4 * 1024 * 1024
 export async function postedEventsOf(body: PostedBody, options: EventOptions, turns: Turns): Promise<PostedEvent[]> {
   const chosen = options.headers?.split(',').map(storableHeaderName) ?? []
   const keyOf = keyFinder(options, body.headers)
-  const bytes = decodedBody(body)
   const isNdjson = NDJSON.test(body.headers['content-type'] ?? '') && !isBinaryCloudEvent(body.headers)
+  const bytes = decodedBody(body, Math.min(PRODUCE_BODY_BYTES_MAX, isNdjson ? Infinity : options.recordBytesMax))
   const sent = isNdjson ? { ...body.headers, 'content-type': 'application/json' } : body.headers
   const headers = recordHeadersOf(sent, chosen, bytes)
   const events: PostedEvent[] = []
@@ -68,18 +71,23 @@ export async function postedEventsOf(body: PostedBody, options: EventOptions, tu
 }
 
 /** The caller is authorized by now, so no unverified body is ever decompressed. */
-function decodedBody(body: PostedBody): Uint8Array {
+function decodedBody(body: PostedBody, bytesMax: number): Uint8Array {
   const encoding = (body.headers['content-encoding'] ?? 'identity').toLowerCase()
   if (encoding === 'identity') return body.bytes
   if (encoding !== 'gzip' && encoding !== 'x-gzip') {
     const headers = { 'accept-encoding': 'gzip' }
     throw new ApiError('UNSUPPORTED_MEDIA_TYPE', 'the only supported content-encoding is gzip', { headers })
   }
-  const result = decompress('gzip', body.bytes, PRODUCE_BODY_BYTES_MAX)
-  if (result.kind === 'corrupt') throw bad(`the body can't be decompressed: ${result.message}`)
-  if (result.kind === 'too-large') throw tooLarge(`the body decompresses to more than ${PRODUCE_BODY_BYTES_MAX} bytes`)
-  hold(body, result.bytes.length)
-  return result.bytes
+  // Memory is claimed before it is used. The size in the trailer is a guess: it may be false, or that of the last member.
+  const guess = body.bytes.length < GZIP_SIZE_BYTES ? 0 : Buffer.from(body.bytes.subarray(-GZIP_SIZE_BYTES)).readUInt32LE()
+  for (const bytes of guess < bytesMax ? [guess, bytesMax] : [bytesMax]) {
+    hold(body, bytes)
+    const result = decompress('gzip', body.bytes, bytes)
+    if (result.kind === 'ok') return result.bytes
+    if (result.kind === 'corrupt') throw bad(`the body can't be decompressed: ${result.message}`)
+  }
+  const limit = bytesMax < PRODUCE_BODY_BYTES_MAX ? "the topic's max.message.bytes" : `${bytesMax} bytes`
+  throw new ApiError('MESSAGE_TOO_LARGE', `the body decompresses to more than ${limit}`)
 }
 
 function hold(body: PostedBody, bytes: number): void {

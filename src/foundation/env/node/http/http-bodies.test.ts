@@ -7,7 +7,7 @@ import { RequestBodies } from './http-bodies.ts'
 
 const MIB = 1024 * 1024
 const newBodies = (): RequestBodies => new RequestBodies(() => ({ bytesMax: MIB, isBinary: true }), 2 * MIB)
-const newRequest = (): IncomingMessage => new EventEmitter() as IncomingMessage
+const newRequest = (headers = {}): IncomingMessage => Object.assign(new EventEmitter(), { headers }) as IncomingMessage
 
 test('a binary body that arrives byte by byte stays whole', async () => {
   const request = newRequest()
@@ -16,6 +16,16 @@ test('a binary body that arrives byte by byte stays whole', async () => {
   for (const byte of bytes) request.emit('data', Buffer.of(byte))
   request.emit('end')
   assert.deepEqual(await reading, { text: '', bytes })
+})
+
+test('a body whose declared size will not fit is refused early', async () => {
+  const bodies = newBodies()
+  const request = newRequest({ 'content-length': String(MIB) })
+  bodies.hold(newRequest(), '/', 1.5 * MIB)
+  const reading = bodies.read(request, '/')
+  request.emit('data', Buffer.alloc(HTTP_BODY_BYTES_MAX + 1))
+  request.emit('end')
+  assert.partialDeepStrictEqual(await reading, { status: 503 })
 })
 
 test('what a handler holds shares one limit with the bodies that are arriving', async () => {

@@ -56,6 +56,8 @@ export class RequestBodies {
       const pending = [resolvePromise]
       const resolve: typeof resolvePromise = (result) => pending.pop()?.(result)
       const chunks: Uint8Array[] = []
+      // Of many large bodies at once, this refuses most while they are small. Reserving the size would cost a client nothing.
+      const declaredBytes = isBinary ? Math.min(bytesMax, Number(request.headers['content-length'] ?? 0)) : 0
       let joinedChunks = 0
       let bytes = 0
       const keep = (chunk: Uint8Array): void => {
@@ -71,7 +73,7 @@ export class RequestBodies {
       const onData = (chunk: Uint8Array): void => {
         bytes += chunk.length
         if (bytes > bytesMax) refuse(413, `the request body exceeds the limit of ${bytesMax} bytes`)
-        else if (this.#hold(request, bytes - HTTP_BODY_BYTES_MAX, bytesMax)) keep(chunk)
+        else if (this.#hold(request, bytes - HTTP_BODY_BYTES_MAX, bytesMax, declaredBytes - bytes)) keep(chunk)
         else refuse(503, 'too many large requests are in progress; try again')
       }
       request.on('data', onData)
@@ -100,10 +102,10 @@ export class RequestBodies {
   }
 
   /** The limit is at least one body of the largest size, however small the memory budget is. */
-  #hold(request: IncomingMessage, bytes: number, bodyBytesMax: number): boolean {
+  #hold(request: IncomingMessage, bytes: number, bodyBytesMax: number, comingBytes = 0): boolean {
     if (bytes <= 0) return true
     this.#heldBytes += bytes - (this.#held.get(request) ?? 0)
     this.#held.set(request, bytes)
-    return this.#heldBytes <= Math.max(this.#heldBytesMax, bodyBytesMax)
+    return this.#heldBytes + Math.max(0, comingBytes) <= Math.max(this.#heldBytesMax, bodyBytesMax)
   }
 }

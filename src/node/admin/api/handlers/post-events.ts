@@ -1,6 +1,6 @@
 // Handlers that store posted events, and manage the webhook secrets with which senders sign them.
 
-import type { ProducedRecordMetadata } from '#clients/client/producer/produce-batch.ts'
+import { type ProducedRecordMetadata, ProduceError } from '#clients/client/producer/produce-batch.ts'
 import { Turns } from '#foundation/env/turns.ts'
 import { contentBytes } from '#foundation/records/content-bytes.ts'
 import { AclOperation, AclResource } from '#foundation/security/acl-operations.ts'
@@ -23,12 +23,14 @@ export const postEventHandlers: Handlers<typeof postEventOperations> = {
     if (!context.controller.image.topics.has(topic)) await catchUpMetadata(context)
     checkProduceTopic(context, may, topic)
     const { topics, webhooks } = context.controller.image
-    const topicId = topics.get(topic)!.id
+    const image = topics.get(topic)!
+    const topicId = image.id
     // Where anonymous callers may write, a forger could otherwise just leave the signature out.
     if (visit.who.by === 'nothing' && webhooks.has(topicId)) {
       throw new ApiError('UNAUTHORIZED', 'this topic has a webhook secret: sign the request, or authenticate')
     }
-    const events = await postedEventsOf(body, query, new Turns(context.timers))
+    const recordBytesMax = context.controller.topicConfigs(image)['max.message.bytes']
+    const events = await postedEventsOf(body, { ...query, recordBytesMax }, new Turns(context.timers))
     meter.expanded(events.reduce((bytes, event) => bytes + contentBytes(event), 0) - body.bytes.length)
     const { cluster, producer } = context.kafka
     // The producer refuses a record for any topic id but the one that it knows.
@@ -36,7 +38,10 @@ export const postEventHandlers: Handlers<typeof postEventOperations> = {
     requireLogin(visit)
     // Send all records in one event loop turn, so that they share batches.
     const results = await Promise.allSettled(
-      events.map(({ key, value, headers }) => producer.send({ topic, topicId, key, value, headers })),
+      events.map(({ key, value, headers }) =>
+        // The broker would refuse it too, but only after the producer has copied it twice.
+        value.length > recordBytesMax ? tooLarge(recordBytesMax) : producer.send({ topic, topicId, key, value, headers }),
+      ),
     )
     const records: Pick<ProducedRecordMetadata, 'partition' | 'offset'>[] = []
     let bytes = 0
@@ -77,6 +82,11 @@ export const postEventHandlers: Handlers<typeof postEventOperations> = {
     throwIfCommandFailed(await context.controller.removeWebhook(body))
     return { webhook: rowOf(context, body.topic) ?? null }
   },
+}
+
+function tooLarge(bytesMax: number): Promise<never> {
+  const message = `the event exceeds the topic's max.message.bytes of ${bytesMax}`
+  return Promise.reject(new ProduceError('refused', message, 'MESSAGE_TOO_LARGE'))
 }
 
 /** A secret lets its holder write, so only a caller that may write itself can set one. */
