@@ -118,7 +118,11 @@ test('the limits of a body, before and after decompression', async () => {
   assert.equal((await node.post({ ...post, body: padded(PRODUCE_BODY_BYTES_MAX) })).stored, 1)
   assert.equal((await node.post({ ...post, body: Buffer.concat([gzipSync('1\n2\n'), gzipSync('3')]) })).stored, 3)
   await assertRefused({ headers: GZIP, body: padded(2_000_000) }, 413, /max\.message\.bytes/)
-  await assertRefused({ headers: post.headers, body: padded(PRODUCE_BODY_BYTES_MAX + 1) }, 413, /decompresses to more than/)
+  await assertRefused(
+    { headers: post.headers, body: padded(PRODUCE_BODY_BYTES_MAX + 1) },
+    413,
+    /decompresses to more than/,
+  )
   const repeated = { query: `key=${'k'.repeat(50_000)}`, headers: NDJSON, body: '1\n'.repeat(1000) }
   await assertRefused(repeated, 413, /with their keys and headers/)
   await assertRefused({ headers: GZIP, body: gzipSync('cut off').subarray(0, -2) }, 400, /can't be decompressed/)

@@ -79,7 +79,8 @@ function decodedBody(body: PostedBody, bytesMax: number): Uint8Array {
     throw new ApiError('UNSUPPORTED_MEDIA_TYPE', 'the only supported content-encoding is gzip', { headers })
   }
   // Memory is claimed before it is used. The size in the trailer is a guess: it may be false, or that of the last member.
-  const guess = body.bytes.length < GZIP_SIZE_BYTES ? 0 : Buffer.from(body.bytes.subarray(-GZIP_SIZE_BYTES)).readUInt32LE()
+  const guess =
+    body.bytes.length < GZIP_SIZE_BYTES ? 0 : Buffer.from(body.bytes.subarray(-GZIP_SIZE_BYTES)).readUInt32LE()
   for (const bytes of guess < bytesMax ? [guess, bytesMax] : [bytesMax]) {
     hold(body, bytes)
     const result = decompress('gzip', body.bytes, bytes)

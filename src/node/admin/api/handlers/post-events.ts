@@ -40,7 +40,9 @@ export const postEventHandlers: Handlers<typeof postEventOperations> = {
     const results = await Promise.allSettled(
       events.map(({ key, value, headers }) =>
         // The broker would refuse it too, but only after the producer has copied it twice.
-        value.length > recordBytesMax ? tooLarge(recordBytesMax) : producer.send({ topic, topicId, key, value, headers }),
+        value.length > recordBytesMax
+          ? tooLarge(recordBytesMax)
+          : producer.send({ topic, topicId, key, value, headers }),
       ),
     )
     const records: Pick<ProducedRecordMetadata, 'partition' | 'offset'>[] = []
