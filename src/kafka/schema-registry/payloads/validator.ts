@@ -142,15 +142,15 @@ export class PayloadValidator {
 
   async #continueOverdue(batch: BatchToValidate, running: Promise<FinishedCheck>): Promise<void> {
     const fingerprint = fingerprintOf(batch)
-    const overdue: Overdue = {}
-    this.#forget(fingerprint)
+    // If a retry began a second check before the first was overdue, the result of whichever ends first counts.
+    const overdue: Overdue = this.#overdue.get(fingerprint) ?? {}
     this.#overdue.set(fingerprint, overdue)
     if (this.#overdue.size > OVERDUE_MAX) this.#forget(this.#overdue.keys().next().value!)
     const stallsTopic = !this.#stalled.has(batch.topic)
     this.#stalled.add(batch.topic)
     const finished = await this.#inBacklog(batch, running)
     if (stallsTopic) this.#stalled.delete(batch.topic)
-    if (this.#overdue.get(fingerprint) !== overdue) return
+    if (this.#overdue.get(fingerprint) !== overdue || overdue.finished !== undefined) return
     if (finished.result.kind === 'busy') return this.#forget(fingerprint)
     overdue.finished = finished
     overdue.expiry = this.#env.timers.after(RESULT_KEPT_MS, () => this.#forget(fingerprint))
