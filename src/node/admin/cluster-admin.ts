@@ -22,6 +22,8 @@ export interface ClusterAdmin {
    */
   surveyReplicas(): Promise<ReplicaSurvey>
   topics(): Iterable<string>
+  /** The topics whose payload validation is on. Absent while the node has no metadata. */
+  validatingTopics?(): readonly string[]
   topic(name: string): TopicView | undefined
   /** 0 for a topic that does not exist. */
   partitionCount(topic: string): number

@@ -23,6 +23,8 @@ export interface ClusterStatus extends Omit<ClusterOverview, 'nodes'> {
   readonly spareNodes: number
   /** Which racks the cluster can lose. Absent from the responses of versions up to 0.5. */
   readonly survival?: Survival
+  /** Set by the HTTP API if a topic that the caller may see validates its payloads. */
+  readonly validatesPayloads?: true
 }
 
 export interface NodeStatus extends NodeView {

@@ -2,6 +2,7 @@
 // changes are injected (`PeerNodeStatus`, `LeaderMover`). Draining a node moves all leaderships off its machine, which
 // may run several nodes, called shards.
 
+import { isPayloadValidationOn } from '#foundation/base/config/broker/schema-registry-configs.ts'
 import { aclReachStatus } from '#foundation/base/features/acl-reach.ts'
 import { isLinkStagingTopic } from '#foundation/base/features/link-status.ts'
 import type {
@@ -161,6 +162,11 @@ export class NodeClusterAdmin implements ClusterAdmin {
 
   topics(): Iterable<string> {
     return this.#parts.metadata.image.topics.keys()
+  }
+
+  validatingTopics(): readonly string[] {
+    const topics = [...this.#parts.metadata.image.topics.values()]
+    return topics.filter(({ configs }) => isPayloadValidationOn((name) => configs.get(name))).map(({ name }) => name)
   }
 
   topic(name: string): TopicView | undefined {

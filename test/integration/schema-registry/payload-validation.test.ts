@@ -4,11 +4,16 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { alterConfig } from '#clients/client/admin/configs.ts'
 import { fetchPayloadReport } from '#clients/client/admin/payload-findings.ts'
+import { Producer } from '#clients/client/producer/producer.ts'
+import { runClusterCommand } from '#commands/cli/testing/sim-cluster-command.ts'
+import { SimulatedCliRunner } from '#commands/cli/testing/sim-commands.ts'
 import { SCHEMAS_TOPIC } from '#foundation/base/topic-names.ts'
 import { errorName } from '#foundation/protocol/error-codes.ts'
 import { produce } from '#foundation/protocol/messages/produce.ts'
 import { type BatchOptions, buildBatch, type RecordToAppend } from '#foundation/records/build.ts'
 import { frameWithSchemaId } from '#foundation/schemas/records/framing.ts'
+import { AclOperation } from '#foundation/security/acl-operations.ts'
+import type { ApiContext } from '#node/admin/api/context.ts'
 import { produceRequest } from '#kafka/broker/testing/requests.ts'
 import { avroRecordSchemaRequestBody, RegistryClient } from '#node/server/testing/registry-client.ts'
 import { SimCluster, type SimClusterOptions } from '#node/server/testing/sim-cluster.ts'
@@ -214,4 +219,39 @@ test('a schema that cannot be checked, and reject, each keep the other from bein
   await api.ok('PUT /mode/order', { mode: 'IMPORT' })
   await api.register('order', { ...encrypted, id: 50, version: 1 })
   assert.match((await request(batchOf([GOOD]))).errorMessage!, /its schema cannot be checked: the rule pii/)
+})
+
+test('the status and topic describe add up the nodes, and name those that are missing or have skipped records', async () => {
+  const cluster = await SimCluster.start({ nodes: 3, config: { 'chronik.schema.registry.replication.factor': '1' } })
+  const env = cluster.simulation.host('operator').boot()
+  const kafka = { cluster: cluster.client() } as ApiContext['kafka']
+  const status = async (denied?: AclOperation) =>
+    (await runClusterCommand({ cluster, env, may: (operation) => operation !== denied, contextOf: () => ({ kafka }) }, 'status', `node-${cluster.up[0]}:6092`)).out
+  assert.doesNotMatch(await status(), /payload/i)
+  await new RegistryClient(cluster).register('order', jsonSchema({ additionalProperties: false }))
+  await cluster.create('orders', { configs: plainJson('warn'), assignments: [[1], [2], [3]] })
+  const cli = new SimulatedCliRunner(cluster)
+  const write = (partition: number, input: string) => cli.out(`produce orders --partition ${partition}`, { input })
+  await write(0, '{}\n{"first":1}\n')
+  await write(2, '{}\n{}\n{"\\u001b[2J":1}\n{}\n')
+  await cluster.pass(100)
+  const found = /2 of 6 checked records are invalid; the latest is at partition 2, offset 2, \S+Z: invalid value: field .*\[2J/
+  const described = await cli.out('topic describe orders')
+  assert.match(described, /^payloads +4 valid, 2 invalid, 0 unchecked \(each node counts from its start/m)
+  for (const text of [described, await status()]) {
+    assert.match(text, found)
+    assert.ok(!text.includes('\u001b'))
+  }
+  assert.match(await status(AclOperation.read), /offset 2, \S+Z\n/)
+  assert.doesNotMatch(await status(AclOperation.describe), /orders/)
+
+  const down = cluster.partition(1, SCHEMAS_TOPIC).leader!
+  const other = (down % 3) + 1
+  cluster.kill(down)
+  await cluster.pass(31_000)
+  await cluster.settle(new Producer(kafka.cluster, {}).send({ topic: 'orders', partition: other - 1, key: null, value: GOOD.value }))
+  await cluster.pass(20_000)
+  const degraded = await status()
+  assert.match(degraded, new RegExp(`orders: node ${other} stored 1 record unchecked; .*registry has no leader`))
+  assert.match(degraded, new RegExp(`The payload findings of node ${down} are missing: it is down`))
 })

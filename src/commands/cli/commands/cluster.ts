@@ -12,7 +12,6 @@ import {
 } from '#commands/cli-common/connect/admin-client.ts'
 import { plural } from '#commands/cli-common/terminal/amounts.ts'
 import type { PayloadReport } from '#foundation/base/features/payload-findings.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { parsePositiveNumber, parseWholeNumber } from '#foundation/base/parse-options.ts'
 import { clusterText, partitionsText } from '../notes/cluster-text.ts'
 import { clusterPayloadLines } from '../notes/payload-text.ts'
@@ -101,11 +100,10 @@ function status(context: Context): Command {
 }
 
 /** Undefined unless a topic validates its payloads. The status must not fail for the lack of this part. */
-async function payloadReportOf(client: AdminClient, { level }: ClusterStatus): Promise<PayloadReport | undefined> {
-  if ((level?.inForce ?? 0) < FeatureLevel.PAYLOAD_VALIDATION) return undefined
+async function payloadReportOf(client: AdminClient, status: ClusterStatus): Promise<PayloadReport | undefined> {
+  if (status.validatesPayloads !== true) return undefined
   try {
-    const report = await client.query('payloads', {}, { once: true })
-    return report.nodes.length + report.missingNodes.length === 0 ? undefined : report
+    return await client.query('payloads', {}, { once: true })
   } catch (error) {
     if (!(error instanceof Failure)) throw error
     return { topics: [], nodes: [], missingNodes: [], warnings: [`The payload findings are unknown: ${error.message}`] }

@@ -17,11 +17,12 @@ import { mayDescribeTopic, visibleStatus } from '../visible.ts'
 export const clusterHandlers: Handlers<typeof clusterOperations> = {
   cluster: async ({ query }, context, may) => {
     const { admin, timers } = context
-    const status = visibleStatus(await computeClusterStatus(admin, timers), may)
+    const shows = (name: string): boolean => mayDescribeTopic(may, name)
+    const validates = admin.validatingTopics?.().some(shows) === true && { validatesPayloads: true as const }
+    const status = { ...visibleStatus(await computeClusterStatus(admin, timers), may), ...validates }
     refuseIfClosing(context)
     if (!query.partitions) return status
     const { topic, limit } = query
-    const shows = (name: string): boolean => mayDescribeTopic(may, name)
     if (topic !== undefined && !shows(topic)) {
       throw authorizationError(AclOperation.describe, AclResource.topic, topic)
     }

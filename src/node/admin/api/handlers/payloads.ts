@@ -1,7 +1,6 @@
 // Collects the findings of payload validation from all nodes, as far as the caller's ACLs let it see them.
 
 import { fetchPayloadReport } from '#clients/client/admin/payload-findings.ts'
-import { isPayloadValidationOn } from '#foundation/base/config/broker/schema-registry-configs.ts'
 import { withoutReason } from '#foundation/base/features/payload-findings.ts'
 import { AclOperation, AclResource } from '#foundation/security/acl-operations.ts'
 import { requirePermission } from '../access.ts'
@@ -16,10 +15,8 @@ export const payloadHandlers: Handlers<typeof payloadOperations> = {
       requirePermission(may, AclOperation.describe, AclResource.topic, topic)
       requirePartitionsExist(context, topic, [])
     }
-    const { topics } = context.controller.image
-    const isValidated = (name: string): boolean =>
-      isPayloadValidationOn((config) => topics.get(name)?.configs.get(config)) && mayDescribeTopic(may, name)
-    if (!(topic === null ? [...topics.keys()].some(isValidated) : isValidated(topic))) {
+    const isAsked = (name: string): boolean => (topic ?? name) === name && mayDescribeTopic(may, name)
+    if (context.admin.validatingTopics?.().some(isAsked) !== true) {
       return { topics: [], nodes: [], missingNodes: [], warnings: [] }
     }
     const expectedNodes = context.admin.view().nodes.map(({ nodeId }) => nodeId)

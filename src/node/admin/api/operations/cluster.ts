@@ -225,6 +225,10 @@ const clusterStatus = {
     'The reach of the ACLs (`chronik.acl.reach`); absent if it is strict, or if the responding node has no authorizer.',
     z.optional(z.strictObject({ reach: z.enum(['direct', 'copies']), warning: z.string() })),
   ),
+  validatesPayloads: withDescription(
+    'Present if a topic validates its payloads; `GET /cluster/payloads` has the findings.',
+    z.optional(z.literal(true)),
+  ),
   suspects: withDescription(
     'Replicas on the responding node that may have lost data, and neither vote in elections nor count towards a majority ' +
       'until they recover; absent if there are none.',
