@@ -38,6 +38,7 @@ import { shareToolsSuite } from './suites/share-tools.ts'
 import { icebergDevSuite } from './suites/iceberg-dev.ts'
 import { jobKillsSuite } from './suites/job-kills.ts'
 import { keyOrderSuite } from './suites/key-order.ts'
+import { payloadsSuite } from './suites/payloads.ts'
 import { sqlKafkaSuite } from './suites/sql-kafka.ts'
 import { sqlSuite } from './suites/sql.ts'
 import { objectStoreSuites } from './suites/stores.ts'
@@ -66,6 +67,7 @@ export const suites: readonly Suite[] = [
   jobKillsSuite,
   keyOrderSuite,
   webhooksSuite,
+  payloadsSuite,
   responseParitySuite,
   compactionSuite,
   debianIndexRoundTripSuite,

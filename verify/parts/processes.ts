@@ -89,6 +89,7 @@ const CLIENTS: Part = {
       compat('job-kills'),
       compat('key-order'),
       compat('webhooks'),
+      compat('payloads'),
       ...shares(compat('migration'), 7),
       ...shares(compat('ecosystem'), 5),
       ...shares(compat('installs'), 2),

@@ -138,6 +138,14 @@ const PROFILES: readonly Profile[] = [
     fixed: [slot(30, sim('--mode registry --bugs --recorded'))],
   },
   {
+    name: 'payloads-simulation',
+    what: 'payload validation under failovers, starved threads and changing configs in the simulation',
+    mode: 'payloads',
+    seeds: 8,
+    budgetSeconds: 10,
+    fixed: [slot(10, sim('--mode payloads --bugs --recorded'))],
+  },
+  {
     name: 'membership',
     what: 'joins, removals, reassignments and the balancer under faults in the simulation; elections among 24 nodes',
     seeds: 55,

@@ -15,6 +15,7 @@ import { link } from './features/link/feature.ts'
 import { membership } from './features/membership/feature.ts'
 import { operators } from './features/operators/feature.ts'
 import { positions } from './features/positions/feature.ts'
+import { payloads } from './features/payloads/feature.ts'
 import { queues } from './features/queues/feature.ts'
 import { racks } from './features/racks/feature.ts'
 import { readers } from './features/readers/feature.ts'
@@ -54,6 +55,7 @@ export const FEATURES: readonly Feature[] = [
   limits,
   schedules,
   registry,
+  payloads,
   responses,
   validation,
   operators,
@@ -159,6 +161,7 @@ export const PROFILES = {
   },
   membership: { faults: 'aimed', features: [transactions, membership], focus: membership },
   registry: { faults: 'aimed', features: [registry] },
+  payloads: { faults: 'aimed', features: [payloads], unreached: ['trims', 'installs', 'tiered segments'] },
   responses: {
     faults: 'aimed',
     features: [responses],

@@ -96,6 +96,14 @@ export const EXPECTED_BUG_FINDINGS: Partial<Record<ProfileName, Readonly<Record<
     'link-drops-order': from(1, 'key-overtaken'),
     'order-before-upgrade': from(2, 'key-overtaken'),
   },
+  payloads: {
+    'cached-versions-reject': from(1, 'valid-payload-refused'),
+    'unchecked-payload-appended': from(1, 'invalid-payload-stored'),
+    'unchecked-payload-rejected': from(2, 'valid-payload-refused'),
+    'verdict-outlives-configs': from(1, 'valid-payload-refused', 'invalid-payload-stored'),
+    'overdue-result-lost': from(1, 'stuck'),
+    'duplicate-counted': from(1, 'wrong-finding'),
+  },
   'unique-jobs': {
     'retry-frees-id': from(1, 'job-not-unique'),
     'unknown-progress-frees-id': from(1, 'job-not-unique'),

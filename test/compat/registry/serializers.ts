@@ -1,5 +1,5 @@
 // Each library writes an order in each format, with a reference to another schema, and every library reads it. The records pass
-// through topics that validate schema ids. A program takes a JSON array of jobs on standard input and prints their outcomes.
+// through topics that validate schema ids and payloads. A program takes a JSON array of jobs on standard input and prints their outcomes.
 
 import kafkajs from 'kafkajs'
 import assert from 'node:assert/strict'
@@ -105,7 +105,7 @@ async function prepareJob(context: SuiteContext, baseUrl: string, format: Format
   const { order, address, name } = FORMATS[format]
   const url = register ? baseUrl : `${baseUrl}/contexts/.declared`
   const topic = context.topic('orders')
-  const configEntries = [{ name: 'confluent.value.schema.validation', value: 'true' }]
+  const configEntries = [{ name: 'confluent.value.schema.validation', value: 'true' }, { name: 'chronik.value.payload.validation', value: 'reject' }]
   if (!register) configEntries.push({ name: 'confluent.schema.validation.context.name', value: '.declared' })
   await context.createTopics({ topic, numPartitions: 1, configEntries })
   const schemaOf = (file: string) => ({
@@ -118,7 +118,7 @@ async function prepareJob(context: SuiteContext, baseUrl: string, format: Format
   return { url, topic, format, register, schema, record: RECORD }
 }
 
-async function registerSchema(url: string, subject: string, schema: object): Promise<void> {
+export async function registerSchema(url: string, subject: string, schema: object): Promise<void> {
   const response = await fetch(`${url}/subjects/${encodeURIComponent(subject)}/versions`, {
     method: 'POST',
     headers: { 'Content-Type': 'application/json' },
