@@ -35,7 +35,7 @@ JSON = {
 }
 
 job = json.loads(sys.argv[1])
-registry = SchemaRegistryClient({"url": job["url"]})
+schemas = SchemaRegistryClient({"url": job["url"]})
 draw = random.Random(1)
 
 
@@ -48,10 +48,10 @@ def order(count):
 def serializer(format, place, **conf):
     conf["schema.id.serializer"] = header_schema_id_serializer if place == "header" else prefix_schema_id_serializer
     if format == "AVRO":
-        return AvroSerializer(registry, json.dumps(AVRO), conf=conf)
+        return AvroSerializer(schemas, json.dumps(AVRO), conf=conf)
     if format == "JSON":
-        return JSONSerializer(json.dumps(JSON), registry, conf=conf)
-    inner = ProtobufSerializer(Order, registry, conf)
+        return JSONSerializer(json.dumps(JSON), schemas, conf=conf)
+    inner = ProtobufSerializer(Order, schemas, conf)
 
     def serialize(record, context):
         # The first record has only defaults, so its payload is empty.

@@ -81,7 +81,7 @@ async function isolatesPatterns({ cluster, urls }: Fixture): Promise<void> {
   const schemas = { pathological: { pattern: '^(?=(a+)+$)' }, healthy: { type: 'string' } }
   for (const [name, schema] of Object.entries(schemas)) {
     await registerSchema(urls[0]!, name, { schemaType: 'JSON', schema: JSON.stringify(schema) })
-    await createTopic(cluster, { name, assignments: [[1]], configs: { ...REJECT, 'chronik.value.schema.subject': name } })
+    await createTopic(cluster, { name, partitions: -1, replicationFactor: -1, assignment: [[1]], configs: { ...REJECT, 'chronik.value.schema.subject': name } })
   }
   const producer = new Producer(cluster, { deliveryTimeoutMs: 300_000 })
   const send = (topic: string, text: string) => producer.send({ topic, key: null, value: Buffer.from(JSON.stringify(text)) })
