@@ -20,8 +20,6 @@ const REGISTRY = path.resolve(import.meta.dirname, '../registry')
 const REJECT = { 'chronik.value.payload.validation': 'reject' }
 const RECORDS = 200
 const KILLS = 6
-/** The check of the pathological record takes 10 s. */
-const OTHER_TOPIC_MS_MAX = 5_000
 
 type Fixture = Awaited<ReturnType<typeof open>>
 
@@ -99,11 +97,13 @@ async function isolatesPatterns({ cluster, urls }: Fixture): Promise<void> {
       await sleep(20)
     }
   }
+  const beganMs = performance.now()
   await Promise.all([refused, measure()])
+  const checkMs = performance.now() - beganMs
   await send('pathological', 'aaa')
   const longestMs = Math.round(Math.max(...waitsMs))
   console.log(`        meanwhile ${waitsMs.length} records of the other topic, of which the slowest took ${longestMs} ms`)
-  assert.ok(longestMs < OTHER_TOPIC_MS_MAX, `a record of the other topic took ${longestMs} ms`)
+  assert.ok(longestMs < checkMs / 3, `a record of the other topic took ${longestMs} ms`)
 }
 
 async function survivesKills({ cwd, nodes, cluster, python, create }: Fixture): Promise<void> {

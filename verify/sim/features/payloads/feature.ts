@@ -28,6 +28,8 @@ const TOPICS = { rejecting: 'reject', warning: 'warn', changing: 'reject', endle
 type Topic = keyof typeof TOPICS
 /** The subjects between which the topic `changing` switches. Each accepts only the value that is its name. */
 const KINDS = ['left', 'right'] as const
+/** The endless check takes 12 s, and begins again when its partition returns to the preferred leader. */
+const CLIENTS_END_MS = 45_000
 const INVALID = '{"v":"text"}'
 
 export const payloads: Feature = {
@@ -106,7 +108,7 @@ class PayloadWorkload implements FeatureHooks {
 
   async check(): Promise<void> {
     const world = this.#world
-    if (!(await world.stage(Promise.all(this.#clients), 'the clients'))) return
+    if (!(await world.stage(Promise.all(this.#clients), 'the clients', CLIENTS_END_MS))) return
     const checked = world.spawn('checker', async (client) => {
       await this.#checkLog(client, 'rejecting')
       await this.#checkFindings(client, await this.#checkLog(client, 'warning'))
