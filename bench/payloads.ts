@@ -36,13 +36,21 @@ const codec = CODECS.find((each) => each === options.codec)
 assert.ok(codec !== undefined, `--codec is one of ${CODECS.join(', ')}`)
 
 const IN_FLIGHT = 5
-const FIELDS = { id: 'long', customer: 'string', city: 'string', status: 'string', amount: 'double', paid: 'boolean' } as const
+const FIELDS = {
+  id: 'long',
+  customer: 'string',
+  city: 'string',
+  status: 'string',
+  amount: 'double',
+  paid: 'boolean',
+} as const
 const entries = Object.entries(FIELDS)
 const JSON_TYPES = { long: 'integer', string: 'string', double: 'number', boolean: 'boolean' }
 const PROTO_TYPES = { long: 'int64', string: 'string', double: 'double', boolean: 'bool' }
+const protoFields = entries.map(([name, type], i) => `${PROTO_TYPES[type]} ${name} = ${i + 1};`)
 const SCHEMAS: Record<SchemaType, string> = {
   AVRO: JSON.stringify({ type: 'record', name: 'Order', fields: entries.map(([name, type]) => ({ name, type })) }),
-  PROTOBUF: `syntax = "proto3"; message Order { ${entries.map(([name, type], i) => `${PROTO_TYPES[type]} ${name} = ${i + 1};`).join(' ')} }`,
+  PROTOBUF: `syntax = "proto3"; message Order { ${protoFields.join(' ')} }`,
   JSON: JSON.stringify({
     type: 'object',
     properties: Object.fromEntries(entries.map(([name, type]) => [name, { type: JSON_TYPES[type] }])),
@@ -55,15 +63,25 @@ const nodes = new ClusterProcesses({ directory, nodes: 1, portBase: Number(optio
 const client = new Cluster(nodeEnv({ log: { level: 'error' } }), { bootstrap: [...nodes.kafka.values()] })
 
 async function batchOf(topic: string, type: SchemaType): Promise<Uint8Array> {
-  const response = await fetch(`http://127.0.0.1:${nodes.httpPort(1)}/schema-registry/subjects/${topic}-value/versions`, {
-    method: 'POST',
-    headers: { 'content-type': 'application/json' },
-    body: JSON.stringify({ schemaType: type, schema: SCHEMAS[type] }),
-  })
+  const response = await fetch(
+    `http://127.0.0.1:${nodes.httpPort(1)}/schema-registry/subjects/${topic}-value/versions`,
+    {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify({ schemaType: type, schema: SCHEMAS[type] }),
+    },
+  )
   const { id } = (await response.json()) as { id: number }
   const encoder = await loadRecordCodec({ type, text: SCHEMAS[type], references: [] })
   const records = Array.from({ length: batchRecords }, (_, i) => {
-    const order = { id: 1e9 + i, customer: `customer-${i}@example.com`, city: 'Köln', status: 'shipped', amount: i + 0.99, paid: true }
+    const order = {
+      id: 1e9 + i,
+      customer: `customer-${i}@example.com`,
+      city: 'Köln',
+      status: 'shipped',
+      amount: i + 0.99,
+      paid: true,
+    }
     const value = frameWithSchemaId(id, encoder.encode(parseRecordJson(JSON.stringify(order)), undefined))
     return { key: null, value, timestampMs: Date.now() }
   })
@@ -73,7 +91,11 @@ async function batchOf(topic: string, type: SchemaType): Promise<Uint8Array> {
 /** Sends the batch over one connection, as a producer with the default five requests in flight does. */
 async function send(name: string, batch: Uint8Array, count: number): Promise<void> {
   const connection = await client.connectionTo(nodes.kafka.get(1)!)
-  const request = () => ({ acks: -1, timeoutMs: 30_000, topicData: [{ name, partitionData: [{ index: 0, records: [batch] }] }] })
+  const request = () => ({
+    acks: -1,
+    timeoutMs: 30_000,
+    topicData: [{ name, partitionData: [{ index: 0, records: [batch] }] }],
+  })
   let left = count
   const sendInTurn = async (): Promise<void> => {
     while (left-- > 0) {
@@ -111,7 +133,15 @@ async function measure(type: SchemaType, mode: string): Promise<string> {
   const skipped = mode === 'warn' ? (await skippedOf(name, records + warmUp * batchRecords)) - skippedBefore : 0
   const after = sampleProcess(nodes.pidOf(1)!)
   const micros = ((after.cpuSeconds - before.cpuSeconds) * 1e6) / records
-  const cells = [type, mode, Math.round(batch.length / batchRecords), Math.round(rate), micros.toFixed(2), Math.round(1e6 / micros), skipped]
+  const cells = [
+    type,
+    mode,
+    Math.round(batch.length / batchRecords),
+    Math.round(rate),
+    micros.toFixed(2),
+    Math.round(1e6 / micros),
+    skipped,
+  ]
   return `| ${[...cells, Math.round(after.residentMegabytes)].join(' | ')} |`
 }
 

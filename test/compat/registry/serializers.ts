@@ -105,7 +105,10 @@ async function prepareJob(context: SuiteContext, baseUrl: string, format: Format
   const { order, address, name } = FORMATS[format]
   const url = register ? baseUrl : `${baseUrl}/contexts/.declared`
   const topic = context.topic('orders')
-  const configEntries = [{ name: 'confluent.value.schema.validation', value: 'true' }, { name: 'chronik.value.payload.validation', value: 'reject' }]
+  const configEntries = [
+    { name: 'confluent.value.schema.validation', value: 'true' },
+    { name: 'chronik.value.payload.validation', value: 'reject' },
+  ]
   if (!register) configEntries.push({ name: 'confluent.schema.validation.context.name', value: '.declared' })
   await context.createTopics({ topic, numPartitions: 1, configEntries })
   const schemaOf = (file: string) => ({

@@ -11,6 +11,7 @@ export function schemaTests(fixture: ConsoleFixture): readonly Test[] {
     { name: 'schemas: register, check and delete', run: () => lifeCycle(fixture.console) },
     { name: 'schemas: references, modes and aliases', run: () => restrictions(fixture.console) },
     { name: 'schemas: ACLs', run: () => acls(fixture) },
+    { name: 'schemas: findings of payload validation', run: () => findings(fixture.console) },
   ]
 }
 
@@ -161,4 +162,22 @@ function acls(fixture: ConsoleFixture): Promise<void> {
     await refusal('delete')
     equal(await registry(console, '/subjects/orders-value/versions'), [1], 'the versions after the refusals')
   })
+}
+
+async function findings(console: ConsolePage): Promise<void> {
+  const schema = { schemaType: 'JSON', schema: '{"additionalProperties":false}' }
+  await registry(console, '/subjects/strict/versions', 'POST', schema)
+  const configs = { 'chronik.value.payload.validation': 'warn', 'chronik.value.schema.subject': 'strict' }
+  await console.api('/topics', 'POST', { name: 'warned', partitions: 1, configs })
+  await console.api('/topics/warned/records', 'POST', { records: [{ value: '{}' }, { value: '{"<b>x</b>":1}' }] })
+  const finding = /1 of 2 checked records is invalid; the latest is at partition 0, offset 1, .*<b>x<\/b>/
+  await console.go('topics/warned')
+  await console.shows('1 valid, 1 invalid and 0 unchecked records')
+  await console.shows(finding)
+  await console.go('')
+  await console.shows('Payload validation has findings in 1 topic')
+  await console.shows(finding)
+  await console.go('schemas')
+  await console.api('/topics/warned', 'DELETE')
+  await registry(console, '/subjects/strict', 'DELETE')
 }

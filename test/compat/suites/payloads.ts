@@ -37,7 +37,10 @@ export const payloadsSuite: Suite = {
     return [
       test('every format, place of the id and codec is accepted, and refused once truncated', acceptsSerializers),
       test('a pathological pattern fails its own batch, and does not stop another topic', isolatesPatterns),
-      test('while leaders and the registry are killed, no invalid record is stored and no valid one is lost', survivesKills),
+      test(
+        'while leaders and the registry are killed, no invalid record is stored and no valid one is lost',
+        survivesKills,
+      ),
     ]
   },
 }
@@ -65,7 +68,8 @@ async function open(context: SuiteContext) {
 }
 
 async function acceptsSerializers({ python, create }: Fixture): Promise<void> {
-  for (const name of ['AVRO', 'JSON', 'PROTOBUF']) await create(name, 3, { ...REJECT, 'chronik.key.payload.validation': 'reject' })
+  for (const name of ['AVRO', 'JSON', 'PROTOBUF'])
+    await create(name, 3, { ...REJECT, 'chronik.key.payload.validation': 'reject' })
   const outcomes = await python<Record<string, object>>({ run: 'matrix', records: RECORDS })
   assert.equal(Object.keys(outcomes).length, 30)
   for (const [name, counts] of Object.entries(outcomes)) {
@@ -79,10 +83,17 @@ async function isolatesPatterns({ cluster, urls }: Fixture): Promise<void> {
   const schemas = { pathological: { pattern: '^(?=(a+)+$)' }, healthy: { type: 'string' } }
   for (const [name, schema] of Object.entries(schemas)) {
     await registerSchema(urls[0]!, name, { schemaType: 'JSON', schema: JSON.stringify(schema) })
-    await createTopic(cluster, { name, partitions: -1, replicationFactor: -1, assignment: [[1]], configs: { ...REJECT, 'chronik.value.schema.subject': name } })
+    await createTopic(cluster, {
+      name,
+      partitions: -1,
+      replicationFactor: -1,
+      assignment: [[1]],
+      configs: { ...REJECT, 'chronik.value.schema.subject': name },
+    })
   }
   const producer = new Producer(cluster, { deliveryTimeoutMs: 300_000 })
-  const send = (topic: string, text: string) => producer.send({ topic, key: null, value: Buffer.from(JSON.stringify(text)) })
+  const send = (topic: string, text: string) =>
+    producer.send({ topic, key: null, value: Buffer.from(JSON.stringify(text)) })
   await Promise.all([send('pathological', 'aaa'), send('healthy', 'a')])
   const state = { isRefused: false }
   const refused = assert
@@ -102,7 +113,9 @@ async function isolatesPatterns({ cluster, urls }: Fixture): Promise<void> {
   const checkMs = performance.now() - beganMs
   await send('pathological', 'aaa')
   const longestMs = Math.round(Math.max(...waitsMs))
-  console.log(`        meanwhile ${waitsMs.length} records of the other topic, of which the slowest took ${longestMs} ms`)
+  console.log(
+    `        meanwhile ${waitsMs.length} records of the other topic, of which the slowest took ${longestMs} ms`,
+  )
   assert.ok(longestMs < checkMs / 3, `a record of the other topic took ${longestMs} ms`)
 }
 
@@ -122,15 +135,26 @@ async function survivesKills({ cwd, nodes, cluster, python, create }: Fixture): 
       await nodes.start(victim)
     }
   }
-  type Outcome = Record<'sent' | 'acknowledged' | 'refused' | 'invalidStored' | 'versions', number> & { errors: string[]; keys: string[][] }
+  type Outcome = Record<'sent' | 'acknowledged' | 'refused' | 'invalidStored' | 'versions', number> & {
+    errors: string[]
+    keys: string[][]
+  }
   const [outcome] = await Promise.all([
     python<Outcome>({ run: 'steady' }),
     disturb().finally(() => writeFileSync(path.join(cwd, 'stop'), '')),
   ])
   const { sent, acknowledged, refused, invalidStored, versions, errors, keys } = outcome
-  console.log(`        ${acknowledged} records of ${versions} versions stored, ${refused} invalid ones refused, ${KILLS} kills`)
-  assert.deepEqual({ acknowledged, invalidStored, errors: errors.slice(0, 3) }, { acknowledged: sent, invalidStored: 0, errors: [] })
+  console.log(
+    `        ${acknowledged} records of ${versions} versions stored, ${refused} invalid ones refused, ${KILLS} kills`,
+  )
+  assert.deepEqual(
+    { acknowledged, invalidStored, errors: errors.slice(0, 3) },
+    { acknowledged: sent, invalidStored: 0, errors: [] },
+  )
   assert.ok(refused > 0 && versions > 1)
   const sentKeys = Array.from({ length: sent }, (_, i) => i)
-  assert.deepEqual(keys, [0, 1, 2].map((partition) => sentKeys.filter((i) => i % 3 === partition).map(String)))
+  assert.deepEqual(
+    keys,
+    [0, 1, 2].map((partition) => sentKeys.filter((i) => i % 3 === partition).map(String)),
+  )
 }

@@ -226,7 +226,13 @@ test('the status and topic describe add up the nodes, and name those that are mi
   const env = cluster.simulation.host('operator').boot()
   const kafka = { cluster: cluster.client() } as ApiContext['kafka']
   const status = async (denied?: AclOperation) =>
-    (await runClusterCommand({ cluster, env, may: (operation) => operation !== denied, contextOf: () => ({ kafka }) }, 'status', `node-${cluster.up[0]}:6092`)).out
+    (
+      await runClusterCommand(
+        { cluster, env, may: (operation) => operation !== denied, contextOf: () => ({ kafka }) },
+        'status',
+        `node-${cluster.up[0]}:6092`,
+      )
+    ).out
   assert.doesNotMatch(await status(), /payload/i)
   await new RegistryClient(cluster).register('order', jsonSchema({ additionalProperties: false }))
   await cluster.create('orders', { configs: plainJson('warn'), assignments: [[1], [2], [3]] })
@@ -235,7 +241,8 @@ test('the status and topic describe add up the nodes, and name those that are mi
   await write(0, '{}\n{"first":1}\n')
   await write(2, '{}\n{}\n{"\\u001b[2J":1}\n{}\n')
   await cluster.pass(100)
-  const found = /2 of 6 checked records are invalid; the latest is at partition 2, offset 2, \S+Z: invalid value: field .*\[2J/
+  const found =
+    /2 of 6 checked records are invalid; the latest is at partition 2, offset 2, \S+Z: invalid value: field .*\[2J/
   const described = await cli.out('topic describe orders')
   assert.match(described, /^payloads +4 valid, 2 invalid, 0 unchecked \(each node counts from its start/m)
   for (const text of [described, await status()]) {
@@ -249,7 +256,9 @@ test('the status and topic describe add up the nodes, and name those that are mi
   const other = (down % 3) + 1
   cluster.kill(down)
   await cluster.pass(31_000)
-  await cluster.settle(new Producer(kafka.cluster, {}).send({ topic: 'orders', partition: other - 1, key: null, value: GOOD.value }))
+  await cluster.settle(
+    new Producer(kafka.cluster, {}).send({ topic: 'orders', partition: other - 1, key: null, value: GOOD.value }),
+  )
   await cluster.pass(20_000)
   const degraded = await status()
   assert.match(degraded, new RegExp(`orders: node ${other} stored 1 record unchecked; .*registry has no leader`))

@@ -32,7 +32,11 @@ function open() {
       await sleepFor(time, Number(ms ?? 1))
       return { kind: 'done', response: { kind: 'results', results: job.batches.map(() => CHECKED) } }
     }
-    return { run, cpuMs: () => Promise.resolve(Math.max(0, time.monotonicMs() - cpuSinceMs)), stop: () => Promise.resolve() }
+    return {
+      run,
+      cpuMs: () => Promise.resolve(Math.max(0, time.monotonicMs() - cpuSinceMs)),
+      stop: () => Promise.resolve(),
+    }
   }
   const host = { compute: () => Promise.resolve({}) }
   const env = { clock: time, timers: time, host, log: FakeLogger.failingAt('warn'), workers: { start } }
@@ -58,7 +62,14 @@ function open() {
     await time.advance(ms)
     return seen.kind
   }
-  return { time, started, charged, validate, after, inspect: (topic: string, text: string) => watch(validator.inspect(batchOf(topic, text))) }
+  return {
+    time,
+    started,
+    charged,
+    validate,
+    after,
+    inspect: (topic: string, text: string) => watch(validator.inspect(batchOf(topic, text))),
+  }
 }
 
 test('an endless check delays other topics once and briefly, and its retry is refused for good', async () => {

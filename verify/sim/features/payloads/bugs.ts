@@ -51,7 +51,10 @@ export const PAYLOAD_BUGS: readonly Bug[] = [
         }),
         replaceMethod(PayloadChecks.prototype, 'verdictOf', (_self, original, [batch]) => {
           const [verdict, partition] = [original(batch), partitions.get(batch)]
-          return verdict && partition && { ...verdict, duties: payloadRulesOf(partition.topic, partition.config, 'reject').key }
+          return (
+            verdict &&
+            partition && { ...verdict, duties: payloadRulesOf(partition.topic, partition.config, 'reject').key }
+          )
         }),
       ]
       return () => undos.forEach((undo) => undo())

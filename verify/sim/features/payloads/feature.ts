@@ -36,7 +36,14 @@ export const payloads: Feature = {
   name: 'payloads',
   bugs: PAYLOAD_BUGS,
   moments: ['payload check', 'payload check', 'change done', 'produce'],
-  counters: ['schema versions', 'refused batches', 'unchecked batches', 'counted invalid records', 'starved checks', 'threads out of memory'],
+  counters: [
+    'schema versions',
+    'refused batches',
+    'unchecked batches',
+    'counted invalid records',
+    'starved checks',
+    'threads out of memory',
+  ],
   needs: { tiers: false },
   create(world) {
     world.cluster.wraps.push((env, nodeId) => withFaultyPayloadThreads(world, env, nodeId))
@@ -98,7 +105,10 @@ class PayloadWorkload implements FeatureHooks {
     this.#repeat('producer', [5, 60], (client) => this.#sendInOrder(client, 'warning'))
     this.#repeat('careless', [20, 120], (client) => this.#sendInvalid(client))
     this.#repeat('switcher', [10, 80], (client) =>
-      setConfigs(client, TOPIC_RESOURCE_TYPE, 'changing', { [MODE]: client.chance.pick(['off', 'reject', 'reject']), [SUBJECT]: client.chance.pick(KINDS) }),
+      setConfigs(client, TOPIC_RESOURCE_TYPE, 'changing', {
+        [MODE]: client.chance.pick(['off', 'reject', 'reject']),
+        [SUBJECT]: client.chance.pick(KINDS),
+      }),
     )
     for (const kind of KINDS) {
       this.#repeat('producer', [1, 20], (client) => send(client, 'changing', batchOf(client, [[kind, `"${kind}"`]])))
@@ -132,7 +142,12 @@ class PayloadWorkload implements FeatureHooks {
   }
 
   async #addVersion(client: Client): Promise<void> {
-    this.#ids.push(await register(client, 'numbers', { type: 'object', properties: { v: { type: 'number', maximum: this.#ids.length + 1 } } }))
+    this.#ids.push(
+      await register(client, 'numbers', {
+        type: 'object',
+        properties: { v: { type: 'number', maximum: this.#ids.length + 1 } },
+      }),
+    )
     client.world.count('schema versions')
   }
 
@@ -164,7 +179,12 @@ class PayloadWorkload implements FeatureHooks {
   }
 
   async #sendInvalid(client: Client): Promise<void> {
-    const bad = client.chance.pick([INVALID, '<html>', frameWithSchemaId(this.#ids[0]!, Buffer.from('{"v":2}')), frameWithSchemaId(1e6, Buffer.from('{}'))])
+    const bad = client.chance.pick([
+      INVALID,
+      '<html>',
+      frameWithSchemaId(this.#ids[0]!, Buffer.from('{"v":2}')),
+      frameWithSchemaId(1e6, Buffer.from('{}')),
+    ])
     const batch = batchOf(client, [
       ['beside', '{"v":0}'],
       ['invalid', bad],
@@ -173,7 +193,12 @@ class PayloadWorkload implements FeatureHooks {
     if (outcome === 'NONE') this.#report('invalid-payload-stored', 'rejecting', 'the batch was acknowledged')
     else if (isRetriable) return
     else if (indexes.join() === '1') client.world.count('refused batches')
-    else this.#report('valid-payload-refused', 'rejecting', `${outcome} names the records [${indexes.join()}] instead of [1]`)
+    else
+      this.#report(
+        'valid-payload-refused',
+        'rejecting',
+        `${outcome} names the records [${indexes.join()}] instead of [1]`,
+      )
   }
 
   /** Retries until the batch is refused for good. */
@@ -196,7 +221,11 @@ class PayloadWorkload implements FeatureHooks {
     const sent = this.#producers.get(topic)?.baseSequence ?? 0
     if (keys.includes('invalid')) this.#report('invalid-payload-stored', topic, `at offset ${keys.indexOf('invalid')}`)
     else if (keys.length !== sent || keys.some((key, i) => key !== String(i))) {
-      this.#report(keys.length > sent ? 'retry-written' : 'record-lost', topic, `${sent} were sent, and it has ${keys.join(' ')}`)
+      this.#report(
+        keys.length > sent ? 'retry-written' : 'record-lost',
+        topic,
+        `${sent} were sent, and it has ${keys.join(' ')}`,
+      )
     }
     return new Set(entries.filter(({ token }) => token === INVALID).map(({ offset }) => offset))
   }
@@ -205,19 +234,29 @@ class PayloadWorkload implements FeatureHooks {
   async #checkFindings(client: Client, invalid: ReadonlySet<number>): Promise<void> {
     let counted = 0
     for (const id of this.#world.cluster.ids) {
-      const request = { to: id, version: 0, body: { topic: 'warning' }, errorOf: ({ errorCode }: { errorCode: number }) => errorCode }
+      const request = {
+        to: id,
+        version: 0,
+        body: { topic: 'warning' },
+        errorOf: ({ errorCode }: { errorCode: number }) => errorCode,
+      }
       const [found] = (await client.insist(describePayloadFindingsApi, request)).topics
       counted += found?.invalid ?? 0
       const latest = found?.latestInvalid
-      if (latest && !invalid.has(latest.offset)) this.#report('wrong-finding', 'warning', `offset ${latest.offset}: ${latest.message}`)
+      if (latest && !invalid.has(latest.offset))
+        this.#report('wrong-finding', 'warning', `offset ${latest.offset}: ${latest.message}`)
     }
     this.#world.count('counted invalid records', counted)
-    if (counted > invalid.size) this.#report('wrong-finding', 'warning', `${counted} invalid records are counted, and it has ${invalid.size}`)
+    if (counted > invalid.size)
+      this.#report('wrong-finding', 'warning', `${counted} invalid records are counted, and it has ${invalid.size}`)
   }
 }
 
 async function register(client: Client, subject: string, schema: object): Promise<number> {
-  const call = { line: `POST /subjects/${subject}/versions?force=true`, body: { schemaType: 'JSON', schema: JSON.stringify(schema) } }
+  const call = {
+    line: `POST /subjects/${subject}/versions?force=true`,
+    body: { schemaType: 'JSON', schema: JSON.stringify(schema) },
+  }
   for (;;) {
     const reply = await callRegistry(client, call)
     if (reply.kind === 'ok') return (reply.json as { readonly id: number }).id
@@ -243,7 +282,11 @@ function batchOf(
 ): Uint8Array {
   const timestampMs = Math.floor(env.clock.nowMs())
   return buildBatch(
-    records.map(([key, value]) => ({ key: Buffer.from(key), value: value === null ? null : Buffer.from(value), timestampMs })),
+    records.map(([key, value]) => ({
+      key: Buffer.from(key),
+      value: value === null ? null : Buffer.from(value),
+      timestampMs,
+    })),
     { codec: chance.pick(['none', 'gzip', 'lz4'] as const), ...options },
   )
 }
