@@ -10,7 +10,7 @@ import { SCHEMA_LIMITS } from '../limits.ts'
 import { jsonKindOf, InvalidRecordError, type OnFieldWarning, RECORD_DEPTH_MAX } from '../records/codec.ts'
 import { shortestFloat } from './decode.ts'
 import { avroJsonKinds, UnwrappedUnionBranches } from './json-kinds.ts'
-import { bytesLogicalType, integerLogicalType, isVariableScaleDecimal } from './logical-types.ts'
+import { avroDecimalDigits, bytesLogicalType, integerLogicalType, isVariableScaleDecimal } from './logical-types.ts'
 import {
   type AvroField,
   type AvroRecord,
@@ -179,8 +179,16 @@ class AvroEncoder {
     const fits = ([branch]: readonly [AvroType, ExactJson]): number =>
       avroJsonKinds(branch).includes(kind) ? 2 - lostDigits(branch, value) : 0
     const others = unwrapped.filter(([branch]) => branch !== bare).sort((a, b) => fits(b) - fits(a))
-    return [...unwrapped.filter(([branch]) => branch === bare), ...wrapped, ...others]
+    const candidates = [...unwrapped.filter(([branch]) => branch === bare), ...wrapped, ...others]
+    return candidates.sort(([a], [b]) => Number(isUnusualNotation(a, value)) - Number(isUnusualNotation(b, value)))
   }
+}
+
+/** A branch takes 1.0 for an integer, or "12e3" for a decimal, only if no other branch takes the value. */
+function isUnusualNotation(type: AvroType, value: ExactJson): boolean {
+  const text = value instanceof ExactJsonNumber ? value.text : typeof value === 'string' ? value : ''
+  if (type.kind === 'int' || type.kind === 'long') return value instanceof ExactJsonNumber && /[.e]/i.test(text)
+  return (isVariableScaleDecimal(type) || avroDecimalDigits(type) !== undefined) && /e/i.test(text)
 }
 
 /** Returns 0 if the type holds the number as it is written, and otherwise less than 1: more for a float than a double. */

@@ -60,6 +60,8 @@ export function jsonSchemaCodec(source: SchemaWithReferences): RecordCodec {
         const types = [schema.get('type')].flat().map((type) => (type === 'integer' ? 'number' : type))
         return [...KINDS.filter((kind) => types.includes(kind)), ...readArrayKeyword(schema, 'enum').map(jsonKindOf)]
       })
+      // The cell of an undeclared field stays text if it may.
+      if (declared.length === 0 && kinds.includes('string')) return undefined
       if (kinds.length > 0) return kinds
       const constants = schemas.map((schema) => schema.get('const')).filter((constant) => constant !== undefined)
       return constants.length === 0 ? undefined : constants.map(jsonKindOf)

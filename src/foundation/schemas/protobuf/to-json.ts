@@ -77,8 +77,9 @@ export class ProtobufJsonPrinter {
       return `[${Array.from(value as Iterable<unknown>, (item) => this.#value(field, item)).join()}]`
     }
     if (field.fieldKind !== 'map') return this.#value(field, value)
-    const entries = [...(value as Iterable<[string | number | bigint | boolean, unknown]>)]
-    return `{${entries.map(([key, item]) => `${JSON.stringify(String(key))}:${this.#value(field, item)}`).join()}}`
+    // As in the library's output, the keys have the order of an object's: those that are indexes come first, ascending.
+    const entries = Object.entries(Object.fromEntries(value as Iterable<[string, unknown]>))
+    return `{${entries.map(([key, item]) => `${JSON.stringify(key)}:${this.#value(field, item)}`).join()}}`
   }
 
   #value({ message, enum: enumeration }: DescField | DescExtension, value: unknown): string {

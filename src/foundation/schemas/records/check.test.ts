@@ -4,10 +4,11 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { avroCodec } from '../avro/codec.ts'
 import { InvalidSchemaError } from '../errors.ts'
+import { printExactJson } from '../exact-json.ts'
 import { jsonSchemaCodec } from '../json-schema/codec.ts'
 import { PatternCompiler } from '../json-schema/patterns.ts'
 import { protobufCodec } from '../protobuf/codec.ts'
-import { parseRecordJson, type RecordCodec, withFieldPath } from './codec.ts'
+import { csvRowToJsonObject, parseRecordJson, type RecordCodec, withFieldPath } from './codec.ts'
 
 const textOf = (schema: unknown): string => (typeof schema === 'string' ? schema : JSON.stringify(schema))
 const json = (schema: unknown) => jsonSchemaCodec({ type: 'JSON', text: textOf(schema), references: [] })
@@ -232,5 +233,32 @@ describe('Protobuf', () => {
     )
     assert.equal(codec.decode(hex('00 1a00')).json, '{"a":{},"t":[],"v":null}')
     assert.throws(() => encode(codec, '{"a":{"1":{"@type":"x/Other","id":1}}}'), /does not import the type "x\/Other"/)
+  })
+})
+
+describe('what version 0.7.0 wrote', () => {
+  it("keeps a union's branch for a value that another branch would only take in an unusual notation", () => {
+    const decimal = { type: 'bytes', logicalType: 'decimal', precision: 9, scale: 2 }
+    assert.equal(roundTrip(avro([decimal, 'string']), '"12e3"'), '{"string":"12e3"}')
+    assert.equal(roundTrip(avro(['int', decimal, 'double']), '1e3'), '{"double":1000}')
+    assert.equal(roundTrip(avro([decimal, 'null']), '"12e3"'), '"12000.00"')
+    const mixed = avro(record('R', { n: 'int', u: ['long', 'double'] }))
+    for (const n of ['1', '1.0']) assert.equal(roundTrip(mixed, `{"n":${n},"u":2.0}`), '{"n":1,"u":{"double":2}}')
+  })
+
+  it("prints a Protobuf map's integer keys in ascending order, whatever the producer's order", () => {
+    const codec = proto('syntax = "proto3"; message M { map<int64, bool> m = 1; map<string, bool> s = 2; }')
+    const payload = hex(`00 0a020809 0a020802 120b0a09${Buffer.from('__proto__').toString('hex')}`)
+    assert.equal(codec.decode(payload).json, '{"m":{"2":false,"9":false},"s":{"__proto__":false}}')
+  })
+
+  it('keeps the CSV cell of an undeclared field as text if the schema allows that', () => {
+    const rowOf = (type: unknown): string => {
+      const codec = json({ additionalProperties: { type } })
+      return printExactJson(
+        csvRowToJsonObject(new Map([['zip', '12345']]), (name) => codec.fieldKinds(name, undefined)),
+      )
+    }
+    assert.deepEqual([rowOf(['string', 'number']), rowOf('number')], ['{"zip":"12345"}', '{"zip":12345}'])
   })
 })
