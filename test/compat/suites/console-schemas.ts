@@ -169,7 +169,7 @@ async function findings(console: ConsolePage): Promise<void> {
   await registry(console, '/subjects/strict/versions', 'POST', schema)
   const configs = { 'chronik.value.payload.validation': 'warn', 'chronik.value.schema.subject': 'strict' }
   await console.api('/topics', 'POST', { name: 'warned', partitions: 1, configs })
-  await console.api('/topics/warned/records', 'POST', { records: [{ value: '{}' }, { value: '{"<b>x</b>":1}' }] })
+  for (const value of ['{}', '{"<b>x</b>":1}']) await console.api('/topics/warned/records', 'POST', { value })
   const finding = /1 of 2 checked records is invalid; the latest is at partition 0, offset 1, .*<b>x<\/b>/
   await console.go('topics/warned')
   await console.shows('1 valid, 1 invalid and 0 unchecked records')

@@ -115,6 +115,8 @@ export class PayloadThreads {
       } catch (error) {
         const cause = error instanceof Error ? error.stack : String(error)
         this.#env.log.error('a payload check failed unexpectedly; please report this', { topic, cause })
+        // The failure has ended the thread, and the batch's retries would keep doing so.
+        this.#demote(topic)
         for (const { resolve } of checks) resolve(busy("internal error; see the node's log"))
       }
       // A topic with further batches goes to the end of the map, where this loop meets it again.
@@ -147,10 +149,7 @@ export class PayloadThreads {
     const tookMs = clock.monotonicMs() - startMs
     for (const { onTime } of checks) onTime(tookMs / checks.length)
     const isExhausted = outcome === 'timeout' || outcome === 'out-of-memory'
-    if (isExhausted || (lane === this.#slow && tookMs > PAYLOAD_LIMITS.fastMs)) {
-      this.#demotedUntilMs.delete(topic)
-      this.#demotedUntilMs.set(topic, clock.monotonicMs() + PAYLOAD_LIMITS.demotedMs)
-    }
+    if (isExhausted || (lane === this.#slow && tookMs > PAYLOAD_LIMITS.fastMs)) this.#demote(topic)
     if (isExhausted && lane === this.#fast) {
       for (const check of [...checks, ...lane.waiting.get(topic)!.splice(0)]) this.#enqueue(this.#slow, check)
       return
@@ -158,6 +157,11 @@ export class PayloadThreads {
     for (const [i, { resolve }] of checks.entries()) {
       resolve(typeof outcome === 'string' ? this.#failureOf(outcome) : outcome[i]!)
     }
+  }
+
+  #demote(topic: string): void {
+    this.#demotedUntilMs.delete(topic)
+    this.#demotedUntilMs.set(topic, this.#env.clock.monotonicMs() + PAYLOAD_LIMITS.demotedMs)
   }
 
   async #job({ thread }: Lane, checks: readonly Queued[]): Promise<JobOutcome> {
