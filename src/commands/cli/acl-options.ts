@@ -74,6 +74,9 @@ export function checkNewAcls(acls: readonly AclBinding[], say: (text: string) =>
     if (principal.startsWith(principalOf('User:'))) {
       warnings.add(`the principal is ${principal}; give a user name without User:`)
     }
+    if (principal.startsWith(principalOf('Webhook:'))) {
+      warnings.add(`the principal is ${principal}; for the sender of a topic's webhooks, give --webhook and the topic`)
+    }
     if (/^(User|Group):Group:/.test(principal)) {
       warnings.add(`the principal is ${principal}; give a group's name with --user-group, and without Group:`)
     }

@@ -1,8 +1,8 @@
 // Detects ACLs that no request can ever match. The Kafka protocol accepts such ACLs, as Kafka does. The command line
 // and the HTTP API reject them, because a Deny ACL that matches nothing gives a false sense of security.
 
-import { type AclBinding, PatternType, ACL_WILDCARD } from './acl-binding.ts'
-import { ANONYMOUS, principalText, HTTP_TOKEN_PRINCIPAL, USER_GROUP_PREFIX } from './principal.ts'
+import { type AclBinding, PatternType, Permission, ACL_WILDCARD } from './acl-binding.ts'
+import { ANONYMOUS, principalText, HTTP_TOKEN_PRINCIPAL, USER_GROUP_PREFIX, webhookPrincipal } from './principal.ts'
 import { AclResource, SUBJECT_RESOURCE_PREFIX } from './acl-operations.ts'
 import { normalizeAclHost } from './acl-host.ts'
 import { parseSubnet } from './subnet.ts'
@@ -14,7 +14,8 @@ const OCTET = '(?:25[0-5]|2[0-4]\\d|1\\d\\d|[1-9]?\\d)'
 const GROUP = '(?:0|[1-9a-f][0-9a-f]{0,3})'
 const ADDRESS = new RegExp(`^(?:${OCTET}(?:\\.${OCTET}){3}|${GROUP}(?::${GROUP}){7}(?:%.+)?)$`)
 
-const PRINCIPAL_PREFIXES = [`${ANONYMOUS.type}:`, USER_GROUP_PREFIX, `${HTTP_TOKEN_PRINCIPAL.type}:`]
+const WEBHOOK_PREFIX = principalText(webhookPrincipal(''))
+const PRINCIPAL_PREFIXES = [`${ANONYMOUS.type}:`, USER_GROUP_PREFIX, `${HTTP_TOKEN_PRINCIPAL.type}:`, WEBHOOK_PREFIX]
 
 /** Why the ACL can never match a request; undefined if it can. */
 export function unmatchableAclProblem(acl: AclBinding): string | undefined {
@@ -24,6 +25,14 @@ export function unmatchableAclProblem(acl: AclBinding): string | undefined {
   }
   if (principal === USER_GROUP_PREFIX + ACL_WILDCARD) {
     return `the principal "${principal}" is not a wildcard: name one group, or write User:* for every user`
+  }
+  if (principal.startsWith(WEBHOOK_PREFIX)) {
+    if (!/^[\w.-]+$/.test(principal.slice(WEBHOOK_PREFIX.length))) {
+      return `the principal "${principal}" would match no client: name one topic, or write User:* for every caller`
+    }
+    if (acl.permission !== Permission.deny) {
+      return `an Allow has no effect on "${principal}", whose secret lets it write to its topic from any host, unless a Deny applies`
+    }
   }
   if (!PRINCIPAL_PREFIXES.some((prefix) => principal.startsWith(prefix))) {
     return `the principal "${principal}" would match no client: write User:name, Group:name or ${principalText(HTTP_TOKEN_PRINCIPAL)}`

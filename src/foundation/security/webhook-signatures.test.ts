@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { hmacSha256 } from './mac.ts'
 import {
   isSignatureFresh,
   isSignedWith,
@@ -81,6 +82,17 @@ test("Svix's names of the headers work too, but not mixed with the standard ones
   )
   assert.ok(verifies({ ...STANDARD, headers: Object.fromEntries(svix) }))
   assert.ok(!verifies(STANDARD, { 'webhook-id': undefined, 'svix-id': STANDARD.headers['webhook-id'] }))
+})
+
+test('a replay cannot take a later time from the signed body', () => {
+  const verifiesAs = (signed: string, id: string, time: string, body: string): boolean => {
+    const mac = Buffer.from(hmacSha256(webhookKeyOf('standard', STANDARD.secret), [Buffer.from(signed)]))
+    const headers = { 'webhook-id': id, 'webhook-timestamp': time, 'webhook-signature': `v1,${mac.toString('base64')}` }
+    return verifies({ ...STANDARD, headers, body })
+  }
+  assert.ok(verifiesAs('m.7.1614265330.a.1914265330.b', 'm.7', '1614265330', 'a.1914265330.b'))
+  assert.ok(!verifiesAs('m.7.1614265330.a.1914265330.b', 'm.7.1614265330.a', '1914265330', 'b'))
+  assert.ok(!verifiesAs('m.1614265330.1914265330.b', 'm.1614265330', '1914265330', 'b'))
 })
 
 test('a signed time may be five minutes from the clock, in either direction', () => {

@@ -31,6 +31,11 @@ export const WEBHOOK_SIGNATURE_HEADERS: Readonly<Record<WebhookScheme, readonly 
 /** Bounds the work for an unverified request. */
 const SIGNATURE_PARTS_MAX = 32
 const SECONDS = /^\d{1,12}$/
+/**
+ * Standard Webhooks joins the id, the time and the body with dots. If an id could end in a time or contain one, a replay
+ * could move the signed time into the id, and take a later one from the body.
+ */
+const TIME_IN_ID = /\.\d{10,12}(?:\.|$)/
 
 /** The scheme whose signature header the request has, if any. */
 export const webhookSchemeOf = (headers: Headers): WebhookScheme | undefined =>
@@ -54,7 +59,7 @@ export function readWebhookSignature(scheme: WebhookScheme, headers: Headers): W
   }
   const id = standardWebhookHeader(headers, 'id') ?? ''
   const time = standardWebhookHeader(headers, 'timestamp') ?? ''
-  if (id === '' || !SECONDS.test(time)) return malformed
+  if (id === '' || TIME_IN_ID.test(id) || !SECONDS.test(time)) return malformed
   const parts = (standardWebhookHeader(headers, 'signature') ?? '').split(' ', SIGNATURE_PARTS_MAX)
   const macs = valuesAfter('v1,', parts)
     .filter((text) => /^[A-Za-z0-9+/]{43}=$/.test(text))

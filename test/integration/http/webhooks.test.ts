@@ -112,6 +112,30 @@ test('the signature covers the compressed body, and the quota counts the decompr
   assert.equal((await deliver(topic, FIRST, how)).status, 429)
 })
 
+test('a replay cannot have a signed document split into its lines', async () => {
+  const topic = 'indented'
+  await createWithSecret(topic)
+  const headers = { 'content-type': 'application/x-ndjson' }
+  const replay = await deliver(topic, FIRST, { headers, body: JSON.stringify({ items: [1, {}] }, null, 2) })
+  assert.match(replay.text, /line 1 is not JSON/)
+  assert.deepEqual(await node.read(topic), [])
+  assert.equal((await deliver(topic, FIRST, { headers, body: `${BODY}\n${BODY}\n` })).stored, 2)
+})
+
+test('the API and the command line can deny one sender', async () => {
+  const topic = 'denied'
+  await createWithSecret(topic)
+  const acl = { principal: `Webhook:${topic}`, host: '*', permission: 'deny', operation: 'write', resource: 'topic' }
+  await node.api.call('createAcl', { body: { acl: { ...acl, name: topic, prefix: false } } })
+  assert.deepEqual(await statusesOf(topic, [FIRST]), [403])
+  const run = createCommandRunner(node.bootstrap)
+  assert.equal((await run(`acl remove --webhook ${topic} --yes`)).said, 'removed 1 ACL')
+  assert.match((await run(`acl add --user Webhook:${topic} --deny write --topic ${topic}`)).said, /give --webhook/)
+  assert.deepEqual(await statusesOf(topic, [FIRST]), [201])
+  assert.equal((await run(`acl add --webhook ${topic} --deny write --topic ${topic}`)).said, 'added 1 ACL')
+  assert.deepEqual(await statusesOf(topic, [FIRST]), [403])
+})
+
 test('a secret ends with its topic', async () => {
   const topic = 'recreated'
   await createWithSecret(topic)
@@ -170,7 +194,7 @@ test('the commands set, rotate, list and remove secrets', async () => {
   assert.deepEqual(await statusesOf(topic, all), [401, 401, 201])
   const generated = (await run(`set ${topic} --scheme github --generate`)).out.trim()
   assert.deepEqual(await statusesOf(topic, [THIRD, generated]), [401, 201])
-  assert.equal((await run(`remove ${topic}`)).code, 0)
+  assert.match((await run(`remove ${topic}`)).said, /^removed .*\n.* unsigned posts/)
   assert.deepEqual(await statusesOf(topic, [generated]), [401])
   assert.doesNotMatch((await run('list --json')).out, /rotated/)
 })

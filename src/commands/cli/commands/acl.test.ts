@@ -69,6 +69,8 @@ test('an incomplete or invalid ACL is rejected with a hint at the right options'
     'add --user a --deny read --topic t --host 10.0.0.0/33': /would match no client: .* at most 32/,
     'add --user a --deny read --topic t --host ::ffff:10.0.0.0/104': /in IPv4 notation/,
     'add --user a --allow read --topic t --host inactive-10.0.0.0/8': /without "inactive-"/,
+    'add --webhook t --allow write --topic t': /an Allow has no effect on "Webhook:t"/,
+    'add --webhook * --deny write --topic t': /name one topic/,
     'add --user a --deny read --topic ord*': /would match no topic/,
     'add --user a --deny read --topic * --prefix': /would match no topic/,
     'remove --yes': /select the ACLs/,

@@ -18,7 +18,12 @@ import {
   ACL_WILDCARD,
 } from '#foundation/security/acl-binding.ts'
 import { MATCH_ALL_ACL_FILTER } from '#foundation/security/acl-index.ts'
-import { principalText, HTTP_TOKEN_PRINCIPAL, USER_GROUP_PREFIX } from '#foundation/security/principal.ts'
+import {
+  principalText,
+  HTTP_TOKEN_PRINCIPAL,
+  USER_GROUP_PREFIX,
+  webhookPrincipal,
+} from '#foundation/security/principal.ts'
 import { AclOperation, AclResource } from '#foundation/security/acl-operations.ts'
 import { plural } from '#commands/cli-common/terminal/amounts.ts'
 import {
@@ -47,6 +52,7 @@ interface AclCommandOptions extends KafkaConnectionOptions, AclResourceOptions, 
   readonly user?: readonly string[]
   readonly userGroup?: readonly string[]
   readonly token?: boolean
+  readonly webhook?: readonly string[]
   readonly host?: readonly string[]
   readonly producer?: boolean
   readonly consumer?: boolean
@@ -74,6 +80,7 @@ function addAclOptions(command: Command): Command {
     .option('-u, --user <name>', "the principal's user name; '*' matches every user", collectRepeatedOption)
     .option('--user-group <name>', 'the principal is a group of users at the identity provider', collectRepeatedOption)
     .option('--token', 'the principal is any caller with the bearer token of the HTTP API')
+    .option('--webhook <topic>', "the principal is the sender of this topic's signed webhooks", collectRepeatedOption)
     .option(
       '--allow <operations>',
       'operations to allow, comma-separated, such as read,write, or all',
@@ -223,12 +230,20 @@ function remove(getContext: () => CliContext): Command {
     })
 }
 
-function principalsOf({ user, userGroup = [], token }: AclCommandOptions): Pick<AclBinding, 'principal'>[] {
+function principalsOf({
+  user,
+  userGroup = [],
+  token,
+  webhook = [],
+}: AclCommandOptions): Pick<AclBinding, 'principal'>[] {
   if (token === true && user !== undefined) {
     throw usageError('give either --user or --token')
   }
   const callers = token === true ? [principalText(HTTP_TOKEN_PRINCIPAL)] : (user ?? []).map(principalOf)
-  return [...callers, ...userGroup.map((name) => USER_GROUP_PREFIX + name)].map((principal) => ({ principal }))
+  const senders = webhook.map((topic) => principalText(webhookPrincipal(topic)))
+  return [...callers, ...senders, ...userGroup.map((name) => USER_GROUP_PREFIX + name)].map((principal) => ({
+    principal,
+  }))
 }
 
 /** Returns one filter for each combination of the given values. An option that is not given matches everything. */

@@ -132,6 +132,7 @@ function remove(getContext: () => Context): Command {
       const client = await AdminClient.open(context, options)
       await client.change('webhooks/remove', { topic, onlyPrevious }, { isRepeatable: onlyPrevious })
       context.say(onlyPrevious ? `${topic} accepts only its current secret` : `removed the webhook secrets of ${topic}`)
+      if (!onlyPrevious) context.say('if anonymous callers may write to it, it now accepts their unsigned posts')
     })
 }
 

@@ -1,5 +1,5 @@
 // The error response for a POST of which some events were not stored. Senders look only at the status, so it is never
-// a 2xx, and it is a 5xx whenever a retry could store more.
+// a 2xx. It is 504 if any outcome is unknown, and another 5xx whenever a retry could store more.
 
 import { ProduceError } from '#clients/client/producer/produce-batch.ts'
 import { apiErrorOfClientError } from '../api/client-errors.ts'
@@ -24,7 +24,10 @@ export function failureOfEvents(
     errors.set(cause, error)
     return [{ line: events[i]!.line, error, status: cause instanceof ProduceError ? cause.outcome : 'refused' }]
   })
-  const { line, error } = failures.find((failure) => failure.error.status >= 500) ?? failures[0]!
+  const { line, error } =
+    failures.find(({ status }) => status === 'unknown') ??
+    failures.find((failure) => failure.error.status >= 500) ??
+    failures[0]!
   if (line === undefined) return error
   const stored = events.length - failures.length
   const unknown = failures.filter(({ status }) => status === 'unknown').length

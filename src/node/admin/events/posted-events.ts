@@ -6,6 +6,7 @@ import { STEP_BYTES, type Turns } from '#foundation/env/turns.ts'
 import { decompress } from '#foundation/records/codecs.ts'
 import { contentBytes } from '#foundation/records/content-bytes.ts'
 import type { RecordHeader } from '#foundation/records/record-cursor.ts'
+import { webhookSchemeOf } from '#foundation/security/webhook-signatures.ts'
 import type { PostedBody } from '../api/operation.ts'
 import { EVENT_LINES_MAX, PRODUCE_BODY_BYTES_MAX } from '../api/record-limits.ts'
 import { ApiError } from '../errors.ts'
@@ -52,6 +53,7 @@ export async function postedEventsOf(body: PostedBody, options: EventOptions, tu
   const keyOf = keyFinder(options, body.headers)
   const isNdjson = NDJSON.test(body.headers['content-type'] ?? '') && !isBinaryCloudEvent(body.headers)
   const bytes = decodedBody(body, Math.min(PRODUCE_BODY_BYTES_MAX, isNdjson ? Infinity : options.recordBytesMax))
+  if (isNdjson && webhookSchemeOf(body.headers) !== undefined) requireJsonInFirstLine(bytes)
   const sent = isNdjson ? { ...body.headers, 'content-type': 'application/json' } : body.headers
   const headers = recordHeadersOf(sent, chosen, bytes)
   const events: PostedEvent[] = []
@@ -96,6 +98,14 @@ function hold(body: PostedBody, bytes: number): void {
   throw new ApiError('NOT_READY', 'too many large requests are in progress; try again', {
     headers: { 'retry-after': '1' },
   })
+}
+
+/** No signature covers the content type, so a replay could otherwise have each line of an indented document stored. */
+function requireJsonInFirstLine(bytes: Uint8Array): void {
+  const [first] = linesOf(bytes)
+  if (first !== undefined && jsonAtPointer(first.value, []).kind === 'malformed') {
+    throw bad(`line ${first.line} is not JSON, so the signed body is not NDJSON, and nothing was stored`)
+  }
 }
 
 /** Leaves out a leading byte order mark, the line ends and blank lines. */
