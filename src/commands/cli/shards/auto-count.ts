@@ -1,8 +1,9 @@
 // Decides how many shards `--shards auto` runs (decision 0228).
 //
 // A machine's *share* of a cluster's node limit allows for max(3, founders) machines plus one replacement. Only a new
-// machine gets its share of the higher limit. Any other may have been sized under the lower one, and an upgrade must not
-// add shards to it: they would listen on ports that nobody has opened, and take replicas that nobody has planned for.
+// machine, or one that joined beyond the lower limit, gets its share of the higher limit. Any other may have been sized
+// under the lower one, and an upgrade must not add shards to it: they would listen on ports that nobody has opened, and
+// take replicas that nobody has planned for.
 
 import { resolveBrokerConfigs } from '#foundation/base/config/resolve.ts'
 import { Failure } from '#foundation/base/failure.ts'
@@ -38,11 +39,18 @@ export function autoCountOf(flags: NodeOptions, stored: StoredShards, { cores, m
   const isEmpty = stored.nodeIds.size === 0
   if (isEmpty && lostDirectories === undefined) return { count: higher, membersMax: MEMBERS_MAX, notice: undefined }
   const present = isEmpty ? Math.min(lostDirectories!, higher) : shardsNeeded(stored)
-  const count = Math.max(lower, present)
+  const isLate = hasJoinedBeyondLowerLimit(stored)
+  const count = Math.max(isLate ? higher : lower, present)
   // A machine beyond the lower share has not been sized by it, and may still be completing its first start. The shards of
   // a lost disk are members already.
-  const membersMax = present > lower || isEmpty ? MEMBERS_MAX : WATCHED_MEMBERS_MAX
+  const membersMax = present > lower || isEmpty || isLate ? MEMBERS_MAX : WATCHED_MEMBERS_MAX
   return { count, membersMax, notice: noticeOf(count, higher, flags.dataDir) }
+}
+
+/** The cluster gives out ascending node ids. Such a machine lacks shards if its first start was interrupted. */
+function hasJoinedBeyondLowerLimit({ file }: StoredShards): boolean {
+  const earlier = file?.list.members.filter(({ nodeId }) => nodeId < (file.nodeId ?? 0)) ?? []
+  return earlier.length >= WATCHED_MEMBERS_MAX
 }
 
 function noticeOf(count: number, forNewMachine: number, dataDir: string): string | undefined {

@@ -80,6 +80,26 @@ test('an existing machine gets no more shards from auto than under the limit of 
   assert.equal(auto(64, 512, [], 32).count, 32)
 })
 
+test('a machine that joined beyond 64 nodes gets all its shards from auto after an interrupted first start', () => {
+  const members = Array.from({ length: 100 }, (_, i) => ({
+    nodeId: asNodeId(i + 1),
+    host: `h${i}`,
+    port: 9192,
+    directoryId: `d${i}`,
+    addressEpoch: 0,
+  }))
+  const restarted = (nodeId: number) => {
+    const file = { nodeId: asNodeId(nodeId), peers: [], list: { clusterId: 'c', members, removed: [] } }
+    const stored = { nodeIds: new Map([[0, nodeId]]), file }
+    return autoCountOf(optionsOf('shards=auto', 'join=h0:9192', `raft=h${nodeId - 1}:9192`), stored, {
+      cores: 32,
+      memoryBytes: 512 * GIB,
+    })
+  }
+  assert.deepEqual(restarted(65), { count: 32, membersMax: 256, notice: undefined })
+  assert.partialDeepStrictEqual(restarted(64), { count: 16, membersMax: 64 })
+})
+
 test('a machine with a lost disk gets as many shards from auto as it had', () => {
   const lost = (count: number): string => `lost.directory=${Array.from({ length: count }, (_, i) => `d${i}`).join()}`
   for (const count of [16, 32]) assert.equal(auto(64, 512, [founders(3), lost(count)]).count, count)
