@@ -24,6 +24,7 @@ const ops = path.resolve(import.meta.dirname, '../../../ops')
 const ruleFile = path.join(ops, 'prometheus/alerts.yaml')
 const JOB = 'chronik'
 const TOPIC = 'orders'
+const ORDERED_TOPIC = 'payments'
 const GROUP = 'billing'
 /** Port offsets: Kafka listeners from 1, HTTP listeners from 21, and Prometheus on the last port. */
 const PORTS = 30
@@ -63,6 +64,7 @@ class MonitoredCluster {
   readonly #consumer: kafkajs.Consumer
   #sending: Promise<void> | undefined
   #working: Promise<void> | undefined
+  #stopBlocking: (() => void) | undefined
   #closing = false
 
   static async start(context: SuiteContext): Promise<MonitoredCluster> {
@@ -107,6 +109,7 @@ class MonitoredCluster {
     await this.#exceedQuota()
     await this.#createFeatureTopics()
     await this.#limitWorkers()
+    await this.#blockKey()
     this.#sending = this.#sendOn()
     const working = Promise.withResolvers<void>()
     this.#working = this.#workOn(working.resolve)
@@ -139,8 +142,8 @@ class MonitoredCluster {
   }
 
   /**
-   * Creates a schedule topic and an Iceberg topic. The nodes export a table's metrics without a writer, and its alert stays pending for
-   * longer than this suite runs.
+   * Creates a schedule topic, an ordered topic and an Iceberg topic. The nodes export a table's metrics without a writer, and its alert
+   * stays pending for longer than this suite runs.
    */
   async #createFeatureTopics(): Promise<void> {
     const { Kafka, logLevel } = kafkajs
@@ -150,6 +153,7 @@ class MonitoredCluster {
     const topics = [
       { topic: 'lake', configEntries: [{ name: 'chronik.iceberg.mode', value: 'raw' }] },
       { topic: 'later', configEntries: scheduling },
+      { topic: ORDERED_TOPIC, configEntries: [{ name: 'chronik.share.ordering', value: 'key' }] },
     ]
     await admin.createTopics({ topics, waitForLeaders: false })
     await admin.disconnect()
@@ -160,6 +164,21 @@ class MonitoredCluster {
     await withClusterAt(nodeEnv(), this.cluster.bootstrap(), (cluster) =>
       alterConfig(cluster, { type: 'topic', name: TOPIC }, { 'chronik.share.concurrency.limit': '1000' }),
     )
+  }
+
+  /** Keeps a key's first record in a worker, because only a record that waits for it has the metrics of blocked records. */
+  async #blockKey(): Promise<void> {
+    const client = new Cluster(nodeEnv(), { bootstrap: parseAddresses(this.cluster.bootstrap(), 'the nodes') })
+    const worker = new ShareConsumer(client, { groupId: 'ordered-workers', topics: [ORDERED_TOPIC] })
+    this.#stopBlocking = () => {
+      worker.abort()
+      client.close()
+    }
+    const record = { key: 'customer', value: 'x' }
+    await waitFor('the first record of the key', 30_000, async () => {
+      await this.#producer.send({ topic: ORDERED_TOPIC, messages: [record, record] })
+      return (await worker.poll(500)).length > 0
+    })
   }
 
   async #sendOn(): Promise<void> {
@@ -202,6 +221,7 @@ class MonitoredCluster {
   /** Stops the load but leaves the nodes running. */
   async quiet(): Promise<void> {
     this.#closing = true
+    this.#stopBlocking?.()
     await Promise.all([this.#sending, this.#working])
     await this.#consumer.disconnect()
     await this.#producer.disconnect()
@@ -209,6 +229,7 @@ class MonitoredCluster {
 
   async close(): Promise<void> {
     this.#closing = true
+    this.#stopBlocking?.()
     await Promise.all([this.cluster.close(), this.prometheus.stop()])
   }
 }
