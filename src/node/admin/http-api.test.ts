@@ -347,3 +347,26 @@ test('a node that closes during a report sends the caller on, instead of reporti
     assert.deepEqual([status, /the node is stopping/.test(JSON.stringify(body))], [503, true], path)
   }
 })
+
+test('neither a signature nor a listed origin lets another machine past http.api=loopback', async () => {
+  const origin = 'https://app.example'
+  const api = createHttpApiHandler({
+    authorizer: ALLOWS_ALL,
+    readiness: () => ({ ready: true }),
+    context: () => assert.fail('not asked for'),
+    webhooks: () => assert.fail('not asked for'),
+    metrics: () => assert.fail('not asked for'),
+    guard: { access: 'loopback', names: new Set() },
+    tailOrigins: [origin],
+    callers: testAuthenticator(),
+    log: createLogger({ write: (line) => logged.push(line) }),
+  })
+  const request = { path: '/api/v1/topics/t/events', query: '', body: '', remoteHost: '192.0.2.1' }
+  for (const [method, header] of [
+    ['POST', { 'stripe-signature': 't=1' }],
+    ['GET', { origin }],
+  ] as const) {
+    const { body } = await api({ ...request, method, headers: { host: 'localhost', ...header } })
+    assert.match(body as string, /only callers on the same machine/)
+  }
+})

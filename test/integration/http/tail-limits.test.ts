@@ -138,6 +138,10 @@ test('a stream holds no body and no further request', async (context) => {
   assert.match(String(await once(socket, 'data')), /^HTTP.1.1 200/)
   socket.resume().write(request(''))
   await eventually(async () => socket.destroyed && (await metric('chronik_http_tails')) === 0)
+  // Such a connection would otherwise count towards the port's limit for ever.
+  const pipelined = connect(node.http!.port, '127.0.0.1')
+  pipelined.resume().write(request('/t/events') + request(''))
+  await eventually(async () => pipelined.destroyed && (await metric('chronik_http_tails')) === 0)
 })
 
 test('a stalled reader holds one page, delays nobody, and then misses nothing', async (context) => {

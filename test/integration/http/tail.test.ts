@@ -11,6 +11,7 @@ import { BATCH_RECORDS_AND_HEADERS_MAX } from '#foundation/records/batch-header.
 import { buildBatch } from '#foundation/records/build.ts'
 import { RawClient } from '#kafka/broker/testing/raw-client.ts'
 import { produce } from '#kafka/broker/testing/requests.ts'
+import { RecordFilter } from '#node/admin/api/record-filter.ts'
 import { ApiCaller } from '#node/admin/testing/call-api.ts'
 import { Chronik } from '#node/server/chronik.ts'
 import { TailClient } from './tail-client.ts'
@@ -175,6 +176,29 @@ test('a batch with too many headers is skipped and reported', async () => {
   await send('headers', 'after')
   const reader = await tail('headers?offset=0')
   assert.deepEqual([await reader.values(2), reader.gaps], [['before', 'after'], ['0 unreadable']])
+})
+
+test('a page keeps only one large decompressed batch of which it needs just the end', async () => {
+  await create('packed', 3)
+  const client = await RawClient.connect(nodeEnv().network, node.listeners[0]!.advertisedPort)
+  const records = [Buffer.alloc(1_000_000), Buffer.from('x')].map((value) => ({ key: null, value, timestampMs: 1 }))
+  for (const index of [0, 1, 2]) await produce(client, 'packed', buildBatch(records, { codec: 'gzip' }), { index })
+  client.close()
+  const reader = await tail('packed?offset=1&batch=true')
+  assert.deepEqual(await reader.values(3), ['x', 'x', 'x'])
+  assert.equal(reader.events.filter(({ type }) => type === 'message').length, 3)
+})
+
+test("a defect that one tail's record reveals ends no other tail", async (context) => {
+  await Promise.all([create('failing'), create('healthy')])
+  const [failing, healthy] = [await tail('failing'), await tail('healthy')]
+  const matches = context.mock.method(RecordFilter.prototype, 'matches', () => assert.fail('a planted defect'))
+  await send('failing', 'a')
+  await eventually(() => failing.isOver)
+  matches.mock.restore()
+  assert.partialDeepStrictEqual(failing.events.at(-1), { type: 'problem', data: { code: 'INTERNAL' } })
+  await send('healthy', 'b')
+  assert.deepEqual(await healthy.values(1), ['b'])
 })
 
 test('bad input is refused before the stream begins, and an id of another topic is reported', async () => {

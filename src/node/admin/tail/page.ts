@@ -56,6 +56,7 @@ export interface PageLimit {
 
 const RECORD_JSON_BYTES = 160
 const HEADER_JSON_BYTES = 40
+const sizeInPage = (bytes: number, headers: number): number => bytes + RECORD_JSON_BYTES + headers * HEADER_JSON_BYTES
 
 /** Collects the records of one page. */
 export class PageDraft {
@@ -69,6 +70,8 @@ export class PageDraft {
   #gap: RecordGap | undefined
   #pageBytes = 0
   #readBytes = 0
+  /** The decompressed bytes before the position. The page's records keep them in memory, because they are views. */
+  #skippedBytes = 0
   #isFull = false
 
   constructor(view: TailView, from: TailPosition, limit: PageLimit, turns: Turns) {
@@ -103,8 +106,13 @@ export class PageDraft {
         const records = isAborted ? [] : this.#decode(batch, { partition, offset, end })
         if (records === undefined) break
         const compression = codecOf(codecIdAt(batch, 0)) ?? 'none'
+        const from = offset
         offset = end
         for (const record of records) {
+          if (record.offset < from) {
+            if (compression !== 'none') this.#skippedBytes += sizeInPage(contentBytes(record), record.headers.length)
+            continue
+          }
           if (!this.#admit(contentBytes(record), record.headers.length)) {
             offset = record.offset
             break
@@ -112,6 +120,7 @@ export class PageDraft {
           sortMs = Math.max(sortMs, record.timestampMs)
           this.#records.push({ record: { ...record, partition, compression }, sortMs })
         }
+        this.#isFull ||= this.#skippedBytes > this.#limit.bytes
       }
     }
     if (offset > start) this.#reached.set(partition, offset)
@@ -158,10 +167,13 @@ export class PageDraft {
     return { bytes: Buffer.from(text), next: { ...this.#from, id, offsets }, read }
   }
 
-  /** A batch that is too large to decode is skipped, and gets a page of its own. Returns undefined if this is not it. */
+  /**
+   * Returns all records of the batch. A batch that is too large to decode is skipped, and gets a page of its own. Returns
+   * undefined if this is not that page.
+   */
   #decode(batch: Uint8Array, { partition, offset, end }: Readonly<Record<'partition' | 'offset' | 'end', number>>) {
     try {
-      return decodeRecordsFromOffset(batch, offset, true, BATCH_RECORDS_AND_HEADERS_MAX).records
+      return decodeRecordsFromOffset(batch, 0, true, BATCH_RECORDS_AND_HEADERS_MAX).records
     } catch (error) {
       if (!(error instanceof TooManyPartsError)) throw error
       this.#isFull = true
@@ -173,7 +185,7 @@ export class PageDraft {
 
   #admit(bytes: number, headers: number): boolean {
     const idBytes = this.#view.isBatched ? 0 : this.#from.id.length
-    this.#pageBytes += bytes + RECORD_JSON_BYTES + headers * HEADER_JSON_BYTES + idBytes
+    this.#pageBytes += sizeInPage(bytes, headers) + idBytes
     const isFirst = this.#records.length === 0 && this.#limit.allowsLargeRecord
     this.#isFull = this.#pageBytes > this.#limit.bytes && !isFirst
     if (!this.#isFull) this.#readBytes += bytes

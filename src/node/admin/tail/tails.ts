@@ -163,11 +163,20 @@ export class Tails implements TailOwner {
   }
 
   async #serve(convoy: Convoy): Promise<void> {
-    const page = await convoy.nextPage().catch((error: unknown) => textPage(problemText(refusalOf(error))))
+    const page = await convoy.nextPage().catch((error: unknown) => textPage(problemText(this.#problemOf(error))))
     if (page === undefined || convoy.members.size === 0) return
     this.#convoys.delete(convoy.key)
     for (const member of convoy.members) member.take(page, convoy.state)
     convoy.members.clear()
+  }
+
+  /** A defect ends only this convoy's tails. Their clients come back to the same record, and would end the others each time. */
+  #problemOf(error: unknown): ApiError {
+    const refusal = error instanceof ApiError ? error : apiErrorOfClientError(error)
+    if (refusal !== undefined) return refusal
+    if (error instanceof BadBatchError) return new ApiError('CORRUPT_MESSAGE', error.message)
+    this.#report(error)
+    return new ApiError('INTERNAL', "internal error; see the node's log")
   }
 
   async #inTurn<T>(convoy: Convoy, build: (limit: PageLimit, turns: Turns) => Promise<T>): Promise<T> {
@@ -233,16 +242,12 @@ export class Tails implements TailOwner {
   /** A failure is a defect. It ends all tails, so that their clients reconnect instead of waiting for ever. */
   #watch(work: Promise<void>): void {
     work.catch((error: unknown) => {
-      this.#options.env.log.error('a tail failed unexpectedly; please report this', { cause: stackOfError(error) })
+      this.#report(error)
       this.close()
     })
   }
-}
 
-/** Throws any error that indicates a defect. */
-function refusalOf(error: unknown): ApiError {
-  const refusal = error instanceof ApiError ? error : apiErrorOfClientError(error)
-  if (refusal !== undefined) return refusal
-  if (error instanceof BadBatchError) return new ApiError('CORRUPT_MESSAGE', error.message)
-  throw error
+  #report(error: unknown): void {
+    this.#options.env.log.error('a tail failed unexpectedly; please report this', { cause: stackOfError(error) })
+  }
 }

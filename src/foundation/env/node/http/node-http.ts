@@ -62,9 +62,10 @@ export class NodeHttp implements Http {
       const { socket } = request
       if (!pipelined.admit(request, response)) return void socket.destroy()
       const crowded = crowd.has(otherSideOf(request.socket))
-      // Pipelined requests would wait for ever behind a stream, so its connection may have none.
+      // Pipelined requests would wait for ever behind a stream, so its connection is closed if it has or gets one.
       const uncount = (): void => {
         if (pipelined.refuseFurther(socket)) exempt(socket)
+        else socket.destroy()
       }
       const overTls = tlsFacts.get(socket) ?? tlsFactsOf(socket)
       tlsFacts.set(socket, overTls)
