@@ -21,13 +21,14 @@ test('the server receives exactly what was sent', async (context) => {
   assert.deepEqual(answer, { status: 404, body: 'täglich' })
   const [request] = seen
   assert.ok(request)
-  const { headers, watchExchange, ...rest } = request
-  assert.equal(typeof watchExchange, 'function')
+  const { headers, watchExchange, detach, hold, ...rest } = request
+  for (const method of [watchExchange, detach, hold]) assert.equal(typeof method, 'function')
   assert.deepEqual(rest, {
     method: 'POST',
     path: '/a%20b',
     query: 'c=d?e',
     body: '{"text":"ä"}',
+    bytes: undefined,
     remoteHost: '127.0.0.1',
     crowded: false,
   })
