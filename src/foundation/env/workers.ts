@@ -5,6 +5,12 @@
 export type WorkerHandler<Request, Response> = (request: Request) => Promise<Response>
 
 /**
+ * Collects the thread's garbage if there is much of it. The heap limit counts garbage too, so a handler that works
+ * through many items calls this between them. It takes a few microseconds otherwise.
+ */
+export type RelieveHeap = () => void
+
+/**
  * The exports of a module that runs in a worker thread. Load the module only with `import()`, so that the bundler emits
  * it as a separate file with these exports. The handler must not use `Env`, and its requests and responses must survive
  * `structuredClone`.
@@ -12,7 +18,7 @@ export type WorkerHandler<Request, Response> = (request: Request) => Promise<Res
 export interface WorkerProgram<Request, Response> {
   readonly workerModuleUrl: string
   /** Called once in each thread. */
-  loadWorkerHandler(): Promise<WorkerHandler<Request, Response>>
+  loadWorkerHandler(relieveHeap?: RelieveHeap): Promise<WorkerHandler<Request, Response>>
 }
 
 export type WorkerOutcome<Response> =

@@ -4,8 +4,9 @@
 import { PLAIN_JSON_SUBJECT_CONFIG } from '#foundation/base/config/broker/schema-registry-configs.ts'
 import type { PayloadRules, PayloadScope } from '#foundation/base/features/payload-rules.ts'
 import { type BatchToCheck, NO_ID, type SchemaBinding, type SchemaRef } from './jobs.ts'
-import type { PayloadCheckResult, PayloadThreads } from './threads.ts'
+import type { PayloadCheck, PayloadCheckResult, PayloadThreads } from './threads.ts'
 import { isSameJson } from '../content.ts'
+import { RegistryError } from '../errors.ts'
 import type { PayloadSchemaCache, SchemaAnswer } from './schema-cache.ts'
 
 export interface BatchToValidate extends Omit<BatchToCheck, 'parts'> {
@@ -28,6 +29,8 @@ export interface CheckOptions {
   readonly earlier?: FinishedCheck | undefined
   /** Called with true when the check begins to wait for the registry or the slow thread, and then with false. */
   readonly onSlowWait?: (isWaiting: boolean) => void
+  /** When it resolves, the check ends as soon as it can, so that its batch takes no more memory. */
+  readonly abandoned?: Promise<void>
 }
 
 const NEEDS_ID: Readonly<Record<PayloadScope['field'], SchemaBinding>> = {
@@ -39,7 +42,7 @@ const NEEDS_ID: Readonly<Record<PayloadScope['field'], SchemaBinding>> = {
 export async function checkPayloads(
   { cache, threads }: { readonly cache: PayloadSchemaCache; readonly threads: PayloadThreads },
   batch: BatchToValidate,
-  { earlier, onSlowWait }: CheckOptions = {},
+  { earlier, onSlowWait, abandoned }: CheckOptions = {},
 ): Promise<FinishedCheck> {
   const { scopes } = batch.rules
   const lookupsBefore = cache.lookups
@@ -55,7 +58,8 @@ export async function checkPayloads(
         return !isSameJson(before?.binding, answer.binding)
       }),
     )
-    const hasChanged = (await Promise.all(changes)).includes(true)
+    const all = Promise.all(changes)
+    const hasChanged = (await (abandoned ? Promise.race([all, abandoned.then(failAbandoned)]) : all)).includes(true)
     onSlowWait?.(false)
     return hasChanged
   }
@@ -63,7 +67,8 @@ export async function checkPayloads(
   const mayBeOutdated = (ref: SchemaRef, answer: SchemaAnswer | undefined): boolean =>
     answer !== undefined && answer.lookup <= lookupsBefore && (ref === NO_ID || 'problem' in answer.binding)
   for (let known = earlier?.result; ; known = undefined) {
-    const result = known ?? (await runOnThread(threads, batch, answers, () => onSlowWait?.(true)))
+    const result =
+      known ?? (await runOnThread(threads, batch, answers, { onSlow: () => onSlowWait?.(true), abandoned }))
     onSlowWait?.(false)
     if (result.kind === 'unbound') {
       await lookUp(result.refs)
@@ -81,11 +86,15 @@ export async function checkPayloads(
   }
 }
 
+function failAbandoned(): never {
+  throw new RegistryError('unavailable', 'the check was abandoned')
+}
+
 function runOnThread(
   threads: PayloadThreads,
   { topic, rules, onTime, ...batch }: BatchToValidate,
   answers: FinishedCheck['answers'],
-  onSlow: () => void,
+  waiting: Pick<PayloadCheck, 'onSlow' | 'abandoned'>,
 ): Promise<PayloadCheckResult> {
   const parts = rules.scopes.map(({ field, plainSubject }, i) => {
     const bindings = new Map(Array.from(answers[i]!, ([ref, { binding }]) => [ref, binding]))
@@ -93,5 +102,5 @@ function runOnThread(
     return { part: field, bindings }
   })
   const schemas = new Map(answers.flatMap((ofScope) => [...ofScope.values()].flatMap((answer) => [...answer.schemas])))
-  return threads.check({ topic, batch: { ...batch, parts }, schemas, onSlow, onTime })
+  return threads.check({ topic, batch: { ...batch, parts }, schemas, onTime, ...waiting })
 }

@@ -1,6 +1,7 @@
 // The work of a payload thread: decompresses batches, finds each record's schema id, and checks its payload. It reads a
 // batch as leniently as the broker's repair does, so it sees the keys and values that would be stored.
 
+import type { RelieveHeap } from '#foundation/env/workers.ts'
 import { BadBatchError, openRecordCursor } from '#foundation/records/read.ts'
 import type { RecordCursor } from '#foundation/records/record-cursor.ts'
 import { RECORD_ERRORS_MAX, type RecordError } from '#foundation/records/validate.ts'
@@ -24,6 +25,8 @@ const COMPILED_MAX = 1000
 const COMPILED_CHARACTERS_MAX = 4 * 1024 * 1024
 /** A response carries up to 100 messages for each batch. */
 const MESSAGE_CHARACTERS_MAX = 400
+/** The heap is relieved after this many bytes of payloads, so that the garbage of earlier records fails no batch. */
+const RELIEF_BYTES = 64 * 1024
 
 /** A codec, or the reason why the schema has none. */
 type Compiled = Pick<RecordCodec, 'check'> | string
@@ -39,6 +42,12 @@ export class PayloadChecker {
   /** The least recently used comes first. */
   readonly #compiled = new Map<string, { readonly compiled: Compiled; readonly characters: number }>()
   #characters = 0
+  readonly #relieveHeap: RelieveHeap | undefined
+  #bytesSinceRelief = 0
+
+  constructor(relieveHeap?: RelieveHeap) {
+    this.#relieveHeap = relieveHeap
+  }
 
   async compile(key: string, schema: SchemaWithReferences, keep: ReadonlySet<string>): Promise<void> {
     for (const [other, { characters }] of this.#compiled) {
@@ -48,7 +57,9 @@ export class PayloadChecker {
       this.#characters -= characters
     }
     const characters = schemaTextLength(schema)
-    const compiled = await compileSchema(schema)
+    this.#relieveHeap?.()
+    const codec = await compileSchema(schema)
+    const compiled = typeof codec === 'string' ? codec : this.#withRelief(codec)
     this.#compiled.set(key, { compiled, characters })
     this.#characters += characters
   }
@@ -64,6 +75,19 @@ export class PayloadChecker {
     const results = batches.map((batch) => checkBatch(batch, compiledOf))
     const keys = [...used].filter((key) => !this.#compiled.has(key))
     return keys.length > 0 ? { kind: 'uncompiled', keys, used } : { kind: 'results', results }
+  }
+
+  #withRelief(codec: Pick<RecordCodec, 'check'>): Compiled {
+    return {
+      check: (payload) => {
+        this.#bytesSinceRelief += payload.length
+        if (this.#bytesSinceRelief >= RELIEF_BYTES) {
+          this.#bytesSinceRelief = 0
+          this.#relieveHeap?.()
+        }
+        return codec.check(payload)
+      },
+    }
   }
 }
 

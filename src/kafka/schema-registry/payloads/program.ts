@@ -1,13 +1,15 @@
 // The entry point of a payload thread (see `WorkerProgram`). The main thread also imports this file, to get its URL, so
 // the codecs are imported dynamically.
 
-import type { WorkerHandler } from '#foundation/env/workers.ts'
+import type { RelieveHeap, WorkerHandler } from '#foundation/env/workers.ts'
 import type { PayloadJob, PayloadJobResult } from './jobs.ts'
 
 export const workerModuleUrl: string = import.meta.url
 
-export async function loadWorkerHandler(): Promise<WorkerHandler<PayloadJob, PayloadJobResult>> {
-  const checker = new (await import('./checker.ts')).PayloadChecker()
+export async function loadWorkerHandler(
+  relieveHeap?: RelieveHeap,
+): Promise<WorkerHandler<PayloadJob, PayloadJobResult>> {
+  const checker = new (await import('./checker.ts')).PayloadChecker(relieveHeap)
   return async (request) => {
     if (request.job === 'check') return checker.check(request.batches)
     await checker.compile(request.key, request.schema, request.keep)

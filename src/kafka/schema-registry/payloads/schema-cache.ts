@@ -18,6 +18,8 @@ import type { SchemaRegistry } from '../registry.ts'
 const REFRESH_MS = 10_000
 const EXPIRY_MS = 30_000
 const LOOKUPS_IN_FLIGHT_MAX = 2000
+/** Each topic may always have this many, so that the unknown ids of another can't keep it from being checked. */
+const LOOKUPS_OF_TOPIC_MIN = 8
 
 export interface SchemaAnswer {
   readonly binding: SchemaBinding
@@ -39,6 +41,7 @@ export class PayloadSchemaCache {
   /** By GUID, so that the schemas that share a reference share its text. */
   readonly #texts = new Map<string, string>()
   readonly #inFlight = new Map<string, { readonly lookup: number; readonly answer: Promise<SchemaAnswer> }>()
+  readonly #inFlightOfTopic = new Map<string, number>()
   #lookups = 0
   #sweep: Timer | undefined
   #isClosed = false
@@ -75,11 +78,17 @@ export class PayloadSchemaCache {
     if (earlier !== undefined && earlier.lookup <= after) await earlier.answer
     const shared = this.#inFlight.get(key)
     if (shared !== undefined) return shared.answer
-    if (this.#inFlight.size >= LOOKUPS_IN_FLIGHT_MAX) {
+    const ofTopic = (): number => this.#inFlightOfTopic.get(scope.topic) ?? 0
+    if (this.#inFlight.size >= LOOKUPS_IN_FLIGHT_MAX && ofTopic() >= LOOKUPS_OF_TOPIC_MIN) {
       throw new RegistryError('unavailable', 'too many schemas are being looked up')
     }
     const lookup = ++this.#lookups
-    const answer = this.#ask(scope, ref, lookup).finally(() => this.#inFlight.delete(key))
+    const answer = this.#ask(scope, ref, lookup).finally(() => {
+      this.#inFlight.delete(key)
+      if (ofTopic() === 1) this.#inFlightOfTopic.delete(scope.topic)
+      else this.#inFlightOfTopic.set(scope.topic, ofTopic() - 1)
+    })
+    this.#inFlightOfTopic.set(scope.topic, ofTopic() + 1)
     this.#inFlight.set(key, { lookup, answer })
     return answer
   }

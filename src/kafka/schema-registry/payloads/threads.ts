@@ -9,7 +9,7 @@ import type { SchemaWithReferences } from '#foundation/schemas/schema.ts'
 import type { BatchResult, BatchToCheck, PayloadJob, PayloadJobResult } from './jobs.ts'
 
 export const PAYLOAD_LIMITS = {
-  /** The CPU time of a job on the fast thread. Starting the thread or compiling a schema may take `setUpMs`. */
+  /** The CPU time of a job on the fast thread. Starting the thread or compiling its schemas may take `setUpMs`. */
   fastMs: 250,
   setUpMs: 2_000,
   /** The CPU time of one batch, or of compiling one schema, on the slow thread. */
@@ -33,6 +33,8 @@ export interface PayloadCheck {
   readonly onSlow: () => void
   /** Called with the time that a thread has spent on the batch. */
   readonly onTime: (ms: number) => void
+  /** When it resolves, the batch is dropped if it still waits for its turn. */
+  readonly abandoned?: Promise<void> | undefined
 }
 
 /** `exhausted`: the batch alone exceeds a limit. `busy`: it was not checked, and may be tried again. */
@@ -46,7 +48,7 @@ interface Queued extends PayloadCheck {
 
 interface Lane {
   readonly thread: WorkerQueue<PayloadJob, PayloadJobResult>
-  /** By topic, in the order of their turns. No list is empty. */
+  /** By topic, in the order of their turns. */
   readonly waiting: Map<string, Queued[]>
   isRunning: boolean
 }
@@ -102,7 +104,12 @@ export class PayloadThreads {
 
   #enqueue(lane: Lane, check: Queued): void {
     if (lane === this.#slow) check.onSlow()
-    getOrInsert(lane.waiting, check.topic, () => []).push(check)
+    const waiting = getOrInsert(lane.waiting, check.topic, () => [])
+    waiting.push(check)
+    void check.abandoned?.then(() => {
+      const at = waiting.indexOf(check)
+      if (at >= 0) waiting.splice(at, 1)[0]!.resolve(busy('the check was abandoned'))
+    })
     if (!lane.isRunning) void this.#drain(lane)
   }
 
@@ -164,8 +171,10 @@ export class PayloadThreads {
     this.#demotedUntilMs.set(topic, this.#env.clock.monotonicMs() + PAYLOAD_LIMITS.demotedMs)
   }
 
-  async #job({ thread }: Lane, checks: readonly Queued[]): Promise<JobOutcome> {
+  async #job(lane: Lane, checks: readonly Queued[]): Promise<JobOutcome> {
+    const { thread } = lane
     const batches = checks.map(({ batch }) => batch)
+    let compilingSinceMs: number | undefined
     for (;;) {
       const outcome = await thread.run({ job: 'check', batches }, 1)
       if (outcome.kind !== 'done') return outcome.kind
@@ -173,6 +182,9 @@ export class PayloadThreads {
       if (response.kind === 'results') return response.results
       if (response.kind !== 'uncompiled') throw new Error(`a check got the response ${response.kind}`)
       for (const key of response.keys) {
+        // A batch may name a thousand schemas, each within the limit.
+        const nowMs = this.#env.clock.monotonicMs()
+        if (lane === this.#fast && nowMs - (compilingSinceMs ??= nowMs) > PAYLOAD_LIMITS.setUpMs) return 'timeout'
         const schema = checks.find(({ schemas }) => schemas.has(key))!.schemas.get(key)!
         const compiled = await thread.run(
           { job: 'compile', key, schema, keep: response.used },

@@ -8,26 +8,38 @@ import { FakeLogger } from '#foundation/env/testing/fake-logger.ts'
 import { buildBatch } from '#foundation/records/build.ts'
 import type { RegistryOptions } from '../cluster.ts'
 import type { SchemaRegistry } from '../registry.ts'
-import type { PayloadResult } from './batch-check.ts'
 import type { PayloadJob } from './jobs.ts'
-import { PAYLOAD_LIMITS } from './threads.ts'
+import { PayloadSchemaCache } from './schema-cache.ts'
+import { PAYLOAD_LIMITS, PayloadThreads } from './threads.ts'
 import { PayloadValidator } from './validator.ts'
 
 const BACKLOG_BYTES = 100_000
+const KEYS = Array.from({ length: 30 }, (_, i) => `schema ${i}`)
 const CHECKED = { kind: 'checked', records: 1, invalid: 0, errors: [], last: undefined, uses: [] }
 
-/** A batch's value says what its check does: `cpu MS`, `starve MS`, `allocate`, or `garbage`, which only fills a used heap. */
+/**
+ * A batch's value says what its check does: `cpu MS`, `starve MS`, `allocate`, `garbage`, which only fills a used heap,
+ * or `schemas`, which needs 30 schemas that each take a second to compile.
+ */
 function open() {
   const time = new FakeClock()
-  const started = { threads: 0 }
+  const started = { threads: 0, batches: 0 }
   const start = () => {
     started.threads++
-    let [jobs, cpuSinceMs] = [0, Infinity]
+    let [jobs, compiled, cpuSinceMs] = [0, 0, Infinity]
     const run = async (job: PayloadJob) => {
-      assert.ok(job.job === 'check')
+      if (job.job === 'compile') {
+        await sleepFor(time, 1000)
+        compiled++
+        return { kind: 'done', response: { kind: 'compiled' } }
+      }
+      started.batches += job.batches.length
       const text = job.batches.map(({ bytes }) => Buffer.from(bytes).toString('latin1')).join()
       const [, kind, ms] = /(cpu|starve) (\d+)/.exec(text) ?? []
       if (text.includes('allocate') || (jobs++ > 0 && text.includes('garbage'))) return { kind: 'out-of-memory' }
+      if (text.includes('schemas') && compiled < KEYS.length) {
+        return { kind: 'done', response: { kind: 'uncompiled', keys: KEYS, used: new Set(KEYS) } }
+      }
       cpuSinceMs = kind === 'cpu' ? time.monotonicMs() : Infinity
       await sleepFor(time, Number(ms ?? 1))
       return { kind: 'done', response: { kind: 'results', results: job.batches.map(() => CHECKED) } }
@@ -51,7 +63,7 @@ function open() {
     onTime: (ms: number) => void (charged.ms += ms),
   })
   /** Returns a view of the check, whose `kind` is `waiting` until it has a result. */
-  const watch = (check: Promise<PayloadResult>) => {
+  const watch = (check: Promise<{ readonly kind: string }>) => {
     const seen: { kind: string; message?: string } = { kind: 'waiting' }
     void check.then((result) => Object.assign(seen, result))
     return seen
@@ -63,6 +75,9 @@ function open() {
     return seen.kind
   }
   return {
+    env: options.env as unknown as RegistryOptions['env'],
+    batchOf,
+    watch,
     time,
     started,
     charged,
@@ -126,4 +141,42 @@ test("warn skips what exceeds a topic's part of the backlog, which leaves room f
   const later = inspect('flood', large)
   await time.advance(1000)
   assert.equal(later.kind, 'checked')
+})
+
+test("a topic's overdue checks stay within the backlog, and never get a healthy topic refused", async () => {
+  const { time, validate, after, started } = open()
+  assert.equal(await after(5, validate('healthy', '')), 'checked')
+  const flood = Array.from({ length: 100 }, (_, i) => validate('hog', `cpu 500 ${i}`.padEnd(7800)))
+  assert.equal(await after(2000, flood.at(-1)!), 'busy')
+  assert.equal(await after(5, validate('healthy', '')), 'checked')
+  const before = started.batches
+  await time.advance(60_000)
+  assert.ok(started.batches - before <= 5, `${started.batches - before} batches were kept`)
+  assert.equal(await after(600, validate('hog', 'cpu 500 99'.padEnd(7800))), 'checked')
+})
+
+test('a batch of many schemas that compile slowly delays other topics only briefly', async () => {
+  const { env, batchOf, watch, after } = open()
+  const threads = new PayloadThreads(env, 64)
+  const schemas = new Map(KEYS.map((key) => [key, { type: 'JSON', text: '{}', references: [] } as const]))
+  const check = (topic: string, text: string) =>
+    watch(threads.check({ topic, batch: { ...batchOf(topic, text), parts: [] }, schemas, onSlow() {}, onTime() {} }))
+  const many = check('many', 'schemas')
+  assert.equal(await after(2 * PAYLOAD_LIMITS.setUpMs, check('healthy', '')), 'checked')
+  assert.equal(await after(30_000, many), 'checked')
+})
+
+test("a topic's unknown schema ids leave room for the lookups of other topics", async () => {
+  const { env, time } = open()
+  const run = () => sleepFor(time, 100).then(() => ({ schemas: [], problem: 'unknown' }))
+  const options = { env, cluster: { nodeId: 1 } } as RegistryOptions
+  const cache = new PayloadSchemaCache({ run } as unknown as SchemaRegistry, options)
+  const lookUp = (topic: string, id: number) =>
+    cache.lookUp({ context: '.', topic, field: 'value', strategy: 'topic', plainSubject: '' }, id, 0)
+  const all = Promise.allSettled([...Array.from({ length: 2001 }, (_, id) => lookUp('noise', id)), lookUp('orders', 1)])
+  await time.advance(100)
+  assert.deepEqual(
+    (await all).slice(-3).map(({ status }) => status),
+    ['fulfilled', 'rejected', 'fulfilled'],
+  )
 })

@@ -3,7 +3,7 @@
 //
 // A batch that waits holds up its connection, so it waits only briefly for the registry or the slow thread (decision
 // 0163). Its check is then *overdue*: the producer gets a retriable error, the check goes on, and the retry takes its
-// result.
+// result. If the backlog has no room for it, the check is abandoned instead, and the retry begins again.
 
 import type { Timer } from '#foundation/env/env.ts'
 import { BATCH_HEADER_BYTES, batchBytesAt, codecIdAt } from '#foundation/records/batch-header.ts'
@@ -69,10 +69,8 @@ export class PayloadValidator {
     const overdue = this.#overdue.get(fingerprint)
     if (overdue !== undefined && overdue.finished === undefined) return Promise.resolve(STILL_RUNNING)
     this.#forget(fingerprint)
-    // The backlog of `warn` alone never exceeds its limit, so it can't keep a healthy topic from being checked.
-    const isAtRisk = this.#stalled.has(batch.topic) || this.#backlogBytes > 2 * this.#backlogBytesMax
-    if (isAtRisk && !this.#hasRoomFor(batch)) return Promise.resolve(BACKLOG_FULL)
     const { promise, resolve } = Promise.withResolvers<PayloadResult>()
+    const { promise: abandoned, resolve: abandon } = Promise.withResolvers<void>()
     let patience: Timer | undefined
     let isAwaited = true
     const end = (result: PayloadResult): void => {
@@ -82,8 +80,12 @@ export class PayloadValidator {
       resolve(result)
     }
     const giveUp = (): void => {
-      end(STILL_RUNNING)
-      void this.#continueOverdue(batch, running)
+      // One batch of a topic may exceed the limit, so that neither its size nor the backlog of `warn` stops it for ever.
+      const isFirst = !this.#stalled.has(batch.topic) && this.#backlogBytes <= 2 * this.#backlogBytesMax
+      const hasRoom = isFirst || this.#hasRoomFor(batch)
+      end(hasRoom ? STILL_RUNNING : BACKLOG_FULL)
+      if (hasRoom && isRetried) void this.#continueOverdue(batch, running)
+      else abandon()
     }
     const deadline = timers.after(waitMs, giveUp)
     const onSlowWait = (isWaiting: boolean): void => {
@@ -92,7 +94,7 @@ export class PayloadValidator {
       // The other batches of a stalled topic don't wait, so that their waits don't add up.
       patience = timers.after(this.#stalled.has(batch.topic) ? 0 : LOOKUP_WAIT_MS_MAX, giveUp)
     }
-    const running = this.#check(batch, { earlier: overdue?.finished, onSlowWait })
+    const running = this.#check(batch, { earlier: overdue?.finished, onSlowWait, abandoned })
     void running.then(({ result }) => end(result))
     return promise
   }

@@ -9,10 +9,28 @@ import { realTime } from '../real-time.ts'
 /**
  * The worker thread's entry code. It is an inline string so that it works unchanged in the source tree and in the
  * bundle. If the handler rejects, the thread exits with that error.
+ *
+ * V8 sees no reason to collect far below its own limit, so `RelieveHeap` does. The flag that exposes `gc` belongs to the
+ * whole process, and is set only briefly. If another thread resets it meanwhile, the next call tries again.
  */
 const BOOTSTRAP = `
 const { parentPort, workerData } = require('node:worker_threads')
-const handler = import(workerData).then((program) => program.loadWorkerHandler())
+function createHeapRelief() {
+  let collect = globalThis.gc
+  let liveBytes = 0
+  return () => {
+    const v8 = require('node:v8')
+    if (v8.getHeapStatistics().used_heap_size < liveBytes + (workerData.heapBytesMax - liveBytes) / 3) return
+    if (collect === undefined) {
+      v8.setFlagsFromString('--expose-gc')
+      collect = require('node:vm').runInNewContext('globalThis.gc')
+      v8.setFlagsFromString('--no-expose-gc')
+    }
+    collect?.()
+    liveBytes = v8.getHeapStatistics().used_heap_size
+  }
+}
+const handler = import(workerData.moduleUrl).then((program) => program.loadWorkerHandler(createHeapRelief()))
 parentPort.on('message', (request) => {
   handler
     .then(async (handle) => parentPort.postMessage(await handle(request)))
@@ -39,11 +57,13 @@ export class NodeWorkers implements Workers {
     program: WorkerProgram<Request, Response>,
     limits: WorkerLimits,
   ): WorkerThread<Request, Response> {
-    const worker = startWorker(BOOTSTRAP, program.workerModuleUrl, {
+    const heapBytesMax = limits.heapMegabytesMax * 1024 * 1024
+    const workerData = { moduleUrl: program.workerModuleUrl, heapBytesMax }
+    const worker = startWorker(BOOTSTRAP, workerData, {
       maxOldGenerationSizeMb: limits.heapMegabytesMax + V8_MARGIN_MEGABYTES,
       maxYoungGenerationSizeMb: 16,
     })
-    return new NodeWorkerThread(worker, limits.heapMegabytesMax * 1024 * 1024)
+    return new NodeWorkerThread(worker, heapBytesMax)
   }
 }
 
