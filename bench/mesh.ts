@@ -3,7 +3,8 @@
 // A size is machines x shards. Each node leads one partition. The CPU time is that of the simulation, divided among its nodes.
 // --task-micros gives each node a finite CPU, on which a callback of the event loop takes that long, and so does every 2 KB
 // that it sends or receives. --kinds lists the frames of each phase by kind.
-// Joining takes a quarter of an hour of CPU time at 16x16. Exits with 1 if a size misses a bar, for which the first size is the baseline.
+// 16x16 takes over 20 minutes of CPU time.
+// Exits with 1 if a size misses a bar, for which the median of five seeds of the first size is the baseline.
 
 import { Cluster } from '#clients/client/cluster.ts'
 import { createTopics } from '#foundation/protocol/messages/create-topics.ts'
@@ -17,6 +18,7 @@ import { SimMachines } from '#node/server/testing/sim-machines.ts'
 import { Rpc } from '#log/peers/rpc.ts'
 import { Transport } from '#log/peers/transport/transport.ts'
 import { parseProgramArguments } from '../harness/command-line.ts'
+import { median } from './figures.ts'
 
 const { values: options } = parseProgramArguments(import.meta.filename, {
   options: {
@@ -29,6 +31,7 @@ const { values: options } = parseProgramArguments(import.meta.filename, {
 
 const IDLE_FRAMES_RATIO_MAX = 2
 const PAUSE_RATIO_MAX = 1.25
+const BASELINE_SEEDS = 5
 const TOPIC = 't'
 const JOIN_MS_MAX = 400_000
 const IDLE_MS = 10_000
@@ -138,10 +141,10 @@ async function pauseAfterPowerCut(machines: SimMachines, write: () => Promise<un
   return pauseMs
 }
 
-async function measure(size: string): Promise<{ readonly idleFrames: number; readonly pauseMs: number }> {
+async function measure(size: string, seed: number): Promise<{ readonly idleFrames: number; readonly pauseMs: number }> {
   const [count = 0, shards = 0] = size.split('x').map(Number)
   if (!(count >= 3 && shards >= 1)) throw new Error(`${size} is no size; give at least three machines, as in 4x16`)
-  const machines = new SimMachines({ machines: count, shards, seed: Number(options.seed) })
+  const machines = new SimMachines({ machines: count, shards, seed })
   const { cluster, ids } = machines
   const taskMs = Number(options['task-micros']) / 1_000
   for (const id of taskMs > 0 ? ids : []) {
@@ -180,12 +183,20 @@ async function measure(size: string): Promise<{ readonly idleFrames: number; rea
   return { idleFrames, pauseMs }
 }
 
+const [first = '', ...others] = options.sizes.split(',')
+const seed = Number(options.seed)
+const baselines = []
+// The pause varies by a fifth with the moment of the power cut between two heartbeats.
+for (let i = 0; i < (others.length > 0 ? BASELINE_SEEDS : 1); i++) baselines.push(await measure(first, seed + i))
+const baseline = {
+  idleFrames: median(baselines.map(({ idleFrames }) => idleFrames)),
+  pauseMs: median(baselines.map(({ pauseMs }) => pauseMs)),
+}
 const results = []
-for (const size of options.sizes.split(',')) results.push(await measure(size))
-const [baseline] = results
+for (const size of others) results.push(await measure(size, seed))
 const isMet = results.every(
   ({ idleFrames, pauseMs }) =>
-    idleFrames <= IDLE_FRAMES_RATIO_MAX * baseline!.idleFrames && pauseMs <= PAUSE_RATIO_MAX * baseline!.pauseMs,
+    idleFrames <= IDLE_FRAMES_RATIO_MAX * baseline.idleFrames && pauseMs <= PAUSE_RATIO_MAX * baseline.pauseMs,
 )
 console.log(
   `At most ${IDLE_FRAMES_RATIO_MAX} times the idle frames and ${PAUSE_RATIO_MAX} times the pause: ${isMet ? 'met' : 'MISSED'}`,

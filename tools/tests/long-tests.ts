@@ -92,6 +92,7 @@ export const LONG_TESTS: readonly string[] = [
   'test/integration/cluster/blocked-connections.test.ts',
   'test/integration/cluster/client-view.test.ts',
   'test/integration/cluster/controlled-shutdown.test.ts',
+  'test/integration/cluster/quiet-peers.test.ts',
   'test/integration/cluster/health.test.ts',
   'test/integration/cluster/leader-moves.test.ts',
   'test/integration/cluster/levels.test.ts',

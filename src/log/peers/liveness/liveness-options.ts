@@ -56,7 +56,7 @@ export interface QuietPolicy {
   isAwaited(peer: NodeId): boolean
   /** Called for each heartbeat that offers to be quiet. */
   onOffered(): void
-  /** Called when a peer that is not quiet has used up half of its timeout. */
+  /** Called when a peer that is not quiet has used up most of its timeout. */
   onLate(peer: NodeId): void
 }
 

@@ -31,7 +31,7 @@ import {
 } from './heartbeat.ts'
 import type { DownReason, LivenessOptions, NodeIncarnation } from './liveness-options.ts'
 import { OwnStalls } from './own-stalls.ts'
-import { hasTimedOut, needsProbe, paceInterval, skipsIdlePeers } from './pacing.ts'
+import { hasTimedOut, LATE_SHARE, needsProbe, paceInterval, skipsIdlePeers } from './pacing.ts'
 import { PeerHeartbeatState, type LocalHeartbeatState, type PeerLeaderClaim, type VersionedNodeStatus } from './peer.ts'
 import { ReadIndexBatcher } from './read-index-batcher.ts'
 import { VersionedList } from './versioned-list.ts'
@@ -412,7 +412,7 @@ export class Liveness {
     const { quiet, graceMsOf, overdueMsOf } = this.#options
     const timeouts = { intervalMs: this.#intervalMs, timeoutMs: this.#electionTimeoutMs, graceMsOf, overdueMsOf }
     const interval = { own: this.#own, nowMs: this.#nowMs, skipsIdle: skipsIdlePeers(this.#peers.size, this.#ticks) }
-    const lateIntervals = Math.ceil(this.#electionTimeoutMs / this.#intervalMs / 2)
+    const lateIntervals = Math.round((LATE_SHARE * this.#electionTimeoutMs) / this.#intervalMs)
     for (const peer of this.#peers.values()) {
       if (peer.up && hasTimedOut(peer, timeouts, this.#options.env.clock)) {
         peer.session = this.#newSession()

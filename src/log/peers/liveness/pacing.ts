@@ -20,6 +20,8 @@ const IDLE_UNANSWERED_MAX = 3
 export const QUIET_PROBE_MS = 10_000
 /** Up to this much earlier, depending on its id, so that the probes of all peers do not fall into one turn. */
 const QUIET_PROBE_SPREAD = { steps: 20, stepMs: 100 }
+/** A peer is late after this share of its timeout. Two idle peers whose heartbeats cross can use up half of it. */
+export const LATE_SHARE = 0.6
 /** A peer that has replied this recently needs no probe. */
 const FRESH_MS = 200
 /** A peer that is connected but not up is called in each interval, or only in one of this many if it is no partner. */

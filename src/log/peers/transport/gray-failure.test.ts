@@ -50,3 +50,27 @@ test('a data lane that no longer delivers anything is redialled', async () => {
   assert.deepEqual(two.heads('data'), [2])
   assert.ok(allUp([one, two]))
 })
+
+test('quiet peers open a data lane on first use, stay connected in silence, and notice when that lane fails', async () => {
+  const simulation = new Simulation(1)
+  const pass = (ms: number) => simulation.run({ untilMs: simulation.nowMs + ms })
+  const [one, two] = [1, 2].map((id) => new SimNode(simulation, id, [1, 2])) as [SimNode, SimNode]
+  const quiet = { partners: { isLarge: true, count: 0, has: () => false }, isQuiet: () => true }
+  const dialled: { lost: boolean }[] = []
+  await two.start(quiet)
+  const boot = one.host.boot.bind(one.host)
+  one.host.boot = () => withLosses(boot(), dialled)
+  await one.start(quiet)
+  await pass(60_000)
+  assert.equal(dialled.length, 1, 'only the control lane')
+  assert.ok(!one.send(2, 'data', 1))
+  await pass(100)
+  assert.ok(one.send(2, 'data', 1))
+  await pass(120_000)
+  assert.deepEqual([two.heads('data'), dialled.length], [[1], 2])
+  dialled[1]!.lost = true
+  await pass(42_000)
+  assert.match(two.reasons.join(), /data lane is silent/)
+  await pass(5_000)
+  assert.ok(allUp([one, two]))
+})

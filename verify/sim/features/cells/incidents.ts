@@ -46,6 +46,23 @@ async function powerCut(fleet: Fleet): Promise<void> {
   await fleet.finish('the start', fleet.cluster.begin(...victims))
 }
 
+/** Every node then starts without knowing its cell, until a controller is elected. */
+async function blackout(fleet: Fleet): Promise<void> {
+  fleet.machines.powerCut(...fleet.machines.ids)
+  await fleet.finish('the start', fleet.cluster.begin(...fleet.machines.ids))
+}
+
+/** A controlled shutdown needs all nodes to agree on its turn, and to reach the peers that it relies on. */
+async function restart(fleet: Fleet): Promise<void> {
+  const { cluster, chance, machines } = fleet
+  const id = chance.pick(machines.ids)
+  const fromMs = cluster.simulation.nowMs
+  await fleet.finish('the controlled shutdown', cluster.node(id).leave())
+  assert.ok(cluster.simulation.nowMs - fromMs < QUIET_MS, `the shutdown of node ${id} has waited in a whole cluster`)
+  await cluster.stop(id)
+  await fleet.finish('the start', cluster.begin(id))
+}
+
 async function freeze(fleet: Fleet): Promise<void> {
   const { cluster, chance } = fleet
   const victims = pickVictims(fleet)
@@ -168,6 +185,8 @@ async function rollbackWithoutPartners(fleet: Fleet): Promise<void> {
 
 export const INCIDENTS = {
   'power-cut': powerCut,
+  blackout,
+  restart,
   freeze,
   'one-way-links': oneWayLinks,
   'broken-quiet-link': brokenQuietLink,
