@@ -9,6 +9,7 @@
 // is about to be deleted, and a grant that is being revoked never reaches a new topic (decision 0140).
 
 import { Failure, usageError } from '#foundation/base/failure.ts'
+import { rejectingScopesOf } from '#foundation/base/features/payload-rules.ts'
 import { KafkaError } from '#clients/client/client-error.ts'
 import { poll } from '#foundation/env/retry.ts'
 import { SUBJECT_RESOURCE_PREFIX } from '#foundation/security/acl-operations.ts'
@@ -27,7 +28,6 @@ import { commentedOutProblems } from './prune-guards.ts'
 import { planSubjectDeletions } from './prune-schemas.ts'
 import { planRegistrySettings } from './registry-settings.ts'
 import { indentedList, throwIfSpecProblems } from './spec.ts'
-import type { RemainingTopics } from './subjects-in-use.ts'
 import { TopicReferences } from './topic-references.ts'
 import { warnOfUndeclaredSettings } from './undeclared-settings.ts'
 
@@ -94,7 +94,7 @@ async function planAll(request: ApplyRequest): Promise<PreparedApply> {
   const groups = await planGroupConfigs(context, references, defaults)
   const deletedTopics = new Set(topics.deleted.map(({ name }) => name))
   references.check(deletedTopics)
-  const schemas = await planRegistry(context, references.topics)
+  const schemas = await planRegistry(context, references)
   const created = plan.changes
     .filter(({ action }) => action === 'create')
     .map(({ kind, name }) => (kind === 'subject' ? SUBJECT_RESOURCE_PREFIX + name : name))
@@ -103,7 +103,7 @@ async function planAll(request: ApplyRequest): Promise<PreparedApply> {
   const deletions = [topics.deletion, ...schemas.deletions]
   // Schemas precede the topics that validate against them, and dead-letter topics their groups. A quota may slow this
   // very client.
-  const updates = [...schemas.steps, ...topics.steps, groups, ...quotas]
+  const updates = [...schemas.steps, ...topics.steps, ...schemas.retries, groups, ...quotas]
   const oneByOne = (steps: readonly ApplyStep[]) => steps.map((step) => [step])
   // `opening` unlocks the registry and sets its compatibility levels, and `closing` applies its other settings.
   // `keeping` changes the defaults that delete no records, and `deleting` the others. `locking` is a lockout: it takes
@@ -115,6 +115,7 @@ async function planAll(request: ApplyRequest): Promise<PreparedApply> {
     // A new topic should begin with its final defaults, or a repeated run would need consent to change them.
     topics.altersConfigs ? [defaults.keeping] : [defaults.keeping, defaults.deleting],
     updates,
+    schemas.lateDeletions,
     topics.altersConfigs ? [defaults.deleting] : [],
     [topics.protection],
     schemas.closing,
@@ -125,17 +126,41 @@ async function planAll(request: ApplyRequest): Promise<PreparedApply> {
 
 async function planRegistry(
   context: PlanContext,
-  topics: RemainingTopics,
-): Promise<Record<'opening' | 'deletions' | 'steps' | 'closing', readonly ApplyStep[]>> {
+  references: TopicReferences,
+): Promise<Record<'opening' | 'deletions' | 'steps' | 'retries' | 'lateDeletions' | 'closing', readonly ApplyStep[]>> {
   const { spec, prune } = context
   if (spec.schemas.size + spec.registry.size === 0 && !prune.has('schemas')) {
-    return { opening: [], deletions: [], steps: [], closing: [] }
+    return { opening: [], deletions: [], steps: [], retries: [], lateDeletions: [], closing: [] }
   }
   const registry = await context.openRegistry()
   const planner = new SchemaPlanner(context, registry)
   await planner.plan()
   const settings = await planRegistrySettings(context, registry)
-  return { ...settings, steps: planner.steps, deletions: await planSubjectDeletions(context, registry, topics) }
+  const mayEndRejection = [...references.beforeChange].some(([name, before]) => rejectingScopesOf(name, before).length > 0)
+  const registrations = mayEndRejection ? withSecondAttempt(context, planner.steps) : { steps: planner.steps, retries: [] }
+  return { ...settings, ...registrations, ...(await planSubjectDeletions(context, registry, references)) }
+}
+
+/** How long the registry's leader may take to learn of a topic's new configs. */
+const CONFIG_DELAY_MS = 2_000
+
+/**
+ * The registry refuses a schema that can't be checked while a topic rejects invalid payloads of its subject. So the
+ * `retries`, which follow the changes of topics, repeat the steps that were refused.
+ */
+function withSecondAttempt({ cluster }: PlanContext, steps: readonly ApplyStep[]): Record<'steps' | 'retries', ApplyStep[]> {
+  let left = steps
+  const attempt = async (): Promise<string[]> => {
+    const refused = new Map<ApplyStep, readonly string[]>()
+    for (const step of left) {
+      const refusals = (await step().catch(refusalOf)) ?? []
+      if (refusals.length > 0) refused.set(step, refusals)
+    }
+    left = [...refused.keys()]
+    return [...refused.values()].flat()
+  }
+  const policy = { delay: { firstMs: 100, maxMs: 1_000 }, timeoutMs: CONFIG_DELAY_MS, until: () => left.length === 0 }
+  return { steps: [async () => void (await attempt())], retries: [() => poll(cluster.env, policy, attempt)] }
 }
 
 export interface ApplyExecution {

@@ -227,7 +227,10 @@ export class DeclaredTopicPlanner {
     for (const [key, value] of liftsProtection(changes) ? [] : valuesHeldByProtection(entries, brokers)) {
       if (changes.get(key) === value && !this.#defaults.inherited.some((name) => name === key)) changes.delete(key)
     }
-    if (changes.size > 0) this.#altered.push({ name, changes })
+    if (changes.size > 0) {
+      this.#altered.push({ name, changes })
+      this.#references.beforeChange.set(name, overrides)
+    }
     this.#references.addTopic(name, new Map([...overrides, ...changes]))
     companions.checkRetention(name, entries, declared)
     const after = this.#checkRetention(name, entries, changes)

@@ -8,7 +8,6 @@ import {
 } from '#foundation/base/config/broker/schema-registry-configs.ts'
 import { CONTEXT_CONFIG } from '#kafka/schema-registry/choose-schema.ts'
 import { DEFAULT_CONTEXT, qualifySubject, splitSubject } from '#kafka/schema-registry/subjects.ts'
-import type { ClusterPlan } from './plan.ts'
 
 /** The overrides of each topic after the plan. Undefined if they could not be read. */
 export type RemainingTopics = ReadonlyMap<string, ReadonlyMap<string, string | null> | undefined>
@@ -18,11 +17,16 @@ const FIELDS = ['key', 'value'] as const
 const refusesWithout = (topic: string, does: string, subject: string): string =>
   `topic ${topic} ${does} with subject ${subject}, and refuses them without it`
 
-/**
- * A subject that the cluster itself uses needs the user's consent (`--allow`). One that only clients may use gets a
- * warning.
- */
-export function checkSubjectsInUse(plan: ClusterPlan, subjects: Iterable<string>, topics: RemainingTopics): void {
+export interface SubjectUse {
+  readonly subject: string
+  /** True if the cluster itself uses the subject, and false if only clients may. */
+  readonly isNeeded: boolean
+  readonly reason: string
+}
+
+export function findSubjectUses(subjects: Iterable<string>, topics: RemainingTopics): SubjectUse[] {
+  const uses: SubjectUse[] = []
+  const needs = (subject: string, reason: string): void => void uses.push({ subject, isNeeded: true, reason })
   const byContext = Map.groupBy(subjects, (subject) => splitSubject(subject).context)
   for (const [topic, overrides] of topics) {
     const setting = (name: string): string | undefined => overrides?.get(name)?.trim()
@@ -33,7 +37,7 @@ export function checkSubjectsInUse(plan: ClusterPlan, subjects: Iterable<string>
     const needsPlain =
       setting(payloadValidationConfigOf('value'))?.toLowerCase() === 'reject' &&
       byContext.get(splitSubject(plain).context)?.includes(plain) === true
-    if (needsPlain) plan.needs('subject-in-use', refusesWithout(topic, 'validates its values', plain))
+    if (needsPlain) needs(plain, refusesWithout(topic, 'validates its values', plain))
     for (const field of pruned.length === 0 ? [] : FIELDS) {
       const rejects = setting(payloadValidationConfigOf(field))?.toLowerCase() === 'reject'
       const validates = rejects || setting(`confluent.${field}.schema.validation`)?.toLowerCase() === 'true'
@@ -49,12 +53,15 @@ export function checkSubjectsInUse(plan: ClusterPlan, subjects: Iterable<string>
         ]
         if (validates && mayValidate === true) {
           const verb = strategy === 'record' ? 'may validate' : 'validates'
-          plan.needs('subject-in-use', refusesWithout(topic, `${verb} its ${field}s`, subject))
+          needs(subject, refusesWithout(topic, `${verb} its ${field}s`, subject))
         } else if (isOwn && field === 'value' && setting(ICEBERG_MODE_CONFIG) === 'schema') {
-          plan.needs('subject-in-use', `the Iceberg table of topic ${topic} takes its columns from subject ${subject}`)
-        } else if (isOwn)
-          plan.warnings.add(`subject ${subject} is deleted, but the producers of topic ${topic} may use it`)
+          needs(subject, `the Iceberg table of topic ${topic} takes its columns from subject ${subject}`)
+        } else if (isOwn) {
+          const reason = `subject ${subject} is deleted, but the producers of topic ${topic} may use it`
+          uses.push({ subject, isNeeded: false, reason })
+        }
       }
     }
   }
+  return uses
 }

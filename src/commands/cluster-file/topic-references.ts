@@ -28,6 +28,8 @@ export class TopicReferences {
   readonly #context: PlanContext
   /** Every topic that will exist. Its overrides are undefined if they were not read. */
   readonly #topics = new Map<string, Overrides | undefined>()
+  /** The overrides that the topics have now, if the plan changes them. */
+  readonly beforeChange = new Map<string, Overrides>()
   readonly #groups = new Map<string, Overrides>()
 
   constructor(context: PlanContext) {

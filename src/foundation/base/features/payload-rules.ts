@@ -1,7 +1,8 @@
 // What a topic's configs ask of its payloads (decision 0225).
 
 import { payloadValidationConfigOf, SUBJECT_NAME_STRATEGIES } from '../config/broker/schema-registry-configs.ts'
-import type { TopicConfigs } from '../config/topic/topic-configs.ts'
+import { parseConfig } from '../config/parse.ts'
+import { type TopicConfigs, topicConfigs } from '../config/topic/topic-configs.ts'
 
 /** The keys or the values of one topic, and where the registry has their schemas. */
 export interface PayloadScope {
@@ -50,4 +51,16 @@ export function payloadRulesOf(topic: string, config: PayloadConfigs, mode: Payl
     plainSubject: field === 'value' ? config['chronik.value.schema.subject'] : '',
   }))
   return { scopes, key: JSON.stringify(scopes) }
+}
+
+/** What a topic with these overrides rejects. Empty if a value is invalid, which the controller refuses. */
+export function rejectingScopesOf(topic: string, overrides: ReadonlyMap<string, string | null>): readonly PayloadScope[] {
+  const config: Record<string, unknown> = {}
+  for (const name of PAYLOAD_CONFIGS) {
+    const text = overrides.get(name) ?? null
+    const parsed = text === null ? undefined : parseConfig(name, topicConfigs[name], text)
+    if (parsed?.ok === false) return []
+    config[name] = parsed?.value ?? topicConfigs[name].default
+  }
+  return payloadRulesOf(topic, config as PayloadConfigs, 'reject').scopes
 }

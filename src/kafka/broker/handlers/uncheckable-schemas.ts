@@ -1,11 +1,9 @@
 // Refuses to turn on `reject` for a subject whose latest schema can't be checked, because every record would then fail.
 // It is a courtesy: if the registry does not answer, the change goes ahead, and such records get the same reason.
 
-import { parseConfig } from '#foundation/base/config/parse.ts'
-import { topicConfigs } from '#foundation/base/config/topic/topic-configs.ts'
 import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { activeFeatureLevelOf } from '#kafka/controller/metadata/metadata-image.ts'
-import { PAYLOAD_CONFIGS, type PayloadConfigs, payloadRulesOf } from '#foundation/base/features/payload-rules.ts'
+import { PAYLOAD_CONFIGS, rejectingScopesOf } from '#foundation/base/features/payload-rules.ts'
 import { knownSubjectsOf } from '#kafka/schema-registry/payloads/query.ts'
 import type { Services } from '../services.ts'
 
@@ -48,14 +46,5 @@ export async function uncheckableSchemaProblem(
   return undefined
 }
 
-/** Empty if a value is invalid, which the controller refuses. */
-function rejectingSubjectsOf(topic: string, overrides: ReadonlyMap<string, string | null>): string[] {
-  const config: Record<string, unknown> = {}
-  for (const name of PAYLOAD_CONFIGS) {
-    const text = overrides.get(name) ?? null
-    const parsed = text === null ? undefined : parseConfig(name, topicConfigs[name], text)
-    if (parsed?.ok === false) return []
-    config[name] = parsed?.value ?? topicConfigs[name].default
-  }
-  return payloadRulesOf(topic, config as PayloadConfigs, 'reject').scopes.flatMap(knownSubjectsOf)
-}
+const rejectingSubjectsOf = (topic: string, overrides: ReadonlyMap<string, string | null>): string[] =>
+  rejectingScopesOf(topic, overrides).flatMap(knownSubjectsOf)
