@@ -136,8 +136,12 @@ async function planRegistry(
   const planner = new SchemaPlanner(context, registry)
   await planner.plan()
   const settings = await planRegistrySettings(context, registry)
-  const mayEndRejection = [...references.beforeChange].some(([name, before]) => rejectingScopesOf(name, before).length > 0)
-  const registrations = mayEndRejection ? withSecondAttempt(context, planner.steps) : { steps: planner.steps, retries: [] }
+  const mayEndRejection = [...references.beforeChange].some(
+    ([name, before]) => rejectingScopesOf(name, before).length > 0,
+  )
+  const registrations = mayEndRejection
+    ? withSecondAttempt(context, planner.steps)
+    : { steps: planner.steps, retries: [] }
   return { ...settings, ...registrations, ...(await planSubjectDeletions(context, registry, references)) }
 }
 
@@ -148,7 +152,10 @@ const CONFIG_DELAY_MS = 2_000
  * The registry refuses a schema that can't be checked while a topic rejects invalid payloads of its subject. So the
  * `retries`, which follow the changes of topics, repeat the steps that were refused.
  */
-function withSecondAttempt({ cluster }: PlanContext, steps: readonly ApplyStep[]): Record<'steps' | 'retries', ApplyStep[]> {
+function withSecondAttempt(
+  { cluster }: PlanContext,
+  steps: readonly ApplyStep[],
+): Record<'steps' | 'retries', ApplyStep[]> {
   let left = steps
   const attempt = async (): Promise<string[]> => {
     const refused = new Map<ApplyStep, readonly string[]>()

@@ -24,7 +24,9 @@ export async function planSubjectDeletions(
     if (isNeeded) plan.needs('subject-in-use', reason)
     else plan.warnings.add(reason)
   }
-  const late = new Set(findSubjectUses(pruned, beforeChange).flatMap(({ subject, isNeeded }) => (isNeeded ? [subject] : [])))
+  const late = new Set(
+    findSubjectUses(pruned, beforeChange).flatMap(({ subject, isNeeded }) => (isNeeded ? [subject] : [])),
+  )
   const versions = [
     ...(await readRegistryContents(registry)).versions.filter(({ deleted }) => deleted !== true),
     ...[...spec.schemas].flatMap(([subject, declared]) =>

@@ -34,6 +34,13 @@ export type RestorePlanWarning = { readonly topic: string } & (
   | { readonly kind: 'doubtful-schemas'; readonly doubt: string }
   /** The two registries could not be compared. */
   | { readonly kind: 'unchecked-schemas'; readonly reason: string }
+  /** The topic rejects invalid payloads, and the registry will lack `subject`, or with `unreadable` may lack it. */
+  | {
+      readonly kind: 'missing-subject'
+      readonly field: 'key' | 'value'
+      readonly subject: string
+      readonly unreadable?: string
+    }
   /** The topic's Iceberg table will look for its JSON Schema under the new name. */
   | { readonly kind: 'renamed-table'; readonly formerName: string }
   /** A companion of the topic is not restored. */

@@ -32,6 +32,7 @@ import { chooseCut, type CutChoice } from './cut-choice.ts'
 import { listGroupsAhead, shareGroupsByTopic } from './group-offsets.ts'
 import { EffectiveConfigs } from './effective-configs.ts'
 import { describeRestoreStates, createRestoreTopics, withCutId } from './target-topics.ts'
+import { missingSubjectWarnings } from './missing-subjects.ts'
 import { type RestorePlanWarning, restorePlanWarnings } from './plan-warnings.ts'
 import { authorizationProblems, findClusterLimitProblems } from './preflight.ts'
 import {
@@ -260,7 +261,8 @@ async function planRecords(
     const compaction = space.compactions.get(topic.formerId)
     return compaction === undefined ? topic : withCompactionMark(topic, compaction)
   })
-  return { missing, space, warnings }
+  const subjects = await missingSubjectWarnings(options, plan.backup, [...resumed, ...plan.missing])
+  return { missing, space, warnings: [...warnings, ...subjects] }
 }
 
 const hasRegistry = ({ topics }: MetadataState, there: ClusterInfo): boolean =>

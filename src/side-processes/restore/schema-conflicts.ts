@@ -59,11 +59,10 @@ export async function checkSchemaIds(
   const targetId = await findTargetRegistry(cluster)
   let [source, target] = [new RegistryTable(), new RegistryTable()]
   try {
-    source = await loadRegistry(backedUpBatches(options, backup, registryId))
-    if (targetId !== undefined) target = await loadRegistry(targetBatches(cluster))
+    source = await registryTableOf(backedUpBatches(options, backup, registryId))
+    if (targetId !== undefined) target = await registryTableOf(targetBatches(cluster))
   } catch (error) {
-    const isMalformed = error instanceof BadBatchError || error instanceof ProtocolError
-    if (!(isMalformed || error instanceof RequestError || isPerItemRestoreError(error))) throw error
+    if (!isUnreadableRegistry(error)) throw error
     // No conflict is possible if the target has no registry, or has the one that was backed up.
     if (targetId === undefined || targetId === registryId) return NO_SCHEMA_CONFLICTS
     const reason = `${SCHEMAS_TOPIC} can't be read in the backup or in this cluster (${error.message})`
@@ -99,8 +98,14 @@ export async function checkSchemaIds(
   return { conflicts, warnings: [...warnings, ...missing] }
 }
 
+export const isUnreadableRegistry = (error: unknown): error is Error =>
+  error instanceof BadBatchError ||
+  error instanceof ProtocolError ||
+  error instanceof RequestError ||
+  isPerItemRestoreError(error)
+
 /** Returns the id of the registry's topic, if it exists. */
-async function findTargetRegistry(cluster: Cluster): Promise<string | undefined> {
+export async function findTargetRegistry(cluster: Cluster): Promise<string | undefined> {
   // Asked by name, because a list of all topics omits those that the user may not describe.
   const { topics } = await retryKafkaRequest(cluster, { timeoutMs: cluster.requestTimeoutMs }, () =>
     cluster.refresh([SCHEMAS_TOPIC]),
@@ -143,7 +148,7 @@ function referenced(table: RegistryTable, from: SubjectVersion, name: string): S
   )
 }
 
-async function loadRegistry(batches: AsyncIterable<Uint8Array>): Promise<RegistryTable> {
+export async function registryTableOf(batches: AsyncIterable<Uint8Array>): Promise<RegistryTable> {
   const table = new RegistryTable()
   for await (const bytes of batches) {
     for (const stored of dataRecordsIn(bytes)) {
@@ -155,7 +160,7 @@ async function loadRegistry(batches: AsyncIterable<Uint8Array>): Promise<Registr
 }
 
 /** Yields a topic's batches from the backup. `persist` retries a read while the object store is unavailable. */
-async function* backedUpBatches(
+export async function* backedUpBatches(
   { store, persist, onScanned }: Options,
   backup: PointInTimeBackupView,
   topicId: string,
@@ -170,7 +175,7 @@ async function* backedUpBatches(
   }
 }
 
-async function* targetBatches(cluster: Cluster): AsyncGenerator<Uint8Array> {
+export async function* targetBatches(cluster: Cluster): AsyncGenerator<Uint8Array> {
   const place = { topic: SCHEMAS_TOPIC, partition: 0 }
   const [start] = await findOffsets(cluster, [{ ...place, at: 'beginning' }])
   for await (const { bytes } of readStoredBatches(cluster, place, start!.offset)) yield bytes

@@ -9,7 +9,11 @@ import { alterConfig } from '#clients/client/admin/configs.ts'
 
 export const MODE = 'chronik.value.payload.validation'
 export const REJECT = { [MODE]: 'reject', 'chronik.value.schema.subject': 'order' }
-export const ORDER = JSON.stringify({ type: 'object', properties: { amount: { type: 'number' } }, required: ['amount'] })
+export const ORDER = JSON.stringify({
+  type: 'object',
+  properties: { amount: { type: 'number' } },
+  required: ['amount'],
+})
 export const [GOOD, BAD] = ['{"amount":1}', '{"amount":"x"}']
 export const VALIDATES = ['stored', 'invalid']
 
@@ -27,7 +31,8 @@ export async function probe(cluster: SimCluster, topic: string, partition = 0): 
   const write = (value: string): Promise<string> =>
     cluster.settle(writeBatch(client, { topic, partition }, [value]), 60_000).then(
       () => 'stored',
-      (error: unknown) => (/INVALID_RECORD.*field amount/.test(messageOfError(error)) ? 'invalid' : messageOfError(error)),
+      (error: unknown) =>
+        /INVALID_RECORD.*field amount/.test(messageOfError(error)) ? 'invalid' : messageOfError(error),
     )
   return [await write(GOOD), await write(BAD)]
 }

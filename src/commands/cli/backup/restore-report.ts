@@ -292,6 +292,14 @@ export function planWarningLines(warning: RestorePlanWarning): string[] {
   if (warning.kind === 'unchecked-schemas') {
     return [`schema ids are not checked, and may mean other schemas here, because ${warning.reason}`]
   }
+  if (warning.kind === 'missing-subject') {
+    const { topic, field, subject, unreadable } = warning
+    const lacks = unreadable === undefined ? 'lacks' : `may lack (${unreadable})`
+    return [
+      `topic ${topic} validates its ${field}s with subject ${subject}, which this cluster's registry ${lacks}: its records are ` +
+        `restored, but producers are refused until the schema is registered or chronik.${field}.payload.validation is warn or off`,
+    ]
+  }
   if (warning.kind === 'expired') {
     return [
       `at least ${bytesText(warning.bytes)} of ${warning.topic} are past its retention.ms and will be deleted after the restore ` +

@@ -54,7 +54,10 @@ export function payloadRulesOf(topic: string, config: PayloadConfigs, mode: Payl
 }
 
 /** What a topic with these overrides rejects. Empty if a value is invalid, which the controller refuses. */
-export function rejectingScopesOf(topic: string, overrides: ReadonlyMap<string, string | null>): readonly PayloadScope[] {
+export function rejectingScopesOf(
+  topic: string,
+  overrides: ReadonlyMap<string, string | null>,
+): readonly PayloadScope[] {
   const config: Record<string, unknown> = {}
   for (const name of PAYLOAD_CONFIGS) {
     const text = overrides.get(name) ?? null

@@ -5,7 +5,9 @@
 import { readTopicDefaults } from '#side-processes/cluster-reader/topic-defaults.ts'
 import { deadLetterTopicOfQueue } from '#foundation/base/config/topic/queue-configs.ts'
 import { LINK_LEDGER_TOPIC } from '#foundation/base/features/link-status.ts'
+import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { configsOfTopics } from '#clients/client/admin/configs.ts'
+import { fetchClusterFeatureLevel } from '#clients/client/admin/feature-level.ts'
 import { createTopic } from '#clients/client/admin/topics.ts'
 import { KafkaError } from '#clients/client/client-error.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
@@ -14,6 +16,7 @@ import { type LeftCompanion, readSelectionCompanions, unselectedCompanionText } 
 import type { DestinationTopicSettings, LinkOptions } from '../link-types.ts'
 import {
   type DestinationClusterSettings,
+  setsPayloadConfigs,
   usesTiering,
   translateConfigs,
   type TranslatedTopicConfigs,
@@ -56,10 +59,13 @@ export class TopicPlanner {
       topics.map(({ name }) => name),
     )
     await this.#findLeftCompanions()
-    const needsTiering = [...described.values()].some((entries) => Array.isArray(entries) && usesTiering(entries))
+    const readable = [...described.values()].filter((entries) => Array.isArray(entries))
     const destinationFacts = {
       defaults: await this.#defaults(),
-      hasTieredStorage: needsTiering && (await hasTieredStorage(destination)),
+      hasTieredStorage: readable.some(usesTiering) && (await hasTieredStorage(destination)),
+      lacksPayloadValidation:
+        readable.some(setsPayloadConfigs) &&
+        (await fetchClusterFeatureLevel(destination)) < FeatureLevel.PAYLOAD_VALIDATION,
     }
     return new Map(
       Array.from(described, ([name, entries]) => {
