@@ -156,3 +156,26 @@ test('a page of another site cannot post, whatever its content type', async () =
   await assertRefused({ headers: { host: 'rebound.invalid' } }, 403, /not a name of this node/)
   await assertRefused({ topic: 'absent' }, 404, /there is no topic absent/)
 })
+
+test('NDJSON that is not UTF-8 text is refused with advice, and is one record under another type', async () => {
+  const topic = 'encodings'
+  await node.create(topic)
+  const text = '{"a":"ä"}\r\n{"a":2}\r\n'
+  const cases = [
+    [Buffer.from(`\ufeff${text}`, 'utf16le'), /UTF-16/],
+    [Buffer.from(`\ufeff${text}`, 'utf16le').swap16(), /UTF-16/],
+    [Buffer.from('{}\n{}\n', 'utf16le'), /UTF-16/],
+    [gzipSync(text), /content-encoding: gzip/],
+    [Buffer.from(text, 'latin1'), /convert/],
+  ] as const
+  for (const [body, advice] of cases) {
+    await assertRefused({ headers: NDJSON, body }, 400, advice)
+    await assertRefused({ headers: { ...NDJSON, ...GZIP }, body: gzipSync(body) }, 400, advice)
+    await node.post({ topic, body })
+  }
+  await node.post({ topic, headers: NDJSON, body: '\ufeff1\r\n\ufeff\r\n\ufeff2\r\n\ufeff' })
+  assert.deepEqual(
+    (await node.read(topic)).map(({ value }) => value),
+    [...cases.map(([body]) => body.toString('latin1')), '1', '2'],
+  )
+})

@@ -26,7 +26,8 @@ export function jsonAtPointer(document: Uint8Array, steps: readonly string[]): J
   }
 }
 
-export const startsWithBom = (bytes: Uint8Array): boolean => bytes[0] === 0xef && bytes[1] === 0xbb && bytes[2] === 0xbf
+export const startsWithBom = (bytes: Uint8Array, at = 0): boolean =>
+  bytes[at] === 0xef && bytes[at + 1] === 0xbb && bytes[at + 2] === 0xbf
 export const BOM_BYTES = 3
 export const isJsonSpace = (byte: number | undefined): boolean =>
   byte === 0x20 || byte === 0x0a || byte === 0x0d || byte === 0x09

@@ -1,6 +1,7 @@
 // Turns a POST to a topic's events route into records. An *event* is the whole body, or one line of NDJSON. Every
 // check here precedes the first write, so a request that fails one stores nothing.
 
+import { isUtf8 } from 'node:buffer'
 import type { HttpRequest } from '#foundation/env/http.ts'
 import { STEP_BYTES, type Turns } from '#foundation/env/turns.ts'
 import { decompress } from '#foundation/records/codecs.ts'
@@ -53,6 +54,7 @@ export async function postedEventsOf(body: PostedBody, options: EventOptions, tu
   const keyOf = keyFinder(options, body.headers)
   const isNdjson = NDJSON.test(body.headers['content-type'] ?? '') && !isBinaryCloudEvent(body.headers)
   const bytes = decodedBody(body, Math.min(PRODUCE_BODY_BYTES_MAX, isNdjson ? Infinity : options.recordBytesMax))
+  if (isNdjson) requireUtf8Text(bytes)
   if (isNdjson && webhookSchemeOf(body.headers) !== undefined) requireJsonInFirstLine(bytes)
   const sent = isNdjson ? { ...body.headers, 'content-type': 'application/json' } : body.headers
   const headers = recordHeadersOf(sent, chosen, bytes)
@@ -100,6 +102,21 @@ function hold(body: PostedBody, bytes: number): void {
   })
 }
 
+/** In other bytes, 0x0a is no line end. JSON has no zero byte, whereas ASCII text in UTF-16 is valid UTF-8 but for them. */
+function requireUtf8Text(bytes: Uint8Array): void {
+  if (isUtf8(bytes) && !bytes.includes(0)) return
+  throw bad(`NDJSON must be UTF-8 text, so nothing was stored; ${encodingAdvice(Buffer.from(bytes.subarray(0, 2)))}`)
+}
+
+function encodingAdvice(start: Buffer): string {
+  const magic = start.toString('hex')
+  if (magic === '1f8b') return 'the body is gzip, so compress it once and send content-encoding: gzip'
+  if (magic === 'fffe' || magic === 'feff' || start.includes(0)) {
+    return 'the body looks like UTF-16, so convert it, as with Out-File -Encoding utf8 in PowerShell'
+  }
+  return 'convert or decompress the body, or send another content-type to store it as one record'
+}
+
 /** No signature covers the content type, so a replay could otherwise have each line of an indented document stored. */
 function requireJsonInFirstLine(bytes: Uint8Array): void {
   const [first] = linesOf(bytes)
@@ -108,10 +125,14 @@ function requireJsonInFirstLine(bytes: Uint8Array): void {
   }
 }
 
-/** Leaves out a leading byte order mark, the line ends and blank lines. */
+/** Leaves out line ends, blank lines and byte order marks, which concatenated files have before later lines too. */
 function* linesOf(bytes: Uint8Array): Generator<{ readonly line: number; readonly value: Uint8Array }, void, void> {
-  let from = startsWithBom(bytes) ? BOM_BYTES : 0
-  for (let at = from, line = 1; at < bytes.length; at++) {
+  for (let from = 0, at = 0, line = 1; at < bytes.length; at++) {
+    if (at === from && startsWithBom(bytes, at)) {
+      from += BOM_BYTES
+      at = from - 1
+      continue
+    }
     if (!isJsonSpace(bytes[at])) {
       const found = bytes.indexOf(LINE_FEED, at)
       at = found < 0 ? bytes.length : found
