@@ -1,9 +1,10 @@
 // The error response for a POST of which some events were not stored. Senders look only at the status, so it is never
-// a 2xx. It is 504 if any outcome is unknown, and another 5xx whenever a retry could store more.
+// a 2xx. It is 504 exactly if an outcome is unknown, and another 5xx whenever a retry could store more.
 
 import { ProduceError } from '#clients/client/producer/produce-batch.ts'
+import { ErrorCode, isRetriable } from '#foundation/protocol/error-codes.ts'
 import { apiErrorOfClientError } from '../api/client-errors.ts'
-import { ApiError } from '../errors.ts'
+import { ApiError, statusOfError } from '../errors.ts'
 import type { PostedEvent } from './posted-events.ts'
 
 /** Further failures have only their code, so that the response stays small. */
@@ -19,7 +20,7 @@ export function failureOfEvents(
   const failures = results.flatMap((result, i) => {
     if (result.status === 'fulfilled') return []
     const cause: unknown = result.reason
-    const error = errors.get(cause) ?? apiErrorOfClientError(cause)
+    const error = errors.get(cause) ?? apiErrorOf(cause)
     if (error === undefined) throw cause
     errors.set(cause, error)
     return [{ line: events[i]!.line, error, status: cause instanceof ProduceError ? cause.outcome : 'refused' }]
@@ -37,8 +38,18 @@ export function failureOfEvents(
     code,
     ...(i < MESSAGES_MAX && { message }),
   }))
-  return new ApiError(error.code, `line ${line}: ${error.message}; ${stored} of ${events.length} events were stored`, {
+  const counts = `${stored} of ${events.length} events were stored${unknown === 0 ? '' : `, and ${unknown} more may have been`}`
+  return new ApiError(error.code, `line ${line}: ${error.message}; ${counts}`, {
     status: error.status,
     more: { stored, refused: failures.length - unknown, unknown, failures: listed },
   })
+}
+
+/** The outcome decides the status. The producer names a timeout also if every attempt was refused, or none was made. */
+function apiErrorOf(cause: unknown): ApiError | undefined {
+  if (!(cause instanceof ProduceError)) return apiErrorOfClientError(cause)
+  const { outcome, error, message } = cause
+  if (outcome === 'unknown') return new ApiError('TIMED_OUT', `the outcome is unknown: ${message}`)
+  if (error === undefined || statusOfError(error) === 504) return new ApiError('UNREACHABLE', message)
+  return new ApiError(error, message, { status: statusOfError(error, isRetriable(ErrorCode[error])) })
 }
