@@ -6,6 +6,8 @@ import { gzipSync } from 'node:zlib'
 import { addAcls } from '#clients/client/admin/acls.ts'
 import { setPassword } from '#clients/client/admin/users.ts'
 import { createCommandRunner } from '#commands/cli/testing/run-command.ts'
+import { type AdminCliContext, AdminClient } from '#commands/cli-common/connect/admin-client.ts'
+import { nodeEnv } from '#foundation/env/node/node-env.ts'
 import { callHttp } from '#foundation/env/node/http/http-client.ts'
 import { HANG_MS } from '#foundation/env/node/testing/event-loop.ts'
 import { AclOperation, AclResource } from '#foundation/security/acl-operations.ts'
@@ -169,6 +171,21 @@ test('setting a secret needs AlterConfigs and Write, and a Deny stops its holder
   assert.deepEqual(await statusesOf(topic, [FIRST]), [201])
   await addAcl('User:*', DENY, AclOperation.write, topic)
   assert.deepEqual(await statusesOf(topic, [FIRST]), [403])
+})
+
+test('the commands need no ACL on the cluster, even to choose among several nodes', async () => {
+  const topic = 'delegated'
+  await node.create(topic)
+  await setPassword(node.client, 'bea', 'password')
+  for (const operation of [AclOperation.alterConfigs, AclOperation.write]) await addAcl('User:bea', ALLOW, operation, topic)
+  const cli = { env: nodeEnv(), environment: {}, workingDirectory: '.' } as AdminCliContext
+  const headers = { authorization: `Basic ${btoa('bea:password')}` }
+  const client = await AdminClient.open(
+    { ...cli, callHttp: (address, call) => callHttp(address, { ...call, headers }) },
+    { http: `127.0.0.1:${node.http.port},localhost:${node.http.port}` },
+  )
+  await assert.rejects(client.status(), /describe/i)
+  assert.equal((await client.change('webhooks/set', { topic, scheme: 'github', secret: FIRST })).by, 'User:bea')
 })
 
 test('the commands set, rotate, list and remove secrets', async () => {

@@ -253,7 +253,7 @@ export class AdminClient {
   async setConfig(name: string, value: string | null): Promise<void> {
     const body = value === null ? { unset: [name] } : { set: { [name]: value } }
     await this.#retrying(async () => {
-      await this.#findNode()
+      await this.#findNode(SESSION_PATH)
       await this.#request('PATCH', '/configs', body, { base: API_PATH })
     })
   }
@@ -296,14 +296,14 @@ export class AdminClient {
     options: ChangeOptions = {},
   ): Promise<OperationResponse<Post<Name>>> {
     return this.#retrying(async () => {
-      await this.#findNode()
+      await this.#findNode(name.startsWith('webhooks/') ? SESSION_PATH : CLUSTER_PATH)
       return this.#request<OperationResponse<Post<Name>>>('POST', `/${name}`, body, options)
     }, options)
   }
 
-  /** Finds a responsive node first, so that a change is not sent to a hung node that might apply it later. */
-  async #findNode(): Promise<void> {
-    if ((await this.#locate()).addresses.length > 1) await this.status({ once: true })
+  /** Keeps a change from a hung node, which might apply it later. `base` must need no ACL that the change does not. */
+  async #findNode(base: string): Promise<void> {
+    if ((await this.#locate()).addresses.length > 1) await this.#request('GET', '', undefined, { base })
   }
 
   async #locate(): Promise<HttpRoute> {
