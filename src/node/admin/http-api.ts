@@ -206,7 +206,11 @@ async function answer(request: HttpRequest, api: HttpApiOptions, router: () => P
   const postsEvents = request.method === 'POST' && EVENTS_PATH.test(path)
   // A signed request is judged by its signature alone, so that a wrong one never falls back to anonymous access.
   const scheme = postsEvents ? webhookSchemeOf(request.headers) : undefined
-  const guard = postsEvents ? { ...api.guard, mediaTypes: ANY_MEDIA_TYPE } : api.guard
+  const guard = {
+    ...api.guard,
+    ...(postsEvents && { mediaTypes: ANY_MEDIA_TYPE }),
+    ...(isTailRequest(request) && { otherSiteAdvice: "add the page's origin to http.tail.origins" }),
+  }
   const refusal = scheme === undefined ? checkRequestGuard(request, guard) : checkCallerAddress(request, guard)
   if (refusal !== undefined) return jsonErrorResponse(refusal.status, refusal.code, refusal.message)
   if (path === IDENTITY_PATH) return identityResponse(request, api)

@@ -22,6 +22,8 @@ export interface RequestGuardOptions {
   readonly anyName?: boolean
   /** The accepted content types of a POST. Defaults to JSON. */
   readonly mediaTypes?: RegExp
+  /** How to allow another site, on a route where a setting does. */
+  readonly otherSiteAdvice?: string
 }
 
 export interface GuardRejection {
@@ -51,13 +53,15 @@ export function checkRequestGuard(request: HttpRequest, guard: RequestGuardOptio
   // A plain HTTP request may have an HTTPS origin if a proxy terminates TLS, but the reverse is not valid.
   const isOwn = origin === `https://${host}` || (!encrypted && origin === `http://${host}`)
   const site = headers['sec-fetch-site']
-  if (site !== undefined && site !== 'same-origin' && site !== 'none') return forbidden(OTHER_SITE)
+  const otherSite = guard.otherSiteAdvice === undefined ? OTHER_SITE : `${OTHER_SITE}; ${guard.otherSiteAdvice}`
+  if (site !== undefined && site !== 'same-origin' && site !== 'none') return forbidden(otherSite)
   if (origin !== undefined && !isOwn && origin !== guard.publicUrl?.origin) {
     // A proxy may change the Host header, or drop its port. So trust a browser that declares the request same-origin,
     // unless the name is open to DNS rebinding.
     const originName = hostName(URL.parse(origin)?.host ?? '')
     const isVouchedFor = site === 'same-origin' && originName !== undefined && isOwnName(originName, guard)
-    if (!isVouchedFor) return forbidden(`${OTHER_SITE}; behind a proxy, set http.public.url to the console's address`)
+    const advice = guard.otherSiteAdvice ?? "behind a proxy, set http.public.url to the console's address"
+    if (!isVouchedFor) return forbidden(`${OTHER_SITE}; ${advice}`)
   }
   // Other cross-site methods need a CORS preflight, which is never granted.
   if (method !== 'POST' && method !== 'PATCH') return undefined

@@ -78,7 +78,8 @@ test('only a listed origin may open a tail, and it gets no other route', async (
   const headers = { origin, 'sec-fetch-site': 'cross-site' }
   assert.equal((await tail(headers)).response.headers['access-control-allow-origin'], origin)
   const other = await tail({ ...headers, origin: 'https://app.example.org' })
-  assert.match(await other.refusal(), /^403 .* cross-site/)
+  assert.match(await other.refusal(), /^403 .* cross-site.*http\.tail\.origins$/)
+  assert.match(await (await tail({ origin: 'https://app.example.org' })).refusal(), /http\.tail\.origins$/)
   assert.equal(other.response.headers['access-control-allow-origin'], undefined)
   assert.match(await (await tail({ ...headers, host: 'rebound.example' })).refusal(), /^403 .* not a name of this node/)
   const status = async (method: 'GET' | 'POST', path: string) =>

@@ -61,9 +61,10 @@ test('a tail starts at the end, at an offset, at a time or at the cursor of a pa
     expected,
   )
   assert.deepEqual(
-    tails.flatMap(({ gaps }) => gaps),
-    [],
+    tails.map(({ gaps }) => gaps),
+    [[], [], [], [], [], ['0 unverified']],
   )
+  assert.match(JSON.stringify(tails.at(-1)!.events[0]), /beyond the end of partition 0, which is 2, .* skip offset 2/)
 })
 
 test('every id resumes exactly after its event, also that of a tail which has seen no record', async () => {

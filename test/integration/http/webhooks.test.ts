@@ -249,3 +249,13 @@ test('the audit log names changes and senders, and no log line, response or back
   assert.match(atob(secrets!), /saver/)
   assert.doesNotMatch(JSON.stringify([node.log.lines, responses, atob(metadata!), atob(secrets!)]), /ZZZZZZZZ/)
 })
+
+test('only the log tells an expired secret from a wrong one', async () => {
+  const topic = 'expired'
+  await createWithSecret(topic)
+  await node.api.call('rotateWebhook', { body: { topic, secret: SECOND, overlapMs: 60_000 } })
+  node.advanceClock(60_000)
+  assert.deepEqual(await deliver(topic, FIRST), await deliver(topic, THIRD))
+  const reasons = node.log.lines.filter(({ fields }) => fields['user'] === `Webhook:${topic}`)
+  assert.match(String(reasons[0]?.fields['reason']), /previous secret, which has expired/)
+})

@@ -77,6 +77,13 @@ export const recordGap = {
       `offset ${offset} is beyond the end of partition ${partition}, which is ${end}; the topic may have been created again or rolled back`,
     ),
 
+  startBeyondEnd: (partition: number, offset: number, end: number): RecordGap =>
+    unverified(
+      partition,
+      offset,
+      `offset ${offset} is beyond the end of partition ${partition}, which is ${end}, so this reader will skip ${range(end, offset)}`,
+    ),
+
   foreign: (partition: number, offset: number): RecordGap =>
     unverified(
       partition,

@@ -30,11 +30,11 @@ export interface WebhookCallersOptions {
 }
 
 const ROUTE_SEGMENTS = `${API_PATH}${EVENTS_ROUTE}`.split('/')
-const LIVE_SECRETS_MAX = 2
+const SECRETS_MAX = 2
 /** Stands in for a missing secret. What it verifies is never accepted. */
 const DECOY_KEY = new Uint8Array(32)
 /** The same for every cause, so that nobody learns which topics exist or have a secret. */
-const REFUSED = "the signature does not match a webhook secret of this topic; the node's log says why"
+const REFUSED = "the signature does not match a webhook secret of this topic, or that secret has expired; the node's log says why"
 
 export class WebhookCallers {
   readonly #options: WebhookCallersOptions
@@ -47,7 +47,7 @@ export class WebhookCallers {
     this.#failedLogins = new FailedLoginLog(options.env)
     this.#logins = new SeldomLog(options.env)
     this.#signatures = options.metrics.counters(SIGNATURES)
-    for (const result of ['valid', 'wrong', 'stale']) this.#signatures.of(result)
+    for (const result of ['valid', 'wrong', 'expired', 'stale']) this.#signatures.of(result)
   }
 
   /** The request must be a POST to the events route, with a signature header of the scheme. Throws ApiError. */
@@ -58,7 +58,7 @@ export class WebhookCallers {
     const webhook = image().webhooks.get(topicId)
     const signature = readWebhookSignature(scheme, request.headers)
     const nowMs = env.clock.nowMs()
-    const secrets = webhook?.scheme === scheme ? liveSecretsOf(webhook, nowMs) : []
+    const secrets = webhook?.scheme === scheme ? [webhook.current, ...(webhook.previous ? [webhook.previous] : [])] : []
     const secret = matchingSecret(secrets, signature, request.bytes ?? new Uint8Array())
     const principal = webhookPrincipal(name)
     const from = {
@@ -74,6 +74,9 @@ export class WebhookCallers {
     }
     if (webhook === undefined || secret === undefined) {
       throw refusal('wrong', topicId === '' ? 'there is no such topic' : whyWrong(webhook, signature), REFUSED)
+    }
+    if (!liveSecretsOf(webhook, nowMs).includes(secret)) {
+      throw refusal('expired', 'the sender still uses the previous secret, which has expired', REFUSED)
     }
     if (!isSignatureFresh(signature, nowMs)) {
       const reason = `the signature's time is more than ${WEBHOOK_TOLERANCE_MS / 60_000} minutes from the node's clock`
@@ -102,7 +105,7 @@ function matchingSecret(
   signature: WebhookSignature,
   body: Uint8Array,
 ): WebhookSecret | undefined {
-  for (let i = 0; i < LIVE_SECRETS_MAX; i++) {
+  for (let i = 0; i < SECRETS_MAX; i++) {
     const secret = secrets[i]
     const key = secret === undefined ? DECOY_KEY : webhookKeyOf(signature.scheme, secret.text)
     if (isSignedWith(key, signature, body) && secret !== undefined) return secret
@@ -120,6 +123,6 @@ function whyWrong(webhook: Webhook | undefined, { scheme, macs }: WebhookSignatu
 
 const SIGNATURES = {
   name: 'chronik_webhook_signatures_total',
-  help: 'Signed webhook requests by result: valid, wrong or stale',
+  help: 'Signed webhook requests by result: valid, wrong, expired (a secret that a rotation has ended) or stale',
   labels: ['result'],
 }

@@ -6,8 +6,8 @@ import { clientPartitionKey } from '#clients/client/partition-offsets.ts'
 import type { ApiContext } from '../api/context.ts'
 import { CursorCheck } from '../api/cursor-check.ts'
 import { type CursorStamp, cursorText, type PageCursor } from '../api/cursor-stamp.ts'
-import { fetchOffsetsAtTime, fetchPartitionOffsetBounds } from '../api/leaders.ts'
-import type { RecordGap } from '../api/record-gaps.ts'
+import { fetchHighWatermarks, fetchOffsetsAtTime, fetchPartitionOffsetBounds } from '../api/leaders.ts'
+import { recordGap, type RecordGap } from '../api/record-gaps.ts'
 import { ApiError } from '../errors.ts'
 import { TAIL_ID_LENGTH_MAX } from './limits.ts'
 
@@ -66,6 +66,13 @@ export async function locate(
     timeMs === undefined ? undefined : fetchOffsetsAtTime(context, partitions, timeMs, isolation),
   ])
   const positions = await check.positions(partitions, bounds)
+  const { offset: startOffset = -1 } = start
+  // The bounds may end at an open transaction.
+  const ends = await fetchHighWatermarks(
+    context,
+    partitions.filter((at) => startOffset > (bounds.get(clientPartitionKey(at))?.end ?? Infinity)),
+  )
+  const skipped: RecordGap[] = []
   const [offsets, epochs] = [new Map<number, number>(), new Map<number, number>()]
   const silent: number[] = []
   const unchanged = new Map<number, number>()
@@ -73,13 +80,15 @@ export async function locate(
     const key = clientPartitionKey(at)
     const [bound, checked] = [bounds.get(key), positions.get(key)]
     const wanted =
-      cursor === undefined ? (atTime === undefined ? (start.offset ?? -1) : atTime.get(key)) : checked?.offset
+      cursor === undefined ? (atTime === undefined ? startOffset : atTime.get(key)) : checked?.offset
     if (bound === undefined || checked === undefined || wanted === undefined) {
       silent.push(at.partition)
       continue
     }
     const offset = wanted < 0 ? bound.end : Math.max(wanted, bound.logStart)
     offsets.set(at.partition, offset)
+    const end = ends.get(key) ?? bound.end
+    if (startOffset > end) skipped.push(recordGap.startBeyondEnd(at.partition, offset, end))
     // An offset beyond the end can't be fetched yet.
     if (offset > bound.end) continue
     epochs.set(at.partition, bound.leaderEpoch)
@@ -98,7 +107,7 @@ export async function locate(
     return { position, gaps: [], silent }
   }
   const stamp = check.stampOf(offsets, positions, epochs.size < offsets.size)
-  const gaps = [...[...positions.values()].flatMap((checked) => checked.gaps), ...check.gapsOutside(partitions)]
+  const gaps = [...skipped, ...[...positions.values()].flatMap((checked) => checked.gaps), ...check.gapsOutside(partitions)]
   return {
     position: positionOf(topic, { offsets, stamp, topicId, epochs, layout }),
     gaps: gaps.toSorted((a, b) => a.partition - b.partition),
