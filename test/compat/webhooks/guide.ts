@@ -47,6 +47,7 @@ export async function followWebhookGuide(context: SuiteContext): Promise<void> {
     for (const { command, output } of steps) {
       if (command.includes('http.server')) {
         await context.start('bash', shell(`PYTHONUNBUFFERED=1 exec ${command}`), { cwd }).says(/Serving HTTP/)
+        await breakFirstTail(page)
         await page.goto(`http://127.0.0.1:${site}`)
         await untilListed(page, ['ada paid 19.99'])
         continue
@@ -64,6 +65,22 @@ export async function followWebhookGuide(context: SuiteContext): Promise<void> {
     await browser.close()
     await cluster.stop('SIGINT')
   }
+}
+
+/** Plays a proxy during a restart: the first stream ends after one record, and the reconnect gets status 502. */
+async function breakFirstTail(page: Page): Promise<void> {
+  let requests = 0
+  await page.route(/\/events\?/, async (route) => {
+    const headers = { 'content-type': 'text/event-stream', 'access-control-allow-origin': '*' }
+    if (++requests > 2) return route.continue()
+    if (requests === 2) return route.fulfill({ status: 502, headers })
+    let body = ''
+    for await (const bytes of (await fetch(route.request().url())).body!) {
+      body += Buffer.from(bytes).toString()
+      if (/"offset":[^]*\n\n$/.test(body)) break
+    }
+    return route.fulfill({ headers, body })
+  })
 }
 
 async function untilListed(page: Page, wanted: readonly string[]): Promise<void> {

@@ -82,7 +82,8 @@ function declaredProperties(input: ReaderAndWriterSchemas): SchemaDifference[] {
       'PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL',
       path,
       'the writer allows any value for this undeclared property, and the reader restricts it; ' +
-        'use "additionalProperties": false, or the compatibility policy LENIENT',
+        'use "additionalProperties": false, or the compatibility policy LENIENT ' +
+        '(send {"compatibilityPolicy": "LENIENT"} to the registry with PUT /config/{subject})',
     )
   })
 }
