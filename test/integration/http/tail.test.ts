@@ -1,6 +1,7 @@
 // Tests what a tail delivers: its starts, its ids, its framing, and what it says when the topic changes.
 
 import assert from 'node:assert/strict'
+import { connect } from 'node:net'
 import { after, afterEach, before, test } from 'node:test'
 import { Cluster } from '#clients/client/cluster.ts'
 import { TransactionalProducer } from '#clients/client/transactions/transactional-producer.ts'
@@ -216,4 +217,20 @@ test('bad input is refused before the stream begins, and an id of another topic 
   const other = await tail('other', one.lastId)
   await other.values(0)
   assert.deepEqual(other.gaps, ['0 unverified'])
+})
+
+test('a stream has chunks, without which some clients wait for a full buffer, unless it is HTTP/1.0', async (context) => {
+  await create('chunks')
+  await send('chunks', 'a')
+  const streamOf = async (version: string): Promise<string> => {
+    const socket = connect(node.http!)
+    context.after(() => socket.destroy())
+    let text = ''
+    socket.on('data', (bytes) => (text += bytes.toString()))
+    socket.write(`GET /api/v1/topics/chunks/events?offset=0 HTTP/${version}\r\nhost: 127.0.0.1\r\n\r\n`)
+    await eventually(() => text.includes('"text":"a"'))
+    return text
+  }
+  assert.match(await streamOf('1.1'), /transfer-encoding: chunked\r\n(.+\r\n)*\r\n[\da-f]+\r\nretry: /i)
+  assert.match(await streamOf('1.0'), /^(?![^]*chunked)[^]*\r\n\r\nretry: [^\r]*$/)
 })

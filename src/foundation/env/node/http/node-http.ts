@@ -152,8 +152,6 @@ async function serve(
   const watch = new ExchangeWatch(request.socket, response)
   const detach = (): HttpStream => {
     response.shouldKeepAlive = false
-    // The framing of a chunk would add three buffers to each write.
-    response.useChunkedEncodingByDefault = false
     uncount()
     return { over: watch.start(), close: () => request.socket.destroy() }
   }
