@@ -6,8 +6,8 @@ import { gzipSync } from 'node:zlib'
 import { addAcls } from '#clients/client/admin/acls.ts'
 import { setPassword } from '#clients/client/admin/users.ts'
 import { createCommandRunner } from '#commands/cli/testing/run-command.ts'
-import { type AdminCliContext, AdminClient } from '#commands/cli-common/connect/admin-client.ts'
-import { nodeEnv } from '#foundation/env/node/node-env.ts'
+import { AdminClient } from '#commands/cli-common/connect/admin-client.ts'
+import { realAdminCliContext } from '#commands/cli/real-admin-context.ts'
 import { callHttp } from '#foundation/env/node/http/http-client.ts'
 import { HANG_MS } from '#foundation/env/node/testing/event-loop.ts'
 import { AclOperation, AclResource } from '#foundation/security/acl-operations.ts'
@@ -177,8 +177,9 @@ test('the commands need no ACL on the cluster, even to choose among several node
   const topic = 'delegated'
   await node.create(topic)
   await setPassword(node.client, 'bea', 'password')
-  for (const operation of [AclOperation.alterConfigs, AclOperation.write]) await addAcl('User:bea', ALLOW, operation, topic)
-  const cli = { env: nodeEnv(), environment: {}, workingDirectory: '.' } as AdminCliContext
+  for (const operation of [AclOperation.alterConfigs, AclOperation.write])
+    await addAcl('User:bea', ALLOW, operation, topic)
+  const cli = { ...realAdminCliContext(), environment: {} }
   const headers = { authorization: `Basic ${btoa('bea:password')}` }
   const client = await AdminClient.open(
     { ...cli, callHttp: (address, call) => callHttp(address, { ...call, headers }) },

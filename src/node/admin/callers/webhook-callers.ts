@@ -34,7 +34,8 @@ const SECRETS_MAX = 2
 /** Stands in for a missing secret. What it verifies is never accepted. */
 const DECOY_KEY = new Uint8Array(32)
 /** The same for every cause, so that nobody learns which topics exist or have a secret. */
-const REFUSED = "the signature does not match a webhook secret of this topic, or that secret has expired; the node's log says why"
+const REFUSED =
+  "the signature does not match a webhook secret of this topic, or that secret has expired; the node's log says why"
 
 export class WebhookCallers {
   readonly #options: WebhookCallersOptions

@@ -79,8 +79,7 @@ export async function locate(
   for (const at of partitions) {
     const key = clientPartitionKey(at)
     const [bound, checked] = [bounds.get(key), positions.get(key)]
-    const wanted =
-      cursor === undefined ? (atTime === undefined ? startOffset : atTime.get(key)) : checked?.offset
+    const wanted = cursor === undefined ? (atTime === undefined ? startOffset : atTime.get(key)) : checked?.offset
     if (bound === undefined || checked === undefined || wanted === undefined) {
       silent.push(at.partition)
       continue
@@ -107,7 +106,11 @@ export async function locate(
     return { position, gaps: [], silent }
   }
   const stamp = check.stampOf(offsets, positions, epochs.size < offsets.size)
-  const gaps = [...skipped, ...[...positions.values()].flatMap((checked) => checked.gaps), ...check.gapsOutside(partitions)]
+  const gaps = [
+    ...skipped,
+    ...[...positions.values()].flatMap((checked) => checked.gaps),
+    ...check.gapsOutside(partitions),
+  ]
   return {
     position: positionOf(topic, { offsets, stamp, topicId, epochs, layout }),
     gaps: gaps.toSorted((a, b) => a.partition - b.partition),
