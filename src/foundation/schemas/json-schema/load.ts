@@ -39,6 +39,8 @@ const DEFAULT_DIALECT: Dialect = { draft: draftOf(true), isDraftDeclared: false,
 /** The base URI of a schema without `$id`. */
 const ROOT_URI = 'schema:///'
 const URI_LENGTH_MAX = 2048
+/** The keywords whose value is data, even if it looks like a schema. */
+const DATA_KEYWORDS: ReadonlySet<string> = new Set(['const', 'default'])
 
 interface Place extends SchemaPlace {
   /** Up to draft 7, an id beside a `$ref` does not change the base of that `$ref`, which is then this one. */
@@ -75,7 +77,7 @@ export function loadJsonSchema(
     root,
     refs: resolver.resolveAll(lenient),
     places,
-    resolve: (ref, from) => resolver.resolve(ref, places.get(from)!),
+    resolve: (ref, from) => resolver.resolve(ref, places.get(from)!) ?? resolver.resolveLoosely(ref, places.get(from)!),
   }
 }
 
@@ -98,6 +100,7 @@ class RefResolver {
   readonly #byUri = new Map<string, ExactJson>()
   readonly #byReferenceName: ReadonlyMap<string, ExactJson>
   readonly places = new Map<ExactJsonObject, Place>()
+  #hasIndexedAll = false
 
   constructor(byReferenceName: ReadonlyMap<string, ExactJson>) {
     this.#byReferenceName = byReferenceName
@@ -114,6 +117,28 @@ class RefResolver {
     const outside =
       from.refBase === undefined || ref.startsWith('#') ? undefined : this.#target(ref, { ...from, base: from.refBase })
     return outside ?? this.#target(ref, from)
+  }
+
+  /**
+   * Resolves what the drafts do not define but Ajv follows, and so an imported schema may have: `#/` for the root, the
+   * meta-schema without a draft, and an id that lies under an unknown keyword or has another draft's spelling.
+   */
+  resolveLoosely(ref: string, from: Place): ExactJson | undefined {
+    if (/^https?:\/\/json-schema\.org\/schema#?$/.test(ref)) return true
+    if (!this.#hasIndexedAll) this.#indexAll()
+    return this.resolve(ref.replace(/#\/$/, '#'), from)
+  }
+
+  #indexAll(): void {
+    this.#hasIndexedAll = true
+    // The loop also visits the objects that it adds.
+    for (const [schema, place] of this.places) {
+      const id = schema.get(place.draft === 4 ? '$id' : 'id')
+      if (typeof id === 'string') this.#name(resolveUri(id, place.base), schema)
+      for (const [keyword, value] of schema) {
+        if (!DATA_KEYWORDS.has(keyword)) this.#index(value, { ...place, refBase: undefined })
+      }
+    }
   }
 
   /** `$schema` names a draft, or a meta-schema among the references. */

@@ -246,6 +246,27 @@ describe('what version 0.7.0 wrote', () => {
     for (const n of ['1', '1.0']) assert.equal(roundTrip(mixed, `{"n":${n},"u":2.0}`), '{"n":1,"u":{"double":2}}')
   })
 
+  it('follows the references of an imported JSON Schema that a registration would refuse', () => {
+    const check = (schema: object, other: object = {}): string[] => {
+      const references = [{ name: 'other', text: textOf(other) }]
+      const codec = jsonSchemaCodec({ type: 'JSON', text: textOf(schema), references })
+      return ['{"a":{}}', '{"a":1}'].map((text) => verdict(codec, text))
+    }
+    const to = ($ref: string, more = {}) => ({ properties: { a: { $ref } }, ...more })
+    const object = { type: 'object' }
+    for (const verdicts of [
+      check(to('#/', object)),
+      check(to('other#/'), object),
+      check(to('#x', { components: { x: { $id: '#x', ...object } } })),
+      check(to('x.json', { components: { schemas: { x: { $id: 'x.json', ...object } } } })),
+      check(to('urn:x'), { $schema: 'http://json-schema.org/draft-04/schema#', $id: 'urn:x', ...object }),
+    ]) {
+      assert.deepEqual(verdicts, ['valid', 'field a: must be object'])
+    }
+    assert.equal(check(to('http://json-schema.org/schema#'))[0], 'valid')
+    assert.throws(() => check(to('x.json', { default: { $id: 'x.json' } })), InvalidSchemaError)
+  })
+
   it("prints a Protobuf map's integer keys in ascending order, whatever the producer's order", () => {
     const codec = proto('syntax = "proto3"; message M { map<int64, bool> m = 1; map<string, bool> s = 2; }')
     const payload = hex(`00 0a020809 0a020802 120b0a09${Buffer.from('__proto__').toString('hex')}`)
