@@ -162,6 +162,7 @@ export function appendProducedBatch(target: ProduceTarget, request: ProduceReque
     const { error } = result
     if (RETRIABLE.has(error)) target.producers.sequences.onRejected(records, error)
     else if (willBeSplit(error, records)) target.producers.sequences.onRejected(records, undefined)
+    else if (error === ErrorCode.INVALID_RECORD) target.producers.sequences.onInvalid(records)
   }
   return result
 }

@@ -150,6 +150,29 @@ test('without the registry a batch is retriable and is not overtaken, and the re
   assert.deepEqual([await send([GOOD], at(1)), await send([{}], at(2))], [1, 2])
 })
 
+for (const [what, configs] of [
+  ['payload', plainJson('reject')],
+  ['schema id', { 'confluent.value.schema.validation': 'true' }],
+] as const) {
+  test(`later batches stop waiting for a batch whose retry has an invalid ${what}`, async () => {
+    const config = { 'chronik.schema.registry.replication.factor': '1' }
+    const { cluster, api, send } = await start(configs, { nodes: 3, config })
+    await api.register('order', ORDER)
+    const registryNode = cluster.partition(1, SCHEMAS_TOPIC).leader!
+    const at = (baseSequence: number) => ({ producer: { producerId: 7, producerEpoch: 0, baseSequence } })
+    assert.equal(await send([{}], at(0)), 0)
+    cluster.kill(registryNode)
+    assert.equal(await send([framed(9)], at(1)), 'NOT_ENOUGH_REPLICAS')
+    assert.equal(await send([{}], at(2)), 'NOT_ENOUGH_REPLICAS')
+    await cluster.boot(registryNode)
+    await cluster.pass(3000)
+    assert.equal(await send([framed(9)], at(1)), 'INVALID_RECORD 0')
+    assert.equal(await send([{}], at(2)), 'OUT_OF_ORDER_SEQUENCE_NUMBER')
+    // In a transaction, the Java producer gives the failed batch's sequences to the next one.
+    assert.deepEqual([await send([{}], at(1)), await send([{}], at(2))], [1, 2])
+  })
+}
+
 test('warn stores everything, and counts each record once', async () => {
   const { cluster, api, send, alter, findings } = await start(plainJson('warn'))
   await api.register('order', ORDER)

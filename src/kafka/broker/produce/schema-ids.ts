@@ -91,7 +91,7 @@ export function refusalByVerdict(
   // retry.
   if (verdict.error === ErrorCode.NOT_ENOUGH_REPLICAS) {
     partition.producers.sequences.onRejected(batch, verdict.error)
-  }
+  } else partition.producers.sequences.onInvalid(batch)
   return { kind: 'refused', ...verdict }
 }
 

@@ -181,6 +181,15 @@ export class MissingBatchTracker {
     if (missing !== undefined && isAfter(expected, missing.next)) this.#delete(producerId)
   }
 
+  /** Call when a batch is rejected for good. If it was the missing one, later batches are now out of order. */
+  stopAwaiting(batch: Uint8Array): void {
+    const producerId = producerIdAt(batch, 0)
+    const missing = this.#byProducer.get(producerId)
+    if (missing?.producerEpoch === producerEpochAt(batch, 0) && missing.next === baseSequenceAt(batch, 0)) {
+      this.#byProducer.set(producerId, { ...missing, error: undefined })
+    }
+  }
+
   forgetUpToEpoch(producerId: number, producerEpoch: number): void {
     const missing = this.#byProducer.get(producerId)
     if (missing !== undefined && missing.producerEpoch <= producerEpoch) {

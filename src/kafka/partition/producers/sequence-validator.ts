@@ -124,6 +124,11 @@ export class SequenceValidator {
     this.#missing.add(producerId, { producerEpoch, sequence, error, sinceMs: this.#options.nowMs(), ledEpoch })
   }
 
+  /** Records that a batch has an invalid record, so that its producer will not retry it. */
+  onInvalid(batch: Uint8Array): void {
+    this.#missing.stopAwaiting(batch)
+  }
+
   /** True if the batch's sequences are in the log, so that it will not be appended. */
   isWritten(batch: Uint8Array): boolean {
     if (producerIdAt(batch, 0) < 0 || !this.#options.isLoaded()) return false
