@@ -5,8 +5,6 @@ import { InvalidSchemaError } from '../errors.ts'
 import { printExactJson } from '../exact-json.ts'
 import {
   InvalidRecordError,
-  type JsonKind,
-  jsonKindOf,
   parseRecordJson,
   type RecordCodec,
   type RecordProblem,
@@ -14,12 +12,10 @@ import {
 } from '../records/codec.ts'
 import type { ReferencedSchema, SchemaWithReferences } from '../schema.ts'
 import { createAjv } from './ajv.ts'
-import { readArrayKeyword, readObjectKeyword } from './keywords.ts'
+import { fieldKindsOf } from './field-kinds.ts'
 import { alternativesOf, loadJsonSchema } from './load.ts'
 import { compileValidator, type JsonValidator } from './validator.ts'
 import { parseJsonValue } from './values.ts'
-
-const KINDS: readonly JsonKind[] = ['null', 'boolean', 'number', 'string', 'array', 'object']
 
 export function jsonSchemaCodec(source: SchemaWithReferences): RecordCodec {
   const graph = loadJsonSchema(source, true)
@@ -50,22 +46,7 @@ export function jsonSchemaCodec(source: SchemaWithReferences): RecordCodec {
       const validate = validator()
       return validate instanceof InvalidSchemaError ? validate.message : undefined
     },
-    fieldKinds(name) {
-      const declared = objects.flatMap((schema) => [readObjectKeyword(schema, 'properties').get(name) ?? []].flat())
-      const others = objects
-        .filter((schema) => !schema.has('patternProperties'))
-        .map((schema) => schema.get('additionalProperties') ?? true)
-      const schemas = alternativesOf(graph, declared.length > 0 ? declared : others)
-      const kinds = schemas.flatMap((schema) => {
-        const types = [schema.get('type')].flat().map((type) => (type === 'integer' ? 'number' : type))
-        return [...KINDS.filter((kind) => types.includes(kind)), ...readArrayKeyword(schema, 'enum').map(jsonKindOf)]
-      })
-      // The cell of an undeclared field stays text if it may.
-      if (declared.length === 0 && kinds.includes('string')) return undefined
-      if (kinds.length > 0) return kinds
-      const constants = schemas.map((schema) => schema.get('const')).filter((constant) => constant !== undefined)
-      return constants.length === 0 ? undefined : constants.map(jsonKindOf)
-    },
+    fieldKinds: (name) => fieldKindsOf(graph, objects, name),
   }
 }
 

@@ -273,13 +273,28 @@ describe('what version 0.7.0 wrote', () => {
     assert.equal(codec.decode(payload).json, '{"m":{"2":false,"9":false},"s":{"__proto__":false}}')
   })
 
-  it('keeps the CSV cell of an undeclared field as text if the schema allows that', () => {
-    const rowOf = (type: unknown): string => {
-      const codec = json({ additionalProperties: { type } })
+  it('keeps a CSV cell without a declared type as text if the schema allows that', () => {
+    const rowOf = (schema: object): string => {
+      const codec = json(schema)
       return printExactJson(
         csvRowToJsonObject(new Map([['zip', '12345']]), (name) => codec.fieldKinds(name, undefined)),
       )
     }
-    assert.deepEqual([rowOf(['string', 'number']), rowOf('number')], ['{"zip":"12345"}', '{"zip":12345}'])
+    const numbers = { additionalProperties: { type: 'number' } }
+    const zipOf = (...anyOf: object[]) => ({ properties: { zip: { anyOf } } })
+    for (const schema of [
+      { additionalProperties: { type: ['string', 'number'] } },
+      { anyOf: [numbers, { required: ['zip'] }] },
+      zipOf({ const: 0 }, { pattern: '^[0-9]{5}$' }),
+    ]) {
+      assert.equal(rowOf(schema), '{"zip":"12345"}', textOf(schema))
+    }
+    for (const schema of [
+      numbers,
+      { $ref: '#/definitions/a', definitions: { a: { allOf: [{ $ref: '#' }, numbers] } } },
+      zipOf({ const: 0 }, { const: 12_345 }),
+    ]) {
+      assert.equal(rowOf(schema), '{"zip":12345}', textOf(schema))
+    }
   })
 })
