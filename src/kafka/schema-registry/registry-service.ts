@@ -1,6 +1,7 @@
 // The entry point of the schema registry, and the only part that a node loads at startup. The rest is loaded by the
 // first request, or when the node gets a replica of the registry's topic.
 
+import type { PayloadScope } from '#foundation/base/features/payload-rules.ts'
 import type { Counter, LabelledMetric, Metrics } from '#foundation/base/metrics/registry.ts'
 import type { ReplicatedLog } from '#log/replicated-log/replicated-log.ts'
 import type { RecordCodecs } from '#foundation/schemas/records/codecs.ts'
@@ -118,16 +119,30 @@ export class RegistryService {
 
   /** Why no payload can be checked against the subject's latest version. Undefined also if the registry is unavailable. */
   async whyUncheckable(subject: string): Promise<string | undefined> {
-    const { cluster, env } = this.#options
-    const requester = { principal: nodePrincipal(cluster.nodeId), clientHost: '', listener: '', via: 'node' } as const
+    const { env } = this.#options
     try {
       const { registry } = await this.load()
-      return (await registry.run({ kind: 'whyUncheckable', subject }, requester, ADVICE_WAIT_MS)) ?? undefined
+      return (await registry.run({ kind: 'whyUncheckable', subject }, this.#self(), ADVICE_WAIT_MS)) ?? undefined
     } catch (error) {
       if (!(error instanceof RegistryError)) throw error
       env.log.warn('it is unknown whether payloads can be checked against a subject', { subject, cause: error.message })
       return undefined
     }
+  }
+
+  /** Why no payload without a schema id is valid, or null. Undefined if the registry is unavailable. */
+  async plainJsonProblem(scope: PayloadScope, waitMs: number): Promise<string | null | undefined> {
+    try {
+      const { registry } = await this.load()
+      return (await registry.run({ kind: 'payloadSchemas', ...scope }, this.#self(), waitMs)).problem
+    } catch (error) {
+      if (error instanceof RegistryError) return undefined
+      throw error
+    }
+  }
+
+  #self(): Requester {
+    return { principal: nodePrincipal(this.#options.cluster.nodeId), clientHost: '', listener: '', via: 'node' }
   }
 
   /** Decodes records for the record browser, in a worker thread that registrations do not use. */

@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
+import { createCommandRunner } from '#commands/cli/testing/run-command.ts'
 import { callHttp } from '#foundation/env/node/http/http-client.ts'
 import { eventually, HANG_MS } from '#foundation/env/node/testing/event-loop.ts'
 import { REGISTRY_PATH } from '#node/admin/api-path.ts'
@@ -56,4 +57,28 @@ test('more refused lines than one response of the broker names stop none of the 
     values,
     lines.filter((_, i) => i % 10 === 9),
   )
+})
+
+const cli = (line: string) => createCommandRunner(node.bootstrap)(line)
+const status = async (): Promise<string> => (await cli(`cluster status --http 127.0.0.1:${node.http.port}`)).out
+
+test('the reason of the latest rejection is in the description and the status', async () => {
+  await node.create('rejecting', { configs })
+  for (const body of ['<html>', '{"amount":"x"}']) await node.post({ topic: 'rejecting', body })
+  assert.match((await cli('topic describe rejecting')).out, /2 batches were rejected; the latest .*field amount/)
+  assert.match(await status(), /topic rejecting: 2 batches were rejected; the latest .*field amount/)
+})
+
+test('a subject that is mistyped, not JSON or deleted gets a warning', async () => {
+  const subject = `${REGISTRY_PATH}/subjects/other`
+  const body = { schema: '"int"' }
+  await callHttp(node.http, { method: 'POST', path: `${subject}/versions`, body, timeoutMs: HANG_MS })
+  const option = '-c chronik.value.schema.subject'
+  const created = await cli(`topic create typo -c chronik.value.payload.validation=warn ${option}=amonts`)
+  assert.match(created.said, /warning: .* topic typo is invalid: .*subject amonts .* has no version/)
+  assert.equal((await cli(`topic alter typo ${option}=amounts`)).said, 'altered typo')
+  assert.match((await cli(`topic alter typo ${option}=other`)).said, /subject other .* has no JSON Schema/)
+  await callHttp(node.http, { method: 'DELETE', path: subject, timeoutMs: HANG_MS })
+  await eventually(async () => /subject other .* has no version/.test((await cli('topic describe typo')).out))
+  await eventually(async () => /topic typo is invalid: .* has no version/.test(await status()))
 })

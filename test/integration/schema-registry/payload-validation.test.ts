@@ -188,6 +188,7 @@ test('warn stores everything, and counts each record once', async () => {
     skipped: 0,
     rejectedBatches: 0,
     latestSkipped: null,
+    latestRejected: null,
     skippedOnNodes: [],
   })
   assert.deepEqual([latestInvalid?.partition, latestInvalid?.offset], [0, 3])

@@ -14,11 +14,14 @@ import {
 import type { NetAddress } from '#foundation/env/network.ts'
 import { raceTimeout } from '#foundation/env/retry.ts'
 import { ErrorCode, errorName } from '#foundation/protocol/error-codes.ts'
-import type { ResponseOf } from '#foundation/protocol/message.ts'
+import type { RequestOf, ResponseOf } from '#foundation/protocol/message.ts'
 import { describePayloadFindingsApi } from '#foundation/protocol/messages/payload-findings.ts'
 import type { Cluster } from '../cluster.ts'
 
 const WAIT_MS_MAX = 2_000
+/** A node that takes this long for the subjects still responds within `WAIT_MS_MAX`. */
+const SUBJECTS_WAIT_MS = 1_200
+const SUBJECT_WARNINGS_MAX = 10
 
 type Answer = ResponseOf<typeof describePayloadFindingsApi>
 
@@ -27,6 +30,8 @@ export interface PayloadReportRequest {
   readonly topic: string | null
   /** Nodes that are missing if they are down. Metadata lists only the live ones. */
   readonly expectedNodes: readonly number[]
+  /** For a caller who acts for another principal than that of the connection. */
+  readonly maySeeConfigs?: (topic: string) => boolean
 }
 
 export async function fetchPayloadReport(cluster: Cluster, request: PayloadReportRequest): Promise<PayloadReport> {
@@ -34,9 +39,10 @@ export async function fetchPayloadReport(cluster: Cluster, request: PayloadRepor
   const live = new Map(typeof metadata === 'string' ? [] : metadata.nodes.map((node) => [node.id, node]))
   const absence = typeof metadata === 'string' ? `its address is unknown (${metadata})` : 'it is down'
   const ids = [...new Set([...request.expectedNodes, ...live.keys()])].toSorted((a, b) => a - b)
-  const answers = await Promise.all(
-    ids.map(async (id) => (live.has(id) ? orReason(cluster, askNode(cluster, live.get(id)!, request.topic)) : absence)),
-  )
+  const { topic, maySeeConfigs = () => true } = request
+  const checker = ids.find((id) => live.has(id))
+  const ask = (id: number) => askNode(cluster, live.get(id)!, { topic, subjectsWaitMs: id === checker ? SUBJECTS_WAIT_MS : 0 })
+  const answers = await Promise.all(ids.map(async (id) => (live.has(id) ? orReason(cluster, ask(id)) : absence)))
   const topics = new Map<string, ClusterTopicFindings>()
   const [nodes, missingNodes, warnings]: [PayloadReport['nodes'][number][], number[], string[]] = [[], [], []]
   for (const [i, nodeId] of ids.entries()) {
@@ -47,6 +53,10 @@ export async function fetchPayloadReport(cluster: Cluster, request: PayloadRepor
       continue
     }
     nodes.push({ nodeId, sinceMs: answer.sinceMs })
+    const subjects = answer.subjectWarnings.filter((warning) => maySeeConfigs(warning.topic))
+    warnings.push(...subjects.slice(0, SUBJECT_WARNINGS_MAX).map(({ message }) => message))
+    if (subjects.length > SUBJECT_WARNINGS_MAX)
+      warnings.push(`The subjects of ${subjects.length - SUBJECT_WARNINGS_MAX} more topics have warnings`)
     if (answer.omittedTopics > 0)
       warnings.push(`Node ${nodeId} left out ${answer.omittedTopics} topics with older findings`)
     for (const found of answer.topics) {
@@ -65,12 +75,18 @@ export async function fetchPayloadReport(cluster: Cluster, request: PayloadRepor
   }
 }
 
+/** Says if the topic's subject for plain JSON is unusable. Throws KafkaError, RequestError. */
+export async function fetchSubjectWarnings(cluster: Cluster, topic: string, subjectsWaitMs: number): Promise<string[]> {
+  const answer = await askNode(cluster, (await cluster.refresh([])).nodes[0]!, { topic, subjectsWaitMs })
+  return typeof answer === 'string' ? [] : answer.subjectWarnings.map(({ message }) => message)
+}
+
 /** Resolves to the answer, or to the reason why there is none. */
-async function askNode(cluster: Cluster, node: NetAddress, topic: string | null): Promise<Answer | string> {
+async function askNode(cluster: Cluster, node: NetAddress, request: RequestOf<typeof describePayloadFindingsApi>): Promise<Answer | string> {
   // On the main lane, the request could wait behind a batch.
   const connection = await cluster.connectionTo(node, 'progress')
   if (connection.versionOf(describePayloadFindingsApi) === undefined) return 'its version is too old'
-  const answer = await connection.request(describePayloadFindingsApi, () => ({ topic }))
+  const answer = await connection.request(describePayloadFindingsApi, () => request)
   return answer.errorCode === ErrorCode.NONE ? answer : `it responded with ${errorName(answer.errorCode)}`
 }
 

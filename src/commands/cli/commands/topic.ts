@@ -15,6 +15,7 @@ import {
 } from '#commands/cli-common/connect/cluster-access.ts'
 import { warnOfAddedPartitions, warnOfConfigChange } from '../notes/deletion-warnings.ts'
 import { warnOfMissingSubject } from '../notes/iceberg-warnings.ts'
+import { warnOfUnusableSubject } from '../notes/payload-warnings.ts'
 import type { CliContext } from '#commands/cli-common/cli-context.ts'
 import { usageError } from '#foundation/base/failure.ts'
 import { realCliContext } from '../real-cli-context.ts'
@@ -88,6 +89,7 @@ function create(getContext: () => CliContext): Command {
           context.say(`created ${name}${count}`)
           await noteReplicationFactor(context, cluster, created, topic.replicationFactor)
           await warnOfMissingSubject(context, cluster, options, topic)
+          await warnOfUnusableSubject(context, cluster, topic)
         } catch (error) {
           const exists = error instanceof KafkaError && error.error === 'TOPIC_ALREADY_EXISTS'
           if (!exists || options.ifNotExists !== true) throw error
@@ -163,6 +165,7 @@ function alter(getContext: () => CliContext): Command {
         if (count !== undefined) await warnOfAddedPartitions(context, cluster, { resource, changes, count })
         if (Object.keys(changes).length > 0) await alterConfig(cluster, resource, changes)
         await warnOfMissingSubject(context, cluster, options, { name, configs: changes })
+        await warnOfUnusableSubject(context, cluster, { name, configs: changes })
         if (factor !== undefined) {
           await noteReplicationFactor(context, cluster, { name, replicationFactor: factor })
           await changeReplicationFactor(context, cluster, { topic: name, factor, wait: options.wait })

@@ -19,6 +19,8 @@ export interface TopicFindings {
   readonly rejectedBatches: number
   readonly latestInvalid: PayloadFinding | null
   readonly latestSkipped: PayloadFinding | null
+  /** Some clients, such as librdkafka, do not pass the reason of a refusal on to the application. */
+  readonly latestRejected: Pick<PayloadFinding, 'atMs' | 'message'> | null
 }
 
 export interface ClusterTopicFindings extends TopicFindings {
@@ -31,14 +33,14 @@ export interface PayloadReport {
   /** The nodes that are counted, each since its start. */
   readonly nodes: readonly { readonly nodeId: number; readonly sinceMs: number }[]
   readonly missingNodes: readonly number[]
-  /** What the counts lack. */
+  /** What the counts lack, and the topics whose subject for plain JSON is unusable. */
   readonly warnings: readonly string[]
 }
 
 /** The most topics in one report. */
 export const REPORTED_TOPICS_MAX = 1000
 
-/** A topic needs attention for this long after its latest invalid or skipped record. */
+/** A topic needs attention for this long after its latest invalid, skipped or rejected record. */
 const ATTENTION_MS = 24 * 60 * 60_000
 
 export const noFindings = (topic: string): TopicFindings => ({
@@ -49,6 +51,7 @@ export const noFindings = (topic: string): TopicFindings => ({
   rejectedBatches: 0,
   latestInvalid: null,
   latestSkipped: null,
+  latestRejected: null,
 })
 
 export function addFindings(a: TopicFindings, b: TopicFindings): TopicFindings {
@@ -60,6 +63,7 @@ export function addFindings(a: TopicFindings, b: TopicFindings): TopicFindings {
     rejectedBatches: a.rejectedBatches + b.rejectedBatches,
     latestInvalid: later(a.latestInvalid, b.latestInvalid),
     latestSkipped: later(a.latestSkipped, b.latestSkipped),
+    latestRejected: (a.latestRejected?.atMs ?? -1) > (b.latestRejected?.atMs ?? -1) ? a.latestRejected : b.latestRejected,
   }
 }
 
@@ -72,22 +76,24 @@ function later(a: PayloadFinding | null, b: PayloadFinding | null): PayloadFindi
 export const withoutReason = <Found extends TopicFindings>(found: Found): Found => ({
   ...found,
   latestInvalid: found.latestInvalid && { ...found.latestInvalid, message: '' },
+  latestRejected: found.latestRejected && { ...found.latestRejected, message: '' },
 })
 
-const latestMsOf = ({ latestInvalid, latestSkipped }: TopicFindings): number =>
-  Math.max(latestInvalid?.atMs ?? 0, latestSkipped?.atMs ?? 0)
+const latestMsOf = ({ latestInvalid, latestSkipped, latestRejected }: TopicFindings): number =>
+  Math.max(latestInvalid?.atMs ?? 0, latestSkipped?.atMs ?? 0, latestRejected?.atMs ?? 0)
 
 export const latestFirst = (a: TopicFindings, b: TopicFindings): number =>
   latestMsOf(b) - latestMsOf(a) || (a.topic < b.topic ? -1 : 1)
 
 export const hasRecentFindings = (found: TopicFindings, nowMs: number): boolean =>
-  found.invalid + found.skipped > 0 && nowMs - latestMsOf(found) < ATTENTION_MS
+  found.invalid + found.skipped + found.rejectedBatches > 0 && nowMs - latestMsOf(found) < ATTENTION_MS
 
-/** A sentence for the invalid records, and one for the skipped ones, if there are any. They hold producers' text. */
+/** A sentence each for the invalid, the skipped and the rejected records, if there are any. They hold producers' text. */
 export function findingSentences(found: ClusterTopicFindings, timeText: (atMs: number) => string): string[] {
-  const { valid, invalid, skipped, latestInvalid, latestSkipped, skippedOnNodes } = found
-  const place = ({ atMs, partition, offset, message }: PayloadFinding): string =>
-    `partition ${partition}, offset ${offset}, ${timeText(atMs)}${message === '' ? '' : `: ${message}`}`
+  const { valid, invalid, skipped, latestInvalid, latestSkipped, skippedOnNodes, rejectedBatches, latestRejected } = found
+  const when = ({ atMs, message }: Pick<PayloadFinding, 'atMs' | 'message'>): string =>
+    `${timeText(atMs)}${message === '' ? '' : `: ${message}`}`
+  const place = (at: PayloadFinding): string => `partition ${at.partition}, offset ${at.offset}, ${when(at)}`
   const verb = invalid === 1 ? 'is' : 'are'
   const nodes = `${skippedOnNodes.length === 1 ? 'node' : 'nodes'} ${skippedOnNodes.join(', ')}`
   return [
@@ -99,6 +105,9 @@ export function findingSentences(found: ClusterTopicFindings, timeText: (atMs: n
       : [
           `${nodes} stored ${skipped} ${skipped === 1 ? 'record' : 'records'} unchecked; the latest batch is at ${place(latestSkipped)}`,
         ]),
+    ...(latestRejected === null
+      ? []
+      : [`${rejectedBatches} ${rejectedBatches === 1 ? 'batch was' : 'batches were'} rejected; the latest at ${when(latestRejected)}`]),
   ]
 }
 

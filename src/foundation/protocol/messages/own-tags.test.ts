@@ -228,7 +228,7 @@ const skipped = { records: 8, isUpperBound: true, by: 'reset', fromOffset: 9 }
 const skipping = { groupId: 'g', errorCode: 0, partitions: [{ ...partitionProgress, skipped }], history: [] }
 pin(describeGroupProgressApi.response, 0, { throttleTimeMs: 0, groups: [skipping] }, ' with skipped records')
 
-pin(describePayloadFindingsApi.request, 0, { topic: 't' })
+pin(describePayloadFindingsApi.request, 0, { topic: 't', subjectsWaitMs: 3 })
 const latestInvalid = { atMs: 6, partition: 7, offset: 8, message: 'm' }
 const findings = {
   topic: 't',
@@ -238,6 +238,7 @@ const findings = {
   rejectedBatches: 5,
   latestInvalid,
   latestSkipped: null,
+  latestRejected: { atMs: 10, message: 'r' },
 }
 pin(describePayloadFindingsApi.response, 0, {
   throttleTimeMs: 0,
@@ -245,4 +246,5 @@ pin(describePayloadFindingsApi.response, 0, {
   sinceMs: 1,
   topics: [findings],
   omittedTopics: 9,
+  subjectWarnings: [{ topic: 'u', message: 'w' }],
 })

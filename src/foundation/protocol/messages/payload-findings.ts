@@ -18,13 +18,18 @@ const topic = struct([
   field('rejectedBatches', int64),
   field('latestInvalid', nullable(finding)),
   field('latestSkipped', nullable(finding)),
+  field('latestRejected', nullable(struct([field('atMs', int64), field('message', string)]))),
 ])
 
 export const describePayloadFindingsApi = defineApi({
   name: 'DescribePayloadFindings',
   versions: [0, 0],
-  /** Null asks for all topics. */
-  request: struct([field('topic', nullable(string))]),
+  request: struct([
+    /** Null asks for all topics. */
+    field('topic', nullable(string)),
+    /** How long the node may take to find `subjectWarnings`. With 0, it does not look for them. */
+    field('subjectsWaitMs', int32, { default: 0 }),
+  ]),
   response: struct([
     field('throttleTimeMs', int32, { default: 0 }),
     field('errorCode', int16),
@@ -33,5 +38,7 @@ export const describePayloadFindingsApi = defineApi({
     field('topics', array(topic)),
     /** How many further topics the node has findings of. */
     field('omittedTopics', int32),
+    /** The topics whose subject for plain JSON is unusable. Every node would name the same ones. */
+    field('subjectWarnings', array(struct([field('topic', string), field('message', string)]))),
   ]),
 })

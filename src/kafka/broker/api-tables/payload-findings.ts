@@ -1,6 +1,8 @@
 // The handler that tells what this node's payload validation has found.
 
 import { latestFirst, REPORTED_TOPICS_MAX, withoutReason } from '#foundation/base/features/payload-findings.ts'
+import { coalesceCalls } from '../controller-waits.ts'
+import { raceTimeout } from '#foundation/env/retry.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '#foundation/protocol/message.ts'
 import { describePayloadFindingsApi } from '#foundation/protocol/messages/payload-findings.ts'
@@ -8,25 +10,36 @@ import { AclOperation, AclResource } from '#foundation/security/acl-operations.t
 import { withoutDenialLogging } from '#foundation/security/authorizer.ts'
 import { type ApiHandler, defineServedApi, type ServedApi } from '../dispatcher.ts'
 import type { Services } from '../services.ts'
+import { subjectWarningsOf } from './subject-warnings.ts'
+
+const SUBJECTS_WAIT_MS_MAX = 5_000
 
 type Api = typeof describePayloadFindingsApi
 
-export function payloadFindingsApi({ authorizer, registry: { findings } }: Services): ServedApi {
-  const { describe, read } = AclOperation
+export function payloadFindingsApi(services: Services): ServedApi {
+  const { env, authorizer, controller } = services
+  const { findings } = services.registry
+  const catchUp = coalesceCalls(() => controller.catchUp())
+  const { describe, read, describeConfigs } = AclOperation
   const handler: ApiHandler<RequestOf<Api>, ResponseInputOf<Api>> = {
     notes: 'It leaves out the topics that the caller may not describe, and the reasons for those that it may not read.',
-    failed: (_, errorCode) => ({ errorCode, sinceMs: -1, topics: [], omittedTopics: 0 }),
-    handle(context, request) {
+    failed: (_, errorCode) => ({ errorCode, sinceMs: -1, topics: [], omittedTopics: 0, subjectWarnings: [] }),
+    async handle(context, request) {
       const may = (operation: AclOperation, topic: string): boolean =>
         withoutDenialLogging(authorizer).allows(context, operation, AclResource.topic, topic)
+      const stepMs = Math.min(request.subjectsWaitMs, SUBJECTS_WAIT_MS_MAX) / 2
+      // The caller may just have set a subject through another node.
+      if (stepMs > 0) await raceTimeout(env.timers, catchUp(), stepMs)
+      const isAsked = (topic: string): boolean => (request.topic ?? topic) === topic && may(describeConfigs, topic)
+      const subjectWarnings = stepMs > 0 ? await subjectWarningsOf(services, isAsked, stepMs) : []
       const visible = findings.all().filter(({ topic }) => (request.topic ?? topic) === topic && may(describe, topic))
       const topics = visible
         .toSorted(latestFirst)
         .slice(0, REPORTED_TOPICS_MAX)
         .map((found) => (may(read, found.topic) ? found : withoutReason(found)))
       const { sinceMs } = findings
-      return { errorCode: ErrorCode.NONE, sinceMs, topics, omittedTopics: visible.length - topics.length }
+      return { errorCode: ErrorCode.NONE, sinceMs, topics, omittedTopics: visible.length - topics.length, subjectWarnings }
     },
   }
-  return defineServedApi(describePayloadFindingsApi, 'keep-repeats', handler, { each: { topic: [describe, read] } })
+  return defineServedApi(describePayloadFindingsApi, 'keep-repeats', handler, { each: { topic: [describe, read, describeConfigs] } })
 }

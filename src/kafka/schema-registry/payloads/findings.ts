@@ -59,8 +59,8 @@ export class PayloadFindings {
     for (const topicId of this.#byTopic.keys()) if (!this.#isValidated(topicId)) this.#byTopic.delete(topicId)
   }
 
-  onRejected(topic: TopicRef): void {
-    this.#add(topic, { rejectedBatches: 1 })
+  onRejected(topic: TopicRef, latestRejected: TopicFindings['latestRejected']): void {
+    this.#add(topic, { rejectedBatches: 1, latestRejected })
   }
 
   onInspected(batch: InspectedBatch, result: PayloadResult): void {

@@ -21,7 +21,8 @@ export const payloadHandlers: Handlers<typeof payloadOperations> = {
     }
     const expectedNodes = context.admin.view().nodes.map(({ nodeId }) => nodeId)
     // The node's own client may see everything.
-    const report = await fetchPayloadReport(context.kafka.cluster, { topic, expectedNodes })
+    const maySeeConfigs = (name: string): boolean => may(AclOperation.describeConfigs, AclResource.topic, name)
+    const report = await fetchPayloadReport(context.kafka.cluster, { topic, expectedNodes, maySeeConfigs })
     const visible = report.topics
       .filter((found) => mayDescribeTopic(may, found.topic))
       .map((found) => (may(AclOperation.read, AclResource.topic, found.topic) ? found : withoutReason(found)))

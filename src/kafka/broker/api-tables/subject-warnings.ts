@@ -1,0 +1,41 @@
+// Finds the topics whose `chronik.value.schema.subject` has no JSON Schema, so that all their plain JSON is invalid.
+// Such a config is not refused, because a subject may be registered after its topic is created.
+
+import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
+import { PLAIN_JSON_SUBJECT_CONFIG } from '#foundation/base/config/broker/schema-registry-configs.ts'
+import { type PayloadScope, payloadRulesOf } from '#foundation/base/features/payload-rules.ts'
+import { raceTimeout } from '#foundation/env/retry.ts'
+import type { Services } from '../services.ts'
+
+/** Each costs a request to the registry's leader. */
+const SUBJECTS_MAX = 200
+
+export async function subjectWarningsOf(
+  { env, controller, registry }: Pick<Services, 'env' | 'controller' | 'registry'>,
+  isAsked: (topic: string) => boolean,
+  waitMs: number,
+): Promise<{ topic: string; message: string }[]> {
+  const scopes = [...controller.image.topics.values()]
+    .filter(({ name, configs }) => configs.has(PLAIN_JSON_SUBJECT_CONFIG) && isAsked(name))
+    .flatMap((topic) => {
+      const config = controller.topicConfigs(topic)
+      return (['warn', 'reject'] as const).flatMap((mode) => payloadRulesOf(topic.name, config, mode).scopes)
+    })
+    .filter(({ plainSubject }) => plainSubject !== '')
+  const asked = new Map<string, Promise<string | null | undefined>>()
+  const warningOf = async (scope: PayloadScope) => {
+    const { topic, context, plainSubject } = scope
+    const key = JSON.stringify([context, plainSubject])
+    if (!asked.has(key) && asked.size === SUBJECTS_MAX) return []
+    const problem = await getOrInsert(asked, key, () =>
+      raceTimeout(env.timers, registry.plainJsonProblem(scope, waitMs), waitMs),
+    )
+    if (problem === null) return []
+    const message =
+      problem === undefined
+        ? `The subject ${plainSubject} of topic ${topic} was not checked, because the schema registry did not respond`
+        : `Every plain JSON value of topic ${topic} is invalid: ${problem}`
+    return [{ topic, message }]
+  }
+  return (await Promise.all(scopes.map(warningOf))).flat()
+}
