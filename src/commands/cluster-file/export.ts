@@ -3,6 +3,7 @@
 // dead-letter topic of its own. A protected topic has deletion protection, which pins the retention defaults that it
 // inherits.
 
+import { topicsWithWebhook } from '#clients/client/admin/webhook-warnings.ts'
 import { Document, isScalar, visit } from 'yaml'
 import type { ConfigTable } from '#foundation/base/config/definition.ts'
 import { isProtected } from '#foundation/base/config/topic/deletion-protection.ts'
@@ -70,6 +71,9 @@ const EXPORTERS: Readonly<Record<ClusterFileSection, (source: ExportContext) => 
       'topic',
       topics.map(({ name }) => name),
     )
+    const withWebhook = await topicsWithWebhook(cluster, [...configs.keys()])
+    if (withWebhook.length > 0)
+      warn(`webhook secrets are not exported; on another cluster, run "chronik webhook set" for:${indentedList(withWebhook)}`)
     const overrides = Array.from(configs, ([name, entries]) => [name, { configs: exportedOverrides(entries) }] as const)
     const needsBrokers =
       queueDeadLetterTopics(overrides, undefined).size > 0 || overrides.some(([, topic]) => isProtected(topic.configs))

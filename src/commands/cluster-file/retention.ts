@@ -2,6 +2,7 @@
 // topic with deletion protection records the defaults that it inherits, so that a later change of them can't delete its
 // records. An endangered topic is one whose new configs will delete more.
 
+import { topicsWithWebhook, webhookDeletionWarning } from '#clients/client/admin/webhook-warnings.ts'
 import { isProtected, liftsProtection, PROTECTION_CONFIG } from '#foundation/base/config/topic/deletion-protection.ts'
 import {
   DELETION_RULES,
@@ -121,6 +122,7 @@ export async function warnOfDeletedRecords(
   for (const [i, contents] of (await describeTopicContents(cluster, deleted)).entries()) {
     if (contents !== undefined) plan.warnings.add(`topic ${deleted[i]} is deleted with ${contents}`)
   }
+  for (const topic of await topicsWithWebhook(cluster, deleted)) plan.warnings.add(webhookDeletionWarning(topic))
   for (const { topic, amount, text } of await measureEndangered(cluster, endangered)) {
     if (amount.totalRecords !== 0) plan.warnings.add(`topic ${topic}: ${text}`)
   }

@@ -27,6 +27,9 @@ const NO_REGISTRY =
   'the backup has no schemas: if the old cluster registered some later, reserve their ids before clients connect ' +
   '(docs/guides/schema-registry.md#storage-backup-and-restore)'
 
+/** A backup does not even say which topics had one. */
+const NO_WEBHOOKS = 'webhooks   a backup has no webhook secrets; if a topic had one, run "chronik webhook set"'
+
 export function restorePlanText(plan: RestorePlan, leftOut: readonly string[]): string {
   const { missing, begun, complete } = plan
   return textOf([
@@ -113,6 +116,7 @@ export function restoreSummaryText(restored: RestoredCluster, plan: RestorePlan,
           `quotas     ${settings.quotas}`,
           `configs    ${settings.configs} cluster-wide${restored.groupConfigs === 0 ? '' : `, ${restored.groupConfigs} of groups`}`,
         ]),
+    NO_WEBHOOKS,
     ...cutLines(plan.transactions.cut),
     ...Array.from(changed, ([how, some]) => `replicas   ${how} for ${namesOf(some.map(nameOf))}`),
     ...(pinned.length === 0

@@ -11,6 +11,7 @@ import { briefly } from '#clients/client/admin/deletion-amounts.ts'
 import { describeTopicContents } from '#clients/client/admin/deletion-preview.ts'
 import { deleteTopic } from '#clients/client/admin/topics.ts'
 import { deadLetterDeletionWarnings } from '#clients/client/admin/unprotected-dead-letters.ts'
+import { topicsWithWebhook, webhookDeletionWarning } from '#clients/client/admin/webhook-warnings.ts'
 import { KafkaError } from '#clients/client/client-error.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
 import type { CliContext } from '#commands/cli-common/cli-context.ts'
@@ -105,11 +106,12 @@ async function inspect(cluster: Cluster, name: string, { withCompanions = false 
   const family = await (withCompanions ? reading : briefly(cluster, reading))
   const exclusive = family?.exclusiveCompanionsOf(name).map(({ topic }) => topic) ?? []
   const names = withCompanions ? [name, ...exclusive] : [name]
-  const [contents, tableLacks, lostDeadLetters, streamsWarnings] = await Promise.all([
+  const [contents, tableLacks, lostDeadLetters, streamsWarnings, withWebhook] = await Promise.all([
     describeTopicContents(cluster, names),
     tableShortfallOf(cluster, name),
     deadLetterDeletionWarnings(cluster, names),
     streamsTopicWarnings(cluster, 'delete', names),
+    topicsWithWebhook(cluster, names),
   ])
   const staying = (companion: Companion): string => {
     const later = companion.role === 'schedule' ? ', which a new topic of that name would get' : ''
@@ -123,6 +125,7 @@ async function inspect(cluster: Cluster, name: string, { withCompanions = false 
     warnings: [
       ...lostDeadLetters,
       ...streamsWarnings,
+      ...withWebhook.map(webhookDeletionWarning),
       ...owners.map((owner) => `deleting ${name} loses ${companionContents(owner)}`),
       ...(family?.leftOutOf(names) ?? []).map(staying),
     ],

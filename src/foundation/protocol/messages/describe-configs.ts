@@ -4,6 +4,9 @@
 import { defineApi } from '../message.ts'
 import { array, bool, field, int16, int32, int8, nullable, string, struct } from '../schema.ts'
 
+/** The tag of a Chronik extension, in the request and the response: whether a topic has a webhook secret. */
+const WEBHOOK_TAG = 10_000
+
 const describeConfigsResource = struct([
   field('resourceType', int8),
   field('resourceName', string),
@@ -29,6 +32,7 @@ const describeConfigsResult = struct([
   field('resourceType', int8),
   field('resourceName', string),
   field('configs', array(describeConfigsResourceResult)),
+  field('hasWebhook', bool, { tag: WEBHOOK_TAG, since: 4, default: false, ignorable: true }),
 ])
 
 export const describeConfigs = defineApi({
@@ -38,6 +42,7 @@ export const describeConfigs = defineApi({
     field('resources', array(describeConfigsResource)),
     field('includeSynonyms', bool, { default: false }),
     field('includeDocumentation', bool, { since: 3, default: false }),
+    field('includeWebhooks', bool, { tag: WEBHOOK_TAG, since: 4, default: false, ignorable: true }),
   ]),
   response: struct([field('throttleTimeMs', int32, { default: 0 }), field('results', array(describeConfigsResult))]),
 })

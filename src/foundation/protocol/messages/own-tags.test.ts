@@ -9,6 +9,7 @@ import { describePayloadFindingsApi } from './payload-findings.ts'
 import { alterShareGroupOffsets } from './alter-share-group-offsets.ts'
 import { createAcls } from './create-acls.ts'
 import { describeCluster } from './describe-cluster.ts'
+import { describeConfigs } from './describe-configs.ts'
 import { describeShareGroupOffsets } from './describe-share-group-offsets.ts'
 import { describeJobApi, findScheduledJobsApi } from './jobs.ts'
 import { listRevocationsApi, reinstateUserApi, revokeUserApi } from './revocations.ts'
@@ -248,3 +249,7 @@ pin(describePayloadFindingsApi.response, 0, {
   omittedTopics: 9,
   subjectWarnings: [{ topic: 'u', message: 'w' }],
 })
+
+pin(describeConfigs.request, 4, { resources: [], includeWebhooks: true })
+const configured = { errorCode: 0, errorMessage: null, resourceType: 2, resourceName: 't', configs: [] }
+pin(describeConfigs.response, 4, { results: [{ ...configured, hasWebhook: true }] })

@@ -78,7 +78,10 @@ export class DescribeConfigsHandler extends BrokerHandler<Request, Response> {
           keys !== null && keys.length > 0
             ? describe(keys)
             : getOrInsert(descriptions, JSON.stringify([resourceType, ...found.overrides]), describe)
-        return { errorCode: ErrorCode.NONE, errorMessage: null, resourceType, resourceName, configs }
+        const result = { errorCode: ErrorCode.NONE, errorMessage: null, resourceType, resourceName, configs }
+        if (!request.includeWebhooks || resourceType !== ResourceType.topic) return result
+        const { topics, webhooks } = this.services.controller.image
+        return { ...result, hasWebhook: webhooks.has(topics.get(resourceName)!.id) }
       }),
     }
   }

@@ -1,5 +1,6 @@
 // Topic handlers. Reads combine local metadata with data from partition leaders; changes go through the Kafka protocol.
 
+import { webhookDeletionWarning } from '#clients/client/admin/webhook-warnings.ts'
 import { addedPartitionsWarning } from '#foundation/base/config/topic/added-partitions.ts'
 import { topicConfigTextsIn } from '#foundation/base/config/resolve.ts'
 import { cleanupPoliciesOf } from '#foundation/base/config/topic/topic-policy.ts'
@@ -87,13 +88,15 @@ export const topicHandlers: Handlers<typeof topicOperations> = {
 
   topic: ({ params: { name } }, context, may) => detailOf(context, name, may),
 
-  deleteTopic: async ({ params: { name } }, { admin, kafka }, may, _visit, meter) => {
+  deleteTopic: async ({ params: { name } }, { admin, kafka, controller }, may, _visit, meter) => {
     meter.mutates(admin.partitionCount(name))
     const isVisible = (topic: string): boolean => may(AclOperation.describe, AclResource.topic, topic)
     const warnings = await deadLetterDeletionWarnings(kafka.cluster, [name], isVisible)
     warnings.push(
       ...(await streamsTopicWarnings(kafka.cluster, 'delete', [name], (group) => maySeeTopology(may, group))),
     )
+    const { topics, webhooks } = controller.image
+    if (webhooks.has(topics.get(name)?.id ?? '')) warnings.push(webhookDeletionWarning(name))
     await deleteTopic(kafka.cluster, name)
     return warnings
   },
