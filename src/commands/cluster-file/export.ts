@@ -73,7 +73,9 @@ const EXPORTERS: Readonly<Record<ClusterFileSection, (source: ExportContext) => 
     )
     const withWebhook = await topicsWithWebhook(cluster, [...configs.keys()])
     if (withWebhook.length > 0)
-      warn(`webhook secrets are not exported; on another cluster, run "chronik webhook set" for:${indentedList(withWebhook)}`)
+      warn(
+        `webhook secrets are not exported; on another cluster, run "chronik webhook set" for:${indentedList(withWebhook)}`,
+      )
     const overrides = Array.from(configs, ([name, entries]) => [name, { configs: exportedOverrides(entries) }] as const)
     const needsBrokers =
       queueDeadLetterTopics(overrides, undefined).size > 0 || overrides.some(([, topic]) => isProtected(topic.configs))

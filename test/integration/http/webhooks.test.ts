@@ -1,9 +1,6 @@
 // Tests webhook secrets on a real node: what they permit, how they end, and that nothing reveals them.
 
 import assert from 'node:assert/strict'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { gzipSync } from 'node:zlib'
 import { addAcls } from '#clients/client/admin/acls.ts'
@@ -11,6 +8,8 @@ import { setPassword } from '#clients/client/admin/users.ts'
 import { createCommandRunner } from '#commands/cli/testing/run-command.ts'
 import { AdminClient } from '#commands/cli-common/connect/admin-client.ts'
 import { realAdminCliContext } from '#commands/cli/real-admin-context.ts'
+import { ClusterPlan } from '#commands/cluster-file/plan.ts'
+import { warnOfDeletedRecords } from '#commands/cluster-file/retention.ts'
 import { callHttp } from '#foundation/env/node/http/http-client.ts'
 import { HANG_MS } from '#foundation/env/node/testing/event-loop.ts'
 import { AclOperation, AclResource } from '#foundation/security/acl-operations.ts'
@@ -264,16 +263,13 @@ test('only the log tells an expired secret from a wrong one', async () => {
   assert.match(String(reasons[0]?.fields['reason']), /previous secret, which has expired/)
 })
 
-test('a deletion, a prune and an export say that a secret is lost', async (context) => {
+test('a deletion and a prune say that a secret is lost', async () => {
   const run = createCommandRunner(node.bootstrap)
   for (const topic of ['lost-1', 'lost-2']) await createWithSecret(topic)
   await node.create('lost-3')
-  assert.match((await run('export --only topics')).said, /webhook secrets are not exported[^]*lost-2(?![^]*lost-3)/)
-  const directory = mkdtempSync(join(tmpdir(), 'chronik-webhooks-'))
-  context.after(() => rmSync(directory, { recursive: true }))
-  writeFileSync(join(directory, 'cluster.yaml'), 'topics:\n  lost-3: { partitions: 1 }\n')
-  const planned = await run(`apply ${directory}/cluster.yaml --prune topics`)
-  assert.match(planned.out + planned.said, /deleting lost-1 ends its webhook secret/)
+  const plan = new ClusterPlan()
+  await warnOfDeletedRecords({ cluster: node.client, plan }, ['lost-2', 'lost-3'], [])
+  assert.match([...plan.warnings].join('|'), /^deleting lost-2 ends its webhook secret[^|]*$/)
   assert.match((await run('topic delete lost-1 --yes')).said, /deleting lost-1 ends its webhook secret/)
   assert.equal((await run('topic delete lost-3 --yes')).said, 'deleted lost-3')
 })

@@ -41,7 +41,8 @@ export async function fetchPayloadReport(cluster: Cluster, request: PayloadRepor
   const ids = [...new Set([...request.expectedNodes, ...live.keys()])].toSorted((a, b) => a - b)
   const { topic, maySeeConfigs = () => true } = request
   const checker = ids.find((id) => live.has(id))
-  const ask = (id: number) => askNode(cluster, live.get(id)!, { topic, subjectsWaitMs: id === checker ? SUBJECTS_WAIT_MS : 0 })
+  const ask = (id: number) =>
+    askNode(cluster, live.get(id)!, { topic, subjectsWaitMs: id === checker ? SUBJECTS_WAIT_MS : 0 })
   const answers = await Promise.all(ids.map(async (id) => (live.has(id) ? orReason(cluster, ask(id)) : absence)))
   const topics = new Map<string, ClusterTopicFindings>()
   const [nodes, missingNodes, warnings]: [PayloadReport['nodes'][number][], number[], string[]] = [[], [], []]
@@ -82,7 +83,11 @@ export async function fetchSubjectWarnings(cluster: Cluster, topic: string, subj
 }
 
 /** Resolves to the answer, or to the reason why there is none. */
-async function askNode(cluster: Cluster, node: NetAddress, request: RequestOf<typeof describePayloadFindingsApi>): Promise<Answer | string> {
+async function askNode(
+  cluster: Cluster,
+  node: NetAddress,
+  request: RequestOf<typeof describePayloadFindingsApi>,
+): Promise<Answer | string> {
   // On the main lane, the request could wait behind a batch.
   const connection = await cluster.connectionTo(node, 'progress')
   if (connection.versionOf(describePayloadFindingsApi) === undefined) return 'its version is too old'

@@ -15,7 +15,9 @@ export async function topicsWithWebhook(cluster: Cluster, topics: readonly strin
     const resources = topics
       .slice(at, at + TOPICS_AT_ONCE)
       .map((resourceName) => ({ resourceType: TOPIC, resourceName, configurationKeys: ['cleanup.policy'] }))
-    const asking = cluster.anyConnection().then((to) => to.request(describeConfigs, () => ({ resources, includeWebhooks: true })))
+    const asking = cluster
+      .anyConnection()
+      .then((to) => to.request(describeConfigs, () => ({ resources, includeWebhooks: true })))
     const response = await briefly(cluster, asking)
     if (response === undefined) break
     found.push(...response.results.filter(({ hasWebhook }) => hasWebhook).map(({ resourceName }) => resourceName))

@@ -63,7 +63,8 @@ export function addFindings(a: TopicFindings, b: TopicFindings): TopicFindings {
     rejectedBatches: a.rejectedBatches + b.rejectedBatches,
     latestInvalid: later(a.latestInvalid, b.latestInvalid),
     latestSkipped: later(a.latestSkipped, b.latestSkipped),
-    latestRejected: (a.latestRejected?.atMs ?? -1) > (b.latestRejected?.atMs ?? -1) ? a.latestRejected : b.latestRejected,
+    latestRejected:
+      (a.latestRejected?.atMs ?? -1) > (b.latestRejected?.atMs ?? -1) ? a.latestRejected : b.latestRejected,
   }
 }
 
@@ -90,7 +91,8 @@ export const hasRecentFindings = (found: TopicFindings, nowMs: number): boolean 
 
 /** A sentence each for the invalid, the skipped and the rejected records, if there are any. They hold producers' text. */
 export function findingSentences(found: ClusterTopicFindings, timeText: (atMs: number) => string): string[] {
-  const { valid, invalid, skipped, latestInvalid, latestSkipped, skippedOnNodes, rejectedBatches, latestRejected } = found
+  const { valid, invalid, skipped, latestInvalid, latestSkipped, skippedOnNodes, rejectedBatches, latestRejected } =
+    found
   const when = ({ atMs, message }: Pick<PayloadFinding, 'atMs' | 'message'>): string =>
     `${timeText(atMs)}${message === '' ? '' : `: ${message}`}`
   const place = (at: PayloadFinding): string => `partition ${at.partition}, offset ${at.offset}, ${when(at)}`
@@ -107,7 +109,9 @@ export function findingSentences(found: ClusterTopicFindings, timeText: (atMs: n
         ]),
     ...(latestRejected === null
       ? []
-      : [`${rejectedBatches} ${rejectedBatches === 1 ? 'batch was' : 'batches were'} rejected; the latest at ${when(latestRejected)}`]),
+      : [
+          `${rejectedBatches} ${rejectedBatches === 1 ? 'batch was' : 'batches were'} rejected; the latest at ${when(latestRejected)}`,
+        ]),
   ]
 }
 

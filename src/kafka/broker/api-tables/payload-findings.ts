@@ -38,8 +38,16 @@ export function payloadFindingsApi(services: Services): ServedApi {
         .slice(0, REPORTED_TOPICS_MAX)
         .map((found) => (may(read, found.topic) ? found : withoutReason(found)))
       const { sinceMs } = findings
-      return { errorCode: ErrorCode.NONE, sinceMs, topics, omittedTopics: visible.length - topics.length, subjectWarnings }
+      return {
+        errorCode: ErrorCode.NONE,
+        sinceMs,
+        topics,
+        omittedTopics: visible.length - topics.length,
+        subjectWarnings,
+      }
     },
   }
-  return defineServedApi(describePayloadFindingsApi, 'keep-repeats', handler, { each: { topic: [describe, read, describeConfigs] } })
+  return defineServedApi(describePayloadFindingsApi, 'keep-repeats', handler, {
+    each: { topic: [describe, read, describeConfigs] },
+  })
 }

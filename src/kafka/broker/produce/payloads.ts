@@ -133,10 +133,14 @@ export function payloadRefusal(
 }
 
 /** Call when the partition has answered with the result of `payloadRefusal`. */
-export function countPayloadRefusal(services: PayloadServices, partition: Partition, { error, message }: ProduceRefused): void {
+export function countPayloadRefusal(
+  services: PayloadServices,
+  partition: Partition,
+  { error, message }: ProduceRefused,
+): void {
   if (error !== ErrorCode.INVALID_RECORD) return
   const atMs = Math.floor(services.env.clock.nowMs())
-  services.registry.findings.onRejected(dutiesOf(services, partition)[0]!, { atMs, message })
+  services.registry.findings.onRejected(dutiesOf(services, partition)[0]!, { atMs, message: message ?? '' })
 }
 
 /** Call directly after `partition.produce`. Under `warn`, it checks the batch and counts it once it is committed. */

@@ -49,7 +49,10 @@ export const payloadOperations = {
         z.array(z.strictObject({ nodeId: nodeIdOrPartitionField(), sinceMs: integerField() })),
       ),
       missingNodes: z.array(nodeIdOrPartitionField()),
-      warnings: withDescription('What the counts lack, and the topics whose `chronik.value.schema.subject` is unusable.', z.array(z.string())),
+      warnings: withDescription(
+        'What the counts lack, and the topics whose `chronik.value.schema.subject` is unusable.',
+        z.array(z.string()),
+      ),
     }),
     errors: ['UNKNOWN_TOPIC_OR_PARTITION'],
   },
