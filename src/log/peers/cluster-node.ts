@@ -143,7 +143,7 @@ export class ClusterNode {
       ...(encryption === undefined ? {} : { encryption }),
       frameBytesMax,
       memory: options.memory,
-      graceMs: () => stallGraceMsFor(handlers.replicaCount(), liveness.ownStallMs, this.partners.isLarge),
+      graceMs: () => stallGraceMsFor(handlers.replicaCount(), liveness.ownStalls, this.partners.isLarge),
       partners: this.partners,
       isQuiet: (peer) => liveness.isQuiet(peer),
       clusterId: () => this.#formation?.clusterId,
@@ -206,7 +206,7 @@ export class ClusterNode {
   #watchPeers(env: Env, timing: ClusterTiming, handlers: ClusterHandlers): Liveness {
     return watchPeers(env, this, timing, {
       replicaCount: () => handlers.replicaCount(),
-      onLate: (partner) => this.#latePartners.report(partner),
+      latePartners: this.#latePartners,
       onInterval: () => this.#rollbacks?.tick(),
       handlers: {
         onPeerUp: (peer) => {

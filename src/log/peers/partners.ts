@@ -76,9 +76,18 @@ export class Partners {
     return this.#options.peers().filter((peer) => this.has(peer)).length
   }
 
-  /** Whether this node may tell the peer that it does not watch it. An older build would declare this node down. */
+  isInCell(peer: NodeId): boolean {
+    return this.#cell.has(peer)
+  }
+
+  /** Whether the peer may be sent the frames of quiet peers. An older build would declare this node down. */
+  supportsQuiet(peer: NodeId): boolean {
+    return this.isSelective && (this.#options.levelMaxOf(peer) ?? 0) >= FeatureLevel.QUIET_PEERS
+  }
+
+  /** Whether this node may tell the peer that it does not watch it. */
   mayBeQuiet(peer: NodeId): boolean {
-    return !this.has(peer) && this.isSelective && (this.#options.levelMaxOf(peer) ?? 0) >= FeatureLevel.QUIET_PEERS
+    return !this.has(peer) && this.supportsQuiet(peer)
   }
 
   /**

@@ -6,6 +6,7 @@ import type { ClusterHandlers, ClusterNodeOptions, ClusterTiming } from './clust
 import { DiskHealth, type DiskHealthOptions } from './disk-health.ts'
 import { LIVENESS_HEAD } from './frame-kinds.ts'
 import { graceMsFor, stallGraceMsFor } from './grace.ts'
+import type { LatePartners } from './late-partners.ts'
 import { Liveness } from './liveness/liveness.ts'
 import type { LivenessHandlers } from './liveness/liveness-options.ts'
 import type { Partners } from './partners.ts'
@@ -27,7 +28,7 @@ interface PeerWatchEvents {
   readonly handlers: LivenessHandlers
   readonly replicaCount: () => number
   readonly onInterval: () => void
-  readonly onLate: (partner: NodeId) => void
+  readonly latePartners: Pick<LatePartners, 'report' | 'tick'>
 }
 
 export function watchPeers(env: Env, node: WatchingNode, timing: ClusterTiming, events: PeerWatchEvents): Liveness {
@@ -41,17 +42,18 @@ export function watchPeers(env: Env, node: WatchingNode, timing: ClusterTiming, 
     intervalMs: timing.heartbeatMs,
     electionTimeoutMs: timing.electionTimeoutMs,
     graceMsOf: (peer) => graceMsFor(replicasWith(peer)),
-    overdueMsOf: (peer) => stallGraceMsFor(replicasWith(peer), liveness.ownStallMs, partners.isLarge),
+    overdueMsOf: (peer) => stallGraceMsFor(replicasWith(peer), liveness.ownStalls, partners.isLarge),
     quiet: {
       mayBeQuiet: (peer) => partners.mayBeQuiet(peer),
       isAwaited: (peer) => calls.awaits(peer),
       onOffered: () => partners.levelProven(),
       onLate: (peer) => {
-        if (partners.isSelective && partners.has(peer)) events.onLate(peer)
+        if (partners.isSelective && partners.has(peer)) events.latePartners.report(peer)
       },
     },
     onInterval: () => {
       partners.review()
+      events.latePartners.tick()
       events.onInterval()
     },
     send: (to, frame) => node.send(to, 'control', [LIVENESS_HEAD, ...frame]),

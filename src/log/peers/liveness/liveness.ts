@@ -30,7 +30,7 @@ import {
   type ClaimObjectionChange,
 } from './heartbeat.ts'
 import type { DownReason, LivenessOptions, NodeIncarnation } from './liveness-options.ts'
-import { OwnStalls } from './own-stalls.ts'
+import { OwnStalls, type RecentStalls } from './own-stalls.ts'
 import { hasTimedOut, LATE_SHARE, needsProbe, paceInterval, skipsIdlePeers } from './pacing.ts'
 import { PeerHeartbeatState, type LocalHeartbeatState, type PeerLeaderClaim, type VersionedNodeStatus } from './peer.ts'
 import { ReadIndexBatcher } from './read-index-batcher.ts'
@@ -91,9 +91,9 @@ export class Liveness {
 
   // ── Queries ───────────────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** The longest that this node's own heartbeats were late in the last 30 to 60 s. */
-  get ownStallMs(): number {
-    return this.#ownStalls.longestMs
+  /** How late this node's own heartbeats were in the last 30 to 60 s. */
+  get ownStalls(): RecentStalls {
+    return this.#ownStalls
   }
 
   isUp(node: NodeId): boolean {

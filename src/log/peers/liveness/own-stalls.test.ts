@@ -28,3 +28,18 @@ test('a stall has just ended before the next tick, and for a while after it', ()
   assert.equal(stalls.justEndedMs(3_299, 200), 3_000)
   assert.equal(stalls.justEndedMs(3_300, 200), 0)
 })
+
+test('a stall is repeated if a second one follows while it is remembered', () => {
+  const stalls = new OwnStalls(100)
+  let nowMs = 0
+  const stallAfter = (calmMs: number, stallMs: number): number => {
+    for (const endMs = nowMs + calmMs; nowMs < endMs;) stalls.tick((nowMs += 100))
+    stalls.tick((nowMs += 100 + stallMs))
+    return stalls.repeatedMs
+  }
+  assert.equal(stallAfter(1_000, 3_000), 0)
+  assert.equal(stallAfter(1_000, 500), 500)
+  assert.equal(stallAfter(1_000, 4_000), 3_000)
+  assert.equal(stallAfter(30_000, 3_500), 3_500, 'across two periods')
+  assert.equal(stallAfter(60_000, 9_000), 0)
+})

@@ -4,21 +4,32 @@
 /** A stall is remembered for the rest of its period and for the whole next period. */
 const PERIOD_MS = 30_000
 
-export class OwnStalls {
+/** As of the last tick. */
+export interface RecentStalls {
+  readonly longestMs: number
+  /** The second longest. A node that is short of CPU stalls again and again, and one that was paused only once. */
+  readonly repeatedMs: number
+}
+
+export class OwnStalls implements RecentStalls {
   readonly #intervalMs: number
   #lastTickMs: number | undefined
   #periodEndMs = -Infinity
-  #currentMs = 0
-  #previousMs = 0
+  #current = { longestMs: 0, repeatedMs: 0 }
+  #previous: RecentStalls = { longestMs: 0, repeatedMs: 0 }
   #latest = { lateMs: 0, endMs: -Infinity }
 
   constructor(intervalMs: number) {
     this.#intervalMs = intervalMs
   }
 
-  /** The longest recent stall, as of the last tick. */
   get longestMs(): number {
-    return Math.max(this.#currentMs, this.#previousMs)
+    return Math.max(this.#current.longestMs, this.#previous.longestMs)
+  }
+
+  get repeatedMs(): number {
+    const inBothMs = Math.min(this.#current.longestMs, this.#previous.longestMs)
+    return Math.max(inBothMs, this.#current.repeatedMs, this.#previous.repeatedMs)
   }
 
   /** The length of a stall that has ended within the last `withinMs`, even if no tick has followed it yet. */
@@ -34,11 +45,13 @@ export class OwnStalls {
     const lateMs = this.#lateMs(nowMs)
     if (lateMs > this.#intervalMs) this.#latest = { lateMs, endMs: nowMs }
     if (nowMs >= this.#periodEndMs) {
-      this.#previousMs = this.#currentMs
-      this.#currentMs = 0
+      this.#previous = this.#current
+      this.#current = { longestMs: 0, repeatedMs: 0 }
       this.#periodEndMs = nowMs + PERIOD_MS
     }
-    this.#currentMs = Math.max(this.#currentMs, lateMs)
+    const current = this.#current
+    current.repeatedMs = Math.max(current.repeatedMs, Math.min(current.longestMs, lateMs))
+    current.longestMs = Math.max(current.longestMs, lateMs)
     this.#lastTickMs = nowMs
   }
 }

@@ -200,7 +200,7 @@ test('seven idle nodes send half as many heartbeats, and still detect silence wi
 test('a node that has stalled itself waits longer for a silent peer, for up to a minute', async () => {
   let ownStallMs = (): number => 0
   const world = await startLivenessCluster({ nodes: 2, overdueMsOf: () => ownStallMs() })
-  ownStallMs = () => world.node(1).liveness.ownStallMs
+  ownStallMs = () => world.node(1).liveness.ownStalls.longestMs
   const eventsDuringPause = async (ids: number[], ms: number): Promise<string[]> => {
     for (const id of ids) world.node(id).pause()
     await world.runFor(ms)

@@ -46,7 +46,8 @@ export class Fleet {
   readonly #failures: unknown[] = []
   #producer: Producer | undefined
   #written = 0
-  #thawedMs = -Infinity
+  /** When frozen nodes last ran again, the latest first. */
+  #thawedMs: readonly [number, number] = [-Infinity, -Infinity]
   #isWriting = true
   #isBelowLevel = false
 
@@ -113,12 +114,12 @@ export class Fleet {
 
   /** Called when frozen nodes run again. */
   thawed(): void {
-    this.#thawedMs = this.#world.nowMs
+    this.#thawedMs = [this.#world.nowMs, this.#thawedMs[0]]
   }
 
-  /** The time in which a fault must be noticed. A node that was frozen is more patient for a minute, and reports no partner. */
+  /** The time in which a fault must be noticed. A node that was frozen twice is more patient for a minute, and reports no partner. */
   limitMs(usualMs: number): number {
-    return this.#world.nowMs - this.#thawedMs < STALL_MEMORY_MS ? PATIENT_MS : usualMs
+    return this.#world.nowMs - this.#thawedMs[1] < STALL_MEMORY_MS ? PATIENT_MS : usualMs
   }
 
   /** What the node says about another. */
