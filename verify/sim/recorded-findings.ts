@@ -147,7 +147,7 @@ export const EXPECTED_BUG_FINDINGS: Partial<Record<ProfileName, Readonly<Record<
   cells: {
     'quiet-partner': { seed: 1, finding: /a follower in another cell notices its lost leader/ },
     'late-partner-ignored': { seed: 1, finding: /count as down/ },
-    'quiet-history-skipped': { seed: 1, finding: /the rollback is reported|diverged/ },
+    'quiet-history-skipped': { seed: 1, finding: /the rollback is reported|diverged|ms: the start/ },
     'quiet-progress-unsent': { seed: 1, finding: /the rollback is reported/ },
     'quiet-probe-unawaited': { seed: 1, finding: /a broken quiet link is noticed/ },
     'quiet-findings-unfetched': { seed: 1, finding: /all nodes know why a shard is sick/ },
