@@ -9,6 +9,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { createTopic } from '#clients/client/admin/topics.ts'
+import { RequestError } from '#clients/client/client-error.ts'
 import { Cluster } from '#clients/client/cluster.ts'
 import { Producer } from '#clients/client/producer/producer.ts'
 import { runOrThrow } from '#commands/testbed/processes/process.ts'
@@ -141,7 +142,12 @@ async function checkRecords(when: string, { acknowledged }: Load): Promise<void>
 
 const untilInSync = (cluster: Cluster): Promise<unknown> =>
   waitFor('all nodes and replicas', waitMs, async () => {
-    const { nodes, topics } = await cluster.refresh([TOPIC])
+    const info = await cluster.refresh([TOPIC]).catch((error: unknown) => {
+      // A shard whose metadata is stale closes the connection when the load's next request arrives.
+      if (!(error instanceof RequestError) || error.fault !== 'lost') throw error
+    })
+    if (info === undefined) return false
+    const { nodes, topics } = info
     return (
       nodes.length === partitions &&
       topics[0]?.partitions.every(({ inSyncReplicas }) => inSyncReplicas.length === MACHINES.length)
@@ -217,6 +223,7 @@ try {
   await checkRecords('without machine 1', load)
   await load.during(() => timed('machine 1 is back in sync', () => start(1).then(() => untilInSync(cluster))))
   await checkRecords('with machine 1', load)
+  for (const { output } of running.values()) assert.doesNotMatch(output, /a shard has exited/)
   console.log(
     `Under ${CPU_PERCENT_MAX}% each: ${percent < CPU_PERCENT_MAX ? 'met' : 'MISSED'}\n${formatMachineStatus()}`,
   )
