@@ -1,10 +1,10 @@
 // Measures the CPU time of one authorization decision with many ACLs, for several ACL patterns.
 //   node bench/access.ts [--rules 10000]
 
-import { type AclBinding, PatternType, Permission } from '#foundation/security/acl-binding.ts'
-import { AclIndex } from '#foundation/security/acl-index.ts'
-import { AclOperation, AclResource } from '#foundation/security/acl-operations.ts'
-import { AclAuthorizer } from '#foundation/security/acl-authorizer.ts'
+import { type AclBinding, PatternType, Permission } from '#foundation/security/acls/acl-binding.ts'
+import { AclIndex } from '#foundation/security/acls/acl-index.ts'
+import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
+import { AclAuthorizer } from '#foundation/security/acls/acl-authorizer.ts'
 import { parseProgramArguments } from '../harness/command-line.ts'
 import { formatMachineStatus } from './machine.ts'
 

@@ -5,8 +5,8 @@ import { addAcls } from '#clients/client/admin/acls.ts'
 import { setPassword } from '#clients/client/admin/users.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
 import { randomText } from '#foundation/env/node/random-text.ts'
-import { ACL_OPERATION_ALL, PatternType, Permission, ACL_WILDCARD } from '#foundation/security/acl-binding.ts'
-import { AclResource } from '#foundation/security/acl-operations.ts'
+import { ACL_OPERATION_ALL, PatternType, Permission, ACL_WILDCARD } from '#foundation/security/acls/acl-binding.ts'
+import { AclResource } from '#foundation/security/acls/acl-operations.ts'
 import { NODE_PEM_FILE_NAMES, SecureDirectory } from '#commands/cli/secure/secure-directory.ts'
 
 /** The connection settings for the measured clients. */

@@ -8,7 +8,7 @@ import { test } from 'node:test'
 import { Consumer, Producer, stringDeserializers, stringSerializers } from '@platformatic/kafka'
 import { Kafka, logLevel } from 'kafkajs'
 import { TestAuthority } from '#foundation/env/node/testing/certificates.ts'
-import type { Requester } from '#foundation/security/authorizer.ts'
+import type { Requester } from '#foundation/security/acls/authorizer.ts'
 import { Chronik } from '#node/server/chronik.ts'
 
 const TOPIC = 'sealed'

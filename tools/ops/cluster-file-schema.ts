@@ -12,7 +12,7 @@ import { DECLARED_MODES, type REGISTRY_SETTING_KEYS } from '#commands/cluster-fi
 import type { SCHEMA_ENTRY_KEYS } from '#commands/cluster-file/schema-entries.ts'
 import type { ClusterFileSection } from '#commands/cluster-file/spec.ts'
 import { COMPATIBILITY_LEVELS, SCHEMA_TYPES } from '#foundation/schemas/schema.ts'
-import { ACL_OPERATIONS } from '#foundation/security/acl-binding.ts'
+import { ACL_OPERATIONS } from '#foundation/security/acls/acl-binding.ts'
 import { CLIENT_QUOTA_NAMES, CONNECTION_RATE_QUOTA } from '#foundation/security/client-quota.ts'
 import { SCRAM_MECHANISMS } from '#foundation/security/sasl/scram-credential.ts'
 

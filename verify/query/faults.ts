@@ -19,8 +19,8 @@ import { temporaryDirectory } from '#foundation/env/node/files/temporary-directo
 import { freePorts } from '#foundation/env/node/testing/free-ports.ts'
 import { Prng } from '#foundation/env/sim/prng.ts'
 import type { QueryError, QueryErrorCode } from '#side-processes/query/result.ts'
-import { PatternType, Permission } from '#foundation/security/acl-binding.ts'
-import { AclOperation, AclResource } from '#foundation/security/acl-operations.ts'
+import { PatternType, Permission } from '#foundation/security/acls/acl-binding.ts'
+import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
 import { bugsOfCheck } from './bugs.ts'
 import { QuerySubject } from './subject.ts'
 

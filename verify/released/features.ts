@@ -15,8 +15,8 @@ import { findShareOffsets } from '#clients/client/share/admin-share-offsets.ts'
 import { TransactionRequests } from '#clients/client/transactions/transaction-requests.ts'
 import { poll } from '#foundation/env/retry.ts'
 import { describeLinks } from '#side-processes/link/link-state.ts'
-import { type AclBinding, ACL_WILDCARD, PatternType, Permission } from '#foundation/security/acl-binding.ts'
-import { AclOperation, AclResource } from '#foundation/security/acl-operations.ts'
+import { type AclBinding, ACL_WILDCARD, PatternType, Permission } from '#foundation/security/acls/acl-binding.ts'
+import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
 import { avroRecordSchemaRequestBody } from '#node/server/testing/registry-client.ts'
 import {
   initTransactionalProducer,

@@ -13,7 +13,7 @@ import type { ListedUser } from '#clients/client/admin/users.ts'
 import type { CommittedOffset, OffsetCommitter } from '#clients/client/consumer/group-offsets.ts'
 import type { ProducerIdentity } from '#clients/client/producer/produce-batch.ts'
 import type { LogRecord } from '#foundation/records/read.ts'
-import type { AclBinding } from '#foundation/security/acl-binding.ts'
+import type { AclBinding } from '#foundation/security/acls/acl-binding.ts'
 import { pack, unpack } from './packing.ts'
 
 export const fixturesDirectory = path.join(import.meta.dirname, 'fixtures')

@@ -16,8 +16,8 @@ import {
   ACL_WILDCARD,
   PatternType,
   Permission,
-} from '#foundation/security/acl-binding.ts'
-import { AclResource } from '#foundation/security/acl-operations.ts'
+} from '#foundation/security/acls/acl-binding.ts'
+import { AclResource } from '#foundation/security/acls/acl-operations.ts'
 import { produceValue, waitForValues } from './features.ts'
 import { FEATURE_PREFIX, type FixtureRevocation } from './fixture.ts'
 

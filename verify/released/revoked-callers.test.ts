@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
-import { userPrincipal } from '#foundation/security/principal.ts'
+import { userPrincipal } from '#foundation/security/identity/principal.ts'
 import type { CommandResult } from '#kafka/controller/commands.ts'
 import { openController } from '#kafka/controller/testing/controller-double.ts'
 import { exchanges } from './messages/commands.ts'

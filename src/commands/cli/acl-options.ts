@@ -6,10 +6,10 @@ import {
   Permission,
   ACL_OPERATIONS,
   ACL_WILDCARD,
-} from '#foundation/security/acl-binding.ts'
-import { AclResource, CLUSTER_RESOURCE_NAME } from '#foundation/security/acl-operations.ts'
-import { parseSubnet } from '#foundation/security/subnet.ts'
-import { unmatchableAclProblem } from '#foundation/security/unmatchable-acl.ts'
+} from '#foundation/security/acls/acl-binding.ts'
+import { AclResource, CLUSTER_RESOURCE_NAME } from '#foundation/security/acls/acl-operations.ts'
+import { parseSubnet } from '#foundation/security/acls/subnet.ts'
+import { unmatchableAclProblem } from '#foundation/security/acls/unmatchable-acl.ts'
 import { usageError } from '#foundation/base/failure.ts'
 
 export interface AclResourceOptions {

@@ -7,11 +7,11 @@
 //
 // `chronik apply` changes a cluster to match YAML files, and the *caller* is the user who runs it.
 
-import { type AclBinding, formatAclBinding, Permission } from '#foundation/security/acl-binding.ts'
-import type { AclIndex } from '#foundation/security/acl-index.ts'
-import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '#foundation/security/acl-operations.ts'
-import { aclCoversName, EVERY_USER } from '#foundation/security/acl-overlap.ts'
-import { USER_GROUP_PREFIX } from '#foundation/security/principal.ts'
+import { type AclBinding, formatAclBinding, Permission } from '#foundation/security/acls/acl-binding.ts'
+import type { AclIndex } from '#foundation/security/acls/acl-index.ts'
+import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '#foundation/security/acls/acl-operations.ts'
+import { aclCoversName, EVERY_USER } from '#foundation/security/acls/acl-overlap.ts'
+import { USER_GROUP_PREFIX } from '#foundation/security/identity/principal.ts'
 import { type CallerAccess, type CallerPermission, callerPermissionText, onCluster } from './caller-access.ts'
 
 export interface AclPhase {

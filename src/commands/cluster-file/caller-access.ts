@@ -11,18 +11,18 @@ import {
   type AclBinding,
   aclOperationName,
   aclResourceTypeName,
-} from '#foundation/security/acl-binding.ts'
-import { normalizeAclHost } from '#foundation/security/acl-host.ts'
-import type { AclIndex } from '#foundation/security/acl-index.ts'
+} from '#foundation/security/acls/acl-binding.ts'
+import { normalizeAclHost } from '#foundation/security/acls/acl-host.ts'
+import type { AclIndex } from '#foundation/security/acls/acl-index.ts'
 import {
   ACL_OPERATIONS_BY_RESOURCE,
   AclOperation,
   AclResource,
   CLUSTER_RESOURCE_NAME,
   SUBJECT_RESOURCE_PREFIX,
-} from '#foundation/security/acl-operations.ts'
-import { EVERY_USER } from '#foundation/security/acl-overlap.ts'
-import { AclDecision } from '#foundation/security/operation-sets.ts'
+} from '#foundation/security/acls/acl-operations.ts'
+import { EVERY_USER } from '#foundation/security/acls/acl-overlap.ts'
+import { AclDecision } from '#foundation/security/acls/operation-sets.ts'
 import { brokerSetting, type PlanContext } from './plan-context.ts'
 
 export interface CallerPermission {

@@ -23,8 +23,8 @@ import { listQuotas } from '#clients/client/admin/quotas.ts'
 import { listUsers } from '#clients/client/admin/users.ts'
 import { KafkaError } from '#clients/client/client-error.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
-import { formatAclBinding, Permission } from '#foundation/security/acl-binding.ts'
-import { aclLevelProblem } from '#foundation/security/user-group-acls.ts'
+import { formatAclBinding, Permission } from '#foundation/security/acls/acl-binding.ts'
+import { aclLevelProblem } from '#foundation/security/acls/user-group-acls.ts'
 import type { RegistryClient } from '#commands/cli-common/schema/registry-client.ts'
 import {
   contextPrefixOf,

@@ -14,14 +14,14 @@ import {
   aclResourceTypeName,
   formatAclBinding,
   PatternType,
-} from '#foundation/security/acl-binding.ts'
-import { storedAclHost } from '#foundation/security/acl-host.ts'
-import { AclIndex } from '#foundation/security/acl-index.ts'
-import { ACL_OPERATIONS_BY_RESOURCE, AclResource } from '#foundation/security/acl-operations.ts'
-import { INACTIVE_HOST_PREFIX, isSubnetAcl } from '#foundation/security/subnet-acls.ts'
-import { parseSubnet } from '#foundation/security/subnet.ts'
-import { unmatchableAclProblem } from '#foundation/security/unmatchable-acl.ts'
-import { aclLevelProblem, isUserGroupAcl } from '#foundation/security/user-group-acls.ts'
+} from '#foundation/security/acls/acl-binding.ts'
+import { storedAclHost } from '#foundation/security/acls/acl-host.ts'
+import { AclIndex } from '#foundation/security/acls/acl-index.ts'
+import { ACL_OPERATIONS_BY_RESOURCE, AclResource } from '#foundation/security/acls/acl-operations.ts'
+import { INACTIVE_HOST_PREFIX, isSubnetAcl } from '#foundation/security/acls/subnet-acls.ts'
+import { parseSubnet } from '#foundation/security/acls/subnet.ts'
+import { unmatchableAclProblem } from '#foundation/security/acls/unmatchable-acl.ts'
+import { aclLevelProblem, isUserGroupAcl } from '#foundation/security/acls/user-group-acls.ts'
 import { aclIdentity, aclResourceOf } from './acl-entries.ts'
 import { type AclDifference, aclIndexAfter } from './acl-order.ts'
 import { possibleAllowEveryone } from './caller-access.ts'

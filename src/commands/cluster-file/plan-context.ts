@@ -7,7 +7,7 @@ import { type DescribedRequester, describeRequester } from '#clients/client/admi
 import { KafkaError } from '#clients/client/client-error.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
 import { retryKafkaRequest } from '#clients/client/retrying.ts'
-import { aclOperationName } from '#foundation/security/acl-binding.ts'
+import { aclOperationName } from '#foundation/security/acls/acl-binding.ts'
 import type { RegistryClient } from '#commands/cli-common/schema/registry-client.ts'
 import { type ApplyConsent, ClusterPlan } from './plan.ts'
 import type { PruneScopes } from './prune-scopes.ts'

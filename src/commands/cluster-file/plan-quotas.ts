@@ -2,7 +2,7 @@
 // deletes what no file declares.
 
 import { alterQuotas, listQuotas } from '#clients/client/admin/quotas.ts'
-import { AclOperation } from '#foundation/security/acl-operations.ts'
+import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
 import { type PlanContext, requireClusterOperation, requireWithinBrokerLimit } from './plan-context.ts'
 import type { ApplyStep } from './plan.ts'
 import { quotaName } from './quota-entries.ts'

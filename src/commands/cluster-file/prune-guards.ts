@@ -10,10 +10,10 @@ import {
   formatAclBinding,
   PatternType,
   Permission,
-} from '#foundation/security/acl-binding.ts'
-import { type AclIndex, MATCH_ALL_ACL_FILTER } from '#foundation/security/acl-index.ts'
-import { AclOperation } from '#foundation/security/acl-operations.ts'
-import { aclCoversName, EVERY_USER, mayNameSameUser } from '#foundation/security/acl-overlap.ts'
+} from '#foundation/security/acls/acl-binding.ts'
+import { type AclIndex, MATCH_ALL_ACL_FILTER } from '#foundation/security/acls/acl-index.ts'
+import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
+import { aclCoversName, EVERY_USER, mayNameSameUser } from '#foundation/security/acls/acl-overlap.ts'
 import { readAcls } from '#clients/client/admin/acls.ts'
 import { brokerSetting, type PlanContext, unlessClusterDenies } from './plan-context.ts'
 import type { ClusterPlan, PlannedChange } from './plan.ts'

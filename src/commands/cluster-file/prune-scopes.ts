@@ -2,7 +2,7 @@
 // Within the scopes, the command deletes what its files do not declare.
 
 import { usageError } from '#foundation/base/failure.ts'
-import type { AclBinding } from '#foundation/security/acl-binding.ts'
+import type { AclBinding } from '#foundation/security/acls/acl-binding.ts'
 import { ACL_RESOURCE_KEYS, aclResourceOf } from './acl-entries.ts'
 import { PRUNED_SECTIONS, type ClusterSpec } from './spec.ts'
 

@@ -4,7 +4,7 @@
 import { usageError } from '#foundation/base/failure.ts'
 import type { RegistryConfig, RegistryMode } from '#kafka/schema-registry/model.ts'
 import type { CompatibilityLevel, SchemaType } from '#foundation/schemas/schema.ts'
-import type { AclBinding } from '#foundation/security/acl-binding.ts'
+import type { AclBinding } from '#foundation/security/acls/acl-binding.ts'
 import type { QuotaEntity } from '#foundation/security/client-quota.ts'
 import type { ScramMechanism } from '#foundation/security/sasl/scram-credential.ts'
 import { plural } from '#commands/cli-common/terminal/amounts.ts'

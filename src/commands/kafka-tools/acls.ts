@@ -16,13 +16,13 @@ import {
   aclResourceTypeName,
   PatternType,
   Permission,
-} from '#foundation/security/acl-binding.ts'
+} from '#foundation/security/acls/acl-binding.ts'
 import {
   ACL_OPERATIONS_BY_RESOURCE,
   AclOperation,
   AclResource,
   CLUSTER_RESOURCE_NAME,
-} from '#foundation/security/acl-operations.ts'
+} from '#foundation/security/acls/acl-operations.ts'
 import { operationOf } from '#commands/cli/acl-options.ts'
 import type { CliContext } from '#commands/cli-common/cli-context.ts'
 import { collectRepeatedOption } from '#commands/cli-common/connect/cluster-access.ts'

@@ -23,7 +23,7 @@ import { leaveGroup } from '#foundation/protocol/messages/leave-group.ts'
 import { listConfigResources } from '#foundation/protocol/messages/list-config-resources.ts'
 import { shareGroupHeartbeat } from '#foundation/protocol/messages/share-group-heartbeat.ts'
 import { streamsGroupHeartbeat } from '#foundation/protocol/messages/streams-group-heartbeat.ts'
-import { MATCH_ALL_ACL_FILTER } from '#foundation/security/acl-index.ts'
+import { MATCH_ALL_ACL_FILTER } from '#foundation/security/acls/acl-index.ts'
 import { PROTECTION_CONFIG } from '#foundation/base/config/topic/deletion-protection.ts'
 import { alterConfig } from '#clients/client/admin/configs.ts'
 

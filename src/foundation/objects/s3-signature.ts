@@ -2,7 +2,7 @@
 // request's integrity.
 
 import { hash } from 'node:crypto'
-import { hmacSha256 } from '#foundation/security/mac.ts'
+import { hmacSha256 } from '#foundation/security/crypto/mac.ts'
 import { isoTimeOf } from './iso-time.ts'
 
 export interface S3Keys {

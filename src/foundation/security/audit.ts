@@ -3,8 +3,8 @@
 
 import type { Env, LogFields, Logger } from '#foundation/env/env.ts'
 import { SeldomLog } from '#foundation/env/seldom-log.ts'
-import type { Requester, RequestEntryPoint } from './authorizer.ts'
-import { principalText } from './principal.ts'
+import type { Requester, RequestEntryPoint } from './acls/authorizer.ts'
+import { principalText } from './identity/principal.ts'
 
 /**
  * The `action` field of an audited change, the same for every interface. Programs match on these values, so never

@@ -10,7 +10,7 @@ import {
   AclResource,
   type RequiredPermissions,
   ACL_OPERATIONS_BY_RESOURCE,
-} from '#foundation/security/acl-operations.ts'
+} from '#foundation/security/acls/acl-operations.ts'
 import { servedApis } from './api-table.ts'
 import type { Services } from './services.ts'
 import { type ApiAclTestCase, apiAclTestCases } from './testing/access-cases.ts'

@@ -6,7 +6,7 @@
 // every resource, and the dispatcher checks the one under `request` on the cluster.
 
 import { APIS, type KnownApi } from '#foundation/protocol/apis.ts'
-import { AclOperation, type PerResourcePermissions } from '#foundation/security/acl-operations.ts'
+import { AclOperation, type PerResourcePermissions } from '#foundation/security/acls/acl-operations.ts'
 import { consumerGroupApis } from './api-tables/consumer-group.ts'
 import { membershipApis } from './api-tables/membership.ts'
 import { shareFetchApis } from './api-tables/share-fetch.ts'

@@ -14,8 +14,8 @@ import { decodeApiKeyAndVersion, readRequestHeader, type RequestHeader } from '#
 import type { MessageFormat } from '#foundation/protocol/message.ts'
 import { Reader } from '#foundation/protocol/reader.ts'
 import { encodeResponse } from '#foundation/protocol/requests.ts'
-import { allowsOnCluster, type Authorizer } from '#foundation/security/authorizer.ts'
-import type { RequiredPermissions } from '#foundation/security/acl-operations.ts'
+import { allowsOnCluster, type Authorizer } from '#foundation/security/acls/authorizer.ts'
+import type { RequiredPermissions } from '#foundation/security/acls/acl-operations.ts'
 import { withExplainedDenials } from './explained-denials.ts'
 import {
   AcceptedRequest,

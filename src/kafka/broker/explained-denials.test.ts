@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { APIS } from '#foundation/protocol/apis.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
-import { AclResource } from '#foundation/security/acl-operations.ts'
+import { AclResource } from '#foundation/security/acls/acl-operations.ts'
 import { withExplainedDenials } from './explained-denials.ts'
 
 test('a version without messages gets none, and a request by id learns nothing of a hidden topic', () => {

@@ -2,8 +2,8 @@
 
 import { ErrorCode, errorMessage } from '#foundation/protocol/error-codes.ts'
 import type { TypeNode } from '#foundation/protocol/schema.ts'
-import { AclResource } from '#foundation/security/acl-operations.ts'
-import type { ExplainedDenial } from '#foundation/security/authorizer.ts'
+import { AclResource } from '#foundation/security/acls/acl-operations.ts'
+import type { ExplainedDenial } from '#foundation/security/acls/authorizer.ts'
 
 const RESOURCE_OF_ERROR: ReadonlyMap<unknown, AclResource> = new Map([
   [ErrorCode.TOPIC_AUTHORIZATION_FAILED, AclResource.topic],

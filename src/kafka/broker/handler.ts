@@ -4,7 +4,7 @@
 // order.
 
 import type { BatchSummaries } from '#foundation/records/validate.ts'
-import type { Requester } from '#foundation/security/authorizer.ts'
+import type { Requester } from '#foundation/security/acls/authorizer.ts'
 import type { ClientSoftware } from './client-software.ts'
 import type { LongPollSlot } from './connection/long-poll.ts'
 import type { ResponseAccount } from './connection/response-memory.ts'

@@ -2,7 +2,7 @@
 
 import type { NetListener } from '#foundation/env/network.ts'
 import type { ListenTls } from '#foundation/env/tls.ts'
-import type { Principal } from '#foundation/security/principal.ts'
+import type { Principal } from '#foundation/security/identity/principal.ts'
 
 export interface ListenerEncryption {
   readonly tls: Omit<ListenTls, 'onRefused'>

@@ -7,7 +7,7 @@ import type { Env } from '#foundation/env/env.ts'
 import { QuietLog } from '#foundation/env/quiet-log.ts'
 import { ProducerMemory } from '#kafka/partition/producers/producer-memory.ts'
 import { truncateForAudit } from '#foundation/security/audit.ts'
-import { principalText } from '#foundation/security/principal.ts'
+import { principalText } from '#foundation/security/identity/principal.ts'
 import { ProducerIdThrottle } from './producer-id-throttle.ts'
 
 const LOG_INTERVAL_MS = 3_600_000

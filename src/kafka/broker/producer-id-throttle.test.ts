@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { FakeClock } from '#foundation/env/testing/fake-clock.ts'
-import { ANONYMOUS } from '#foundation/security/principal.ts'
+import { ANONYMOUS } from '#foundation/security/identity/principal.ts'
 import { ProducerIdThrottle } from './producer-id-throttle.ts'
 
 test('under pressure, only the application that creates many producers is throttled', async () => {

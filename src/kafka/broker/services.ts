@@ -7,7 +7,7 @@ import type { GroupApi, GroupCoordinatorControl } from '#kafka/groups/group-api.
 import type { ScheduleService } from '#kafka/schedule/schedule-service.ts'
 import type { RegistryService } from '#kafka/schema-registry/registry-service.ts'
 import type { ReplicatedLogHost } from '#log/replicated-log/replicated-log.ts'
-import type { Authorizer } from '#foundation/security/authorizer.ts'
+import type { Authorizer } from '#foundation/security/acls/authorizer.ts'
 import type { TransactionCoordinator } from '#kafka/transactions/transaction-coordinator.ts'
 import type { ClusterView } from './cluster-view.ts'
 import type { ShareManager } from '#kafka/share/share.ts'

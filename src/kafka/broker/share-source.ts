@@ -8,7 +8,7 @@ import type { Partition } from '#kafka/partition/partition.ts'
 import { onProduceCommitOutcome } from '#kafka/partition/produce.ts'
 import { countSkippedOffsets } from '#kafka/partition/transactions/skipped.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
-import { ANONYMOUS } from '#foundation/security/principal.ts'
+import { ANONYMOUS } from '#foundation/security/identity/principal.ts'
 import type { CommitOutcome } from '#log/replicated-log/replicated-log.ts'
 import type { ShareErrorStatus, ShareSourceReplica, ShareReadResult } from '#kafka/share/ports.ts'
 import { withTimeout } from './handlers/with-timeout.ts'
@@ -52,10 +52,7 @@ export class PartitionShareSource implements ShareSourceReplica, TrafficClient {
     this.#partition.noteWantedOffset(this.logStartOffset - count)
   }
 
-  /**
-   * An *era* is a range of leader epochs. A new one begins when an operator accepts a data loss, after which the lost
-   * offsets are reused.
-   */
+  /** Where each era of this log starts, including the current one. */
   get eraStarts(): ShareSourceReplica['eraStarts'] {
     const { epochs, role, logEnd } = this.#partition.log
     return eraStartsOf([...epochs.entries, { epoch: role.epoch, start: logEnd.offset }])

@@ -3,7 +3,7 @@
 
 import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import type { MetadataView } from '#kafka/controller/metadata/metadata-view.ts'
-import { type DelegationToken, tokenCredential, tokenSecret } from '#foundation/security/delegation-token.ts'
+import { type DelegationToken, tokenCredential, tokenSecret } from '#foundation/security/identity/delegation-token.ts'
 import type { ScramCredential, ScramMechanism } from '#foundation/security/sasl/scram-credential.ts'
 
 interface Computed {

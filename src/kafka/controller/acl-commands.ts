@@ -9,9 +9,9 @@ import {
   aclFilterProblem,
   aclLengthProblem,
   aclBindingProblem,
-} from '#foundation/security/acl-binding.ts'
-import { subnetProblem } from '#foundation/security/subnet-acls.ts'
-import { aclLevelProblem } from '#foundation/security/user-group-acls.ts'
+} from '#foundation/security/acls/acl-binding.ts'
+import { subnetProblem } from '#foundation/security/acls/subnet-acls.ts'
+import { aclLevelProblem } from '#foundation/security/acls/user-group-acls.ts'
 import {
   type CommandContext,
   type CommandHost,

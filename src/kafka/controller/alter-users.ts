@@ -4,7 +4,7 @@
 import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { json } from '#foundation/protocol/json.ts'
 import type { CommandDecision } from '#log/replicated-log/state-machine.ts'
-import { type DelegationToken, isSamePrincipal } from '#foundation/security/delegation-token.ts'
+import { type DelegationToken, isSamePrincipal } from '#foundation/security/identity/delegation-token.ts'
 import {
   SCRAM_ITERATIONS,
   SCRAM_MECHANISMS,

@@ -6,8 +6,8 @@
 
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { json } from '#foundation/protocol/json.ts'
-import type { Principal } from '#foundation/security/principal.ts'
-import { namesOfPerson, providerListenersOf } from '#foundation/security/provider-listeners.ts'
+import type { Principal } from '#foundation/security/identity/principal.ts'
+import { namesOfPerson, providerListenersOf } from '#foundation/security/identity/provider-listeners.ts'
 import { type CommandArgsOf, type CommandName, COMMANDS, type CommandResultOf } from './command-table.ts'
 import { type CommandResult, commandError, type DecisionGuard } from './commands.ts'
 import type { MetadataImage } from './metadata/metadata-image.ts'

@@ -3,8 +3,8 @@
 
 import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { json } from '#foundation/protocol/json.ts'
-import { changesSeenGroups } from '#foundation/security/hidden-groups.ts'
-import { principalText, userPrincipal } from '#foundation/security/principal.ts'
+import { changesSeenGroups } from '#foundation/security/identity/hidden-groups.ts'
+import { principalText, userPrincipal } from '#foundation/security/identity/principal.ts'
 import { COMMAND_OK, commandResult, defineCommand } from './commands.ts'
 import type { MetadataRecord } from './metadata/metadata-records.ts'
 import type { MetadataState } from './metadata/metadata-state.ts'

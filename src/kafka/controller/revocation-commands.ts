@@ -5,10 +5,10 @@
 
 import { CHRONIK_FEATURE_NAME, FeatureLevel } from '#foundation/base/format-level.ts'
 import { json } from '#foundation/protocol/json.ts'
-import { ACL_NAME_LENGTH_MAX, ACL_WILDCARD } from '#foundation/security/acl-binding.ts'
-import { partiesOfToken } from '#foundation/security/delegation-token.ts'
-import { ANONYMOUS } from '#foundation/security/principal.ts'
-import { isLoggedOut, type Logouts } from '#foundation/security/revocation.ts'
+import { ACL_NAME_LENGTH_MAX, ACL_WILDCARD } from '#foundation/security/acls/acl-binding.ts'
+import { partiesOfToken } from '#foundation/security/identity/delegation-token.ts'
+import { ANONYMOUS } from '#foundation/security/identity/principal.ts'
+import { isLoggedOut, type Logouts } from '#foundation/security/identity/revocation.ts'
 import {
   COMMAND_OK,
   COMMAND_RESULT_FIELDS,

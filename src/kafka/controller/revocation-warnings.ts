@@ -2,10 +2,10 @@
 // name is probably mistaken, and how the person could still authenticate.
 
 import { nearestName } from '#foundation/base/text/nearest.ts'
-import { partiesOfToken } from '#foundation/security/delegation-token.ts'
-import { groupKeyOf } from '#foundation/security/group-key.ts'
-import { principalText, USER_GROUP_PREFIX, userPrincipal } from '#foundation/security/principal.ts'
-import type { NamesOfPerson } from '#foundation/security/provider-listeners.ts'
+import { partiesOfToken } from '#foundation/security/identity/delegation-token.ts'
+import { groupKeyOf } from '#foundation/security/identity/group-key.ts'
+import { principalText, USER_GROUP_PREFIX, userPrincipal } from '#foundation/security/identity/principal.ts'
+import type { NamesOfPerson } from '#foundation/security/identity/provider-listeners.ts'
 import type { MetadataImage } from './metadata/metadata-image.ts'
 
 export interface RevokedName {

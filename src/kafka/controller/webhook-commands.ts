@@ -11,7 +11,7 @@ import {
   WEBHOOK_OVERLAP_MS,
   WEBHOOK_SCHEMES,
   webhookSecretProblem,
-} from '#foundation/security/webhook.ts'
+} from '#foundation/security/webhooks/webhook.ts'
 import {
   COMMAND_OK,
   commandError,

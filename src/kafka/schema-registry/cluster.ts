@@ -6,7 +6,7 @@ import type { PayloadScope } from '#foundation/base/features/payload-rules.ts'
 import type { payloadMemoryOf } from '#foundation/base/memory-budget.ts'
 import type { RpcTransport } from '#log/peers/rpc.ts'
 import type { Env } from '#foundation/env/env.ts'
-import type { Authorizer } from '#foundation/security/authorizer.ts'
+import type { Authorizer } from '#foundation/security/acls/authorizer.ts'
 
 export interface RegistryTopic {
   readonly id: string

@@ -2,7 +2,7 @@
 
 import type { Counter } from '#foundation/base/metrics/registry.ts'
 import { type RecordCodecs, createRecordCodecs } from '#foundation/schemas/records/codecs.ts'
-import type { Requester } from '#foundation/security/authorizer.ts'
+import type { Requester } from '#foundation/security/acls/authorizer.ts'
 import type { RegistryOptions } from './cluster.ts'
 import { SchemaRegistry } from './registry.ts'
 import {

@@ -10,7 +10,7 @@ import { Deadline, sleepFor, raceTimeout } from '#foundation/env/retry.ts'
 import type { ReplicatedLog } from '#log/replicated-log/replicated-log.ts'
 import { createSchemaFormats } from '#foundation/schemas/formats.ts'
 import type { SchemaFormats } from '#foundation/schemas/schema.ts'
-import type { Requester } from '#foundation/security/authorizer.ts'
+import type { Requester } from '#foundation/security/acls/authorizer.ts'
 import type { RegistryOptions } from './cluster.ts'
 import { RegistryAuthorizer } from './commands/access.ts'
 import {

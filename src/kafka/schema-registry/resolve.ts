@@ -6,7 +6,7 @@
 import type { FramedSchemaId } from '#foundation/schemas/records/framing.ts'
 import type { RecordSchema } from '#foundation/schemas/records/record-schema.ts'
 import type { ReferencedSchema } from '#foundation/schemas/schema.ts'
-import type { Requester } from '#foundation/security/authorizer.ts'
+import type { Requester } from '#foundation/security/acls/authorizer.ts'
 import { chooseSchema } from './choose-schema.ts'
 import type { RegistryNodeServices } from './cluster.ts'
 import { RegistryError } from './errors.ts'

@@ -4,7 +4,7 @@ import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { defineRpc } from '#log/peers/define-rpc.ts'
 import { jsonBody, jsonBodyFor } from '#log/peers/rpc-bodies.ts'
 import { json } from '#foundation/protocol/json.ts'
-import type { Requester } from '#foundation/security/authorizer.ts'
+import type { Requester } from '#foundation/security/acls/authorizer.ts'
 import { REGISTRY_COMMANDS, type RegistryCommand } from './commands/commands.ts'
 
 const { number, object, optional, string } = json

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { registerHooks } from 'node:module'
 import { test } from 'node:test'
 import { createLogger } from '#foundation/env/node/logger.ts'
-import { ALLOWS_ALL } from '#foundation/security/authorizer.ts'
+import { ALLOWS_ALL } from '#foundation/security/acls/authorizer.ts'
 import { createHttpApiHandler } from './http-api.ts'
 import { testAuthenticator } from './testing/test-authenticator.ts'
 

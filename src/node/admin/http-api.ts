@@ -20,11 +20,11 @@ import {
   type Requester,
   type Authorizer,
   withoutDenialLogging,
-} from '#foundation/security/authorizer.ts'
-import { ANONYMOUS } from '#foundation/security/principal.ts'
-import { AclOperation } from '#foundation/security/acl-operations.ts'
-import { webhookSchemeOf } from '#foundation/security/webhook-signatures.ts'
-import type { WebhookScheme } from '#foundation/security/webhook.ts'
+} from '#foundation/security/acls/authorizer.ts'
+import { ANONYMOUS } from '#foundation/security/identity/principal.ts'
+import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
+import { webhookSchemeOf } from '#foundation/security/webhooks/webhook-signatures.ts'
+import type { WebhookScheme } from '#foundation/security/webhooks/webhook.ts'
 import type { Router } from './api/router.ts'
 import type { ApiContext } from './api/context.ts'
 import { type NodeQuotas, QuotaMeter } from './api/quota-meter.ts'

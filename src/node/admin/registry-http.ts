@@ -4,7 +4,7 @@
 import type { BodyRules, HttpRequest, HttpResponse } from '#foundation/env/http.ts'
 import type { RegistryService } from '#kafka/schema-registry/registry-service.ts'
 import { registryErrorResponse } from '#kafka/schema-registry/rest/responses.ts'
-import type { Requester } from '#foundation/security/authorizer.ts'
+import type { Requester } from '#foundation/security/acls/authorizer.ts'
 import { type NodeQuotas, QuotaMeter } from './api/quota-meter.ts'
 import { ApiError } from './errors.ts'
 import { type RequestGuardOptions, checkRequestGuard } from './request-guard.ts'

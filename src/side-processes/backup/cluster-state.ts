@@ -14,7 +14,7 @@ import { recordsOfSnapshot } from '#kafka/controller/metadata/metadata-snapshot.
 import type { Random } from '#foundation/env/env.ts'
 import { encodeVersioned } from '#foundation/protocol/message.ts'
 import { ZERO_UUID } from '#foundation/protocol/schema.ts'
-import { SEAL_SALT_AND_NONCE_BYTES, type SecretSealer } from '#foundation/security/sealed.ts'
+import { SEAL_SALT_AND_NONCE_BYTES, type SecretSealer } from '#foundation/security/crypto/sealed.ts'
 import { offsetsOfGroup } from './chunk-index.ts'
 import type { OffsetsOfGroup } from '#side-processes/cluster-reader/offsets-of-group.ts'
 import type { ClusterStateUpdate } from './chunk-draft.ts'

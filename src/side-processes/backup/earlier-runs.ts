@@ -3,7 +3,7 @@
 // describes a copy's newest objects, and the *sealer* encrypts the credentials with the key from --key-file.
 
 import type { ObjectStore } from '#foundation/objects/object-store.ts'
-import { type SecretSealer, WrongKey } from '#foundation/security/sealed.ts'
+import { type SecretSealer, WrongKey } from '#foundation/security/crypto/sealed.ts'
 import type { ChainTail } from './chain.ts'
 import type { OffsetsOfGroup } from '#side-processes/cluster-reader/offsets-of-group.ts'
 import { type OffsetsAge, UNKNOWN_OFFSETS_AGE } from './coverage.ts'

@@ -18,7 +18,7 @@ import type { MetadataState } from '#kafka/controller/metadata/metadata-state.ts
 import type { UserImage } from '#kafka/controller/metadata/metadata-image.ts'
 import { alterUserScramCredentials } from '#foundation/protocol/messages/alter-user-scram-credentials.ts'
 import { initProducerId } from '#foundation/protocol/messages/init-producer-id.ts'
-import { formatAclBinding } from '#foundation/security/acl-binding.ts'
+import { formatAclBinding } from '#foundation/security/acls/acl-binding.ts'
 import { quotaEntityKey } from '#foundation/security/client-quota.ts'
 import { SCRAM_MECHANISMS } from '#foundation/security/sasl/scram-credential.ts'
 import { type AccessPlan, aclItem, quotaItem, recordAccess, userItem } from './access-history.ts'

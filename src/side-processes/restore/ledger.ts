@@ -9,9 +9,9 @@ import { readStoredBatches } from '#clients/client/consumer/stored-batches.ts'
 import { findOffsets, type TopicPartition } from '#clients/client/partition-offsets.ts'
 import { Producer } from '#clients/client/producer/producer.ts'
 import { recordsOf } from '#foundation/records/read.ts'
-import type { AclBinding } from '#foundation/security/acl-binding.ts'
-import { normalizeAclHost } from '#foundation/security/acl-host.ts'
-import { sha256Base64Url } from '#foundation/security/sha256.ts'
+import type { AclBinding } from '#foundation/security/acls/acl-binding.ts'
+import { normalizeAclHost } from '#foundation/security/acls/acl-host.ts'
+import { sha256Base64Url } from '#foundation/security/crypto/sha256.ts'
 
 const FORMAT_VERSION = 1
 const RECORDS_AT_ONCE = 10_000

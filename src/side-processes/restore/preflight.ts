@@ -9,7 +9,7 @@ import type { Cluster, ClusterInfo } from '#clients/client/cluster.ts'
 import { SCHEMAS_TOPIC } from '#foundation/base/topic-names.ts'
 import { type ObjectStore, ObjectStoreError } from '#foundation/objects/object-store.ts'
 import { describeCluster } from '#foundation/protocol/messages/describe-cluster.ts'
-import { AclOperation } from '#foundation/security/acl-operations.ts'
+import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
 import type { TopicToRestore } from './chosen-topics.ts'
 import type { RestoreFailure } from './restore-failures.ts'
 

@@ -18,7 +18,7 @@ import { retryKafkaRequest } from '#clients/client/retrying.ts'
 import { SCHEMAS_TOPIC } from '#foundation/base/topic-names.ts'
 import type { MetadataState } from '#kafka/controller/metadata/metadata-state.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
-import type { SecretSealer } from '#foundation/security/sealed.ts'
+import type { SecretSealer } from '#foundation/security/crypto/sealed.ts'
 import { type AccessPlan, NO_ACCESS_CHANGES, planAccess } from './access-history.ts'
 import {
   type TopicToRestore,

@@ -19,7 +19,7 @@ import type { Cluster } from '#clients/client/cluster.ts'
 import { SCHEMAS_TOPIC } from '#foundation/base/topic-names.ts'
 import type { Env } from '#foundation/env/env.ts'
 import type { ObjectStore } from '#foundation/objects/object-store.ts'
-import type { SecretSealer } from '#foundation/security/sealed.ts'
+import type { SecretSealer } from '#foundation/security/crypto/sealed.ts'
 import { type TopicToRestore, type RestoreTopicSelection, withConfigs } from './chosen-topics.ts'
 import {
   reserveOldProducerIds,

@@ -12,7 +12,7 @@ import { fetchClusterFeatures } from '#clients/client/admin/feature-level.ts'
 import { KafkaError } from '#clients/client/client-error.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
 import type { MetadataImage } from '#kafka/controller/metadata/metadata-image.ts'
-import { Permission } from '#foundation/security/acl-binding.ts'
+import { Permission } from '#foundation/security/acls/acl-binding.ts'
 
 /** Call it before the ACLs are restored. Returns descriptions of what is left out. Throws KafkaError, RequestError. */
 export async function restoreAclReach(

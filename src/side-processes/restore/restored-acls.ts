@@ -5,9 +5,9 @@
 import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { activeFeatureLevelOf } from '#kafka/controller/metadata/metadata-image.ts'
 import type { MetadataState } from '#kafka/controller/metadata/metadata-state.ts'
-import type { AclBinding } from '#foundation/security/acl-binding.ts'
-import { inactiveAclOf, isCopiedAsInactive } from '#foundation/security/subnet-acls.ts'
-import { isUserGroupAllow } from '#foundation/security/user-group-acls.ts'
+import type { AclBinding } from '#foundation/security/acls/acl-binding.ts'
+import { inactiveAclOf, isCopiedAsInactive } from '#foundation/security/acls/subnet-acls.ts'
+import { isUserGroupAllow } from '#foundation/security/acls/user-group-acls.ts'
 
 export interface RestoredAcls {
   readonly acls: readonly AclBinding[]

@@ -3,7 +3,7 @@
 import { createRequire } from 'node:module'
 import path from 'node:path'
 import { pathToFileURL } from 'node:url'
-import type { WebhookScheme } from '#foundation/security/webhook.ts'
+import type { WebhookScheme } from '#foundation/security/webhooks/webhook.ts'
 import { installFromNpm } from '../../../harness/install/provide.ts'
 
 const PACKAGES = ['stripe@23.4.0', 'standardwebhooks@1.4.2', '@octokit/webhooks-methods@6.0.0', 'cloudevents@10.0.0']

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { SecretSealer } from '#foundation/security/sealed.ts'
+import { SecretSealer } from '#foundation/security/crypto/sealed.ts'
 import { BackedUpCluster } from '#node/server/testing/backed-up.ts'
 import { SimCluster } from '#node/server/testing/sim-cluster.ts'
 

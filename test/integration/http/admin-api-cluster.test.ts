@@ -6,8 +6,8 @@ import { type Probe, waitFor } from '../../../harness/wait.ts'
 import { ApiCaller } from '#node/admin/testing/call-api.ts'
 import { HANG_MS } from '#foundation/env/node/testing/event-loop.ts'
 import { freePorts } from '#foundation/env/node/testing/free-ports.ts'
-import type { Requester, Authorizer } from '#foundation/security/authorizer.ts'
-import { principalText } from '#foundation/security/principal.ts'
+import type { Requester, Authorizer } from '#foundation/security/acls/authorizer.ts'
+import { principalText } from '#foundation/security/identity/principal.ts'
 import { Chronik } from '#node/server/chronik.ts'
 
 const IDS = [1, 2, 3]

@@ -22,8 +22,8 @@ import { Cluster } from '#clients/client/cluster.ts'
 import type { UserImage } from '#kafka/controller/metadata/metadata-image.ts'
 import { nodeEnv } from '#foundation/env/node/node-env.ts'
 import { FakeLogger } from '#foundation/env/testing/fake-logger.ts'
-import { AclOperation, type AclResource } from '#foundation/security/acl-operations.ts'
-import type { Authorizer } from '#foundation/security/authorizer.ts'
+import { AclOperation, type AclResource } from '#foundation/security/acls/acl-operations.ts'
+import type { Authorizer } from '#foundation/security/acls/authorizer.ts'
 import { Chronik } from '#node/server/chronik.ts'
 
 type Rule = (operation: AclOperation, resource: AclResource, name: string, user: string) => boolean

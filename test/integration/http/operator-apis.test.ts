@@ -9,7 +9,7 @@ import { describeCluster } from '#foundation/protocol/messages/describe-cluster.
 import { describeQuorum } from '#foundation/protocol/messages/describe-quorum.ts'
 import { electLeaders } from '#foundation/protocol/messages/elect-leaders.ts'
 import { listPartitionReassignments } from '#foundation/protocol/messages/list-partition-reassignments.ts'
-import { AUTHORIZED_OPERATIONS_OMITTED } from '#foundation/security/authorized-operations.ts'
+import { AUTHORIZED_OPERATIONS_OMITTED } from '#foundation/security/acls/authorized-operations.ts'
 import { SimCluster } from '#node/server/testing/sim-cluster.ts'
 
 test('operators can list the metadata voters and elect preferred leaders', async () => {

@@ -6,7 +6,7 @@ import { API_PATH } from '#node/admin/api-path.ts'
 import { BODY_VALUES_MAX, PRODUCE_BODY_BYTES_MAX, PRODUCE_RECORDS_MAX } from '#node/admin/api/record-limits.ts'
 import { ApiCaller } from '#node/admin/testing/call-api.ts'
 import { eventually } from '#foundation/env/node/testing/event-loop.ts'
-import type { Authorizer } from '#foundation/security/authorizer.ts'
+import type { Authorizer } from '#foundation/security/acls/authorizer.ts'
 import { LagMonitor } from '#kafka/lag/lag-monitor.ts'
 import { Chronik } from '#node/server/chronik.ts'
 

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { ApiCaller } from '#node/admin/testing/call-api.ts'
 import { eventually } from '#foundation/env/node/testing/event-loop.ts'
-import { AclOperation } from '#foundation/security/acl-operations.ts'
+import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
 import { Chronik } from '#node/server/chronik.ts'
 
 let node: Chronik

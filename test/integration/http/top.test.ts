@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { AclResource } from '#foundation/security/acl-operations.ts'
-import { userPrincipal } from '#foundation/security/principal.ts'
+import { AclResource } from '#foundation/security/acls/acl-operations.ts'
+import { userPrincipal } from '#foundation/security/identity/principal.ts'
 import { ApiCaller } from '#node/admin/testing/call-api.ts'
 import { Chronik } from '#node/server/chronik.ts'
 import { TrafficMeter } from '#kafka/broker/traffic/traffic-meter.ts'

@@ -5,7 +5,7 @@ import { after, before, test } from 'node:test'
 import { ApiCaller } from '#node/admin/testing/call-api.ts'
 import { aclPrincipalWarnings } from '#clients/client/admin/user-groups.ts'
 import { findAcls } from '#clients/client/admin/acls.ts'
-import { MATCH_ALL_ACL_FILTER } from '#foundation/security/acl-index.ts'
+import { MATCH_ALL_ACL_FILTER } from '#foundation/security/acls/acl-index.ts'
 import { bearer, type SsoCluster, startSsoCluster } from './sso-cluster.ts'
 
 let sso: SsoCluster

@@ -8,7 +8,7 @@ import type { LogFields } from '#foundation/env/env.ts'
 import { nodeEnv } from '#foundation/env/node/node-env.ts'
 import { freePorts } from '#foundation/env/node/testing/free-ports.ts'
 import { FakeLogger } from '#foundation/env/testing/fake-logger.ts'
-import { ACL_NAME_LENGTH_MAX } from '#foundation/security/acl-binding.ts'
+import { ACL_NAME_LENGTH_MAX } from '#foundation/security/acls/acl-binding.ts'
 import { Chronik } from '#node/server/chronik.ts'
 import { AUDIENCE, CLIENT_SECRET, startProvider } from './provider.ts'
 

@@ -10,7 +10,7 @@ import { describeSchedulesApi } from '#foundation/protocol/messages/schedules.ts
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { describeJobApi } from '#foundation/protocol/messages/jobs.ts'
 import { STANDARD_AUTHORIZER } from '#foundation/base/config/authorization-configs.ts'
-import { ACL_OPERATIONS, ACL_RESOURCES, PatternType, Permission } from '#foundation/security/acl-binding.ts'
+import { ACL_OPERATIONS, ACL_RESOURCES, PatternType, Permission } from '#foundation/security/acls/acl-binding.ts'
 import { SimCluster } from '#node/server/testing/sim-cluster.ts'
 import { App, CONFIG } from './app.ts'
 

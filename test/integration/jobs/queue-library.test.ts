@@ -11,7 +11,7 @@ import { Coordinator } from '#clients/client/coordinator.ts'
 import { Producer } from '#clients/client/producer/producer.ts'
 import { UnrecoverableError } from '#clients/queue/errors.ts'
 import type { Job, JobHandler } from '#clients/queue/types.ts'
-import { ACL_OPERATIONS, ACL_RESOURCES, PatternType, Permission } from '#foundation/security/acl-binding.ts'
+import { ACL_OPERATIONS, ACL_RESOURCES, PatternType, Permission } from '#foundation/security/acls/acl-binding.ts'
 import { SIM_SASL_PORT, SimCluster } from '#node/server/testing/sim-cluster.ts'
 import { App, CONFIG, numbers } from './app.ts'
 

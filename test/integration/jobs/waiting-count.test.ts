@@ -7,7 +7,7 @@ import { addAcls } from '#clients/client/admin/acls.ts'
 import { TransactionalProducer } from '#clients/client/transactions/transactional-producer.ts'
 import { LAG_EXACT_OFFSETS_MAX } from '#foundation/protocol/messages/list-offsets.ts'
 import type { Job } from '#clients/queue/types.ts'
-import { ACL_OPERATIONS, ACL_RESOURCES, PatternType, Permission } from '#foundation/security/acl-binding.ts'
+import { ACL_OPERATIONS, ACL_RESOURCES, PatternType, Permission } from '#foundation/security/acls/acl-binding.ts'
 import { SimCluster } from '#node/server/testing/sim-cluster.ts'
 import { App, CONFIG, numbers } from './app.ts'
 

@@ -11,8 +11,8 @@ import { findLeftoverUsers } from '#side-processes/link/metadata/fail-back.ts'
 import { syncQuotas } from '#side-processes/link/metadata/quotas.ts'
 import type { LinkMetadataSyncOptions } from '#side-processes/link/metadata/scope.ts'
 import { failover } from '#side-processes/link/promotion.ts'
-import { type AclBinding, PatternType, Permission } from '#foundation/security/acl-binding.ts'
-import { AclOperation, AclResource } from '#foundation/security/acl-operations.ts'
+import { type AclBinding, PatternType, Permission } from '#foundation/security/acls/acl-binding.ts'
+import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
 import { LinkedClusters } from '#node/server/testing/linked.ts'
 
 const config = {

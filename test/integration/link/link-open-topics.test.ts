@@ -11,8 +11,8 @@ import { AclGate } from '#side-processes/link/copy/acl-gate.ts'
 import { syncAcls } from '#side-processes/link/metadata/acls.ts'
 import type { LinkMetadataSyncOptions } from '#side-processes/link/metadata/scope.ts'
 import { failover } from '#side-processes/link/promotion.ts'
-import { type AclBinding, PatternType, Permission } from '#foundation/security/acl-binding.ts'
-import { AclOperation, AclResource } from '#foundation/security/acl-operations.ts'
+import { type AclBinding, PatternType, Permission } from '#foundation/security/acls/acl-binding.ts'
+import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
 import { dumpLog, LinkedClusters, writeBatch } from '#node/server/testing/linked.ts'
 
 const OPEN = {

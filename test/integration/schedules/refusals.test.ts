@@ -13,8 +13,8 @@ import { partitionOfKey } from '#foundation/records/partitioner.ts'
 import type { ProducerRecord } from '#clients/client/producer/record-partitioner.ts'
 import { COPY_BYTES_MAX } from '#kafka/schedule/schedule-record.ts'
 import { frameWithSchemaId } from '#foundation/schemas/records/framing.ts'
-import { ACL_OPERATION_ALL, PatternType, Permission } from '#foundation/security/acl-binding.ts'
-import { AclOperation, AclResource } from '#foundation/security/acl-operations.ts'
+import { ACL_OPERATION_ALL, PatternType, Permission } from '#foundation/security/acls/acl-binding.ts'
+import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
 import { avroRecordSchemaRequestBody, RegistryClient } from '#node/server/testing/registry-client.ts'
 import {
   cancellationOf,

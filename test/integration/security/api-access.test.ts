@@ -6,8 +6,8 @@ import { after, before, test } from 'node:test'
 import type { Operation } from '#node/admin/api/operation.ts'
 import { type OperationName, operations } from '#node/admin/api/operations.ts'
 import { ApiCaller } from '#node/admin/testing/call-api.ts'
-import type { Requester, Authorizer } from '#foundation/security/authorizer.ts'
-import { type AclOperation, AclResource, type PerResourcePermissions } from '#foundation/security/acl-operations.ts'
+import type { Requester, Authorizer } from '#foundation/security/acls/authorizer.ts'
+import { type AclOperation, AclResource, type PerResourcePermissions } from '#foundation/security/acls/acl-operations.ts'
 import { Chronik } from '#node/server/chronik.ts'
 
 /** Allows nodes everything, and other principals what the test specifies. */

@@ -9,8 +9,8 @@ import { alterConfig, type ConfigResource } from '#clients/client/admin/configs.
 import { openCopyWarnings } from '#clients/client/admin/open-copies.ts'
 import { ensureScheduleTopic } from '#clients/client/admin/schedules.ts'
 import { createTopic, deleteRecordsBefore, deleteTopic, listTopics } from '#clients/client/admin/topics.ts'
-import { ACL_OPERATION_ALL, PatternType, Permission } from '#foundation/security/acl-binding.ts'
-import { AclResource } from '#foundation/security/acl-operations.ts'
+import { ACL_OPERATION_ALL, PatternType, Permission } from '#foundation/security/acls/acl-binding.ts'
+import { AclResource } from '#foundation/security/acls/acl-operations.ts'
 import { SimCluster } from '#node/server/testing/sim-cluster.ts'
 import { deleteAllTopics } from '#commands/test-cluster/reset.ts'
 

@@ -13,8 +13,8 @@ import type { LogFields } from '#foundation/env/env.ts'
 import { callHttp } from '#foundation/env/node/http/http-client.ts'
 import { nodeEnv } from '#foundation/env/node/node-env.ts'
 import { FakeLogger } from '#foundation/env/testing/fake-logger.ts'
-import type { Authorizer } from '#foundation/security/authorizer.ts'
-import { AclOperation, AclResource } from '#foundation/security/acl-operations.ts'
+import type { Authorizer } from '#foundation/security/acls/authorizer.ts'
+import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
 import { Chronik } from '#node/server/chronik.ts'
 
 const audited: LogFields[] = []

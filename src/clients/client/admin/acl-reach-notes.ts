@@ -9,9 +9,9 @@ import {
   formatAclBinding,
   PatternType,
   Permission,
-} from '#foundation/security/acl-binding.ts'
-import { AclOperation, AclResource } from '#foundation/security/acl-operations.ts'
-import { aclCoversName } from '#foundation/security/acl-overlap.ts'
+} from '#foundation/security/acls/acl-binding.ts'
+import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
+import { aclCoversName } from '#foundation/security/acls/acl-overlap.ts'
 import type { Cluster } from '../cluster.ts'
 import { findAcls } from './acls.ts'
 import { readCompanionTopics } from './companions.ts'

@@ -7,7 +7,7 @@ import { describeShareGroupOffsets } from '#foundation/protocol/messages/describ
 import { offsetFetch } from '#foundation/protocol/messages/offset-fetch.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import type { CopiedShareState } from '#foundation/protocol/share-state-port.ts'
-import { AclOperation } from '#foundation/security/acl-operations.ts'
+import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
 import { ClientError, KafkaError, throwIfError } from '../client-error.ts'
 import { type Cluster, type NodeInfo, UNRESPONSIVE_NODE_TIMEOUT_MS } from '../cluster.ts'
 import type { BrokerConnection } from '../connection.ts'

@@ -1,7 +1,7 @@
 // Asks a broker who this client is to its authorizer, and what it may do on the cluster.
 
 import { describeCluster } from '#foundation/protocol/messages/describe-cluster.ts'
-import { ACL_OPERATIONS_BY_RESOURCE, AclResource } from '#foundation/security/acl-operations.ts'
+import { ACL_OPERATIONS_BY_RESOURCE, AclResource } from '#foundation/security/acls/acl-operations.ts'
 import { throwIfError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
 import { callController } from './topics.ts'

@@ -4,7 +4,7 @@
 import { assert } from '#foundation/base/assert.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { listRevocationsApi, reinstateUserApi, revokeUserApi } from '#foundation/protocol/messages/revocations.ts'
-import type { NamedRevocation, RevocationReport } from '#foundation/security/revocation.ts'
+import type { NamedRevocation, RevocationReport } from '#foundation/security/identity/revocation.ts'
 import { KafkaError, throwIfError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
 import type { BrokerConnection } from '../connection.ts'

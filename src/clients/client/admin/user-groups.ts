@@ -2,10 +2,10 @@
 // warn of ACLs that match nobody.
 
 import { GROUPS_CLAIM_CONFIG } from '#foundation/base/config/security/authentication-configs.ts'
-import type { AclBinding } from '#foundation/security/acl-binding.ts'
-import { INACTIVE_HOST_PREFIX } from '#foundation/security/subnet-acls.ts'
-import { isUserGroupAcl } from '#foundation/security/user-group-acls.ts'
-import { principalWarning, type UserGroupNames, userGroupNamesOf } from '#foundation/security/user-group-names.ts'
+import type { AclBinding } from '#foundation/security/acls/acl-binding.ts'
+import { INACTIVE_HOST_PREFIX } from '#foundation/security/acls/subnet-acls.ts'
+import { isUserGroupAcl } from '#foundation/security/acls/user-group-acls.ts'
+import { principalWarning, type UserGroupNames, userGroupNamesOf } from '#foundation/security/identity/user-group-names.ts'
 import { KafkaError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
 import { describeConfig } from './configs.ts'

@@ -2,14 +2,14 @@
 
 import { usageError } from '#foundation/base/failure.ts'
 import type { ConnectTls } from '#foundation/env/tls.ts'
-import { KeyStoreError } from '#foundation/security/key-store.ts'
+import { KeyStoreError } from '#foundation/security/certificates/key-store.ts'
 import {
   caCertificatesFromSettings,
   tlsIdentityFromSettings,
   type SettingLookup,
   tlsStorePaths,
   tlsVersionsFromSettings,
-} from '#foundation/security/store-settings.ts'
+} from '#foundation/security/certificates/store-settings.ts'
 
 /** Reads a file. Throws DiskError, or a usage error if the file does not exist. */
 export type FileReader = (path: string) => Promise<Uint8Array>

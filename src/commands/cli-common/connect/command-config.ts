@@ -10,7 +10,7 @@ import {
   type SecurityProtocol,
   securityProtocolOf,
 } from '#foundation/security/security-protocol.ts'
-import type { SettingLookup } from '#foundation/security/store-settings.ts'
+import type { SettingLookup } from '#foundation/security/certificates/store-settings.ts'
 import {
   type FileReader,
   JAVA_TLS_PROPERTIES,

@@ -6,7 +6,7 @@ import { nearestName } from '#foundation/base/text/nearest.ts'
 import { KERBEROS_SERVICE_DEFAULT, KerberosLogin } from '#clients/client/kerberos-login.ts'
 import type { KerberosIdentity } from '#foundation/env/gssapi-client.ts'
 import { nodeGssClient } from '#foundation/env/node/gssapi/client-process.ts'
-import type { SettingLookup } from '#foundation/security/store-settings.ts'
+import type { SettingLookup } from '#foundation/security/certificates/store-settings.ts'
 import { type FileReader, redactPropertyName } from './client-tls.ts'
 import { jaasOptions, KERBEROS_PROPERTIES, refuseOAuthProperties } from './login-config.ts'
 

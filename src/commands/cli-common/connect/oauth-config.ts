@@ -6,7 +6,7 @@ import type { OAuthLogin } from '#clients/client/login.ts'
 import { clientCredentialsTokenSource, type TokenSource, unsecuredTokenSource } from '#clients/client/oauth-tokens.ts'
 import { NodeClock } from '#foundation/env/node/node-clock.ts'
 import { NodeOutgoingHttp } from '#foundation/env/node/http/node-outgoing-http.ts'
-import type { SettingLookup } from '#foundation/security/store-settings.ts'
+import type { SettingLookup } from '#foundation/security/certificates/store-settings.ts'
 import {
   type FileReader,
   JAVA_TLS_PROPERTIES,

@@ -4,7 +4,7 @@ import type { Command } from 'commander'
 import { callHttp } from '#foundation/env/node/http/http-client.ts'
 import { tuneGarbageCollector } from '#foundation/env/node/host/garbage-collector.ts'
 import { nodeEnv } from '#foundation/env/node/node-env.ts'
-import type { SecretSealer } from '#foundation/security/sealed.ts'
+import type { SecretSealer } from '#foundation/security/crypto/sealed.ts'
 import type { AdminCliContext } from '#commands/cli-common/connect/admin-client.ts'
 import type { BackupStoreOptions, ObjectStoreCliContext } from './backup-store.ts'
 import type { CliContext } from '#commands/cli-common/cli-context.ts'
@@ -48,6 +48,6 @@ export async function loadBackupEncryptionKey(
   if (keyFile === undefined) return undefined
   const secrets = { ...context, absolute: (path: string) => absolutePath(path, context) }
   const text = await readSecret(keyFile, BACKUP_KEY_SECRET_KIND, secrets)
-  const { SecretSealer } = await import('#foundation/security/sealed.ts')
+  const { SecretSealer } = await import('#foundation/security/crypto/sealed.ts')
   return new SecretSealer(text)
 }

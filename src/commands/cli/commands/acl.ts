@@ -16,15 +16,15 @@ import {
   aclResourceTypeName,
   ACL_OPERATIONS,
   ACL_WILDCARD,
-} from '#foundation/security/acl-binding.ts'
-import { MATCH_ALL_ACL_FILTER } from '#foundation/security/acl-index.ts'
+} from '#foundation/security/acls/acl-binding.ts'
+import { MATCH_ALL_ACL_FILTER } from '#foundation/security/acls/acl-index.ts'
 import {
   principalText,
   HTTP_TOKEN_PRINCIPAL,
   USER_GROUP_PREFIX,
   webhookPrincipal,
-} from '#foundation/security/principal.ts'
-import { AclOperation, AclResource } from '#foundation/security/acl-operations.ts'
+} from '#foundation/security/identity/principal.ts'
+import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
 import { plural } from '#commands/cli-common/terminal/amounts.ts'
 import {
   type KafkaConnectionOptions,

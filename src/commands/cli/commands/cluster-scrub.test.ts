@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { AclOperation } from '#foundation/security/acl-operations.ts'
+import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
 import { corruptBatch } from '#node/server/testing/scrubbed.ts'
 import { SimCluster } from '#node/server/testing/sim-cluster.ts'
 import { runClusterCommand } from '../testing/sim-cluster-command.ts'

@@ -17,7 +17,7 @@ import { eventually } from '#foundation/env/node/testing/event-loop.ts'
 import { TOKEN_FILE_ENV_VAR } from '#commands/cli-common/connect/access-variables.ts'
 import type { AdminCliContext, HttpRequestSender } from '#commands/cli-common/connect/admin-client.ts'
 import { settingByKey } from '../options/options.ts'
-import { ALLOWS_ALL } from '#foundation/security/authorizer.ts'
+import { ALLOWS_ALL } from '#foundation/security/acls/authorizer.ts'
 import { runOneCommand } from '../testing/run-one.ts'
 import { command } from './cluster.ts'
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { addAcls, removeAcls } from '#clients/client/admin/acls.ts'
-import { AclOperation, AclResource } from '#foundation/security/acl-operations.ts'
+import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
 import { SimCluster } from '#node/server/testing/sim-cluster.ts'
 import { SimulatedCliRunner } from '../testing/sim-commands.ts'
 

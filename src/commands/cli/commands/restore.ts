@@ -15,7 +15,7 @@ import {
 import { isCorruptBackupData, type RestoreFailure } from '#side-processes/restore/restore-failures.ts'
 import { type RestorePlan, RestoreRefused } from '#side-processes/restore/restore-plan.ts'
 import type { RestoreOptions, RestoreProgress } from '#side-processes/restore/restore-run.ts'
-import { WrongKey } from '#foundation/security/sealed.ts'
+import { WrongKey } from '#foundation/security/crypto/sealed.ts'
 import { bytesText, plural } from '#commands/cli-common/terminal/amounts.ts'
 import { suggestedCommand } from '#commands/cli-common/terminal/suggestion.ts'
 import {

@@ -7,7 +7,7 @@ import type { BalanceReport, Reassignments } from '#node/admin/scaling/scaling-a
 import { alterConfig } from '#clients/client/admin/configs.ts'
 import type { Env } from '#foundation/env/env.ts'
 import { Limiter } from '#foundation/env/limiter.ts'
-import { AclOperation } from '#foundation/security/acl-operations.ts'
+import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
 import { SimReassignments } from '#node/server/testing/moves.ts'
 import { SimCluster } from '#node/server/testing/sim-cluster.ts'
 import { parseThrottle } from '../scaling/reassignment-watcher.ts'

@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict'
 import { before, test } from 'node:test'
 import { addAcls } from '#clients/client/admin/acls.ts'
-import { type AclBinding, PatternType, Permission } from '#foundation/security/acl-binding.ts'
-import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '#foundation/security/acl-operations.ts'
+import { type AclBinding, PatternType, Permission } from '#foundation/security/acls/acl-binding.ts'
+import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '#foundation/security/acls/acl-operations.ts'
 import { SimCluster } from '#node/server/testing/sim-cluster.ts'
 import { SimulatedCliRunner } from '../testing/sim-commands.ts'
 

@@ -5,7 +5,7 @@ import { Command } from 'commander'
 import { Failure } from '#foundation/base/failure.ts'
 import { listRevocations, reinstateUser, revokeUser } from '#clients/client/admin/revocations.ts'
 import { formatLocalTime } from '#foundation/env/node/dates.ts'
-import type { RevocationReport } from '#foundation/security/revocation.ts'
+import type { RevocationReport } from '#foundation/security/identity/revocation.ts'
 import type { CliContext } from '#commands/cli-common/cli-context.ts'
 import {
   addKafkaConnectionOptions,

@@ -10,7 +10,7 @@ import {
   WEBHOOK_SCHEMES,
   WEBHOOK_SECRET_PREFIX,
   type WebhookScheme,
-} from '#foundation/security/webhook.ts'
+} from '#foundation/security/webhooks/webhook.ts'
 import { API_PATH, EVENTS_ROUTE } from '#node/admin/api-path.ts'
 import type { CliContext } from '#commands/cli-common/cli-context.ts'
 import {

@@ -16,7 +16,7 @@ import type { LinkScope } from '#side-processes/link/metadata/scope.ts'
 import { fetch } from '#foundation/protocol/messages/fetch.ts'
 import { describeCluster } from '#foundation/protocol/messages/describe-cluster.ts'
 import { describeLinksApi } from '#foundation/protocol/messages/link.ts'
-import { sha256Base64Url } from '#foundation/security/sha256.ts'
+import { sha256Base64Url } from '#foundation/security/crypto/sha256.ts'
 import { type AdminConnectionOptions, addHttpOptions } from '#commands/cli-common/connect/admin-client.ts'
 import type { BackupCliContext } from '../backup/backup-options.ts'
 import {

@@ -8,7 +8,7 @@ import { Failure } from '#foundation/base/failure.ts'
 import { isLoopback } from '#foundation/base/hosts.ts'
 import type { Address } from '#foundation/base/parse-options.ts'
 import { ClientError } from '#clients/client/client-error.ts'
-import { clusterFingerprint } from '#foundation/security/node-fingerprint.ts'
+import { clusterFingerprint } from '#foundation/security/crypto/node-fingerprint.ts'
 import { TOKEN_FILE_ENV_VAR } from '#commands/cli-common/connect/access-variables.ts'
 import {
   AdminClient,

@@ -2,7 +2,7 @@
 
 import { hostPort, isLoopback } from '#foundation/base/hosts.ts'
 import type { Address } from '#foundation/base/parse-options.ts'
-import { principalText, HTTP_TOKEN_PRINCIPAL } from '#foundation/security/principal.ts'
+import { principalText, HTTP_TOKEN_PRINCIPAL } from '#foundation/security/identity/principal.ts'
 import { type ClusterPeer, peersText } from '#node/server/members/cluster-options.ts'
 import type { NamedFile } from './client-files.ts'
 import { NODE_PEM_FILE_NAMES } from './secure-directory.ts'

@@ -25,7 +25,9 @@ export interface ShardSpec {
 }
 
 export interface ShardReadiness {
+  /** Whether the node serves clients. */
   readonly serving: Readiness
+  /** Like `serving`, but its replicas must be in sync too. */
   readonly inSync: Readiness
   /** Like `inSync`, but also ready if the node has given up its leaderships for bad health and still replicates. */
   readonly voter: Readiness

@@ -1,9 +1,4 @@
-// The node in a shard's process: it reports its status to the supervisor, and follows the supervisor's orders. Shards
-// are nodes that share one machine to use its cores, and the supervisor is their parent process. In a controlled
-// shutdown (`leave`), the turn is the machine's position in the cluster's shutdown order, and the stage is how far a
-// shard has come. A page is one shard's rendered metrics. A shard reports three kinds of readiness: `serving` means
-// that it serves clients, and `inSync` that its replicas are in sync too. For `voter`, an unhealthy node only has to
-// keep up with replication.
+// The node in a shard's process: it reports its status to the supervisor, and follows the supervisor's orders.
 
 import type { Readiness } from '#node/admin/cluster-admin.ts'
 import type { ReadinessCriteria } from '#node/admin/health.ts'
@@ -107,7 +102,7 @@ export class ShardNode implements ShardContext {
    * If the cluster refused this shard's empty data directory, adds the refusals that the other empty shards would get.
    */
   async #withOtherRefusals(failure: unknown): Promise<unknown> {
-    // In this case the supervisor has started the other shards, which report for themselves.
+    // If a lost disk is being replaced, the other shards report for themselves.
     // `lostDirectory` is the id of a lost data directory that the operator allows an empty one to replace.
     const isReplacing = this.#status.nodeId !== undefined && this.#spec.options.cluster?.lostDirectory !== undefined
     if (isReplacing || !(failure instanceof Failure)) return failure

@@ -2,7 +2,7 @@
 // could have a Deny.
 
 import type { GroupSeparator } from '#foundation/base/config/security/oauth-provider-configs.ts'
-import { ACL_NAME_LENGTH_MAX } from '../acl-binding.ts'
+import { ACL_NAME_LENGTH_MAX } from '../acls/acl-binding.ts'
 
 export const USER_GROUPS_MAX = 200
 

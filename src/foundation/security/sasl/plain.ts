@@ -1,7 +1,7 @@
 // The single message of SASL/PLAIN (RFC 4616), which holds the user name and password in clear text.
 
 import { tryDecodeUtf8 } from '#foundation/base/try-parse.ts'
-import { equalMacs, hmacSha256 } from '../mac.ts'
+import { equalMacs, hmacSha256 } from '../crypto/mac.ts'
 
 export interface PlainLogin {
   readonly user: string

@@ -1,7 +1,7 @@
 // The client side of SASL/SCRAM. It proves knowledge of the password without sending it, and verifies that the server
 // has the credential too.
 
-import { equalMacs } from '../mac.ts'
+import { equalMacs } from '../crypto/mac.ts'
 import {
   clientKeyOf,
   deriveScramCredential,

@@ -1,6 +1,6 @@
 // The server side of SASL/SCRAM, which responds to the client's two messages.
 
-import { equalMacs } from '../mac.ts'
+import { equalMacs } from '../crypto/mac.ts'
 import { scramHash, scramHmac, type ScramCredential, type ScramMechanism } from './scram-credential.ts'
 import {
   type ScramClientFirstMessage,

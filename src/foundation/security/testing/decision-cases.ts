@@ -3,11 +3,11 @@
 // ACLs.
 
 import { randomIntBelow, pick, type Random, mulberry32 } from '#foundation/protocol/testing/random.ts'
-import { type AclBinding, PatternType, Permission, ACL_WILDCARD } from '../acl-binding.ts'
-import { AclIndex } from '../acl-index.ts'
-import { ANONYMOUS } from '../principal.ts'
-import { AclOperation, AclResource } from '../acl-operations.ts'
-import { AclAuthorizer } from '../acl-authorizer.ts'
+import { type AclBinding, PatternType, Permission, ACL_WILDCARD } from '../acls/acl-binding.ts'
+import { AclIndex } from '../acls/acl-index.ts'
+import { ANONYMOUS } from '../identity/principal.ts'
+import { AclOperation, AclResource } from '../acls/acl-operations.ts'
+import { AclAuthorizer } from '../acls/acl-authorizer.ts'
 
 export const ACL_SCENARIO_COUNT = 200
 const QUESTIONS = 500

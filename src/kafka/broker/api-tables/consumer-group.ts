@@ -5,7 +5,7 @@
 // operations under `each` for every resource.
 
 import { APIS } from '#foundation/protocol/apis.ts'
-import { AclOperation } from '#foundation/security/acl-operations.ts'
+import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
 import { defineServedApi } from '../dispatcher.ts'
 import { ConsumerGroupDescribeHandler, ConsumerGroupHeartbeatHandler } from '../handlers/consumer-groups.ts'
 import { TxnOffsetCommitHandler } from '../handlers/txn-offset-commit.ts'

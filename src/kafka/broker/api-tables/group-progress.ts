@@ -4,7 +4,7 @@ import type { PartitionProgress } from '#foundation/base/features/group-progress
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '#foundation/protocol/message.ts'
 import { describeGroupProgressApi } from '#foundation/protocol/messages/group-progress.ts'
-import { AclOperation, AclResource } from '#foundation/security/acl-operations.ts'
+import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
 import type { LagMonitor } from '#kafka/lag/lag-monitor.ts'
 import { type ApiHandler, defineServedApi, type ServedApi } from '../dispatcher.ts'
 import type { Services } from '../services.ts'

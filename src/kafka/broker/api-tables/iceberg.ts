@@ -7,7 +7,7 @@
 
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { alterIcebergApi, describeIcebergApi } from '#foundation/protocol/messages/iceberg.ts'
-import { AclOperation } from '#foundation/security/acl-operations.ts'
+import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
 import { defineServedApi, type ServedApi } from '../dispatcher.ts'
 import { coalesceCalls } from '../controller-waits.ts'
 import { alterIcebergHandler } from '../handlers/iceberg/alter-iceberg.ts'

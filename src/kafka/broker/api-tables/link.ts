@@ -10,7 +10,7 @@ import {
   describeLinksApi,
   writeLinkedApi,
 } from '#foundation/protocol/messages/link.ts'
-import { AclOperation } from '#foundation/security/acl-operations.ts'
+import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
 import { defineServedApi, type ServedApi } from '../dispatcher.ts'
 import { coalesceCalls } from '../controller-waits.ts'
 import { alterLinksHandler } from '../handlers/link/alter-links.ts'

@@ -4,7 +4,7 @@
 // operation under `request` is checked on the cluster.
 
 import { APIS } from '#foundation/protocol/apis.ts'
-import { AclOperation } from '#foundation/security/acl-operations.ts'
+import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
 import { defineServedApi } from '../dispatcher.ts'
 import { AlterPartitionReassignmentsHandler } from '../handlers/membership/alter-partition-reassignments.ts'
 import { AlterReplicaLogDirsHandler } from '../handlers/membership/alter-replica-log-dirs.ts'

@@ -5,7 +5,7 @@
 // operations under `each` for every resource.
 
 import { APIS } from '#foundation/protocol/apis.ts'
-import { AclOperation } from '#foundation/security/acl-operations.ts'
+import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
 import { defineServedApi } from '../dispatcher.ts'
 import { ShareAcknowledgeHandler, ShareFetchHandler } from '../handlers/share-fetch.ts'
 import type { Services } from '../services.ts'

@@ -4,7 +4,7 @@
 // handler checks the operations under `each` for every resource.
 
 import { APIS } from '#foundation/protocol/apis.ts'
-import { AclOperation } from '#foundation/security/acl-operations.ts'
+import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
 import { defineServedApi } from '../dispatcher.ts'
 import { AlterShareGroupOffsetsHandler } from '../handlers/share-groups/alter-offsets.ts'
 import { DeleteShareGroupOffsetsHandler } from '../handlers/share-groups/delete-offsets.ts'

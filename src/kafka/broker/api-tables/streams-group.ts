@@ -5,7 +5,7 @@
 // succeeds without.
 
 import { APIS } from '#foundation/protocol/apis.ts'
-import { AclOperation } from '#foundation/security/acl-operations.ts'
+import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
 import { defineServedApi } from '../dispatcher.ts'
 import { StreamsGroupDescribeHandler } from '../handlers/streams-groups/describe.ts'
 import { StreamsGroupHeartbeatHandler } from '../handlers/streams-groups/heartbeat.ts'

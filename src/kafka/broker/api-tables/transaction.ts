@@ -5,7 +5,7 @@
 
 import { APIS } from '#foundation/protocol/apis.ts'
 import { takeCutApi } from '#foundation/protocol/messages/take-cut.ts'
-import { AclOperation } from '#foundation/security/acl-operations.ts'
+import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
 import { defineServedApi, type ServedApi } from '../dispatcher.ts'
 import { AddOffsetsToTxnHandler } from '../handlers/transactions/add-offsets-to-txn.ts'
 import { AddPartitionsToTxnHandler } from '../handlers/transactions/add-partitions-to-txn.ts'

@@ -1,7 +1,7 @@
 // The client of a connection as request handlers see it: its principal, its SASL authentication and its quotas.
 
 import { Bag } from '#foundation/base/collections/bag.ts'
-import type { Principal } from '#foundation/security/principal.ts'
+import type { Principal } from '#foundation/security/identity/principal.ts'
 import { unknownSoftware } from '../client-software.ts'
 import type { ConnectionReply, RequestOrigin, RequestDispatcher, DispatchResult } from '../dispatcher.ts'
 import type { SaslLogin } from '../login/login.ts'

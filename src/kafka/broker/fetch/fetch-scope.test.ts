@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { FakeClock } from '#foundation/env/testing/fake-clock.ts'
-import { ANONYMOUS } from '#foundation/security/principal.ts'
+import { ANONYMOUS } from '#foundation/security/identity/principal.ts'
 import { type FetchConsumer, FetchReadDependencies, REPLICA_RESELECT_INTERVAL_MS } from './fetch-scope.ts'
 
 const CONSUMER = { principal: ANONYMOUS, clientHost: 'h', listener: 'l', rack: '', readCommitted: false }

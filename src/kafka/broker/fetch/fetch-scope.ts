@@ -2,7 +2,7 @@
 // partitions only while all of this stays the same.
 
 import type { Clock } from '#foundation/env/env.ts'
-import type { Requester } from '#foundation/security/authorizer.ts'
+import type { Requester } from '#foundation/security/acls/authorizer.ts'
 
 /**
  * How often a rack-aware consumer's read replica is selected again. A timer is needed because ISR and node health

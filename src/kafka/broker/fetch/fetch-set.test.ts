@@ -11,7 +11,7 @@ import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import type { ResponseOf } from '#foundation/protocol/message.ts'
 import { ZERO_UUID } from '#foundation/protocol/schema.ts'
 import type { ReplicatedLogDouble } from '#log/replicated-log/testing/double.ts'
-import type { Authorizer } from '#foundation/security/authorizer.ts'
+import type { Authorizer } from '#foundation/security/acls/authorizer.ts'
 import { batchOf, fetchRequest, openBrokerRigForTest, decodeRecordValues } from '../testing/requests.ts'
 
 type Response = ResponseOf<typeof APIS.Fetch>

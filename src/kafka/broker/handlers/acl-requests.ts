@@ -2,8 +2,8 @@
 
 import type { RequestOf } from '#foundation/protocol/message.ts'
 import type { describeAcls } from '#foundation/protocol/messages/describe-acls.ts'
-import type { AclBindingFilter } from '#foundation/security/acl-binding.ts'
-import { normalizeAclHost } from '#foundation/security/acl-host.ts'
+import type { AclBindingFilter } from '#foundation/security/acls/acl-binding.ts'
+import { normalizeAclHost } from '#foundation/security/acls/acl-host.ts'
 import type { Services } from '../services.ts'
 
 export const NO_AUTHORIZER_MESSAGE =

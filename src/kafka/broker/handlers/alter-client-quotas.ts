@@ -7,7 +7,7 @@ import type { alterClientQuotas } from '#foundation/protocol/messages/alter-clie
 import type { ApiHandler } from '../dispatcher.ts'
 import type { RequestContext } from '../handler.ts'
 import type { Services } from '../services.ts'
-import { auditRequestItems } from './log-change.ts'
+import { auditRequestItems } from './audit-changes.ts'
 import { QUOTA_API_DOC_NOTES } from './describe-client-quotas.ts'
 
 type Request = RequestOf<typeof alterClientQuotas>

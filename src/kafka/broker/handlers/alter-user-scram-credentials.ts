@@ -10,7 +10,7 @@ import { deriveScramCredential, scramMechanismOf } from '#foundation/security/sa
 import type { ApiHandler } from '../dispatcher.ts'
 import type { RequestContext } from '../handler.ts'
 import type { Services } from '../services.ts'
-import { type AuditedItem, auditRequestItems } from './log-change.ts'
+import { type AuditedItem, auditRequestItems } from './audit-changes.ts'
 
 type Request = RequestOf<typeof alterUserScramCredentials>
 type Response = ResponseInputOf<typeof alterUserScramCredentials>

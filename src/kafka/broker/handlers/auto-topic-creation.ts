@@ -7,7 +7,7 @@ import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { CONTROLLER_WAIT_MS_MAX } from '../controller-waits.ts'
 import type { RequestContext } from '../handler.ts'
 import type { Services } from '../services.ts'
-import { auditRequestItems } from './log-change.ts'
+import { auditRequestItems } from './audit-changes.ts'
 import { waitForPartitionsOpen } from './wait-for-partitions.ts'
 import { withTimeout } from './with-timeout.ts'
 

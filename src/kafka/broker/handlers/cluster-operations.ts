@@ -1,13 +1,13 @@
 // The requester's authorized operations on the cluster, as reported by Metadata and DescribeCluster.
 
-import { authorizedOperations, AUTHORIZED_OPERATIONS_OMITTED } from '#foundation/security/authorized-operations.ts'
+import { authorizedOperations, AUTHORIZED_OPERATIONS_OMITTED } from '#foundation/security/acls/authorized-operations.ts'
 import {
   allowsOnCluster,
   type Requester,
   type Authorizer,
   withoutDenialLogging,
-} from '#foundation/security/authorizer.ts'
-import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '#foundation/security/acl-operations.ts'
+} from '#foundation/security/acls/authorizer.ts'
+import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '#foundation/security/acls/acl-operations.ts'
 
 const NO_OPERATIONS = 0
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { APIS } from '#foundation/protocol/apis.ts'
 import { errorName } from '#foundation/protocol/error-codes.ts'
-import { AclResource } from '#foundation/security/acl-operations.ts'
+import { AclResource } from '#foundation/security/acls/acl-operations.ts'
 import { accessRig } from '../testing/access-rig.ts'
 
 test('the APIs of consumer groups and of transactional offsets need ACLs on their topics too', async (t) => {

@@ -6,15 +6,15 @@ import { principalWarningsAt } from '#kafka/controller/metadata/principal-warnin
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '#foundation/protocol/message.ts'
 import type { createAcls } from '#foundation/protocol/messages/create-acls.ts'
-import { type AclBinding, formatAclBinding, Permission } from '#foundation/security/acl-binding.ts'
-import { storedAclHost } from '#foundation/security/acl-host.ts'
-import { inactiveAclOf, isCopiedAsInactive } from '#foundation/security/subnet-acls.ts'
-import { unmatchableAclProblem } from '#foundation/security/unmatchable-acl.ts'
-import { aclLevelProblem, isUserGroupAcl, isUserGroupAllow } from '#foundation/security/user-group-acls.ts'
+import { type AclBinding, formatAclBinding, Permission } from '#foundation/security/acls/acl-binding.ts'
+import { storedAclHost } from '#foundation/security/acls/acl-host.ts'
+import { inactiveAclOf, isCopiedAsInactive } from '#foundation/security/acls/subnet-acls.ts'
+import { unmatchableAclProblem } from '#foundation/security/acls/unmatchable-acl.ts'
+import { aclLevelProblem, isUserGroupAcl, isUserGroupAllow } from '#foundation/security/acls/user-group-acls.ts'
 import type { RequestContext } from '../handler.ts'
 import { hasAccessControl, NO_AUTHORIZER_MESSAGE } from './acl-requests.ts'
 import { BrokerHandler } from './broker-handler.ts'
-import { auditRequestItems } from './log-change.ts'
+import { auditRequestItems } from './audit-changes.ts'
 
 type Request = RequestOf<typeof createAcls>
 type Response = ResponseInputOf<typeof createAcls>

@@ -3,11 +3,11 @@
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '#foundation/protocol/message.ts'
 import type { deleteAcls } from '#foundation/protocol/messages/delete-acls.ts'
-import { formatAclBinding } from '#foundation/security/acl-binding.ts'
+import { formatAclBinding } from '#foundation/security/acls/acl-binding.ts'
 import type { RequestContext } from '../handler.ts'
 import { hasAccessControl, NO_AUTHORIZER_MESSAGE, aclFilterOf } from './acl-requests.ts'
 import { BrokerHandler } from './broker-handler.ts'
-import { auditRequestItems } from './log-change.ts'
+import { auditRequestItems } from './audit-changes.ts'
 
 type Request = RequestOf<typeof deleteAcls>
 type Response = ResponseInputOf<typeof deleteAcls>

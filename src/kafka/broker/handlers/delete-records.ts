@@ -5,11 +5,11 @@ import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '#foundation/protocol/message.ts'
 import type { deleteRecords } from '#foundation/protocol/messages/delete-records.ts'
 import { ZERO_UUID } from '#foundation/protocol/schema.ts'
-import { AclOperation } from '#foundation/security/acl-operations.ts'
+import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
 import type { RequestContext } from '../handler.ts'
 import { BrokerHandler } from './broker-handler.ts'
 import { findPartition, type RequestedPartition } from './find-partition.ts'
-import { type AuditedItem, auditRequestItems } from './log-change.ts'
+import { type AuditedItem, auditRequestItems } from './audit-changes.ts'
 import { localCommitTimeoutMs, withTimeout } from './with-timeout.ts'
 
 type Request = RequestOf<typeof deleteRecords>

@@ -9,7 +9,7 @@ import type { electLeaders } from '#foundation/protocol/messages/elect-leaders.t
 import type { TransferOutcome } from '#log/replicated-log/replicated-log.ts'
 import type { RequestContext } from '../handler.ts'
 import { BrokerHandler } from './broker-handler.ts'
-import { auditRequestItems } from './log-change.ts'
+import { auditRequestItems } from './audit-changes.ts'
 
 type Request = RequestOf<typeof electLeaders>
 type Response = ResponseInputOf<typeof electLeaders>

@@ -3,8 +3,8 @@
 import type { Partition } from '#kafka/partition/partition.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { ZERO_UUID } from '#foundation/protocol/schema.ts'
-import type { Requester } from '#foundation/security/authorizer.ts'
-import { type AclOperation, AclResource } from '#foundation/security/acl-operations.ts'
+import type { Requester } from '#foundation/security/acls/authorizer.ts'
+import { type AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
 import type { Services } from '../services.ts'
 
 type FinderServices = Pick<Services, 'partitions' | 'controller' | 'authorizer'>

@@ -14,12 +14,12 @@ import {
 } from '#kafka/groups/group-api.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { ZERO_UUID } from '#foundation/protocol/schema.ts'
-import { allowsOnCluster, withoutDenialLogging } from '#foundation/security/authorizer.ts'
-import { AclOperation, AclResource } from '#foundation/security/acl-operations.ts'
+import { allowsOnCluster, withoutDenialLogging } from '#foundation/security/acls/authorizer.ts'
+import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
 import type { RequestContext } from '../handler.ts'
 import type { Services } from '../services.ts'
 import { handleAuthorizedItems } from './authorized-items.ts'
-import { shouldAuditErrorCode, auditRequestItems } from './log-change.ts'
+import { shouldAuditErrorCode, auditRequestItems } from './audit-changes.ts'
 import { NonMemberCommitTracker } from './non-member-commits.ts'
 
 export type GroupServices = Pick<Services, 'authorizer' | 'controller' | 'groups' | 'share' | 'env'>

@@ -8,7 +8,7 @@ import { errorMessage, ErrorCode } from '#foundation/protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '#foundation/protocol/message.ts'
 import type { produce } from '#foundation/protocol/messages/produce.ts'
 import { truncateForAudit } from '#foundation/security/audit.ts'
-import { AclOperation, AclResource } from '#foundation/security/acl-operations.ts'
+import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
 import type { ApiHandler } from '../dispatcher.ts'
 import {
   AcceptedRequest,

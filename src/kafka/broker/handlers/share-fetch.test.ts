@@ -8,7 +8,7 @@ import { AcknowledgeType } from '#foundation/protocol/messages/share-acknowledge
 import { buildBatch } from '#foundation/records/build.ts'
 import { dataRecordsIn } from '#foundation/records/read.ts'
 import { asOffset } from '#foundation/base/brand.ts'
-import { AclOperation, AclResource } from '#foundation/security/acl-operations.ts'
+import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
 import { SharePartition } from '#kafka/share/delivery/share-partition.ts'
 import { ResponseMemory } from '../connection/response-memory.ts'
 import { accessRig } from '../testing/access-rig.ts'

@@ -10,8 +10,8 @@ import type { shareAcknowledge } from '#foundation/protocol/messages/share-ackno
 import type { shareFetch } from '#foundation/protocol/messages/share-fetch.ts'
 import { ZERO_UUID } from '#foundation/protocol/schema.ts'
 import { shareGroupIdProblem } from '#foundation/protocol/share-state-port.ts'
-import { principalText } from '#foundation/security/principal.ts'
-import { AclOperation, AclResource } from '#foundation/security/acl-operations.ts'
+import { principalText } from '#foundation/security/identity/principal.ts'
+import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
 import type { ShareClientConnection } from '#kafka/share/fetch/share-fetch-operation.ts'
 import {
   ACKNOWLEDGEMENT_DEFERRED,

@@ -8,7 +8,7 @@ import { UpgradeType } from '#kafka/controller/levels.ts'
 import type { ApiHandler } from '../dispatcher.ts'
 import type { RequestContext } from '../handler.ts'
 import type { Services } from '../services.ts'
-import { auditRequestItems } from './log-change.ts'
+import { auditRequestItems } from './audit-changes.ts'
 
 type Request = RequestOf<typeof updateFeatures>
 type Response = ResponseInputOf<typeof updateFeatures>

@@ -5,10 +5,10 @@ import type { BrokerConfigs } from '#foundation/base/config/broker/broker-config
 import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { activeFeatureLevelOf, type MetadataImage } from '#kafka/controller/metadata/metadata-image.ts'
 import type { Clock } from '#foundation/env/env.ts'
-import type { HiddenGroups } from '#foundation/security/principal.ts'
-import { CREDENTIAL_REVOKED, isTokenRevoked, type RevocableToken } from '#foundation/security/revocation.ts'
+import type { HiddenGroups } from '#foundation/security/identity/principal.ts'
+import { CREDENTIAL_REVOKED, isTokenRevoked, type RevocableToken } from '#foundation/security/identity/revocation.ts'
 import type { JwtValidationRules, VerifiedToken } from '#foundation/security/sasl/json-web-token.ts'
-import { USER_GROUPS_LEVEL_NEEDED } from '#foundation/security/user-group-acls.ts'
+import { USER_GROUPS_LEVEL_NEEDED } from '#foundation/security/acls/user-group-acls.ts'
 import type { JwksCache } from './jwks-cache.ts'
 import type { ProviderGroups } from './provider-groups.ts'
 

@@ -1,6 +1,6 @@
 // SASL/OAUTHBEARER: authentication with a token from an identity provider.
 
-import { isTokenRevoked } from '#foundation/security/revocation.ts'
+import { isTokenRevoked } from '#foundation/security/identity/revocation.ts'
 import { readBearerToken } from '#foundation/security/sasl/bearer.ts'
 import { type AccessTokenServices, type TokenVerifierNode, verifyAccessToken } from './access-token.ts'
 import { EMPTY_SASL_TOKEN, type SaslStepResult } from './step.ts'

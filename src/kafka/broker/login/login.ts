@@ -12,9 +12,9 @@ import type { MetadataImage } from '#kafka/controller/metadata/metadata-image.ts
 import type { QuietLog } from '#foundation/env/quiet-log.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import type { FailedLoginLog } from '#foundation/security/audit.ts'
-import type { DelegationToken } from '#foundation/security/delegation-token.ts'
-import { type Principal, userPrincipal } from '#foundation/security/principal.ts'
-import { isCredentialRevoked } from '#foundation/security/revocation.ts'
+import type { DelegationToken } from '#foundation/security/identity/delegation-token.ts'
+import { type Principal, userPrincipal } from '#foundation/security/identity/principal.ts'
+import { isCredentialRevoked } from '#foundation/security/identity/revocation.ts'
 import { isListedPlainLogin, type PlainLogin, readPlainToken } from '#foundation/security/sasl/plain.ts'
 import {
   isScramCredentialCurrent,

@@ -5,7 +5,7 @@
 import { FairQueue } from '#foundation/base/collections/fair-queue.ts'
 import type { Clock, Random, Timers } from '#foundation/env/env.ts'
 import type { MetadataImage } from '#kafka/controller/metadata/metadata-image.ts'
-import { equalMacs, hmacSha256 } from '#foundation/security/mac.ts'
+import { equalMacs, hmacSha256 } from '#foundation/security/crypto/mac.ts'
 import type { PlainLogin } from '#foundation/security/sasl/plain.ts'
 import {
   deriveScramCredential,

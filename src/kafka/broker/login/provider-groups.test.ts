@@ -5,7 +5,7 @@ import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { COMMAND_OK } from '#kafka/controller/commands.ts'
 import { applyRecord, EMPTY_METADATA } from '#kafka/controller/metadata/metadata-state.ts'
 import { Simulation } from '#foundation/env/sim/simulation.ts'
-import type { SeenGroups } from '#foundation/security/hidden-groups.ts'
+import type { SeenGroups } from '#foundation/security/identity/hidden-groups.ts'
 import { ProviderGroups, REMEMBERED_GROUPS_MAX } from './provider-groups.ts'
 
 type Texts = Readonly<Record<string, string>>

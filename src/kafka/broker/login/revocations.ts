@@ -2,7 +2,7 @@
 // user is to invalidate the credentials that were issued to that user until then.
 
 import type { Env, Timer } from '#foundation/env/env.ts'
-import { principalText } from '#foundation/security/principal.ts'
+import { principalText } from '#foundation/security/identity/principal.ts'
 import type { ClientConnection } from '../connection/client-connection.ts'
 import type { ClientListener } from '../connection/client-listener.ts'
 import type { RequestDeadlineTimer } from '../deadlines.ts'

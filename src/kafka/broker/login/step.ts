@@ -1,6 +1,6 @@
 // The result of processing one SASL token from a client.
 
-import type { HiddenGroups } from '#foundation/security/principal.ts'
+import type { HiddenGroups } from '#foundation/security/identity/principal.ts'
 
 /** `goes-on`: the client must send another token. `proven`: it is authenticated, and `groups` are its user groups. */
 export type SaslStepResult =

@@ -3,7 +3,7 @@
 
 import type { Env } from '#foundation/env/env.ts'
 import { Limiter } from '#foundation/env/limiter.ts'
-import { hmacSha256 } from '#foundation/security/mac.ts'
+import { hmacSha256 } from '#foundation/security/crypto/mac.ts'
 import type {
   TokenKeySet,
   JwtValidationRules,

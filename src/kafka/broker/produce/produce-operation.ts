@@ -19,8 +19,8 @@ import {
   type Authorizer,
   type Requester,
   withoutDenialLogging,
-} from '#foundation/security/authorizer.ts'
-import { AclOperation, AclResource } from '#foundation/security/acl-operations.ts'
+} from '#foundation/security/acls/authorizer.ts'
+import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
 import type { PendingDeadline } from '../deadlines.ts'
 import { CLOSE_CONNECTION, NO_REPLY, type HandlerOutcome, type RequestContext } from '../handler.ts'
 import { LeaderHints } from '../handlers/leader-hints.ts'

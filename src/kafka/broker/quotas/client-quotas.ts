@@ -13,7 +13,7 @@ import {
   type EffectiveQuota,
   effectiveQuotas,
 } from '#foundation/security/client-quota.ts'
-import type { Principal } from '#foundation/security/principal.ts'
+import type { Principal } from '#foundation/security/identity/principal.ts'
 import { ConnectionMute } from './mute.ts'
 import { QuotaUsage } from './quota-usage.ts'
 import { RequestQuotaCharge } from './request-charge.ts'

@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict'
 import type { TestContext } from 'node:test'
-import type { Requester, Authorizer } from '#foundation/security/authorizer.ts'
-import { AclOperation, AclResource } from '#foundation/security/acl-operations.ts'
+import type { Requester, Authorizer } from '#foundation/security/acls/authorizer.ts'
+import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
 import { authenticatePlain, setPasswordChanges } from './logins.ts'
 import { openBrokerRigForTest } from './requests.ts'
 import { stubGroupCoordinator } from './rig.ts'

@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { flowTableBytesMaxOf, MEMORY_BUDGET_BYTES_MIN } from '#foundation/base/memory-budget.ts'
 import { rateSlotAt } from '#foundation/base/metrics/rate-counter.ts'
 import { FakeClock } from '#foundation/env/testing/fake-clock.ts'
-import { ANONYMOUS, HTTP_TOKEN_PRINCIPAL, userPrincipal } from '#foundation/security/principal.ts'
+import { ANONYMOUS, HTTP_TOKEN_PRINCIPAL, userPrincipal } from '#foundation/security/identity/principal.ts'
 import { CLIENT_ID_LENGTH_MAX, FlowTable } from './flow-table.ts'
 
 function openTable(bytesMax: number) {

@@ -10,7 +10,7 @@
 import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { RATE_WINDOW_SECONDS, RateCounter } from '#foundation/base/metrics/rate-counter.ts'
 import type { Clock } from '#foundation/env/env.ts'
-import type { Principal } from '#foundation/security/principal.ts'
+import type { Principal } from '#foundation/security/identity/principal.ts'
 
 /** A longer client id is cut, so that a few ids can't fill the table. */
 export const CLIENT_ID_LENGTH_MAX = 256

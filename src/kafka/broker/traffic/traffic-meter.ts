@@ -6,7 +6,7 @@ import { flowTableBytesMaxOf } from '#foundation/base/memory-budget.ts'
 import { RateCounter, rateSlotAt } from '#foundation/base/metrics/rate-counter.ts'
 import type { Clock } from '#foundation/env/env.ts'
 import { countDataRecords } from '#foundation/records/count-records.ts'
-import { isNodePrincipal } from '#foundation/security/principal.ts'
+import { isNodePrincipal } from '#foundation/security/identity/principal.ts'
 import type { Partition } from '#kafka/partition/partition.ts'
 import { FlowTable, type TrafficClient } from './flow-table.ts'
 

@@ -8,8 +8,8 @@ import { activeFeatureLevelOf, type MetadataImage, type TopicImage } from './met
 import { encodeMetadataRecord } from './metadata-records.ts'
 import { encodeMetadataSnapshot, encodeSnapshotOfRecords } from './metadata-snapshot.ts'
 import { nodeIdsOf, targetVotersOf } from '../reassignment/membership.ts'
-import { parseSubnet } from '#foundation/security/subnet.ts'
-import { isUserGroupAcl } from '#foundation/security/user-group-acls.ts'
+import { parseSubnet } from '#foundation/security/acls/subnet.ts'
+import { isUserGroupAcl } from '#foundation/security/acls/user-group-acls.ts'
 
 /**
  * The highest feature level reported to a backup: the last one that added records that backups need. With a higher

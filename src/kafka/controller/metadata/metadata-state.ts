@@ -3,7 +3,7 @@
 import { asOffset, type LogId, type Offset } from '#foundation/base/brand.ts'
 import { PersistentMap } from '#foundation/base/collections/persistent-map.ts'
 import type { TierState } from '#foundation/base/features/tier-state.ts'
-import { AclIndex } from '#foundation/security/acl-index.ts'
+import { AclIndex } from '#foundation/security/acls/acl-index.ts'
 import type { MetadataImage, TopicImage } from './metadata-image.ts'
 import { metadataRecordKindOf, type MetadataRecord } from './metadata-records.ts'
 import type { ReplicaCounts } from './replica-counts.ts'

@@ -1,7 +1,7 @@
 // Warns of a principal that probably does not name the intended user or group, judging by this node's configs and the
 // SCRAM users.
 
-import { principalWarning, userGroupNamesOf } from '#foundation/security/user-group-names.ts'
+import { principalWarning, userGroupNamesOf } from '#foundation/security/identity/user-group-names.ts'
 import type { MetadataView } from './metadata-view.ts'
 
 /** Returns a function from a principal to its warning, or to undefined if there is none. */

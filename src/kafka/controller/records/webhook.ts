@@ -2,7 +2,7 @@
 
 import { assert } from '#foundation/base/assert.ts'
 import { field, int64, int8, nullable, string, struct, uuid } from '#foundation/protocol/schema.ts'
-import { type Webhook, WEBHOOK_SCHEMES } from '#foundation/security/webhook.ts'
+import { type Webhook, WEBHOOK_SCHEMES } from '#foundation/security/webhooks/webhook.ts'
 import { defineRecord, recordFormat } from './definition.ts'
 import { topicOf } from './topics.ts'
 

@@ -10,7 +10,7 @@ import { enablesIceberg } from '#foundation/base/config/topic/iceberg-configs.ts
 import { deadLetterTopicOfQueue, deadLetterTopicsIn } from '#foundation/base/config/topic/queue-configs.ts'
 import { scheduleTargetsIn } from '#foundation/base/config/topic/schedule-configs.ts'
 import { QUEUE_CONFIG, QUEUE_DEAD_LETTER_TOPIC_CONFIG } from '#foundation/base/features/queue-terms.ts'
-import { AclOperation } from '#foundation/security/acl-operations.ts'
+import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
 import type { MetadataImage } from '../metadata/metadata-image.ts'
 
 export interface NeededTopicAcl {

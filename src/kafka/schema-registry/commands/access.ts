@@ -4,14 +4,14 @@
 // `checkImport` (a dry run of an import) and `reserveIds` (which keeps schema ids from being assigned) are Chronik's
 // extensions of Confluent's API.
 
-import { aclOperationName } from '#foundation/security/acl-binding.ts'
+import { aclOperationName } from '#foundation/security/acls/acl-binding.ts'
 import {
   allowsOnCluster,
   type Requester,
   type Authorizer,
   withoutDenialLogging,
-} from '#foundation/security/authorizer.ts'
-import { AclOperation, AclResource, SUBJECT_RESOURCE_PREFIX } from '#foundation/security/acl-operations.ts'
+} from '#foundation/security/acls/authorizer.ts'
+import { AclOperation, AclResource, SUBJECT_RESOURCE_PREFIX } from '#foundation/security/acls/acl-operations.ts'
 import { RegistryError } from '../errors.ts'
 import { GLOBAL_SCOPE } from '../subjects.ts'
 import type { RegistryCommand, RegistryCommandKind } from './commands.ts'

@@ -2,7 +2,7 @@
 // registry's state in memory), and returns the records to append and a result, or throws RegistryError. A scope is what
 // a config or mode applies to: a subject, a context, or the whole registry.
 
-import { AclOperation } from '#foundation/security/acl-operations.ts'
+import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
 import { contentDigest } from '../content.ts'
 import { RegistryError, subjectNotFound, versionNotFound } from '../errors.ts'
 import type { SubjectVersion } from '../model.ts'

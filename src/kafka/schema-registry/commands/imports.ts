@@ -4,7 +4,7 @@
 // The table is the registry's state in memory. A scope is a subject, a context or the whole registry. A context's floor
 // is the lowest id that it may assign. A retired id belonged to a permanently deleted schema, whose digest is kept.
 
-import { AclOperation } from '#foundation/security/acl-operations.ts'
+import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
 import { contentDigest } from '../content.ts'
 import { nextSchemaId } from '../state/ids.ts'
 import { contextOfSubject, DEFAULT_CONTEXT, GLOBAL_CONTEXT, GLOBAL_SCOPE } from '../subjects.ts'

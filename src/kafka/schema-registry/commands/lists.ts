@@ -1,7 +1,7 @@
 // Lists subjects and schemas in pages, each small enough for one short event loop turn and one small RPC.
 // A qualified subject names its schema context, as in `:.eu:orders`. The prefix `ANY_CONTEXT` matches all contexts.
 
-import { AclOperation } from '#foundation/security/acl-operations.ts'
+import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
 import type { SubjectVersion } from '../model.ts'
 import { ANY_CONTEXT, isQualified, splitSubject } from '../subjects.ts'
 import type { SoftDeletedFilter, ListCursor, ListPage, SubjectListRequest } from './commands.ts'

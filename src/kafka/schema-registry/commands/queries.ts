@@ -4,7 +4,7 @@
 // A scope is a subject, a schema context or the whole registry. A version is live unless it is soft-deleted, and its
 // referrers are the versions that reference it.
 
-import { AclOperation } from '#foundation/security/acl-operations.ts'
+import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
 import { RegistryError, schemaNotFound, versionNotFound } from '../errors.ts'
 import type { SubjectVersion } from '../model.ts'
 import type { RegistryTable } from '../state/table.ts'

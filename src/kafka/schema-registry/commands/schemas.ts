@@ -3,7 +3,7 @@
 
 import { SCHEMA_LIMITS } from '#foundation/schemas/limits.ts'
 import type { ReferencedSchema, SchemaResult, SchemaWithReferences } from '#foundation/schemas/schema.ts'
-import { AclOperation } from '#foundation/security/acl-operations.ts'
+import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
 import { isSameSchema } from '../content.ts'
 import { RegistryError } from '../errors.ts'
 import type { SchemaContent, SchemaReference, SubjectVersion } from '../model.ts'

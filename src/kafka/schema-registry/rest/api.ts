@@ -1,7 +1,7 @@
 // Routes an authenticated HTTP request to the registry, audits it, and encodes the response.
 
 import type { HttpRequest, HttpResponse } from '#foundation/env/http.ts'
-import type { Requester } from '#foundation/security/authorizer.ts'
+import type { Requester } from '#foundation/security/acls/authorizer.ts'
 import type { RegistryOptions } from '../cluster.ts'
 import { isRegistryChange, type RegistryCommand } from '../commands/commands.ts'
 import { RegistryError } from '../errors.ts'

@@ -5,7 +5,7 @@
 
 import type { LogFields, Logger } from '#foundation/env/env.ts'
 import { type AuditAction, auditChange, type AuditOutcome } from '#foundation/security/audit.ts'
-import type { Requester } from '#foundation/security/authorizer.ts'
+import type { Requester } from '#foundation/security/acls/authorizer.ts'
 import type { RegistryChangeKind, RegistryCommand, RegistryResult } from '../commands/commands.ts'
 
 type Change = RegistryCommand<RegistryChangeKind>

@@ -4,7 +4,7 @@
 import { assert } from '#foundation/base/assert.ts'
 import type { BoundLog } from '#foundation/env/bound-log.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
-import { ANONYMOUS, principalText } from '#foundation/security/principal.ts'
+import { ANONYMOUS, principalText } from '#foundation/security/identity/principal.ts'
 import type { ShareCluster, ShareErrorStatus } from '../ports.ts'
 
 interface CountedSession {

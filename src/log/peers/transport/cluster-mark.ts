@@ -5,7 +5,7 @@
 // nonces, and older builds see an ordinary nonce. A node that belongs to no cluster yet adds no mark. A *proof* is the
 // HMAC by which a node shows that it knows the secret.
 
-import { hmacSha256 } from '#foundation/security/mac.ts'
+import { hmacSha256 } from '#foundation/security/crypto/mac.ts'
 
 const HEAD = new TextEncoder().encode('from')
 const MARK_BYTES = 8

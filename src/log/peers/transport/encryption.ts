@@ -9,7 +9,7 @@
 // The *dialler* opens the connection. The *acceptor* replies with a *welcome* message, whose *proof* is an HMAC keyed
 // with the cluster secret.
 
-import { hmacSha256 } from '#foundation/security/mac.ts'
+import { hmacSha256 } from '#foundation/security/crypto/mac.ts'
 import { NONCE_BYTES } from './handshake-messages.ts'
 
 /**

@@ -16,7 +16,7 @@
 
 import { assert } from '#foundation/base/assert.ts'
 import type { NodeId } from '#foundation/base/brand.ts'
-import { equalMacs, hmacSha256 } from '#foundation/security/mac.ts'
+import { equalMacs, hmacSha256 } from '#foundation/security/crypto/mac.ts'
 import { haveDifferentClusterMarks, hasClusterMark, withoutClusterMark } from './cluster-mark.ts'
 import { readEncryptionOffer, type EncryptionOffer } from './encryption.ts'
 import {

@@ -9,6 +9,10 @@
 
 import type { Lane } from '#log/peers/transport/transport.ts'
 
+/**
+ * Leaving the control lane with appends in flight may cost a rejection, and returning stalls the follower until nothing
+ * is in flight. With mixed traffic, this pause keeps both rare (decision 0141).
+ */
 export const DATA_MS_MIN = 10_000
 
 export interface NextAppend {
@@ -27,16 +31,16 @@ export class FollowerLane {
     return this.#current
   }
 
-  /** Returns false if the append should wait for an acknowledgement. Otherwise it takes `current`. */
-  choose({ isExpress, hasInFlight, mayWait, nowMs }: NextAppend): boolean {
+  /** Returns the append's lane, which becomes `current`, or 'wait' if it should wait for an acknowledgement. */
+  choose({ isExpress, hasInFlight, mayWait, nowMs }: NextAppend): Lane | 'wait' {
     if (!isExpress || nowMs < this.#dataUntilMs) {
       if (this.#current === 'control' && hasInFlight) this.#dataUntilMs = nowMs + DATA_MS_MIN
       this.#current = 'data'
     } else if (this.#current === 'data' && hasInFlight) {
-      return !mayWait
+      if (mayWait) return 'wait'
     } else {
       this.#current = 'control'
     }
-    return true
+    return this.#current
   }
 }

@@ -258,12 +258,13 @@ export class Replicator {
     const isLive = !isThrottled && !probe && from >= this.#stored.memoryStart
     // A follower that stops acknowledging, as a damaged one does, must not use up the budget of all groups.
     const hasRoom = window.bytes < EXPRESS_APPEND_BYTES_MAX && this.#node.express.hasRoom(node)
-    return lane.choose({
+    const chosen = lane.choose({
       isExpress: this.#quietFrom <= match.offset && isLive && hasRoom,
       hasInFlight: window.bytes > 0,
       mayWait: commit.offset <= from && logStartSent === logStart,
       nowMs: this.#node.clock.monotonicMs(),
     })
+    return chosen !== 'wait'
   }
 
   #addInFlight(node: NodeId, peer: Peer, upTo: Position, bytes: number, permit?: CatchUpPermit): void {

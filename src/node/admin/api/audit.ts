@@ -4,7 +4,7 @@
 import { configValueForAuditLog } from '#foundation/base/config/security/audited-value.ts'
 import type { Logger } from '#foundation/env/env.ts'
 import { auditChange, type AuditOutcome } from '#foundation/security/audit.ts'
-import type { Requester } from '#foundation/security/authorizer.ts'
+import type { Requester } from '#foundation/security/acls/authorizer.ts'
 import type { Operation } from './operation.ts'
 
 type Values = Readonly<Record<string, unknown>>

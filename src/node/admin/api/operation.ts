@@ -9,7 +9,7 @@ import type {
   AclResource,
   RequiredPermissions,
   PerResourcePermissions,
-} from '#foundation/security/acl-operations.ts'
+} from '#foundation/security/acls/acl-operations.ts'
 import type { HttpAuthMethod, HttpLoginWay } from '../callers/auth-methods.ts'
 import type { ApiErrorCode } from '../errors.ts'
 

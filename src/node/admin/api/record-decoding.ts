@@ -20,7 +20,7 @@ import {
   decodePrimitiveKeyAndValue,
   RECORD_PARTS,
 } from '#foundation/schemas/records/primitives.ts'
-import type { Requester } from '#foundation/security/authorizer.ts'
+import type { Requester } from '#foundation/security/acls/authorizer.ts'
 import type { ApiContext } from './context.ts'
 import { DECODED_CHARACTERS_MAX, SCAN_MS_MAX } from './operations/records.ts'
 import type { RecordJson } from './record-json.ts'

@@ -14,7 +14,7 @@ import { hasSchemaIdFraming, isSchemaIdHeader, type RecordPart } from '#foundati
 import { frameWithSchemaId } from '#foundation/schemas/records/framing.ts'
 import { RECORD_PARTS } from '#foundation/schemas/records/primitives.ts'
 import type { SchemaWithReferences } from '#foundation/schemas/schema.ts'
-import type { Requester } from '#foundation/security/authorizer.ts'
+import type { Requester } from '#foundation/security/acls/authorizer.ts'
 import { ApiError } from '../errors.ts'
 import { raceTimeout } from '#foundation/env/retry.ts'
 import type { ApiContext } from './context.ts'

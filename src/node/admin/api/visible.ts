@@ -2,7 +2,7 @@
 // ACL on the cluster does not reveal in the Kafka protocol.
 
 import type { SeriesFilter } from '#foundation/base/metrics/text-format.ts'
-import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '#foundation/security/acl-operations.ts'
+import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '#foundation/security/acls/acl-operations.ts'
 import type { DescribedGroup } from '#clients/client/admin/group-descriptions.ts'
 import type { ClusterAdmin } from '../cluster-admin.ts'
 import type { ClusterStatus } from '../cluster-status.ts'

@@ -7,14 +7,14 @@ import type { UserImage } from '#kafka/controller/metadata/metadata-image.ts'
 import type { Env } from '#foundation/env/env.ts'
 import type { HttpRequest } from '#foundation/env/http.ts'
 import { type FailedLogin, FailedLoginLog } from '#foundation/security/audit.ts'
-import { equalMacs, hmacSha256 } from '#foundation/security/mac.ts'
-import { ANONYMOUS, type Principal, HTTP_TOKEN_PRINCIPAL } from '#foundation/security/principal.ts'
+import { equalMacs, hmacSha256 } from '#foundation/security/crypto/mac.ts'
+import { ANONYMOUS, type Principal, HTTP_TOKEN_PRINCIPAL } from '#foundation/security/identity/principal.ts'
 import {
   CREDENTIAL_REVOKED,
   isCertificateRevoked,
   isCredentialRevoked,
   type Revocations,
-} from '#foundation/security/revocation.ts'
+} from '#foundation/security/identity/revocation.ts'
 import { ApiError } from '../errors.ts'
 import { isFromLocalProxy } from '../request-guard.ts'
 import { poll, sleepFor } from '#foundation/env/retry.ts'

@@ -1,7 +1,7 @@
 // Extracts credentials from the headers of an HTTP request.
 
 import type { HttpRequest } from '#foundation/env/http.ts'
-import type { RequestEntryPoint } from '#foundation/security/authorizer.ts'
+import type { RequestEntryPoint } from '#foundation/security/acls/authorizer.ts'
 import { CONSOLE_HEADER } from '../api-path.ts'
 
 /** The name of the port in logs and audit records. */

@@ -1,7 +1,7 @@
 // The caller's identity during one request, and the cookies that the response must set.
 
 import type { HttpRequest } from '#foundation/env/http.ts'
-import { principalText, USER_GROUP_PREFIX } from '#foundation/security/principal.ts'
+import { principalText, USER_GROUP_PREFIX } from '#foundation/security/identity/principal.ts'
 import type { CallerIdentity, OidcLoginOptions } from '../api/operation.ts'
 import type { HttpAuthenticator, IdentifiedCaller } from './callers.ts'
 

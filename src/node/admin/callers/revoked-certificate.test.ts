@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import { X509Certificate } from 'node:crypto'
 import { test } from 'node:test'
 import { CertificateAuthority } from '#foundation/env/node/tls/certificate-authority.ts'
-import { userPrincipal } from '#foundation/security/principal.ts'
-import type { Revocation } from '#foundation/security/revocation.ts'
+import { userPrincipal } from '#foundation/security/identity/principal.ts'
+import type { Revocation } from '#foundation/security/identity/revocation.ts'
 import { testAuthenticator } from '../testing/test-authenticator.ts'
 
 test('a client certificate is refused over HTTP if its validity began before a revocation', async () => {

@@ -6,7 +6,7 @@ import type { Env } from '#foundation/env/env.ts'
 import type { HttpRequest } from '#foundation/env/http.ts'
 import { SeldomLog } from '#foundation/env/seldom-log.ts'
 import { auditActorLogFields, FailedLoginLog } from '#foundation/security/audit.ts'
-import { principalText, webhookPrincipal } from '#foundation/security/principal.ts'
+import { principalText, webhookPrincipal } from '#foundation/security/identity/principal.ts'
 import {
   isSignatureFresh,
   isSignedWith,
@@ -14,8 +14,8 @@ import {
   WEBHOOK_TOLERANCE_MS,
   webhookKeyOf,
   type WebhookSignature,
-} from '#foundation/security/webhook-signatures.ts'
-import { liveSecretsOf, type Webhook, type WebhookScheme, type WebhookSecret } from '#foundation/security/webhook.ts'
+} from '#foundation/security/webhooks/webhook-signatures.ts'
+import { liveSecretsOf, type Webhook, type WebhookScheme, type WebhookSecret } from '#foundation/security/webhooks/webhook.ts'
 import type { MetadataImage } from '#kafka/controller/metadata/metadata-image.ts'
 import { pathParams } from '../api/path-params.ts'
 import { API_PATH, EVENTS_ROUTE } from '../api-path.ts'

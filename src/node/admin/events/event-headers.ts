@@ -4,7 +4,7 @@
 import { isUtf8 } from 'node:buffer'
 import type { HttpRequest } from '#foundation/env/http.ts'
 import type { RecordHeader } from '#foundation/records/record-cursor.ts'
-import { standardWebhookHeader, webhookSchemeOf } from '#foundation/security/webhook-signatures.ts'
+import { standardWebhookHeader, webhookSchemeOf } from '#foundation/security/webhooks/webhook-signatures.ts'
 import { ApiError } from '../errors.ts'
 import { jsonAtPointer } from './json-pointer.ts'
 

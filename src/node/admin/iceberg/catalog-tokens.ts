@@ -3,7 +3,7 @@
 // revokes them.
 
 import type { MetadataImage } from '#kafka/controller/metadata/metadata-image.ts'
-import { equalMacs, hmacSha256 } from '#foundation/security/mac.ts'
+import { equalMacs, hmacSha256 } from '#foundation/security/crypto/mac.ts'
 import { SESSION_HOURS_MAX } from '../callers/auth-methods.ts'
 
 export const CATALOG_TOKEN_SECONDS = SESSION_HOURS_MAX * 3600

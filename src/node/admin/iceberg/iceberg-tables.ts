@@ -16,7 +16,7 @@ import type { MetadataImage, TopicImage } from '#kafka/controller/metadata/metad
 import type { MetadataView } from '#kafka/controller/metadata/metadata-view.ts'
 import type { Clock } from '#foundation/env/env.ts'
 import { deletedTableNameOf } from '#side-processes/iceberg/table/deleted-name.ts'
-import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '#foundation/security/acl-operations.ts'
+import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '#foundation/security/acls/acl-operations.ts'
 import type { IsAuthorized } from '../api/operation.ts'
 import { noWriterProblem, reportedProblem, unclaimedProblem } from './status-texts.ts'
 

@@ -17,7 +17,7 @@ import {
   AclResource,
   CLUSTER_RESOURCE_NAME,
   SUBJECT_RESOURCE_PREFIX,
-} from '#foundation/security/acl-operations.ts'
+} from '#foundation/security/acls/acl-operations.ts'
 import { authorizationError } from '../api/access.ts'
 import type { IsAuthorized } from '../api/operation.ts'
 import { ApiError, httpJsonResponse } from '../errors.ts'

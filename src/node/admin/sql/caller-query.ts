@@ -15,8 +15,8 @@ import type {
   Row,
 } from '#side-processes/query/query.ts'
 import { QueryError } from '#side-processes/query/result.ts'
-import { AclOperation, AclResource } from '#foundation/security/acl-operations.ts'
-import type { Requester } from '#foundation/security/authorizer.ts'
+import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
+import type { Requester } from '#foundation/security/acls/authorizer.ts'
 import { apiErrorOfClientError } from '../api/client-errors.ts'
 import type { CallerIdentity, IsAuthorized, OperationInput, OperationResponse } from '../api/operation.ts'
 import type { sqlOperations } from '../api/operations/sql.ts'

@@ -3,8 +3,8 @@
 
 import { Condition } from '#foundation/env/condition.ts'
 import { auditChange, truncateForAudit } from '#foundation/security/audit.ts'
-import type { Requester } from '#foundation/security/authorizer.ts'
-import { principalText } from '#foundation/security/principal.ts'
+import type { Requester } from '#foundation/security/acls/authorizer.ts'
+import { principalText } from '#foundation/security/identity/principal.ts'
 import { requireLogin } from '../api/access.ts'
 import { ApiError, type ApiErrorCode } from '../errors.ts'
 import { CallerQuery, type SqlCaller, type SqlServiceParts, type SqlRequest, type SqlResult } from './caller-query.ts'

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { HttpRequest } from '#foundation/env/http.ts'
 import { FakeLogger } from '#foundation/env/testing/fake-logger.ts'
-import { ALLOWS_ALL } from '#foundation/security/authorizer.ts'
+import { ALLOWS_ALL } from '#foundation/security/acls/authorizer.ts'
 import { createHttpApiHandler, type HttpApiOptions } from '../http-api.ts'
 import { testAuthenticator } from '../testing/test-authenticator.ts'
 

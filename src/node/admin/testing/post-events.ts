@@ -2,8 +2,8 @@
 
 import type { NetAddress } from '#foundation/env/network.ts'
 import { exchange } from '#foundation/env/node/http/http-exchange.ts'
-import { hmacSha256 } from '#foundation/security/mac.ts'
-import type { WebhookScheme } from '#foundation/security/webhook.ts'
+import { hmacSha256 } from '#foundation/security/crypto/mac.ts'
+import type { WebhookScheme } from '#foundation/security/webhooks/webhook.ts'
 import { API_PATH } from '../api-path.ts'
 
 export interface EventPost {

@@ -10,11 +10,11 @@ import { activeFeatureLevelOf, type MetadataImage } from '#kafka/controller/meta
 import type { MetadataView } from '#kafka/controller/metadata/metadata-view.ts'
 import type { Env } from '#foundation/env/env.ts'
 import { SeldomLog } from '#foundation/env/seldom-log.ts'
-import { aclOperationName, aclResourceTypeName, formatAclBinding } from '#foundation/security/acl-binding.ts'
+import { aclOperationName, aclResourceTypeName, formatAclBinding } from '#foundation/security/acls/acl-binding.ts'
 import { auditActorLogFields, truncateForAudit } from '#foundation/security/audit.ts'
-import { ALLOWS_ALL, type Authorizer } from '#foundation/security/authorizer.ts'
-import { principalText } from '#foundation/security/principal.ts'
-import { type AuthorizationDenial, AclAuthorizer } from '#foundation/security/acl-authorizer.ts'
+import { ALLOWS_ALL, type Authorizer } from '#foundation/security/acls/authorizer.ts'
+import { principalText } from '#foundation/security/identity/principal.ts'
+import { type AuthorizationDenial, AclAuthorizer } from '#foundation/security/acls/acl-authorizer.ts'
 
 /** `metadata` returns undefined until the node has loaded the metadata. */
 export function createAuthorizer(

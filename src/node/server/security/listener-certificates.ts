@@ -7,15 +7,15 @@ import type { Env, Timer } from '#foundation/env/env.ts'
 import type { NetListener } from '#foundation/env/network.ts'
 import { readSmallFile } from '#foundation/env/small-file.ts'
 import type { ListenTls, TlsTrust } from '#foundation/env/tls.ts'
-import { certificateSubjectOf } from '#foundation/security/distinguished-name.ts'
+import { certificateSubjectOf } from '#foundation/security/certificates/distinguished-name.ts'
 import {
   certificateExpiryMs,
   certificateHostChecker,
   isMissingPassword,
   KeyStoreError,
-} from '#foundation/security/key-store.ts'
-import type { Principal } from '#foundation/security/principal.ts'
-import { PrincipalMapping } from '#foundation/security/principal-mapping.ts'
+} from '#foundation/security/certificates/key-store.ts'
+import type { Principal } from '#foundation/security/identity/principal.ts'
+import { PrincipalMapping } from '#foundation/security/identity/principal-mapping.ts'
 import {
   caCertificatesFromSettings,
   type KeyStoreFilesByPath,
@@ -23,7 +23,7 @@ import {
   type SettingLookup,
   tlsStorePaths,
   tlsVersionsFromSettings,
-} from '#foundation/security/store-settings.ts'
+} from '#foundation/security/certificates/store-settings.ts'
 
 /**
  * How often to poll the files. Changed files are loaded only once two polls see the same content, because the

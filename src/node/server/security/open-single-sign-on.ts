@@ -7,7 +7,7 @@ import type { BrokerConfigs } from '#foundation/base/config/broker/broker-config
 import { isProtectedUrl } from '#foundation/base/config/security/http-login-configs.ts'
 import { DiskError } from '#foundation/env/disk.ts'
 import type { Env } from '#foundation/env/env.ts'
-import { deriveSessionKey, SESSION_KEY_BYTES } from '#foundation/security/session-key.ts'
+import { deriveSessionKey, SESSION_KEY_BYTES } from '#foundation/security/crypto/session-key.ts'
 import { type ChronikOptions, OptionsError } from '../options.ts'
 
 /** Sends nothing to the provider, so that a node starts while that is down. Throws OptionsError. */

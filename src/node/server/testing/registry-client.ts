@@ -1,7 +1,7 @@
 // Test support: the schema registry's REST API of a simulated cluster, without HTTP.
 
 import assert from 'node:assert/strict'
-import type { Requester } from '#foundation/security/authorizer.ts'
+import type { Requester } from '#foundation/security/acls/authorizer.ts'
 import type { SimCluster } from './sim-cluster.ts'
 
 export interface RegistryClientResponse {

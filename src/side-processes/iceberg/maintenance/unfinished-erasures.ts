@@ -4,7 +4,7 @@
 // that it does not outlast the keys.
 
 import { Failure } from '#foundation/base/failure.ts'
-import { sha256Base64Url } from '#foundation/security/sha256.ts'
+import { sha256Base64Url } from '#foundation/security/crypto/sha256.ts'
 import type { IcebergTable } from '../table/table.ts'
 
 type Table = Pick<IcebergTable, 'uuid' | 'properties'>

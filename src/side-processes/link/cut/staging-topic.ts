@@ -17,7 +17,7 @@ import { Producer } from '#clients/client/producer/producer.ts'
 import { ProtocolError } from '#foundation/protocol/errors.ts'
 import { json } from '#foundation/protocol/json.ts'
 import { BadBatchError, type LogRecord, recordsOf } from '#foundation/records/read.ts'
-import { sha256Base64Url } from '#foundation/security/sha256.ts'
+import { sha256Base64Url } from '#foundation/security/crypto/sha256.ts'
 import { LinkError } from '../link-types.ts'
 
 const MANIFESTS = 0

@@ -8,7 +8,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { baseOffsetAt, crcAt, isControlAt, recordCountAt } from '#foundation/records/batch-header.ts'
 import { withClampedMaxTimestamp } from '#foundation/records/copied-batches.ts'
 import { type LogRecord, recordsOf } from '#foundation/records/read.ts'
-import { sha256Base64Url } from '#foundation/security/sha256.ts'
+import { sha256Base64Url } from '#foundation/security/crypto/sha256.ts'
 import type { StoredBatch } from '#clients/client/consumer/stored-batches.ts'
 
 export type StoredBatchIterator = AsyncIterator<StoredBatch, undefined> | Iterator<StoredBatch, undefined>

@@ -1,9 +1,9 @@
 // Finds the topics that a cluster link leaves *exposed*: the destination may allow more on them than the source,
 // because an ACL change was not copied. The link's placeholder ACLs allow nobody, so they are ignored.
 
-import { ACL_OPERATION_ALL, ACL_WILDCARD, type AclBinding, Permission } from '#foundation/security/acl-binding.ts'
-import { normalizeAclHost } from '#foundation/security/acl-host.ts'
-import { AclOperation } from '#foundation/security/acl-operations.ts'
+import { ACL_OPERATION_ALL, ACL_WILDCARD, type AclBinding, Permission } from '#foundation/security/acls/acl-binding.ts'
+import { normalizeAclHost } from '#foundation/security/acls/acl-host.ts'
+import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
 import { aclCovers, isAclOnTopics } from './acl-patterns.ts'
 import { isPlaceholderAcl } from './acl-placeholders.ts'
 

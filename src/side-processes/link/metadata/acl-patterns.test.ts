@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { type AclBinding, PatternType } from '#foundation/security/acl-binding.ts'
-import { AclResource } from '#foundation/security/acl-operations.ts'
+import { type AclBinding, PatternType } from '#foundation/security/acls/acl-binding.ts'
+import { AclResource } from '#foundation/security/acls/acl-operations.ts'
 import { aclContains, aclsOverlap } from './acl-patterns.ts'
 
 const PATTERNS = ['*', 'a', 'ab', 'b', 'a*', 'ab*', 'b*']

@@ -5,8 +5,8 @@ import {
   type AclBinding,
   aclFilterMatchesPattern,
   PatternType,
-} from '#foundation/security/acl-binding.ts'
-import { AclResource, SUBJECT_RESOURCE_PREFIX } from '#foundation/security/acl-operations.ts'
+} from '#foundation/security/acls/acl-binding.ts'
+import { AclResource, SUBJECT_RESOURCE_PREFIX } from '#foundation/security/acls/acl-operations.ts'
 
 const isWildcard = ({ patternType, resourceName }: AclBinding): boolean =>
   patternType === PatternType.literal && resourceName === ACL_WILDCARD

@@ -12,8 +12,8 @@ import {
   aclLengthProblem,
   PatternType,
   Permission,
-} from '#foundation/security/acl-binding.ts'
-import { AclOperation } from '#foundation/security/acl-operations.ts'
+} from '#foundation/security/acls/acl-binding.ts'
+import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
 import { isExpectedLinkError } from '../link-types.ts'
 import { aclConcernsTopics, aclContains, aclCovers, isAclOnOneTopic, isAclOnTopics } from './acl-patterns.ts'
 import type { LinkMetadataSyncOptions, LinkScope } from './scope.ts'

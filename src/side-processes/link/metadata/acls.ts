@@ -25,15 +25,15 @@ import {
   aclBindingProblem,
   formatAclBinding,
   ACL_WILDCARD,
-} from '#foundation/security/acl-binding.ts'
-import { AclOperation } from '#foundation/security/acl-operations.ts'
+} from '#foundation/security/acls/acl-binding.ts'
+import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
 import {
   INACTIVE_HOST_PREFIX,
   isSubnetAcl,
   SUBNET_LEVEL_NEEDED,
   subnetProblem,
-} from '#foundation/security/subnet-acls.ts'
-import { isUserGroupAcl } from '#foundation/security/user-group-acls.ts'
+} from '#foundation/security/acls/subnet-acls.ts'
+import { isUserGroupAcl } from '#foundation/security/acls/user-group-acls.ts'
 import { LinkError } from '../link-types.ts'
 import { exposedBy } from './acl-exposure.ts'
 import { aclConcernsTopics, aclCovers, aclsOverlap, isAclOnOneTopic, isAclOnTopics } from './acl-patterns.ts'

@@ -11,10 +11,10 @@ import { CHRONIK_FEATURE_NAME, FeatureLevel } from '#foundation/base/format-leve
 import { findAclsWithFeatures } from '#clients/client/admin/acls.ts'
 import { fetchClusterFeatureLevel, fetchClusterFeatures } from '#clients/client/admin/feature-level.ts'
 import { describeUserGroupNames } from '#clients/client/admin/user-groups.ts'
-import type { AclBinding } from '#foundation/security/acl-binding.ts'
-import { MATCH_ALL_ACL_FILTER } from '#foundation/security/acl-index.ts'
-import { inactiveAclOf, isSubnetAcl, isSubnetAllow, subnetProblem } from '#foundation/security/subnet-acls.ts'
-import { isUserGroupAcl, isUserGroupAllow, USER_GROUPS_LEVEL_NEEDED } from '#foundation/security/user-group-acls.ts'
+import type { AclBinding } from '#foundation/security/acls/acl-binding.ts'
+import { MATCH_ALL_ACL_FILTER } from '#foundation/security/acls/acl-index.ts'
+import { inactiveAclOf, isSubnetAcl, isSubnetAllow, subnetProblem } from '#foundation/security/acls/subnet-acls.ts'
+import { isUserGroupAcl, isUserGroupAllow, USER_GROUPS_LEVEL_NEEDED } from '#foundation/security/acls/user-group-acls.ts'
 import { type LinkClusters, withAclHint } from './scope.ts'
 
 /** Kafka enforces subnets from `metadata.version` 4.4-IV1 on (KIP-1276). */

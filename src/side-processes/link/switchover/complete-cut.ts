@@ -141,7 +141,10 @@ async function findPassedPartitions(
   const verdicts = await mapConcurrently(all, isPassed)
   const passed = all.filter((_, i) => verdicts[i])
   const hasOthers = all.some(({ place }, i) => !verdicts[i] && transactional.has(clientPartitionKey(place)))
-  if (passed.length > 0 && (isOld || !hasOthers)) return undefined
+  // Commits beyond an old cut, or in all of its transactional partitions, show that a link went on without staging
+  // cuts.
+  const isOutOfDate = passed.length > 0 && (isOld || !hasOthers)
+  if (isOutOfDate) return undefined
   return new Set(passed.map(({ name }) => name))
 }
 

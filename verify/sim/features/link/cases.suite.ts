@@ -24,8 +24,8 @@ import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { commitLinkedOffsets, LinkAction, writeLinkedApi } from '#foundation/protocol/messages/link.ts'
 import { offsetFetch } from '#foundation/protocol/messages/offset-fetch.ts'
 import { buildBatch } from '#foundation/records/build.ts'
-import { PatternType, Permission } from '#foundation/security/acl-binding.ts'
-import { AclOperation, AclResource } from '#foundation/security/acl-operations.ts'
+import { PatternType, Permission } from '#foundation/security/acls/acl-binding.ts'
+import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
 import { BackedUpCluster } from '#node/server/testing/backed-up.ts'
 import {
   commitGroupOffset,

@@ -17,8 +17,8 @@ import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { describeConfigs } from '#foundation/protocol/messages/describe-configs.ts'
 import { fetch } from '#foundation/protocol/messages/fetch.ts'
 import { commitLinkedOffsets } from '#foundation/protocol/messages/link.ts'
-import { type AclBinding, PatternType, Permission } from '#foundation/security/acl-binding.ts'
-import { AclOperation, AclResource } from '#foundation/security/acl-operations.ts'
+import { type AclBinding, PatternType, Permission } from '#foundation/security/acls/acl-binding.ts'
+import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
 import {
   commitGroupOffset,
   fetchGroupOffset,

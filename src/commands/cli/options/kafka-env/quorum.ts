@@ -4,7 +4,7 @@
 // one, and `raft` is the node's address for both.
 
 import { hostPort, isLoopback, parseHostPort } from '#foundation/base/hosts.ts'
-import { hmacSha256 } from '#foundation/security/mac.ts'
+import { hmacSha256 } from '#foundation/security/crypto/mac.ts'
 import { protocolUsesSasl } from '#foundation/security/security-protocol.ts'
 import { commaSeparated } from '../kafka-file.ts'
 import type { PropertiesDraft } from './draft.ts'

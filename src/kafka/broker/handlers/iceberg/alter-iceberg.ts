@@ -7,11 +7,11 @@ import { ICEBERG_UNCLAIMED } from '#foundation/base/features/iceberg-table.ts'
 import { type CommandResult, commandError } from '#kafka/controller/commands.ts'
 import type { RequestOf, ResponseInputOf } from '#foundation/protocol/message.ts'
 import { type alterIcebergApi, IcebergAction } from '#foundation/protocol/messages/iceberg.ts'
-import { AclOperation, AclResource } from '#foundation/security/acl-operations.ts'
+import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
 import type { ApiHandler } from '../../dispatcher.ts'
 import type { RequestContext } from '../../handler.ts'
 import type { Services } from '../../services.ts'
-import { auditRequestItems } from '../log-change.ts'
+import { auditRequestItems } from '../audit-changes.ts'
 
 type Request = RequestOf<typeof alterIcebergApi>
 type Response = ResponseInputOf<typeof alterIcebergApi>

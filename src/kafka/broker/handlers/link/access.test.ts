@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import * as link from '#foundation/protocol/messages/link.ts'
 import { ZERO_UUID } from '#foundation/protocol/schema.ts'
-import { AclOperation, AclResource } from '#foundation/security/acl-operations.ts'
+import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
 import { accessRig } from '../../testing/access-rig.ts'
 
 const CREATE = {

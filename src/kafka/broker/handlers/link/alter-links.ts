@@ -9,13 +9,13 @@ import type { LinkChange } from '#kafka/controller/alter-links.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '#foundation/protocol/message.ts'
 import { type alterLinksApi, LinkAction } from '#foundation/protocol/messages/link.ts'
-import { allowsOnCluster, withoutDenialLogging } from '#foundation/security/authorizer.ts'
-import { AclOperation, AclResource } from '#foundation/security/acl-operations.ts'
+import { allowsOnCluster, withoutDenialLogging } from '#foundation/security/acls/authorizer.ts'
+import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
 import type { ApiHandler } from '../../dispatcher.ts'
 import type { RequestContext } from '../../handler.ts'
 import type { Services } from '../../services.ts'
 import { topicConfigsDenial } from '../config-authorization.ts'
-import { auditRequestItems } from '../log-change.ts'
+import { auditRequestItems } from '../audit-changes.ts'
 
 type Request = RequestOf<typeof alterLinksApi>
 type Response = ResponseInputOf<typeof alterLinksApi>

@@ -6,7 +6,7 @@ import type { RequestOf, ResponseInputOf } from '#foundation/protocol/message.ts
 import type { alterPartitionReassignments } from '#foundation/protocol/messages/alter-partition-reassignments.ts'
 import type { RequestContext } from '../../handler.ts'
 import { BrokerHandler } from '../broker-handler.ts'
-import { auditRequestItems } from '../log-change.ts'
+import { auditRequestItems } from '../audit-changes.ts'
 
 type Request = RequestOf<typeof alterPartitionReassignments>
 type Response = ResponseInputOf<typeof alterPartitionReassignments>

@@ -6,7 +6,7 @@ import type { RequestOf, ResponseInputOf } from '#foundation/protocol/message.ts
 import type { unregisterBroker } from '#foundation/protocol/messages/unregister-broker.ts'
 import type { RequestContext } from '../../handler.ts'
 import { BrokerHandler } from '../broker-handler.ts'
-import { auditRequestItems } from '../log-change.ts'
+import { auditRequestItems } from '../audit-changes.ts'
 
 type Request = RequestOf<typeof unregisterBroker>
 type Response = ResponseInputOf<typeof unregisterBroker>

@@ -8,11 +8,11 @@ import type { RequestOf, ResponseInputOf } from '#foundation/protocol/message.ts
 import type { alterShareGroupOffsets } from '#foundation/protocol/messages/alter-share-group-offsets.ts'
 import { ZERO_UUID } from '#foundation/protocol/schema.ts'
 import { shareGroupIdProblem, UNSET_START_OFFSET } from '#foundation/protocol/share-state-port.ts'
-import { allowsOnCluster, withoutDenialLogging } from '#foundation/security/authorizer.ts'
-import { AclOperation, AclResource } from '#foundation/security/acl-operations.ts'
+import { allowsOnCluster, withoutDenialLogging } from '#foundation/security/acls/authorizer.ts'
+import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
 import type { RequestContext } from '../../handler.ts'
 import { BrokerHandler } from '../broker-handler.ts'
-import { auditRequestItems } from '../log-change.ts'
+import { auditRequestItems } from '../audit-changes.ts'
 import {
   errorCodeForAudit,
   refreshMetadataIfTopicUnknown,

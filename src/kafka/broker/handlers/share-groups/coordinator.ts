@@ -5,7 +5,7 @@ import { activeFeatureLevelOf } from '#kafka/controller/metadata/metadata-image.
 import { GroupError } from '#kafka/groups/group-write-batch.ts'
 import type { CoordinatedGroups } from '#kafka/groups/coordinated-groups.ts'
 import { ErrorCode, errorMessage } from '#foundation/protocol/error-codes.ts'
-import { AclResource, type AclOperation } from '#foundation/security/acl-operations.ts'
+import { AclResource, type AclOperation } from '#foundation/security/acls/acl-operations.ts'
 import type { RequestContext } from '../../handler.ts'
 import type { Services } from '../../services.ts'
 

@@ -6,10 +6,10 @@ import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '#foundation/protocol/message.ts'
 import type { deleteShareGroupOffsets } from '#foundation/protocol/messages/delete-share-group-offsets.ts'
 import { ZERO_UUID } from '#foundation/protocol/schema.ts'
-import { AclOperation, AclResource } from '#foundation/security/acl-operations.ts'
+import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
 import type { RequestContext } from '../../handler.ts'
 import { BrokerHandler } from '../broker-handler.ts'
-import { auditRequestItems } from '../log-change.ts'
+import { auditRequestItems } from '../audit-changes.ts'
 import {
   errorCodeForAudit,
   refreshMetadataIfTopicUnknown,

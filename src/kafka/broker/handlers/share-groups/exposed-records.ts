@@ -5,9 +5,9 @@
 import { deadLetterListOf } from '#foundation/base/config/topic/queue-configs.ts'
 import { directsDeadLetters, EXPOSURE_WARNING } from '#foundation/base/features/dead-letter-hazards.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
-import { AclOperation, AclResource } from '#foundation/security/acl-operations.ts'
-import { ALLOWS_ALL, withoutDenialLogging } from '#foundation/security/authorizer.ts'
-import { principalText } from '#foundation/security/principal.ts'
+import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
+import { ALLOWS_ALL, withoutDenialLogging } from '#foundation/security/acls/authorizer.ts'
+import { principalText } from '#foundation/security/identity/principal.ts'
 import type { RequestContext } from '../../handler.ts'
 import type { Services } from '../../services.ts'
 

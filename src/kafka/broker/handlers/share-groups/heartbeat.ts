@@ -8,7 +8,7 @@ import {
   type ShareHeartbeatResponse as Response,
 } from '#kafka/groups/share/heartbeat.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
-import { AclOperation, AclResource } from '#foundation/security/acl-operations.ts'
+import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
 import type { RequestContext } from '../../handler.ts'
 import { BrokerHandler } from '../broker-handler.ts'
 import { errorFieldsOf, callShareGroupCoordinator, shareGroupAccessError } from './coordinator.ts'

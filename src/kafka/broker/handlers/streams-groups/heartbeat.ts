@@ -3,7 +3,7 @@
 
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { StreamsStatusCode } from '#foundation/protocol/messages/streams-group-heartbeat.ts'
-import { AclOperation, AclResource } from '#foundation/security/acl-operations.ts'
+import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
 import { internalTopicSpec } from '#kafka/controller/internal-topics.ts'
 import { handleStreamsGroupHeartbeat, type StreamsHeartbeatResponse } from '#kafka/groups/streams/heartbeat.ts'
 import { checkStreamsHeartbeat, type StreamsHeartbeatRequest } from '#kafka/groups/streams/heartbeat-request.ts'

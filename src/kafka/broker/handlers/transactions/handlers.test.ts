@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { APIS } from '#foundation/protocol/apis.ts'
 import { ErrorCode, errorName } from '#foundation/protocol/error-codes.ts'
-import { AclResource } from '#foundation/security/acl-operations.ts'
+import { AclResource } from '#foundation/security/acls/acl-operations.ts'
 import { accessRig } from '../../testing/access-rig.ts'
 import { beginTransaction } from '../../testing/begin-transaction.ts'
 

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { takeCutApi } from '#foundation/protocol/messages/take-cut.ts'
 import { ZERO_UUID } from '#foundation/protocol/schema.ts'
-import { AclOperation, AclResource } from '#foundation/security/acl-operations.ts'
+import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
 import { accessRig } from '../../testing/access-rig.ts'
 
 test('a cut needs Describe on the cluster, and is empty before the first transaction', async (t) => {

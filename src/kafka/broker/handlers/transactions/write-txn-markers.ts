@@ -5,13 +5,13 @@ import { topicNameProblem } from '#foundation/base/topic-names.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '#foundation/protocol/message.ts'
 import type { writeTxnMarkers } from '#foundation/protocol/messages/write-txn-markers.ts'
-import { allowsOnCluster, withoutDenialLogging } from '#foundation/security/authorizer.ts'
-import { AclOperation } from '#foundation/security/acl-operations.ts'
+import { allowsOnCluster, withoutDenialLogging } from '#foundation/security/acls/authorizer.ts'
+import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
 import type { ProducerInPartition } from '#kafka/transactions/transitions.ts'
 import type { ApiHandler } from '../../dispatcher.ts'
 import type { RequestContext } from '../../handler.ts'
 import type { Services } from '../../services.ts'
-import { type AuditedItem, auditRequestItems } from '../log-change.ts'
+import { type AuditedItem, auditRequestItems } from '../audit-changes.ts'
 
 type Request = RequestOf<typeof writeTxnMarkers>
 type Response = ResponseInputOf<typeof writeTxnMarkers>

@@ -12,7 +12,7 @@
 import { assert } from '#foundation/base/assert.ts'
 import type { Clock } from '#foundation/env/env.ts'
 import type { GssAccepted, GssAcceptor, GssFailure } from '#foundation/env/gssapi.ts'
-import type { KerberosNameMapping } from '#foundation/security/kerberos-names.ts'
+import type { KerberosNameMapping } from '#foundation/security/identity/kerberos-names.ts'
 import { EMPTY_SASL_TOKEN, type SaslExchange, type SaslStepResult } from '../step.ts'
 import type { GssapiQueue } from './gssapi-queue.ts'
 

@@ -3,8 +3,8 @@
 // are left.
 
 import { FeatureLevel } from '#foundation/base/format-level.ts'
-import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '#foundation/security/acl-operations.ts'
-import { providerListenersOf, unknownGroupsWarning } from '#foundation/security/provider-listeners.ts'
+import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '#foundation/security/acls/acl-operations.ts'
+import { providerListenersOf, unknownGroupsWarning } from '#foundation/security/identity/provider-listeners.ts'
 import { ApiError } from '../../errors.ts'
 import type { AdminResult } from '../../cluster-admin.ts'
 import { type PageRequest, partitionPageOf, computeClusterStatus } from '../../cluster-status.ts'

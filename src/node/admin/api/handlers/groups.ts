@@ -13,7 +13,7 @@ import { commitOffsets, fetchCommitted, NON_MEMBER_COMMITTER } from '#clients/cl
 import { clientPartitionKey, type TopicPartition } from '#clients/client/partition-offsets.ts'
 import { findShareOffsets, resetShareOffsets } from '#clients/client/share/admin-share-offsets.ts'
 import { Turns } from '#foundation/env/turns.ts'
-import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '#foundation/security/acl-operations.ts'
+import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '#foundation/security/acls/acl-operations.ts'
 import { type GroupProgress, summarizeProgress, withVerdicts } from '#foundation/base/features/group-progress.ts'
 import type { DescribedGroup } from '#clients/client/admin/group-descriptions.ts'
 import { fetchGroupProgress } from '#clients/client/admin/group-progress.ts'

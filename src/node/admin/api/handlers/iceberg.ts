@@ -17,7 +17,7 @@ import {
 } from '#foundation/base/features/iceberg-table.ts'
 import { clientPartitionKey } from '#clients/client/partition-offsets.ts'
 import { Turns } from '#foundation/env/turns.ts'
-import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '#foundation/security/acl-operations.ts'
+import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '#foundation/security/acls/acl-operations.ts'
 import { ApiError } from '../../errors.ts'
 import { type IcebergCondition, type IcebergEntry, mayAccessTable } from '../../iceberg/iceberg-tables.ts'
 import { deletedTopicNote, lateStartNote, reportedWarnings, type StatusText } from '../../iceberg/status-texts.ts'

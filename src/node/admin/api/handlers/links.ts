@@ -3,8 +3,8 @@
 // *problems*, which say what it could not copy.
 
 import { Turns } from '#foundation/env/turns.ts'
-import { visibleLinkProblems } from '#foundation/security/link-problems.ts'
-import { AclOperation, AclResource } from '#foundation/security/acl-operations.ts'
+import { visibleLinkProblems } from '#foundation/security/acls/link-problems.ts'
+import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
 import type { Handlers } from '../context.ts'
 import { LINK_PROBLEMS_MAX, type linkOperations } from '../operations/links.ts'
 import { pageOfNames } from '../pages.ts'

@@ -2,7 +2,7 @@
 
 import { fetchPayloadReport } from '#clients/client/admin/payload-findings.ts'
 import { withoutReason } from '#foundation/base/features/payload-findings.ts'
-import { AclOperation, AclResource } from '#foundation/security/acl-operations.ts'
+import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
 import { requirePermission } from '../access.ts'
 import type { Handlers } from '../context.ts'
 import { requirePartitionsExist } from '../leaders.ts'

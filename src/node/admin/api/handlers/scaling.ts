@@ -6,7 +6,7 @@ import { misplacementTest, misplacementWarning } from '#foundation/base/rack-rul
 import { hasTwoReplicas, twoReplicasWarnings } from '#foundation/base/two-replicas.ts'
 import { nodesEligibleForReplicas } from '#kafka/controller/placement.ts'
 import { votingNodes } from '#kafka/controller/reassignment/membership.ts'
-import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '#foundation/security/acl-operations.ts'
+import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '#foundation/security/acls/acl-operations.ts'
 import { ApiError } from '../../errors.ts'
 import { throwIfCommandFailed } from '../../scaling/results.ts'
 import type { BalanceReport, TopicVisibilityOptions } from '../../scaling/scaling-admin.ts'

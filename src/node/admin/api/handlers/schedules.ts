@@ -15,7 +15,7 @@ import { noDeliveryWarning, scheduleWarnings } from '#clients/client/admin/sched
 import { ensureScheduleTopic, listSchedules } from '#clients/client/admin/schedules.ts'
 import { activeFeatureLevelOf } from '#kafka/controller/metadata/metadata-image.ts'
 import { Turns } from '#foundation/env/turns.ts'
-import { AclOperation, AclResource } from '#foundation/security/acl-operations.ts'
+import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
 import { contentBytes } from '#foundation/records/content-bytes.ts'
 import { ApiError } from '../../errors.ts'
 import { requireCreateOnTopic, requirePermission } from '../access.ts'

@@ -14,12 +14,12 @@ import {
   aclResourceTypeName,
   ACL_OPERATIONS,
   ACL_WILDCARD,
-} from '#foundation/security/acl-binding.ts'
-import { MATCH_ALL_ACL_FILTER } from '#foundation/security/acl-index.ts'
+} from '#foundation/security/acls/acl-binding.ts'
+import { MATCH_ALL_ACL_FILTER } from '#foundation/security/acls/acl-index.ts'
 import type { QuotaEntity } from '#foundation/security/client-quota.ts'
-import { AclResource } from '#foundation/security/acl-operations.ts'
-import { storedAclHost } from '#foundation/security/acl-host.ts'
-import { unmatchableAclProblem } from '#foundation/security/unmatchable-acl.ts'
+import { AclResource } from '#foundation/security/acls/acl-operations.ts'
+import { storedAclHost } from '#foundation/security/acls/acl-host.ts'
+import { unmatchableAclProblem } from '#foundation/security/acls/unmatchable-acl.ts'
 import { ApiError } from '../../errors.ts'
 import type { Handlers, ApiContext } from '../context.ts'
 import type { OperationResponse } from '../operation.ts'

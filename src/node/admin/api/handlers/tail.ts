@@ -1,7 +1,7 @@
 // The handler that opens a tail. It checks the request, and ties the stream to the caller's ACLs and quotas.
 
-import { AclOperation, AclResource } from '#foundation/security/acl-operations.ts'
-import { ANONYMOUS, principalText } from '#foundation/security/principal.ts'
+import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
+import { ANONYMOUS, principalText } from '#foundation/security/identity/principal.ts'
 import { ApiError } from '../../errors.ts'
 import type { TailView } from '../../tail/page.ts'
 import type { TailStart } from '../../tail/position.ts'

@@ -23,7 +23,7 @@ import {
   type TieredPartitionView,
   votingReplicas,
 } from '../../cluster-admin.ts'
-import { AclOperation, AclResource } from '#foundation/security/acl-operations.ts'
+import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
 import { ApiError } from '../../errors.ts'
 import { ElectionGrace } from '../../survival/election-grace.ts'
 import { requireAclsForConfigs, requireCreateOnTopic } from '../access.ts'

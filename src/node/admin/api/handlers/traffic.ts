@@ -1,8 +1,8 @@
 // Ranks the traffic that the caller's ACLs allow it to see, and says what the ranking lacks.
 
 import { capitalized, foldByMachine } from '#foundation/base/features/machine-text.ts'
-import { AclOperation, AclResource } from '#foundation/security/acl-operations.ts'
-import { principalText } from '#foundation/security/principal.ts'
+import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
+import { principalText } from '#foundation/security/identity/principal.ts'
 import type { MissingReason } from '../../traffic/cluster-traffic.ts'
 import { requirePermission } from '../access.ts'
 import type { Handlers } from '../context.ts'

@@ -10,7 +10,7 @@ import {
   UNFINISHED_TRANSACTION_STATES,
 } from '#clients/client/transactions/admin-transactions.ts'
 import { Turns } from '#foundation/env/turns.ts'
-import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '#foundation/security/acl-operations.ts'
+import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '#foundation/security/acls/acl-operations.ts'
 import { ApiError } from '../../errors.ts'
 import { authorizationError } from '../access.ts'
 import { type Handlers, type ApiContext, withScanConcurrencyLimit } from '../context.ts'

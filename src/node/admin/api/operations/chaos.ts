@@ -3,7 +3,7 @@
 // `quota: 'request'` applies the `request_percentage` quota. `subject` is a heading in the API reference.
 
 import * as z from 'zod/mini'
-import { AclOperation } from '#foundation/security/acl-operations.ts'
+import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
 import { withDescription, namedSchema, integerField } from '../fields.ts'
 import type { Operation } from '../operation.ts'
 

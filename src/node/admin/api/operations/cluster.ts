@@ -9,7 +9,7 @@
 import * as z from 'zod/mini'
 import { REPAIR_STATES } from '#foundation/base/features/scrub-terms.ts'
 import { REPORTED_CAUSES } from '#log/health/verdict.ts'
-import { AclOperation } from '#foundation/security/acl-operations.ts'
+import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
 import {
   withDescription,
   nodeIdOrPartitionField,

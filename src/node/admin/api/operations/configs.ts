@@ -5,7 +5,7 @@
 // client quota `request_percentage` applies.
 
 import * as z from 'zod/mini'
-import { AclOperation } from '#foundation/security/acl-operations.ts'
+import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
 import { withDescription, nodeIdOrPartitionField, namedSchema, textField } from '../fields.ts'
 import type { Operation } from '../operation.ts'
 

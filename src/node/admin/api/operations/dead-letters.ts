@@ -4,7 +4,7 @@
 // ACLs: `named` applies to the resource in the path, and `each` to every resource that the handler touches.
 
 import * as z from 'zod/mini'
-import { AclOperation } from '#foundation/security/acl-operations.ts'
+import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
 import {
   integerField,
   jsonBytesSchema,

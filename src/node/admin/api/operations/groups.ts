@@ -3,7 +3,7 @@
 // Its `quota` says which client quotas apply.
 
 import * as z from 'zod/mini'
-import { AclOperation } from '#foundation/security/acl-operations.ts'
+import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
 import {
   withDescription,
   nodeIdOrPartitionField,

@@ -4,7 +4,7 @@
 
 import * as z from 'zod/mini'
 import { ICEBERG_GAPS_MAX, ICEBERG_STATES } from '#foundation/base/features/iceberg-table.ts'
-import { AclOperation } from '#foundation/security/acl-operations.ts'
+import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
 import { integerField, namedSchema, nodeIdOrPartitionField, textField, withDescription } from '../fields.ts'
 import type { Operation } from '../operation.ts'
 

@@ -6,7 +6,7 @@
 
 import * as z from 'zod/mini'
 import { LINK_STATES } from '#foundation/base/features/link-status.ts'
-import { AclOperation } from '#foundation/security/acl-operations.ts'
+import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
 import {
   withDescription,
   nodeIdOrPartitionField,

@@ -1,7 +1,7 @@
 // The operation that reports what payload validation has found.
 
 import * as z from 'zod/mini'
-import { AclOperation } from '#foundation/security/acl-operations.ts'
+import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
 import { integerField, namedSchema, nodeIdOrPartitionField, textField, withDescription } from '../fields.ts'
 import type { Operation } from '../operation.ts'
 

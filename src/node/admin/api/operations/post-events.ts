@@ -1,8 +1,8 @@
 // The operation that stores a raw request body, and those that manage the webhook secrets with which senders sign it.
 
 import * as z from 'zod/mini'
-import { AclOperation } from '#foundation/security/acl-operations.ts'
-import { WEBHOOK_OVERLAP_MS, WEBHOOK_SCHEMES, WEBHOOK_SECRET_LENGTH } from '#foundation/security/webhook.ts'
+import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
+import { WEBHOOK_OVERLAP_MS, WEBHOOK_SCHEMES, WEBHOOK_SECRET_LENGTH } from '#foundation/security/webhooks/webhook.ts'
 import { EVENTS_ROUTE } from '../../api-path.ts'
 import { integerField, namedSchema, nodeIdOrPartitionField, textField, withDescription } from '../fields.ts'
 import type { Operation } from '../operation.ts'

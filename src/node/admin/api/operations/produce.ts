@@ -1,7 +1,7 @@
 // Operations that produce one record or a list.
 
 import * as z from 'zod/mini'
-import { AclOperation } from '#foundation/security/acl-operations.ts'
+import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
 import { integerField, nodeIdOrPartitionField, textField, withDescription } from '../fields.ts'
 import type { Operation } from '../operation.ts'
 import { PRODUCE_BODY_BYTES_MAX, PRODUCE_RECORDS_MAX } from '../record-limits.ts'

@@ -3,7 +3,7 @@
 // A dead letter is redriven when it is sent back to its queue.
 
 import * as z from 'zod/mini'
-import { AclOperation } from '#foundation/security/acl-operations.ts'
+import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
 import { integerField, namedSchema, paginationFields, textField, withDescription } from '../fields.ts'
 import type { Operation } from '../operation.ts'
 

@@ -7,7 +7,7 @@
 
 import * as z from 'zod/mini'
 import { JOB_ERROR_BYTES_MAX } from '#foundation/base/features/queue-terms.ts'
-import { AclOperation } from '#foundation/security/acl-operations.ts'
+import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
 import {
   ACKNOWLEDGED_RECEIPTS_MAX,
   RECEIVE_BYTES_MAX,

@@ -4,7 +4,7 @@
 import * as z from 'zod/mini'
 import { PRIMITIVE_FORMATS } from '#foundation/base/text/primitive-formats.ts'
 import { BATCH_RECORDS_AND_HEADERS_MAX } from '#foundation/records/batch-header.ts'
-import { AclOperation } from '#foundation/security/acl-operations.ts'
+import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
 import {
   withDescription,
   nodeIdOrPartitionField,

@@ -5,8 +5,8 @@
 // `quota: 'request'` means that only `request_percentage` applies. `subject` is the heading in the API reference.
 
 import * as z from 'zod/mini'
-import { ACL_NAME_LENGTH_MAX } from '#foundation/security/acl-binding.ts'
-import { AclOperation } from '#foundation/security/acl-operations.ts'
+import { ACL_NAME_LENGTH_MAX } from '#foundation/security/acls/acl-binding.ts'
+import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
 import { namedSchema, textField, withDescription } from '../fields.ts'
 import type { Operation } from '../operation.ts'
 

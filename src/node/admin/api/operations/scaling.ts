@@ -5,7 +5,7 @@
 // that applies.
 
 import * as z from 'zod/mini'
-import { AclOperation } from '#foundation/security/acl-operations.ts'
+import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
 import { withDescription, nodeIdOrPartitionField, namedSchema, textField, integerField } from '../fields.ts'
 import type { Operation } from '../operation.ts'
 

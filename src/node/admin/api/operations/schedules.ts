@@ -10,7 +10,7 @@ import {
   REPEAT_EVERY_MS_MIN,
   SCHEDULE_LIST_MAX,
 } from '#foundation/base/features/schedule-terms.ts'
-import { AclOperation } from '#foundation/security/acl-operations.ts'
+import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
 import { integerField, jsonBytesSchema, namedSchema, nextPageField, textField, withDescription } from '../fields.ts'
 import type { Operation } from '../operation.ts'
 import { encodingFields, requestBytesField, requestRecordFields } from './produce.ts'

@@ -3,7 +3,7 @@
 
 import * as z from 'zod/mini'
 import { REPAIR_STATES, SCRUB_FINDING_KINDS } from '#foundation/base/features/scrub-terms.ts'
-import { AclOperation } from '#foundation/security/acl-operations.ts'
+import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
 import { integerField, namedSchema, nodeIdOrPartitionField, withDescription } from '../fields.ts'
 import type { Operation } from '../operation.ts'
 

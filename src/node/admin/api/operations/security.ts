@@ -4,7 +4,7 @@
 // only the client quota `request_percentage` applies.
 
 import * as z from 'zod/mini'
-import { AclOperation, AclResource } from '#foundation/security/acl-operations.ts'
+import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
 import { withDescription, namedSchema, textField } from '../fields.ts'
 import type { Operation } from '../operation.ts'
 

@@ -3,7 +3,7 @@
 import * as z from 'zod/mini'
 import { PRIMITIVE_FORMATS } from '#foundation/base/text/primitive-formats.ts'
 import { HTTP_BODY_BYTES_MAX } from '#foundation/env/http.ts'
-import { AclOperation } from '#foundation/security/acl-operations.ts'
+import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
 import { integerField, nodeIdOrPartitionField, textField, withDescription } from '../fields.ts'
 import type { Operation } from '../operation.ts'
 import { unframedFields } from '../unframed-fields.ts'

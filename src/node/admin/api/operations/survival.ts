@@ -3,7 +3,7 @@
 // replica, for example, may have lost data. Shards are nodes that share one machine.
 
 import * as z from 'zod/mini'
-import { AclOperation } from '#foundation/security/acl-operations.ts'
+import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
 import { TOPICS_NAMED_MAX } from '#foundation/base/features/survival-text.ts'
 import { integerField, nodeIdOrPartitionField, textField, withDescription } from '../fields.ts'
 import type { Operation } from '../operation.ts'

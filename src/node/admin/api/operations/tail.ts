@@ -1,7 +1,7 @@
 // The operation that streams a topic's records as server-sent events. It selects and decodes records as a page does.
 
 import * as z from 'zod/mini'
-import { AclOperation } from '#foundation/security/acl-operations.ts'
+import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
 import { EVENT_STREAM_TYPE } from '../../tail/events.ts'
 import { withDescription } from '../fields.ts'
 import type { Operation } from '../operation.ts'

@@ -6,7 +6,7 @@
 // if that field of its body is true.
 
 import * as z from 'zod/mini'
-import { AclOperation } from '#foundation/security/acl-operations.ts'
+import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
 import { withDescription, nextPageField, textField, integerField } from '../fields.ts'
 import type { Operation } from '../operation.ts'
 

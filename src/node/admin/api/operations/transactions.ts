@@ -5,7 +5,7 @@
 // `request_percentage` applies.
 
 import * as z from 'zod/mini'
-import { AclOperation } from '#foundation/security/acl-operations.ts'
+import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
 import {
   withDescription,
   nodeIdOrPartitionField,

@@ -4,7 +4,7 @@
 // `quota: 'request'` charges only the request time. `subject` is the heading on the reference page.
 
 import * as z from 'zod/mini'
-import { AclOperation } from '#foundation/security/acl-operations.ts'
+import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
 import { EVENT_KINDS } from '../../watch/event-log.ts'
 import { withDescription, nodeIdOrPartitionField, namedSchema, integerField } from '../fields.ts'
 import type { Operation } from '../operation.ts'

@@ -4,7 +4,7 @@
 import { EncryptJWT, errors, jwtDecrypt } from 'jose'
 import type { Env } from '#foundation/env/env.ts'
 import type { HttpRequest } from '#foundation/env/http.ts'
-import { hmacSha256 } from '#foundation/security/mac.ts'
+import { hmacSha256 } from '#foundation/security/crypto/mac.ts'
 import { ApiError } from '../../errors.ts'
 import { readRequestCookie } from '../credentials.ts'
 

@@ -10,7 +10,7 @@ import { defineRpc } from '#log/peers/define-rpc.ts'
 import { jsonBody } from '#log/peers/rpc-bodies.ts'
 import type { RpcTransport } from '#log/peers/rpc.ts'
 import { json } from '#foundation/protocol/json.ts'
-import { hmacSha256 } from '#foundation/security/mac.ts'
+import { hmacSha256 } from '#foundation/security/crypto/mac.ts'
 
 /** For all lists together, as JSON. Users with the same groups share a list. */
 export const GROUP_LISTS_CHARACTERS_MAX = 8 * 1024 * 1024

@@ -7,8 +7,8 @@ import type { MetadataView } from '#kafka/controller/metadata/metadata-view.ts'
 import type { Env } from '#foundation/env/env.ts'
 import { poll, raceTimeout } from '#foundation/env/retry.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
-import { type EndedSession, isLoggedOut } from '#foundation/security/revocation.ts'
-import { sha256Base64Url } from '#foundation/security/sha256.ts'
+import { type EndedSession, isLoggedOut } from '#foundation/security/identity/revocation.ts'
+import { sha256Base64Url } from '#foundation/security/crypto/sha256.ts'
 
 const REMEMBERED_HERE_MAX = 10_000
 /** The browser must lose its cookie also while there is no majority, so the response waits only this long. */

@@ -5,8 +5,8 @@ import { type AclBinding, PatternType, Permission } from './acl-binding.ts'
 import { AclIndex } from './acl-index.ts'
 import { AclOperation, AclResource } from './acl-operations.ts'
 import type { Requester } from './authorizer.ts'
-import { userPrincipal } from './principal.ts'
-import { randomAclScenario } from './testing/decision-cases.ts'
+import { userPrincipal } from '../identity/principal.ts'
+import { randomAclScenario } from '../testing/decision-cases.ts'
 
 function authorizerOf(acls: readonly AclBinding[]) {
   const state = { rules: acls.reduce((all, one) => all.with(one), AclIndex.EMPTY), supportsGroups: true }

@@ -9,7 +9,7 @@ import {
   PRINCIPAL_PREFIX_CONFIG,
 } from '#foundation/base/config/security/authentication-configs.ts'
 import { KERBEROS_CONFIGS, listsGssapi } from '#foundation/base/config/security/kerberos-configs.ts'
-import { ACL_WILDCARD } from './acl-binding.ts'
+import { ACL_WILDCARD } from '../acls/acl-binding.ts'
 import { ANONYMOUS, USER_GROUP_PREFIX } from './principal.ts'
 import { providerListenersOf } from './provider-listeners.ts'
 

@@ -4,7 +4,7 @@
 
 import { CHRONIK_FEATURE_NAME, FeatureLevel } from '#foundation/base/format-level.ts'
 import { type AclBinding, Permission } from './acl-binding.ts'
-import { USER_GROUP_PREFIX } from './principal.ts'
+import { USER_GROUP_PREFIX } from '../identity/principal.ts'
 import { INACTIVE_HOST_PREFIX, isSubnetAcl, SUBNET_LEVEL_NEEDED } from './subnet-acls.ts'
 
 export const USER_GROUPS_LEVEL_NEEDED =

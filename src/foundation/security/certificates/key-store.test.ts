@@ -17,7 +17,7 @@ import {
 import { tlsIdentityFromSettings, tlsStorePaths } from './store-settings.ts'
 
 const PASSWORD = 'chronik-test'
-const bytesOf = (name: string): Uint8Array => readFileSync(join(import.meta.dirname, 'fixtures', name))
+const bytesOf = (name: string): Uint8Array => readFileSync(join(import.meta.dirname, '..', 'fixtures', name))
 const store = (name: string, password = PASSWORD, type = ''): KeyStore => ({ bytes: bytesOf(name), type, password })
 const subjects = (pem: Uint8Array): string[] => certificatesIn(pem).map(certificateSubjectOf)
 

@@ -1,7 +1,7 @@
 // The form in which the metadata remembers a user's group. Its length is limited, whatever the identity provider calls
 // the group.
 
-import { sha256Base64Url } from './sha256.ts'
+import { sha256Base64Url } from '../crypto/sha256.ts'
 
 const GROUP_KEY_LENGTH_MAX = 16
 

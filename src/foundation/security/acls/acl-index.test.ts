@@ -6,7 +6,7 @@ import { AclIndex, MATCH_ALL_ACL_FILTER } from './acl-index.ts'
 import { AclDecision } from './operation-sets.ts'
 import { PrefixTable } from './prefix-table.ts'
 import { AclOperation, AclResource } from './acl-operations.ts'
-import { randomAclScenario } from './testing/decision-cases.ts'
+import { randomAclScenario } from '../testing/decision-cases.ts'
 
 const reads: AclBinding = {
   resourceType: AclResource.topic,

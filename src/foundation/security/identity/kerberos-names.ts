@@ -11,7 +11,7 @@
 
 import { RE2JS } from 're2js'
 import { messageOfError } from '#foundation/base/error-text.ts'
-import { ACL_NAME_LENGTH_MAX, ACL_WILDCARD } from './acl-binding.ts'
+import { ACL_NAME_LENGTH_MAX, ACL_WILDCARD } from '../acls/acl-binding.ts'
 import { ANONYMOUS } from './principal.ts'
 import { expandJavaReplacement } from './principal-mapping.ts'
 

@@ -1,4 +1,5 @@
-// Checks that cluster link problem reports do not reveal resource names that the principal lacks Describe permission for.
+// Checks that cluster link problem reports do not reveal resource names that the principal lacks Describe permission
+// for.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

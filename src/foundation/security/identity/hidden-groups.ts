@@ -3,7 +3,7 @@
 // same token, those that an earlier token showed, and, if the user's groups are unknown, all that the user could be in.
 // An Allow for the user's own name overrides only the last kind.
 
-import type { AclIndex } from './acl-index.ts'
+import type { AclIndex } from '../acls/acl-index.ts'
 import { type Principal, USER_GROUP_PREFIX } from './principal.ts'
 
 /**

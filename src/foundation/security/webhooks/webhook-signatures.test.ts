@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { hmacSha256 } from './mac.ts'
+import { hmacSha256 } from '../crypto/mac.ts'
 import {
   isSignatureFresh,
   isSignedWith,

@@ -10,7 +10,7 @@ import {
   SCRAM_ITERATIONS,
   type ScramCredential,
   type ScramMechanism,
-} from './sasl/scram-credential.ts'
+} from '../sasl/scram-credential.ts'
 
 export interface DelegationToken {
   readonly id: string

@@ -4,7 +4,10 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { PrincipalMapping } from './principal-mapping.ts'
 
-/** Maps a name. The outcome is `is` with the mapped name, `none` if no rule matches, or `refused` if the rules are invalid. */
+/**
+ * Maps a name. The outcome is `is` with the mapped name, `none` if no rule matches, or `refused` if the rules are
+ * invalid.
+ */
 function outcome(rules: string, name: string): string {
   try {
     const mapped = PrincipalMapping.parse(rules).nameOf(name)
@@ -17,7 +20,7 @@ function outcome(rules: string, name: string): string {
 
 /** Random rules, with the results of Kafka 4.3.0's SslPrincipalMapper. */
 test('mapping rules give the same results as in Kafka', () => {
-  const lines = readFileSync(join(import.meta.dirname, 'fixtures', 'mapping-rules.tsv'), 'utf8')
+  const lines = readFileSync(join(import.meta.dirname, '..', 'fixtures', 'mapping-rules.tsv'), 'utf8')
   const rows = lines.trimEnd().split('\n')
   assert.ok(rows.length > 200)
   for (const row of rows) {

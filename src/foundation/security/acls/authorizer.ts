@@ -2,7 +2,7 @@
 //
 // A *group* here is a group of users, such as one that an OAuth token names. ACLs refer to it as a `Group:` principal.
 
-import type { Principal } from './principal.ts'
+import type { Principal } from '../identity/principal.ts'
 import { type AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from './acl-operations.ts'
 
 /** The identity and origin of a request, on which authorization may depend. */

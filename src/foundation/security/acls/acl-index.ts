@@ -25,9 +25,9 @@ import {
   AclDecision,
 } from './operation-sets.ts'
 import { PrefixTable } from './prefix-table.ts'
-import { USER_GROUP_PREFIX } from './principal.ts'
+import { USER_GROUP_PREFIX } from '../identity/principal.ts'
 import { type IpAddress, parseIpAddress, parseSubnet, type Subnet, subnetContains } from './subnet.ts'
-import { groupKeyOf } from './group-key.ts'
+import { groupKeyOf } from '../identity/group-key.ts'
 import { isUserGroupAcl } from './user-group-acls.ts'
 
 interface Patterns<V> {

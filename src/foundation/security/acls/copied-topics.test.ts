@@ -5,7 +5,7 @@ import { AclAuthorizer } from './acl-authorizer.ts'
 import { ACL_OPERATIONS, PatternType, Permission } from './acl-binding.ts'
 import { AclIndex } from './acl-index.ts'
 import { AclOperation, AclResource } from './acl-operations.ts'
-import { userPrincipal } from './principal.ts'
+import { userPrincipal } from '../identity/principal.ts'
 
 const TOPICS: Record<string, Record<string, string>> = {
   pay: { 'chronik.queue.enable': 'true' },
@@ -20,7 +20,10 @@ const companions = new CompanionTopics({
   topics: new Map(NAMES.map((name) => [name, { configs: new Map(Object.entries(TOPICS[name]!)) }])),
 })
 
-/** The topics that carl, of the group guests, is denied. An ACL is "PRINCIPAL allow|deny OPERATION NAME", and … ends a prefix. */
+/**
+ * The topics that carl, of the group guests, is denied. An ACL is "PRINCIPAL allow|deny OPERATION NAME", and … ends a
+ * prefix.
+ */
 function denied(
   lines: readonly string[],
   operation: AclOperation = AclOperation.read,

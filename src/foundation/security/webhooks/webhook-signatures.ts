@@ -1,7 +1,7 @@
 // Reads and verifies the signatures of GitHub, Stripe and Standard Webhooks. Each is an HMAC-SHA256 of the body as it
 // was sent, after a preamble that holds the time and the delivery id if the scheme signs them.
 
-import { equalMacs, hmacSha256 } from './mac.ts'
+import { equalMacs, hmacSha256 } from '../crypto/mac.ts'
 import { WEBHOOK_SCHEMES, type WebhookScheme, withoutSecretPrefix } from './webhook.ts'
 
 /** Keyed by lower-case name. Each character of a value is one byte. */
@@ -32,8 +32,8 @@ export const WEBHOOK_SIGNATURE_HEADERS: Readonly<Record<WebhookScheme, readonly 
 const SIGNATURE_PARTS_MAX = 32
 const SECONDS = /^\d{1,12}$/
 /**
- * Standard Webhooks joins the id, the time and the body with dots. If an id could end in a time or contain one, a replay
- * could move the signed time into the id, and take a later one from the body.
+ * Standard Webhooks joins the id, the time and the body with dots. If an id could end in a time or contain one, a
+ * replay could move the signed time into the id, and take a later one from the body.
  */
 const TIME_IN_ID = /\.\d{10,12}(?:\.|$)/
 

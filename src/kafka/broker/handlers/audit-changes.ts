@@ -4,7 +4,7 @@ import { configValueForAuditLog } from '#foundation/base/config/security/audited
 import { ResourceType } from '#kafka/controller/commands.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { type AuditActor, type AuditAction, auditChange, truncateForAudit } from '#foundation/security/audit.ts'
-import { isNodePrincipal } from '#foundation/security/principal.ts'
+import { isNodePrincipal } from '#foundation/security/identity/principal.ts'
 import type { Services } from '../services.ts'
 import { BROKER_LOGGER } from './broker-loggers.ts'
 
@@ -30,11 +30,9 @@ const CHANGES = {
   leadersElected: ['leader.elect', 'preferred leaders elected', 'partitions'],
   partitionsReassigned: ['partitions.reassign', 'partitions reassigned', 'partitions'],
   nodesRemoved: ['node.remove', 'nodes marked as leaving', 'nodes'],
-  // A *linked* topic is a read-only copy from another cluster, and *promoting* it makes it writable.
   linkedTopicsCreated: ['topic.create', 'linked topics created', 'topics'],
   linkedTopicsUpdated: ['link.update', 'partitions and configs of linked topics copied', 'topics'],
   linkedTopicsPromoted: ['link.promote', 'linked topics promoted', 'topics'],
-  // A *takeover* hands a table to a topic that was restored or has failed over.
   icebergTablesTakenOver: ['iceberg.takeover', 'Iceberg tables taken over', 'tables'],
   icebergTablesDropped: ['iceberg.drop', 'Iceberg tables dropped', 'tables'],
   featuresUpdated: ['feature.upgrade', 'features changed', 'features'],

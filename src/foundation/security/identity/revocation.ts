@@ -2,7 +2,7 @@
 // revocation makes every node refuse the credentials that a user was issued up to that time.
 
 import { X509Certificate } from 'node:crypto'
-import { certificateTimeMs } from './certificate-time.ts'
+import { certificateTimeMs } from '../certificates/certificate-time.ts'
 import type { Principal } from './principal.ts'
 
 export interface Revocation {
