@@ -12,6 +12,8 @@ const DIVIDED: Readonly<Record<string, string>> = {
   'cli/cluster-file/': 'commands/{cluster-file,cli/apply}',
   'cli/kafka-tools/': 'commands/kafka-tools',
   'cli/': 'commands/cli-common',
+  'security/': 'foundation/security',
+  'foundation/security/': 'foundation/security',
 }
 
 /** Returns the absolute path of a file or module in the `src` folder `sources`, or undefined if that version lacks it. */

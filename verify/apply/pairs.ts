@@ -11,7 +11,12 @@ import { checkPassword, listUsers } from '#clients/client/admin/users.ts'
 import { Cluster } from '#clients/client/cluster.ts'
 import { BrokerConnection } from '#clients/client/connection.ts'
 import type { Random } from '#foundation/env/env.ts'
-import { aclOperationName, aclResourceTypeName, PatternType, Permission } from '#foundation/security/acls/acl-binding.ts'
+import {
+  aclOperationName,
+  aclResourceTypeName,
+  PatternType,
+  Permission,
+} from '#foundation/security/acls/acl-binding.ts'
 import { replaceMethod } from '../sim/world/replace.ts'
 import {
   type AccessState,

@@ -3,7 +3,7 @@
 
 export const EQUIVALENT_STORAGE_MUTANTS: Readonly<Record<string, string>> = {
   'committer.ts /JournalCommitter/takeTruncate always: offset < state.fileEnd':
-    'where the cut is at or above the end of the files, the loop finds no segment and nothing is cleaned up; ' +
+    'where the truncation is at or above the end of the files, the loop finds no segment and nothing is cleaned up; ' +
     'tails wait one frame longer for their writeback, that is all',
   'find-damage.ts /nextMagic never: found - MAGIC_FIELD_POS + BATCH_HEADER_BYTES > block.length':
     'what would begin at a header cut off by the end of the block is read anew and checked whole before it is ' +
@@ -11,7 +11,7 @@ export const EQUIVALENT_STORAGE_MUTANTS: Readonly<Record<string, string>> = {
   'memory-pool.ts /MemoryPool/recycle never: this.#freeBytes <= this.#keptBytesMax':
     'within the bound, the loop takes nothing from the sizes that follow',
   'log-state.ts /JournaledLogState/truncate always: offset < this.fileEnd':
-    'where the cut is at or above the end of the files, no segment begins or ends above it, so that none is removed or cut',
+    'where the truncation is at or above the end of the files, no segment begins or ends above it, so that none is removed or truncated',
   "damaged-logs.ts /startWithVoters always: record.type === 'epoch-start'": 'no other record has a `voters` field',
   "journal-record.ts /typeOf always: record.type === 'epoch-start'": 'no other record has a `voters` field',
 }
@@ -29,7 +29,7 @@ export const EQUIVALENT_REPLICATED_LOG_MUTANTS: Readonly<Record<string, string>>
     'only frees memory: a failed waiter has resolved its promise, which ignores later outcomes',
   "raft-log.ts /sameRole always: b.kind === 'leader'":
     'a follower has no `established` field, so the next comparison is false for it',
-  "raft-log-host.ts /cutsAsLeader never: role.kind !== 'leader'":
+  "raft-log-host.ts /erasAsLeader never: role.kind !== 'leader'":
     'a follower has no `established` field, so the next condition is true for it',
 }
 

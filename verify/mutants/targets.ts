@@ -111,7 +111,6 @@ const RAFT: MutationTarget = {
       'saveHardState',
       'setCommit',
       'advanceLogStart',
-      'cut',
       'truncate',
       'install',
       'startEpoch',

@@ -1,6 +1,6 @@
-// Compares what one reader returns with a producer's ledger. The reader may run beside the producer, and be ahead of its ledger.
+// Compares what one reader returns with a producer's history. The reader may run beside the producer, and be ahead of its history.
 
-import type { Ledger, Position } from './ledger.ts'
+import type { ProduceHistory, Position } from './produce-history.ts'
 
 const EXAMPLES_MAX = 5
 
@@ -22,14 +22,14 @@ export class Problems {
 export interface AuditScope {
   /** A member of a group reads a record again if it loses its partition before it has committed. */
   readonly mayReread?: boolean
-  /** The only topic that the reader has. Default: all of the ledger's. */
+  /** The only topic that the reader has. Default: all of the history's. */
   readonly topic?: string
 }
 
 export class Audit {
   /** The number of distinct records that were read. */
   count = 0
-  readonly #ledger: Ledger
+  readonly #history: ProduceHistory
   readonly #scope: AuditScope
   readonly #problems = new Problems()
   /** By record number, where it was read. */
@@ -37,17 +37,17 @@ export class Audit {
   readonly #offsets: number[] = []
   readonly #lanesByName = new Map<string, Lane>()
 
-  constructor(ledger: Ledger, scope: AuditScope = {}) {
-    this.#ledger = ledger
+  constructor(history: ProduceHistory, scope: AuditScope = {}) {
+    this.#history = history
     this.#scope = scope
   }
 
-  /** `token` is the first line of the record's value: the ledger's name, a slash and the record's number. */
+  /** `token` is the first line of the record's value: the history's name, a slash and the record's number. */
   read({ topic, partition, offset }: Position, token: string): void {
     const name = `${topic}-${partition}`
     const where = `${name}@${offset}`
     const [, producer, digits] = /^(.*)\/(\d{1,8})$/.exec(token) ?? []
-    if (producer !== this.#ledger.name) return this.#problems.add(`${where} holds "${token}", which was never sent`)
+    if (producer !== this.#history.name) return this.#problems.add(`${where} holds "${token}", which was never sent`)
     const n = Number(digits)
     const lane = this.#lanesByName.get(name) ?? { topic, partition, n: -1, offset: -1 }
     this.#lanesByName.set(name, lane)
@@ -65,12 +65,12 @@ export class Audit {
 
   /** The number of records that were acknowledged by `upToMs`, and not read. */
   missing(upToMs = Infinity): number {
-    return this.#ledger.fates.reduce((sum, _, n) => sum + Number(this.#isMissing(n, upToMs)), 0)
+    return this.#history.fates.reduce((sum, _, n) => sum + Number(this.#isMissing(n, upToMs)), 0)
   }
 
   /** Call this once, after the last read. Records that were acknowledged after `upToMs` may be absent. */
   finish(upToMs = Infinity): string[] {
-    const { name, fates, topics, partitions, offsets, firsts } = this.#ledger
+    const { name, fates, topics, partitions, offsets, firsts } = this.#history
     // These come first, so that many duplicates do not hide a loss.
     const problems = new Problems()
     if (this.#lanes.length > fates.length) problems.add(`${name}/${this.#lanes.length - 1} was read, but never sent`)
@@ -91,7 +91,7 @@ export class Audit {
   }
 
   #isMissing(n: number, upToMs: number): boolean {
-    const { fates, topics, settledMs } = this.#ledger
+    const { fates, topics, settledMs } = this.#history
     const isDue = fates[n] === 'acknowledged' && settledMs[n]! <= upToMs
     return isDue && this.#lanes[n] === undefined && (this.#scope.topic ?? topics[n]) === topics[n]
   }

@@ -1,4 +1,4 @@
-// The foreign clients of the soak, each a process whose reports go into a ledger or an audit.
+// The foreign clients of the soak, each a process whose reports go into a history or an audit.
 
 import path from 'node:path'
 import { prepareEngine } from '../../harness/iceberg/engine.ts'
@@ -7,7 +7,7 @@ import { ROOT } from '../../harness/paths.ts'
 import { loadClientProgramPath, loadClients } from '#commands/testbed/clients/load-clients.ts'
 import { LineProtocolProcess } from '#commands/testbed/processes/line-protocol-process.ts'
 import { Audit, Problems } from './audit.ts'
-import { Ledger } from './ledger.ts'
+import { ProduceHistory } from './produce-history.ts'
 
 export type ForeignClient = 'java' | 'librdkafka'
 
@@ -62,7 +62,7 @@ export interface Stream {
 /** An idempotent producer that writes to a topic's partitions in turn. It is a load driver, whose history `LoadDriver` would keep whole. */
 export class StreamProducer {
   readonly stream: Stream
-  readonly ledger: Ledger
+  readonly history: ProduceHistory
   readonly failures = new Problems()
   readonly #process: LineProtocolProcess
   #done = Promise.withResolvers<void>()
@@ -70,7 +70,7 @@ export class StreamProducer {
   constructor(context: ClientContext, stream: Stream) {
     const { topic, partitions, client, recordBytes } = stream
     this.stream = stream
-    this.ledger = new Ledger(topic)
+    this.history = new ProduceHistory(topic)
     const files = { java: loadClientProgramPath('Load.java'), librdkafka: loadClientProgramPath('librdkafka.py') }
     const args = [context.bootstrap, topic, partitions, topic, recordBytes, DELIVERY_MS, 'all', LINGER_MS].map(String)
     const command = [...commandOf(context, client, files), ...args]
@@ -93,9 +93,9 @@ export class StreamProducer {
   #take(words: readonly string[]): void {
     const [word, ...rest] = words
     const [n = 0, place = 0, atMs = 0] = rest.map(Number)
-    if (word === 'sent') this.ledger.send(n, { topic: this.stream.topic, partition: place })
-    else if (word === 'ok') this.ledger.settle(n, 'acknowledged', { offset: place, atMs })
-    else if (word === 'no') this.failures.add(`${this.ledger.name}/${n} failed: ${rest.slice(3).join(' ')}`)
+    if (word === 'sent') this.history.send(n, { topic: this.stream.topic, partition: place })
+    else if (word === 'ok') this.history.settle(n, 'acknowledged', { offset: place, atMs })
+    else if (word === 'no') this.failures.add(`${this.history.name}/${n} failed: ${rest.slice(3).join(' ')}`)
     else if (word === 'done') this.#done.resolve()
     else this.#process.captureOutput(`${words.join(' ')}\n`)
   }
@@ -112,8 +112,8 @@ export class GroupMember {
   readonly #command: readonly string[]
   #process: Promise<LineProtocolProcess>
 
-  constructor(context: ClientContext, { stream: { topic, client }, ledger }: StreamProducer) {
-    this.audit = new Audit(ledger, { mayReread: true })
+  constructor(context: ClientContext, { stream: { topic, client }, history }: StreamProducer) {
+    this.audit = new Audit(history, { mayReread: true })
     this.group = `soak-${client}`
     const files = { java: clientProgramPath('Member.java'), librdkafka: clientProgramPath('member.py') }
     const args = [context.bootstrap, topic, this.group, this.group, String(COMMIT_EVERY_MS)]
@@ -155,15 +155,15 @@ export interface TransactionOptions {
 
 /** Starts `transact.py`. `stop` resolves when its last transaction has ended. */
 export function startTransactions(context: ClientContext, { name, topics, partitions, seed }: TransactionOptions) {
-  const ledger = new Ledger(name)
+  const history = new ProduceHistory(name)
   const args = [context.bootstrap, name, String(seed), String(partitions), ...topics]
   const ended = Promise.withResolvers<void>()
   const take = ([fate, atMs, ...records]: readonly string[]): void => {
     if (fate !== 'acknowledged' && fate !== 'aborted') return ended.resolve()
-    const first = ledger.fates.length
+    const first = history.fates.length
     for (const [n, topic, partition, offset] of records.map((record) => record.split(':'))) {
-      ledger.send(Number(n), { topic: topics.find((one) => one === topic)!, partition: Number(partition) }, first)
-      ledger.settle(Number(n), fate, { offset: Number(offset), atMs: Number(atMs) })
+      history.send(Number(n), { topic: topics.find((one) => one === topic)!, partition: Number(partition) }, first)
+      history.settle(Number(n), fate, { offset: Number(offset), atMs: Number(atMs) })
     }
   }
   const command = [context.python, path.join(import.meta.dirname, 'transact.py'), ...args]
@@ -173,13 +173,15 @@ export function startTransactions(context: ClientContext, { name, topics, partit
     await ended.promise
     await producer.finish()
   }
-  return { ledger, stop }
+  return { history, stop }
 }
 
-/** Reads the ledgers' topics from their beginning to their end, and returns an audit for each ledger. */
-export async function readBack(context: ClientContext, ledgers: readonly Ledger[]): Promise<Audit[]> {
-  const audits = ledgers.map((ledger) => new Audit(ledger))
-  const auditOf = new Map(ledgers.flatMap(({ topics }, i) => [...new Set(topics)].map((topic) => [topic, audits[i]!])))
+/** Reads the histories' topics from their beginning to their end, and returns an audit for each history. */
+export async function readBack(context: ClientContext, histories: readonly ProduceHistory[]): Promise<Audit[]> {
+  const audits = histories.map((history) => new Audit(history))
+  const auditOf = new Map(
+    histories.flatMap(({ topics }, i) => [...new Set(topics)].map((topic) => [topic, audits[i]!])),
+  )
   const ended = Promise.withResolvers<void>()
   const command = [context.python, path.join(import.meta.dirname, 'read.py'), context.bootstrap, ...auditOf.keys()]
   const take = ([topic = '', partition, offset, token = '']: readonly string[]): void => {

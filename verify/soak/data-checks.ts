@@ -34,22 +34,26 @@ export async function checkConsumers({ workload, report }: Soaked): Promise<void
   const { producers, members, jobs } = workload
   await workload.stopProducing()
   const failures = producers.flatMap((producer) => producer.failures.list())
-  report.check('no produce fails', `${sum(producers.map(({ ledger }) => ledger.acknowledged))} acknowledged`, failures)
-  const waiting = (): number => sum([jobs.ledger.waiting().length, ...members.map(({ audit }) => audit.missing())])
+  report.check(
+    'no produce fails',
+    `${sum(producers.map(({ history }) => history.acknowledged))} acknowledged`,
+    failures,
+  )
+  const waiting = (): number => sum([jobs.history.waiting().length, ...members.map(({ audit }) => audit.missing())])
   await poll(realClockAndTimers, { delay: 1_000, timeoutMs: DRAIN_MS_MAX, until: (left) => left === 0 }, waiting)
   await Promise.all([jobs.stopWorking(), ...members.map((member) => member.stop())])
   for (const { group, audit, errors } of members)
     report.check(`group ${group}`, `${audit.count} records, ${errors} client errors`, audit.finish())
-  const { size, acknowledged, runs } = jobs.ledger
+  const { size, acknowledged, runs } = jobs.history
   const measured = `${acknowledged} of ${size} acknowledged, ${runs} successful runs, ${jobs.errors} client errors`
-  report.check('jobs', measured, jobs.ledger.finish())
+  report.check('jobs', measured, jobs.history.finish())
 }
 
 export async function checkLog({ cluster, workload, report }: Soaked): Promise<void> {
-  const { ledgers, context, transactions } = workload
-  const audits = await readBack(context, ledgers)
-  for (const [i, { name, aborted }] of ledgers.entries()) {
-    const idle = ledgers[i] === transactions.ledger && aborted === 0 ? ['no transaction was aborted'] : []
+  const { histories, context, transactions } = workload
+  const audits = await readBack(context, histories)
+  for (const [i, { name, aborted }] of histories.entries()) {
+    const idle = histories[i] === transactions.history && aborted === 0 ? ['no transaction was aborted'] : []
     const measured = `${audits[i]!.count} records${aborted > 0 ? `, and none of ${aborted} aborted ones` : ''}`
     report.check(`read back ${name}`, measured, [...audits[i]!.finish(), ...idle])
   }
@@ -69,7 +73,7 @@ export async function checkIcebergTable({ directory, cluster, workload, report }
   await engine.attach({ url: `http://127.0.0.1:${cluster.nodes.httpPort(1)}/iceberg`, login })
   const rows = await engine.rows(ICEBERG_TOPIC)
   await engine.close()
-  const audit = new Audit(workload.transactions.ledger, { topic: ICEBERG_TOPIC })
+  const audit = new Audit(workload.transactions.history, { topic: ICEBERG_TOPIC })
   for (const row of rows.toSorted((a, b) => offsetOf(a) - offsetOf(b))) {
     const value = Buffer.from((row['_kafka_value'] as string).slice('bytes:'.length), 'hex').toString()
     audit.read({ topic: ICEBERG_TOPIC, partition: partitionOf(row), offset: offsetOf(row) }, value.split('\n', 1)[0]!)
@@ -79,7 +83,7 @@ export async function checkIcebergTable({ directory, cluster, workload, report }
 
 /** Verifies the backup, whose process was killed at `killedMs`, and restores it into a new node. */
 export async function checkBackup({ directory, workload, report }: Soaked, killedMs: number): Promise<void> {
-  const { backupFlags, ledgers, context, transactions } = workload
+  const { backupFlags, histories, context, transactions } = workload
   const { stdout } = await runOrThrow(CHRONIK, ['backup', 'verify', '--json', ...backupFlags], { timeoutMs: 900_000 })
   const { upToMs, cut, missed } = JSON.parse(stdout.toString()) as {
     upToMs: number
@@ -96,8 +100,8 @@ export async function checkBackup({ directory, workload, report }: Soaked, kille
   const target = await SecuredCluster.start({ directory: where, nodes: 1, configs: [], onCrash: context.onFailure })
   await target.admin('restore', ...backupFlags)
   const access = { bootstrap: target.bootstrap, accessFiles: target.accessFiles(ADMIN_USER) }
-  const audits = await readBack({ ...context, ...access }, ledgers)
+  const audits = await readBack({ ...context, ...access }, histories)
   await target.nodes.close()
-  const problems = audits.flatMap((audit, i) => audit.finish(ledgers[i] === transactions.ledger ? cutMs : upToMs))
+  const problems = audits.flatMap((audit, i) => audit.finish(histories[i] === transactions.history ? cutMs : upToMs))
   report.check('backup restores', `${sum(audits.map(({ count }) => count))} records`, problems)
 }

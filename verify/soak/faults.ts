@@ -33,7 +33,7 @@ async function inject({ cluster: { nodes } }: Soaked, { node, kind }: Fault): Pr
 /** Reads the tiered topic from its beginning, and returns the problems. */
 async function rereadTieredTopic({ workload }: Soaked): Promise<string[]> {
   const startMs = Date.now()
-  const [audit] = await readBack(workload.context, [workload.tiered.ledger])
+  const [audit] = await readBack(workload.context, [workload.tiered.history])
   return audit!.finish(startMs)
 }
 

@@ -2,7 +2,7 @@
 
 import { readDriverCredentials } from '#commands/testbed/clients/credentials.ts'
 import type * as library from '#clients/queue/library.ts'
-import { JobLedger } from './job-ledger.ts'
+import { JobHistory } from './job-history.ts'
 import type { ClientContext } from './clients.ts'
 
 const QUEUE = 'soak-jobs'
@@ -10,7 +10,7 @@ const ADD_EVERY_MS = 200
 const DELAY_MS_MAX = 20_000
 
 export class JobLoad {
-  readonly ledger = new JobLedger()
+  readonly history = new JobHistory()
   /** The `error` events of the worker, which keeps trying after each. */
   errors = 0
   readonly #library: typeof library
@@ -27,7 +27,7 @@ export class JobLoad {
     this.#queue = new queueLibrary.Queue(QUEUE, access)
     const run = ({ data, attemptsMade }: library.Job<number>): void => {
       if (data % 5 === 0 && attemptsMade === 0) throw new Error('the first attempt fails')
-      this.ledger.ran(data, Date.now())
+      this.history.ran(data, Date.now())
     }
     this.#worker = new queueLibrary.Worker(QUEUE, run, { ...access, concurrency: 8, attempts: 10 })
     this.#worker.on('error', (error) => {
@@ -52,12 +52,12 @@ export class JobLoad {
   }
 
   async #add(): Promise<void> {
-    const n = this.ledger.size
+    const n = this.history.size
     const dueMs = n % 3 === 0 ? Date.now() + ((n * 377) % DELAY_MS_MAX) : 0
-    this.ledger.add(dueMs)
+    this.history.add(dueMs)
     try {
       await this.#queue.add(n, dueMs === 0 ? {} : { at: dueMs })
-      this.ledger.acknowledge(n)
+      this.history.acknowledge(n)
     } catch (error) {
       const isOutage = error instanceof this.#library.QueueError && /^(unavailable|unknown-outcome)$/.test(error.code)
       if (!isOutage) throw error

@@ -6,19 +6,19 @@ import { SICKNESSES } from '#foundation/env/sickness.ts'
 import { Prng } from '#foundation/env/sim/prng.ts'
 import { Audit, type AuditScope } from './audit.ts'
 import { planFaults } from './fault-plan.ts'
-import { JobLedger } from './job-ledger.ts'
-import { Ledger } from './ledger.ts'
+import { JobHistory } from './job-history.ts'
+import { ProduceHistory } from './produce-history.ts'
 import { judgeLevel } from './level.ts'
 import { describeRest, judgeRest } from './quiet.ts'
 
 /** Records 0 and 1 are a transaction that committed at 10, 2 is aborted, 3 was acknowledged at 30, and 4 has no outcome. */
 function audit(reads: string, { upToMs, ...scope }: AuditScope & { upToMs?: number } = {}): string {
-  const ledger = new Ledger('p')
-  for (const n of [0, 1, 2, 3, 4]) ledger.send(n, { topic: n === 1 ? 'b' : 'a', partition: 0 }, n === 1 ? 0 : n)
-  for (const n of [0, 1]) ledger.settle(n, 'acknowledged', { offset: n, atMs: 10 })
-  ledger.settle(2, 'aborted', { offset: 2, atMs: 20 })
-  ledger.settle(3, 'acknowledged', { offset: 3, atMs: 30 })
-  const audited = new Audit(ledger, scope)
+  const history = new ProduceHistory('p')
+  for (const n of [0, 1, 2, 3, 4]) history.send(n, { topic: n === 1 ? 'b' : 'a', partition: 0 }, n === 1 ? 0 : n)
+  for (const n of [0, 1]) history.settle(n, 'acknowledged', { offset: n, atMs: 10 })
+  history.settle(2, 'aborted', { offset: 2, atMs: 20 })
+  history.settle(3, 'acknowledged', { offset: 3, atMs: 30 })
+  const audited = new Audit(history, scope)
   // Each word is a topic, an offset, and the record's number if that differs from the offset.
   for (const [topic, offset, n = offset] of reads.match(/\S+/g) ?? [])
     audited.read({ topic: topic!, partition: 0, offset: Number(offset) }, `p/${n}`)
@@ -52,16 +52,16 @@ test('an audit finds lost, repeated, reordered, moved, aborted, torn and invente
 
 test('an acknowledged job must run, and not early', () => {
   const judge = (...runsMs: number[]): string[] => {
-    const ledger = new JobLedger()
-    ledger.add(100)
-    ledger.acknowledge(0)
-    for (const atMs of runsMs) ledger.ran(0, atMs)
-    return ledger.finish()
+    const history = new JobHistory()
+    history.add(100)
+    history.acknowledge(0)
+    for (const atMs of runsMs) history.ran(0, atMs)
+    return history.finish()
   }
   assert.deepEqual(judge(100, 200), [])
   assert.deepEqual(judge(), ['job 0 was acknowledged, and never ran'])
   assert.deepEqual(judge(99), ['job 0 ran 1 ms early'])
-  assert.deepEqual(new JobLedger().finish(), ['only 0 jobs were acknowledged'])
+  assert.deepEqual(new JobHistory().finish(), ['only 0 jobs were acknowledged'])
 })
 
 test('a leak is not level, but a warm-up and spikes are', () => {

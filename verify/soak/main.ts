@@ -78,15 +78,15 @@ async function start(): Promise<Soaked> {
   return { directory, cluster, workload, report }
 }
 
-function sayProgress({ ledgers, members, jobs }: Workload): void {
-  const acknowledged = ledgers.map((ledger) => ledger.acknowledged).join('/')
+function sayProgress({ histories, members, jobs }: Workload): void {
+  const acknowledged = histories.map((history) => history.acknowledged).join('/')
   const consumed = members.map(({ audit }) => audit.count).join('/')
   const usage = [...meter.usage].map(([name, { samples }]) => {
     const { residentMiB = 0, files = 0, sockets = 0 } = samples.at(-1) ?? {}
     return `${name} ${residentMiB}/${files + sockets}`
   })
   report.say(
-    `acknowledged ${acknowledged}, consumed ${consumed}, jobs ${jobs.ledger.runs}; MiB/descriptors: ${usage.join(', ')}`,
+    `acknowledged ${acknowledged}, consumed ${consumed}, jobs ${jobs.history.runs}; MiB/descriptors: ${usage.join(', ')}`,
   )
 }
 

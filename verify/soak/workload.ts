@@ -8,7 +8,7 @@ import { Program } from '../../harness/program.ts'
 import type * as queueLibrary from '#clients/queue/library.ts'
 import { type ClientContext, GroupMember, startTransactions, type Stream, StreamProducer } from './clients.ts'
 import { JobLoad } from './jobs.ts'
-import type { Ledger } from './ledger.ts'
+import type { ProduceHistory } from './produce-history.ts'
 import type { SecuredCluster } from './secured-cluster.ts'
 
 export interface WorkloadOptions {
@@ -133,8 +133,8 @@ export class Workload {
     return workload
   }
 
-  get ledgers(): Ledger[] {
-    return [...this.producers, this.transactions].map(({ ledger }) => ledger)
+  get histories(): ProduceHistory[] {
+    return [...this.producers, this.transactions].map(({ history }) => history)
   }
 
   /** Kills the backup or the writer. */

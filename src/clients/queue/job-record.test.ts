@@ -6,7 +6,7 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { Simulation } from '#foundation/env/sim/simulation.ts'
 import { FakeClock } from '#foundation/env/testing/fake-clock.ts'
-import { jobIdOfSchedule, jobOfRecord, jobRecordOf, windowEndOf } from './job-record.ts'
+import { jobIdOfSchedule, jobOfRecord, jobRecordOf, deduplicationEndOf } from './job-record.ts'
 
 const FILE = new URL('fixtures/jobs-v0.json', import.meta.url)
 const textOf = (bytes: Uint8Array | null): string | null => bytes && Buffer.from(bytes).toString()
@@ -22,7 +22,7 @@ test('the records of jobs keep their keys and headers', () => {
     { name: 'report', repeat: { pattern: '0 9 * * *', tz: 'Europe/Berlin', endDate: 1_900_000_000_000 } },
     { deduplication: { id: 'once', ttl: 5000 } },
   ].map((options) => jobRecordOf(env, Buffer.from('1'), options))
-  const written = [...records, windowEndOf('once')].map(({ key, value, headers }) => ({
+  const written = [...records, deduplicationEndOf('once')].map(({ key, value, headers }) => ({
     key: textOf(key),
     value: textOf(value),
     headers: headers.map((header) => `${textOf(header.key)}=${textOf(header.value)}`),

@@ -198,7 +198,7 @@ function defaultScheduleId(
 }
 
 /** The record that ends a deduplication window. Throws TypeError. */
-export function windowEndOf(deduplicationId: unknown): JobRecord {
+export function deduplicationEndOf(deduplicationId: unknown): JobRecord {
   const id = deduplicationIdArgument(deduplicationId)
   return { ...cancellationOf(id), headers: [headerOf(DEDUPLICATION_ID_HEADER, id)], features: ['deduplication'] }
 }

@@ -21,7 +21,14 @@ import { QueueError, toQueueError } from './errors.ts'
 import { GroupWatch } from './group-watch.ts'
 import { countJobs, jobStatesArgument, type QueueOfGroup, retryFailedJobs } from './job-counts.ts'
 import { encodeJobData } from './job-data.ts'
-import { cancellationOf, jobIdAt, jobIdOfSchedule, type JobRecord, jobRecordOf, windowEndOf } from './job-record.ts'
+import {
+  cancellationOf,
+  jobIdAt,
+  jobIdOfSchedule,
+  type JobRecord,
+  jobRecordOf,
+  deduplicationEndOf,
+} from './job-record.ts'
 import { findJobSchedulers } from './job-schedulers.ts'
 import { findJobState } from './job-state.ts'
 import { JobWriter } from './job-writer.ts'
@@ -164,9 +171,9 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
     })
   }
 
-  /** Ends the window of a deduplication id, so that the next job with it is added. */
+  /** Ends the deduplication window of a deduplication id, so that the next job with it is added. */
   async removeDeduplicationKey(id: string): Promise<void> {
-    await this.#send(windowEndOf(id))
+    await this.#send(deduplicationEndOf(id))
   }
 
   /**

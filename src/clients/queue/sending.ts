@@ -1,8 +1,8 @@
 // The internal types with which a queue (`job-writer.ts`) sends its records.
 //
 // Plain jobs go to the queue's topic. Those with a time or an id go to a second topic as *schedules*, whose key is the
-// schedule id. A *scheduler* is a schedule that repeats. A *window* is the period in which the broker drops further
-// jobs with the same deduplication id.
+// schedule id. A *scheduler* is a schedule that repeats. A *deduplication window* is the period in which the broker
+// drops further jobs with the same deduplication id.
 
 import type { Producer } from '#clients/client/producer/producer.ts'
 import type { JobRecord } from './job-record.ts'
@@ -20,7 +20,10 @@ export interface Sending {
   /** The data, for a queue with a serializer. */
   readonly job?: { readonly data: unknown }
   readonly revise?: Revision | undefined
-  /** Whether a cancellation also ends the job's window. Brokers do that only from `FeatureLevel.JOB_RULES` on. */
+  /**
+   * Whether a cancellation also ends the job's deduplication window. Brokers do that only from `FeatureLevel.JOB_RULES`
+   * on.
+   */
   readonly releasesWindow?: boolean
   /** Whether to warn if that has freed a deduplication id. */
   readonly warnsOfRelease?: boolean

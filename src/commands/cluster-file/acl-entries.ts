@@ -11,7 +11,11 @@ import {
   PatternType,
   Permission,
 } from '#foundation/security/acls/acl-binding.ts'
-import { AclResource, CLUSTER_RESOURCE_NAME, SUBJECT_RESOURCE_PREFIX } from '#foundation/security/acls/acl-operations.ts'
+import {
+  AclResource,
+  CLUSTER_RESOURCE_NAME,
+  SUBJECT_RESOURCE_PREFIX,
+} from '#foundation/security/acls/acl-operations.ts'
 import type { YamlValue } from './yaml-value.ts'
 
 /** Kafka's resource type User is `tokenOwner` here, because a key `user` would be taken for the principal. */

@@ -3,8 +3,8 @@
 // epoch, the log jumps to the next *era*, a range of one million leader epochs. Ordinary elections never get that far
 // in practice.
 //
-// The log is *cut* at the offset where a new era starts: the records from there on were lost, and new records reuse
-// their offsets. So a consumer group's position from an earlier era is not valid beyond the cut.
+// The *loss offset* is where a new era starts: the records from there on were lost, and new records reuse
+// their offsets. So a consumer group's position from an earlier era is not valid beyond the loss offset.
 
 import { asLeaderEpoch, type LeaderEpoch } from './brand.ts'
 
@@ -36,8 +36,8 @@ const CLOCK_EPOCHS = 800_000
 const MS_PER_CLOCK_EPOCH = 500
 
 /**
- * A *lossless* era follows an acceptance after which the log still has every committed record, so it cuts nothing. It
- * is tracked, and its first epoch lies this far into it, beyond those that the clock picks.
+ * A *lossless* era follows an acceptance after which the log still has every committed record, so it has no loss
+ * offset. It is tracked, and its first epoch lies this far into it, beyond those that the clock picks.
  */
 const LOSSLESS_EPOCHS_FROM = 950_000
 
@@ -83,15 +83,15 @@ export function eraOf(epoch: LeaderEpoch): Era {
 }
 
 /**
- * Except in era 0 and a lossless era, `startOffset` is where the log was cut. The offsets from there on may have held
+ * Except in era 0 and a lossless era, `startOffset` is the loss offset. The offsets from there on may have held
  * other records before.
  */
 export interface EraStart extends Era {
   readonly startOffset: number
   readonly isLossless?: boolean | undefined
-  /** For the log's first era, whose first epoch may be deleted, as may the cuts before it. */
+  /** For the log's first era, whose first epoch may be deleted, as may the loss offsets before it. */
   readonly seemsLossless?: boolean | undefined
-  /** The last epoch before this era, in which the cut lies. Absent if the log no longer has it. */
+  /** The last epoch before this era, in which the loss offset lies. Absent if the log no longer has it. */
   readonly previousEpoch?: number | undefined
 }
 

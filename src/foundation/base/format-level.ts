@@ -5,7 +5,7 @@
 //
 // The list below names features from all over Chronik. A linked topic is a read-only copy of another cluster's topic. A
 // queue is a topic whose records are jobs for share groups. A schedule is a record that is delivered at a due time, and
-// its window is the period in which duplicates of it are dropped.
+// its deduplication window is the period in which duplicates of it are dropped.
 
 /** The inclusive range of feature levels that a build supports. */
 export interface FeatureLevelRange {
@@ -135,7 +135,7 @@ export const FeatureLevel = {
   /** A console session's cookie may hold the digest of its groups, and the nodes exchange such lists. */
   SESSION_GROUP_LISTS: 24,
   /**
-   * A schedule may skip occurrences while its last one waits, yield to a pending one of its id, and end its window when
+   * A schedule may skip occurrences while its last one waits, yield to a pending one of its id, and end its deduplication window when
    * it is cancelled.
    */
   JOB_RULES: 24,

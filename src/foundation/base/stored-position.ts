@@ -19,7 +19,7 @@ export const ANCESTRY_ERAS_MAX = 8
 export interface StoredPosition {
   /** Negative if the position has none. */
   readonly leaderEpoch: number
-  /** The latest era whose cut the position takes into account. Absent if there is none. */
+  /** The latest era whose loss offset the position takes into account. Absent if there is none. */
   readonly checkedEra?: number | undefined
   /** Absent or empty in era 0, below `FeatureLevel.ANCESTRIES`, and until the coordinator has asked the leader. */
   readonly ancestry?: Ancestry | undefined
@@ -44,11 +44,11 @@ export function firstLostOffset(position: StoredPosition, eraStarts: readonly Er
   // A lossless era removes no member, and some clients commit the epoch that they first fetched for as long as they run.
   const isHarmless = ({ era, isLossless, seemsLossless }: EraStart): boolean =>
     isLossless === true || (seemsLossless === true && era <= (position.checkedEra ?? 0))
-  const cut = eraStarts.find((start) => !isHarmless(start) && predatesEra(position, start))?.startOffset
+  const lossOffset = eraStarts.find((start) => !isHarmless(start) && predatesEra(position, start))?.startOffset
   const fork = isUnknownBranch(epochEraOf(asLeaderEpoch(position.leaderEpoch)), position, eraStarts)
     ? 0
     : forkOffset(position.ancestry ?? [], eraStarts)
-  return cut === undefined || fork === undefined ? (cut ?? fork) : Math.min(cut, fork)
+  return lossOffset === undefined || fork === undefined ? (lossOffset ?? fork) : Math.min(lossOffset, fork)
 }
 
 /** Whether the log has skipped the era `own`, and the position does not say where that era began. */

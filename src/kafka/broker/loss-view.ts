@@ -1,5 +1,5 @@
 // Tells the coordinators which partitions have lost committed records, through an accepted data loss or a restored disk
-// snapshot (law R17 in docs/laws.md). Such a log is *cut* at an offset, and reuses the later offsets in a new *era*, a
+// snapshot (law R17 in docs/laws.md). Such a log reuses the offsets from its *loss offset* on in a new *era*, a
 // range of leader epochs. If the era is *tracked*, coordinators store it with each position that is valid in it, as the
 // *checked* era.
 
@@ -8,18 +8,18 @@ import { eraOf } from '#foundation/base/era.ts'
 import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { activeFeatureLevelOf } from '#kafka/controller/metadata/metadata-image.ts'
 import type { MetadataView } from '#kafka/controller/metadata/metadata-view.ts'
-import type { LogCuts, LossView, TopicIdPartition } from '#log/replicated-log/position-mending.ts'
+import type { LogEras, LossView, TopicIdPartition } from '#log/replicated-log/position-mending.ts'
 import type { ReplicatedLogHost } from '#log/replicated-log/replicated-log.ts'
 
 const idOf = ({ topicId, partition }: TopicIdPartition): LogId => asLogId(`${topicId}-${partition}`)
 
 export function createLossView(
   controller: Pick<MetadataView, 'image' | 'onChange'>,
-  host: Pick<ReplicatedLogHost, 'eras' | 'readCuts' | 'leaderOf' | 'lastLeaderOf'>,
+  host: Pick<ReplicatedLogHost, 'eras' | 'readEras' | 'leaderOf' | 'lastLeaderOf'>,
 ): LossView {
   const { eras } = host
-  const cached = new Map<LogId, LogCuts['eraStarts']>()
-  const isCurrent = (id: LogId, eraStarts: LogCuts['eraStarts'] | undefined): boolean =>
+  const cached = new Map<LogId, LogEras['eraStarts']>()
+  const isCurrent = (id: LogId, eraStarts: LogEras['eraStarts'] | undefined): boolean =>
     (eraStarts?.at(-1)?.era ?? -1) >= (eras.of(id)?.era ?? 0)
   const storesAncestries = (): boolean => activeFeatureLevelOf(controller.image) >= FeatureLevel.ANCESTRIES
   return {
@@ -44,12 +44,12 @@ export function createLossView(
       const { era, isTracked } = eras.of(id) ?? eraOf(asLeaderEpoch(epoch))
       return isTracked || storesAncestries() ? era : 0
     },
-    readCuts: async (partitions) => {
-      const found = await host.readCuts(new Set(Array.from(partitions, idOf)))
+    readEras: async (partitions) => {
+      const found = await host.readEras(new Set(Array.from(partitions, idOf)))
       for (const [id, { eraStarts }] of found) cached.set(id, eraStarts)
       return (of) => (isCurrent(idOf(of), found.get(idOf(of))?.eraStarts) ? found.get(idOf(of)) : undefined)
     },
-    cachedCuts: (of) => (isCurrent(idOf(of), cached.get(idOf(of))) ? cached.get(idOf(of)) : undefined),
+    cachedEraStarts: (of) => (isCurrent(idOf(of), cached.get(idOf(of))) ? cached.get(idOf(of)) : undefined),
     onNewEra: (listener) => {
       let wasActive = storesAncestries()
       const onChange = (): void => {

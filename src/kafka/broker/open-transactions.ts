@@ -90,13 +90,14 @@ function transactionCluster(parts: Parts): TransactionCluster {
       if (topic?.partitions[partition] === undefined) return undefined
       return { topicId: topic.id, leader: host.leaderOf(logIdOf(topic, partition)) }
     },
-    // A *participant* is a local partition that transactions write to. Its *ledger* lists the open ones.
+    // A *participant* is a local partition that transactions write to. Its *transaction index* lists the open ones.
     participant: (topicId, index) => {
       const partition = partitions.getById(topicId, index)
       return partition && participantOf(partition)
     },
     ledParticipants: async () => {
-      const hasOpen = ({ isLeader, producers }: Partition): boolean => isLeader && producers.state.ledger.openCount > 0
+      const hasOpen = ({ isLeader, producers }: Partition): boolean =>
+        isLeader && producers.state.transactionIndex.openCount > 0
       return (await filterInTurns(parts.env, partitions.all(), hasOpen)).map(participantOf)
     },
     nextProducerId: async () => {

@@ -21,14 +21,15 @@ export function declarePartitionMetrics(metrics: Metrics, parts: Parts): void {
   declareTransactions(metrics, parts)
 }
 
-/** Reads each partition's *ledger*, its list of open transactions. */
+/** Reads each partition's *transaction index*, its list of open transactions. */
 function declareTransactions(metrics: Metrics, { partitions }: Parts): void {
   const gauge = (name: string, help: string, add: (value: number, of: Partition) => number): void =>
     metrics.readEach('gauge', { name, help, labels: [] }, () => reduced(partitions.all(), add))
   gauge(
     'chronik_partitions_open_transactions',
     'Open transactions in the partitions that this node leads; a transaction counts once per partition',
-    (sum, { isLeader, producers }) => (isLeader && producers.isLoaded ? sum + producers.state.ledger.openCount : sum),
+    (sum, { isLeader, producers }) =>
+      isLeader && producers.isLoaded ? sum + producers.state.transactionIndex.openCount : sum,
   )
   gauge(
     'chronik_partitions_oldest_transaction_age_seconds',
@@ -79,7 +80,7 @@ function declareReplicas(metrics: Metrics, { partitions, cluster }: Parts): void
   each(
     'last_stable_offset',
     'Last stable offset of this replica, for partitions that have had a transaction',
-    ({ producers, lastStableOffset }) => (producers.state.ledger.isUnused ? undefined : lastStableOffset),
+    ({ producers, lastStableOffset }) => (producers.state.transactionIndex.isUnused ? undefined : lastStableOffset),
   )
   each(
     'oldest_transaction_age_seconds',

@@ -1,7 +1,7 @@
 // The internal topics in which coordinators keep their state, with the feature level that introduces each and its
 // layout.
 
-import { isLinkStagingTopic, RESTORE_LEDGER_TOPIC } from '#foundation/base/features/link-status.ts'
+import { isLinkStagingTopic, RESTORE_STATE_TOPIC } from '#foundation/base/features/link-status.ts'
 import type { BrokerConfigs } from '#foundation/base/config/broker/broker-configs.ts'
 import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { SCHEMAS_TOPIC } from '#foundation/base/topic-names.ts'
@@ -102,10 +102,10 @@ export function findInternalTopic(image: Pick<MetadataImage, 'topics'>, name: st
 
 /**
  * Whether a backup copies the topic's records. The schema registry's topic is the only internal one that it copies. It
- * also skips the working topics of restores (the *ledger*) and of cluster links (*staging*).
+ * also skips the working topics of restores (the *state topic*) and of cluster links (*staging*).
  */
 export function isTopicIncludedInBackup({ name, isInternal }: Pick<TopicImage, 'name' | 'isInternal'>): boolean {
-  return isInternal ? name === SCHEMAS_TOPIC : name !== RESTORE_LEDGER_TOPIC && !isLinkStagingTopic(name)
+  return isInternal ? name === SCHEMAS_TOPIC : name !== RESTORE_STATE_TOPIC && !isLinkStagingTopic(name)
 }
 
 export function internalTopicsIn(image: Pick<MetadataImage, 'topics'>): TopicImage[] {

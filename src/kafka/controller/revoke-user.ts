@@ -9,7 +9,11 @@ import { parseSuperusers } from '#foundation/base/config/security/superusers.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { MATCH_ALL_ACL_FILTER } from '#foundation/security/acls/acl-index.ts'
 import { principalText, userPrincipal } from '#foundation/security/identity/principal.ts'
-import { type NamesOfPerson, namesOfPerson, providerListenersOf } from '#foundation/security/identity/provider-listeners.ts'
+import {
+  type NamesOfPerson,
+  namesOfPerson,
+  providerListenersOf,
+} from '#foundation/security/identity/provider-listeners.ts'
 import type { NamedRevocation, RevocationReport } from '#foundation/security/identity/revocation.ts'
 import { COMMAND_OK, commandError, type CommandResult } from './commands.ts'
 import type { MetadataImage } from './metadata/metadata-image.ts'

@@ -3,7 +3,11 @@
 import { LONG_MAX } from '#foundation/base/config/definition.ts'
 import { FeatureLevel, CHRONIK_FEATURE_NAME } from '#foundation/base/format-level.ts'
 import { json } from '#foundation/protocol/json.ts'
-import { isTokenOwnerOrRenewer, partiesOfToken, type DelegationToken } from '#foundation/security/identity/delegation-token.ts'
+import {
+  isTokenOwnerOrRenewer,
+  partiesOfToken,
+  type DelegationToken,
+} from '#foundation/security/identity/delegation-token.ts'
 import type { Principal } from '#foundation/security/identity/principal.ts'
 import { isCredentialRevoked } from '#foundation/security/identity/revocation.ts'
 import {

@@ -2,7 +2,7 @@
 // an unknown outcome.
 
 import { scheduleTargetOf } from '#foundation/base/config/topic/schedule-configs.ts'
-import { isLedgerTopic, isLinkStagingTopic } from '#foundation/base/features/link-status.ts'
+import { isLinkOrRestoreStateTopic, isLinkStagingTopic } from '#foundation/base/features/link-status.ts'
 import { CHRONIK_FEATURE_NAME, FeatureLevel } from '#foundation/base/format-level.ts'
 import { json } from '#foundation/protocol/json.ts'
 import {
@@ -96,7 +96,8 @@ function decideWebhook(
 }
 
 function topicProblem({ name, isInternal, configs }: TopicImage): string | undefined {
-  if (isInternal || isLedgerTopic(name) || isLinkStagingTopic(name)) return `Only Chronik writes to ${name}.`
+  if (isInternal || isLinkOrRestoreStateTopic(name) || isLinkStagingTopic(name))
+    return `Only Chronik writes to ${name}.`
   return scheduleTargetOf(configs) === ''
     ? undefined
     : `${name} is a schedule topic, which writes to another topic. A webhook secret permits only one topic.`

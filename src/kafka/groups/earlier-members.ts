@@ -43,12 +43,12 @@ export class EarlierMembers {
     this.#isNotedWritten = true
     const { clusterEra } = this.#losses
     const { logEra } = this.#host
-    const [isReserved, isLogCut] = [clusterEra > this.#noted.clusterEra, logEra !== this.#noted.logEra]
-    if (!isReserved && !isLogCut) return
+    const [isReserved, hasLogLostRecords] = [clusterEra > this.#noted.clusterEra, logEra !== this.#noted.logEra]
+    if (!isReserved && !hasLogLostRecords) return
     // A single node reserves no eras. Without a record, the reserved era may be older than the members.
     const era = isReserved && stored.noted !== undefined ? this.#noted.clusterEra : UNKNOWN_ERA
-    // If this log was cut too, the members may have subscribed to more than it says.
-    this.#addCohorts(era, { isSubscriptionKnown: !isLogCut })
+    // If this log lost records too, the members may have subscribed to more than it says.
+    this.#addCohorts(era, { isSubscriptionKnown: !hasLogLostRecords })
     this.#setNoted({ clusterEra: Math.max(clusterEra, this.#noted.clusterEra), logEra })
   }
 

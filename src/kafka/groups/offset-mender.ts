@@ -11,7 +11,7 @@ import { lacksAncestry, ancestryIn } from '#foundation/base/stored-position.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import {
   type KnownEra,
-  type LogCuts,
+  type LogEras,
   type LossView,
   MendingLoop,
   type TopicIdPartition,
@@ -29,9 +29,9 @@ import {
   mayBeOfOtherBranch,
   mendedEntry,
   needsMending,
-  offsetAfterCuts,
+  offsetAfterLosses,
   withoutEarlierEpoch,
-} from './cut-offsets.ts'
+} from './offsets-after-loss.ts'
 import { type Cohort, type StoredEarlierMembers, UNKNOWN_ERA } from './earlier-members-records.ts'
 import { EarlierMembers } from './earlier-members.ts'
 import type { CommitterIdentity } from './group.ts'
@@ -45,7 +45,7 @@ const ZOMBIE_MS = 300_000
 const NAMED_MAX = 20
 
 type Committer = CommitterIdentity & { readonly groupId: string }
-type CutsOf = (of: TopicIdPartition) => LogCuts | undefined
+type ErasOf = (of: TopicIdPartition) => LogEras | undefined
 type TopicPartition = Pick<CommittedOffsetEntry, 'topic' | 'partition'>
 
 /** Any other commit may be a reset. */
@@ -95,15 +95,15 @@ export class OffsetMender {
 
   /**
    * The offset to report, also while an open transaction delays its mend. Undefined if the leader has yet to say where
-   * the cut is.
+   * the loss offset is.
    */
   reported(offset: CommittedOffsetEntry): OffsetEntry | undefined {
     const { entry } = offset
     const era = this.#eraOf(offset)
     if (era === undefined || !needsMending(entry, era)) return entry
-    const eraStarts = this.#losses.cachedCuts(this.#idOf(offset))
+    const eraStarts = this.#losses.cachedEraStarts(this.#idOf(offset))
     if (eraStarts === undefined) return isUnchecked(entry, era) ? undefined : entry
-    return { ...withoutEarlierEpoch(entry, era), offset: offsetAfterCuts(entry, { eraStarts, logStart: 0 }) }
+    return { ...withoutEarlierEpoch(entry, era), offset: offsetAfterLosses(entry, { eraStarts, logStart: 0 }) }
   }
 
   /**
@@ -117,8 +117,8 @@ export class OffsetMender {
     const mending = this.mendNow(groupId, committed)
     if (mending === undefined && mended().length === 0) return undefined
     return Promise.resolve(mending).then(async () => {
-      const cutsOf = await this.#losses.readCuts(mended().map((offset) => this.#idOf(offset)))
-      return (topic, partition, offset) => offset > (cutsOf(this.#idOf({ topic, partition }))?.logEnd ?? Infinity)
+      const erasOf = await this.#losses.readEras(mended().map((offset) => this.#idOf(offset)))
+      return (topic, partition, offset) => offset > (erasOf(this.#idOf({ topic, partition }))?.logEnd ?? Infinity)
     })
   }
 
@@ -159,8 +159,8 @@ export class OffsetMender {
   }
 
   /**
-   * Names the group if an accepted commit may come from a consumer that has read on across a cut. Call it before the
-   * append.
+   * Names the group if an accepted commit may come from a consumer that has read on across a loss offset. Call it
+   * before the append.
    */
   warnIfUnproven(commit: Committer, offsets: readonly CommittedOffsetEntry[]): void {
     if (!this.#losses.hasLosses) return
@@ -183,7 +183,8 @@ export class OffsetMender {
     if (era?.isTracked !== true || needsMending(entry, era)) return false
     const previous = this.#previous(commit.groupId, offset)
     if (entry.leaderEpoch !== NO_EPOCH) {
-      // A client that detects truncations goes back only to the latest cut, which lies beyond the fork of the histories.
+      // A client that detects truncations goes back only to the latest loss offset, which lies beyond the fork of the
+      // histories.
       return commit.generationIdOrMemberEpoch < 0 && isMendedToFork(previous) && entry.offset > previous.offset
     }
     if (previous === undefined) {
@@ -203,19 +204,19 @@ export class OffsetMender {
   #stampedEntry(commit: Committer, offset: CommittedOffsetEntry): OffsetEntry {
     const previous = this.#previous(commit.groupId, offset)
     const era = this.#eraOf(offset)
-    const eraStarts = this.#losses.cachedCuts(this.#idOf(offset))
+    const eraStarts = this.#losses.cachedEraStarts(this.#idOf(offset))
     const checkedEra = this.#checkedEraOf(commit, offset)
     const kept = checkedEra === previous?.checkedEra ? previous.ancestry : undefined
     const isCurrent = this.#losses.storesAncestries && checkedEra === eraStarts?.at(-1)?.era
     const ancestry = kept ?? (isCurrent ? ancestryIn(eraStarts, previous?.ancestry) : undefined)
     const entry = checkedEra > 0 ? { ...offset.entry, checkedEra, ...(ancestry && { ancestry }) } : offset.entry
     if (era === undefined || !hasEarlierEpoch(entry, era)) return entry
-    // A consumer that is still below the cut commits earlier epochs, and needs no mend.
-    const isValid = eraStarts !== undefined && offsetAfterCuts(entry, { eraStarts, logStart: 0 }) === entry.offset
+    // A consumer that is still below the loss offset commits earlier epochs, and needs no mend.
+    const isValid = eraStarts !== undefined && offsetAfterLosses(entry, { eraStarts, logStart: 0 }) === entry.offset
     if (isOfConsumer(commit)) return isValid ? withoutEarlierEpoch(entry, era) : entry
     if (!this.isLostEpoch(entry.leaderEpoch, previous, eraStarts?.at(-1))) return withoutEarlierEpoch(entry, era)
     if (!isValid) return entry
-    // Its next commit may cross the cut in the same epoch.
+    // Its next commit may cross the loss offset in the same epoch.
     const isKept = this.#losses.storesAncestries && checkedEra > 0
     return { ...withoutEarlierEpoch(entry, era), ...(isKept && { droppedEpoch: entry.leaderEpoch }) }
   }
@@ -224,16 +225,16 @@ export class OffsetMender {
    * Whether the group has read lost records in this epoch of an earlier era. Any other epoch may come from a tool that
    * copies offsets from another cluster, and proves nothing.
    */
-  isLostEpoch(epoch: number, previous: OffsetEntry | undefined, cut: EraStart | undefined): boolean {
+  isLostEpoch(epoch: number, previous: OffsetEntry | undefined, loss: EraStart | undefined): boolean {
     if (previous === undefined) return false
     const committed = previous.leaderEpoch > 0 ? previous.leaderEpoch : previous.droppedEpoch
-    return epoch === (committed ?? (this.#isJustMended(previous) ? cut?.previousEpoch : undefined))
+    return epoch === (committed ?? (this.#isJustMended(previous) ? loss?.previousEpoch : undefined))
   }
 
   #checkedEraOf(commit: Committer, offset: CommittedOffsetEntry): number {
     const previous = this.#previous(commit.groupId, offset)
     const era = this.#eraOf(offset)
-    // Only a mend, which removes the members, shows that they no longer hold positions from before a cut.
+    // Only a mend, which removes the members, shows that they no longer hold positions from before a loss.
     if (previous !== undefined && (isOfConsumer(commit) || era === undefined)) return previous.checkedEra ?? 0
     const current = this.#losses.checkedEraOf(this.#idOf(offset))
     if (!isOfConsumer(commit)) return current
@@ -312,26 +313,26 @@ export class OffsetMender {
       else stale.set(groupId, offsets)
     }
     if (stale.size === 0) return true
-    const cutsOf = await this.#losses.readCuts([...stale.values()].flat().map((offset) => this.#idOf(offset)))
+    const erasOf = await this.#losses.readEras([...stale.values()].flat().map((offset) => this.#idOf(offset)))
     if (coordinatorPartition.serving === undefined) return true
-    await Promise.all(Array.from(stale.keys(), (groupId) => this.#mendGroup(groupId, cutsOf)))
+    await Promise.all(Array.from(stale.keys(), (groupId) => this.#mendGroup(groupId, erasOf)))
     return [...stale.keys()].every((groupId) => this.#staleOf(groupId).length === 0)
   }
 
-  async #mendGroup(groupId: string, cutsOf: CutsOf): Promise<void> {
+  async #mendGroup(groupId: string, erasOf: ErasOf): Promise<void> {
     const { env, offsets, coordinatorPartition } = this.#host
     const hasMembers = (this.#host.groups.get(groupId)?.memberCount ?? 0) > 0
     const options = { nowMs: env.clock.nowMs(), hasMembers, storesAncestries: this.#losses.storesAncestries }
     const changes = this.#staleOf(groupId).flatMap((offset) => {
-      const cuts = cutsOf(this.#idOf(offset))
+      const logEras = erasOf(this.#idOf(offset))
       // A later record would override the offset of an open transaction, which must count if the transaction commits.
-      if (cuts === undefined || offsets.isUnstable(groupId, offset.topic, offset.partition)) return []
+      if (logEras === undefined || offsets.isUnstable(groupId, offset.topic, offset.partition)) return []
       const before = offset.entry
-      const entry = mendedEntry(before, cuts, options)
+      const entry = mendedEntry(before, logEras, options)
       const isBackward = entry.offset <= before.offset || before.offset === LOG_END_OFFSET
       assert(isBackward, 'a mend never moves an offset forward (law R17)')
-      const removesMembers = entry.offset < before.offset || isUncheckedAfterLoss(before, cuts.eraStarts)
-      const isDoubtful = entry.offset > cuts.logStart && mayBeOfOtherBranch(before, cuts.eraStarts)
+      const removesMembers = entry.offset < before.offset || isUncheckedAfterLoss(before, logEras.eraStarts)
+      const isDoubtful = entry.offset > logEras.logStart && mayBeOfOtherBranch(before, logEras.eraStarts)
       return [{ mended: { ...offset, entry }, before, removesMembers, isDoubtful }]
     })
     if (changes.length === 0) return

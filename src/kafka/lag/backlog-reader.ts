@@ -1,8 +1,8 @@
 // Answers probes (`probe-rpc.ts`) for the partitions that this node leads. Consumers are assumed to use
 // `read_committed`, as they are for the lag in records.
 //
-// A partition's *ledger* is its index of transactions. From `ledger.recordsEnd` on, the log has only markers and the
-// records of aborted or open transactions.
+// From `transactionIndex.recordsEnd` on, the log has
+// only markers and the records of aborted or open transactions.
 
 import { asOffset } from '#foundation/base/brand.ts'
 import { FeatureLevel } from '#foundation/base/format-level.ts'
@@ -68,8 +68,9 @@ export class BacklogReader {
   }
 
   #isWorthSearching(partition: Partition, offset: number): boolean {
-    // An unused ledger means that the log has never had a transaction, and so has no markers to skip.
-    if (partition.isClosed || (partition.producers.state.ledger.isUnused && !partition.isCompacted)) return false
+    // An unused transaction index means that the log has never had a transaction, and so has no markers to skip.
+    if (partition.isClosed || (partition.producers.state.transactionIndex.isUnused && !partition.isCompacted))
+      return false
     if (offset < partition.log.localStart || offset >= (partition.lastStableOffset ?? 0)) return false
     return this.#activity.waitOf(partition, offset).waitMs >= SEARCH.waitMsMin
   }
@@ -86,7 +87,7 @@ export class BacklogReader {
     const mayHaveSkipped = previous !== undefined && deletedFrom(partition, previous) > 0
     const skips = mayHaveSkipped ? activity.skipsOf(partition) : undefined
     const isDetailed = this.#level() >= FeatureLevel.SAVED_PROGRESS
-    const hasGaps = partition.isCompacted || !partition.producers.state.ledger.isUnused
+    const hasGaps = partition.isCompacted || !partition.producers.state.transactionIndex.isUnused
     this.#forecast.observe(partition)
     // Fields are undefined in the usual case, which keeps them out of the JSON.
     return {
@@ -121,18 +122,20 @@ function isServing(partition: Partition): boolean {
 
 function nextWithoutReading({ log, producers, lastStableOffset }: Partition, offset: number): number {
   if (offset < 0) return log.highWatermark
-  const { ledger } = producers.state
+  const { transactionIndex } = producers.state
   const from = Math.max(offset, log.logStart)
-  return !ledger.isUnused && from >= ledger.recordsEnd ? Math.max(from, lastStableOffset ?? 0) : from
+  return !transactionIndex.isUnused && from >= transactionIndex.recordsEnd
+    ? Math.max(from, lastStableOffset ?? 0)
+    : from
 }
 
 /** Deleted offsets can't be read any more, so markers between deleted records count as records. */
 function deletedFrom({ log, producers }: Partition, offset: number): number {
   if (offset < 0 || offset >= log.logStart) return 0
-  const { ledger } = producers.state
-  if (ledger.isUnused) return log.logStart - offset
+  const { transactionIndex } = producers.state
+  if (transactionIndex.isUnused) return log.logStart - offset
   // A consumer that has read a whole transaction commits the offset of its marker.
-  return log.logStart - offset === 1 ? 0 : Math.max(0, Math.min(log.logStart, ledger.recordsEnd) - offset)
+  return log.logStart - offset === 1 ? 0 : Math.max(0, Math.min(log.logStart, transactionIndex.recordsEnd) - offset)
 }
 
 interface SearchResult {

@@ -1,9 +1,9 @@
 // What a node remembers of its replicas in order to explain lag: when records were appended, and which deleted offsets
 // consumers have asked for. Followers remember too, so that the times survive a leader change.
 //
-// A replica reports only its first commit in each *window* of a few seconds. One that gets no records has no state
-// here, and no timer runs while no replica gets any. A replica's *timeline* holds the append times as *spans*: ranges
-// of offsets that arrived at about the same time.
+// A replica reports only its first commit in each *reporting window* of a few seconds. One that gets no records has no
+// state here, and no timer runs while no replica gets any. A replica's *timeline* holds the append times as *spans*:
+// ranges of offsets that arrived at about the same time.
 
 import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import type { Env, Timer } from '#foundation/env/env.ts'
@@ -52,7 +52,7 @@ export class PartitionActivity implements PartitionActivityObserver {
   readonly #readers = new Map<Partition, readonly (readonly [clientId: string, atMs: number])[]>()
   readonly #fetchers = new FetcherRegistry()
   readonly #firstFetches = new FirstFetches(this.#fetchers)
-  /** The replicas that have reported in the current window. */
+  /** The replicas that have reported in the current reporting window. */
   #grown: Partition[] = []
   #windowEndMs = 0
   #timer: Timer | undefined

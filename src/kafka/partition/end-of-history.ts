@@ -7,15 +7,15 @@ import type { EpochTable } from '#foundation/base/epoch-table.ts'
 import { epochEraOf, eraStartsOf } from '#foundation/base/era.ts'
 
 /**
- * Returns the offset up to which the log continues the history of `epoch`: the next cut, or else the log end
+ * Returns the offset up to which the log continues the history of `epoch`: the next loss offset, or else the log end
  * offset. The high watermark would not do, because a new leader's may be below what consumers have read.
  *
  * Returns undefined if the epoch may belong to another history, which leaves the log at an unknown offset.
  */
 export function endOfHistory(epochs: EpochTable, epoch: LeaderEpoch, logEnd: Offset): Offset | undefined {
   if (!isInHistory(epochs, epoch)) return undefined
-  const cut = eraStartsOf(epochs.entries).find(({ era, isLossless }) => era > epochEraOf(epoch) && isLossless !== true)
-  return cut === undefined ? logEnd : asOffset(cut.startOffset)
+  const loss = eraStartsOf(epochs.entries).find(({ era, isLossless }) => era > epochEraOf(epoch) && isLossless !== true)
+  return loss === undefined ? logEnd : asOffset(loss.startOffset)
 }
 
 function isInHistory({ entries }: EpochTable, epoch: LeaderEpoch): boolean {

@@ -146,7 +146,7 @@ test('open transactions are aborted only in offsets that the source has deleted'
     const { partition, write } = linked()
     await write([dataBatch(1, 'a'), dataBatch(2, 'b'), dataBatch(3, 'c')])
     const { end } = await write([next], { logStart })
-    return [partition.producers.state.ledger.openCount, end]
+    return [partition.producers.state.transactionIndex.openCount, end]
   }
   assert.deepEqual(await openAfter(gapOf(5), 8), [0, 8])
   assert.deepEqual(await openAfter(gapOf(5), 4), [2, 8], 'the rest of the gap was only compacted')

@@ -190,7 +190,7 @@ export class LinkedLog {
       if (failure !== undefined) return failure
       // The next gap aborts the open transactions. End the write here, so that their records are deleted before a
       // consumer can skip them.
-      if (this.#options.producers.state.ledger.openCount > 0) break
+      if (this.#options.producers.state.transactionIndex.openCount > 0) break
     }
     return undefined
   }
@@ -232,7 +232,7 @@ export class LinkedLog {
   #closingMarkers(commits: readonly SourceCommit[]): Uint8Array[] {
     const { producers, clock } = this.#options
     const epochs = new Map(commits.map(({ producerId, producerEpoch }) => [producerId, producerEpoch]))
-    return Array.from(producers.state.ledger.allOpen(), ({ producerId, producerEpoch }) => {
+    return Array.from(producers.state.transactionIndex.allOpen(), ({ producerId, producerEpoch }) => {
       const committed = [producerEpoch, producerEpoch + 1].includes(epochs.get(producerId) ?? -1)
       return buildMarker({ producerId, producerEpoch, coordinatorEpoch: 0, committed }, clock.nowMs())
     })

@@ -207,7 +207,7 @@ export class Partition implements LogObserver {
   /** A lower bound on the markers and aborted records in the range, which consumer lag excludes. */
   countUndelivered(from: Offset, to: Offset): Promise<number> {
     const { log, stable, producers } = this
-    return countMarkerAndAbortedOffsets({ log, stable, ledger: producers.state.ledger }, from, to)
+    return countMarkerAndAbortedOffsets({ log, stable, transactionIndex: producers.state.transactionIndex }, from, to)
   }
 
   get role(): Role {
@@ -456,7 +456,7 @@ export class Partition implements LogObserver {
 
   onLogStartChanged(): void {
     const { log, producers } = this
-    const open = this.isLeader && producers.isLoaded ? producers.state.ledger.oldestOpen : undefined
+    const open = this.isLeader && producers.isLoaded ? producers.state.transactionIndex.oldestOpen : undefined
     if (open !== undefined && open.firstOffset < log.logStart) {
       const message = 'records of an open transaction were deleted; if it commits, consumers get only the rest of it'
       this.logger.warn(message, { firstOffset: open.firstOffset, logStartOffset: log.logStart })

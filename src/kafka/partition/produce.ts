@@ -386,8 +386,7 @@ function checkTransaction(
     return refusal === undefined ? undefined : refused(refusal.error, refusal.message)
   }
   const producerId = producerIdAt(records, 0)
-  // The *ledger* is the partition's index of transactions.
-  if (target.producers.state.ledger.openOf(producerId) === undefined) return undefined
+  if (target.producers.state.transactionIndex.openOf(producerId) === undefined) return undefined
   const message = `producer ${producerId} has an open transaction, so its batches must be transactional`
   return refused(ErrorCode.INVALID_TXN_STATE, message)
 }

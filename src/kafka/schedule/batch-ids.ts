@@ -1,11 +1,11 @@
 // Lists the deduplication ids and unique job ids in a batch that is produced to a schedule topic, which holds jobs for
-// later delivery. An id that is taken has a *window*, in which further jobs with it are dropped. Some windows last
-// until their job has finished, so the leader must look those jobs up before it decides on the batch.
+// later delivery. An id that is taken has a *deduplication window*, in which further jobs with it are dropped. Some
+// windows last until their job has finished, so the leader must look those jobs up before it decides on the batch.
 
 import { DEDUPLICATION_ID_HEADER } from '#foundation/base/features/schedule-terms.ts'
 import { UNIQUE_JOB_ID_HEADER } from '#foundation/base/features/unique-job-terms.ts'
 import { BadBatchError, recordsOf, TooManyPartsError } from '#foundation/records/read.ts'
-import { windowKeyOf } from './deduplication.ts'
+import { deduplicationKeyOf } from './deduplication.ts'
 import { jobIdKeyOf } from './open-windows.ts'
 import { BATCH_PARTS_MAX } from './schedule-check.ts'
 import { ScheduleHeaders } from './schedule-headers.ts'
@@ -13,10 +13,10 @@ import { hasFurtherHeaders } from './schedule-record.ts'
 import { digestOfId } from './schedule-ref.ts'
 
 /**
- * The distinct digests of the windows' keys, or undefined if the batch can't be decoded. The batch has not been
- * validated, and may decompress to `bytesMax`.
+ * The distinct digests of the deduplication windows' keys, or undefined if the batch can't be decoded. The batch has
+ * not been validated, and may decompress to `bytesMax`.
  */
-export function windowDigestsIn(batch: Uint8Array, bytesMax: number): Int32Array[] | undefined {
+export function deduplicationDigestsIn(batch: Uint8Array, bytesMax: number): Int32Array[] | undefined {
   if (batch.length > bytesMax) return undefined
   const digests = new Map<string, Int32Array>()
   try {
@@ -24,7 +24,7 @@ export function windowDigestsIn(batch: Uint8Array, bytesMax: number): Int32Array
       if (record.value === null || !hasFurtherHeaders(record)) continue
       const headers = new ScheduleHeaders(record.headers)
       const [id, jobId] = [headers.bytes(DEDUPLICATION_ID_HEADER), headers.bytes(UNIQUE_JOB_ID_HEADER)]
-      for (const key of [id && windowKeyOf(id), jobId && jobIdKeyOf(jobId)]) {
+      for (const key of [id && deduplicationKeyOf(id), jobId && jobIdKeyOf(jobId)]) {
         const digest = key && digestOfId(key)
         if (digest !== undefined) digests.set(digest.join(), digest)
       }

@@ -10,7 +10,7 @@ import { isJobUnfinished } from '#foundation/base/features/unique-job-terms.ts'
 import type { Env } from '#foundation/env/env.ts'
 import { backoffMs, RetryLoop } from '#foundation/env/retry.ts'
 import { buildBatch } from '#foundation/records/build.ts'
-import { windowKeyOfDigest, windowTombstoneOf } from './deduplication.ts'
+import { deduplicationKeyOfDigest, deduplicationTombstoneOf } from './deduplication.ts'
 import { type ConditionalRecord, conditionalRecord } from './due-schedule.ts'
 import type { IdHolders } from './id-holders.ts'
 import { isOpenEnded } from './open-windows.ts'
@@ -21,13 +21,13 @@ import type { ScheduleRef } from './schedule-ref.ts'
 
 /** The delay before a rejected append is repeated. */
 const RETRY_MS = 50
-/** Ended windows collect for this long, so that their tombstones share a batch. */
+/** Ended deduplication windows collect for this long, so that their tombstones share a batch. */
 const EXPIRY_DELAY_MS = 1000
-/** Higher than the limit on deliveries in flight, so that windows end at least as fast as they open. */
+/** Higher than the limit on deliveries in flight, so that deduplication windows end at least as fast as they open. */
 const EXPIRED_WINDOWS_MAX = 2000
 /**
- * The delay before an unfinished job is checked again. It grows with the windows, so that they cost at most 1,000
- * checks a second.
+ * The delay before an unfinished job is checked again. It grows with the deduplication windows, so that they cost at
+ * most 1,000 checks a second.
  */
 const RECHECK = { firstMs: 2000, maxMs: 60_000, msPerWindow: 1 }
 
@@ -44,7 +44,7 @@ export class ConditionalAppender {
   readonly #env: Pick<Env, 'clock' | 'timers'>
   readonly #options: AppenderOptions
   readonly #stopped: AbortSignal
-  /** True until the tombstones of ended windows are committed. */
+  /** True until the tombstones of ended deduplication windows are committed. */
   #isExpiring = false
 
   constructor(env: Pick<Env, 'clock' | 'timers'>, options: AppenderOptions, stopped: AbortSignal) {
@@ -74,11 +74,15 @@ export class ConditionalAppender {
   #end(refs: readonly ScheduleRef[]): Promise<void> {
     const [{ windows }, nowMs] = [this.#options, this.#env.clock.nowMs()]
     return this.append(
-      refs.map((ref) => conditionalRecord(windows, ref, windowTombstoneOf(windowKeyOfDigest(ref.digest)), nowMs)),
+      refs.map((ref) =>
+        conditionalRecord(windows, ref, deduplicationTombstoneOf(deduplicationKeyOfDigest(ref.digest)), nowMs),
+      ),
     )
   }
 
-  /** This only frees memory. When a new job has a window's id, the produce path checks the holder itself. */
+  /**
+   * This only frees memory. When a new job has a deduplication window's id, the produce path checks the holder itself.
+   */
   async #endFinished(refs: readonly ScheduleRef[]): Promise<void> {
     if (refs.length === 0) return
     const { windows, holders } = this.#options

@@ -3,9 +3,9 @@
 // *successor* ends the schedule: its tombstone, or its next occurrence (due time) if it repeats. The successor has a
 // *receipt*, a header with the copy's position.
 //
-// A *window* is the period in which the leader drops further schedules with the same deduplication id. An open-ended
-// one lasts until a share group has finished the copy. A window is first stored in the headers of the schedule that
-// opened it, and needs a record of its own before compaction removes that schedule.
+// A *deduplication window* is the period in which the leader drops further schedules with the same deduplication id. An
+// open-ended one lasts until a share group has finished the copy. A window is first stored in the headers of the
+// schedule that opened it, and needs a record of its own before compaction removes that schedule.
 //
 // The *feature level* is the format version that all nodes support. `JOB_RULES` adds the record of a repeating
 // schedule's last copy, and the header by which a schedule names its window's record. `UNIQUE_JOBS` adds the record of
@@ -24,7 +24,7 @@ import { BATCH_HEADER_BYTES } from '#foundation/records/batch-header.ts'
 import type { RecordToAppend } from '#foundation/records/build.ts'
 import { type DeliveryReceipt, receiptHeader } from '#foundation/records/delivery-receipt.ts'
 import type { CronTimes } from './cron-times.ts'
-import { windowKeyOf, windowRecordOf } from './deduplication.ts'
+import { deduplicationKeyOf, deduplicationRecordOf } from './deduplication.ts'
 import { type LastCopy, lastCopyRecordOf } from './last-copy.ts'
 import { isOpenEnded, openWindowRecordOf, openWindowsOf } from './open-windows.ts'
 import type { ScheduleReplica } from './ports.ts'
@@ -38,7 +38,7 @@ import {
   hasFurtherHeaders,
   type ScheduleRecord,
 } from './schedule-record.ts'
-import type { OwnedWindow } from './window-owners.ts'
+import type { OwnedDeduplication } from './deduplication-owners.ts'
 import { digestOfId, type ScheduleRef } from './schedule-ref.ts'
 
 /** No leader can have copied a schedule that is due this far ahead, so it may be written again at another offset. */
@@ -55,10 +55,10 @@ export interface DueSchedule {
    */
   readonly route?: Uint8Array
   readonly occurrence?: Occurrence
-  /** The window that the schedule has opened, while that is stored in the schedule's headers. */
-  readonly window?: OwnedWindow
-  /** The windows that stay open until this group has finished the copy. */
-  readonly unique?: { readonly windows: readonly OwnedWindow[]; readonly groupId: string }
+  /** The deduplication window that the schedule has opened, while that is stored in the schedule's headers. */
+  readonly window?: OwnedDeduplication
+  /** The deduplication windows that stay open until this group has finished the copy. */
+  readonly unique?: { readonly windows: readonly OwnedDeduplication[]; readonly groupId: string }
 }
 
 /** A record that the leader appends only if `ref` is still the newest record of its id in `index`. */
@@ -102,7 +102,7 @@ export function dueScheduleOf(replica: ScheduleReplica, ref: ScheduleRef, record
   return {
     ...due,
     route: route(),
-    ...(id !== undefined && untilMs !== undefined && { window: { key: windowKeyOf(id), untilMs } }),
+    ...(id !== undefined && untilMs !== undefined && { window: { key: deduplicationKeyOf(id), untilMs } }),
     ...(windows.length > 0 && { unique: { windows, groupId: headers.text(UNIQUE_GROUP_HEADER) ?? '' } }),
   }
 }
@@ -150,7 +150,7 @@ function recordsUpTo(
   return [lastCopyRecordOf(record.key!, lastCopy, next?.dueMs ?? ref.dueMs), successor]
 }
 
-/** The record that keeps the schedule's window open after compaction has removed the schedule. */
+/** The record that keeps the schedule's deduplication window open after compaction has removed the schedule. */
 function keptWindowOf(
   { ref, window, unique, record }: DueSchedule,
   windows: ScheduleIndex,
@@ -161,12 +161,15 @@ function keptWindowOf(
   const kept =
     unique !== undefined && isOpenEnded(untilMs) && featureLevel >= FeatureLevel.UNIQUE_JOBS
       ? openWindowRecordOf(window, { key: record.key!, groupId: unique.groupId, copy: undefined })
-      : windowRecordOf(key, untilMs)
+      : deduplicationRecordOf(key, untilMs)
   return conditionalRecord(windows, { ...ref, digest: digestOfId(key) }, kept, nowMs)
 }
 
-/** The records of a delivered schedule's windows. They must precede its tombstone, or its ids would look free. */
-export function windowsAfterCopy(
+/**
+ * The records of a delivered schedule's deduplication windows. They must precede its tombstone, or its ids would look
+ * free.
+ */
+export function deduplicationsAfterCopy(
   schedule: DueSchedule,
   { partition, offset }: Pick<LastCopy, 'partition' | 'offset'>,
   windows: ScheduleIndex,
@@ -188,9 +191,9 @@ export function windowsAfterCopy(
 }
 
 /**
- * Gives a delayed schedule's window its own record, and rewrites the schedule without it where that is safe. While they
- * share a record, compaction ties them together: removing a cancelled schedule would lose its window, and removing an
- * ended window's tombstone would let the schedule open it again.
+ * Gives a delayed schedule's deduplication window its own record, and rewrites the schedule without it where that is
+ * safe. While they share a record, compaction ties them together: removing a cancelled schedule would lose its window,
+ * and removing an ended window's tombstone would let the schedule open it again.
  */
 export function separationOf(
   schedule: DueSchedule,

@@ -4,7 +4,7 @@ import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { FakeClock } from '#foundation/env/testing/fake-clock.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { buildBatch } from '#foundation/records/build.ts'
-import { windowKeyOf } from './deduplication.ts'
+import { deduplicationKeyOf } from './deduplication.ts'
 import { IdHolders, type IdHolderSources } from './id-holders.ts'
 import { openEndAfter } from './open-windows.ts'
 import { scheduleHeader } from './schedule-headers.ts'
@@ -13,7 +13,7 @@ import { digestOfId } from './schedule-ref.ts'
 
 const NOW_MS = 1_800_000_000_000
 const KEY = Buffer.from('key')
-const WINDOW = digestOfId(windowKeyOf(Buffer.from('w')))
+const WINDOW = digestOfId(deduplicationKeyOf(Buffer.from('w')))
 const TARGET = { topicId: 't', partitionCount: 1, config: {}, problem: undefined }
 
 /** The progress of a pending schedule that is due. The target has no copy of it. */

@@ -3,10 +3,10 @@
 //
 // A job starts as a *schedule*, a record that this partition's leader copies to a *target* topic when it is due. A
 // share group then runs the *copy*. While the job is unfinished, it is the *holder* of its id, and further jobs with
-// the id are dropped. That claim is stored as a *window*, whose record names its *owner*: the schedule's key, and later
-// the copy's position. So the leader reads the window's record, follows it to the pending schedule or to the copy, and
-// asks the target's leader for the group's progress. The progress `gone` means that the job was cancelled, deleted or
-// skipped.
+// the id are dropped. That claim is stored as a *deduplication window*, whose record names its *owner*: the schedule's
+// key, and later the copy's position. So the leader reads the window's record, follows it to the pending schedule or to
+// the copy, and asks the target's leader for the group's progress. The progress `gone` means that the job was
+// cancelled, deleted or skipped.
 
 import { DELIVER_AT_HEADER, SCHEDULE_TARGET_CONFIG } from '#foundation/base/features/schedule-terms.ts'
 import { type IdHolder, type JobProgress, UNIQUE_GROUP_HEADER } from '#foundation/base/features/unique-job-terms.ts'
@@ -17,14 +17,14 @@ import { buildBatch } from '#foundation/records/build.ts'
 import type { CopySender } from './copy-sender.ts'
 import { type DueSchedule, dueScheduleOf } from './due-schedule.ts'
 import type { LastCopy } from './last-copy.ts'
-import { openWindowsOf, ownerIn, type WindowOwner } from './open-windows.ts'
+import { openWindowsOf, ownerIn, type DeduplicationOwner } from './open-windows.ts'
 import type { ScheduleCluster, ScheduleReplica, TargetTopic } from './ports.ts'
 import { readSchedules } from './read-schedules.ts'
 import { ScheduleHeaders } from './schedule-headers.ts'
 import type { ScheduleIndex } from './schedule-index.ts'
 import type { ScheduleRecord } from './schedule-record.ts'
 import { earliestCopyMsOf, LEADER_SKEW_MS_MAX } from './search-bounds.ts'
-import type { OwnedWindow } from './window-owners.ts'
+import type { OwnedDeduplication } from './deduplication-owners.ts'
 import { digestOfId } from './schedule-ref.ts'
 
 export interface IdHolderSources {
@@ -45,26 +45,29 @@ export interface HolderQuery {
   readonly trustsPending?: boolean
 }
 
-/** What is known of one window so far. It moves from `owner` to `schedule` or `copy`, and from there to `progress`. */
+/**
+ * What is known of one deduplication window so far. It moves from `owner` to `schedule` or `copy`, and from there to
+ * `progress`.
+ */
 interface Lookup {
   readonly digest: Int32Array
   readonly untilMs: number
   /** As by `nameOf`. */
   readonly name: string
-  owner?: WindowOwner | undefined
+  owner?: DeduplicationOwner | undefined
   schedule?: DueSchedule
   copy?: LastCopy | undefined
   progress?: JobProgress | undefined
 }
 
 /**
- * A window moves at most twice: from its schedule's headers to its own record, and again when the schedule is
- * delivered.
+ * A deduplication window moves at most twice: from its schedule's headers to its own record, and again when the
+ * schedule is delivered.
  */
 const READS_MAX = 3
 const JOBS_PER_CALL_MAX = 1000
 
-const nameOf = ({ key, untilMs }: OwnedWindow): string => `${digestOfId(key).join()} ${untilMs}`
+const nameOf = ({ key, untilMs }: OwnedDeduplication): string => `${digestOfId(key).join()} ${untilMs}`
 const isUnresolved = ({ schedule, copy, progress }: Lookup): boolean => (schedule ?? copy ?? progress) === undefined
 
 export class IdHolders {
@@ -76,7 +79,10 @@ export class IdHolders {
     this.#sources = sources
   }
 
-  /** Calls `deliver`, which must not resolve before the batch's windows have the positions of their copies. */
+  /**
+   * Calls `deliver`, which must not resolve before the batch's deduplication windows have the positions of their
+   * copies.
+   */
   whileSending(batch: readonly DueSchedule[], deliver: () => Promise<void>): Promise<void> {
     if (batch.every(({ unique }) => unique === undefined)) return deliver()
     this.#sending.add(batch)
@@ -84,8 +90,8 @@ export class IdHolders {
   }
 
   /**
-   * The holders of those windows that exist now, by `digest.join()`. A digest is the hash of an id, under which the
-   * indexes store it. Each progress is one that its job had during the call.
+   * The holders of those deduplication windows that exist now, by `digest.join()`. A digest is the hash of an id, under
+   * which the indexes store it. Each progress is one that its job had during the call.
    */
   async find(digests: readonly Int32Array[], query: HolderQuery = {}): Promise<Map<string, IdHolder>> {
     const { cluster, windows, leaderEpoch } = this.#sources
@@ -95,7 +101,7 @@ export class IdHolders {
       return newest === undefined ? [] : [{ digest, untilMs: newest.dueMs, name: `${digest.join()} ${newest.dueMs}` }]
     })
     // Below the feature level `UNIQUE_JOBS`, ids are not held until their jobs finish, and the cluster can't follow the
-    // jobs. A restore or a cluster link can still bring such windows into it.
+    // jobs. A restore or a cluster link can still bring such deduplication windows into it.
     if (cluster.featureLevel() < FeatureLevel.UNIQUE_JOBS) for (const lookup of lookups) lookup.progress = 'gone'
     const isCurrent = (): boolean => epoch !== undefined && leaderEpoch() === epoch
     for (let reads = 0; reads < READS_MAX && isCurrent() && lookups.some(isUnresolved); reads++)
@@ -129,7 +135,8 @@ export class IdHolders {
     // If a job was cancelled during its delivery, it is not known yet whether its copy arrives.
     const cancelled = [...this.#sending].flat().filter(({ ref }) => !index.isNewest(ref))
     const undecided = new Set(cancelled.flatMap(({ unique }) => unique?.windows.map(nameOf) ?? []))
-    // A window gets the position of the copy before its schedule ends, so the two indexes must be read in one step.
+    // A deduplication window gets the position of the copy before its schedule ends, so the two indexes must be read in
+    // one step.
     const owners = wanted.flatMap(({ lookup, offset }) => {
       if (!read.has(lookup) || windows.newestOf(lookup.digest)?.offset !== offset) return []
       const record = read.get(lookup)
@@ -214,7 +221,7 @@ export class IdHolders {
    */
   async #search(lookups: readonly Lookup[], target: TargetTopic): Promise<void> {
     const { sender } = this.#sources
-    // A job can have two windows, for its job id and its deduplication id, but has only one copy.
+    // A job can have two deduplication windows, for its job id and its deduplication id, but has only one copy.
     const jobs = Array.from(Map.groupBy(lookups, ({ schedule }) => schedule!.ref.offset).values(), (windows) => ({
       ...windows[0]!.schedule!,
       windows,
@@ -256,8 +263,8 @@ export class IdHolders {
   }
 }
 
-/** Until a window has a record of its own, its newest record is the schedule that has opened it. */
-function ownerOfSchedule({ key, headers: all }: ScheduleRecord): WindowOwner | undefined {
+/** Until a deduplication window has a record of its own, its newest record is the schedule that has opened it. */
+function ownerOfSchedule({ key, headers: all }: ScheduleRecord): DeduplicationOwner | undefined {
   const headers = new ScheduleHeaders(all)
   if (key === null || !headers.has(DELIVER_AT_HEADER)) return undefined
   return { key, groupId: headers.text(UNIQUE_GROUP_HEADER) ?? '', copy: undefined }

@@ -9,7 +9,7 @@
 import { DEDUPLICATION_UNTIL_HEADER } from '#foundation/base/features/schedule-terms.ts'
 import type { Timers } from '#foundation/env/env.ts'
 import type { RecordHeader } from '#foundation/records/record-cursor.ts'
-import { windowKeyOf } from './deduplication.ts'
+import { deduplicationKeyOf } from './deduplication.ts'
 import type { DueSchedule } from './due-schedule.ts'
 import type { PlacedCopy, ScheduleCluster, ScheduleReplica, TargetTopic } from './ports.ts'
 import { readSchedules } from './read-schedules.ts'
@@ -20,7 +20,7 @@ import { digestOfId } from './schedule-ref.ts'
 
 /** `partition offset dueMs`. */
 const PLACE_HEADER = 'chronik-last-copy'
-/** A window's key begins with 0xff. No UTF-8 text has either byte. */
+/** A deduplication window's key begins with 0xff. No UTF-8 text has either byte. */
 const KEY_MARK = 0xfe
 /**
  * How long the record outlasts the next due time, for outages and pauses. Each occurrence renews it, also a skipped
@@ -36,7 +36,7 @@ export interface LastCopy {
 }
 
 export function lastCopyKeyOf(id: Uint8Array): Uint8Array {
-  const key = windowKeyOf(id)
+  const key = deduplicationKeyOf(id)
   key[0] = KEY_MARK
   return key
 }

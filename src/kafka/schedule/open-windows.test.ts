@@ -8,15 +8,22 @@ import type { TopicConfigs } from '#foundation/base/config/topic/topic-configs.t
 import type { IdHolder, JobProgress } from '#foundation/base/features/unique-job-terms.ts'
 import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { CronTimes } from './cron-times.ts'
-import { DROPPED_DUPLICATE, windowKeyOf } from './deduplication.ts'
-import { dueScheduleOf, separationOf, windowsAfterCopy } from './due-schedule.ts'
-import { jobIdKeyOf, openEndAfter, openWindowsOf, ownerIn, parseOpenWindows, windowWakeMsOf } from './open-windows.ts'
+import { DROPPED_DUPLICATE, deduplicationKeyOf } from './deduplication.ts'
+import { dueScheduleOf, separationOf, deduplicationsAfterCopy } from './due-schedule.ts'
+import {
+  jobIdKeyOf,
+  openEndAfter,
+  openWindowsOf,
+  ownerIn,
+  parseOpenWindows,
+  deduplicationWakeMsOf,
+} from './open-windows.ts'
 import type { ScheduleReplica } from './ports.ts'
 import { scheduleHeader, ScheduleHeaders } from './schedule-headers.ts'
 import { ScheduleIndex } from './schedule-index.ts'
 import type { ScheduleRecord } from './schedule-record.ts'
 import { ScheduleResolver } from './schedule-resolver.ts'
-import { WindowOwners } from './window-owners.ts'
+import { DeduplicationOwners } from './deduplication-owners.ts'
 import { digestOfId } from './schedule-ref.ts'
 
 type Headers = Readonly<Record<string, string | number>>
@@ -25,7 +32,7 @@ const FILE = new URL('fixtures/open-windows-v0.json', import.meta.url)
 const NOW_MS = 1_800_000_000_000
 const UNTIL_MS = openEndAfter(undefined, NOW_MS)
 const KEY = Buffer.from('key')
-const [WINDOW, JOB_WINDOW] = [windowKeyOf(Buffer.from('w')), jobIdKeyOf(Buffer.from('j'))]
+const [WINDOW, JOB_WINDOW] = [deduplicationKeyOf(Buffer.from('w')), jobIdKeyOf(Buffer.from('j'))]
 const UNIQUE = { 'deduplication-id': 'w' }
 const BOTH = { ...UNIQUE, 'deduplication-job-id': 'j', 'unique-group': 'workers' }
 const CANCEL = {}
@@ -33,7 +40,7 @@ const END = { ...UNIQUE }
 
 function partition(featureLevel: number = FeatureLevel.UNIQUE_JOBS, isTransactional = false) {
   const node = { rows: 0 }
-  const [index, windows] = [new ScheduleIndex(1, node), new ScheduleIndex(1, node, windowWakeMsOf)]
+  const [index, windows] = [new ScheduleIndex(1, node), new ScheduleIndex(1, node, deduplicationWakeMsOf)]
   const config = {
     'chronik.schedule.delay.max.ms': 1e9,
     'max.message.bytes': 1e6,
@@ -53,7 +60,7 @@ function partition(featureLevel: number = FeatureLevel.UNIQUE_JOBS, isTransactio
   /** Resolves one batch, whose records all have one key. `holder` is what the check has found for `WINDOW`. */
   function batch(records: readonly Headers[], holder?: IdHolder | null) {
     const holders = holder === undefined ? undefined : new Map(holder ? [[digestOfId(WINDOW).join(), holder]] : [])
-    const resolver = new ScheduleResolver({ ...rules, owners: new WindowOwners(node), holders }, isTransactional)
+    const resolver = new ScheduleResolver({ ...rules, owners: new DeduplicationOwners(node), holders }, isTransactional)
     const stored = records.map((named) => {
       const headers = Object.entries(named).map(([name, value]) => scheduleHeader(`chronik-${name}`, value))
       const record = { key: KEY, value: named === CANCEL || named === END ? null : KEY, headers, timestampMs: NOW_MS }
@@ -143,7 +150,9 @@ test('the records of a unique job keep their form, from its schedule to the plac
   for (const key of [WINDOW, JOB_WINDOW]) rules.windows.apply(digestOfId(key), 5, UNTIL_MS)
   const separated = separationOf(due, rules, rules).map(({ record }) => record as ScheduleRecord)
   const alone = dueScheduleOf(rules.replica, ref, separated[1]!)
-  const placed = windowsAfterCopy(alone, { partition: 2, offset: 7 }, rules.windows, rules).map(({ record }) => record)
+  const placed = deduplicationsAfterCopy(alone, { partition: 2, offset: 7 }, rules.windows, rules).map(
+    ({ record }) => record,
+  )
   const hexOf = (bytes: Uint8Array | null): string | null => bytes && Buffer.from(bytes).toString('hex')
   const written = [schedule, ...separated, alone.copy, ...placed].map(({ key, value, headers = [] }) => ({
     key: hexOf(key),
@@ -159,5 +168,9 @@ test('the records of a unique job keep their form, from its schedule to the plac
     [owner, owner],
   )
   rules.windows.apply(digestOfId(WINDOW), 9, UNTIL_MS + 1)
-  assert.equal(windowsAfterCopy(alone, owner.copy, rules.windows, rules).length, 1, 'a later job has the other id')
+  assert.equal(
+    deduplicationsAfterCopy(alone, owner.copy, rules.windows, rules).length,
+    1,
+    'a later job has the other id',
+  )
 })

@@ -1,8 +1,8 @@
 // Tells whether a batch with known producer sequences is a true retry, in a schedule topic (law R12.10 in
 // docs/laws.md). That topic holds records for later delivery, and its leader rewrites some, so the bytes can't be
-// compared. It adds the first due time to a repeat rule, and the end of the window (the period for which the id is
-// taken) to a deduplication id. It replaces a duplicate with a tombstone. It also changes the headers of a redelivery,
-// which is a record that a restore or a failover writes again.
+// compared. It adds the first due time to a repeat rule, and the end of the deduplication window (the period for which
+// the id is taken) to a deduplication id. It replaces a duplicate with a tombstone. It also changes the headers of a
+// redelivery, which is a record that a restore or a failover writes again.
 //
 // A rewritten record has a digest of what was sent, which settles the question (`sent-digest.ts`). A record from before
 // that feature level has none. It matches if a leader could have derived it from the sent record at the stored time.
@@ -25,7 +25,7 @@ import { STORED_UNCOMPRESSED_BYTES_MAX } from '#foundation/records/codecs.ts'
 import { REDELIVERY_HEADER_NAME } from '#foundation/records/delivery-receipt.ts'
 import { recordsOf, TooManyPartsError } from '#foundation/records/read.ts'
 import type { CronTimes } from './cron-times.ts'
-import { DROPPED_DUPLICATE, isWindowKey, windowKeyOf } from './deduplication.ts'
+import { DROPPED_DUPLICATE, isDeduplicationKey, deduplicationKeyOf } from './deduplication.ts'
 import { jobIdKeyOf, parseOpenWindows } from './open-windows.ts'
 import { mayHaveEnded, mayMoveStart, repeatRuleOf } from './repeat-rule.ts'
 import { BATCH_PARTS_MAX } from './schedule-check.ts'
@@ -96,9 +96,10 @@ export class RewrittenBatch {
     if (stored.value !== null || headers.has(REDELIVERY_HEADER_NAME)) return undefined
     const id = headers.bytes(DEDUPLICATION_ID_HEADER)
     if (sent.value === null) {
-      // A release asks the leader to end the window that its key has opened, and is stored as a window's tombstone.
-      if (headers.flag(DEDUPLICATION_RELEASE_HEADER)) return isWindowKey(stored.key)
-      return id && isSameBytes(stored.key, windowKeyOf(id))
+      // A release asks the leader to end the deduplication window that its key has opened, and is stored as a window's
+      // tombstone.
+      if (headers.flag(DEDUPLICATION_RELEASE_HEADER)) return isDeduplicationKey(stored.key)
+      return id && isSameBytes(stored.key, deduplicationKeyOf(id))
     }
     if (isSameBytes(stored.key, DROPPED_DUPLICATE.key))
       return id !== undefined || headers.has(UNIQUE_JOB_ID_HEADER) || headers.flag(DEDUPLICATION_BY_KEY_HEADER)
@@ -123,7 +124,7 @@ function mayBeResolved(sentRecord: ScheduleRecord, storedRecord: ScheduleRecord,
 
 /**
  * A unique job is a record that the leader drops while an unfinished one has the same job id. The leader stores that id
- * as the key of a window.
+ * as the key of a deduplication window.
  */
 function hasSameUniqueJob(sent: ScheduleHeaders, stored: ScheduleHeaders): boolean {
   const jobId = sent.bytes(UNIQUE_JOB_ID_HEADER)

@@ -3,9 +3,10 @@
 // its id, and a null value cancels it.
 //
 // The leader *resolves* some records, which means that it stores its decision in their place. For a rule (an interval
-// or a cron pattern), that is the first occurrence, or due time. For a deduplication id, it is the end of the window in
-// which further records with that id are dropped, or a placeholder if this record is such a duplicate. A *job* is a
-// schedule whose copy a share group processes. Its *unique ids* stay taken until that group has finished the copy.
+// or a cron pattern), that is the first occurrence, or due time. For a deduplication id, it is the end of the
+// deduplication window in which further records with that id are dropped, or a placeholder if this record is such a
+// duplicate. A *job* is a schedule whose copy a share group processes. Its *unique ids* stay taken until that group has
+// finished the copy.
 
 import { retryHeaderProblem } from '#foundation/base/features/queue-terms.ts'
 import {

@@ -9,8 +9,8 @@
 // so that every attempt chooses the same partition. For such a schedule, the target first *searches* its log for an
 // earlier copy. Unless the schedule *needs history* (it may have been sent before), `asksEnd` starts that search at the
 // log end. With `skipIfWaiting`, an occurrence is skipped while no share group has received the last copy (the
-// *backlog*). Rounds also store and expire *windows*: periods in which one schedule, the *holder*, has a deduplication
-// id, and the leader drops others with that id.
+// *backlog*). Rounds also store and expire *deduplication windows*: periods in which one schedule, the *holder*, has a
+// deduplication id, and the leader drops others with that id.
 
 import { assert } from '#foundation/base/assert.ts'
 import type { LeaderEpoch } from '#foundation/base/brand.ts'
@@ -38,7 +38,7 @@ import {
   separationOf,
   successorsOf,
   successorsOfSkipped,
-  windowsAfterCopy,
+  deduplicationsAfterCopy,
 } from './due-schedule.ts'
 import { backlogOf } from './last-copy.ts'
 import { CLOCK_SKEW_MS_MAX } from './peer-status.ts'
@@ -169,7 +169,8 @@ export class ScheduleDelivery {
     const { replica, isIndexComplete } = this.#options
     const { cluster, inFlight, env } = this.#services
     if (!(await this.#hasSoundClock())) return this.#isSkewed ? CHECK_MS : PAUSE_MS
-    // A paused topic expires no windows either: promoting a cluster link waits until its source stops appending.
+    // A paused topic expires no deduplication windows either: promoting a cluster link waits until its source stops
+    // appending.
     if (this.#isStopped || this.state !== 'active') return 0
     if (this.#appender.nextExpiryMs <= env.clock.nowMs()) {
       void this.#appender
@@ -432,7 +433,7 @@ export class ScheduleDelivery {
         successorsOf(schedule, receipt, cron, { copiedMs: Math.min(timestampMs, nowMs), featureLevel }),
       )
       if (schedule.route !== undefined)
-        records.push(...windowsAfterCopy(schedule, receipt, windows, { nowMs, featureLevel }))
+        records.push(...deduplicationsAfterCopy(schedule, receipt, windows, { nowMs, featureLevel }))
       for (const record of successors ?? []) records.push(conditionalRecord(index, schedule.ref, record, nowMs))
     }
     await this.#appender.append(records)

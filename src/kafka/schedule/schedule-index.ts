@@ -5,9 +5,9 @@
 // Every replica *applies* the records below the last stable offset. The leader also *notes* each later record, so that
 // it never delivers a schedule that is being replaced or cancelled. A schedule is *in flight* during its delivery.
 //
-// A *window* is the period in which the leader drops further schedules with the same deduplication id. The leader
-// *saves* it by giving it a record of its own. A second instance of this class holds the windows, which are due when
-// they end.
+// A *deduplication window* is the period in which the leader drops further schedules with the same deduplication id.
+// The leader *saves* it by giving it a record of its own. A second instance of this class holds the windows, which are
+// due when they end.
 
 import { assert } from '#foundation/base/assert.ts'
 import { KEY_DIGEST_WORDS } from '#foundation/records/key-digest.ts'
@@ -34,7 +34,7 @@ const IN_FLIGHT = 1 << 24
 const ENDING = 1 << 25
 /** The applied schedule repeats. */
 const REPEATS = 1 << 26
-/** `take` returns the applied schedule twice: at once, to save its window, and again when it is due. */
+/** `take` returns the applied schedule twice: at once, to save its deduplication window, and again when it is due. */
 const HOLDS_WINDOW = 1 << 27
 /** The id's newest record was noted within a transaction. It means nothing once that record is applied or skipped. */
 const TENTATIVE = 1 << 28

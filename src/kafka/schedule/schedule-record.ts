@@ -1,6 +1,7 @@
 // Reads the headers of a schedule, builds its copy, and computes their sizes. A *schedule* is a record that its
 // partition's leader copies to another topic, the *target*, when it is due. If it repeats, each due time is an
-// occurrence. A *window* is the period in which the leader drops further schedules with the same deduplication id.
+// occurrence. A *deduplication window* is the period in which the leader drops further schedules with the same
+// deduplication id.
 //
 // A *receipt* header gives the position of a delivered copy. A *redelivery* header marks a schedule that a restore or a
 // failover has written again because its copy was lost.
@@ -125,9 +126,15 @@ export class IndexedHeaders {
   untilMs: number | undefined
   /** A view of the cursor's bytes. */
   deduplicationId: Uint8Array | undefined
-  /** The key of the window's own record, once the leader has moved the window out of the schedule's record. */
+  /**
+   * The key of the deduplication window's own record, once the leader has moved the window out of the schedule's
+   * record.
+   */
   windowKey: Uint8Array | undefined
-  /** The keys and end times of the schedule's windows, other than one that its deduplication id header gives. */
+  /**
+   * The keys and end times of the schedule's deduplication windows, other than one that its deduplication id header
+   * gives.
+   */
   openWindows: string | undefined
   readonly #cursor: RecordCursor
   #isAtName = true

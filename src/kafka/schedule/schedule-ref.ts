@@ -1,8 +1,8 @@
 // How the index of pending schedules (`schedule-index.ts`) refers to a schedule: by its offset and the digest of its
 // id, which is the record's key. A *schedule* is a record that the leader delivers to a target topic at its due time.
 //
-// A *window* is the period in which the leader drops duplicates of a schedule. It is first stored in the schedule's
-// headers, and the leader *saves* it by giving it a record of its own.
+// A *deduplication window* is the period in which the leader drops duplicates of a schedule. It is first stored in the
+// schedule's headers, and the leader *saves* it by giving it a record of its own.
 
 import { digestKey, KEY_DIGEST_WORDS } from '#foundation/records/key-digest.ts'
 
@@ -12,7 +12,9 @@ export interface ScheduleRef {
   readonly offset: number
   readonly dueMs: number
   readonly failures: number
-  /** True if the index returned the schedule so that the leader saves its window. It may not be due yet. */
+  /**
+   * True if the index returned the schedule so that the leader saves its deduplication window. It may not be due yet.
+   */
   readonly holdsWindow: boolean
 }
 

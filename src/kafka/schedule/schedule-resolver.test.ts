@@ -3,25 +3,29 @@ import { test } from 'node:test'
 import type { TopicConfigs } from '#foundation/base/config/topic/topic-configs.ts'
 import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { CronTimes } from './cron-times.ts'
-import { DROPPED_DUPLICATE, windowKeyOf, windowTombstoneOf } from './deduplication.ts'
+import { DROPPED_DUPLICATE, deduplicationKeyOf, deduplicationTombstoneOf } from './deduplication.ts'
 import { scheduleHeader, ScheduleHeaders } from './schedule-headers.ts'
 import { ScheduleIndex } from './schedule-index.ts'
 import { ScheduleResolver } from './schedule-resolver.ts'
-import { WindowOwners } from './window-owners.ts'
+import { DeduplicationOwners } from './deduplication-owners.ts'
 import { digestOfId } from './schedule-ref.ts'
 
 type Headers = Readonly<Record<string, string | number>>
 
 const NOW_MS = 1_800_000_000_000
 const ID = Buffer.from('a')
-const WINDOW = windowKeyOf(Buffer.from('w'))
+const WINDOW = deduplicationKeyOf(Buffer.from('w'))
 const BY_KEY = { 'deliver-at': NOW_MS + 9000, 'deduplication-by-key': 'true' }
 const RELEASE = { 'deduplication-release': 'true' }
 const IN_WINDOW = { 'deliver-at': NOW_MS + 9000, 'deduplication-id': 'w', 'deduplication-ttl': 5000 }
 
 function partition(featureLevel: number = FeatureLevel.JOB_RULES, isTransactional = false) {
   const node = { rows: 0 }
-  const [index, windows, owners] = [new ScheduleIndex(1, node), new ScheduleIndex(1, node), new WindowOwners(node)]
+  const [index, windows, owners] = [
+    new ScheduleIndex(1, node),
+    new ScheduleIndex(1, node),
+    new DeduplicationOwners(node),
+  ]
   const replica = { topic: 't', index: 0, config: { 'chronik.schedule.delay.max.ms': 1e9 } as TopicConfigs }
   const rules = {
     replica,
@@ -83,12 +87,12 @@ test('a rule yields only if it would keep the pending time', () => {
 test("a release ends only the window that its key's waiting schedule has opened", () => {
   const { node, index, windows, owners, batch, isDropped } = partition()
   assert.ok(isDropped(RELEASE))
-  assert.deepEqual(batch(IN_WINDOW, RELEASE), windowTombstoneOf(WINDOW))
+  assert.deepEqual(batch(IN_WINDOW, RELEASE), deduplicationTombstoneOf(WINDOW))
   assert.ok(isDropped(IN_WINDOW, {}, IN_WINDOW) && !isDropped(IN_WINDOW, RELEASE, {}, IN_WINDOW))
   index.apply(digestOfId(ID), 0, NOW_MS + 9000)
   windows.apply(digestOfId(WINDOW), 0, NOW_MS + 5000)
   owners.set(0, { key: WINDOW, untilMs: NOW_MS + 5000 })
-  assert.deepEqual([batch(RELEASE), node.rows], [windowTombstoneOf(WINDOW), 3])
+  assert.deepEqual([batch(RELEASE), node.rows], [deduplicationTombstoneOf(WINDOW), 3])
   windows.apply(digestOfId(WINDOW), 1, NOW_MS + 6000)
   assert.ok(isDropped(RELEASE), 'another job has opened it again')
   owners.deleteFrom(0)

@@ -4,9 +4,10 @@
 // agree.
 //
 // A repeating schedule has a *rule*: an interval or a cron pattern. The resolver computes its first *occurrence*, or
-// due time. A schedule with a deduplication id opens a *window*, in which later schedules with that id are replaced by
-// a placeholder. A window lasts for a TTL, or has an *open end*: it lasts until a share group has finished the job that
-// opened it, its *holder*. An open end is stored as a time in the far future that is unique for the id.
+// due time. A schedule with a deduplication id opens a *deduplication window*, in which later schedules with that id
+// are replaced by a placeholder. A window lasts for a TTL, or has an *open end*: it lasts until a share group has
+// finished the job that opened it, its *holder*. An open end is stored as a time in the far future that is unique for
+// the id.
 //
 // Each header needs the feature level that introduced it. `REPEATING_JOBS` adds rules and windows with a TTL.
 // `JOB_RULES` adds `skipIfWaiting`, deduplication by key, and the release of a window. `UNIQUE_JOBS` adds open ends.
@@ -37,7 +38,7 @@ import {
 } from '#foundation/base/features/unique-job-terms.ts'
 import { RECEIPT_HEADER_NAME, REDELIVERY_HEADER_NAME } from '#foundation/records/delivery-receipt.ts'
 import type { CronTimes } from './cron-times.ts'
-import { DROPPED_DUPLICATE, windowKeyOf, windowTombstoneOf } from './deduplication.ts'
+import { DROPPED_DUPLICATE, deduplicationKeyOf, deduplicationTombstoneOf } from './deduplication.ts'
 import { lastCopyKeyOf } from './last-copy.ts'
 import { formatOpenWindows, isOpenEnded, jobIdKeyOf, openEndAfter, openWindowsOf } from './open-windows.ts'
 import type { ScheduleReplica } from './ports.ts'
@@ -45,7 +46,7 @@ import { firstOccurrence, occurrenceHeaders, repeatRuleOf } from './repeat-rule.
 import { InvalidScheduleError, ScheduleHeaders } from './schedule-headers.ts'
 import type { ScheduleIndex } from './schedule-index.ts'
 import type { ScheduleRecord } from './schedule-record.ts'
-import type { OwnedWindow, WindowOwners } from './window-owners.ts'
+import type { OwnedDeduplication, DeduplicationOwners } from './deduplication-owners.ts'
 import { digestOfId } from './schedule-ref.ts'
 
 export interface ResolverRules {
@@ -56,10 +57,10 @@ export interface ResolverRules {
   readonly cron: CronTimes
   readonly index: Pick<ScheduleIndex, 'get' | 'newestOf' | 'isTentative' | 'repeats'>
   readonly windows: Pick<ScheduleIndex, 'newestOf'>
-  readonly owners: Pick<WindowOwners, 'get'>
+  readonly owners: Pick<DeduplicationOwners, 'get'>
   /**
-   * The latest open end among the windows that producers have ended. The resolver raises it, and opens windows with
-   * later ends.
+   * The latest open end among the deduplication windows that producers have ended. The resolver raises it, and opens
+   * windows with later ends.
    */
   readonly ended: { untilMs: number }
   /** The holders of the batch's open-ended windows, from a check that began after its arrival. */
@@ -74,7 +75,7 @@ interface Pending {
   /** Its transaction may abort. */
   readonly isTentative: boolean
   readonly repeats: boolean
-  readonly window: OwnedWindow | undefined
+  readonly window: OwnedDeduplication | undefined
 }
 
 const OF_UNIQUE_JOBS: readonly string[] = [UNIQUE_JOB_ID_HEADER, UNIQUE_GROUP_HEADER, UNIQUE_WINDOWS_HEADER]
@@ -93,7 +94,7 @@ const OF_JOB_RULES: readonly string[] = [
   DEDUPLICATION_BY_KEY_HEADER,
   DEDUPLICATION_RELEASE_HEADER,
 ]
-/** Three thousand years. The end of a longer window might not be a valid time. */
+/** Three thousand years. The end of a longer deduplication window might not be a valid time. */
 const TTL_MS_MAX = 1e14
 /**
  * A record that was read from a log and is produced again may have these. The receipt gives the position of a delivered
@@ -108,7 +109,7 @@ export const WITHOUT_LEADER_HEADERS = {
 }
 /** The limit of a share group's id. */
 const GROUP_ID_BYTES_MAX = 1000
-/** Each window that a batch opens and ends moves the open ends a millisecond ahead of the clock. */
+/** Each deduplication window that a batch opens and ends moves the open ends a millisecond ahead of the clock. */
 const ENDS_AHEAD_MS_MAX = 60_000
 
 export const ID_OF_DELAYED_JOB =
@@ -130,9 +131,9 @@ export class ScheduleResolver {
   isUndecided = false
   readonly #rules: ResolverRules
   readonly #isTransactional: boolean
-  /** The end of each window that this batch has touched, by its digest. 0 if the batch has ended it. */
+  /** The end of each deduplication window that this batch has touched, by its digest. 0 if the batch has ended it. */
   readonly #windowEnds = new Map<string, number>()
-  /** The schedules of this batch that have opened a window without an end, by its digest. */
+  /** The schedules of this batch that have opened a deduplication window without an end, by its digest. */
   readonly #openers = new Map<string, ScheduleRecord>()
   /** The batch's records so far. They move to `#newest`, by their key, only when a decision needs them. */
   readonly #stored: ScheduleRecord[] = []
@@ -191,7 +192,7 @@ export class ScheduleResolver {
     const { featureLevel, partitionCount } = this.#rules
     const mayOpen = featureLevel >= FeatureLevel.UNIQUE_JOBS && partitionCount === 1 && !this.#isTransactional
     const opened = (mayOpen && record.value !== null ? openWindowsOf(headers) : [])
-      .filter(({ key, untilMs }) => [undefined, 0, untilMs].includes(this.#windowEndOf(key)))
+      .filter(({ key, untilMs }) => [undefined, 0, untilMs].includes(this.#deduplicationEndOf(key)))
       .map(({ key }) => this.#open(key, undefined))
     const dropped = [...DEDUPLICATION_HEADERS, RECEIPT_HEADER_NAME].map((name) => [name, undefined])
     const unique = opened.length > 0 && {
@@ -220,7 +221,7 @@ export class ScheduleResolver {
     if (inBatch.value === null) return undefined
     const headers = new ScheduleHeaders(inBatch.headers)
     const [id, untilMs] = [headers.bytes(DEDUPLICATION_ID_HEADER), headers.time(DEDUPLICATION_UNTIL_HEADER)]
-    const window = id === undefined || untilMs === undefined ? undefined : { key: windowKeyOf(id), untilMs }
+    const window = id === undefined || untilMs === undefined ? undefined : { key: deduplicationKeyOf(id), untilMs }
     return {
       dueMs: headers.time(DELIVER_AT_HEADER)!,
       isTentative: false,
@@ -244,25 +245,27 @@ export class ScheduleResolver {
     )
   }
 
-  /** A release record precedes a cancellation, and ends the window that the cancelled schedule has opened. */
+  /**
+   * A release record precedes a cancellation, and ends the deduplication window that the cancelled schedule has opened.
+   */
   #released({ key, value }: ScheduleRecord): ScheduleRecord {
     if (value !== null) throw new InvalidScheduleError(`header ${DEDUPLICATION_RELEASE_HEADER} needs a null value`)
     const window = this.#certainlyWaiting(key!)?.window
-    return window !== undefined && this.#windowEndOf(window.key) === window.untilMs
+    return window !== undefined && this.#deduplicationEndOf(window.key) === window.untilMs
       ? this.#endWindow(window.key)
       : DROPPED_DUPLICATE
   }
 
-  #windowEndOf(key: Uint8Array): number | undefined {
+  #deduplicationEndOf(key: Uint8Array): number | undefined {
     const digest = digestOfId(key)
     return this.#windowEnds.get(digest.join()) ?? this.#rules.windows.newestOf(digest)?.dueMs
   }
 
   #endWindow(key: Uint8Array): ScheduleRecord {
     const { ended } = this.#rules
-    ended.untilMs = Math.max(ended.untilMs, this.#windowEndOf(key) ?? 0)
+    ended.untilMs = Math.max(ended.untilMs, this.#deduplicationEndOf(key) ?? 0)
     this.#windowEnds.set(digestOfId(key).join(), 0)
-    return windowTombstoneOf(key)
+    return deduplicationTombstoneOf(key)
   }
 
   #dropped(): ScheduleRecord {
@@ -300,7 +303,8 @@ export class ScheduleResolver {
     }
     if (headers.flag(DEDUPLICATION_BY_KEY_HEADER) && this.#certainlyWaiting(record.key!)?.dueMs === first.dueMs)
       return this.#dropped()
-    // Such a rule skips an occurrence while its last copy is unread. That copy's position is stored like a window.
+    // Such a rule skips an occurrence while its last copy is unread. That copy's position is stored like a
+    // deduplication window.
     if (rule.skipIfWaiting === true && windows.newestOf(digestOfId(lastCopyKeyOf(record.key!))) === undefined)
       this.counts.newWindows++
     return { ...record, headers: occurrenceHeaders(headers, first) }
@@ -313,7 +317,7 @@ export class ScheduleResolver {
       : undefined
     const key =
       headers.has(DEDUPLICATION_ID_HEADER) || headers.has(DEDUPLICATION_TTL_HEADER)
-        ? windowKeyOf(this.#idIn(headers, DEDUPLICATION_ID_HEADER, DEDUPLICATION_ID_BYTES_MAX))
+        ? deduplicationKeyOf(this.#idIn(headers, DEDUPLICATION_ID_HEADER, DEDUPLICATION_ID_BYTES_MAX))
         : undefined
     const ttlMs = headers.integer(DEDUPLICATION_TTL_HEADER, 1, replica.config[SCHEDULE_DELAY_MAX_CONFIG])
     if (record.value === null) {
@@ -342,7 +346,7 @@ export class ScheduleResolver {
 
   #isTaken(key: Uint8Array): boolean {
     const { holders, nowMs } = this.#rules
-    const untilMs = this.#windowEndOf(key) ?? 0
+    const untilMs = this.#deduplicationEndOf(key) ?? 0
     if (!isOpenEnded(untilMs)) return nowMs < untilMs
     const digest = digestOfId(key).join()
     // A schedule that this batch has cancelled or replaced holds no id.
@@ -369,21 +373,21 @@ export class ScheduleResolver {
     return false
   }
 
-  /** Without a TTL, the window stays open until its job has finished. */
-  #open(key: Uint8Array, ttlMs: number | undefined): OwnedWindow {
+  /** Without a TTL, the deduplication window stays open until its job has finished. */
+  #open(key: Uint8Array, ttlMs: number | undefined): OwnedDeduplication {
     const { windows, ended, nowMs } = this.#rules
     const digest = digestOfId(key)
     const stored = windows.newestOf(digest)
     // An end from a clock that was ahead must not put off the cleanup of other ids.
     const endedMs = ended.untilMs < openEndAfter(undefined, nowMs + ENDS_AHEAD_MS_MAX) ? ended.untilMs : 0
-    const previousMs = Math.max(this.#windowEndOf(key) || (stored?.dueMs ?? 0), endedMs)
+    const previousMs = Math.max(this.#deduplicationEndOf(key) || (stored?.dueMs ?? 0), endedMs)
     const untilMs = ttlMs === undefined ? openEndAfter(previousMs, nowMs) : nowMs + Math.min(ttlMs, TTL_MS_MAX)
     this.#windowEnds.set(digest.join(), untilMs)
     if (stored === undefined) this.counts.newWindows++
     return { key, untilMs }
   }
 
-  #asOpener(record: ScheduleRecord, windows: readonly OwnedWindow[]): ScheduleRecord {
+  #asOpener(record: ScheduleRecord, windows: readonly OwnedDeduplication[]): ScheduleRecord {
     for (const { key, untilMs } of windows) if (isOpenEnded(untilMs)) this.#openers.set(digestOfId(key).join(), record)
     return record
   }

@@ -7,7 +7,7 @@
 //
 // A repeating schedule also has a *rule*, which is an interval or a cron pattern. Each of its due times is an
 // *occurrence*, and the leader appends the next one instead of the tombstone. A schedule with a deduplication id opens
-// a *window*: a period in which the leader drops further schedules with that id.
+// a *deduplication window*: a period in which the leader drops further schedules with that id.
 //
 // This file is a node's entry point. It opens a `ScheduledPartition` for each local replica of a schedule topic, and
 // owns what they share, the RPC handlers and the metrics. Without such a replica it has no timer and sends nothing.

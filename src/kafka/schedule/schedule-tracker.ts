@@ -25,12 +25,12 @@ import {
 import { STORED_UNCOMPRESSED_BYTES_MAX } from '#foundation/records/codecs.ts'
 import { digestKey, KEY_DIGEST_WORDS } from '#foundation/records/key-digest.ts'
 import { BadBatchError, openRecordCursor } from '#foundation/records/read.ts'
-import { WINDOW_KEY_BYTES, windowKeyOf } from './deduplication.ts'
+import { DEDUPLICATION_KEY_BYTES, deduplicationKeyOf } from './deduplication.ts'
 import { isOpenEnded, parseOpenWindows } from './open-windows.ts'
 import type { ScheduleReplica } from './ports.ts'
 import type { ScheduleIndex, ScheduleKind } from './schedule-index.ts'
 import { IndexedHeaders } from './schedule-record.ts'
-import type { WindowOwners } from './window-owners.ts'
+import type { DeduplicationOwners } from './deduplication-owners.ts'
 
 const READ_BYTES_MAX = 256 * 1024
 /** The delay before a failed read is repeated, which gives a repair time to finish. */
@@ -42,7 +42,7 @@ export interface ScheduleTrackerOptions {
   readonly replica: ScheduleReplica
   readonly index: ScheduleIndex
   readonly windows: ScheduleIndex
-  readonly owners: WindowOwners
+  readonly owners: DeduplicationOwners
   /** The index or `leaderEpoch` has changed. It may be called in the middle of a log's update. */
   readonly onChanged: () => void
   /** The index has forgotten what only a leader knows. */
@@ -94,7 +94,7 @@ export class ScheduleTracker {
     return leading?.notedTo === this.#options.replica.log.logEnd.offset ? leading.epoch : undefined
   }
 
-  /** False only if no window has an open end. */
+  /** False only if no deduplication window has an open end. */
   get mayHaveOpenWindows(): boolean {
     return (this.#hasSeenOpenWindow &&= this.#options.windows.size > 0)
   }
@@ -253,7 +253,7 @@ export class ScheduleTracker {
         const { dueMs, untilMs, deduplicationId } = headers
         digestKey(cursor.bytes, this.#digest, cursor.keyAt, cursor.keyBytes)
         const holdsWindow = deduplicationId !== undefined && (dueMs ?? 0) > maxTimestampAt(bytes, at)
-        const windowKey = deduplicationId && windowKeyOf(deduplicationId)
+        const windowKey = deduplicationId && deduplicationKeyOf(deduplicationId)
         const owned = holdsWindow ? windowKey : headers.windowKey
         if (owned !== undefined && dueMs !== undefined && untilMs !== undefined)
           owners.set(offset, { key: owned, untilMs })
@@ -266,7 +266,7 @@ export class ScheduleTracker {
         )
         if (untilMs !== undefined && isOpenEnded(untilMs)) this.#hasSeenOpenWindow = true
         if (dueMs === undefined) {
-          if (cursor.keyBytes === WINDOW_KEY_BYTES) visit(windows, this.#digest, offset, untilMs)
+          if (cursor.keyBytes === DEDUPLICATION_KEY_BYTES) visit(windows, this.#digest, offset, untilMs)
           if (cursor.valueBytes >= 0 && untilMs === undefined) this.#warnInvalid(offset, 'it has no valid due time')
         } else if (windowKey !== undefined && untilMs !== undefined) {
           digestKey(windowKey, this.#digest)

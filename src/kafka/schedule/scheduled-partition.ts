@@ -2,9 +2,9 @@
 // the *target*, when it is due. Every replica indexes its pending schedules in memory. The leader also checks produced
 // batches, answers queries, and runs the delivery.
 //
-// A *window* is the period in which the leader drops further schedules with the same deduplication id. An open-ended
-// window lasts until a share group has finished the copy of the schedule that opened it. That schedule, or job, is the
-// *holder* of the id. A read barrier (Raft's ReadIndex) confirms that this replica still leads.
+// A *deduplication window* is the period in which the leader drops further schedules with the same deduplication id. An
+// open-ended window lasts until a share group has finished the copy of the schedule that opened it. That schedule, or
+// job, is the *holder* of the id. A read barrier (Raft's ReadIndex) confirms that this replica still leads.
 
 import type { Offset } from '#foundation/base/brand.ts'
 import {
@@ -20,13 +20,13 @@ import type { CheckedIds, JobProgress } from '#foundation/base/features/unique-j
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '#foundation/protocol/message.ts'
 import type { describeSchedulesApi } from '#foundation/protocol/messages/schedules.ts'
-import { windowDigestsIn } from './batch-ids.ts'
+import { deduplicationDigestsIn } from './batch-ids.ts'
 import type { KeylessTurn } from './copy-sender.ts'
-import { windowKeyOf } from './deduplication.ts'
+import { deduplicationKeyOf } from './deduplication.ts'
 import type { DeliveryServices } from './delivery-services.ts'
 import { IdHolders } from './id-holders.ts'
 import type { ListedSchedule } from './listed-schedule.ts'
-import { isOpenEnded, jobIdKeyOf, windowWakeMsOf } from './open-windows.ts'
+import { isOpenEnded, jobIdKeyOf, deduplicationWakeMsOf } from './open-windows.ts'
 import type { ScheduleReplica } from './ports.ts'
 import { readSchedules, type ScheduleRead } from './read-schedules.ts'
 import { RewrittenBatch } from './rewritten-batch.ts'
@@ -36,7 +36,7 @@ import { ScheduleHeaders } from './schedule-headers.ts'
 import { ScheduleIndex } from './schedule-index.ts'
 import { targetKeyOf } from './schedule-record.ts'
 import { ScheduleTracker } from './schedule-tracker.ts'
-import { WindowOwners } from './window-owners.ts'
+import { DeduplicationOwners } from './deduplication-owners.ts'
 import { digestOfId } from './schedule-ref.ts'
 
 type ListRequest = RequestOf<typeof describeSchedulesApi>
@@ -71,8 +71,8 @@ export class ScheduledPartition {
   readonly windows: ScheduleIndex
   /** Since this replica was opened. */
   readonly counts = { delivered: 0, failed: 0, duplicates: 0, skipped: 0 }
-  /** Which delayed schedule has opened which window. */
-  readonly #owners: WindowOwners
+  /** Which delayed schedule has opened which deduplication window. */
+  readonly #owners: DeduplicationOwners
   readonly #holders: IdHolders
   /** The latest end among the open-ended windows that producers have ended. New ones get later ends. */
   readonly #ended = { untilMs: 0 }
@@ -89,8 +89,8 @@ export class ScheduledPartition {
     this.#options = options
     this.replica = replica
     this.index = new ScheduleIndex(options.seed, options.node)
-    this.windows = new ScheduleIndex(options.seed, options.node, windowWakeMsOf)
-    this.#owners = new WindowOwners(options.node)
+    this.windows = new ScheduleIndex(options.seed, options.node, deduplicationWakeMsOf)
+    this.#owners = new DeduplicationOwners(options.node)
     this.#holders = new IdHolders({
       ...services,
       replica,
@@ -154,7 +154,7 @@ export class ScheduledPartition {
   checkIds(produced: Uint8Array, bytesMax: number): CheckedIds | Promise<CheckedIds> | undefined {
     const { leaderEpoch } = this.#tracker
     if (leaderEpoch === undefined) return undefined
-    const held = windowDigestsIn(produced, bytesMax)?.filter((digest) =>
+    const held = deduplicationDigestsIn(produced, bytesMax)?.filter((digest) =>
       isOpenEnded(this.windows.newestOf(digest)?.dueMs ?? 0),
     )
     if (held === undefined) return undefined
@@ -266,7 +266,7 @@ export class ScheduledPartition {
     // A non-transactional record counts at once, even above the last stable offset.
     const dueMs = (this.index.isTentative(digest) ? this.index.get(digest) : this.index.newestOf(digest))?.dueMs
     const nowMs = this.#options.services.env.clock.nowMs()
-    const digests = [jobIdKeyOf(key), windowKeyOf(deduplicationId)].map(digestOfId)
+    const digests = [jobIdKeyOf(key), deduplicationKeyOf(deduplicationId)].map(digestOfId)
     const holders = [...(await this.#holders.find(digests, { groupId })).values()]
     // The indexes include records that are not committed yet.
     if (

@@ -89,8 +89,8 @@ async function newestFirst(lists: LostManifestSearch['lists'], there: ReadonlySe
 }
 
 /**
- * Returns the whole manifest if it has all its objects. An incomplete one must list every needed record, and is cut at
- * its first damage beyond those, because a missing segment can't be compared with the log.
+ * Returns the whole manifest if it has all its objects. An incomplete one must list every needed record, and is
+ * truncated at its first damage beyond those, because a missing segment can't be compared with the log.
  */
 async function usablePartOf(
   { lists }: LostManifestSearch,

@@ -1,7 +1,10 @@
 // A sliding window of ten samples of a health measurement, such as disk latency, which is sampled once a second.
 
 const WINDOW = 10
-/** A value counts once this many samples in the window have reached it, so that one stall of a few seconds does not. */
+/**
+ * A value counts once this many samples in the sample window have reached it, so that one stall of a few seconds does
+ * not.
+ */
 const SUSTAINED = 4
 /** How many of the newest samples describe the present. */
 const CURRENT = 2

@@ -28,7 +28,7 @@ test('a truncation invalidates a durable position at or above it, but not one be
   ]
   for (const [to, left] of cases) {
     const state = durability()
-    state.cut(to)
+    state.truncate(to)
     assert.deepEqual(state.log, left)
   }
 })

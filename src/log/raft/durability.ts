@@ -67,7 +67,7 @@ export class DurableStateTracker {
    * Records a truncation to `to`. If the durable position was at or above `to`, nothing counts as durable until storage
    * reports again.
    */
-  cut(to: Position): void {
+  truncate(to: Position): void {
     if (comparePositions(this.#log, to) >= 0) this.#log = EMPTY_LOG_POSITION
   }
 

@@ -123,7 +123,7 @@ export class Follower<B extends BatchOffsetRange> {
       this.#verified === undefined || comparePositions(to, this.#verified) >= 0,
       'a truncation of what this leader verified',
     )
-    this.#replica.cut(to)
+    this.#replica.truncate(to)
     return true
   }
 

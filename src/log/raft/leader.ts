@@ -121,7 +121,7 @@ export class RaftLeader<B extends BatchOffsetRange> {
    * so the result is the same as a crash before the entry was synced.
    */
   #stepDown(): StepDownOrCampaignAction {
-    if (this.#introduced !== undefined) this.#replica.cut(this.#introduced.after)
+    if (this.#introduced !== undefined) this.#replica.truncate(this.#introduced.after)
     return { kind: 'step-down' }
   }
 

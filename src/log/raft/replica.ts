@@ -161,13 +161,13 @@ export class Replica<B extends BatchOffsetRange> {
     if (comparePositions(this.#commit, first) > 0) this.#commit = first
   }
 
-  cut(to: Position): void {
+  truncate(to: Position): void {
     assert(
       comparePositions(to, this.#commit) >= 0,
       () =>
         `truncation to (${to.epoch}, ${to.offset}), below the commit (${this.#commit.epoch}, ${this.#commit.offset})`,
     )
     this.log.truncate(to)
-    this.durability.cut(to)
+    this.durability.truncate(to)
   }
 }

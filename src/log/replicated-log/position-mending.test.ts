@@ -1,4 +1,4 @@
-// Tests when a coordinator runs the passes that move groups' positions back to a cut (law R17 in docs/laws.md).
+// Tests when a coordinator runs the passes that move groups' positions back to a loss offset (law R17 in docs/laws.md).
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

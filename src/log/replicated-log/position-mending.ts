@@ -1,17 +1,17 @@
 // Helps the group coordinator and the share coordinator correct groups' positions after data loss (law R17 in
 // docs/laws.md).
 //
-// When an operator accepts a loss or restores an old disk snapshot (a *rollback*), a log is *cut*: it loses its records
-// from some offset on, and new records reuse those offsets. A group that had read past the cut would skip them. To
-// *mend* a position is to move it back to the cut. Each cut starts a new *era*, a range of one million leader epochs,
-// so a position's era shows whether it predates the cut.
+// When an operator accepts a loss or restores an old disk snapshot (a *rollback*), a log loses its records
+// from the *loss offset* on, and new records reuse those offsets. A group that had read past the loss offset would skip
+// them. To *mend* a position is to move it back to the loss offset. Each loss starts a new *era*, a range of one
+// million leader epochs, so a position's era shows whether it predates the loss.
 
 import type { Env } from '#foundation/env/env.ts'
 import { backoffMs, raceTimeout } from '#foundation/env/retry.ts'
-import type { KnownEra, LogCuts } from '#log/replication/loss/log-eras.ts'
+import type { KnownEra, LogEras } from '#log/replication/loss/log-eras.ts'
 import type { CoordinatorPartition } from './coordinator-partition.ts'
 
-export type { KnownEra, LogCuts }
+export type { KnownEra, LogEras }
 
 export interface TopicIdPartition {
   readonly topicId: string
@@ -20,23 +20,23 @@ export interface TopicIdPartition {
 
 /** What a coordinator knows of the accepted losses and rollbacks in the partitions that its groups read. */
 export interface LossView {
-  /** False while this node knows of no log that was ever cut, so that no position needs to be looked at. */
+  /** False while this node knows of no log that ever lost records, so that no position needs to be looked at. */
   readonly hasLosses: boolean
   /** Rises before a loss in any partition is accepted. */
   readonly clusterEra: number
   /** Whether `FeatureLevel.ANCESTRIES` is active. */
   readonly storesAncestries: boolean
-  /** Undefined unless the partition is known to have been cut. */
+  /** Undefined unless the partition is known to have lost records. */
   eraOf(of: TopicIdPartition): KnownEra | undefined
-  /** The era to store with a position that is taken now, to show which cuts it already takes into account. */
+  /** The era to store with a position that is taken now, to show which loss offsets it already takes into account. */
   checkedEraOf(of: TopicIdPartition): number
   /**
    * Asks the leaders. The returned function gives undefined for a partition whose leader did not report its current
    * era.
    */
-  readCuts(partitions: Iterable<TopicIdPartition>): Promise<(of: TopicIdPartition) => LogCuts | undefined>
-  /** The cuts that were last read, if the partition is still in that era. */
-  cachedCuts(of: TopicIdPartition): LogCuts['eraStarts'] | undefined
+  readEras(partitions: Iterable<TopicIdPartition>): Promise<(of: TopicIdPartition) => LogEras | undefined>
+  /** The loss offsets that were last read, if the partition is still in that era. */
+  cachedEraStarts(of: TopicIdPartition): LogEras['eraStarts'] | undefined
   /**
    * Also calls the listener when `storesAncestries` becomes true after a loss. Returns a function that removes the
    * listener, which must only schedule work.

@@ -1,4 +1,4 @@
-// Tests when a node reports where a log was cut. Coordinators move groups' positions by that report (law R17 in
+// Tests when a node reports a log's loss offsets. Coordinators move groups' positions by that report (law R17 in
 // docs/laws.md), so a stale one could make a group skip records.
 
 import assert from 'node:assert/strict'
@@ -17,15 +17,15 @@ async function leaderWithTwoRecords() {
   const config = { segmentBytes: 1 << 20, segmentMs: 1000, indexIntervalBytes: 4096 }
   const log = await host.open({ id: ID, directory: 't-0', config, voters: soleVoterOf(store) })
   log.append(opaqueBatch(2))
-  return { host, log, readCuts: async () => (await host.readCuts([ID])).get(ID) }
+  return { host, log, readEras: async () => (await host.readEras([ID])).get(ID) }
 }
 
-test('a leader reports its cuts only if it can confirm its leadership', async (t) => {
-  const { log, readCuts } = await leaderWithTwoRecords()
+test('a leader reports its eras only if it can confirm its leadership', async (t) => {
+  const { log, readEras } = await leaderWithTwoRecords()
   const eraStarts = [{ era: 0, isTracked: false, startOffset: 0 }]
-  assert.deepEqual(await readCuts(), { eraStarts, logStart: 0, logEnd: 2 })
+  assert.deepEqual(await readEras(), { eraStarts, logStart: 0, logEnd: 2 })
   t.mock.method(log, 'readBarrier', () => Promise.resolve({ kind: 'unknown', reason: 'closed' }))
-  assert.equal(await readCuts(), undefined)
+  assert.equal(await readEras(), undefined)
 })
 
 test('a replica that was deposed during the confirmation reports nothing, even if it is elected again', async (t) => {
@@ -35,19 +35,19 @@ test('a replica that was deposed during the confirmation reports nothing, even i
     { kind: 'leader', epoch, established: false },
   ]
   for (const role of roles) {
-    const { log, readCuts } = await leaderWithTwoRecords()
+    const { log, readEras } = await leaderWithTwoRecords()
     t.mock.method(log, 'readBarrier', () => {
       Object.defineProperty(log, 'role', { value: role })
       return Promise.resolve({ kind: 'committed' })
     })
-    assert.equal(await readCuts(), undefined)
+    assert.equal(await readEras(), undefined)
   }
 })
 
 test('a node that is asked about a log that it has dropped reports nothing', async (t) => {
-  const { host, readCuts } = await leaderWithTwoRecords()
+  const { host, readEras } = await leaderWithTwoRecords()
   const staleLeader = host.leaderOf(ID)
   t.mock.method(host, 'leaderOf', () => staleLeader)
   await host.drop(ID)
-  assert.equal(await readCuts(), undefined)
+  assert.equal(await readEras(), undefined)
 })

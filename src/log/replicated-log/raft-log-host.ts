@@ -1,6 +1,6 @@
 // Implements `ReplicatedLogHost`, this node's set of replicated logs, on top of its Raft groups.
 //
-// That interface documents the methods. A log that has lost committed records is *cut* at that offset, and continues in
+// That interface documents the methods. A log that has lost committed records continues in
 // a new *era*, a range of leader epochs. A *demoted* node is unhealthy and should not lead. A peer is in *doubt* if
 // this node can't reach it but others may. A *suspect* replica may have lost data. A removed replica leaves a
 // *tombstone*: its term and vote, in case it is created again.
@@ -14,7 +14,7 @@ import type { Host } from '#foundation/env/env.ts'
 import { haltOnDefects } from '#foundation/env/halt-on-defects.ts'
 import type { PeerDoubt } from '#log/peers/peer-doubts.ts'
 import { mayDeleteReplica, hardStateAfterRemoval } from '#log/raft/removal.ts'
-import { type KnownEras, LogCutReader, type LogCuts } from '#log/replication/loss/log-eras.ts'
+import { type KnownEras, LogEraReader, type LogEras } from '#log/replication/loss/log-eras.ts'
 import type { MultiRaft } from '#log/replication/multiraft.ts'
 import { declareReplicationMetrics } from '#log/replication/replication-metrics.ts'
 import { StoreError } from '#log/storage/store.ts'
@@ -35,7 +35,7 @@ import type {
 export class RaftLogHost implements ReplicatedLogHost {
   readonly nodeId: NodeId
   readonly eras: KnownEras
-  readonly #cuts: LogCutReader
+  readonly #logEras: LogEraReader
   readonly #node: MultiRaft
   readonly #host: Pick<Host, 'fatal'>
   readonly #metrics: LogMetrics | undefined
@@ -59,12 +59,12 @@ export class RaftLogHost implements ReplicatedLogHost {
     this.nodeId = options.node.nodeId
     this.#host = options.host
     this.eras = options.node.eras
-    this.#cuts = new LogCutReader({
+    this.#logEras = new LogEraReader({
       nodeId: this.nodeId,
       calls: options.node.cluster.calls,
       buildOf: (peer) => options.node.cluster.buildOf(peer),
       leaderOf: (id) => this.leaderOf(id)?.nodeId,
-      readLocal: (id) => cutsAsLeader(this.#logs.get(id)),
+      readLocal: (id) => erasAsLeader(this.#logs.get(id)),
     })
     if (options.metrics === undefined) return
     const { clock } = options.node.services
@@ -144,8 +144,8 @@ export class RaftLogHost implements ReplicatedLogHost {
     return this.#node.quorums.describe(id)
   }
 
-  readCuts(ids: Iterable<LogId>): Promise<ReadonlyMap<LogId, LogCuts>> {
-    return this.#cuts.read(ids)
+  readEras(ids: Iterable<LogId>): Promise<ReadonlyMap<LogId, LogEras>> {
+    return this.#logEras.read(ids)
   }
 
   describeCatchUps(): Promise<readonly CatchUp[]> {
@@ -269,10 +269,10 @@ export class RaftLogHost implements ReplicatedLogHost {
 }
 
 /**
- * Returns the log's cuts, or null unless this node leads and has committed in its epoch. Before that, the offset at
+ * Returns the log's eras, or null unless this node leads and has committed in its epoch. Before that, the offset at
  * which the newest era begins could still change.
  */
-async function cutsAsLeader(log: RaftLog | undefined): Promise<LogCuts | null> {
+async function erasAsLeader(log: RaftLog | undefined): Promise<LogEras | null> {
   if (log?.role.kind !== 'leader' || (await log.readBarrier()).kind !== 'committed') return null
   const { role, epochs, logStart, logEnd } = log
   if (role.kind !== 'leader' || !role.established) return null

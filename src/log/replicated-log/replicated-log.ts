@@ -5,7 +5,7 @@
 // In an *accepted loss*, an operator lets a log continue although it may lack committed records. A *replica tombstone*
 // is the Raft state that a removed replica leaves behind, so that one created there later cannot vote twice in a term.
 
-import type { KnownEras, LogCuts } from '#log/replication/loss/log-eras.ts'
+import type { KnownEras, LogEras } from '#log/replication/loss/log-eras.ts'
 import type { LeaderEpoch, LocalLogStartOffset, LogId, NodeId, Offset } from '#foundation/base/brand.ts'
 import type { EpochTable } from '#foundation/base/epoch-table.ts'
 import type { Position } from '#foundation/base/position.ts'
@@ -255,12 +255,12 @@ export interface ReplicatedLogHost {
    */
   onReplicaChanged(listener: (id: LogId) => void): () => void
   /**
-   * Which logs of the cluster have been *cut*: they lost committed records to an accepted loss or a restored disk
+   * Which logs of the cluster have lost committed records to an accepted loss or a restored disk
    * snapshot, and continue in a new *era* (range of leader epochs).
    */
   readonly eras: Pick<KnownEras, 'isEmpty' | 'of' | 'onNewEra'>
-  /** Asks the leaders where these logs were cut. A log whose leader does not respond has no entry. */
-  readCuts(ids: Iterable<LogId>): Promise<ReadonlyMap<LogId, LogCuts>>
+  /** Asks the leaders for these logs' loss offsets. A log whose leader does not respond has no entry. */
+  readEras(ids: Iterable<LogId>): Promise<ReadonlyMap<LogId, LogEras>>
   /**
    * Keeps this node from starting elections for partitions of user topics, until the returned function is called. It
    * still votes.

@@ -1,11 +1,11 @@
-// Holds each peer's *distance*, the round-trip time that the health monitor has measured. A *window* limits the
+// Holds each peer's *distance*, the round-trip time that the health monitor has measured. A *send window* limits the
 // unacknowledged bytes in flight to a peer. For a distant peer it gets an *extension*, so that latency does not limit
 // throughput. No safety rule depends on these figures.
 
 import type { NodeId } from '#foundation/base/brand.ts'
 import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import type { Clock } from '#foundation/env/env.ts'
-import { WindowExtension } from './window-extension.ts'
+import { SendWindowExtension } from './send-window-extension.ts'
 
 const EXTENSION_BYTES_MAX = 32 << 20
 
@@ -16,13 +16,13 @@ export interface PeerDistancesOptions {
   readonly memoryBytes?: number | undefined
 }
 
-/** The window of the catch-up throttle, and the send windows of all groups. */
+/** The send window of the catch-up throttle, and the send windows of all groups. */
 const WINDOW_KINDS = ['catchUp', 'send'] as const
 type WindowKind = (typeof WINDOW_KINDS)[number]
 
 export class PeerDistances {
   readonly #options: PeerDistancesOptions
-  readonly #extensions: Record<WindowKind, Map<NodeId, WindowExtension>> = { catchUp: new Map(), send: new Map() }
+  readonly #extensions: Record<WindowKind, Map<NodeId, SendWindowExtension>> = { catchUp: new Map(), send: new Map() }
   #distancesMs: ReadonlyMap<NodeId, number> = new Map()
 
   constructor(options: PeerDistancesOptions) {
@@ -46,11 +46,12 @@ export class PeerDistances {
     return ms
   }
 
-  extensionOf(peer: NodeId, kind: WindowKind): WindowExtension {
+  extensionOf(peer: NodeId, kind: WindowKind): SendWindowExtension {
     const { clock, memoryBytes = Infinity } = this.#options
     const bytesMax = (): number =>
       Math.min(EXTENSION_BYTES_MAX, memoryBytes / (WINDOW_KINDS.length * this.#distancesMs.size))
-    const create = (): WindowExtension => new WindowExtension({ clock, distanceMs: () => this.msTo(peer), bytesMax })
+    const create = (): SendWindowExtension =>
+      new SendWindowExtension({ clock, distanceMs: () => this.msTo(peer), bytesMax })
     return getOrInsert(this.#extensions[kind], peer, create)
   }
 }

@@ -426,7 +426,7 @@ export class LocalStore implements Store {
       onError,
       hooks: {
         writeDirect: (log, appends) => this.#logFiles.writeDirect(log, appends),
-        resolveCut: (log, op) => this.#logFiles.resolveCut(log, op),
+        resolveTruncation: (log, op) => this.#logFiles.resolveTruncation(log, op),
         unqueued: (bytes) => this.#space.unqueued(bytes),
         journalFull: (bytes) => this.#maintenance.ensureSpace(bytes),
         filesMayFollow: (log) => {

@@ -6,7 +6,7 @@
 // A base stores records as *pieces* (ranges of batches) in objects called *chunks*. A *recopy* reads a partition again
 // and replaces its earlier pieces. A *filler* is an empty batch that covers removed offsets.
 
-import { RESTORE_LEDGER_TOPIC } from '#foundation/base/features/link-status.ts'
+import { RESTORE_STATE_TOPIC } from '#foundation/base/features/link-status.ts'
 import type { MetadataImage, TopicImage } from '#kafka/controller/metadata/metadata-image.ts'
 import type { ObjectStore } from '#foundation/objects/object-store.ts'
 import { fetchPositionKey } from '#clients/client/consumer/fetch-session.ts'
@@ -103,7 +103,7 @@ export class BackupBaseContents {
     let doubt: Objection | undefined
     const indexes = { old: new PieceIndex(this.backup), newer: new PieceIndex(newer.backup) }
     // Skip the topic in which restores keep their own state. Versions up to 0.3.0 back it up, but it is never restored.
-    const compared = surviving.filter(({ topicId }) => newer.#topics.get(topicId)!.name !== RESTORE_LEDGER_TOPIC)
+    const compared = surviving.filter(({ topicId }) => newer.#topics.get(topicId)!.name !== RESTORE_STATE_TOPIC)
     for await (const [own, end] of this.#endsOf(compared, newer)) {
       const comparison = await this.#compare(own, end, newer, indexes)
       if (comparison === 'continued') continue

@@ -2,7 +2,7 @@
 // 0124). A missed tombstone would bring a deleted key back in a restore.
 //
 // Tombstones stay for `delete.retention.ms`. So none can have been missed if, well within that time, the backup was up
-// to date or began at the log start offset. The *window* is open while that holds.
+// to date or began at the log start offset. The *tombstone window* is open while that holds.
 
 import type { Clock } from '#foundation/env/env.ts'
 

@@ -1,8 +1,8 @@
 // Keeps a repeated restore from bringing back users, ACLs and quotas that an operator has removed since (decision
-// 0105). Each restore records which of the backup's items the target cluster has in a *ledger*, a compacted topic
-// there. An item that is in the ledger but no longer in the cluster was removed on purpose.
+// 0105). Each restore records which of the backup's items the target cluster has in a *state topic*, a compacted topic
+// there. An item that is in the state topic but no longer in the cluster was removed on purpose.
 
-import { RESTORE_LEDGER_TOPIC } from '#foundation/base/features/link-status.ts'
+import { RESTORE_STATE_TOPIC } from '#foundation/base/features/link-status.ts'
 import { readAcls } from '#clients/client/admin/acls.ts'
 import { listQuotas } from '#clients/client/admin/quotas.ts'
 import { listUsers } from '#clients/client/admin/users.ts'
@@ -11,14 +11,14 @@ import type { Cluster } from '#clients/client/cluster.ts'
 import type { MetadataState } from '#kafka/controller/metadata/metadata-state.ts'
 import { type AclBinding, formatAclBinding } from '#foundation/security/acls/acl-binding.ts'
 import { type QuotaEntity, quotaEntityKey } from '#foundation/security/client-quota.ts'
-import { aclLedgerItem, Ledger } from './ledger.ts'
+import { aclSetItem, StoredSet } from './stored-set.ts'
 import { restoredAclsOf } from './restored-acls.ts'
 
 type BackedUpAccess = Pick<MetadataState, 'clusterId' | 'users' | 'accessRules' | 'features' | 'clientQuotas'>
 
 export interface AccessItem {
   readonly kind: 'user' | 'acl' | 'quota'
-  /** The item's key in the ledger, so its format must not change. */
+  /** The item's key in the state topic, so its format must not change. */
   readonly key: string
   readonly text: string
 }
@@ -27,7 +27,7 @@ export const userItem = (name: string): AccessItem => ({ kind: 'user', key: `use
 
 export const aclItem = (acl: AclBinding): AccessItem => ({
   kind: 'acl',
-  key: `acl ${aclLedgerItem(acl)}`,
+  key: `acl ${aclSetItem(acl)}`,
   text: `ACL "${formatAclBinding(acl)}"`,
 })
 
@@ -63,30 +63,33 @@ export async function planAccess(
   const { absent } = await compareAccess(cluster, backedUp)
   if (absent.length === 0 || restoresRemoved) return { added: absent, removed: [] }
   if (isSameCluster) return { added: [], removed: absent }
-  const ledger = await ledgerOf(cluster, backedUp).catch((error: unknown) => {
+  const recorded = await recordedItemsOf(cluster, backedUp).catch((error: unknown) => {
     if (error instanceof KafkaError) return error
     throw error
   })
-  if (ledger instanceof KafkaError) {
+  if (recorded instanceof KafkaError) {
     // A user who may not describe the topic is refused even if it does not exist. That must not stop the first restore
     // into a new cluster.
-    if (isEmpty && ledger.error === 'TOPIC_AUTHORIZATION_FAILED') return { added: absent, removed: [] }
+    if (isEmpty && recorded.error === 'TOPIC_AUTHORIZATION_FAILED') return { added: absent, removed: [] }
     const refusal =
-      `${RESTORE_LEDGER_TOPIC} can't be read, so users, ACLs and quotas that you have removed might come back (${ledger.message}): ` +
+      `${RESTORE_STATE_TOPIC} can't be read, so users, ACLs and quotas that you have removed might come back (${recorded.message}): ` +
       'make the topic readable, restore only topics with --topic, or accept that with --restore-removed'
     return { ...NO_ACCESS_CHANGES, refusal }
   }
-  return { added: absent.filter(({ key }) => !ledger.has(key)), removed: absent.filter(({ key }) => ledger.has(key)) }
+  return {
+    added: absent.filter(({ key }) => !recorded.has(key)),
+    removed: absent.filter(({ key }) => recorded.has(key)),
+  }
 }
 
 /** Records the backup's items that the target has now. Throws KafkaError, RequestError, ProduceError. */
 export async function recordAccess(cluster: Cluster, backedUp: BackedUpAccess): Promise<void> {
   const { present } = await compareAccess(cluster, backedUp)
-  if (present.length > 0) await (await ledgerOf(cluster, backedUp)).add(present.map(({ key }) => key))
+  if (present.length > 0) await (await recordedItemsOf(cluster, backedUp)).add(present.map(({ key }) => key))
 }
 
-const ledgerOf = (cluster: Cluster, { clusterId }: BackedUpAccess): Promise<Ledger> =>
-  Ledger.read(cluster, { topic: RESTORE_LEDGER_TOPIC, kind: 'access', sourceClusterId: clusterId })
+const recordedItemsOf = (cluster: Cluster, { clusterId }: BackedUpAccess): Promise<StoredSet> =>
+  StoredSet.read(cluster, { topic: RESTORE_STATE_TOPIC, kind: 'access', sourceClusterId: clusterId })
 
 async function compareAccess(
   cluster: Cluster,

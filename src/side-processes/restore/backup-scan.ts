@@ -20,7 +20,7 @@ import {
   groupNearbyPieces,
   READS_AT_ONCE,
 } from './backup-record-reader.ts'
-import { DamagedPiece } from './batch-cut.ts'
+import { DamagedPiece } from './batch-write-builder.ts'
 
 const READ_AHEAD_BYTES = 32 * 1024 * 1024
 

@@ -3,7 +3,7 @@
 // some time.
 
 import { topicConfigs } from '#foundation/base/config/topic/topic-configs.ts'
-import { RESTORE_LEDGER_TOPIC } from '#foundation/base/features/link-status.ts'
+import { RESTORE_STATE_TOPIC } from '#foundation/base/features/link-status.ts'
 import { addAcls } from '#clients/client/admin/acls.ts'
 import { unmatchedUserGroupWarnings } from '#clients/client/admin/user-groups.ts'
 import { alterConfig, describeConfig } from '#clients/client/admin/configs.ts'
@@ -93,11 +93,11 @@ export async function restoreSecuritySettings(
   })
   // Restore no users if the ACLs failed, because a missing ACL may be a deny rule.
   const users = accessRules === undefined ? 0 : await restoreUsers(cluster, settings.users, notes)
-  // The ledger topic lists what the cluster has had, so that a later restore can tell what an operator has removed.
+  // The state topic lists what the cluster has had, so that a later restore can tell what an operator has removed.
   await recordAccess(cluster, settings).catch((error: unknown) => {
     if (!(error instanceof KafkaError || error instanceof ProduceError)) throw error
     leftOut.push(
-      `the record in ${RESTORE_LEDGER_TOPIC} that keeps another restore from bringing back removed users, ` +
+      `the record in ${RESTORE_STATE_TOPIC} that keeps another restore from bringing back removed users, ` +
         `ACLs and quotas: ${error.message}`,
     )
   })

@@ -18,7 +18,7 @@ import {
 } from '#foundation/records/batch-header.ts'
 import { fillerBatch } from '#foundation/records/filler.ts'
 import { setProducer } from '#foundation/records/rewrite.ts'
-import { DamagedPiece } from './batch-cut.ts'
+import { DamagedPiece } from './batch-write-builder.ts'
 import { PartitionRestore } from './partition-restore.ts'
 
 interface Given {
@@ -52,7 +52,7 @@ function sendAll(partition: PartitionRestore, bytesMax: number): { sent: string[
   const sent: string[] = []
   let batches = 0
   for (let next = 0; !partition.isFull;) {
-    const cut = partition.cut(bytesMax)
+    const cut = partition.nextWrite(bytesMax)
     assert.equal(cut.from, next)
     for (const part of cut.parts) {
       for (const at of batchPositionsIn(part)) {
@@ -115,7 +115,7 @@ test('a filler may start below the log end, but a batch with records that does s
 test('producer ids are retired before batches are sent, since nodes of version 0.2.0 store them as they come', () => {
   const batch = records(0, 2)
   setProducer(batch, 0, { producerId: 7, producerEpoch: 0, baseSequence: 0 })
-  const { parts } = partitionOf([{ from: 0, to: 2, batches: [batch] }]).cut(1000)
+  const { parts } = partitionOf([{ from: 0, to: 2, batches: [batch] }]).nextWrite(1000)
   assert.deepEqual(
     parts.map((part) => producerIdAt(part, 0)),
     [2 ** 52 + 7],
@@ -126,7 +126,7 @@ test('a cluster of an earlier feature level gets no header timestamp that would 
   const batch = records(0, 2)
   putInt64(batch, MAX_TIMESTAMP_FIELD_POS, -5)
   const sentAt = (level: number): number => {
-    const { parts } = partitionOf([{ from: 0, to: 2, batches: [batch] }], { level }).cut(1000)
+    const { parts } = partitionOf([{ from: 0, to: 2, batches: [batch] }], { level }).nextWrite(1000)
     return int64At(parts[0]!, MAX_TIMESTAMP_FIELD_POS)
   }
   assert.deepEqual([FeatureLevel.WIDE_BATCH_HEADERS - 1, FeatureLevel.WIDE_BATCH_HEADERS].map(sentAt), [-1, -5])

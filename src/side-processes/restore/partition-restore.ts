@@ -12,7 +12,7 @@ import type { Cut } from '#foundation/records/cut.ts'
 import { withoutDeleteHorizon } from '#foundation/records/filter.ts'
 import { hasTransactionalBatch } from '#foundation/records/markers.ts'
 import { hasUnreservedProducerIdAt, remapRestoredProducerIds } from '#foundation/records/restored-producer-ids.ts'
-import { BatchWriteBuilder, type BatchesToWrite, type BufferedRecordRange } from './batch-cut.ts'
+import { BatchWriteBuilder, type BatchesToWrite, type BufferedRecordRange } from './batch-write-builder.ts'
 import type { KeptRecords } from './compaction/kept-records.ts'
 import { type AbortedCommits, CutAborter } from './cut-aborter.ts'
 
@@ -158,7 +158,7 @@ export class PartitionRestore {
   }
 
   /** Returns the next write after the log end: about `bytesMax` bytes, and at least one batch. Throws DamagedPiece. */
-  cut(bytesMax: number): BatchesToWrite {
+  nextWrite(bytesMax: number): BatchesToWrite {
     const cut = new BatchWriteBuilder(this.#next, bytesMax, (batch) => this.rewrite(batch))
     for (const read of this.#read) {
       if (!cut.add(read)) return cut

@@ -8,7 +8,12 @@ import { ICEBERG_MODE_CONFIG } from '#foundation/base/config/topic/iceberg-confi
 import { deadLetterTopicOfQueue } from '#foundation/base/config/topic/queue-configs.ts'
 import type { Companion } from '#foundation/base/features/companion-topics.ts'
 import { companionTopicsIn } from '#kafka/controller/metadata/companions-of-image.ts'
-import { type AclBinding, aclFilterMatchesPattern, PatternType, Permission } from '#foundation/security/acls/acl-binding.ts'
+import {
+  type AclBinding,
+  aclFilterMatchesPattern,
+  PatternType,
+  Permission,
+} from '#foundation/security/acls/acl-binding.ts'
 import { AclResource } from '#foundation/security/acls/acl-operations.ts'
 import type { TopicToRestore } from './chosen-topics.ts'
 import type { EffectiveConfigs } from './effective-configs.ts'

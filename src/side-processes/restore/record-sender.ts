@@ -10,7 +10,7 @@ import { watchLeaders } from '#clients/client/leader-watch.ts'
 import type { TopicPartition } from '#clients/client/partition-offsets.ts'
 import { sleepFor } from '#foundation/env/retry.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
-import type { BatchesToWrite } from './batch-cut.ts'
+import type { BatchesToWrite } from './batch-write-builder.ts'
 
 const REQUESTS_AT_ONCE = 3
 const REQUEST_BYTES = 8 * 1024 * 1024
@@ -22,7 +22,7 @@ export interface SendablePartition extends TopicPartition {
   /** True if the partition has something to send. */
   readonly isReady: boolean
   /** The batches that follow the log's end. Throws DamagedPiece if they are truncated or overlap. */
-  cut(bytesMax: number): BatchesToWrite
+  nextWrite(bytesMax: number): BatchesToWrite
 }
 
 export type PartitionWrites<P> = readonly (readonly [P, BatchesToWrite])[]
@@ -62,7 +62,7 @@ class NextRequest<P extends SendablePartition> {
   /** Adds the partition's next write if it fits in the request. Throws DamagedPiece. */
   add(partition: P, bytesMax: number): void {
     if (this.#isFull) return
-    const cut = partition.cut(bytesMax)
+    const cut = partition.nextWrite(bytesMax)
     const bytes = cut.parts.reduce((sum, { length }) => sum + length, 0)
     // The first write is always accepted, because a single batch may be as large as a whole request.
     this.#isFull = this.#bytes > 0 && this.#bytes + bytes > REQUEST_BYTES

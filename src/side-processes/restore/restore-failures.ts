@@ -3,7 +3,7 @@
 
 import { isDamagedBackupError } from '#side-processes/backup/object-footer.ts'
 import { KafkaError } from '#clients/client/client-error.ts'
-import { DamagedPiece } from './batch-cut.ts'
+import { DamagedPiece } from './batch-write-builder.ts'
 
 export interface RestoreFailure {
   /** Such as `topic orders`. */

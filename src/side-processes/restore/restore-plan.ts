@@ -9,7 +9,7 @@
 import type { PointInTimeBackupView } from '#side-processes/backup/open-backup.ts'
 import { listStaleItems, type StaleItem } from '#side-processes/backup/stale-items.ts'
 import { FeatureLevel } from '#foundation/base/format-level.ts'
-import { RESTORE_LEDGER_TOPIC } from '#foundation/base/features/link-status.ts'
+import { RESTORE_STATE_TOPIC } from '#foundation/base/features/link-status.ts'
 import { fetchClusterFeatureLevel } from '#clients/client/admin/feature-level.ts'
 import { createTopic } from '#clients/client/admin/topics.ts'
 import { KafkaError } from '#clients/client/client-error.ts'
@@ -164,8 +164,8 @@ export async function planRestore(options: RestorePlanOptions): Promise<RestoreP
   ]
   if (reasons.length > 0) throw new RestoreRefused(reasons)
   const records = await planRecords(options, { backup, metadata, effective, missing, begun, complete }, resumed.topics)
-  // The ledger topic is where restores record which users, ACLs and quotas the cluster has had.
-  const own = new Set([RESTORE_LEDGER_TOPIC, ...[...begun, ...complete].map(({ name }) => name)])
+  // The state topic is where restores record which users, ACLs and quotas the cluster has had.
+  const own = new Set([RESTORE_STATE_TOPIC, ...[...begun, ...complete].map(({ name }) => name)])
   const isInUse = there.topics.some(({ name, internal }) => !internal && !own.has(name))
   const warnings = await restorePlanWarnings({
     backup,

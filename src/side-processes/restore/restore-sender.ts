@@ -10,7 +10,7 @@ import { byTopic, clientPartitionKey } from '#clients/client/partition-offsets.t
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import type { ResponseOf } from '#foundation/protocol/message.ts'
 import { produce } from '#foundation/protocol/messages/produce.ts'
-import type { BatchesToWrite } from './batch-cut.ts'
+import type { BatchesToWrite } from './batch-write-builder.ts'
 import type { PartitionRestore } from './partition-restore.ts'
 import { RecordSender, type PartitionWrites } from './record-sender.ts'
 

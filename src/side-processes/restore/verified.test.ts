@@ -15,7 +15,7 @@ import { asLeaderEpoch, asOffset } from '#foundation/base/brand.ts'
 import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { copiedBatchesProblem } from '#foundation/records/copied-batches.ts'
 import { fillerBatch } from '#foundation/records/filler.ts'
-import { DamagedPiece } from './batch-cut.ts'
+import { DamagedPiece } from './batch-write-builder.ts'
 import { PartitionRestore } from './partition-restore.ts'
 
 async function isRestorable(store: MemoryStore, backup: PointInTimeBackupView): Promise<boolean> {
@@ -24,7 +24,7 @@ async function isRestorable(store: MemoryStore, backup: PointInTimeBackupView): 
   for (const piece of stored!.pieces) partition.take(piece, await readRangeWithCrc(store, piece))
   partition.endRead()
   try {
-    const { parts, to } = partition.cut(Infinity)
+    const { parts, to } = partition.nextWrite(Infinity)
     return copiedBatchesProblem(Buffer.concat(parts), 0) === undefined && to === partition.end
   } catch (error) {
     if (error instanceof DamagedPiece) return false

@@ -1,4 +1,4 @@
-// The Kafka services of the compose files of 20 well-known projects. docs/getting-started/compose.md says how they were chosen. The
+// The Kafka services of the compose files of 20 well-known projects. test/image/README.md says how they were chosen. The
 // scripts are condensed to their calls of Kafka's tools, long lists of options are shortened, and the passwords are the suite's.
 
 import { type ComposeFile, TMP, variables } from './compose-file.ts'

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { parseAddresses } from '#foundation/base/parse-options.ts'
-import { LINK_LEDGER_TOPIC } from '#foundation/base/features/link-status.ts'
+import { LINK_STATE_TOPIC } from '#foundation/base/features/link-status.ts'
 import { addAcls, removeAcls, readAcls } from '#clients/client/admin/acls.ts'
 import { alterQuotas, listQuotas } from '#clients/client/admin/quotas.ts'
 import { Cluster } from '#clients/client/cluster.ts'
@@ -75,10 +75,10 @@ const quotasHere = async () =>
 const setQuota = (cluster: Cluster, user: string, rate: number | null) =>
   alterQuotas(cluster, { user }, { producer_byte_rate: rate })
 
-async function writeLedger(key: string): Promise<void> {
+async function writeLinkState(key: string): Promise<void> {
   const producer = new Producer(scope.destination, { idempotent: false })
   await producer
-    .send({ topic: LINK_LEDGER_TOPIC, key: Buffer.from(key), value: new Uint8Array(0) })
+    .send({ topic: LINK_STATE_TOPIC, key: Buffer.from(key), value: new Uint8Array(0) })
     .finally(() => producer.abort())
 }
 
@@ -161,16 +161,16 @@ test('quotas follow the source until an operator changes them, or a topic is pro
   await syncQuotas(scope, ROUND)
 })
 
-test('ledger records of version 1 keep their meaning, and writing them needs Alter on the cluster', async () => {
+test('state topic records of version 1 keep their meaning, and writing them needs Alter on the cluster', async () => {
   await addAcls(scope.destination, [acl('stored')])
   await setQuota(scope.destination, 'stored', 5)
-  await writeLedger('1 acl source b_AS5Elv6LC3shB3e8toYTYayX_gONh-dZEu_IMRV5A')
-  await writeLedger('1 quota source yyOfNDItFm3qPnyb4vGnN-fIXvShT4EJogLddv6RDqk')
+  await writeLinkState('1 acl source b_AS5Elv6LC3shB3e8toYTYayX_gONh-dZEu_IMRV5A')
+  await writeLinkState('1 quota source yyOfNDItFm3qPnyb4vGnN-fIXvShT4EJogLddv6RDqk')
   await syncAcls(scope, ROUND)
   await syncQuotas(scope, ROUND)
   assert.doesNotMatch(JSON.stringify([await aclsHere(), await quotasHere()]), /stored/)
   await addAcls(scope.destination, [
     acl(CLUSTER_RESOURCE_NAME, { resourceType: AclResource.cluster, operation: ACL_OPERATION_ALL }),
   ])
-  await assert.rejects(writeLedger('1 acl source any'), /TOPIC_AUTHORIZATION_FAILED/)
+  await assert.rejects(writeLinkState('1 acl source any'), /TOPIC_AUTHORIZATION_FAILED/)
 })

@@ -7,7 +7,11 @@ import type { Operation } from '#node/admin/api/operation.ts'
 import { type OperationName, operations } from '#node/admin/api/operations.ts'
 import { ApiCaller } from '#node/admin/testing/call-api.ts'
 import type { Requester, Authorizer } from '#foundation/security/acls/authorizer.ts'
-import { type AclOperation, AclResource, type PerResourcePermissions } from '#foundation/security/acls/acl-operations.ts'
+import {
+  type AclOperation,
+  AclResource,
+  type PerResourcePermissions,
+} from '#foundation/security/acls/acl-operations.ts'
 import { Chronik } from '#node/server/chronik.ts'
 
 /** Allows nodes everything, and other principals what the test specifies. */

@@ -121,7 +121,7 @@ function replicaOf(model: ModelLog, { retention, isTiered }: ApplicationPlan, id
       'segment.ms': 1e9 * STEP,
       'remote.storage.enable': isTiered,
     },
-    producers: { state: { ledger: { isUnused: true } } },
+    producers: { state: { transactionIndex: { isUnused: true } } },
     older: { oldest: () => Promise.resolve(model.tiered) },
     get lastStableOffset() {
       return model.end

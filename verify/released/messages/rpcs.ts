@@ -107,7 +107,7 @@ const skippedOffsets: WireMessageSample = async () => {
   const partition = {
     log: { logStart: 4, highWatermark: 10 },
     lastStableOffset: 10,
-    producers: { state: { ledger: { isUnused: false, recordsEnd: 7 } } },
+    producers: { state: { transactionIndex: { isUnused: false, recordsEnd: 7 } } },
     countUndelivered: () => Promise.resolve(5),
   }
   const getById = (_: string, index: number): unknown => (index === 0 ? partition : undefined)

@@ -3,7 +3,12 @@
 
 import { aclReachOf } from '#foundation/base/features/acl-reach.ts'
 import { companionContents } from '#foundation/base/features/companion-topics.ts'
-import { ACL_OPERATION_ALL, type AclBinding, formatAclBinding, Permission } from '#foundation/security/acls/acl-binding.ts'
+import {
+  ACL_OPERATION_ALL,
+  type AclBinding,
+  formatAclBinding,
+  Permission,
+} from '#foundation/security/acls/acl-binding.ts'
 import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
 import { aclCoversName, mayNameSameUser } from '#foundation/security/acls/acl-overlap.ts'
 import { KafkaError, RequestError } from '../client-error.ts'

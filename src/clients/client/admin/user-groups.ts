@@ -5,7 +5,11 @@ import { GROUPS_CLAIM_CONFIG } from '#foundation/base/config/security/authentica
 import type { AclBinding } from '#foundation/security/acls/acl-binding.ts'
 import { INACTIVE_HOST_PREFIX } from '#foundation/security/acls/subnet-acls.ts'
 import { isUserGroupAcl } from '#foundation/security/acls/user-group-acls.ts'
-import { principalWarning, type UserGroupNames, userGroupNamesOf } from '#foundation/security/identity/user-group-names.ts'
+import {
+  principalWarning,
+  type UserGroupNames,
+  userGroupNamesOf,
+} from '#foundation/security/identity/user-group-names.ts'
 import { KafkaError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
 import { describeConfig } from './configs.ts'

@@ -168,8 +168,8 @@ test('a new assignment replaces the old one, and a closed consumer throws', asyn
 
 test('a fetched batch with a wrong CRC is rejected, and a truncated last batch is left for the next fetch', () => {
   const batch = buildBatch([{ key: null, value: text('v'), timestampMs: 1 }])
-  const cut = Buffer.concat([batch, batch.subarray(0, 30)])
-  assert.equal(decodeRecordsFromOffset(cut, 0, true).records.length, 1)
+  const truncated = Buffer.concat([batch, batch.subarray(0, 30)])
+  assert.equal(decodeRecordsFromOffset(truncated, 0, true).records.length, 1)
   const damaged = batch.slice()
   damaged[65] = (damaged[65] ?? 0) ^ 1
   assert.throws(() => decodeRecordsFromOffset(damaged, 0, true), /wrong CRC/)

@@ -89,7 +89,7 @@ export class LogHistory {
       const isSameEra = eraOf(end.epoch) === eraOf(era.lastEpoch)
       const their = theirs.eras.find(({ lastEpoch }) => eraOf(lastEpoch) === eraOf(era.lastEpoch))
       if (isSameEra && end.epoch >= era.firstEpoch) {
-        // The leader no longer has this era's epochs, so the cut may lie anywhere before its first one.
+        // The leader no longer has this era's epochs, so the loss offset may lie anywhere before its first one.
         if (their === undefined) return uncertain(shared, era.startOffset, theirs)
         const mayLackStart = their !== FIRST_ERA && (their.startOffset ?? 0) === 0
         if (mayLackStart && (await isDeleted(end, leader))) {

@@ -75,11 +75,11 @@ export function topicTrimCommand(getContext: () => CliContext): Command {
         // A topic with deletion protection (`chronik.deletion.protection`) cannot be trimmed.
         const kept = await whyTopicIsKept(cluster, topic)
         if (kept !== undefined) throw new Failure(`nothing was deleted, because ${kept}`)
-        const cut = await cutTransactions(cluster, trimmed)
-        if (cut.length > 0) {
+        const split = await splitTransactions(cluster, trimmed)
+        if (split.length > 0) {
           const list = suggestedCommand(context, options, `transaction list --topic ${topic}`)
           context.say(
-            `warning: the deletion includes records of an open transaction in ${namesOf(cut)}; ` +
+            `warning: the deletion includes records of an open transaction in ${namesOf(split)}; ` +
               `if it commits, consumers get only the rest of it (${list} shows it)`,
           )
         }
@@ -119,7 +119,7 @@ async function cleanupPolicyOf(cluster: Cluster, topic: string): Promise<string>
 }
 
 /** The partitions in which a transaction is open below the new log start offset. */
-async function cutTransactions(cluster: Cluster, trimmed: readonly Trimmed[]): Promise<Trimmed[]> {
+async function splitTransactions(cluster: Cluster, trimmed: readonly Trimmed[]): Promise<Trimmed[]> {
   const wanted = trimmed.map((partition) => ({ ...partition, at: 'end' as const }))
   const stable = await findOffsets(cluster, wanted, cluster.requestTimeoutMs, 'read_committed')
   return trimmed.filter(({ offset }, i) => stable[i]!.offset < offset)

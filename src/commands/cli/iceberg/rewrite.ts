@@ -23,7 +23,7 @@ import { IcebergTableError } from '#side-processes/iceberg/table/table-error.ts'
 import { countPendingOffsets } from '#side-processes/iceberg/verify/verify-table.ts'
 import { CachedSchemas, SchemaLookUpError } from '#side-processes/iceberg/writer/cached-schemas.ts'
 import { ClaimLost, requireCatalogOf } from '#side-processes/iceberg/writer/table-contexts.ts'
-import { ledgerOf } from '#side-processes/iceberg/writer/table-ledger.ts'
+import { tableGapsOf } from '#side-processes/iceberg/writer/table-gaps.ts'
 import { ObjectStoreError } from '#foundation/objects/object-store.ts'
 import { plural } from '#commands/cli-common/terminal/amounts.ts'
 import { confirm } from '#commands/cli-common/terminal/confirm.ts'
@@ -164,8 +164,8 @@ async function rewrite(context: IcebergCliContext, job: Job): Promise<RewriteRep
     otherTables: job.otherTables,
     ...counts,
     isDecoded: change.kind === 'decode' && change.mode === 'schema',
-    // The ledger is the table's account of undecodable and missed records.
-    undecodableRecords: ledgerOf(table.properties).undecodableRecords,
+    // The gap list is the table's account of undecodable and missed records.
+    undecodableRecords: tableGapsOf(table.properties).undecodableRecords,
     keysWithoutRows: [...(keys ?? [])].filter(([hex]) => !erasedKeys.has(hex)).map(([, text]) => text),
     pendingOffsets:
       partitions.length === 0 ? null : await countPendingOffsets(access.cluster, partitions, nextOffsetOf),

@@ -1,12 +1,12 @@
 // The options that the `chronik link` commands share, and their connections. A cluster link copies topics from a source
-// cluster (--from) to a destination cluster (--bootstrap). It never copies the ledger topics, in which links and
+// cluster (--from) to a destination cluster (--bootstrap). It never copies the state topics, in which links and
 // restores keep their own state.
 
 import type { Command } from 'commander'
 import { Failure, usageError } from '#foundation/base/failure.ts'
 import { parseAddresses } from '#foundation/base/parse-options.ts'
 import { hostPort } from '#foundation/base/hosts.ts'
-import { isLedgerTopic } from '#foundation/base/features/link-status.ts'
+import { isLinkOrRestoreStateTopic } from '#foundation/base/features/link-status.ts'
 import { listTopics } from '#clients/client/admin/topics.ts'
 import { RequestError } from '#clients/client/client-error.ts'
 import { Cluster } from '#clients/client/cluster.ts'
@@ -108,7 +108,7 @@ function addParts(text: string, before: readonly LinkDataKind[] = []): LinkDataK
 
 export function topicFilter({ topic = ['*'], exclude = [] }: LinkCommandOptions): (name: string) => boolean {
   const [included, excluded] = [patternOf(topic, '--topic'), patternOf(exclude, '--exclude')]
-  return (name) => !isLedgerTopic(name) && included.test(name) && !excluded.test(name)
+  return (name) => !isLinkOrRestoreStateTopic(name) && included.test(name) && !excluded.test(name)
 }
 
 /** Hashes the topic selection. The hash does not depend on the order of the patterns. */

@@ -1,14 +1,14 @@
 // Copies schemas from the source's registry for a cluster link. While topics are linked, the destination's registry
 // stays in IMPORT mode, so that its clients cannot take ids that the source may still assign. The link records this
-// mode in its *ledger*, a compacted topic. The promotion or failover that makes the last topic writable finds the entry
-// there, and ends the mode.
+// mode in its *state topic*, a compacted topic. The promotion or failover that makes the last topic writable finds the
+// entry there, and ends the mode.
 
 import { Failure, usageError } from '#foundation/base/failure.ts'
 import type { LinkProblem, LinkProblemSeverity } from '#foundation/base/features/link-report.ts'
 import { fetchClusterFeatureLevel } from '#clients/client/admin/feature-level.ts'
 import { listTopics } from '#clients/client/admin/topics.ts'
 import { SCHEMAS_TOPIC } from '#foundation/base/topic-names.ts'
-import { readLinkLedger } from '#side-processes/link/metadata/ledger.ts'
+import { readLinkState } from '#side-processes/link/metadata/state-topic.ts'
 import type { LinkScope, LinkMetadataSyncOptions, LinkMetadataSyncResult } from '#side-processes/link/metadata/scope.ts'
 import { AdminClient } from '#commands/cli-common/connect/admin-client.ts'
 import { plural } from '#commands/cli-common/terminal/amounts.ts'
@@ -27,7 +27,7 @@ import { reserveSourceSchemaIds } from './reserve-schema-ids.ts'
 type Scope = Pick<LinkScope, 'destination' | 'sourceClusterId'>
 
 const IMPORT_MODE = 'import mode'
-/** The ledger entry that records that a promotion or failover has ended IMPORT mode. */
+/** The state topic entry that records that a promotion or failover has ended IMPORT mode. */
 const RELEASED = 'released'
 const NOT_FOLLOWED =
   'the registry here has accepted schemas since a promotion, so the link does not lock it again; use "chronik schema import"'
@@ -99,8 +99,8 @@ export async function syncSchemas(
     source: await openSourceRegistry(context, options),
     target: await ownRegistry(context, options, scope),
   }
-  const ledger = await readLinkLedger(scope, 'registry')
-  const isReleased = promoted.length > 0 && ledger.has(RELEASED)
+  const recorded = await readLinkState(scope, 'registry')
+  const isReleased = promoted.length > 0 && recorded.has(RELEASED)
   const problems: LinkProblem[] = []
   const note = (severity: LinkProblemSeverity, name: string | null, message: string): void =>
     void problems.push({ kind: 'schema', severity, name, message })
@@ -112,8 +112,8 @@ export async function syncSchemas(
     onSkipped: (subject, reason) => note('error', subject === '' ? null : subject, reason),
     beforeChange: async () => {
       await beforeChange?.()
-      await ledger.add([IMPORT_MODE])
-      await ledger.keepOnly([IMPORT_MODE])
+      await recorded.add([IMPORT_MODE])
+      await recorded.keepOnly([IMPORT_MODE])
     },
   })
   if (isReleased && imported > 0) note('error', null, `${plural(imported, 'version')} not copied: ${NOT_FOLLOWED}`)
@@ -127,7 +127,7 @@ export async function syncSchemas(
 }
 
 export const isRegistryInImportMode = async (scope: Scope): Promise<boolean> =>
-  (await readLinkLedger(scope, 'registry')).has(IMPORT_MODE)
+  (await readLinkState(scope, 'registry')).has(IMPORT_MODE)
 
 /** Ends IMPORT mode, so that clients can register schemas in the destination's registry. */
 export async function endRegistryImportMode(
@@ -148,7 +148,7 @@ export async function endRegistryImportMode(
       { cause: error },
     )
   }
-  const ledger = await readLinkLedger(scope, 'registry')
-  await ledger.add([RELEASED])
-  await ledger.keepOnly([RELEASED])
+  const recorded = await readLinkState(scope, 'registry')
+  await recorded.add([RELEASED])
+  await recorded.keepOnly([RELEASED])
 }

@@ -2,9 +2,9 @@
 // source is idle and fully copied. `chronik link failover` does not contact the source, and reports what may be
 // missing. This file confirms the action, syncs the last metadata, and prints the outcome.
 //
-// The link's *ledger* is a compacted topic that lists the ACLs and quotas it has copied. A *companion* is a topic that
-// belongs with another, such as its dead-letter topic. The link's process regularly stores a *report* of its problems,
-// and the next one is due within `leaseMs`.
+// The link's *state topic* is a compacted topic that lists the ACLs and quotas it has copied. A *companion* is a topic
+// that belongs with another, such as its dead-letter topic. The link's process regularly stores a *report* of its
+// problems, and the next one is due within `leaseMs`.
 
 import type { Command } from 'commander'
 import { Failure, usageError } from '#foundation/base/failure.ts'
@@ -29,7 +29,7 @@ import {
   PromotionRefused,
   PromotionUnfinished,
 } from '#side-processes/link/link-types.ts'
-import { readLinkLedger } from '#side-processes/link/metadata/ledger.ts'
+import { readLinkState } from '#side-processes/link/metadata/state-topic.ts'
 import type { LinkScope } from '#side-processes/link/metadata/scope.ts'
 import { failover, promote } from '#side-processes/link/promotion.ts'
 import { plural } from '#commands/cli-common/terminal/amounts.ts'
@@ -232,8 +232,7 @@ async function followedParts(options: LinkCommandOptions, scope: LinkScope): Pro
   }
   const parts: LinkMetadataKind[] = []
   for (const part of metadataKindsToSync(options)) {
-    if (part === 'schemas' || !(await readLinkLedger(scope, part === 'acls' ? 'acl' : 'quota')).isEmpty)
-      parts.push(part)
+    if (part === 'schemas' || !(await readLinkState(scope, part === 'acls' ? 'acl' : 'quota')).isEmpty) parts.push(part)
   }
   return parts
 }

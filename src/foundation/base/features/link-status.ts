@@ -9,9 +9,9 @@ export const LINK_STATES = ['copying', 'following', 'inactive', 'stopped', 'prom
 export type LinkState = (typeof LINK_STATES)[number]
 
 /** The compacted topic in which links record the ACLs and quotas that they created (decision 0053). */
-export const LINK_LEDGER_TOPIC = '__chronik_link'
+export const LINK_STATE_TOPIC = '__chronik_link'
 /** The compacted topic in which restores record the users, ACLs and quotas that the cluster has had (decision 0105). */
-export const RESTORE_LEDGER_TOPIC = '__chronik_restore'
+export const RESTORE_STATE_TOPIC = '__chronik_restore'
 
 /**
  * The prefix of the topics in which links store the batches that a failover needs to complete transactions (decision
@@ -21,8 +21,8 @@ export const LINK_STAGING_TOPIC_PREFIX = '__chronik_link_cut_'
 
 export const isLinkStagingTopic = (name: string): boolean => name.startsWith(LINK_STAGING_TOPIC_PREFIX)
 
-export const isLedgerTopic = (name: string | undefined): boolean =>
-  name === LINK_LEDGER_TOPIC || name === RESTORE_LEDGER_TOPIC
+export const isLinkOrRestoreStateTopic = (name: string | undefined): boolean =>
+  name === LINK_STATE_TOPIC || name === RESTORE_STATE_TOPIC
 
 export interface LinkStatus {
   readonly topic: string

@@ -1,7 +1,7 @@
 // The headers, configs and limits of scheduled delivery, which clients and nodes share. A *schedule* is a record that
 // its partition's leader copies to another topic, the *target*, when it is due. Its key is its id, and a null value
-// cancels it. A repeating schedule has a *rule*, and each of its due times is an *occurrence*. A *window* is the period
-// in which the leader drops further schedules with the same deduplication id.
+// cancels it. A repeating schedule has a *rule*, and each of its due times is an *occurrence*. A *deduplication window*
+// is the period in which the leader drops further schedules with the same deduplication id.
 
 import { derivedTopicName } from '../derived-topic-name.ts'
 import { parsePointInTime, type TimeParseResult } from '../text/point-in-time.ts'
@@ -43,10 +43,13 @@ export const REPEAT_EVERY_MS_MIN = 100
 /** The most different cron patterns in one batch. Each takes the leader up to a millisecond. */
 export const BATCH_PATTERNS_MAX = 100
 
-/** Opens a window for this id. It lasts for the TTL or, without one, until a share group has finished the copy. */
+/**
+ * Opens a deduplication window for this id. It lasts for the TTL or, without one, until a share group has finished the
+ * copy.
+ */
 export const DEDUPLICATION_ID_HEADER = 'chronik-deduplication-id'
 export const DEDUPLICATION_TTL_HEADER = 'chronik-deduplication-ttl'
-/** Set by the leader: the end of the window, in epoch milliseconds as text. */
+/** Set by the leader: the end of the deduplication window, in epoch milliseconds as text. */
 export const DEDUPLICATION_UNTIL_HEADER = 'chronik-deduplication-until'
 /**
  * With `true`, a schedule is dropped instead of replacing one with its key that is not due yet. A repeating schedule is
@@ -54,13 +57,13 @@ export const DEDUPLICATION_UNTIL_HEADER = 'chronik-deduplication-until'
  */
 export const DEDUPLICATION_BY_KEY_HEADER = 'chronik-deduplication-by-key'
 /**
- * With `true` and a null value, the record ends the window that its key's schedule has opened, unless that is due. It
- * cancels nothing.
+ * With `true` and a null value, the record ends the deduplication window that its key's schedule has opened, unless
+ * that is due. It cancels nothing.
  */
 export const DEDUPLICATION_RELEASE_HEADER = 'chronik-deduplication-release'
 /**
- * Set by the leader in place of `DEDUPLICATION_ID_HEADER` once the window has its own record: that record's key, in
- * hex.
+ * Set by the leader in place of `DEDUPLICATION_ID_HEADER` once the deduplication window has its own record: that
+ * record's key, in hex.
  */
 export const DEDUPLICATION_WINDOW_HEADER = 'chronik-deduplication-window'
 export const DEDUPLICATION_ID_BYTES_MAX = 512

@@ -1,7 +1,7 @@
 // The headers and types of unique jobs, which clients and nodes share (decision 0171). A unique job takes an id until a
 // share group has finished it, and the broker drops further jobs with that id meanwhile. That period is the id's
-// *window*. The job is first stored as a *schedule*, a record in the queue's schedule topic. It is *pending* there
-// until the leader has appended its *copy* to the queue's topic.
+// *deduplication window*. The job is first stored as a *schedule*, a record in the queue's schedule topic. It is
+// *pending* there until the leader has appended its *copy* to the queue's topic.
 
 /**
  * A schedule is dropped while an unfinished job has this id. Its value is the key that a delayed job with that id has.
@@ -10,8 +10,8 @@ export const UNIQUE_JOB_ID_HEADER = 'chronik-deduplication-job-id'
 /** Names the share group that must finish the job before its ids can be reused. If absent, any group may. */
 export const UNIQUE_GROUP_HEADER = 'chronik-unique-group'
 /**
- * Set by the leader: the keys and ends of the schedule's windows, other than one that its deduplication id header
- * gives.
+ * Set by the leader: the keys and ends of the schedule's deduplication windows, other than one that its deduplication
+ * id header gives.
  */
 export const UNIQUE_WINDOWS_HEADER = 'chronik-unique-windows'
 
@@ -27,7 +27,7 @@ export const isJobUnfinished = (progress: string): progress is UnfinishedProgres
 
 /** The job that has taken an id. */
 export interface IdHolder {
-  /** The end of its window, which tells it apart from a later job with the id. */
+  /** The end of its deduplication window, which tells it apart from a later job with the id. */
   readonly untilMs: number
   /** Undefined if it is not known now. */
   readonly progress: JobProgress | undefined
@@ -41,6 +41,6 @@ export interface IdHolder {
 /** The holders of a produced batch's ids, looked up after the batch arrived. An id without a holder was free. */
 export interface CheckedIds {
   readonly leaderEpoch: number
-  /** By the digest of their window's key. */
+  /** By the digest of their deduplication window's key. */
   readonly holders: ReadonlyMap<string, IdHolder>
 }

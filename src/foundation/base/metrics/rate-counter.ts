@@ -6,7 +6,7 @@
 export const RATE_WINDOW_SECONDS = 10
 const SLOT_MS = 2_000
 const WINDOW_SLOTS = (RATE_WINDOW_SECONDS * 1000) / SLOT_MS
-/** The window begins and ends within a slot, so it touches one more slot than it is long. */
+/** The rate window begins and ends within a slot, so it touches one more slot than it is long. */
 const KEPT_SLOTS = WINDOW_SLOTS + 1
 
 export const rateSlotAt = (monotonicMs: number): number => Math.floor(monotonicMs / SLOT_MS)
@@ -33,7 +33,7 @@ export class RateCounter {
     this.#records += records
   }
 
-  /** What was added in the window that ends at `nowMs`. The oldest slot counts in proportion to its overlap. */
+  /** What was added in the rate window that ends at `nowMs`. The oldest slot counts in proportion to its overlap. */
   inWindow(nowMs: number): TrafficAmount {
     const windowStart = nowMs / SLOT_MS - WINDOW_SLOTS
     const sum = { bytes: 0, records: 0 }

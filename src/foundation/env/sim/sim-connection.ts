@@ -1,5 +1,5 @@
 // One end of a simulated TCP connection. Bytes are delivered in order, in segments of random size. If the receiver
-// stops reading, its window fills and the sender stalls. Segments are held back while the link is blocked.
+// stops reading, its TCP window fills and the sender stalls. Segments are held back while the link is blocked.
 //
 // A link's shape is an injected delay and bandwidth limit. A `held` process is paused, as by SIGSTOP. A process has a
 // `cpu` only if the test models CPU time. `chance` is the seeded random source.

@@ -2,7 +2,13 @@
 // and the HTTP API reject them, because a Deny ACL that matches nothing gives a false sense of security.
 
 import { type AclBinding, PatternType, Permission, ACL_WILDCARD } from './acl-binding.ts'
-import { ANONYMOUS, principalText, HTTP_TOKEN_PRINCIPAL, USER_GROUP_PREFIX, webhookPrincipal } from '../identity/principal.ts'
+import {
+  ANONYMOUS,
+  principalText,
+  HTTP_TOKEN_PRINCIPAL,
+  USER_GROUP_PREFIX,
+  webhookPrincipal,
+} from '../identity/principal.ts'
 import { AclResource, SUBJECT_RESOURCE_PREFIX } from './acl-operations.ts'
 import { normalizeAclHost } from './acl-host.ts'
 import { parseSubnet } from './subnet.ts'

@@ -73,24 +73,24 @@ export class DescribeProducersHandler extends BrokerHandler<Request, Response> {
 }
 
 /**
- * The producers with an open transaction, and up to `othersMax` others, recently active ones first. The *ledger* is the
- * partition's list of open transactions.
+ * The producers with an open transaction, and up to `othersMax` others, recently active ones first. The *transaction
+ * index* is the partition's list of open transactions.
  */
 function listed(state: ProducerState, othersMax: number): ProducerEntry[] {
   const entries = new Map<number, ProducerEntry>()
   let others = 0
   for (const entry of state.entries()) {
-    if (state.ledger.openOf(entry.producerId) === undefined && others++ === othersMax) break
+    if (state.transactionIndex.openOf(entry.producerId) === undefined && others++ === othersMax) break
     entries.set(entry.producerId, entry)
   }
-  for (const { producerId } of state.ledger.allOpen()) {
+  for (const { producerId } of state.transactionIndex.allOpen()) {
     const entry = state.get(producerId)
     if (entry !== undefined) entries.set(producerId, entry)
   }
   return [...entries.values()]
 }
 
-function described(entry: ProducerEntry, { ledger }: ProducerState) {
+function described(entry: ProducerEntry, { transactionIndex }: ProducerState) {
   const { producerId, producerEpoch, batches, lastSeenMs, marker } = entry
   return {
     producerId,
@@ -98,7 +98,7 @@ function described(entry: ProducerEntry, { ledger }: ProducerState) {
     lastSequence: batches.at(-1)?.lastSequence ?? -1,
     lastTimestamp: Math.round(lastSeenMs),
     coordinatorEpoch: marker?.coordinatorEpoch ?? -1,
-    currentTxnStartOffset: ledger.openOf(producerId)?.firstOffset ?? -1,
+    currentTxnStartOffset: transactionIndex.openOf(producerId)?.firstOffset ?? -1,
   }
 }
 

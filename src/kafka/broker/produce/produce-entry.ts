@@ -2,7 +2,7 @@
 // this object.
 
 import { copyOf } from '#foundation/base/copy-bytes.ts'
-import { isLedgerTopic } from '#foundation/base/features/link-status.ts'
+import { isLinkOrRestoreStateTopic } from '#foundation/base/features/link-status.ts'
 import { SCHEMAS_TOPIC } from '#foundation/base/topic-names.ts'
 import type { Partition } from '#kafka/partition/partition.ts'
 import { ErrorCode, errorMessage } from '#foundation/protocol/error-codes.ts'
@@ -109,9 +109,12 @@ export function resolveProducePartitions(
       const target = finder.find(batch)
       batch.target = target
       if (typeof target === 'number') continue
-      // A *ledger* is the topic in which a cluster link or a restore records its progress. Writing to it needs Alter on
-      // the cluster, because it decides which ACLs a link deletes and a restore adds.
-      if (isLedgerTopic(target.topic) && !allowsOnCluster(services.authorizer, context, AclOperation.alter)) {
+      // A *state topic* is the topic in which a cluster link or a restore records its progress. Writing to it needs
+      // Alter on the cluster, because it decides which ACLs a link deletes and a restore adds.
+      if (
+        isLinkOrRestoreStateTopic(target.topic) &&
+        !allowsOnCluster(services.authorizer, context, AclOperation.alter)
+      ) {
         batch.target = ErrorCode.TOPIC_AUTHORIZATION_FAILED
       }
       isInternal ??= services.controller.image.topicsById.get(target.topicId)?.isInternal === true

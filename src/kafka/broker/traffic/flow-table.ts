@@ -61,7 +61,7 @@ export class FlowTable {
     return this.#usedBytes
   }
 
-  /** False if an eviction has dropped traffic that may still be in the window. */
+  /** False if an eviction has dropped traffic that may still be in the rate window. */
   get isComplete(): boolean {
     return this.#clock.monotonicMs() - this.#evictedAtMs > RATE_WINDOW_SECONDS * 1000
   }
@@ -114,7 +114,7 @@ export class FlowTable {
     let kept: Flow[] = []
     for (const flow of this.#flows) {
       const { bytes, records } = flow.counter.inWindow(nowMs)
-      // Traffic that has left the window must not defend a flow's place.
+      // Traffic that has left the rate window must not defend a flow's place.
       flow.byteScore = Math.min(flow.byteScore, Math.ceil(bytes))
       flow.recordScore = Math.min(flow.recordScore, Math.ceil(records))
       if (bytes + records > 0) kept.push(flow)

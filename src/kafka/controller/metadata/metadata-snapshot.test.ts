@@ -419,8 +419,8 @@ for (const [name, expected] of Object.entries(STATES)) {
 
 test('an unknown feature level is rejected first, with advice', () => {
   const later = encodeMetadataSnapshot(applyRecord(STATE, { type: 'level', level: 99 }))
-  const cut = later.subarray(0, 20)
-  assert.throws(() => decodeMetadataSnapshot(cut, STATE.offset), /level 99, .* a later one$/)
+  const truncated = later.subarray(0, 20)
+  assert.throws(() => decodeMetadataSnapshot(truncated, STATE.offset), /level 99, .* a later one$/)
 })
 
 test('a later snapshot version is rejected by name, and so are trailing bytes', () => {

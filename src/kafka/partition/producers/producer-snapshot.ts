@@ -23,7 +23,7 @@ import { ByteReader, FormatError } from '#log/storage/byte-io.ts'
 import { decodePackedSection, encodePackedSection, type PackedSection } from './packed-section.ts'
 import { BATCHES_PER_PRODUCER, type ProducedBatch, type ProducerEntry } from './producer-entry.ts'
 import type { ProducerState } from './producer-state.ts'
-import type { TransactionLedgerSnapshot } from '../transactions/ledger.ts'
+import type { TransactionIndexSnapshot } from '../transactions/transaction-index.ts'
 import { decodeTransactions, encodeTransactions } from '../transactions/snapshot-section.ts'
 
 const VERSION_WITHOUT_TIMES = 1
@@ -39,23 +39,24 @@ export interface ProducerSnapshotContents {
   readonly entries: Iterable<ProducerEntry>
   readonly packed: PackedSection | undefined
   /** The open and recently ended transactions. Undefined if the log never had a transaction. */
-  readonly ledger: TransactionLedgerSnapshot | undefined
+  readonly transactionIndex: TransactionIndexSnapshot | undefined
 }
 
 /** `level` is the feature level (like Kafka's `metadata.version`), which decides the snapshot version. */
 export function encodeProducerSnapshot(state: ProducerState, level: number): Uint8Array {
-  const { packed, evicted, ledger } = state
+  const { packed, evicted, transactionIndex } = state
   const mayPack = level >= FeatureLevel.PACKED_PRODUCERS
   assert(mayPack || evicted.isEmpty, 'producers were evicted below the feature level')
   const isPacked = mayPack && (packed.size > 0 || !evicted.isEmpty)
-  const version = versionOf({ isPacked, isTransactional: !ledger.isUnused, level })
+  const version = versionOf({ isPacked, isTransactional: !transactionIndex.isUnused, level })
   const batchBytes = batchBytesOf(version)
   function* entries(): Iterable<ProducerEntry> {
     yield* state.snapshotEntries()
     if (!isPacked) yield* packed.entries()
   }
   const pieces = isPacked ? encodePackedSection({ pages: packed.pages, evicted: evicted.ranges }) : []
-  const section = version >= TRANSACTIONAL_SNAPSHOT_VERSION ? encodeTransactions(entries(), ledger.image()) : undefined
+  const section =
+    version >= TRANSACTIONAL_SNAPSHOT_VERSION ? encodeTransactions(entries(), transactionIndex.image()) : undefined
   let bytes = pieces.reduce((sum, { length }) => sum + length, HEAD_BYTES + (section?.length ?? 0) + CRC_BYTES)
   let count = 0
   for (const entry of entries()) {
@@ -143,7 +144,7 @@ function decodeContents(input: ByteReader, bytes: Uint8Array, version: number): 
       yield entry
     }
   }
-  return { entries: { [Symbol.iterator]: entries }, packed, ledger: section?.ledger }
+  return { entries: { [Symbol.iterator]: entries }, packed, transactionIndex: section?.transactionIndex }
 }
 
 function decodeEntry(bytes: Uint8Array, at: number, batchBytes: number): ProducerEntry {

@@ -324,9 +324,9 @@ test('producer-snapshot-v4-transactions stays readable, and matches what its fea
   const written = encodeProducerSnapshot(state, FeatureLevel.PACKED_PRODUCERS)
   const name = 'producer-snapshot-v4-transactions'
   if (process.env['CHRONIK_WRITE_FIXTURE'] === name) writeFileSync(fileOf(name), written, { flag: 'wx' })
-  const { entries, packed, ledger } = decodeProducerSnapshot(readFileSync(fileOf(name)))!
+  const { entries, packed, transactionIndex } = decodeProducerSnapshot(readFileSync(fileOf(name)))!
   assert.deepEqual(packed!.pages.flatMap(entriesOf), expected)
   assert.deepEqual([...entries], [withoutCrcs(state.get(5)!)])
-  assert.deepEqual(ledger, state.ledger.image())
+  assert.deepEqual(transactionIndex, state.transactionIndex.image())
   assert.deepEqual(Buffer.from(written), readFileSync(fileOf(name)))
 })

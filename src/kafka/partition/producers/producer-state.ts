@@ -6,7 +6,7 @@
 //   Packing loses only CRCs, and the producer's next batch unpacks its entry.
 // - An evicted producer has lost its entry for lack of memory, although it may still retry.
 // - An expiry filler is an empty batch that compaction leaves where it has removed batches of expired producers.
-// - The ledger lists the transactions that hold back the last stable offset.
+// - The transaction index lists the transactions that hold back the last stable offset.
 
 import { assert } from '#foundation/base/assert.ts'
 import { asOffset, type Offset } from '#foundation/base/brand.ts'
@@ -32,7 +32,7 @@ import {
 import { isExpiryFillerAt } from '#foundation/records/filler.ts'
 import { deleteHorizonAt } from '#foundation/records/filter.ts'
 import { markerAt } from '#foundation/records/markers.ts'
-import { emptyTransactionLedger, TransactionLedger } from '../transactions/ledger.ts'
+import { emptyTransactionIndex, TransactionIndex } from '../transactions/transaction-index.ts'
 import { EvictedProducers } from './evicted-producers.ts'
 import { PackedProducers } from './packed-producers.ts'
 import {
@@ -79,7 +79,7 @@ export function endOfBatch(batch: ProducedBatch): Position {
 }
 
 export class ProducerState {
-  readonly ledger = new TransactionLedger()
+  readonly transactionIndex = new TransactionIndex()
   readonly packed = new PackedProducers()
   readonly evicted = new EvictedProducers()
   /** The unpacked entries, in the order in which they were created or unpacked. */
@@ -114,7 +114,7 @@ export class ProducerState {
 
   /** True if a snapshot would have nothing to store. */
   get isEmpty(): boolean {
-    return this.size === 0 && this.#expired.size === 0 && this.evicted.isEmpty && this.ledger.isUnused
+    return this.size === 0 && this.#expired.size === 0 && this.evicted.isEmpty && this.transactionIndex.isUnused
   }
 
   /**
@@ -213,7 +213,7 @@ export class ProducerState {
     const producerId = producerIdAt(bytes, at)
     const isTransactional = isTransactionalAt(bytes, at)
     if (!isTransactional && recordCountAt(bytes, at) > 0) {
-      this.ledger.addRecords(nextOffsetAt(bytes, at))
+      this.transactionIndex.addRecords(nextOffsetAt(bytes, at))
     } else if (isExpiryFillerAt(bytes, at)) {
       this.expireBelow(nextOffsetAt(bytes, at))
     }
@@ -240,14 +240,14 @@ export class ProducerState {
       const { coordinatorEpoch } = marker
       entry.marker = { offset: baseOffset, coordinatorEpoch, isSequenceUnknown }
       entry.earlierRecords = 0
-      this.ledger.addMarker(marker, baseOffset)
+      this.transactionIndex.addMarker(marker, baseOffset)
       return
     }
     const lastOffset = asOffset(baseOffset + lastOffsetDeltaAt(bytes, at))
     this.#observedTo = lastOffset + 1
     if (isTransactional) {
       const firstOffset = baseOffset
-      this.ledger.addBatch({ producerId, producerEpoch, firstOffset, lastOffset, startedMs: nowMs })
+      this.transactionIndex.addBatch({ producerId, producerEpoch, firstOffset, lastOffset, startedMs: nowMs })
     }
     const firstSequence = baseSequenceAt(bytes, at)
     // Batches written by a coordinator have no sequence, so there is nothing to cache.
@@ -268,7 +268,7 @@ export class ProducerState {
   #lacksSequence(producerId: number, producerEpoch: number): boolean {
     if (!this.knowsSequence(producerId, producerEpoch)) return true
     // An expiry filler inside the transaction has removed its batches from the entry.
-    const open = this.ledger.openOf(producerId)
+    const open = this.transactionIndex.openOf(producerId)
     return open?.producerEpoch === producerEpoch && this.get(producerId)?.batches.length === 0
   }
 
@@ -361,7 +361,7 @@ export class ProducerState {
   }
 
   #hasOpenTransaction({ producerId }: ProducerEntry): boolean {
-    return this.ledger.openOf(producerId) !== undefined
+    return this.transactionIndex.openOf(producerId) !== undefined
   }
 
   #keepNextSequence(entry: ProducerEntry): void {
@@ -403,7 +403,7 @@ export class ProducerState {
     this.#entries.clear()
     this.packed.restore([])
     this.evicted.restore([])
-    this.ledger.restore(emptyTransactionLedger(asOffset(0)))
+    this.transactionIndex.restore(emptyTransactionIndex(asOffset(0)))
   }
 }
 

@@ -6,7 +6,8 @@
 // log start, because no replica can replay the deleted records. A replica that is rebuilt from the leader gets the
 // leader's snapshot (law R10 in docs/laws.md), which may be ahead of the replica's log.
 //
-// In the state, the *ledger* lists the open transactions, and *packed* entries are encoded compactly to save memory.
+// In the state, the *transaction index* lists the open transactions, and *packed* entries are encoded compactly to save
+// memory.
 
 import { assert } from '#foundation/base/assert.ts'
 import { asOffset, type Offset } from '#foundation/base/brand.ts'
@@ -149,7 +150,7 @@ export class ProducerTracker implements ProducerStateTimes {
 
   /** How long the oldest open transaction has been open; undefined if none is, or the state is not loaded. */
   get oldestTransactionAgeMs(): number | undefined {
-    const oldest = this.#isLoaded ? this.state.ledger.oldestOpen : undefined
+    const oldest = this.#isLoaded ? this.state.transactionIndex.oldestOpen : undefined
     return oldest === undefined ? undefined : this.nowMs() - oldest.startedMs
   }
 
@@ -328,7 +329,7 @@ export class ProducerTracker implements ProducerStateTimes {
   }
 
   onCommitted(): void {
-    this.state.ledger.markCommitted(this.#log.highWatermark)
+    this.state.transactionIndex.markCommitted(this.#log.highWatermark)
     if (this.#waiting.length > 0) this.#wake()
   }
 
@@ -392,7 +393,7 @@ export class ProducerTracker implements ProducerStateTimes {
       // The log stays readable; idempotent produce and `read_committed` reads of transactions are refused until a
       // rebuild succeeds.
       this.#failedAtMs = this.#clock.monotonicMs()
-      this.#failedWithoutTransactions = this.state.ledger.isUnused
+      this.#failedWithoutTransactions = this.state.transactionIndex.isUnused
       this.#logger.error('producer state could not be rebuilt from the log', { error: stackOfError(error) })
     })
   }

@@ -9,7 +9,7 @@ import { eachBatch } from '../batches.ts'
 import { decodeProducerSnapshot, encodeProducerSnapshot, type ProducerSnapshotContents } from './producer-snapshot.ts'
 import type { BudgetedProducerState } from './budgeted-state.ts'
 import type { ProducerState } from './producer-state.ts'
-import { emptyTransactionLedger } from '../transactions/ledger.ts'
+import { emptyTransactionIndex } from '../transactions/transaction-index.ts'
 import type { ProducerEntry } from './producer-entry.ts'
 
 export type ProducerSnapshotLookup =
@@ -64,16 +64,17 @@ export class ProducerSnapshots {
    */
   restore(target: BudgetedProducerState, image: ProducerSnapshotContents, offset: Offset, nowMs: number): void {
     const { state } = target
-    // Restore the ledger (the open transactions) first, so that their producers are not evicted if memory runs short.
-    const ledger = image.ledger ?? emptyTransactionLedger(offset)
-    const open = ledger.open.map((transaction) => ({
+    // Restore the transaction index (the open transactions) first, so that their producers are not evicted if memory
+    // runs short.
+    const transactionIndex = image.transactionIndex ?? emptyTransactionIndex(offset)
+    const open = transactionIndex.open.map((transaction) => ({
       ...transaction,
       startedMs: Math.min(transaction.startedMs, nowMs),
     }))
-    state.ledger.restore({ ...ledger, open })
+    state.transactionIndex.restore({ ...transactionIndex, open })
     // Compaction has passed this snapshot, so its open transactions have ended. End them here, because their markers
     // may have been removed.
-    if (offset < this.#log.tombstonesRemovedBelow) state.ledger.endAll(offset)
+    if (offset < this.#log.tombstonesRemovedBelow) state.transactionIndex.endAll(offset)
     const capped = (entry: ProducerEntry): ProducerEntry => ({
       ...entry,
       lastSeenMs: Math.min(entry.lastSeenMs, nowMs),
@@ -152,7 +153,7 @@ export class ProducerSnapshots {
     }
     // Start over if compaction removed tombstones or markers meanwhile, because the replay may have missed a marker.
     if (tombstonesRemovedBelow !== this.#log.tombstonesRemovedBelow) return this.stateAt(end, copy, nowMs)
-    state.ledger.markCommitted(end)
+    state.transactionIndex.markCommitted(end)
     return state
   }
 }

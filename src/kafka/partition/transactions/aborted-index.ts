@@ -108,9 +108,9 @@ export class AbortedTxnIndex {
     if (this.#status !== 'unloaded' || !mayRetry) return this.#loading
     if (this.#log.logEnd.offset <= this.#log.localStart) return this.#loadEmpty([])
     if (!producers.isLoaded) return this.#loading
-    // The ledger has the partition's open transactions and the offset of its last marker.
-    const { ledger } = producers.state
-    if (ledger.lastMarkerOffset < 0) return this.#loadEmpty([...ledger.allOpen()])
+    // The transaction index has the partition's open transactions and the offset of its last marker.
+    const { transactionIndex } = producers.state
+    if (transactionIndex.lastMarkerOffset < 0) return this.#loadEmpty([...transactionIndex.allOpen()])
     this.#status = 'loading'
     const list = this.#list
     this.#loading = runWithLimiter(rebuilds, () => this.#rebuild(list)).catch((error: unknown) => {
@@ -273,8 +273,8 @@ export class AbortedTxnIndex {
 
   #skipIfNoLocalMarker(): void {
     const { isLoaded, state } = this.#options.producers
-    if (!isLoaded || state.ledger.lastMarkerOffset >= this.#log.localStart) return
-    for (const open of state.ledger.allOpen()) this.#open.set(open.producerId, open.firstOffset)
+    if (!isLoaded || state.transactionIndex.lastMarkerOffset >= this.#log.localStart) return
+    for (const open of state.transactionIndex.allOpen()) this.#open.set(open.producerId, open.firstOffset)
     this.#next = this.#log.logEnd.offset
   }
 

@@ -4,8 +4,8 @@
 // ordered by their positions in the coordinator's log. Those positions are known only for the current leader epoch.
 //
 // An accepted loss is an operator's decision to continue a log without some of its committed records. It begins a new
-// era, a range of leader epochs, so comparing the eras of two epochs shows whether a loss lies between them. The ledger
-// is the partition's list of open transactions.
+// era, a range of leader epochs, so comparing the eras of two epochs shows whether a loss lies between them. The
+// transaction index is the partition's list of open transactions.
 
 import { assert } from '#foundation/base/assert.ts'
 import { asLeaderEpoch, asOffset, type LeaderEpoch, type Offset } from '#foundation/base/brand.ts'
@@ -34,7 +34,7 @@ import type {
 import { commitErrorCode, rejectionErrorCode } from '../errors.ts'
 import { checkLeader } from '../leader-check.ts'
 import type { ProducerTracker } from '../producers/producer-tracker.ts'
-import type { OpenTransaction } from './ledger.ts'
+import type { OpenTransaction } from './transaction-index.ts'
 
 const PRODUCER_EPOCH_MAX = 0x7fff
 /**
@@ -98,7 +98,7 @@ export class PartitionTransactions implements TransactionParticipant, Transactio
     if (this.#unavailable() !== ErrorCode.NONE) return undefined
     const { state } = this.#producers
     if (producerEpoch < (state.get(producerId)?.producerEpoch ?? -1)) return undefined
-    if (state.ledger.openOf(producerId)?.producerEpoch === producerEpoch) return undefined
+    if (state.transactionIndex.openOf(producerId)?.producerEpoch === producerEpoch) return undefined
     const { role, logEnd } = this.#log
     return { producerId, producerEpoch, leaderEpoch: role.epoch, logEndOffset: logEnd.offset }
   }
@@ -120,7 +120,7 @@ export class PartitionTransactions implements TransactionParticipant, Transactio
       const message = `producer ${producerId} sent epoch ${producerEpoch}, but its current epoch is ${current}`
       return refusal(ErrorCode.INVALID_PRODUCER_EPOCH, message)
     }
-    const open = state.ledger.openOf(producerId)
+    const open = state.transactionIndex.openOf(producerId)
     if (open?.producerEpoch === producerEpoch) {
       return this.#predatesLoss(open) ? refusal(ErrorCode.INVALID_TXN_STATE, PREDATES_LOSS_MESSAGE) : undefined
     }
@@ -156,7 +156,7 @@ export class PartitionTransactions implements TransactionParticipant, Transactio
   unendedTransactions(): readonly OngoingTransaction[] {
     const { role } = this.#log
     if (role.kind !== 'leader' || !this.#producers.isLoaded) return []
-    return Array.from(this.#producers.state.ledger.allOpen(), (open) => {
+    return Array.from(this.#producers.state.transactionIndex.allOpen(), (open) => {
       const { producerId, producerEpoch, firstOffset, lastOffset } = open
       const endOffset = lastOffset + 1
       return { producerId, producerEpoch, firstOffset, endOffset, leaderEpoch: role.epoch }
@@ -170,7 +170,7 @@ export class PartitionTransactions implements TransactionParticipant, Transactio
   async abortOrphan(listed: OngoingTransaction): Promise<ErrorCode> {
     const unavailable = this.#unavailable(listed.leaderEpoch)
     if (unavailable !== ErrorCode.NONE) return unavailable
-    const open = this.#producers.state.ledger.openOf(listed.producerId)
+    const open = this.#producers.state.transactionIndex.openOf(listed.producerId)
     const isSame =
       open?.producerEpoch === listed.producerEpoch &&
       open.firstOffset === listed.firstOffset &&
@@ -213,7 +213,7 @@ export class PartitionTransactions implements TransactionParticipant, Transactio
     const isNextOpen =
       marker.transactionVersion === 2 &&
       producerEpoch < PRODUCER_EPOCH_MAX &&
-      state.ledger.openOf(producerId)?.producerEpoch === producerEpoch
+      state.transactionIndex.openOf(producerId)?.producerEpoch === producerEpoch
     if (isNextOpen) return ErrorCode.INVALID_PRODUCER_EPOCH
     const join = this.#orderOf(producerId)?.join
     const isFenced =
@@ -256,7 +256,7 @@ export class PartitionTransactions implements TransactionParticipant, Transactio
   #abortUnproven(marker: TransactionMarker): TxnAppendRejection | undefined {
     const { producerId, producerEpoch, position } = marker
     const { state } = this.#producers
-    const open = state.ledger.openOf(producerId)
+    const open = state.transactionIndex.openOf(producerId)
     if (open === undefined || !marker.committed) return undefined
     // Only transaction version 2 gives each transaction an epoch of its own.
     if (marker.transactionVersion === 2 && open.producerEpoch === producerEpoch - 1) return undefined
@@ -286,8 +286,8 @@ export class PartitionTransactions implements TransactionParticipant, Transactio
    * a single marker would then decide both transactions.
    */
   #abortRestored(producerId: number): TxnAppendRejection | undefined {
-    const { ledger } = this.#producers.state
-    return this.#abortSuperseded(ledger.openOf(producerId + RESTORED_PRODUCER_ID_MIN))
+    const { transactionIndex } = this.#producers.state
+    return this.#abortSuperseded(transactionIndex.openOf(producerId + RESTORED_PRODUCER_ID_MIN))
   }
 
   /**

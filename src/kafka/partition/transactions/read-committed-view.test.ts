@@ -448,7 +448,7 @@ test('the fixtures of a snapshot with transactions and of the aborted index open
   assert.deepEqual([...entries], Array.from(state.entries(), withoutCrcs))
   assert.deepEqual(rest, {
     packed: undefined,
-    ledger: {
+    transactionIndex: {
       open: [{ producerId: 3, producerEpoch: 0, firstOffset: 5, lastOffset: 5, startedMs: NOW_MS }],
       ending: [],
       lastMarkerOffset: 4,

@@ -35,8 +35,8 @@ export class ReadCommittedView {
     const { log, producers, index } = this.#options
     if (this.#hasNoTransactions) return log.highWatermark
     if (!producers.isLoaded || !index.isLoaded) return undefined
-    // The `ledger` tracks the partition's open transactions.
-    const stable = producers.state.ledger.lastStableOffset(log.highWatermark)
+    // The `transactionIndex` tracks the partition's open transactions.
+    const stable = producers.state.transactionIndex.lastStableOffset(log.highWatermark)
     return asOffset(Math.max(stable, log.logStart))
   }
 
@@ -113,7 +113,7 @@ export class ReadCommittedView {
 
   get #hasNoTransactions(): boolean {
     const { producers, formatLevel } = this.#options
-    return producers.isLoaded ? producers.state.ledger.isUnused : formatLevel() < FeatureLevel.TRANSACTIONS
+    return producers.isLoaded ? producers.state.transactionIndex.isUnused : formatLevel() < FeatureLevel.TRANSACTIONS
   }
 
   /**

@@ -1,7 +1,7 @@
 // The offsets that a reader skips, by its isolation level: markers, and under `read_committed` also aborted records.
 //
-// The *ledger* is the partition's summary of its transactions. From its `recordsEnd` on, the log has only markers and
-// the records of aborted or open transactions.
+// The *transaction index* is the partition's summary of its transactions. From its `recordsEnd` on, the log has only
+// markers and the records of aborted or open transactions.
 
 import { asOffset } from '#foundation/base/brand.ts'
 import type { Partition } from '../partition.ts'
@@ -15,8 +15,8 @@ export function countSkippedOffsets(partition: Partition, from: number, readComm
   // A `read_uncommitted` reader skips only markers, so count as if every offset were stable and no transaction were
   // aborted.
   const stable = { lastStableOffset: end, abortedIn: () => [] }
-  const ledger = { isUnused: producers.state.ledger.isUnused, recordsEnd: end }
-  return countMarkerAndAbortedOffsets({ log, stable, ledger }, asOffset(from), end)
+  const transactionIndex = { isUnused: producers.state.transactionIndex.isUnused, recordsEnd: end }
+  return countMarkerAndAbortedOffsets({ log, stable, transactionIndex }, asOffset(from), end)
 }
 
 /**
@@ -24,5 +24,5 @@ export function countSkippedOffsets(partition: Partition, from: number, readComm
  * read.
  */
 export function trailingSkippedOffsets({ producers, lastStableOffset }: Partition): [number, number] {
-  return [producers.state.ledger.recordsEnd, lastStableOffset ?? 0]
+  return [producers.state.transactionIndex.recordsEnd, lastStableOffset ?? 0]
 }

@@ -6,19 +6,22 @@
 //   uint32 count × (int64 producer id · int32 epoch · int64 first offset · int64 last offset · int64 started ms) of those that are open ·
 //   uint32 count × (int64 first offset · int64 marker offset) of those whose marker may be uncommitted
 //
-// The *ledger* is the partition's summary of its transactions. From its `recordsEnd` on, the log has only markers and
+// The *transaction index* is the partition's summary of its transactions. From its `recordsEnd` on, the log has only markers and
 // the records of aborted or open transactions.
 
 import { asOffset, type Offset } from '#foundation/base/brand.ts'
 import { ByteReader, ByteWriter } from '#log/storage/byte-io.ts'
 import type { ProducerEntry, ProducerMarker } from '../producers/producer-entry.ts'
-import type { EndingTransaction, TransactionLedgerSnapshot, OpenTransaction } from './ledger.ts'
+import type { EndingTransaction, TransactionIndexSnapshot, OpenTransaction } from './transaction-index.ts'
 
 const WITHOUT_MARKER = 0
 const WITH_MARKER = 1
 const WITH_UNKNOWN_SEQUENCE = 2
 
-export function encodeTransactions(entries: Iterable<ProducerEntry>, ledger: TransactionLedgerSnapshot): Uint8Array {
+export function encodeTransactions(
+  entries: Iterable<ProducerEntry>,
+  transactionIndex: TransactionIndexSnapshot,
+): Uint8Array {
   const out = new ByteWriter()
   for (const { marker } of entries) {
     if (marker === undefined) {
@@ -29,18 +32,18 @@ export function encodeTransactions(entries: Iterable<ProducerEntry>, ledger: Tra
     out.i64(marker.offset)
     out.i32(marker.coordinatorEpoch)
   }
-  out.i64(ledger.lastMarkerOffset)
-  out.i64(ledger.recordsEnd)
-  out.u32(ledger.open.length)
-  for (const open of ledger.open) {
+  out.i64(transactionIndex.lastMarkerOffset)
+  out.i64(transactionIndex.recordsEnd)
+  out.u32(transactionIndex.open.length)
+  for (const open of transactionIndex.open) {
     out.i64(open.producerId)
     out.i32(open.producerEpoch)
     out.i64(open.firstOffset)
     out.i64(open.lastOffset)
     out.i64(Math.floor(open.startedMs))
   }
-  out.u32(ledger.ending.length)
-  for (const { firstOffset, markerOffset } of ledger.ending) {
+  out.u32(transactionIndex.ending.length)
+  for (const { firstOffset, markerOffset } of transactionIndex.ending) {
     out.i64(firstOffset)
     out.i64(markerOffset)
   }
@@ -48,7 +51,7 @@ export function encodeTransactions(entries: Iterable<ProducerEntry>, ledger: Tra
 }
 
 export interface TransactionSection {
-  readonly ledger: TransactionLedgerSnapshot
+  readonly transactionIndex: TransactionIndexSnapshot
   /** Returns a function that decodes the next producer's marker at each call. */
   markers(): () => ProducerMarker | undefined
 }
@@ -78,7 +81,7 @@ export function decodeTransactions(input: ByteReader, bytes: Uint8Array, produce
     ending.push({ firstOffset: offset(), markerOffset: offset() })
   }
   return {
-    ledger: { open, ending, lastMarkerOffset, recordsEnd },
+    transactionIndex: { open, ending, lastMarkerOffset, recordsEnd },
     markers() {
       const markers = new ByteReader(bytes, start)
       return () => decodeMarker(markers)

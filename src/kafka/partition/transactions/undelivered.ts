@@ -1,8 +1,8 @@
 // Counts the offsets for which a `read_committed` consumer receives no record: markers and aborted records. Lag leaves
 // them out, so that a group that has read everything has none.
 //
-// The *ledger* is the partition's summary of its transactions. From its `recordsEnd` on, the log has only markers and
-// the records of aborted or open transactions.
+// The *transaction index* is the partition's summary of its transactions. From its `recordsEnd` on, the log has only
+// markers and the records of aborted or open transactions.
 
 import { asOffset, type Offset } from '#foundation/base/brand.ts'
 import { LAG_EXACT_OFFSETS_MAX } from '#foundation/protocol/messages/list-offsets.ts'
@@ -11,14 +11,14 @@ import type { ReplicatedLog } from '#log/replicated-log/replicated-log.ts'
 import { StoreError } from '#log/storage/store.ts'
 import type { ReadCommittedView } from './read-committed-view.ts'
 import { AbortedTransactionLookup } from './aborted-set.ts'
-import type { TransactionLedger } from './ledger.ts'
+import type { TransactionIndex } from './transaction-index.ts'
 
 const READ_BYTES_MAX = 256 * 1024
 
 export interface MarkerAndAbortedCountSource {
   readonly log: Pick<ReplicatedLog, 'localStart' | 'read'>
   readonly stable: Pick<ReadCommittedView, 'lastStableOffset' | 'abortedIn'>
-  readonly ledger: Pick<TransactionLedger, 'isUnused' | 'recordsEnd'>
+  readonly transactionIndex: Pick<TransactionIndex, 'isUnused' | 'recordsEnd'>
 }
 
 /**
@@ -30,10 +30,10 @@ export async function countMarkerAndAbortedOffsets(
   from: Offset,
   to: Offset,
 ): Promise<number> {
-  const { log, stable, ledger } = of
+  const { log, stable, transactionIndex } = of
   const end = Math.min(to, stable.lastStableOffset ?? from)
-  if (ledger.isUnused || from >= end) return 0
-  const recordsEnd = asOffset(Math.max(from, Math.min(ledger.recordsEnd, end)))
+  if (transactionIndex.isUnused || from >= end) return 0
+  const recordsEnd = asOffset(Math.max(from, Math.min(transactionIndex.recordsEnd, end)))
   const trailing = end - recordsEnd
   if (recordsEnd - from > LAG_EXACT_OFFSETS_MAX || from < log.localStart) return trailing
   try {

@@ -60,7 +60,7 @@ export function parseAcknowledgements(
 }
 
 /** Cuts the text between two characters. The result does not keep the original in memory. */
-export function cutJobError(error: string, bytesMax = JOB_ERROR_BYTES_MAX): string {
+export function truncateJobError(error: string, bytesMax = JOB_ERROR_BYTES_MAX): string {
   const bytes = Buffer.allocUnsafe(bytesMax)
   return bytes.toString('utf8', 0, bytes.write(error))
 }

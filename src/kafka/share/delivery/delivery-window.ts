@@ -1,4 +1,4 @@
-// The state machine of a share partition (KIP-932). Its *window* is the offsets whose delivery state is tracked. It
+// The state machine of a share partition (KIP-932). Its *delivery window* is the offsets whose state is tracked. It
 // does no I/O: time is a parameter, and the caller persists the changes that `takeUpdate` returns. No new record is
 // delivered while `locksMax` are unfinished, but one record batch may exceed that limit by `OVERSHOOT_MAX`. In a topic
 // that is ordered by key, only the records that its `KeyOrder` has left in the ranges below `knownEnd` are available.
@@ -25,7 +25,7 @@ import {
   type StateBatch,
   stateBatchOf,
 } from '../state/share-state.ts'
-import { type Acknowledgement, cutJobError, defaultJobError } from './acknowledgements.ts'
+import { type Acknowledgement, truncateJobError, defaultJobError } from './acknowledgements.ts'
 import { type Acquisition, isLastAttempt } from './acquisition.ts'
 import {
   type RecordDelivery,
@@ -50,11 +50,11 @@ import {
   dueAfter,
   locksToHandOver,
   type MonotonicAndWallTime,
-  restoreWindow,
-  type StoredWindow,
-} from './restore-window.ts'
-import { OVERSHOOT_MAX, RETRIES_PER_TURN, SHORT_ERRORS } from './window-limits.ts'
-import { beginFailureHistory, countArchived, failureHistoryOf, type WindowTotals } from './window-totals.ts'
+  restoreDeliveryWindow,
+  type StoredDeliveryWindow,
+} from './restore-delivery-window.ts'
+import { OVERSHOOT_MAX, RETRIES_PER_TURN, SHORT_ERRORS } from './delivery-window-limits.ts'
+import { beginFailureHistory, countArchived, failureHistoryOf, type DeliveryCounters } from './delivery-counters.ts'
 
 const { AVAILABLE, ACQUIRED, ACKNOWLEDGED, ARCHIVING, ARCHIVED } = DeliveryState
 
@@ -73,13 +73,13 @@ export class DeliveryWindow {
   /** How many new records go before the next retries. */
   #newRecordsOwed = 0
   #archivingCount: number
-  readonly #totals: WindowTotals
+  readonly #totals: DeliveryCounters
   readonly #changes = new PendingChanges()
   #order: KeyOrder | undefined
   #nextDueMs = Infinity
 
-  constructor(stored: StoredWindow, rules: ShareDeliveryConfig, now: MonotonicAndWallTime) {
-    const { ranges, waiting } = restoreWindow(stored, rules, now)
+  constructor(stored: StoredDeliveryWindow, rules: ShareDeliveryConfig, now: MonotonicAndWallTime) {
+    const { ranges, waiting } = restoreDeliveryWindow(stored, rules, now)
     this.rules = rules
     this.#ranges = ranges
     this.#waiting = waiting
@@ -469,7 +469,7 @@ export class DeliveryWindow {
     const bytesMax = this.#archivingCount < SHORT_ERRORS.fromCount ? undefined : SHORT_ERRORS.bytesMax
     // Store the default message, because the next leader can't infer a rejection if the record has its own attempts.
     const text = cause || (part.delivery.retry.attempts > 0 ? defaultJobError(isRejected) : '')
-    const error = hasQueueFormats && text !== '' ? cutJobError(text, bytesMax) : ''
+    const error = hasQueueFormats && text !== '' ? truncateJobError(text, bytesMax) : ''
     this.#archivingCount += spanSize(part)
     return this.#record(part, { ...UNDELIVERED, state: ARCHIVING, count: part.delivery.count, isRejected, error })
   }

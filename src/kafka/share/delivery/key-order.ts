@@ -1,6 +1,6 @@
-// Keeps each key's records in order in a share partition's window (decision 0221). A key's first unfinished record is
-// its *head*, and its others are *blocked*. Blocked records are set aside, so that the window finds only heads and
-// records without a key. A finished head frees its key once a write has made that durable.
+// Keeps each key's records in order in a share partition's delivery window (decision 0221). A key's first unfinished
+// record is its *head*, and its others are *blocked*. Blocked records are set aside, so that the window finds only
+// heads and records without a key. A finished head frees its key once a write has made that durable.
 //
 // Nothing here is stored. Each leader learns the keys again in offset order, and delivers nothing from `knownEnd` on.
 
@@ -120,7 +120,7 @@ export class KeyOrder {
 
   /**
    * Learns the keys from `knownEnd` to `lastOffset`, which all hold records. Stops once `room` of them are blocked or
-   * in a back-off. `waiting` has the window's records in a back-off.
+   * in a back-off. `waiting` has the delivery window's records in a back-off.
    */
   learn(lastOffset: number, keyAt: (offset: number) => string | null, waiting: PackedBatches, room: number): void {
     const backoffs = waiting.within({ firstOffset: this.#knownEnd, lastOffset }).toReversed()
@@ -165,7 +165,7 @@ export class KeyOrder {
     return dropped
   }
 
-  /** Call it for all offsets that the window finishes. It leaves the ranges alone. */
+  /** Call it for all offsets that the delivery window finishes. It leaves the ranges alone. */
   onFinished({ firstOffset, lastOffset }: OffsetSpan): void {
     if (lastOffset >= this.#knownEnd) this.pause()
     for (let offset = firstOffset; offset <= Math.min(lastOffset, this.#lastKeyedOffset); offset++) {
@@ -184,7 +184,7 @@ export class KeyOrder {
     this.#writes.wanted = this.#writes.resuming = this.#writes.begun + 1
   }
 
-  /** Call it when a write takes the window's changes. Returns the write's number. */
+  /** Call it when a write takes the delivery window's changes. Returns the write's number. */
   onWriteBegun(): number {
     return ++this.#writes.begun
   }

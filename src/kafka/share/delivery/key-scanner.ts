@@ -1,5 +1,5 @@
-// Reads ahead in the log of a topic that is ordered by key, and tells the window's `KeyOrder` the keys. It reads only
-// while consumers lack a new record, so a backlog stays in the log.
+// Reads ahead in the log of a topic that is ordered by key, and tells the delivery window's `KeyOrder` the keys. It
+// reads only while consumers lack a new record, so a backlog stays in the log.
 
 import type { OrderBlock, OrderBlockReason } from '#foundation/base/features/order-terms.ts'
 import { BLOCKED_RECORDS_MAX } from '#foundation/base/features/order-terms.ts'

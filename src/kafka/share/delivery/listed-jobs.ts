@@ -6,7 +6,7 @@ import { binarySearchBoundary } from '#foundation/base/collections/binary-search
 import type { JobProgress } from '#foundation/base/features/unique-job-terms.ts'
 import { DeliveryState, isDeliveryDone, type OffsetSpan } from '../state/share-state.ts'
 import type { DeliveryWindow } from './delivery-window.ts'
-import type { MonotonicAndWallTime } from './restore-window.ts'
+import type { MonotonicAndWallTime } from './restore-delivery-window.ts'
 
 export interface ListedJob {
   readonly offset: number

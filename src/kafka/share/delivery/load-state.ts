@@ -9,9 +9,9 @@ import { SHARE_SUCCESS, type ShareErrorStatus, type SharePartitionId, type Share
 import type { ShareStateClient } from '../state/state-client.ts'
 import { newStateCommand, StateCommandKind } from '../state/state-commands.ts'
 import { decodeBatches } from '../state/state-records.ts'
-import type { StoredWindow } from './restore-window.ts'
+import type { StoredDeliveryWindow } from './restore-delivery-window.ts'
 
-export interface LoadedShareState extends StoredWindow {
+export interface LoadedShareState extends StoredDeliveryWindow {
   readonly stateEpoch: number
 }
 

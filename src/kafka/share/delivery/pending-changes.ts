@@ -1,7 +1,7 @@
-// The changes of a share partition's window that no write has taken yet.
+// The changes of a share partition's delivery window that no write has taken yet.
 
 import { normalizeStateBatches, type StateBatch } from '../state/share-state.ts'
-import { OVERSHOOT_MAX } from './window-limits.ts'
+import { OVERSHOOT_MAX } from './delivery-window-limits.ts'
 
 export class PendingChanges {
   #changes: StateBatch[] = []

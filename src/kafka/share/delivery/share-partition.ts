@@ -30,7 +30,7 @@ import { DeliveryWindow } from './delivery-window.ts'
 import type { KeyOrder } from './key-order.ts'
 import { type ListedJob, listJobs, progressAt } from './listed-jobs.ts'
 import { type LoadedShareState, loadShareState, MISSING_SHARE_STATE_ERROR } from './load-state.ts'
-import type { MonotonicAndWallTime } from './restore-window.ts'
+import type { MonotonicAndWallTime } from './restore-delivery-window.ts'
 import { ShareStateWriter } from './state-writer.ts'
 import type { SharePartitionContext, WaitingShareFetch, Loaded } from './share-partition-types.ts'
 

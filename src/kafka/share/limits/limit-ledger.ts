@@ -5,8 +5,8 @@
 //
 // A share partition's *gate* sends the requests, each of which also *reports* its used permits and running jobs. A
 // *holder* is the ledger's entry for a partition that has permits or running jobs, or waits in *line* for permits.
-// *Orphans* are jobs whose locks were lost with their leader, but which may still run. A *window* counts the recent
-// deliveries for the topic's rate limit or for a *limiter*, a rate limit that the workers set.
+// *Orphans* are jobs whose locks were lost with their leader, but which may still run. A *rate window* counts the
+// recent deliveries for the topic's rate limit or for a *limiter*, a rate limit that the workers set.
 //
 // Invariant: permits are granted only while running jobs + orphans + permits stay within the concurrency limit, and the
 // deliveries of each window + permits stay within its rate limit.
@@ -14,7 +14,7 @@
 import { assert } from '#foundation/base/assert.ts'
 import type { RateLimit } from '#foundation/base/features/queue-limits.ts'
 import type { PermitGrant, PermitHolder, PermitRequest, RateWindow, StoredLedger } from './limit-formats.ts'
-import { advanceWindow, countedMsOf, deliveryCountOf, nextExpiryMsOf } from './rate-window.ts'
+import { advanceRateWindow, countedMsOf, deliveryCountOf, nextExpiryMsOf } from './rate-window.ts'
 
 /** A waiting partition asks again after this long, in case it was not woken. */
 const POLL_MS = 1000
@@ -34,7 +34,7 @@ const sum = <T>(items: Iterable<T>, of: (item: T) => number): number =>
   Array.from(items, of).reduce((total, amount) => total + amount, 0)
 
 /**
- * Evicts the window that was needed least recently, but never the longest. The longest also contains the evicted
+ * Evicts the rate window that was needed least recently, but never the longest. The longest also contains the evicted
  * window's deliveries, so it takes over that window's `neededAtMs` if it is later.
  */
 function withinWindowLimit(windows: readonly RateWindow[]): readonly RateWindow[] {
@@ -65,7 +65,7 @@ export class LimitLedger {
     const { rate, lockMs } = request
     this.#windows = windows
       .map((window) => (window.isOfTopic && rate.max > 0 ? { ...window, durationMs: rate.durationMs } : window))
-      .map((window) => advanceWindow(window, nowMs))
+      .map((window) => advanceRateWindow(window, nowMs))
     this.#orphans = orphans
       .map(({ untilMs, count }) => ({ untilMs: Math.min(untilMs, nowMs + lockMs), count }))
       .filter(({ untilMs }) => untilMs > nowMs)
@@ -178,7 +178,7 @@ export class LimitLedger {
       this.#windows.push({ isOfTopic: true, durationMs: rate.durationMs, neededAtMs: 0, deliveries: [] })
     this.#keepLimiterWindow(limiter)
     this.#windows = this.#windows.map((window) =>
-      window.isOfTopic || limiter.max > 0 ? advanceWindow(window, this.#nowMs, count) : window,
+      window.isOfTopic || limiter.max > 0 ? advanceRateWindow(window, this.#nowMs, count) : window,
     )
   }
 
@@ -198,12 +198,13 @@ export class LimitLedger {
   }
 
   /**
-   * The window for this duration. A new one copies the deliveries of the next longer window, or else of the longest.
+   * The rate window for this duration. A new one copies the deliveries of the next longer window, or else of the
+   * longest.
    */
   #limiterWindow({ durationMs }: RateLimit): RateWindow {
     const all = this.#limiterWindows().sort((a, b) => a.durationMs - b.durationMs)
     const { deliveries = [] } = all.find((window) => window.durationMs >= durationMs) ?? all.at(-1) ?? {}
-    return advanceWindow({ isOfTopic: false, durationMs, neededAtMs: this.#nowMs, deliveries }, this.#nowMs)
+    return advanceRateWindow({ isOfTopic: false, durationMs, neededAtMs: this.#nowMs, deliveries }, this.#nowMs)
   }
 
   #isInUse({ isOfTopic, durationMs, neededAtMs, deliveries }: RateWindow): boolean {

@@ -19,10 +19,10 @@ export const deliveryCountOf = (window: RateWindow | undefined): number =>
   window?.deliveries.reduce((sum, { count }) => sum + count, 0) ?? 0
 
 /**
- * Returns the window at `nowMs`, with `added` more deliveries. Times in the future, from a clock that has gone back,
- * become `nowMs`. That includes `neededAtMs`, the last time that a consumer needed this limit.
+ * Returns the rate window at `nowMs`, with `added` more deliveries. Times in the future, from a clock that has gone
+ * back, become `nowMs`. That includes `neededAtMs`, the last time that a consumer needed this limit.
  */
-export function advanceWindow(window: RateWindow, nowMs: number, added = 0): RateWindow {
+export function advanceRateWindow(window: RateWindow, nowMs: number, added = 0): RateWindow {
   const stepMs = Math.ceil(window.durationMs / ENTRIES_PER_DURATION)
   const expiredMs = nowMs - countedMsOf(window.durationMs)
   const deliveries: { atMs: number; count: number }[] = []

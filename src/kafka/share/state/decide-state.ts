@@ -1,6 +1,6 @@
 // Decides one command of the share coordinator against the state: the record to append, if any, and the result.
 //
-// After an accepted data loss, a log is *cut* at an offset, and reuses the later offsets in a new *era* (a range of
+// After an accepted data loss, a log reuses the offsets from its *loss offset* on in a new *era* (a range of
 // leader epochs). State about the lost records is then discarded. Beyond Kafka's fields, the state has the locks that a
 // leader left for its successor, the *ledger* of permits for rate and concurrency limits, and the *failure history*, a
 // hash chain over the offsets that have failed.
@@ -42,7 +42,10 @@ export interface StateDecisionContext {
   readonly hasFailureHistory: boolean
   readonly storesAncestries: boolean
   readonly isQueue: (topicId: string) => boolean
-  /** The era to store with a new start offset, so that the cuts up to that era don't apply to it. See `LossView`. */
+  /**
+   * The era to store with a new start offset, so that the loss offsets up to that era don't apply to it. See
+   * `LossView`.
+   */
   readonly checkedEraOf: (id: SharePartitionId) => number
 }
 
@@ -165,7 +168,7 @@ function read(
 ): StateDecision {
   const { state } = stored
   if (leaderEpoch < state.leaderEpoch) return refuse(ErrorCode.FENCED_LEADER_EPOCH)
-  const mended = stateAfterCuts(state, eraStarts, context.storesAncestries)
+  const mended = stateAfterLosses(state, eraStarts, context.storesAncestries)
   const kept = mended === undefined ? state : { ...mended, leaderEpoch }
   const details = { ...encodeBatches(kept.stateBatches, context.hasQueueFormats), locks: kept.locks }
   const result = { ...SUCCEEDED, states: [{ ...summaryOf({ ...stored, state: kept }, context), ...details }] }
@@ -180,7 +183,7 @@ export function stateNeedsMending(state: ShareSnapshot, era: Era, storesAncestri
 }
 
 /** Returns the state without what it says about lost records, or undefined if it needs no change. */
-export function stateAfterCuts(
+export function stateAfterLosses(
   state: ShareSnapshot,
   eraStarts: readonly EraStart[],
   storesAncestries: boolean,

@@ -48,8 +48,13 @@ test('a waiting retry takes under 20 bytes, and each is taken once, when it is d
 
 test('malformed bytes are refused', () => {
   const bytes = PackedBatches.of([{ ...waiting(3, 1, 1), error: 'x' }]).toBytes()
-  const cut = Array.from({ length: bytes.length - 1 }, (_, i) => bytes.subarray(0, i + 1))
-  for (const bad of [...cut, Buffer.concat([bytes, bytes]), Buffer.from(bytes).fill(0xff, 4), new Uint8Array(8)]) {
+  const truncated = Array.from({ length: bytes.length - 1 }, (_, i) => bytes.subarray(0, i + 1))
+  for (const bad of [
+    ...truncated,
+    Buffer.concat([bytes, bytes]),
+    Buffer.from(bytes).fill(0xff, 4),
+    new Uint8Array(8),
+  ]) {
     assert.throws(() => PackedBatches.fromBytes(bad), ProtocolError)
   }
 })

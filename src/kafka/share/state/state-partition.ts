@@ -1,9 +1,9 @@
 // The share coordinator of one partition of `__share_group_state`. Every replica applies the committed records. The
 // leader decides commands against its pending writes as well, and prunes the log, which is never compacted.
 //
-// After an accepted data loss, a topic's log is *cut* at an offset and reuses the later offsets. The leader then
-// *mends* the states of that partition: it discards what they say about the lost records. Each cut begins a new *era*,
-// a range of leader epochs. A state's *checked era* is the latest one whose cut it already takes into account.
+// After an accepted data loss, a topic's log reuses the offsets from its *loss offset* on. The leader then
+// *mends* the states of that partition: it discards what they say about the lost records. Each loss begins a new *era*,
+// a range of leader epochs. A state's *checked era* is the latest one whose loss offset it already takes into account.
 //
 // A *queue* is a topic that keeps its records until all share groups have finished them. Two additions to the stored
 // state each need a feature level. The *queue formats* add waiting retries and the locks that a leader hands over. The
@@ -21,7 +21,7 @@ import {
   decideStateCommand,
   stateNeedsMending,
   nextShareSnapshotRecord,
-  stateAfterCuts,
+  stateAfterLosses,
   type StateDecision,
 } from './decide-state.ts'
 import {
@@ -136,7 +136,7 @@ export class ShareStatePartition {
   async execute(commands: readonly StateCommand[]): Promise<StateCommandResult[]> {
     const { env, cluster, hasRoom } = this.#options
     // A summary must not count lost records as finished, so it waits for the mend. Deliveries need not wait, because
-    // the partition's leader sends the cuts with its READ.
+    // the partition's leader sends the loss offsets with its READ.
     const mending = commands.every(({ kind }) => REPORT_KINDS.has(kind)) ? this.#mending.settled : undefined
     if (mending !== undefined) await mending
     const context = {
@@ -185,11 +185,13 @@ export class ShareStatePartition {
       [...(this.#latest?.all() ?? [])].flatMap(({ id }) => (this.#needsMending(id) ? [id] : []))
     const stale = findStale()
     if (stale.length === 0 || cluster.losses === undefined) return true
-    const cutsOf = await cluster.losses.readCuts(stale)
+    const erasOf = await cluster.losses.readEras(stale)
     await this.#write(stale, (tip, id) => {
-      const [stored, cuts] = [tip.get(id), cutsOf(id)]
+      const [stored, logEras] = [tip.get(id), erasOf(id)]
       const kept =
-        stored && cuts && stateAfterCuts(stored.state, cuts.eraStarts, cluster.losses?.storesAncestries === true)
+        stored &&
+        logEras &&
+        stateAfterLosses(stored.state, logEras.eraStarts, cluster.losses?.storesAncestries === true)
       return kept && nextShareSnapshotRecord(id, kept, env.clock.nowMs())
     })
     return findStale().length === 0

@@ -155,13 +155,13 @@ export class OrphanCheck {
   /** Returns the next page of partition ids after `after`, in order. */
   async #logsAfter(after: string): Promise<readonly LogId[]> {
     let first: LogId[] = []
-    const cut = (): void => void (first = first.toSorted().slice(0, PARTITIONS_AT_ONCE))
+    const keepFirst = (): void => void (first = first.toSorted().slice(0, PARTITIONS_AT_ONCE))
     for await (const log of new Turns(this.#env.timers).each(this.#metadata.tiers.keys())) {
       if (log <= after) continue
       first.push(log)
-      if (first.length === 2 * PARTITIONS_AT_ONCE) cut()
+      if (first.length === 2 * PARTITIONS_AT_ONCE) keepFirst()
     }
-    cut()
+    keepFirst()
     return first
   }
 }

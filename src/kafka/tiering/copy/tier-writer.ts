@@ -9,7 +9,7 @@
 // that fails or loses to another leader leaves the committed manifest as it was, and some objects to delete.
 //
 // A log can lose uploaded records to an accepted loss or a *rollback*, the restore of an old disk snapshot. The writer
-// then *cuts* the manifest back to what the log still has, and *sets aside* the old manifest for the operator.
+// then truncates the manifest to what the log still has, and *sets aside* the old manifest for the operator.
 
 import { assert } from '#foundation/base/assert.ts'
 import { asLeaderEpoch, asOffset, type LeaderEpoch, type Offset } from '#foundation/base/brand.ts'
@@ -209,7 +209,7 @@ export class TierWriter {
     }
     // `isGone`: the manifest is missing, but all of its records have expired, so an empty one replaces it.
     if (inForce?.isGone === true) return this.#commitManifest(inForce, inForce.list.manifest)
-    if (inForce !== undefined && !(await this.#matchesLog(inForce))) return this.#cut(inForce)
+    if (inForce !== undefined && !(await this.#matchesLog(inForce))) return this.#truncateManifest(inForce)
     if (!copies) return this.#advanceManifest(inForce)
     try {
       await this.#copy()
@@ -431,7 +431,7 @@ export class TierWriter {
   }
 
   /** Removes records from the manifest that the log has lost, because new records may reuse their offsets. */
-  async #cut(inForce: CommittedManifest): Promise<boolean> {
+  async #truncateManifest(inForce: CommittedManifest): Promise<boolean> {
     const { name, list } = inForce
     this.#dropCopied()
     const { lists, store } = this.#options
@@ -454,8 +454,8 @@ export class TierWriter {
     draft: Manifest,
     lost?: TieredRecordsLostFromLog,
   ): Promise<boolean> {
-    // Assert that the new manifest drops only records below the log start offset that a majority has persisted. `#cut`
-    // skips this check, because it keeps the old manifest for the operator.
+    // Assert that the new manifest drops only records below the log start offset that a majority has persisted.
+    // `#truncateManifest` skips this check, because it keeps the old manifest for the operator.
     const before = replaced?.list.manifest
     if (before !== undefined && before.pages.length + before.segments.length > 0) {
       const keptFrom = Math.max(before.start, this.#heldStart.offset)

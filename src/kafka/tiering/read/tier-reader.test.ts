@@ -280,13 +280,13 @@ function halfLost() {
   const [segment] = log.segments
   const before = new EpochTable(log.epochs.entries)
   log.lose(asOffset(15))
-  const cut = { ...segment!, to: asOffset(15) }
-  return { world, log, segment: segment!, before, cut }
+  const truncated = { ...segment!, to: asOffset(15) }
+  return { world, log, segment: segment!, before, truncated }
 }
 
 test('records that the log lost are neither read nor found, although their object still contains them', async () => {
-  const { world, log, cut } = halfLost()
-  log.decide([cut])
+  const { world, log, truncated } = halfLost()
+  log.decide([truncated])
   for (let i = 0; i < 8; i++) log.append(plan({ records: 2, timestampMs: 1000 + 2 * i }))
   log.copy()
   for (const maxBytes of [1, 2500, 100_000]) {
@@ -297,11 +297,11 @@ test('records that the log lost are neither read nor found, although their objec
 })
 
 test("the same leader's manifest from before it dropped the lost records is not used", async () => {
-  const { world, log, segment, before, cut } = halfLost()
+  const { world, log, segment, before, truncated } = halfLost()
   log.decide([segment], before)
   const read = await world.do(Promise.resolve(world.older.read({ from: asOffset(0), below: END, maxBytes: 1 })))
   assert.equal(read.next, 3)
-  log.decide([cut])
+  log.decide([truncated])
   for (let i = 0; i < 10; i++) log.append(plan({ timestampMs: 5000 }))
   const oldest = await world.do(world.older.oldest(() => true))
   assert.deepEqual(

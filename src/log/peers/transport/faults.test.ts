@@ -12,7 +12,7 @@ const NODES = [1, 2, 3]
 const LANES = ['control', 'data'] as const
 
 /** Counts the frames of each session, at both ends. */
-class Ledger {
+class Deliveries {
   /** The sender's session and next sequence number, keyed by `from>to lane`. */
   readonly #sent = new Map<string, { session: number; next: number }>()
   readonly #expected = new Map<string, { session: number; next: number }>()
@@ -54,12 +54,12 @@ class Ledger {
   }
 }
 
-async function start(node: SimNode, ledger: Ledger): Promise<void> {
-  const handlers = ledger.handlersOf(node)
+async function start(node: SimNode, deliveries: Deliveries): Promise<void> {
+  const handlers = deliveries.handlersOf(node)
   await node.start({ handlers })
 }
 
-async function misfortune(simulation: Simulation, nodes: readonly SimNode[], ledger: Ledger): Promise<void> {
+async function misfortune(simulation: Simulation, nodes: readonly SimNode[], deliveries: Deliveries): Promise<void> {
   const { chance, network } = simulation
   const node = chance.pick(nodes)
   const other = chance.pick(nodes.filter((peer) => peer !== node))
@@ -84,7 +84,7 @@ async function misfortune(simulation: Simulation, nodes: readonly SimNode[], led
       network.heal()
   }
   for (const down of nodes) {
-    if (!down.host.alive && chance.chance(0.5)) await start(down, ledger)
+    if (!down.host.alive && chance.chance(0.5)) await start(down, deliveries)
   }
 }
 
@@ -94,29 +94,29 @@ test('sessions have no gaps under random faults, and all are connected when the 
   for (let seed = 0; seed < seeds; seed++) {
     const simulation = new Simulation(seed)
     const { chance } = simulation
-    const ledger = new Ledger()
+    const deliveries = new Deliveries()
     const nodes = NODES.map((id) => new SimNode(simulation, id, NODES))
-    for (const node of nodes) await start(node, ledger)
+    for (const node of nodes) await start(node, deliveries)
     for (let step = 0; step < 60; step++) {
-      if (chance.chance(0.3)) await misfortune(simulation, nodes, ledger)
+      if (chance.chance(0.3)) await misfortune(simulation, nodes, deliveries)
       for (const node of nodes) {
         if (!node.host.alive) continue
         for (const to of NODES) {
           if (to === node.nodeId) continue
-          for (const lane of LANES) ledger.send(node, to, lane, chance.pick([0, 20, 3_000]))
+          for (const lane of LANES) deliveries.send(node, to, lane, chance.pick([0, 20, 3_000]))
         }
       }
       const ms = chance.pick([0.2, 2, 20, 300, 1_500])
       await simulation.run({ untilMs: simulation.nowMs + ms })
     }
     simulation.network.heal()
-    for (const node of nodes) if (!node.host.alive) await start(node, ledger)
+    for (const node of nodes) if (!node.host.alive) await start(node, deliveries)
     const sinceMs = simulation.nowMs
     const end = await simulation.run({ until: () => allUp(nodes), untilMs: sinceMs + 15_000 })
     assert.equal(end, 'until', `seed ${seed}: not connected in 15 s`)
     await simulation.run({ untilMs: sinceMs + 30_000 })
     assert.ok(allUp(nodes), `seed ${seed}: connections did not last`)
-    delivered += ledger.delivered
+    delivered += deliveries.delivered
   }
   assert.ok(delivered > 250 * seeds, `${delivered} frames`)
 })

@@ -365,8 +365,8 @@ export class LogHostDouble implements ReplicatedLogHost {
   /** Never calls the listener, because a double has no other replica to share its leadership with. */
   readonly eras = new KnownEras()
 
-  /** No log of this host is ever cut. */
-  readCuts(): Promise<ReadonlyMap<LogId, never>> {
+  /** No log of this host ever loses records. */
+  readEras(): Promise<ReadonlyMap<LogId, never>> {
     return Promise.resolve(new Map<LogId, never>())
   }
 

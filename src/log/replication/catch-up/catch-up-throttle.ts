@@ -1,7 +1,7 @@
 // Limits what a node sends to replicas that are catching up. These limits apply to each append:
 //
-// - a window of unacknowledged bytes per receiving node, which shrinks while producers write, because their records
-//   share the connection and the receiver's disk, and grows with the receiver's distance;
+// - a send window of unacknowledged bytes per receiving node, which shrinks while producers write, because their
+//   records share the connection and the receiver's disk, and grows with the receiver's distance;
 // - `chronik.reassignment.max.bytes.per.second` and `leader.replication.throttled.rate` of this node;
 // - `follower.replication.throttled.rate` of the receiving node. Several leaders push to it, so it hands out credit by
 //   RPC.
@@ -18,7 +18,7 @@ import { binaryBody } from '#log/peers/rpc-bodies.ts'
 import { CallError, type RpcTransport } from '#log/peers/rpc.ts'
 import type { Clock, Timer, Timers } from '#foundation/env/env.ts'
 import type { PeerDistances } from '../peer-distances.ts'
-import type { WindowExtension } from '../window-extension.ts'
+import type { SendWindowExtension } from '../send-window-extension.ts'
 import { ByteRateLimiter } from './byte-rate-limiter.ts'
 
 const IDLE = { windowBytes: 16 << 20, appendBytes: 1 << 20 }
@@ -99,8 +99,8 @@ interface Turn {
 interface Receiver {
   readonly nodeId: NodeId
   inFlightBytes: number
-  /** The bytes by which the window grows for a distant receiver: the bandwidth-delay product. */
-  readonly extension: WindowExtension
+  /** The bytes by which the send window grows for a distant receiver: the bandwidth-delay product. */
+  readonly extension: SendWindowExtension
   /** The bytes that the receiver still allows. Negative if more was sent, which the next credit request reports. */
   creditBytes: number
   creditUntilMs: number

@@ -1,4 +1,5 @@
-// Tests a leader's sending side, message by message: the in-flight window, reads from disk, and reads that become stale.
+// Tests a leader's sending side, message by message: the in-flight send window, reads from disk, and reads that become
+// stale.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -26,7 +27,7 @@ function takeSentTo(group: RaftGroupHarness, to: number): string[] {
     })
 }
 
-/** An established leader with a dozen further records of 1 MiB each, sent as far as the window allows. */
+/** An established leader with a dozen further records of 1 MiB each, sent as far as the send window allows. */
 function withFullWindow(): RaftGroupHarness {
   const group = new RaftGroupHarness().established()
   for (let i = 0; i < 12; i++) group.write(MIB)
@@ -34,7 +35,7 @@ function withFullWindow(): RaftGroupHarness {
   return group
 }
 
-// The in-flight window
+// The in-flight send window
 
 test('on a lane with a backlog, bulk records wait in the log, and small appends do not', () => {
   const group = new RaftGroupHarness().established()

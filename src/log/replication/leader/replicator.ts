@@ -1,5 +1,5 @@
 // The sending side of one group's leader. It asks the core what each follower needs next, reads the bytes, and keeps a
-// bounded window of them in flight. Live batches come from memory in the same event loop turn; a follower that is
+// bounded send window of them in flight. Live batches come from memory in the same event loop turn; a follower that is
 // behind is fed from disk.
 //
 // A *pump* is one pass that sends each follower what is pending. Appends normally take the data *lane*, one of the two
@@ -398,7 +398,7 @@ export class Replicator {
     if (!this.#installs.send(node, plan)) return false
     const epoch = plan.epochs.at(-1)?.epoch ?? this.#raft.term
     this.#raft.sent(node, { epoch, offset: plan.begin })
-    // Clear the window, because a follower that resets its log never acknowledges the appends in flight.
+    // Clear the send window, because a follower that resets its log never acknowledges the appends in flight.
     this.#peer(node).window.clear()
     return true
   }

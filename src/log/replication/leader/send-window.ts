@@ -1,12 +1,12 @@
 // The appends that were sent to one follower and are not durable there yet, oldest first.
 //
-// The window limits their total size, and an `extension` raises the limit for a follower with a long round trip. An
-// append may hold a permit of the catch-up throttle, or part of the budget for *express* appends (small ones that
+// The send window limits their total size, and an `extension` raises the limit for a follower with a long round trip.
+// An append may hold a permit of the catch-up throttle, or part of the budget for *express* appends (small ones that
 // overtake bulk data). Both are released when the append leaves the window.
 
 import { comparePositions, type Position } from '#foundation/base/position.ts'
 import type { CatchUpPermit } from '../catch-up/catch-up-throttle.ts'
-import type { WindowExtension } from '../window-extension.ts'
+import type { SendWindowExtension } from '../send-window-extension.ts'
 
 const WINDOW_BYTES_MAX = 8 << 20
 
@@ -19,13 +19,13 @@ interface InFlight {
 }
 
 export class SendWindow {
-  readonly #extension: WindowExtension
+  readonly #extension: SendWindowExtension
   #oldest: InFlight | undefined
   #newest: InFlight | undefined
   #bytes = 0
 
-  /** All windows to one node share the `extension`, so a window must be cleared before it is dropped. */
-  constructor(extension: WindowExtension) {
+  /** All send windows to one node share the `extension`, so a window must be cleared before it is dropped. */
+  constructor(extension: SendWindowExtension) {
     this.#extension = extension
   }
 

@@ -6,7 +6,7 @@ import { asLeaderEpoch, asLogId, asNodeId, type LogId } from '#foundation/base/b
 import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { RpcMethodId } from '#log/peers/methods.ts'
 import { CallError, type RawRpcHandler } from '#log/peers/rpc.ts'
-import { KnownEras, LogCutReader, type LogCuts } from './log-eras.ts'
+import { KnownEras, LogEraReader, type LogEras } from './log-eras.ts'
 
 test("R17: a log's known era only rises, and each rise is announced once", () => {
   const eras = new KnownEras()
@@ -30,17 +30,17 @@ const LEADERS = new Map([
   [asLogId('silent'), SILENT],
 ])
 
-const cutAt = (startOffset: number): LogCuts => ({
+const lostFrom = (startOffset: number): LogEras => ({
   eraStarts: [{ era: 1, isTracked: true, startOffset }],
   logStart: 0,
   logEnd: 100,
 })
 
-test("R17: a log's cuts come only from its confirmed leader, with one call to each peer that supports it", async () => {
+test("R17: a log's eras come only from its confirmed leader, with one call to each peer that supports it", async () => {
   const handlers = new Map<number, RawRpcHandler>()
   const called: number[] = []
-  const start = (nodeId: typeof SELF, cuts: Readonly<Record<LogId, LogCuts>>): LogCutReader =>
-    new LogCutReader({
+  const start = (nodeId: typeof SELF, logEras: Readonly<Record<LogId, LogEras>>): LogEraReader =>
+    new LogEraReader({
       nodeId,
       calls: {
         handle: (_, handler) => void handlers.set(nodeId, handler),
@@ -54,10 +54,10 @@ test("R17: a log's cuts come only from its confirmed leader, with one call to ea
         lastCall: node === OLD_BUILD ? RpcMethodId.LOG_ERAS - 1 : RpcMethodId.LOG_ERAS,
       }),
       leaderOf: (id) => LEADERS.get(id),
-      readLocal: (id) => Promise.resolve(cuts[id] ?? null),
+      readLocal: (id) => Promise.resolve(logEras[id] ?? null),
     })
-  start(PEER, { [asLogId('remote')]: cutAt(20) })
-  const found = await start(SELF, { [asLogId('own')]: cutAt(10) }).read([...LEADERS.keys(), asLogId('leaderless')])
-  assert.deepEqual(Object.fromEntries(found), { own: cutAt(10), remote: cutAt(20) })
+  start(PEER, { [asLogId('remote')]: lostFrom(20) })
+  const found = await start(SELF, { [asLogId('own')]: lostFrom(10) }).read([...LEADERS.keys(), asLogId('leaderless')])
+  assert.deepEqual(Object.fromEntries(found), { own: lostFrom(10), remote: lostFrom(20) })
   assert.deepEqual(called, [PEER, SILENT])
 })

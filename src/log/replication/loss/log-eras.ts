@@ -1,10 +1,10 @@
 // Tells a node which logs of the cluster have lost committed records, and from which offset, so that consumer positions
 // can be corrected (law R17 in docs/laws.md). When an operator accepts data loss or restores an old disk snapshot, the
-// log's leader epoch jumps to a new *era*, a range of one million epochs. The log is *cut* at the offset where that era
+// log's leader epoch jumps to a new *era*, a range of one million epochs. The *loss offset* is where that era
 // starts.
 //
 // Leaders announce their epochs in heartbeats, so even a node without a replica notices a new era. It then asks the
-// leader for the offsets of the cuts.
+// leader for the loss offsets.
 
 import type { LeaderEpoch, LogId, NodeId } from '#foundation/base/brand.ts'
 import { epochEraOf, type Era, eraOf, type EraStart } from '#foundation/base/era.ts'
@@ -17,14 +17,14 @@ import { json } from '#foundation/protocol/json.ts'
 const ANSWER_MS_MAX = 2_000
 
 /** A log as its leader reports it, after confirming its leadership with ReadIndex. */
-export interface LogCuts {
+export interface LogEras {
   readonly eraStarts: readonly EraStart[]
   readonly logStart: number
   readonly logEnd: number
 }
 
 /** An era `isTracked` if coordinators store the era with every consumer position during it. */
-const logCuts: json.Type<LogCuts> = json.object({
+const logEras: json.Type<LogEras> = json.object({
   eraStarts: json.array(
     json.object({
       era: json.integer,
@@ -44,7 +44,7 @@ export const LOG_ERAS_RPC = defineRpc({
   name: 'LOG_ERAS',
   since: FeatureLevel.TRACKED_ERAS,
   request: jsonBody(json.array(json.logId)),
-  response: jsonBody(json.array(json.nullable(logCuts))),
+  response: jsonBody(json.array(json.nullable(logEras))),
 })
 
 export interface KnownEra extends Era {
@@ -62,7 +62,7 @@ export class KnownEras {
     return this.#eras.size === 0
   }
 
-  /** Undefined unless the log is known to have been cut. */
+  /** Undefined unless the log is known to have lost records. */
   of(id: LogId): KnownEra | undefined {
     return this.#eras.get(id)
   }
@@ -84,27 +84,27 @@ export class KnownEras {
   }
 }
 
-export interface LogCutReaderOptions {
+export interface LogEraReaderOptions {
   readonly nodeId: NodeId
   readonly calls: RpcTransport
   readonly buildOf: (node: NodeId) => PeerBuild | undefined
   readonly leaderOf: (id: LogId) => NodeId | undefined
   /** Resolves with null unless this node is the log's confirmed leader. */
-  readonly readLocal: (id: LogId) => Promise<LogCuts | null>
+  readonly readLocal: (id: LogId) => Promise<LogEras | null>
 }
 
-export class LogCutReader {
-  readonly #options: LogCutReaderOptions
+export class LogEraReader {
+  readonly #options: LogEraReaderOptions
 
   /** Starts serving `LOG_ERAS_RPC`. */
-  constructor(options: LogCutReaderOptions) {
+  constructor(options: LogEraReaderOptions) {
     this.#options = options
     LOG_ERAS_RPC.serve(options.calls, (ids) => Promise.all(ids.map(options.readLocal)))
   }
 
   /** Sends one call to each leader. A log whose leader does not respond has no entry. */
-  async read(ids: Iterable<LogId>): Promise<ReadonlyMap<LogId, LogCuts>> {
-    const found = new Map<LogId, LogCuts>()
+  async read(ids: Iterable<LogId>): Promise<ReadonlyMap<LogId, LogEras>> {
+    const found = new Map<LogId, LogEras>()
     const calls = Array.from(Map.groupBy(ids, this.#options.leaderOf), async ([leader, led]) => {
       const answers = leader === undefined ? undefined : await this.#ask(leader, led)
       for (const [i, id] of led.entries()) if (answers?.[i]) found.set(id, answers[i])
@@ -113,7 +113,7 @@ export class LogCutReader {
     return found
   }
 
-  async #ask(leader: NodeId, ids: readonly LogId[]): Promise<readonly (LogCuts | null)[] | undefined> {
+  async #ask(leader: NodeId, ids: readonly LogId[]): Promise<readonly (LogEras | null)[] | undefined> {
     const { nodeId, calls, buildOf, readLocal } = this.#options
     if (leader === nodeId) return Promise.all(ids.map(readLocal))
     if (!LOG_ERAS_RPC.isSupportedBy(buildOf(leader))) return undefined

@@ -66,7 +66,7 @@ export class IndexFiles {
   }
 
   /** Truncates the offset index, and then the segment to `bytes`. The time index is deleted, and rebuilt on demand. */
-  cut(directory: string, base: Offset, bytes: number): Promise<void> {
+  truncate(directory: string, base: Offset, bytes: number): Promise<void> {
     return this.#queue(directory, base, async () => {
       await this.#unlink(segmentFile(directory, base, 'timeindex'))
       await this.#files.forget(segmentFile(directory, base, 'index'))

@@ -74,14 +74,14 @@ test('entries that are truncated during a save do not remain in the files', asyn
   const sealing = indexes.seal(whole, { scan: false })
   await world.pass(100)
   assert.equal(world.disk.held, 1)
-  const cutting = indexes.cut('/a', whole.base, 2 * size)
+  const truncating = indexes.truncate('/a', whole.base, 2 * size)
   // The replacement batches have different offsets and later timestamps.
   const others = batches
     .slice(2, 5)
     .map((batch, i) => ({ ...batch, lastOffset: asOffset(batch.lastOffset + 10 * (i + 1)), maxTimestampMs: 5000 + i }))
   world.disk.release()
   await world.do(sealing)
-  await world.do(cutting)
+  await world.do(truncating)
   await world.do(indexes.ensure({ ...whole, bytes: 2 * size }, 'times'))
   const bytes = 5 * size
   indexes.onWritten({ ...whole, bytes }, 2 * size, others)

@@ -168,9 +168,9 @@ export class IndexStore {
    * Durably removes index entries from position `bytes` on, then truncates the segment. Reads that need the index wait
    * for both.
    */
-  cut(directory: string, base: Offset, bytes: number): Promise<void> {
+  truncate(directory: string, base: Offset, bytes: number): Promise<void> {
     this.#drop(pathOf({ directory, base }))
-    return this.#files.cut(directory, base, bytes)
+    return this.#files.truncate(directory, base, bytes)
   }
 
   /** Removes the index of a segment that is deleted or replaced. */

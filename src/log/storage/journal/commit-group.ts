@@ -16,7 +16,7 @@ import type { StoredHardState } from '../store.ts'
 export interface CommitGroupLogChanges {
   readonly log: Log
   /** The truncations and installs, in order. */
-  cuts: DurablePositionUpdate[] | undefined
+  truncations: DurablePositionUpdate[] | undefined
   /** The log's last change in this commit; undefined if that is a truncation or an install. */
   last: DurablePositionUpdate | undefined
   hardState: StoredHardState | undefined
@@ -71,7 +71,7 @@ export class CommitGroup {
     log.durableState.beginCommit()
     this.#current = {
       log,
-      cuts: undefined,
+      truncations: undefined,
       last: undefined,
       hardState: undefined,
       changesFiles: false,
@@ -85,7 +85,7 @@ export class CommitGroup {
   mark(log: Log, mark: DurablePositionUpdate): void {
     log.order.afterChange(mark.after)
     const commit = this.touch(log)
-    if (mark.cut) (commit.cuts ??= []).push(mark)
-    commit.last = mark.cut ? undefined : mark
+    if (mark.isTruncation) (commit.truncations ??= []).push(mark)
+    commit.last = mark.isTruncation ? undefined : mark
   }
 }

@@ -13,7 +13,7 @@
 //
 // Terms: the *journal* is the write-ahead log that all logs share, and a *frame* is one atomic write to it. A log's
 // *tail* is its appends (*pieces*) that are not in a segment yet. An *extent* record says that bytes are durable in a
-// segment. A *cut* is a truncation, and an *install* resets a log for a Raft snapshot. The *floor* is the lowest log
+// segment. An *install* resets a log for a Raft snapshot. The *floor* is the lowest log
 // end for which a replica may vote. A *tombstone* is the Raft hard state that a removed replica leaves behind. A
 // *marker* is a callback that waits for the earlier changes. A *release* deletes local data that is in tiered storage,
 // and a *swap* puts a rewritten segment in place. *Slots* are the journal's files, and an *incarnation* is a log's
@@ -43,7 +43,7 @@ export interface JournalCommitterHooks {
   /** Writes the log's journaled tail and these appends directly to segments. */
   writeDirect(log: Log, appends: readonly AppendOp[]): void
   /** Reads the segment file to find the truncation's byte position (`keptBytes`), then reschedules the log. */
-  resolveCut(log: Log, op: TruncateOp): void
+  resolveTruncation(log: Log, op: TruncateOp): void
   /** Called when bytes leave the queue of accepted appends. */
   unqueued(bytes: number): void
   /** Called when a frame of `bytes` does not fit in the journal. */
@@ -276,7 +276,7 @@ export class JournalCommitter {
     if (offset < state.fileEnd) {
       for (const segment of state.segments) {
         if (segment.baseOffset >= offset) log.files.planRemoval(segment.baseOffset)
-        else if (segment.endOffset > offset) log.files.planCut(segment.baseOffset)
+        else if (segment.endOffset > offset) log.files.planTruncation(segment.baseOffset)
       }
       this.#scheduleFileChanges(group, log)
     }
@@ -389,14 +389,14 @@ export class JournalCommitter {
    * once, because the truncations go into one frame.
    */
   #areTruncationsResolved(log: Log): boolean {
-    let cutTo: number = log.state.fileEnd
+    let truncatedTo: number = log.state.fileEnd
     for (const op of log.queue) {
       // Truncations after an install don't affect the existing files.
       if (op.kind === 'install') return true
-      if (op.kind !== 'truncate' || op.to.offset >= cutTo) continue
-      cutTo = op.to.offset
+      if (op.kind !== 'truncate' || op.to.offset >= truncatedTo) continue
+      truncatedTo = op.to.offset
       if (op.keptBytes !== undefined || log.state.keptBytes(op.to.offset) !== undefined) continue
-      this.#hooks.resolveCut(log, op)
+      this.#hooks.resolveTruncation(log, op)
       return false
     }
     return true

@@ -164,12 +164,12 @@ const SCENARIOS: readonly Scenario[] = [
     ],
   },
   {
-    name: 'a segment that is cut',
+    name: 'a segment that is truncated',
     prepare: async (world) => {
       await closedSegment(world)
       const { disk, log } = world.env
       const indexes = new IndexStore(disk, new FileCache(disk, 4), log, STORE_DEFAULTS)
-      return () => indexes.cut('/data/logs/a.1', asOffset(0), 100)
+      return () => indexes.truncate('/data/logs/a.1', asOffset(0), 100)
     },
     steps: [...INDEX_TRIM, `truncate /data/logs/a.1/${LOG_FILE}.log`],
   },

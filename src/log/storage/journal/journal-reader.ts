@@ -172,7 +172,7 @@ async function checkNothingAfter(
     if (bytes.length < JOURNAL_FRAME_HEADER_BYTES) return
     const at = [...magicsIn(bytes)].find((each) => isLater(decodeJournalFrameHeader(bytes, each), expected))
     if (at === undefined) {
-      // Overlap the windows, because a header may straddle their boundary.
+      // Overlap the read windows, because a header may straddle their boundary.
       position += bytes.length - JOURNAL_FRAME_HEADER_BYTES + 1
       continue
     }

@@ -188,7 +188,7 @@ export class JournaledLogState {
     let kept = 0
     for (const batch of summarizeBatches(tailAppendBytes(piece))) {
       if (batch.baseOffset >= offset) break
-      assert(batch.lastOffset < offset, () => `cut at ${offset} inside the batch at ${batch.baseOffset}`)
+      assert(batch.lastOffset < offset, () => `truncation at ${offset} inside the batch at ${batch.baseOffset}`)
       kept += batch.bytes
     }
     return kept
@@ -231,7 +231,7 @@ export class JournaledLogState {
     }
     this.tail.splice(0, covered)
     const next = this.tail[0]?.base ?? Math.max(this.endOffset, record.end)
-    assert(next === record.end, () => `extent to ${record.end} cuts a piece`)
+    assert(next === record.end, () => `extent to ${record.end} splits a piece`)
     if (record.end > this.endOffset) this.endOffset = record.end
     const last = this.segments.at(-1)
     if (record.position === 0) {
@@ -263,13 +263,13 @@ export class JournaledLogState {
     assert(offset <= this.endOffset, () => `truncation to ${offset} above the end`)
     this.epochs.truncate({ epoch: record.epoch, offset })
     if (offset === this.endOffset) return
-    const filesCut = offset < this.fileEnd
-    while ((this.tail.at(-1)?.end ?? 0) > offset) this.#cutTail(offset, record.keptBytes)
-    if (filesCut) {
+    const truncatesFiles = offset < this.fileEnd
+    while ((this.tail.at(-1)?.end ?? 0) > offset) this.#truncateTail(offset, record.keptBytes)
+    if (truncatesFiles) {
       while ((this.segments.at(-1)?.baseOffset ?? -1) >= offset) this.segments.pop()
       const last = this.segments.at(-1)
       if (last !== undefined && last.endOffset > offset) {
-        assert(record.keptBytes > 0 && record.keptBytes <= last.bytes, 'a cut keeps whole batches')
+        assert(record.keptBytes > 0 && record.keptBytes <= last.bytes, 'a truncation keeps whole batches')
         last.endOffset = offset
         last.indexed = false
         last.bytes = record.keptBytes
@@ -278,12 +278,12 @@ export class JournaledLogState {
     this.endOffset = offset
   }
 
-  #cutTail(offset: Offset, keptBytes: number): void {
+  #truncateTail(offset: Offset, keptBytes: number): void {
     const piece = this.tail.pop()
-    assert(piece !== undefined, 'a tail to cut')
+    assert(piece !== undefined, 'a tail to truncate')
     this.tailBytes -= piece.bytes
     if (piece.base >= offset) return
-    assert(keptBytes > 0 && keptBytes < piece.bytes, 'a cut piece keeps whole batches')
+    assert(keptBytes > 0 && keptBytes < piece.bytes, 'a truncated piece keeps whole batches')
     // Shorten the append in place, because the journal frame being built may still need to set its location on this
     // object.
     piece.end = offset

@@ -3,7 +3,7 @@
 // Invariant: the durable position is a prefix of the accepted log. While a truncation or an install is pending, the
 // position does not advance, because records journaled before it no longer describe the current log.
 //
-// The *accepted* log includes changes that are still queued. A *cut* is a truncation or a snapshot install. A *frame*
+// The *accepted* log includes changes that are still queued. A *frame*
 // is one group commit's write to the node's write-ahead log.
 
 import { assert } from '#foundation/base/assert.ts'
@@ -17,7 +17,7 @@ export class DurableState {
   #position: Position
   #hardState: StoredHardState
   /** The number of truncations and installs that are accepted but not yet durable. */
-  #pendingCuts = 0
+  #pendingTruncations = 0
   #isCommitting = false
   #lastCommitMs = 0
 
@@ -48,8 +48,8 @@ export class DurableState {
   }
 
   /** Records an accepted truncation or install, and lowers the durable position to at most `below`. */
-  cut(below: Position): void {
-    this.#pendingCuts++
+  truncate(below: Position): void {
+    this.#pendingTruncations++
     if (comparePositions(this.#position, below) > 0) this.#position = below
   }
 
@@ -59,18 +59,18 @@ export class DurableState {
   }
 
   /** Called once the frame is durable. Every truncation and install must be reported, in order. */
-  endCommit({ cuts, last, hardState }: CommitGroupLogChanges, nowMs: number): void {
+  endCommit({ truncations, last, hardState }: CommitGroupLogChanges, nowMs: number): void {
     this.#isCommitting = false
     this.#lastCommitMs = nowMs
     if (hardState !== undefined) this.#hardState = hardState
-    if (cuts !== undefined) for (const cut of cuts) this.#reached(cut)
+    if (truncations !== undefined) for (const mark of truncations) this.#reached(mark)
     if (last !== undefined) this.#reached(last)
-    else if (cuts === undefined && hardState !== undefined) this.#notify()
+    else if (truncations === undefined && hardState !== undefined) this.#notify()
   }
 
   #reached(mark: DurablePositionUpdate): void {
-    if (mark.cut) this.#pendingCuts--
-    if (this.#pendingCuts > 0) return
+    if (mark.isTruncation) this.#pendingTruncations--
+    if (this.#pendingTruncations > 0) return
     this.#position = mark.after
     this.#notify()
   }

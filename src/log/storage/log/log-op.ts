@@ -15,7 +15,7 @@ import type { StoredHardState, LogInstallState } from '../store.ts'
 export interface DurablePositionUpdate {
   readonly after: Position
   /** True for a truncation or an install, which is reported separately, before any later change. */
-  readonly cut: boolean
+  readonly isTruncation: boolean
 }
 
 interface AcceptedOp {

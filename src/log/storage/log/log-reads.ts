@@ -2,7 +2,7 @@
 // accepted segments.
 //
 // The *tail* is the newest batches, in memory. The segment files are valid below `cleanBelow`. While a read waits for
-// the disk, its segment may be *cut* (truncated) or *swapped* (replaced by a rewritten file), and the read then
+// the disk, its segment may be truncated or *swapped* (replaced by a rewritten file), and the read then
 // restarts. A *hint* is the file position at which a sequential reader will continue.
 
 import { binarySearchBoundary } from '#foundation/base/collections/binary-search.ts'
@@ -102,7 +102,7 @@ export class LogReadPath {
     above?: SegmentDamage,
   ): Promise<Offset | undefined> {
     const { truncations } = log
-    const isCut = cutSince(log, segment)
+    const isTruncated = truncatedSince(log, segment)
     const changed = (): boolean =>
       log.truncations !== truncations || log.lifecycle.isDropped || segment.endOffset <= log.localStart
     const known = log.damages.ofSegment(segment.baseOffset)
@@ -120,7 +120,7 @@ export class LogReadPath {
       if (!isSegmentDamageError(error)) throw error
       const found = await this.#findDamage(log, segment)
       if (changed()) return undefined
-      if (isCut()) return this.#seekIn(log, segment, timestampMs)
+      if (isTruncated()) return this.#seekIn(log, segment, timestampMs)
       if (found === undefined || above !== undefined) throw corrupt(log, segment, error)
       if (found.to <= log.localStart && known === undefined) {
         return this.#seekIn(log, segment, timestampMs)
@@ -321,12 +321,12 @@ export class LogReadPath {
   /** Scans the whole segment for damage. Damage within the log is recorded and reported to listeners. */
   async #findDamage(log: Log, segment: SegmentState): Promise<SegmentDamage | undefined> {
     const { truncations } = log
-    const isCut = cutSince(log, segment)
+    const isTruncated = truncatedSince(log, segment)
     const found = await this.#reader.findDamage(log.path, segmentToVerify(log, segment))
     if (found === undefined || log.truncations !== truncations || log.lifecycle.isDropped) return undefined
     // Discard the result if the segment was truncated during the scan, because the scanned range may now hold different
     // batches.
-    if (isCut()) return undefined
+    if (isTruncated()) return undefined
     log.damages.report(found, log.cleanBelow)
     return found
   }
@@ -387,12 +387,12 @@ export function segmentToVerify(log: Log, { baseOffset, endOffset, bytes }: Segm
 /** Returns a test of whether a read of the segment that starts now, at `from`, has become stale. */
 function changedSince(log: Log, segment: SegmentState, from: Offset): () => boolean {
   const { truncations } = log
-  const isCut = cutSince(log, segment)
-  return () => log.truncations !== truncations || isCut() || log.lifecycle.isDropped || from < log.localStart
+  const isTruncated = truncatedSince(log, segment)
+  return () => log.truncations !== truncations || isTruncated() || log.lifecycle.isDropped || from < log.localStart
 }
 
 /** Returns a test of whether an already accepted truncation has been applied to the segment since this call. */
-function cutSince(log: Log, segment: SegmentState): () => boolean {
+function truncatedSince(log: Log, segment: SegmentState): () => boolean {
   const { bytes, endOffset } = segment
   const clean = log.cleanBelow
   return () => segment.bytes < bytes || (endOffset > clean && log.cleanBelow !== clean)

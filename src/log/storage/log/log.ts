@@ -7,7 +7,7 @@
 // The *journal* is the node's write-ahead log. A *direct write* puts large appends straight into a segment. The *tail*
 // holds the newest appends (*pieces*) in memory. `StoredLog` in `store.ts` documents the public methods.
 //
-// An *install* empties the log for a Raft snapshot, and a *cut* is an install or a truncation. A *release* deletes
+// An *install* empties the log for a Raft snapshot. A *release* deletes
 // local data that is in tiered storage. The *incarnation* is the log's unique number, and its *descriptor* holds its
 // initial voters. In the hard state, `suspect` means possible data loss, and `floor` is the lowest log end that gets a
 // vote. A drop's *tombstone* is the hard state that a removed replica leaves behind. `host.level()` is the feature
@@ -191,7 +191,7 @@ export class Log implements StoredLog {
     const entry = epochStartOf({ epoch, start: this.#end.offset, voters })
     this.#epochs.add(entry)
     this.#end = { epoch, offset: entry.start }
-    this.#push({ kind: 'epoch-start', ordinal: this.order.accept(), entry, after: this.#end, cut: false })
+    this.#push({ kind: 'epoch-start', ordinal: this.order.accept(), entry, after: this.#end, isTruncation: false })
   }
 
   append(
@@ -225,7 +225,7 @@ export class Log implements StoredLog {
     const piece = this.tail.append(batches, summary)
     this.#end = { epoch: this.#end.epoch, offset: piece.end }
     this.#host.queued(piece.bytes)
-    this.#push({ kind: 'append', ordinal: this.order.accept(), piece, checked, after: this.#end, cut: false })
+    this.#push({ kind: 'append', ordinal: this.order.accept(), piece, checked, after: this.#end, isTruncation: false })
   }
 
   truncate(to: Position): void {
@@ -237,8 +237,8 @@ export class Log implements StoredLog {
     this.#truncations++
     this.tail.truncate(to.offset)
     this.damages.truncate(to.offset)
-    this.durableState.cut(previousLogPosition(this.#epochs, after))
-    this.#push({ kind: 'truncate', ordinal: this.order.accept(), to, keptBytes: undefined, after, cut: true })
+    this.durableState.truncate(previousLogPosition(this.#epochs, after))
+    this.#push({ kind: 'truncate', ordinal: this.order.accept(), to, keptBytes: undefined, after, isTruncation: true })
   }
 
   install(to: LogInstallState): void {
@@ -254,10 +254,10 @@ export class Log implements StoredLog {
     this.#end = { epoch: this.#epochs.last, offset: begin }
     this.#truncations++
     this.tail.clear()
-    this.durableState.cut({ epoch: NO_EPOCH, offset: asOffset(0) })
+    this.durableState.truncate({ epoch: NO_EPOCH, offset: asOffset(0) })
     const discarded = this.txnIndex.discard()
     if (this.txnIndex.isDiscarding) void discarded.then(() => this.#host.wake(this))
-    this.#push({ kind: 'install', ordinal: this.order.accept(), to, after: this.#end, cut: true })
+    this.#push({ kind: 'install', ordinal: this.order.accept(), to, after: this.#end, isTruncation: true })
   }
 
   advanceLogStart(offset: Offset): void {
@@ -266,7 +266,7 @@ export class Log implements StoredLog {
     if (offset <= this.logStart) return
     this.#starts.advance(offset)
     this.#epochs.advanceLogStart(offset)
-    this.#push({ kind: 'log-start', ordinal: this.order.accept(), offset, after: this.#end, cut: false })
+    this.#push({ kind: 'log-start', ordinal: this.order.accept(), offset, after: this.#end, isTruncation: false })
   }
 
   release(to: Offset): void {
@@ -275,7 +275,7 @@ export class Log implements StoredLog {
     if (to <= this.localStart) return
     this.#checkReleases()
     this.#starts.release(to)
-    this.#push({ kind: 'release', ordinal: this.order.accept(), offset: to, after: this.#end, cut: false })
+    this.#push({ kind: 'release', ordinal: this.order.accept(), offset: to, after: this.#end, isTruncation: false })
   }
 
   get damage(): DamagedRange | undefined {

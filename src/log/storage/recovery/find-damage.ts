@@ -144,7 +144,7 @@ class DamageScan {
     const [base, last] = [baseOffsetAt(header, 0), lastOffsetAt(header, 0)]
     const size = batchBytesAt(header, 0)
     let crc = 0
-    // Read in windows, because a corrupt length may span the whole segment.
+    // Read in read windows, because a corrupt length may span the whole segment.
     for (let at = 0; at < size; at += WINDOW_BYTES) {
       const part = await this.#view(position + at, Math.min(WINDOW_BYTES, size - at))
       if (part === undefined) return undefined
@@ -178,7 +178,7 @@ class DamageScan {
     return from + bytes <= this.#window.length ? this.#window.subarray(from, from + bytes) : undefined
   }
 
-  /** Loads a window of the file from `position`. */
+  /** Loads a read window of the file from `position`. */
   async #load(position: number): Promise<Uint8Array> {
     const window = new Uint8Array(WINDOW_BYTES)
     let read = 0

@@ -109,7 +109,7 @@ async function matchLog(env: StoreEnv, path: string, log: JournaledLogState, lev
       await trimOffsetIndex(disk, path, segment.baseOffset, bytes)
       damage.push(...(await shortened(disk, path, log, segment)))
     }
-    if (bytes > segment.bytes) await cut(disk, path, segment.baseOffset, segment.bytes)
+    if (bytes > segment.bytes) await truncateSegment(disk, path, segment.baseOffset, segment.bytes)
   }
   // Fsync the deletions, including the previous process's, so that a stale index can't reappear after the feature level
   // is raised.
@@ -165,7 +165,12 @@ async function shortened(
   }
 }
 
-async function cut(disk: Disk, path: string, base: JournaledLogState['endOffset'], bytes: number): Promise<void> {
+async function truncateSegment(
+  disk: Disk,
+  path: string,
+  base: JournaledLogState['endOffset'],
+  bytes: number,
+): Promise<void> {
   await trimOffsetIndex(disk, path, base, bytes)
   const file = await disk.open(segmentFile(path, base, 'log'), 'write')
   try {

@@ -138,7 +138,7 @@ test('an unfinished repair is abandoned when the old bytes can be read again', a
   )
 })
 
-test('a truncation during an outage waits, and keeps the records before the cut', async () => {
+test('a truncation during an outage waits, and keeps the records before its offset', async () => {
   const { world, store, log, sent, fail } = await storedLog()
   const recover = fail('read')
   log.truncate(position(1, 2))
@@ -150,7 +150,7 @@ test('a truncation during an outage waits, and keeps the records before the cut'
   assert.deepEqual(await world.read(log), Buffer.concat(sent.slice(0, 2)))
 })
 
-test('a truncation within bytes that stay unreadable cuts nothing, however long that takes', async () => {
+test('a truncation within bytes that stay unreadable removes nothing, however long that takes', async () => {
   const { world, store, log, sent, fail } = await storedLog()
   const recover = fail('read')
   log.truncate(position(1, 2))

@@ -9,7 +9,7 @@
 // - no file is written before the journal is durable up to `barrierLsn` (law R3 in docs/laws.md).
 //
 // The *committer* writes changes to the *journal*, the node's write-ahead log. An *extent* record there says that bytes
-// are durable in a segment. A *writeback* copies journaled appends to a segment. A *cut* truncates a segment, a *swap*
+// are durable in a segment. A *writeback* copies journaled appends to a segment. A *swap*
 // replaces its file, and a *release* deletes local data that is in tiered storage. An *install* empties the log for a
 // Raft snapshot.
 
@@ -22,7 +22,7 @@ export interface PendingFileChanges {
   /** The base offsets of the segments to delete. */
   readonly remove: Set<Offset>
   /** The base offset of the segment to truncate. */
-  cut: Offset | undefined
+  truncation: Offset | undefined
   swap: ReplaceSegmentsOp | undefined
 }
 
@@ -37,7 +37,7 @@ export class SegmentFileWorkState {
   #isBusy = false
   #isDirect = false
   #isJournalOnly = false
-  #isResolvingCut = false
+  #isResolvingTruncation = false
   #isRollWanted = false
   #barrierLsn = 0
   #revision = 0
@@ -110,14 +110,14 @@ export class SegmentFileWorkState {
   }
 
   /** Starts the lookup of a truncation's file position. Returns false if one is already running. */
-  beginResolvingCut(): boolean {
-    if (this.#isResolvingCut) return false
-    this.#isResolvingCut = true
+  beginResolvingTruncation(): boolean {
+    if (this.#isResolvingTruncation) return false
+    this.#isResolvingTruncation = true
     return true
   }
 
-  endResolvingCut(): void {
-    this.#isResolvingCut = false
+  endResolvingTruncation(): void {
+    this.#isResolvingTruncation = false
   }
 
   get barrierLsn(): number {
@@ -131,11 +131,11 @@ export class SegmentFileWorkState {
   planRemoval(base: Offset): void {
     const cleanup = this.#planned()
     cleanup.remove.add(base)
-    if (cleanup.cut === base) cleanup.cut = undefined
+    if (cleanup.truncation === base) cleanup.truncation = undefined
   }
 
-  planCut(base: Offset): void {
-    this.#planned().cut = base
+  planTruncation(base: Offset): void {
+    this.#planned().truncation = base
   }
 
   /** Returns a unique revision for a file that is to replace this segment. */
@@ -171,6 +171,6 @@ export class SegmentFileWorkState {
   }
 
   #planned(): PendingFileChanges {
-    return (this.#cleanup ??= { remove: new Set(), cut: undefined, swap: undefined })
+    return (this.#cleanup ??= { remove: new Set(), truncation: undefined, swap: undefined })
   }
 }

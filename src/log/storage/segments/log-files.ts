@@ -3,7 +3,7 @@
 //
 // A log's *tail* is its appends (*pieces*) that are only in the *journal*, the node's write-ahead log, and in memory. A
 // *direct write* bypasses the journal. After either kind of write, *extent* records in the journal say where the bytes
-// are. A *cut* is a truncation. A *swap* puts a rewritten segment in place. The files match the log below `cleanBelow`,
+// are. A *swap* puts a rewritten segment in place. The files match the log below `cleanBelow`,
 // which queued truncations lower. No file may be written until the journal is durable up to the log's `barrierLsn`.
 
 import { assert } from '#foundation/base/assert.ts'
@@ -133,29 +133,29 @@ export class LogFiles {
   }
 
   /** Looks up the byte position of a truncation in its segment file. */
-  resolveCut(log: Log, op: TruncateOp): void {
+  resolveTruncation(log: Log, op: TruncateOp): void {
     const { offset } = op.to
     const segment = log.state.segments.find((s) => s.baseOffset < offset && s.endOffset > offset)
-    if (segment === undefined || !log.files.beginResolvingCut()) return
+    if (segment === undefined || !log.files.beginResolvingTruncation()) return
     void this.#run(async () => {
-      op.keptBytes = await this.#positionOfCut(log, segment, offset)
-      log.files.endResolvingCut()
+      op.keptBytes = await this.#positionOfTruncation(log, segment, offset)
+      log.files.endResolvingTruncation()
       this.#hooks.wake(log)
     })
   }
 
   /**
-   * A cut within a damaged range discards the records of that range that lie before the cut, too. So if the range is
-   * only unreadable, this waits until the disk returns or another replica has supplied those records (law R5 in
-   * docs/laws.md).
+   * A truncation within a damaged range discards the records of that range that lie before its offset, too. So if the
+   * range is only unreadable, this waits until the disk returns or another replica has supplied those records (law R5
+   * in docs/laws.md).
    */
-  async #positionOfCut(log: Log, segment: SegmentState, offset: Offset): Promise<number> {
+  async #positionOfTruncation(log: Log, segment: SegmentState, offset: Offset): Promise<number> {
     const loop = new RetryLoop(this.#time, { delay: REREAD_BACKOFF })
     // A drop discards the truncation, so its position does not matter.
     for (; !log.lifecycle.isDropped; await loop.again()) {
       try {
-        const cut = { offset, end: segment.endOffset }
-        const { position, damage } = await this.#reader.positionOf(indexedSegmentOf(log, segment), cut)
+        const truncation = { offset, end: segment.endOffset }
+        const { position, damage } = await this.#reader.positionOf(indexedSegmentOf(log, segment), truncation)
         if (damage === undefined) return position
         log.damages.report(damage, log.cleanBelow)
         if (!losesUnreadRecords(log, damage, offset)) return position
@@ -293,7 +293,7 @@ export class LogFiles {
     }
   }
 
-  async #cleanUp(log: Log, { remove, cut, swap }: PendingFileChanges): Promise<undefined> {
+  async #cleanUp(log: Log, { remove, truncation, swap }: PendingFileChanges): Promise<undefined> {
     if (swap !== undefined) await this.#swap(log, swap)
     const live = new Set(log.state.segments.map(({ baseOffset }) => baseOffset))
     for (const base of remove) {
@@ -301,10 +301,10 @@ export class LogFiles {
       await this.#indexes.remove(log.path, base)
       await this.#removeFile(segmentFile(log.path, base, 'log'))
     }
-    const segment = log.state.segments.find((s) => s.baseOffset === cut)
+    const segment = log.state.segments.find((s) => s.baseOffset === truncation)
     if (segment === undefined) return
     try {
-      await this.#indexes.cut(log.path, segment.baseOffset, segment.bytes)
+      await this.#indexes.truncate(log.path, segment.baseOffset, segment.bytes)
     } catch (error) {
       if (!isDiskError(error, 'ENOENT')) throw error
       // A missing file is already recorded as damage, and needs no truncation.
@@ -367,7 +367,7 @@ export class LogFiles {
   }
 }
 
-/** Whether a cut at `offset` would discard records that are only unreadable, and that the log still needs. */
+/** Whether a truncation at `offset` would discard records that are only unreadable, and that the log still needs. */
 function losesUnreadRecords(log: Log, damage: SegmentDamage, offset: Offset): boolean {
   if (damage.failedRead === undefined || offset <= damage.from || offset >= damage.to) return false
   // A later truncation, an install or the log start may remove those records anyway.

@@ -99,16 +99,16 @@ export class SegmentReader {
    */
   async positionOf(
     segment: IndexedSegment,
-    cut: { readonly offset: Offset; readonly end: Offset },
+    truncation: { readonly offset: Offset; readonly end: Offset },
   ): Promise<{ readonly position: number; readonly damage: SegmentDamage | undefined }> {
-    const { offset } = cut
+    const { offset } = truncation
     const whole = { from: START, end: segment.bytes, base: segment.base }
     try {
       return { position: await this.#positionIn(segment, offset, whole), damage: undefined }
     } catch (error) {
       if (!isSegmentDamageError(error)) throw error
       const { base, bytes } = segment
-      const suspect = { base, end: cut.end, bytes, epochAt: () => undefined }
+      const suspect = { base, end: truncation.end, bytes, epochAt: () => undefined }
       const damage = await this.findDamage(segment.directory, suspect)
       if (damage === undefined) throw error
       return { position: await this.#positionBeside(segment, offset, damage), damage }

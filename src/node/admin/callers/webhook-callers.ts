@@ -15,7 +15,12 @@ import {
   webhookKeyOf,
   type WebhookSignature,
 } from '#foundation/security/webhooks/webhook-signatures.ts'
-import { liveSecretsOf, type Webhook, type WebhookScheme, type WebhookSecret } from '#foundation/security/webhooks/webhook.ts'
+import {
+  liveSecretsOf,
+  type Webhook,
+  type WebhookScheme,
+  type WebhookSecret,
+} from '#foundation/security/webhooks/webhook.ts'
 import type { MetadataImage } from '#kafka/controller/metadata/metadata-image.ts'
 import { pathParams } from '../api/path-params.ts'
 import { API_PATH, EVENTS_ROUTE } from '../api-path.ts'

@@ -173,8 +173,8 @@ export class LagExclusionCounter {
       }
       const { readCommitted } = query
       const { logStart } = partition.log
-      // The ledger tracks a partition's transactions. It is unused if the log has never had one.
-      if (partition.producers.state.ledger.isUnused) {
+      // The transaction index tracks a partition's transactions. It is unused if the log has never had one.
+      if (partition.producers.state.transactionIndex.isUnused) {
         results.push({ tail: [0, 0], logStart, skipped: {} })
         continue
       }
@@ -193,7 +193,7 @@ export class LagExclusionCounter {
 }
 
 function skipsNothing({ producers, log }: Partition, offsets: readonly number[]): boolean {
-  return producers.state.ledger.isUnused && offsets.every((offset) => offset >= log.logStart)
+  return producers.state.transactionIndex.isUnused && offsets.every((offset) => offset >= log.logStart)
 }
 
 /**

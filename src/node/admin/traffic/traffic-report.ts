@@ -1,4 +1,4 @@
-// A node's report of its recent traffic, and the RPC that asks for it. The amounts are sums over the window of
+// A node's report of its recent traffic, and the RPC that asks for it. The amounts are sums over the rate window of
 // `rate-counter.ts`. A *flow* is the traffic of one user and client id on one topic.
 
 import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'

@@ -105,10 +105,10 @@ export class EventLog {
       atMs: this.#clock.nowMs(),
       level,
       kind: EVENT_KINDS.find((kind) => kind === event) ?? 'other',
-      message: cut(message),
+      message: truncate(message),
       fields: Object.fromEntries(
         Object.entries(fields).flatMap(([name, value]) =>
-          value === undefined ? [] : [[name, typeof value === 'string' ? cut(value) : value]],
+          value === undefined ? [] : [[name, typeof value === 'string' ? truncate(value) : value]],
         ),
       ) as NodeEvent['fields'],
       count: 1,
@@ -128,7 +128,7 @@ export class EventLog {
   }
 }
 
-function cut(text: string): string {
+function truncate(text: string): string {
   return text.length <= TEXT_MAX ? text : `${text.slice(0, TEXT_MAX)}…`
 }
 

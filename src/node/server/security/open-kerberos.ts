@@ -97,7 +97,9 @@ async function openListener(
     rules,
   }: { readonly listener: string; readonly acceptor: GssAcceptor; readonly rules: readonly string[] },
 ): Promise<KerberosListener> {
-  const { parseKerberosNameRules } = await env.host.compute(() => import('#foundation/security/identity/kerberos-names.ts'))
+  const { parseKerberosNameRules } = await env.host.compute(
+    () => import('#foundation/security/identity/kerberos-names.ts'),
+  )
   const { principal } = acceptor
   const checked = await queue.run({ kind: 'check', acceptor }, '')
   if (checked.kind === 'failed') throw new OptionsError(`listener ${listener} can not use Kerberos: ${checked.why}`)

@@ -10,7 +10,7 @@ import type { LinkedTopic } from '#side-processes/link/link-types.ts'
 import { makeLinkedTopicsWritable } from '#side-processes/link/switchover/release.ts'
 import { LinkAction, writeLinkedApi } from '#foundation/protocol/messages/link.ts'
 import { batchPositionsIn, nextOffsetAt } from '#foundation/records/batch-header.ts'
-import { BatchWriteBuilder } from '#side-processes/restore/batch-cut.ts'
+import { BatchWriteBuilder } from '#side-processes/restore/batch-write-builder.ts'
 
 export class LinkedTopicTestWriter {
   readonly #client: Cluster
@@ -56,10 +56,10 @@ export class LinkedTopicTestWriter {
     const { name, topicId, generation } = this.#topic
     const bytes = Buffer.concat(batches)
     const to = nextOffsetAt(bytes, [...batchPositionsIn(bytes)].at(-1)!)
-    const cut = new BatchWriteBuilder(this.#end, Infinity)
-    assert.ok(cut.add({ piece: { to, object: name }, bytes, at: 0 }))
-    const records = Buffer.concat(cut.parts)
-    const writes = [{ topicId, partition: 0, generation, at: cut.from, logStart, records }]
+    const builder = new BatchWriteBuilder(this.#end, Infinity)
+    assert.ok(builder.add({ piece: { to, object: name }, bytes, at: 0 }))
+    const records = Buffer.concat(builder.parts)
+    const writes = [{ topicId, partition: 0, generation, at: builder.from, logStart, records }]
     this.#end = await retryKafkaRequest(client, { timeoutMs: 10_000 }, async () => {
       await client.refresh([name])
       const [node] = (await groupByLeader(client, [{ topic: name, partition: 0 }])).keys()

@@ -1,7 +1,7 @@
 // A rewrite changes rows that an Iceberg table already has: it erases the rows of some keys, or decodes the stored
 // values again. It visits every data file, and replaces some files per commit. Each commit is complete in itself, so a
 // rewrite that is killed leaves a valid table, and is finished by repeating it. The commits also update the table's
-// ledger (which counts undecodable records) and remarks (examples for its warnings).
+// gap list (which counts undecodable records) and remarks (examples for its warnings).
 //
 // The table's writer process may merge a file between its rewrite and the commit. The rewrite of that file is then
 // given up, and a further pass over the files finds the merged one. A pass that gives up nothing has seen every row
@@ -22,13 +22,13 @@ import type { IcebergTable } from '../table/table.ts'
 import { isMissingObject } from '../table/warehouse.ts'
 import { uploadDataFiles } from '../writer/table/commit-draft.ts'
 import {
-  ledgerOf,
-  ledgerProperties,
+  tableGapsOf,
+  gapProperties,
   RAW_COMMIT_PROPERTY,
   rawCommitOf,
   remarkProperties,
   remarksOf,
-} from '../writer/table-ledger.ts'
+} from '../writer/table-gaps.ts'
 import { storeErasedOffsets } from './erased-offsets.ts'
 import type { PartialChange, SharedTable } from './shared-table.ts'
 
@@ -239,8 +239,8 @@ function changeOf(
   { schema, baseSchema }: RewriteBatch,
   { applied, live, isLast, change, remarks }: AppliedBatch,
 ): PartialChange {
-  const ledger = ledgerOf(table.properties)
-  const undecodableRecords = applied.reduce((sum, { addedErrors }) => sum + addedErrors, ledger.undecodableRecords)
+  const tableGaps = tableGapsOf(table.properties)
+  const undecodableRecords = applied.reduce((sum, { addedErrors }) => sum + addedErrors, tableGaps.undecodableRecords)
   const addedFiles = applied.flatMap(({ outputs }) => outputs)
   return {
     operation: addedFiles.length === 0 ? 'delete' : 'overwrite',
@@ -249,7 +249,7 @@ function changeOf(
     rewrittenManifests: new Set(applied.map(({ input }) => live.get(input.name)!.manifestUrl)),
     schema: schema === baseSchema ? table.schema : schema,
     properties: {
-      ...ledgerProperties({ ...ledger, undecodableRecords: Math.max(0, undecodableRecords) }),
+      ...gapProperties({ ...tableGaps, undecodableRecords: Math.max(0, undecodableRecords) }),
       ...remarkProperties(table.properties, remarksOf(table.properties).addAll(remarks)),
       ...(change.kind === 'erase' && {
         [ERASED_COMMIT_PROPERTY]: String(table.commitCount + 1),

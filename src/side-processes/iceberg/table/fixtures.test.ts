@@ -11,7 +11,7 @@ import { ERASED_COMMIT_PROPERTY, erasureOf } from '../maintenance/erasure.ts'
 import { loadErasedOffsets, storeErasedOffsets } from '../rewrite/erased-offsets.ts'
 import { MaintainedTable } from '../testing/maintained-table.ts'
 import { checkpointAt, committed, type MemoryTable } from '../testing/memory-table.ts'
-import { missedTombstoneProperties, missedTombstonesOf, remarksOf } from '../writer/table-ledger.ts'
+import { missedTombstoneProperties, missedTombstonesOf, remarksOf } from '../writer/table-gaps.ts'
 import type { IcebergTable } from './table.ts'
 
 const FIXTURES = join(import.meta.dirname, 'fixtures')

@@ -1,7 +1,7 @@
 // Builds the commit of an Iceberg takeover, which hands a table to a restored or failed-over copy of its topic. The
 // commit stores the new checkpoint (topic id and offsets), and replaces the files with rows that the plan found not to
-// match the new log. It also corrects the ledger: the table's account of undecodable records and of gaps, offsets that
-// were deleted unread.
+// match the new log. It also corrects the gap list: the table's account of undecodable records and of gaps, offsets
+// that were deleted unread.
 //
 // A row is `aborted` or `lost` if its record is, and `repeated` if the writer will read the record again. A partition
 // is *unproven* if the old and the new log may differ at offsets that can't be compared.
@@ -15,7 +15,7 @@ import type { DataFile, DataFileRef } from '../table/data-file.ts'
 import { lineageProperties, LOST_ROWS_PROPERTY, UNPROVEN_PARTITIONS_PROPERTY } from '../table/lineage.ts'
 import type { IcebergTable, TableChange } from '../table/table.ts'
 import { uploadDataFiles } from '../writer/table/commit-draft.ts'
-import { ledgerOf, ledgerProperties, type TableLedger } from '../writer/table-ledger.ts'
+import { tableGapsOf, gapProperties, type TableGaps } from '../writer/table-gaps.ts'
 import { type BoundedFile, boundedFilesOf } from './bounded-files.ts'
 import type { TakeoverPlan, TakeoverTopic } from './takeover-plan.ts'
 
@@ -124,7 +124,7 @@ export async function buildTakeoverChange(plan: TakeoverPlan, options: ChangeOpt
   const { properties } = table
   const earlier = properties[UNPROVEN_PARTITIONS_PROPERTY]?.split(',') ?? []
   const unproven = [...new Set([...earlier, ...plan.partitionsWith('isUnproven').map(String)])]
-  const ledger = ledgerBelow(ledgerOf(properties), (partition) => partitions.get(partition)?.nextOffset ?? 0)
+  const tableGaps = gapsBelow(tableGapsOf(properties), (partition) => partitions.get(partition)?.nextOffset ?? 0)
   return {
     ...base,
     operation: removed.length === 0 ? 'replace' : added.length === 0 ? 'delete' : 'overwrite',
@@ -134,7 +134,7 @@ export async function buildTakeoverChange(plan: TakeoverPlan, options: ChangeOpt
     checkpoint: { ...base.checkpoint, partitions },
     properties: {
       ...base.properties,
-      ...ledgerProperties({ ...ledger, undecodableRecords: Math.max(0, ledger.undecodableRecords + addedErrors) }),
+      ...gapProperties({ ...tableGaps, undecodableRecords: Math.max(0, tableGaps.undecodableRecords + addedErrors) }),
       [LOST_ROWS_PROPERTY]: String(plan.comparison.earlierLostRows + moved),
       ...(unproven.length > 0 && { [UNPROVEN_PARTITIONS_PROPERTY]: unproven.slice(0, ICEBERG_GAPS_MAX).join() }),
     },
@@ -142,16 +142,16 @@ export async function buildTakeoverChange(plan: TakeoverPlan, options: ChangeOpt
 }
 
 /** Forgets the parts of gaps that the writer will read. */
-function ledgerBelow(ledger: TableLedger, nextOffsetOf: (partition: number) => number): TableLedger {
-  const lengthOf = (gaps: TableLedger['gaps']): number => gaps.reduce((sum, { from, to }) => sum + (to - from), 0)
-  const gaps = ledger.gaps
+function gapsBelow(tableGaps: TableGaps, nextOffsetOf: (partition: number) => number): TableGaps {
+  const lengthOf = (gaps: TableGaps['gaps']): number => gaps.reduce((sum, { from, to }) => sum + (to - from), 0)
+  const gaps = tableGaps.gaps
     .map((gap) => ({ ...gap, to: Math.min(gap.to, nextOffsetOf(gap.partition)) }))
     .filter(({ from, to }) => to > from)
   return {
-    ...ledger,
+    ...tableGaps,
     gaps,
-    gapCount: ledger.gapCount - (ledger.gaps.length - gaps.length),
-    missedOffsets: ledger.missedOffsets - (lengthOf(ledger.gaps) - lengthOf(gaps)),
+    gapCount: tableGaps.gapCount - (tableGaps.gaps.length - gaps.length),
+    missedOffsets: tableGaps.missedOffsets - (lengthOf(tableGaps.gaps) - lengthOf(gaps)),
   }
 }
 

@@ -3,8 +3,8 @@
 // aborted, its record is lost, or it would be repeated when the writer resumes. Lost rows may be kept in lost
 // partitions, which have negative numbers.
 //
-// The table's *checkpoint* has the Kafka offsets that it has reached, and its *ledger* lists the offsets that were
-// deleted unread. A *late start* is a ledger entry for a log that began above 0 when the table was created. *Erased*
+// The table's *checkpoint* has the Kafka offsets that it has reached, and its *gap list* lists the offsets that were
+// deleted unread. A *late start* is a gap list entry for a log that began above 0 when the table was created. *Erased*
 // rows were removed by key. A partition is *unproven* if the logs may differ at offsets that can't be compared.
 
 import { Failure } from '#foundation/base/failure.ts'
@@ -22,7 +22,7 @@ import { Findings } from '../verify/findings.ts'
 import { readLogChunks } from '../verify/log-chunks.ts'
 import { RowCursor } from '../verify/row-cursor.ts'
 import { readStoredRows, type VerifyOptions } from '../verify/verify-table.ts'
-import { reportedLedgerOf } from '../writer/table-ledger.ts'
+import { reportedGapsOf } from '../writer/table-gaps.ts'
 import { type BoundedFile, boundedFilesOf } from './bounded-files.ts'
 import {
   type ComparedChunk,
@@ -168,7 +168,7 @@ async function filesToCompare(
 
 /** The reasons for which a record that the table covers may have no row. */
 async function excusesOf(table: IcebergTable) {
-  const { gaps, gapCount } = reportedLedgerOf(table.properties)
+  const { gaps, gapCount } = reportedGapsOf(table.properties)
   const isChangedByOthers = (await table.manifests()).some(
     (manifest) => table.manifestStore.ownNameOf(manifest.manifest_path) === undefined,
   )
@@ -192,7 +192,7 @@ async function excusesOf(table: IcebergTable) {
  */
 function isTransactional({ properties, checkpoint, recordCount = 0 }: IcebergTable): boolean {
   if (TRANSACTIONAL_PROPERTY in properties) return properties[TRANSACTIONAL_PROPERTY] !== 'false'
-  const { gaps, missedOffsets } = reportedLedgerOf(properties)
+  const { gaps, missedOffsets } = reportedGapsOf(properties)
   const covered = [...checkpoint.partitions.values()].reduce((sum, { nextOffset }) => sum + nextOffset, 0)
   const unread = gaps.filter(isLateStart).reduce((sum, { to }) => sum + to, missedOffsets)
   return recordCount - Number(properties[LOST_ROWS_PROPERTY] ?? 0) !== covered - unread

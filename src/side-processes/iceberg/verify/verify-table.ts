@@ -1,8 +1,8 @@
 // `chronik iceberg verify`: compares the current snapshot of a topic's table with the topic's log, value by value, up
-// to the table's checkpoint (its stored offsets). The writer may keep running meanwhile. The table's ledger counts the
-// records that were deleted unread or were undecodable. A lost partition holds rows whose records a restore or failover
-// has lost; those are only counted. An erased row was removed by `chronik iceberg rewrite`. In the `raw` mode, a
-// table's values are binary, and in the `schema` mode their fields are columns too.
+// to the table's checkpoint (its stored offsets). The writer may keep running meanwhile. The table's gap list counts
+// the records that were deleted unread or were undecodable. A lost partition holds rows whose records a restore or
+// failover has lost; those are only counted. An erased row was removed by `chronik iceberg rewrite`. In the `raw` mode,
+// a table's values are binary, and in the `schema` mode their fields are columns too.
 
 import { messageOfError } from '#foundation/base/error-text.ts'
 import { Failure } from '#foundation/base/failure.ts'
@@ -22,7 +22,7 @@ import type { IcebergSchema } from '../table/schema.ts'
 import { IcebergTableError } from '../table/table-error.ts'
 import { IcebergTable } from '../table/table.ts'
 import { requireCatalogOf, TableContexts } from '../writer/table-contexts.ts'
-import { ledgerOf } from '../writer/table-ledger.ts'
+import { tableGapsOf } from '../writer/table-gaps.ts'
 import type { WriterOptions } from '../writer/writer-types.ts'
 import { comparePartition } from './compare-partition.ts'
 import { Findings } from './findings.ts'
@@ -100,7 +100,7 @@ async function openTable(options: VerifyOptions) {
     )
   }
   // A table has no value columns either if none of its records could be decoded.
-  const hasTriedToDecode = topics[0]?.mode === 'schema' && ledgerOf(table.properties).undecodableRecords > 0
+  const hasTriedToDecode = topics[0]?.mode === 'schema' && tableGapsOf(table.properties).undecodableRecords > 0
   const mode = hasValueColumns(table.schema) || hasTriedToDecode ? 'schema' : 'raw'
   return { table, store: context.warehouse.store, topicId, partitionCount: partitions.length, mode } as const
 }
@@ -126,7 +126,7 @@ async function compareTable(
   const findings = new Findings()
   const nextOffsetOf = (partition: number): number => checkpoint.partitions.get(partition)?.nextOffset ?? 0
   const partitions = Array.from({ length: partitionCount }, (_, partition) => ({ topic, partition }))
-  findings.notCompared.gaps = ledgerOf(table.properties).missedOffsets
+  findings.notCompared.gaps = tableGapsOf(table.properties).missedOffsets
   findings.notCompared.pending = await countPendingOffsets(cluster, partitions, nextOffsetOf)
 
   const request = { topic, schema, registry, mode }

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { TRANSACTIONAL_PROPERTY } from '../table/lineage.ts'
-import { rawCommitOf, remarksOf } from './table-ledger.ts'
+import { rawCommitOf, remarksOf } from './table-gaps.ts'
 
 const STORED = {
   'chronik.transactional': 'true',

@@ -4,7 +4,7 @@
 //
 // While `gate` is closed, it holds commit markers back until a *cut* includes them. A cut is a consistent set of
 // committed transactions, which a failover keeps whole. The *anchor* is a copied batch that the cursor refetches to
-// recognize the source's log. The method `cut` is unrelated to cuts: it slices the next write off the queue.
+// recognize the source's log.
 
 import type { FetchablePartition } from '#side-processes/cluster-reader/broker-partition-fetcher.ts'
 import { assert } from '#foundation/base/assert.ts'
@@ -20,7 +20,7 @@ import {
 import type { SessionFetchResult, SessionFetchPosition } from '#clients/client/consumer/fetch-session.ts'
 import { ZERO_UUID } from '#foundation/protocol/schema.ts'
 import { withClampedMaxTimestamp } from '#foundation/records/copied-batches.ts'
-import type { BatchesToWrite } from '#side-processes/restore/batch-cut.ts'
+import type { BatchesToWrite } from '#side-processes/restore/batch-write-builder.ts'
 import type { SendablePartition } from '#side-processes/restore/record-sender.ts'
 import { CommitGate } from '../cut/commit-gate.ts'
 import { SourceCursor } from './source-cursor.ts'
@@ -195,12 +195,12 @@ export class PartitionCopyState implements FetchablePartition, SendablePartition
     return this.#failingSinceMs
   }
 
-  cut(bytesMax: number): BatchesToWrite {
+  nextWrite(bytesMax: number): BatchesToWrite {
     if (!this.isOpen) return { from: 0, to: 0, parts: [] }
     // Until all destination nodes support out-of-range max timestamps, clamp them. They would crash a leader that runs
     // an earlier version.
     const isWide = this.owner.level.has(FeatureLevel.WIDE_BATCH_HEADERS)
-    return this.queue.cut(bytesMax, isWide ? undefined : withClampedMaxTimestamp)
+    return this.queue.nextWrite(bytesMax, isWide ? undefined : withClampedMaxTimestamp)
   }
 
   /** Records the destination's log bounds after a write. Returns the bytes and records removed from the queue. */

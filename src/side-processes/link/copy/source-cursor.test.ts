@@ -28,7 +28,7 @@ function resumed() {
     const place = { topicId: 'id', partition: 0, leaderEpoch: 5, ...cursor.position }
     cursor.take({ place, errorCode: 0, highWatermark: 99, logStart, isOther: false, bytes: Buffer.concat(batches) }, 0)
   }
-  const written = () => queue.cut(Infinity).parts.map((part) => header.nextOffsetAt(part, 0))
+  const written = () => queue.nextWrite(Infinity).parts.map((part) => header.nextOffsetAt(part, 0))
   return { queue, cursor, take, written }
 }
 

@@ -2,15 +2,15 @@
 // recognizes a topic by refetching a copied batch, the *anchor*. If the source no longer has that batch, the topic is
 // *unconfirmed*.
 //
-// The finding is stored in the link's *ledger*, a compacted topic in the destination. A restarted link could not repeat
-// it, because it would check a newer anchor (decision 0120).
+// The finding is stored in the link's *state topic*, a compacted topic in the destination. A restarted link could not
+// repeat it, because it would check a newer anchor (decision 0120).
 
 import type { LinkProblem } from '#foundation/base/features/link-report.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
 import type { QuietLog } from '#foundation/env/quiet-log.ts'
 import { ZERO_UUID } from '#foundation/protocol/schema.ts'
 import { isExpectedLinkError } from '../link-types.ts'
-import { readLinkLedger } from '../metadata/ledger.ts'
+import { readLinkState } from '../metadata/state-topic.ts'
 import type { TopicCopyState } from './topic-copy.ts'
 
 const MESSAGE =
@@ -36,7 +36,7 @@ export class UnconfirmedTopics {
   }
 
   /**
-   * Reads the ledger for the topics that this link process has just taken on, and adds the new findings. After a
+   * Reads the state topic for the topics that this link process has just taken on, and adds the new findings. After a
    * failure, the next call tries again.
    */
   async sync(): Promise<void> {
@@ -46,10 +46,10 @@ export class UnconfirmedTopics {
     if (due.length === 0) return
     try {
       const { sourceClusterId } = due[0]!.link
-      const ledger = await readLinkLedger({ destination: this.#destination, sourceClusterId }, 'unconfirmed')
-      await ledger.add(due.filter(hasLostAnchor).map(({ link }) => link.topicId))
+      const recorded = await readLinkState({ destination: this.#destination, sourceClusterId }, 'unconfirmed')
+      await recorded.add(due.filter(hasLostAnchor).map(({ link }) => link.topicId))
       for (const topic of due) {
-        topic.isStoredAsUnconfirmed ||= ledger.has(topic.link.topicId)
+        topic.isStoredAsUnconfirmed ||= recorded.has(topic.link.topicId)
         this.#lookedUp.add(topic)
       }
     } catch (error) {

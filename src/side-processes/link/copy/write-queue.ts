@@ -1,6 +1,6 @@
 // Buffers one partition's batches for a cluster link, from their fetch in the source until their commit in the
-// destination. Each entry is a *run* of batches of one leader epoch, and `piece.to` is its end offset. `cut` slices off
-// the next write.
+// destination. Each entry is a *run* of batches of one leader epoch, and `piece.to` is its end offset. `nextWrite`
+// slices off the next write.
 //
 // The destination stamps its own leader epoch on every batch, but a restarted link needs the source's epoch at the log
 // end to detect a truncation. So a batch is written only after the start of its epoch is stored in the destination's
@@ -14,7 +14,11 @@ import {
   type SourceEpoch,
 } from '#foundation/base/features/topic-link.ts'
 import { baseOffsetAt, batchBytesAt, batchPositionsIn, nextOffsetAt } from '#foundation/records/batch-header.ts'
-import { BatchWriteBuilder, type BatchesToWrite, type BufferedRecordRange } from '#side-processes/restore/batch-cut.ts'
+import {
+  BatchWriteBuilder,
+  type BatchesToWrite,
+  type BufferedRecordRange,
+} from '#side-processes/restore/batch-write-builder.ts'
 import type { SameEpochBatches } from './source-batches.ts'
 
 interface Queued extends BufferedRecordRange, Pick<SameEpochBatches, 'records' | 'anchor'> {
@@ -160,14 +164,14 @@ export class WriteQueue {
     this.#bytes += bytes.length + RUN_OVERHEAD_BYTES
   }
 
-  cut(bytesMax: number, rewrite?: (batch: Uint8Array) => Uint8Array): BatchesToWrite {
-    const cut = new BatchWriteBuilder(this.#end, bytesMax, rewrite)
+  nextWrite(bytesMax: number, rewrite?: (batch: Uint8Array) => Uint8Array): BatchesToWrite {
+    const builder = new BatchWriteBuilder(this.#end, bytesMax, rewrite)
     for (const queued of this.#queue) {
       const isLast = queued.piece.to > this.limit
       const range = isLast ? { ...queued, piece: { ...queued.piece, to: this.limit } } : queued
-      if (!this.isStored(queued.epoch) || !cut.add(range) || isLast) break
+      if (!this.isStored(queued.epoch) || !builder.add(range) || isLast) break
     }
-    return cut
+    return builder
   }
 
   /** Removes everything below `end`, which the destination has committed. Returns the bytes and records removed. */

@@ -31,7 +31,7 @@ function gated() {
   /** Writes what the gate lets through, and returns the log end. */
   const write = (): number => {
     queue.markStored(queue.epochsToStore)
-    if (queue.isReady) queue.commit(queue.cut(Infinity).to)
+    if (queue.isReady) queue.commit(queue.nextWrite(Infinity).to)
     return queue.end
   }
   const fetch = (words: string, nowMs = 150): number => {

@@ -1,5 +1,5 @@
 // Copies ACLs from a cluster link's source to its destination (decision 0053). The link records the ACLs that it
-// creates in its *ledger*, a compacted topic, to tell them from an operator's.
+// creates in its *state topic*, a compacted topic, to tell them from an operator's.
 //
 // A *restriction* adds a Deny or removes an Allow, and a *grant* does the opposite. If a restriction can't be applied,
 // the grants that overlap it are held back. A *placeholder* is an ACL that allows nobody, and keeps
@@ -16,7 +16,7 @@ import { describeOneBroker } from '#clients/client/admin/configs.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
 import { createAcls } from '#foundation/protocol/messages/create-acls.ts'
 import { deleteAcls } from '#foundation/protocol/messages/delete-acls.ts'
-import { aclLedgerItem as keyOf, type Ledger } from '#side-processes/restore/ledger.ts'
+import { aclSetItem as keyOf, type StoredSet } from '#side-processes/restore/stored-set.ts'
 import {
   type AclBinding,
   aclLengthProblem,
@@ -40,7 +40,7 @@ import { aclConcernsTopics, aclCovers, aclsOverlap, isAclOnOneTopic, isAclOnTopi
 import { isPlaceholderAcl, mayAllowEveryone, planPlaceholderAcls } from './acl-placeholders.ts'
 import { changeInBatches, type ChangeBatchSender } from './batch-changes.ts'
 import { judgeLeftoverAllows } from './fail-back.ts'
-import { readLinkLedger } from './ledger.ts'
+import { readLinkState } from './state-topic.ts'
 import {
   type LinkScope,
   withAclHint,
@@ -178,16 +178,16 @@ async function syncOnce(
   // The reach (`chronik.acl.reach`) says what a Deny covers beyond what it names, such as a topic's dead letters.
   const reachProblem = wanted.length === 0 ? undefined : await aclReachProblem(scope)
   if (reachProblem !== undefined) problems.push({ kind: 'acl', severity: 'warning', name: null, message: reachProblem })
-  const ledger = await readLinkLedger(scope, 'acl')
+  const recorded = await readLinkState(scope, 'acl')
   const [inSource, inDestination] = [new Set(source.map(keyOf)), new Set(present.map(keyOf))]
   const missing = wanted.filter((acl) => !inDestination.has(keyOf(acl)))
   const extra = present.filter((acl) => !inSource.has(keyOf(acl)))
-  const placeholders = extra.filter(isPlaceholderAcl).filter((acl) => ledger.has(keyOf(acl)))
+  const placeholders = extra.filter(isPlaceholderAcl).filter((acl) => recorded.has(keyOf(acl)))
   const foreign = extra.filter(
-    (acl) => !ledger.has(keyOf(acl)) && !(isAclOnOneTopic(acl) && !scope.includesTopic(acl.resourceName)),
+    (acl) => !recorded.has(keyOf(acl)) && !(isAclOnOneTopic(acl) && !scope.includesTopic(acl.resourceName)),
   )
   const revoked = [
-    ...extra.filter((acl) => ledger.has(keyOf(acl)) && !isPlaceholderAcl(acl)),
+    ...extra.filter((acl) => recorded.has(keyOf(acl)) && !isPlaceholderAcl(acl)),
     ...(await revokedAmong(foreign, scope, options, differences)),
   ]
   const withheld = withheldOf({ missing, revoked }, options.promoted)
@@ -201,7 +201,7 @@ async function syncOnce(
   let copied: readonly AclBinding[] = added
   if (!options.dryRun) {
     await options.beforeChange?.()
-    copied = await apply(scope, options, { source, present, added, removed, placeholders, ledger }, differences)
+    copied = await apply(scope, options, { source, present, added, removed, placeholders, recorded }, differences)
   } else if (options.namesPending === true) {
     for (const acl of added) differences.note('warning', acl, NOT_YET_COPIED_MESSAGE)
   } else if (added.length > 0) {
@@ -272,14 +272,14 @@ interface AclChanges extends Record<
   'source' | 'present' | 'added' | 'removed' | 'placeholders',
   readonly AclBinding[]
 > {
-  readonly ledger: Ledger
+  readonly recorded: StoredSet
 }
 
-/** Applies the changes, and updates the placeholders and the ledger. Returns the source's ACLs that were added. */
+/** Applies the changes, and updates the placeholders and the state topic. Returns the source's ACLs that were added. */
 async function apply(
   scope: LinkScope,
   options: LinkMetadataSyncOptions,
-  { source, present, added, removed, placeholders, ledger }: AclChanges,
+  { source, present, added, removed, placeholders, recorded }: AclChanges,
   differences: Differences,
 ): Promise<AclBinding[]> {
   const cluster = scope.destination
@@ -291,7 +291,7 @@ async function apply(
     }
     return acls.filter((acl) => !refused.has(acl))
   }
-  await ledger.add(added.map(keyOf))
+  await recorded.add(added.map(keyOf))
   // Additions precede removals, and a Deny is added first and removed last, so that no intermediate state allows a
   // request that both the old and the new ACLs deny.
   const copied = [
@@ -305,7 +305,7 @@ async function apply(
   const isEnding = options.endsOnRefusal === true && differences.refusal !== undefined
   const needed = plan.needed.length > 0 && (await mayAllowEveryone(cluster)) ? plan.needed : []
   const attempted = isEnding ? [] : needed
-  await ledger.add(attempted.map(keyOf))
+  await recorded.add(attempted.map(keyOf))
   const placed = await change(add, attempted)
   const unplaced = without(needed, placed)
   for (const acl of unplaced) differences.failedToRestrict(acl, NO_PLACEHOLDER)
@@ -321,7 +321,7 @@ async function apply(
   ]
   differences.hasRemoved = deleted.length > 0
   for (const acl of without([...placeholders, ...placed], deleted)) differences.note('warning', acl, PLACEHOLDER)
-  await ledger.keepOnly([...source, ...placed, ...without(present, deleted)].map(keyOf))
+  await recorded.keepOnly([...source, ...placed, ...without(present, deleted)].map(keyOf))
   return copied
 }
 

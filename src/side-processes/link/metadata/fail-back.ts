@@ -2,17 +2,17 @@
 // and the copies were *promoted* (made writable). A fail-back is a link from B, now the source, back to A.
 //
 // A still has its old ACLs, quotas and users, including those that were since removed in B. They must not come back
-// into effect. The first link's *ledger*, a compacted topic in B, lists the ACLs and quotas that it copied. If B lacks
-// a listed one, it was removed there.
+// into effect. The first link's *state topic*, a compacted topic in B, lists the ACLs and quotas that it copied. If B
+// lacks a listed one, it was removed there.
 
-import { isLedgerTopic, LINK_LEDGER_TOPIC } from '#foundation/base/features/link-status.ts'
+import { isLinkOrRestoreStateTopic, LINK_STATE_TOPIC } from '#foundation/base/features/link-status.ts'
 import { isLinked } from '#foundation/base/features/topic-link.ts'
 import { listTopics } from '#clients/client/admin/topics.ts'
 import { listUsers } from '#clients/client/admin/users.ts'
 import { KafkaError } from '#clients/client/client-error.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
 import { describeLinksApi } from '#foundation/protocol/messages/link.ts'
-import { aclLedgerItem, Ledger } from '#side-processes/restore/ledger.ts'
+import { aclSetItem, StoredSet } from '#side-processes/restore/stored-set.ts'
 import type { AclBinding } from '#foundation/security/acls/acl-binding.ts'
 import { describeLinks } from '../link-state.ts'
 import { aclConcernsTopics, isAclOnOneTopic, isAclOnTopics } from './acl-patterns.ts'
@@ -56,17 +56,17 @@ export async function judgeLeftoverAllows(
   const failBack = allows.length === 0 ? undefined : await findFailBack(clusters)
   if (failBack === undefined) return { revoked: [], unexplained: [] }
   const { promoted, isWhole } = failBack
-  // While the earlier link runs, its ledger also lists ACLs that it is about to create, and the destination's other
-  // topics are in use.
+  // While the earlier link runs, its state topic also lists ACLs that it is about to create, and the destination's
+  // other topics are in use.
   if (!isWhole)
     return { revoked: [], unexplained: allows.filter((acl) => isAclOnTopics(acl) && aclConcernsTopics(acl, promoted)) }
-  const ledger = await readFirstLedger(clusters, failBack, 'acl')
+  const recorded = await readFirstLinkState(clusters, failBack, 'acl')
   // The destination may still serve topics that never moved. The source may have removed their ACLs merely as unused,
   // so that proves no revocation.
   const moved = new Set(promoted)
   const servesOthers = await hasOwnTopics(clusters.destination, moved)
   const isRevoked = (acl: AclBinding): boolean =>
-    ledger?.has(aclLedgerItem(acl)) === true && (!servesOthers || (isAclOnOneTopic(acl) && moved.has(acl.resourceName)))
+    recorded?.has(aclSetItem(acl)) === true && (!servesOthers || (isAclOnOneTopic(acl) && moved.has(acl.resourceName)))
   return { revoked: allows.filter(isRevoked), unexplained: allows.filter((acl) => !isRevoked(acl)) }
 }
 
@@ -74,16 +74,16 @@ export async function judgeLeftoverAllows(
  * Returns the quotas that the first link copied from the destination, if the source has since replaced it wholly. A
  * fail-back follows the source's changes to them. Throws as `findFailBack` does.
  */
-export async function readMovedQuotas(clusters: LinkClusters): Promise<Ledger | undefined> {
+export async function readMovedQuotas(clusters: LinkClusters): Promise<StoredSet | undefined> {
   const failBack = await findFailBack(clusters)
   if (failBack?.isWhole !== true || (await hasOwnTopics(clusters.destination, new Set(failBack.promoted))))
     return undefined
-  return readFirstLedger(clusters, failBack, 'quota')
+  return readFirstLinkState(clusters, failBack, 'quota')
 }
 
 /**
- * In a fail-back, returns the SCRAM users that only the destination has. No link copies users, so no ledger can explain
- * them.
+ * In a fail-back, returns the SCRAM users that only the destination has. No link copies users, so no state topic can
+ * explain them.
  */
 export async function findLeftoverUsers(clusters: LinkClusters): Promise<string[]> {
   if ((await withAclHint('Describe on the source cluster', findFailBack(clusters))) === undefined) return []
@@ -93,13 +93,13 @@ export async function findLeftoverUsers(clusters: LinkClusters): Promise<string[
   return inDestination.map(({ name }) => name).filter((name) => !known.has(name))
 }
 
-/** The ledger of the link in the first direction, or undefined if the link's user may not read it. */
-function readFirstLedger(
+/** The state topic of the link in the first direction, or undefined if the link's user may not read it. */
+function readFirstLinkState(
   { source }: LinkClusters,
   { destinationClusterId: sourceClusterId }: FailBack,
   kind: 'acl' | 'quota',
-): Promise<Ledger | undefined> {
-  return Ledger.read(source, { topic: LINK_LEDGER_TOPIC, kind, sourceClusterId }).catch((error: unknown) => {
+): Promise<StoredSet | undefined> {
+  return StoredSet.read(source, { topic: LINK_STATE_TOPIC, kind, sourceClusterId }).catch((error: unknown) => {
     if (error instanceof KafkaError && error.error === 'TOPIC_AUTHORIZATION_FAILED') return undefined
     throw error
   })
@@ -110,6 +110,6 @@ async function hasOwnTopics(cluster: Cluster, moved: ReadonlySet<string>): Promi
   const links = await describeLinks(cluster, { includePartitions: false })
   const copies = new Set(links.filter((link) => isLinked(link)).map(({ name }) => name))
   return (await listTopics(cluster)).some(
-    ({ name, internal }) => !internal && !isLedgerTopic(name) && !moved.has(name) && !copies.has(name),
+    ({ name, internal }) => !internal && !isLinkOrRestoreStateTopic(name) && !moved.has(name) && !copies.has(name),
   )
 }

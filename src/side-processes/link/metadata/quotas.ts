@@ -1,5 +1,5 @@
 // Copies client quotas from a cluster link's source to its destination. The link records the values that it sets in its
-// *ledger*, a compacted topic, and leaves an operator's values alone. It stops changing quotas once a topic is
+// *state topic*, a compacted topic, and leaves an operator's values alone. It stops changing quotas once a topic is
 // *promoted* (made writable), because clients then run in the destination.
 
 import type { LinkProblem, LinkProblemSeverity } from '#foundation/base/features/link-report.ts'
@@ -15,7 +15,7 @@ import {
 } from '#foundation/security/client-quota.ts'
 import { changeInBatches } from './batch-changes.ts'
 import { readMovedQuotas } from './fail-back.ts'
-import { readLinkLedger } from './ledger.ts'
+import { readLinkState } from './state-topic.ts'
 import {
   type LinkScope,
   withAclHint,
@@ -32,7 +32,7 @@ interface Quota {
 
 const keyOf = ({ entity, name }: Quota): string => `${quotaEntityKey(entity)} ${name}`
 /**
- * The quota's entry in the link's ledger. It includes the value, so that the link stops managing a quota once an
+ * The quota's entry in the link's state topic. It includes the value, so that the link stops managing a quota once an
  * operator changes it.
  */
 const itemOf = (quota: Quota): string => `${keyOf(quota)}=${quota.value}`
@@ -73,14 +73,14 @@ export async function syncQuotas(scope: LinkScope, options: LinkMetadataSyncOpti
   const isFollowed = options.promoted.length === 0
   const source = await readQuotas(scope.source, 'the source cluster')
   const present = await readQuotas(destination, 'this cluster')
-  const ledger = await readLinkLedger(scope, 'quota')
+  const recorded = await readLinkState(scope, 'quota')
   const hasOwn = [...present].some(
-    ([key, existing]) => source.get(key)?.value !== existing.value && !ledger.has(itemOf(existing)),
+    ([key, existing]) => source.get(key)?.value !== existing.value && !recorded.has(itemOf(existing)),
   )
   // If this link leads back to a former source, it also manages the quotas that the first link copied from there.
   const moved =
     isFollowed && hasOwn ? await withAclHint('Describe on the source cluster', readMovedQuotas(scope)) : undefined
-  const isManaged = (quota: Quota): boolean => ledger.has(itemOf(quota)) || moved?.has(itemOf(quota)) === true
+  const isManaged = (quota: Quota): boolean => recorded.has(itemOf(quota)) || moved?.has(itemOf(quota)) === true
   const problems: LinkProblem[] = []
   const note = (severity: LinkProblemSeverity, quota: Quota, message: string): void =>
     void problems.push({ kind: 'quota', severity, name: textOf(quota), message })
@@ -105,18 +105,19 @@ export async function syncQuotas(scope: LinkScope, options: LinkMetadataSyncOpti
   }
   if (!dryRun && isFollowed) {
     await options.beforeChange?.()
-    await ledger.add(changed.map(itemOf))
+    await recorded.add(changed.map(itemOf))
   }
   const unset = await alter(destination, changed, { remove: false, validateOnly: dryRun })
   const kept = await alter(destination, removed, { remove: true, validateOnly: dryRun })
   for (const [quota, reason] of [...unset, ...kept]) note('error', quota, reason)
   if (!dryRun && isFollowed) {
-    // Keep the ledger entries of values that could not be replaced or removed, so that the link still manages them.
+    // Keep the state topic entries of values that could not be replaced or removed, so that the link still manages
+    // them.
     const replaced = new Set(
       [...changed, ...removed].filter((quota) => !unset.has(quota) && !kept.has(quota)).map(keyOf),
     )
     const staying = [...present.values()].filter((quota) => !replaced.has(keyOf(quota)))
-    await ledger.keepOnly([...source.values(), ...staying].map(itemOf))
+    await recorded.keepOnly([...source.values(), ...staying].map(itemOf))
   }
   return { count: source.size - leftOut - unset.size, problems }
 }

@@ -14,7 +14,11 @@ import { describeUserGroupNames } from '#clients/client/admin/user-groups.ts'
 import type { AclBinding } from '#foundation/security/acls/acl-binding.ts'
 import { MATCH_ALL_ACL_FILTER } from '#foundation/security/acls/acl-index.ts'
 import { inactiveAclOf, isSubnetAcl, isSubnetAllow, subnetProblem } from '#foundation/security/acls/subnet-acls.ts'
-import { isUserGroupAcl, isUserGroupAllow, USER_GROUPS_LEVEL_NEEDED } from '#foundation/security/acls/user-group-acls.ts'
+import {
+  isUserGroupAcl,
+  isUserGroupAllow,
+  USER_GROUPS_LEVEL_NEEDED,
+} from '#foundation/security/acls/user-group-acls.ts'
 import { type LinkClusters, withAclHint } from './scope.ts'
 
 /** Kafka enforces subnets from `metadata.version` 4.4-IV1 on (KIP-1276). */

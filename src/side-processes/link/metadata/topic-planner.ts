@@ -4,7 +4,7 @@
 
 import { readTopicDefaults } from '#side-processes/cluster-reader/topic-defaults.ts'
 import { deadLetterTopicOfQueue } from '#foundation/base/config/topic/queue-configs.ts'
-import { LINK_LEDGER_TOPIC } from '#foundation/base/features/link-status.ts'
+import { LINK_STATE_TOPIC } from '#foundation/base/features/link-status.ts'
 import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { configsOfTopics } from '#clients/client/admin/configs.ts'
 import { fetchClusterFeatureLevel } from '#clients/client/admin/feature-level.ts'
@@ -139,7 +139,7 @@ async function hasTieredStorage(destination: Cluster): Promise<boolean> {
   try {
     await createTopic(
       destination,
-      { name: `${LINK_LEDGER_TOPIC}_probe`, partitions: 1, configs },
+      { name: `${LINK_STATE_TOPIC}_probe`, partitions: 1, configs },
       { validateOnly: true },
     )
     return true

@@ -15,7 +15,7 @@ import { retryKafkaRequest } from '#clients/client/retrying.ts'
 import { findProducers } from '#clients/client/transactions/admin-transactions.ts'
 import { ErrorCode, errorMessage } from '#foundation/protocol/error-codes.ts'
 import { LinkAction, writeLinkedApi } from '#foundation/protocol/messages/link.ts'
-import { BatchWriteBuilder, DamagedPiece } from '#side-processes/restore/batch-cut.ts'
+import { BatchWriteBuilder, DamagedPiece } from '#side-processes/restore/batch-write-builder.ts'
 import { commitCopiedOffsets, MOVED_GROUP_REASONS, OFFSETS_PER_REQUEST } from '../copy/offset-copier.ts'
 import type { StagedPartition } from '../cut/staging-topic.ts'
 import { mapConcurrently } from '../inspect/map-concurrently.ts'
@@ -142,7 +142,7 @@ async function findPassedPartitions(
   const passed = all.filter((_, i) => verdicts[i])
   const hasOthers = all.some(({ place }, i) => !verdicts[i] && transactional.has(clientPartitionKey(place)))
   // Commits beyond an old cut, or in all of its transactional partitions, show that a link went on without staging
-  // cuts.
+  // cuts, as an older version does. The destination is then ahead of the whole cut (decision 0109).
   const isOutOfDate = passed.length > 0 && (isOld || !hasOthers)
   if (isOutOfDate) return undefined
   return new Set(passed.map(({ name }) => name))

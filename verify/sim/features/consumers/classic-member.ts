@@ -12,7 +12,7 @@ import {
 } from '#foundation/protocol/persisted/consumer-protocol.ts'
 import type { Client, Reply } from '../../client/client.ts'
 import { HEARTBEAT_MS, SESSION_MS } from '../../client/group-timers.ts'
-import { MEMBER_FENCED_ERRORS, GROUP, type GroupLedger, Member, TOPIC } from './member.ts'
+import { MEMBER_FENCED_ERRORS, GROUP, type GroupHistory, Member, TOPIC } from './member.ts'
 
 export interface ClassicOptions {
   readonly isCooperative: boolean
@@ -32,8 +32,8 @@ export class ClassicMember extends Member {
   /** How many partitions the topic had when the member last joined. */
   #partitions = 0
 
-  constructor(client: Client, ledger: GroupLedger, instanceId: string | null, options: ClassicOptions) {
-    super(client, ledger, instanceId)
+  constructor(client: Client, history: GroupHistory, instanceId: string | null, options: ClassicOptions) {
+    super(client, history, instanceId)
     this.#options = options
   }
 

@@ -10,7 +10,7 @@ import { ClassicMember } from './classic-member.ts'
 import { ConsumerMember } from './consumer-member.ts'
 import { groupTimeoutConfigs, SESSION_MS } from '../../client/group-timers.ts'
 import { TopicFeed } from './feed.ts'
-import { GROUP, type GroupLedger, type Member, TOPIC } from './member.ts'
+import { GROUP, type GroupHistory, type Member, TOPIC } from './member.ts'
 import { checkFetchedOffset, checkExclusiveOwnership } from './ownership.ts'
 import { addPartitionsLater } from '../../client/admin.ts'
 import { CONSUMER_BUGS } from './bugs.ts'
@@ -51,10 +51,10 @@ class ConsumerWorkload implements FeatureHooks {
   readonly groups: readonly FeatureGroup[]
   readonly #world: World
   readonly #chance: Prng
-  readonly #ledger: GroupLedger = {
+  readonly #history: GroupHistory = {
     tenures: [],
     commits: [],
-    nextOffset: (partition) => this.#feed?.nextOffset(partition) ?? this.#ledger.commits.length,
+    nextOffset: (partition) => this.#feed?.nextOffset(partition) ?? this.#history.commits.length,
   }
   readonly #feed: TopicFeed | undefined
   /** The live members, by slot. */
@@ -103,7 +103,7 @@ class ConsumerWorkload implements FeatureHooks {
       )
       return { name: 'not-converged', where: GROUP, text: `${this.#partitions} partitions: ${owners.join(', ')}` }
     })
-    for (const problem of checkExclusiveOwnership(this.#ledger.tenures)) world.report(problem)
+    for (const problem of checkExclusiveOwnership(this.#history.tenures)) world.report(problem)
     if (!isConverged) return
     const fetched = world.spawn('auditor', (client) => this.#checkOffsets(client))
     await world.stage(fetched, 'OffsetFetch')
@@ -145,8 +145,8 @@ class ConsumerWorkload implements FeatureHooks {
       const classic = { isCooperative: this.#isCooperative, partitions: () => this.#partitions }
       const member =
         protocol === 'classic'
-          ? new ClassicMember(client, this.#ledger, instanceId, classic)
-          : new ConsumerMember(client, this.#ledger, instanceId)
+          ? new ClassicMember(client, this.#history, instanceId, classic)
+          : new ConsumerMember(client, this.#history, instanceId)
       this.#members.set(slot, member)
       await client.sleep(client.chance.between(0, 150))
       while (!this.#isChecked && !client.misbehaves(protocol === this.#protocol ? 0.02 : 0.3)) {
@@ -195,7 +195,7 @@ class ConsumerWorkload implements FeatureHooks {
       errorOf: (response) => response.errorCode || response.topics[0]!.partitions[0]!.errorCode,
     })
     for (const { partitionIndex: partition, committedOffset: offset } of topics[0]!.partitions) {
-      const problems = checkFetchedOffset(this.#ledger.commits, { partition, offset, sentMs })
+      const problems = checkFetchedOffset(this.#history.commits, { partition, offset, sentMs })
       for (const problem of problems) this.#world.report(problem)
     }
   }

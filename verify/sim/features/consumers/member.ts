@@ -8,7 +8,7 @@ import type { Commit, OwnershipInterval } from './ownership.ts'
 export const GROUP = 'readers'
 export const TOPIC = 'tasks'
 
-export interface GroupLedger {
+export interface GroupHistory {
   readonly tenures: OwnershipInterval[]
   readonly commits: Commit[]
   /** The offset for the partition's next commit. No earlier commit of the partition has had it. */
@@ -35,11 +35,11 @@ export abstract class Member {
   protected epoch = 0
   /** True if OffsetCommit has returned UNKNOWN_MEMBER_ID since the member's last assignment. */
   protected wasRemoved = false
-  readonly #ledger: GroupLedger
+  readonly #history: GroupHistory
 
-  constructor(client: Client, ledger: GroupLedger, instanceId: string | null) {
+  constructor(client: Client, history: GroupHistory, instanceId: string | null) {
     this.client = client
-    this.#ledger = ledger
+    this.#history = history
     this.instanceId = instanceId
   }
 
@@ -53,8 +53,8 @@ export abstract class Member {
     const { world } = this.client
     const sentMs = world.nowMs
     const sent = [...this.owned.values()].map((tenure) => {
-      const commit: Commit = { partition: tenure.partition, offset: this.#ledger.nextOffset(tenure.partition), sentMs }
-      this.#ledger.commits.push(commit)
+      const commit: Commit = { partition: tenure.partition, offset: this.#history.nextOffset(tenure.partition), sentMs }
+      this.#history.commits.push(commit)
       return { tenure, commit }
     })
     const partitions = sent.map(({ commit }) => {
@@ -95,7 +95,7 @@ export abstract class Member {
       if (owned.has(partition)) continue
       const tenure = { member: client.name, partition, fromMs: client.world.nowMs, provenMs: -1 }
       owned.set(partition, tenure)
-      this.#ledger.tenures.push(tenure)
+      this.#history.tenures.push(tenure)
       client.world.count('assigned partitions')
     }
     const after = [...owned.keys()].join()

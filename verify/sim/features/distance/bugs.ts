@@ -3,7 +3,7 @@
 import { GroupCatchUp } from '#log/replication/group/group-catch-up.ts'
 import { FollowerTracker } from '#log/replication/leader/followers.ts'
 import { AdaptiveRaftTiming } from '#log/replication/measured-timing.ts'
-import { WindowExtension } from '#log/replication/window-extension.ts'
+import { SendWindowExtension } from '#log/replication/send-window-extension.ts'
 import type { Bug } from '../../world/bug.ts'
 import { replaceGetter, replaceMethod } from '../../world/replace.ts'
 
@@ -27,13 +27,13 @@ export const DISTANCE_BUGS: readonly Bug[] = [
     name: 'window-ignores-distance',
     what: 'a new replica gets 1 MiB per round trip',
     needs: { distanceScenario: 'copy', roundTripMs: 150 },
-    plant: () => replaceGetter(WindowExtension.prototype, 'bytes', () => 0),
+    plant: () => replaceGetter(SendWindowExtension.prototype, 'bytes', () => 0),
   },
   {
     name: 'window-ignores-bandwidth',
     what: 'the window to a distant node is large, however narrow the link is',
     needs: { distanceScenario: 'narrow-copy', roundTripMs: 150 },
-    plant: () => replaceGetter(WindowExtension.prototype, 'bytes', () => 8 << 20),
+    plant: () => replaceGetter(SendWindowExtension.prototype, 'bytes', () => 8 << 20),
   },
   {
     name: 'estimate-ignores-producers',

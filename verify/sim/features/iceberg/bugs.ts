@@ -74,9 +74,9 @@ export const ICEBERG_BUGS: readonly Bug[] = [
     what: 'offsets that were deleted unread are not recorded',
     plant: () =>
       replaceMethod(CommitDraft.prototype, 'cover', (self, cover, args) => {
-        const { ledger } = self
+        const { tableGaps } = self
         cover(...args)
-        self.ledger = ledger
+        self.tableGaps = tableGaps
       }),
   },
   {

@@ -6,7 +6,7 @@ import { describeIceberg } from '#clients/client/admin/iceberg.ts'
 import { findOffsets } from '#clients/client/partition-offsets.ts'
 import { IcebergTable } from '#side-processes/iceberg/table/table.ts'
 import { TableContexts } from '#side-processes/iceberg/writer/table-contexts.ts'
-import { reportedLedgerOf } from '#side-processes/iceberg/writer/table-ledger.ts'
+import { reportedGapsOf } from '#side-processes/iceberg/writer/table-gaps.ts'
 import type { SecondaryCluster } from '../../cluster/side-cluster.ts'
 import type { TableHistory, TopicTruth } from './history.ts'
 import type { Lakehouse } from './lakehouse.ts'
@@ -86,7 +86,7 @@ export class Ending {
       openWarehouse: () => warehouse.storeOf(cluster.env, () => undefined),
     })
     const table = (await IcebergTable.load(await contexts.of(state)))!
-    const expected = { ...state.report, ...reportedLedgerOf(table.properties) }
+    const expected = { ...state.report, ...reportedGapsOf(table.properties) }
     if (isDeepStrictEqual({ ...state.report }, expected)) return undefined
     return `the status is ${JSON.stringify(state.report)}, not ${JSON.stringify(expected)}`
   }
@@ -102,7 +102,7 @@ export class Ending {
     const isWriterDown = chance.chance(0.7)
     if (!isWriterDown) lake.startWriter()
     await cluster.loseDisk(partitions[0]!.replicas[0]!)
-    const committed = workload.ledger.committedIn(FRAGILE, 0)
+    const committed = workload.history.committedIn(FRAGILE, 0)
     committed.clear()
     // With more records than before, the offsets alone do not show the loss.
     await workload.writeAfterLoss(FRAGILE, chance.pick([1, end, end + 2, end + 2]))

@@ -9,7 +9,7 @@ import { IcebergTable } from '#side-processes/iceberg/table/table.ts'
 import { Warehouse } from '#side-processes/iceberg/table/warehouse.ts'
 import { type MemoryRow, memoryRowsOf } from '#side-processes/iceberg/testing/memory-converter.ts'
 import { ControllerPointer } from '#side-processes/iceberg/writer/table-contexts.ts'
-import { ledgerOf } from '#side-processes/iceberg/writer/table-ledger.ts'
+import { tableGapsOf } from '#side-processes/iceberg/writer/table-gaps.ts'
 import type { ObjectStore } from '#foundation/objects/object-store.ts'
 import { ObjectStoreError } from '#foundation/objects/object-store.ts'
 import { replaceMethod } from '../../world/replace.ts'
@@ -160,7 +160,7 @@ export class TableHistory {
     world.count('snapshots checked')
     world.count('rows checked', rows.length)
     if (previous === undefined) return
-    const [before, after] = [ledgerOf(previous.table.properties), ledgerOf(table.properties)]
+    const [before, after] = [tableGapsOf(previous.table.properties), tableGapsOf(table.properties)]
     // Don't create a counter at zero, because the feature decides which counters a run must reach.
     const count = (name: string, by: number): void => void (by > 0 && world.count(name, by))
     count('offsets missed', after.missedOffsets - before.missedOffsets)
@@ -234,7 +234,7 @@ function rowFault(
   truth: TopicTruth,
 ): string | undefined {
   const isRewritten = REWRITE_ID_PROPERTY in table.properties
-  const { gaps, undecodableRecords } = ledgerOf(table.properties)
+  const { gaps, undecodableRecords } = tableGapsOf(table.properties)
   const errors = rows.filter(({ error }) => error !== null).length
   if (errors !== undecodableRecords) return `it has ${errors} undecodable rows, but counts ${undecodableRecords}`
   const byPartition = Map.groupBy(rows, ({ partition }) => partition)

@@ -26,7 +26,7 @@ export const isUndecodable = (value: Uint8Array | null): boolean => value?.[0] =
 
 export const textOf = (value: Uint8Array | null): string => Buffer.from(value ?? []).toString('latin1')
 
-export class RecordLedger {
+export class RecordHistory {
   /** The values that may be committed. Those of transactions that are going to be aborted never get here. */
   readonly permitted = new Set<string>()
   /** The values that are known to be committed, by topic, partition and offset. */

@@ -12,7 +12,7 @@ import { initTransactionalProducer } from '#node/server/testing/transaction-scri
 import type { PartitionTruth, TopicTruth } from './history.ts'
 import { isClientError, type Lakehouse } from './lakehouse.ts'
 import { COMPACTED, FRAGILE, ORDERS, TIMELINE_MS, TRIMMED } from './plan.ts'
-import { avroValue, isUndecodable, RecordLedger, SCHEMAS, textOf, UNKNOWN_SCHEMA_ID } from './records.ts'
+import { avroValue, isUndecodable, RecordHistory, SCHEMAS, textOf, UNKNOWN_SCHEMA_ID } from './records.ts'
 
 const TRANSACTIONAL_IDS = ['first', 'second']
 const ORDERS_PARTITIONS_MAX = 3
@@ -23,7 +23,7 @@ const STEP_MS = 50
 const RAW_VALUE_BYTES = 250
 
 export class Workload {
-  readonly ledger = new RecordLedger()
+  readonly history = new RecordHistory()
   readonly #lake: Lakehouse
   readonly #producer: Producer
   readonly #loops: Promise<void>[] = []
@@ -68,14 +68,14 @@ export class Workload {
     for (let partition = 0; partition < partitionCount; partition++) {
       const log = await lake.insist(() => dumpLog(lake.client, { topic, partition }, 'read_committed'))
       const retained = log.records.filter(({ value }) => value !== 'marker').map(({ offset }) => offset)
-      const committed = this.ledger.committedIn(topic, partition)
+      const committed = this.history.committedIn(topic, partition)
       partitions.push({
         committed,
         // Compaction may remove a record before it is read, unless it is still in the log at the end.
         required: topic === COMPACTED ? retained : [...retained, ...committed.keys()],
         // The hold protects this topic from retention.
         deletableBelow: topic === ORDERS ? 0 : log.start,
-        mayBeCommitted: (_offset, value) => this.ledger.permitted.has(value),
+        mayBeCommitted: (_offset, value) => this.history.permitted.has(value),
       })
       if (topic === ORDERS && partition === 0) lake.world.count('offsets expired after their commit', log.start)
     }
@@ -85,7 +85,7 @@ export class Workload {
   /** Writes the records as one batch. */
   async write(topic: string, count: number, producer = this.#producer): Promise<void> {
     const records = this.#records(topic, count)
-    for (const { value } of records) this.ledger.permitted.add(textOf(value))
+    for (const { value } of records) this.history.permitted.add(textOf(value))
     this.#noteCommitted(records, await Promise.all(records.map((record) => producer.send(record))))
   }
 
@@ -110,7 +110,7 @@ export class Workload {
         await current.abort()
         world.count('transactions aborted')
       } else {
-        for (const { value } of records) this.ledger.permitted.add(textOf(value))
+        for (const { value } of records) this.history.permitted.add(textOf(value))
         await current.commit()
         this.#noteCommitted(records, acknowledged)
       }
@@ -138,7 +138,7 @@ export class Workload {
 
   #noteCommitted(records: readonly ProducerRecord[], acknowledged: readonly ProducedRecordMetadata[]): void {
     for (const [i, { topic, partition, offset }] of acknowledged.entries()) {
-      if (offset >= 0) this.ledger.committedIn(topic, partition).set(offset, textOf(records[i]!.value))
+      if (offset >= 0) this.history.committedIn(topic, partition).set(offset, textOf(records[i]!.value))
     }
     this.#lake.world.acknowledged += records.length
   }

@@ -1,7 +1,7 @@
 // Compares the destination with the source, as consumers see them.
 
 import { isDeepStrictEqual } from 'node:util'
-import { LINK_LEDGER_TOPIC } from '#foundation/base/features/link-status.ts'
+import { LINK_STATE_TOPIC } from '#foundation/base/features/link-status.ts'
 import type { PartitionLink } from '#foundation/base/features/topic-link.ts'
 import { listTopics } from '#clients/client/admin/topics.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
@@ -21,7 +21,7 @@ async function placesOf(
   isSource: boolean,
 ): Promise<TopicPartition[]> {
   const topics = (await listTopics(client)).filter(
-    ({ name, internal }) => !internal && (isSource ? includesTopic(name) : name !== LINK_LEDGER_TOPIC),
+    ({ name, internal }) => !internal && (isSource ? includesTopic(name) : name !== LINK_STATE_TOPIC),
   )
   return topics.flatMap(({ name: topic, partitions }) => partitions.map(({ partition }) => ({ topic, partition })))
 }

@@ -45,7 +45,7 @@ async function copied() {
 test('a re-created topic that has deleted the copied offset has a warning until it is copied again', async (t) => {
   const { pair, link, recreate } = await copied()
   await recreate()
-  // The first process dies before it reaches the ledger.
+  // The first process dies before it reaches the state topic.
   const sync = t.mock.method(UnconfirmedTopics.prototype, 'sync', () => Promise.resolve())
   assert.deepEqual(await link(), ['warning topic a'])
   sync.mock.restore()

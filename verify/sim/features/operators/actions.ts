@@ -7,7 +7,7 @@ import type { Cluster } from '#clients/client/cluster.ts'
 import type { Prng } from '#foundation/env/sim/prng.ts'
 import { describeOutcome } from '../../client/command.ts'
 import { SLOW_TIERING_INTERVALS, tieredConfigs } from '../../cluster/bucket.ts'
-import { type Retention, TopicLedger } from './ledger.ts'
+import { type Retention, TopicHistory } from './topic-history.ts'
 import { randomRetentionConfigs, FAULT_MS_MAX, isFault, type Step, type SimTopicSpec } from './plan.ts'
 import type { TrackedCluster, TrackedTopic } from './site.ts'
 import type { OperatorClusters } from './deployment.ts'
@@ -33,18 +33,18 @@ export async function addTopic(deployment: OperatorClusters, site: TrackedCluste
     deployment.world.note(`create ${name} in ${site.name}: ${describeOutcome(outcome)}`)
     await deployment.world.sleep(200)
   }
-  const ledger = new TopicLedger(partitions)
-  ledger.retentionRequested(retentionOf(site, configs), deployment.nowMs)
-  site.topics.set(name, { ...plan, ledger, isRestoring: false })
+  const history = new TopicHistory(partitions)
+  history.retentionRequested(retentionOf(site, configs), deployment.nowMs)
+  site.topics.set(name, { ...plan, history, isRestoring: false })
   deployment.world.note(`created ${name} in ${site.name} with ${JSON.stringify(configs)}`)
 }
 
 export async function deleteRandomRecords({ deployment, site, topic }: TopicActionTarget, chance: Prng): Promise<void> {
   const partition = chance.below(topic.partitions)
-  const records = topic.ledger.acknowledgedIn(partition)
+  const records = topic.history.acknowledgedIn(partition)
   if (records.length === 0) return
   const offset = chance.pick(records).offset + 1
-  topic.ledger.trimRequested(partition, offset, deployment.nowMs)
+  topic.history.trimRequested(partition, offset, deployment.nowMs)
   await administer(deployment, site, `trim ${topic.name}-${partition} to ${offset}`, (client) =>
     deleteRecordsBefore(client, [{ topic: topic.name, partition, offset }]),
   )
@@ -53,7 +53,7 @@ export async function deleteRandomRecords({ deployment, site, topic }: TopicActi
 export async function setRetention(target: TopicActionTarget, chance: Prng): Promise<void> {
   const { deployment, site, topic } = target
   const configs = randomRetentionConfigs(chance)
-  const acknowledged = topic.ledger.retentionRequested(retentionOf(site, configs), deployment.nowMs)
+  const acknowledged = topic.history.retentionRequested(retentionOf(site, configs), deployment.nowMs)
   if (await alter(target, configs)) acknowledged(deployment.nowMs)
 }
 

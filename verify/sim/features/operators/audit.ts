@@ -8,7 +8,7 @@ import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { batchPositionsIn, nextOffsetAt } from '#foundation/records/batch-header.ts'
 import { recordsOf } from '#foundation/records/read.ts'
 import { describeOutcome, type Outcome } from '../../client/command.ts'
-import { describeMissing } from './ledger.ts'
+import { describeMissing } from './topic-history.ts'
 import type { TrackedCluster, TrackedTopic } from './site.ts'
 import type { OperatorClusters } from './deployment.ts'
 
@@ -67,7 +67,7 @@ export async function reportFencedClusters(deployment: OperatorClusters): Promis
 function audit(
   deployment: OperatorClusters,
   site: TrackedCluster,
-  { name, ledger }: TrackedTopic,
+  { name, history }: TrackedTopic,
   partition: number,
 ): Promise<Outcome<void>> {
   return deployment.command('consumer', site, async (client) => {
@@ -75,7 +75,7 @@ function audit(
     const values = await readPartition(client, name, partition)
     // Ignore the result if the cluster was destroyed meanwhile, because its replacement at the same addresses may have responded.
     if (site.endedMs !== undefined) return
-    const missing = ledger.missing(partition, values, { upToMs, atMs: deployment.nowMs })
+    const missing = history.missing(partition, values, { upToMs, atMs: deployment.nowMs })
     if (missing.length === 0) return
     const where = `${site.name} ${name}-${partition}`
     deployment.world.report({ name: 'record-lost', where, text: describeMissing(missing) })

@@ -11,7 +11,7 @@ import type { OutgoingHttp } from '#foundation/env/outgoing-http.ts'
 import type { Prng } from '#foundation/env/sim/prng.ts'
 import { metadataSourceOf, valuesInBackup } from '#node/server/testing/backed-up.ts'
 import { type Command, describeOutcome } from '../../client/command.ts'
-import { describeMissing } from './ledger.ts'
+import { describeMissing } from './topic-history.ts'
 import type { TrackedCluster } from './site.ts'
 import type { OperatorClusters } from './deployment.ts'
 
@@ -144,12 +144,12 @@ export class BackupJob {
     if (backup.clusterId !== this.#clusterId) return 'a restore would take the copy of another cluster'
     const [{ topics }, values] = [await backup.metadata(), await valuesInBackup(store, backup)]
     const times = { upToMs: Math.max(this.#reportedMs, backup.upToMs), atMs: backup.atMs }
-    for (const { name, partitions, ledger } of this.#primary.topics.values()) {
+    for (const { name, partitions, history } of this.#primary.topics.values()) {
       const topicId = topics.get(name)?.id
       if (topicId === undefined) return `topic ${name} is not in the backup`
       for (let partition = 0; partition < partitions; partition++) {
         const found = values.get(fetchPositionKey({ topicId, partition })) ?? new Map<number, string>()
-        const missing = ledger.missing(partition, found, times)
+        const missing = history.missing(partition, found, times)
         if (missing.length > 0) return `${name}-${partition}: ${describeMissing(missing)}`
       }
     }

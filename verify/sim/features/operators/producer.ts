@@ -45,7 +45,7 @@ export class LongLivedProducer {
     await this.#producer.close()
   }
 
-  async #send({ name: topic, ageMs, ledger }: TrackedTopic, partition: number): Promise<void> {
+  async #send({ name: topic, ageMs, history }: TrackedTopic, partition: number): Promise<void> {
     const place = `${topic}-${partition}`
     if (this.#busy.has(place)) return
     this.#busy.add(place)
@@ -54,14 +54,14 @@ export class LongLivedProducer {
     const token = `${this.#name}/${this.#serial++}`
     const value = `${token}\n`.padEnd(this.#chance.between(100, 2_000), filler)
     const timestampMs = deployment.nowMs - ageMs
-    ledger.sent(partition, value.length, deployment.nowMs)
+    history.sent(partition, value.length, deployment.nowMs)
     try {
       const record = { topic, partition, timestampMs, key: null, value: encoder.encode(value) }
       const { offset } = await this.#producer.send(record)
-      // Record the acknowledgement in the current cluster's ledger, because the cluster may have been replaced while the record was
+      // Record the acknowledgement in the current cluster's history, because the cluster may have been replaced while the record was
       // in flight.
-      const current = this.site.topics.get(topic)?.ledger ?? ledger
-      if (current !== ledger) current.sent(partition, value.length, deployment.nowMs)
+      const current = this.site.topics.get(topic)?.history ?? history
+      if (current !== history) current.sent(partition, value.length, deployment.nowMs)
       current.acknowledged(partition, { value, timestampMs, offset, atMs: deployment.nowMs })
       deployment.world.acknowledged += 1
     } catch (error) {

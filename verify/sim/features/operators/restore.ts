@@ -5,7 +5,7 @@ import type { Prng } from '#foundation/env/sim/prng.ts'
 import { type Command, describeOutcome } from '../../client/command.ts'
 import { restoreOnce } from '../../client/restore.ts'
 import { BACKUP_NAME, backupStoreOptions } from './backup-job.ts'
-import { TopicLedger } from './ledger.ts'
+import { TopicHistory } from './topic-history.ts'
 import type { TrackedCluster } from './site.ts'
 import type { OperatorClusters } from './deployment.ts'
 
@@ -25,8 +25,8 @@ export async function restore(deployment: OperatorClusters, wanted: RestoreRunOp
   // Register the topics in the target cluster now, so that producers try to write to them during the restore.
   for (const name of names) {
     const topic = source.topics.get(name)!
-    const ledger = new TopicLedger(topic.partitions)
-    target.topics.set(name, { ...topic, ledger, isRestoring: true })
+    const history = new TopicHistory(topic.partitions)
+    target.topics.set(name, { ...topic, history, isRestoring: true })
   }
   /** The backup as each restore attempt opened it. It may have grown between attempts. */
   const opened: PointInTimeBackupView[] = []
@@ -51,7 +51,7 @@ export async function restore(deployment: OperatorClusters, wanted: RestoreRunOp
   const atMs = Math.max(...opened.map((backup) => backup.atMs))
   for (const name of names) {
     const topic = target.topics.get(name)!
-    topic.ledger.inherit(source.topics.get(name)!.ledger, { upToMs, atMs })
+    topic.history.inherit(source.topics.get(name)!.history, { upToMs, atMs })
     topic.isRestoring = false
   }
 }

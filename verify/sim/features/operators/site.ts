@@ -1,9 +1,9 @@
-// One cluster of the operator feature, with the ledger of each of its topics.
+// One cluster of the operator feature, with the history of each of its topics.
 
 import type { ClusterHandle } from '../../cluster/handle.ts'
 import { SecondaryCluster, RESTART_CHECK_INTERVAL_MS } from '../../cluster/side-cluster.ts'
 import type { OperatorClusters } from './deployment.ts'
-import type { TopicLedger } from './ledger.ts'
+import type { TopicHistory } from './topic-history.ts'
 import type { SimTopicSpec } from './plan.ts'
 
 export interface TrackedClusterOptions {
@@ -18,7 +18,7 @@ export interface TrackedClusterOptions {
 }
 
 export interface TrackedTopic extends SimTopicSpec {
-  readonly ledger: TopicLedger
+  readonly history: TopicHistory
   /** While true, the topic is neither audited nor altered. */
   isRestoring: boolean
 }

@@ -32,7 +32,7 @@ export const POSITION_BUGS: readonly Bug[] = [
   },
   {
     name: 'cut-unnoticed',
-    what: 'R17: the group coordinator never learns that a log was cut',
+    what: 'R17: the group coordinator never learns that a log lost records',
     needs: { positions: { ...ROLLBACK, group: { kind: 'consumer', life: 'stopped' } } },
     plant: () => replaceMethod(KnownEras.prototype, 'notice', () => undefined),
   },
@@ -50,7 +50,7 @@ export const POSITION_BUGS: readonly Bug[] = [
   },
   {
     name: 'first-commit-trusted',
-    what: "R17: a member's first commit after a cut counts as checked, although it read the partition before",
+    what: "R17: a member's first commit after a loss counts as checked, although it read the partition before",
     needs: { positions: { ...ROLLBACK, rounds: 1, group: { ...NAIVE, life: 'silent' } } },
     plant: () =>
       replaceMethod(OffsetMender.prototype, 'stamp', (_self, original, [commit, offsets]) =>
@@ -59,19 +59,19 @@ export const POSITION_BUGS: readonly Bug[] = [
   },
   {
     name: 'reset-taken-for-stale',
-    what: "R17: an operator's reset after a cut is moved back to the cut",
+    what: "R17: an operator's reset after a loss is moved back to the loss offset",
     needs: { positions: { ...ROLLBACK, rounds: 3, group: { ...NAIVE, life: 'reset' } } },
     plant: () => replaceMethod(OffsetMender.prototype, 'stamp', (_self, _original, [, offsets]) => offsets),
   },
   {
     name: 'mended-to-log-end',
-    what: 'R17: a position is compared with the log end offset, so a log that has regrown hides the cut',
+    what: 'R17: a position is compared with the log end offset, so a log that has regrown hides the loss',
     needs: { positions: { ...ROLLBACK, hasFaults: true } },
     plant: () =>
-      replaceMethod(RaftLogHost.prototype, 'readCuts', async (_self, original, args) => {
-        const found = Array.from(await original(...args), ([id, cuts]) => {
-          const eraStarts = cuts.eraStarts.map((start) => ({ ...start, startOffset: cuts.logEnd }))
-          return [id, { ...cuts, eraStarts }] as const
+      replaceMethod(RaftLogHost.prototype, 'readEras', async (_self, original, args) => {
+        const found = Array.from(await original(...args), ([id, logEras]) => {
+          const eraStarts = logEras.eraStarts.map((start) => ({ ...start, startOffset: logEras.logEnd }))
+          return [id, { ...logEras, eraStarts }] as const
         })
         return new Map(found)
       }),

@@ -1,5 +1,5 @@
-// Cuts a partition's log up to three times while groups of every kind read it, and checks law R17. No reader may skip a record that
-// was acknowledged after a cut, whether or not it got an error meanwhile.
+// Makes a partition's log lose records up to three times while groups of every kind read it, and checks law R17. No reader may skip a
+// record that was acknowledged after a loss, whether or not it got an error meanwhile.
 
 import { fetchGroupLag } from '#clients/client/admin/groups.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
@@ -15,7 +15,7 @@ import type { Feature } from '../../world/feature.ts'
 import type { World } from '../../world/world.ts'
 import { RollbackSite } from '../rollback/site.ts'
 import { POSITION_BUGS } from './bugs.ts'
-import { LogCutter } from './losses.ts'
+import { LossMaker } from './losses.ts'
 import { drawPositionsPlan, type GroupPlan, type PositionsPlan } from './plan.ts'
 import {
   fetchFrom,
@@ -54,23 +54,23 @@ export const positions: Feature = {
     'repeated rollbacks',
     'newer snapshots after older ones',
   ],
-  create: (world) => ({ check: () => new CutLog(world).run() }),
+  create: (world) => ({ check: () => new LosingLog(world).run() }),
 }
 
-class CutLog {
+class LosingLog {
   readonly #world: World
   readonly #chance: Prng
   readonly #plan: PositionsPlan
   readonly #site: RollbackSite
   readonly #cluster: SimCluster
-  readonly #cutter: LogCutter
+  readonly #lossMaker: LossMaker
   readonly #operator: Cluster
   readonly #readers: readonly Reader[]
   /** The round in which each leader epoch has stored records. */
   readonly #roundOfEpoch = new Map<number, number>()
   /** Where each group without members must stand. */
   readonly #expected = new Map<GroupPlan, number>()
-  /** The log as it was before the last cut. */
+  /** The log as it was before the last loss. */
   #logBefore: readonly StoredRecord[] = []
   #serial = 0
 
@@ -80,7 +80,7 @@ class CutLog {
     this.#plan = drawPositionsPlan(this.#chance, world.spec.needs)
     this.#site = new RollbackSite(world, this.#chance, this.#plan.nodes, CONFIGS)
     this.#cluster = this.#site.cluster
-    this.#cutter = new LogCutter(world, this.#site, this.#plan, this.#chance)
+    this.#lossMaker = new LossMaker(world, this.#site, this.#plan, this.#chance)
     const clientOf = (name: string): Cluster =>
       this.#cluster.client(world.simulation.host(name).boot(), { requestTimeoutMs: TIMEOUT_MS })
     this.#operator = clientOf('operator')
@@ -97,8 +97,8 @@ class CutLog {
 
   async run(): Promise<void> {
     await this.#site.serving()
-    await this.#cluster.create(PARTITION.topic, { assignments: [this.#cutter.replicas] })
-    if ((await this.#setUp()) && (await this.#cutRepeatedly())) {
+    await this.#cluster.create(PARTITION.topic, { assignments: [this.#lossMaker.replicas] })
+    if ((await this.#setUp()) && (await this.#loseRepeatedly())) {
       for (const reader of this.#readers) if (!reader.isRunning) reader.start()
       await this.#requireDelivery(await this.#readLog())
     }
@@ -113,12 +113,12 @@ class CutLog {
     await this.#settle(this.#write(0))
     if (!(await this.#requireDelivery(await this.#readLog(), 0))) return false
     await this.#cluster.pass(1_000)
-    await this.#cutter.beginDoomedWrites()
+    await this.#lossMaker.beginDoomedWrites()
     await this.#settle(this.#write(0))
     const log = await this.#readLog()
     if (!(await this.#requireDelivery(log, 0))) return false
     this.#logBefore = log
-    await this.#cutter.endDoomedWrites()
+    await this.#lossMaker.endDoomedWrites()
     for (const reader of this.#readers) {
       const { plan } = reader
       if (plan.life === 'stopped') await this.#settle(reader.stop())
@@ -128,19 +128,19 @@ class CutLog {
     return true
   }
 
-  async #cutRepeatedly(): Promise<boolean> {
+  async #loseRepeatedly(): Promise<boolean> {
     const { loss, rounds, hasFaults } = this.#plan
     // A fault of the only intact replica's node would be a further loss.
     const disturb = (): Promise<void> =>
       this.#site.disturb(hasFaults && loss === 'rollback of its only replica' ? 2 : 0)
     for (let round = 1; round <= rounds; round++) {
       if (round > 1 && loss.startsWith('rollback')) this.#world.count('repeated rollbacks')
-      await this.#cutter.cut()
+      await this.#lossMaker.loseRecords()
       for (const reader of this.#readers) reader.commits = true
       // The producer is waiting, so the log may regrow before a coordinator or a consumer has heard of the new leader.
       const written = this.#write(round)
       await disturb()
-      if (!(await this.#cutter.recover())) {
+      if (!(await this.#lossMaker.recover())) {
         this.#world.report({ name: 'not-settled', where: 'the cluster', text: `after round ${round}` })
         return false
       }
@@ -153,10 +153,10 @@ class CutLog {
       if (!(await this.#requireDelivery(log, this.#isExact ? 0 : 1))) return false
       if (round === rounds) break
       this.#forgetLostRecords(log)
-      await this.#cutter.beginDoomedWrites()
+      await this.#lossMaker.beginDoomedWrites()
       await this.#settle(this.#write(round))
       this.#logBefore = await this.#readLog()
-      await this.#cutter.endDoomedWrites()
+      await this.#lossMaker.endDoomedWrites()
       await this.#cluster.pass(this.#chance.between(0, 1_000))
     }
     return true
@@ -246,14 +246,14 @@ class CutLog {
       for (const value of received) if (!stored.has(value)) received.delete(value)
   }
 
-  /** The cut is where the log differs from what it was. A coordinator that has lost state may be anywhere in round 0's records. */
+  /** The loss offset is where the log differs from what it was. A coordinator that has lost state may be anywhere in round 0's records. */
   async #checkStoppedGroups(log: readonly StoredRecord[], round: number): Promise<void> {
-    const cut = log.findIndex(({ value }, i) => value !== this.#logBefore[i]?.value)
+    const lossOffset = log.findIndex(({ value }, i) => value !== this.#logBefore[i]?.value)
     const isExact = this.#isExact
     for (const [group, before] of this.#expected) {
-      const expected = Math.min(before, cut)
-      if (cut < before) this.#world.count('cuts below a stopped group')
-      if (cut < before && before <= log.length) this.#world.count('logs that regrew past a stopped group')
+      const expected = Math.min(before, lossOffset)
+      if (lossOffset < before) this.#world.count('cuts below a stopped group')
+      if (lossOffset < before && before <= log.length) this.#world.count('logs that regrew past a stopped group')
       // The metric comes first, because describing a group makes its coordinator look at it.
       const metric = isExact && !this.#plan.hasFaults ? await this.#lagMetric(group) : undefined
       const { offset, lag } = await this.#describe(group)
@@ -261,10 +261,10 @@ class CutLog {
       const isRight = isExact
         ? offset === expected && lags.every((value) => value === log.length - expected)
         : (offset ?? 0) <= log.findIndex(({ value }) => roundOf(value) > 0)
-      const text = `at ${offset} with lags ${lags.join(', ')}, after a cut at ${cut} from ${before}; the log ends at ${log.length}`
+      const text = `at ${offset} with lags ${lags.join(', ')}, after a loss at ${lossOffset} from ${before}; the log ends at ${log.length}`
       if (!isRight) this.#world.report({ name: 'wrong-position', where: group.name, text })
       this.#expected.set(group, isExact ? expected : Math.max(expected, offset ?? 0))
-      // An operator's reset after the cut is no position among the lost records, and must stay.
+      // An operator's reset after the loss is no position among the lost records, and must stay.
       if (!isExact || group.life !== 'reset' || round === this.#plan.rounds || this.#chance.chance(0.5)) continue
       await this.#reset(group, log.length)
       await this.#cluster.pass(500)

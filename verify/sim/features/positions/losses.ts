@@ -1,4 +1,4 @@
-// Cuts the log of the simulation's partition, and follows the manual to recover.
+// Makes the simulation's partition lose records, and follows the manual to recover.
 
 import type { Prng } from '#foundation/env/sim/prng.ts'
 import { AdminHttp } from '#node/server/admin/admin-http.ts'
@@ -13,7 +13,7 @@ import type { PositionsPlan } from './plan.ts'
 const OPERATOR_ROUND_MS = 500
 const OPERATOR_ROUNDS_MAX = 240
 
-export class LogCutter {
+export class LossMaker {
   /** The nodes that hold the partition. */
   readonly replicas: readonly number[]
   readonly #site: RollbackSite
@@ -79,7 +79,7 @@ export class LogCutter {
   }
 
   /** Loses the records, and lets the nodes start again. */
-  async cut(): Promise<void> {
+  async loseRecords(): Promise<void> {
     const [site, { cluster }] = [this.#site, this.#site]
     site.away.clear()
     site.sendAway(this.#victims)

@@ -3,7 +3,7 @@
 import type { Prng } from '#foundation/env/sim/prng.ts'
 
 /**
- * How the log is cut. In the first two, the coordinators keep all of their state. In the others, they may lose some of it too.
+ * How the log loses records. In the first two, the coordinators keep all of their state. In the others, they may lose some of it too.
  */
 const LOSSES = [
   'rollback of its only replica',

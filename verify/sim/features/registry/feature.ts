@@ -9,7 +9,7 @@ import type { World } from '../../world/world.ts'
 import { setConfigs, TOPIC_RESOURCE_TYPE } from '../../client/admin.ts'
 import { REGISTRY_BUGS } from './bugs.ts'
 import { callRegistry, withSlowSchemaWorkers } from './endpoints.ts'
-import { schemaRequestBody, SchemaLedger } from './ledger.ts'
+import { schemaRequestBody, SchemaHistory } from './schema-history.ts'
 import { SingleWriterSubject } from './owned-subject.ts'
 import { failSomeIdChecks, VALIDATED_TOPIC, SchemaValidatedProducer } from './producer.ts'
 import { MultiWriterSubject } from './shared-subject.ts'
@@ -38,27 +38,27 @@ export const registry: Feature = {
   create(world) {
     world.cluster.wraps.push((env, nodeId) => withSlowSchemaWorkers(world, env, nodeId))
     world.instrument(failSomeIdChecks(world))
-    return new RegistryWorkload(world, new SchemaLedger(world))
+    return new RegistryWorkload(world, new SchemaHistory(world))
   },
 }
 
 class RegistryWorkload implements FeatureHooks {
   readonly topics: readonly FeatureTopic[]
   readonly #world: World
-  readonly #ledger: SchemaLedger
+  readonly #history: SchemaHistory
   readonly #shared: MultiWriterSubject
   readonly #owned: SingleWriterSubject[] = []
   readonly #producer: SchemaValidatedProducer
   readonly #clients: Promise<void>[] = []
 
-  constructor(world: World, ledger: SchemaLedger) {
+  constructor(world: World, history: SchemaHistory) {
     const chance = world.simulation.chance.split('workload')
     const tiered = world.plan.tiering === undefined ? {} : tieredConfigs(chance)
     this.topics = [{ ...VALIDATED_TOPIC, configs: { ...VALIDATED_TOPIC.configs, ...tiered } }]
     this.#world = world
-    this.#ledger = ledger
-    this.#shared = new MultiWriterSubject(ledger, `${VALIDATED_TOPIC.name}-value`)
-    this.#producer = new SchemaValidatedProducer(ledger, this.#shared)
+    this.#history = history
+    this.#shared = new MultiWriterSubject(history, `${VALIDATED_TOPIC.name}-value`)
+    this.#producer = new SchemaValidatedProducer(history, this.#shared)
   }
 
   /** Registers one shared schema for the other features' topics, so that they validate schema ids too. */
@@ -67,12 +67,12 @@ class RegistryWorkload implements FeatureHooks {
     const topics = world.topics.filter(({ hasSchema }) => hasSchema)
     if (topics.length === 0) return
     await world.spawn('registrar', async (client) => {
-      const schema = this.#ledger.newSchema(client.chance)
+      const schema = this.#history.newSchema(client.chance)
       for (const { name } of topics) {
         const call = { line: `POST /subjects/${name}-value/versions`, body: schemaRequestBody(schema) }
         let reply = await callRegistry(client, call)
         for (; reply.kind !== 'ok'; reply = await callRegistry(client, call)) await client.backOff()
-        world.schemaId = this.#ledger.acknowledge(reply.json, schema).id
+        world.schemaId = this.#history.acknowledge(reply.json, schema).id
         await setConfigs(client, TOPIC_RESOURCE_TYPE, name, VALIDATED_TOPIC.configs)
       }
     })
@@ -113,7 +113,7 @@ class RegistryWorkload implements FeatureHooks {
   }
 
   async #own(client: Client): Promise<void> {
-    const subject = new SingleWriterSubject(this.#ledger, `owned-${this.#owned.length}-value`)
+    const subject = new SingleWriterSubject(this.#history, `owned-${this.#owned.length}-value`)
     this.#owned.push(subject)
     while (subject.isCertain && this.#world.phase !== 'ending') {
       await subject.step(client)

@@ -4,7 +4,7 @@
 import { RegistryErrorCode } from '#kafka/schema-registry/errors.ts'
 import type { ProblemName } from '../../world/problems.ts'
 import type { Client } from '../../client/client.ts'
-import { areCompatible, schemaRequestBody, type SchemaLedger, type ObservedSchemaVersion } from './ledger.ts'
+import { areCompatible, schemaRequestBody, type SchemaHistory, type ObservedSchemaVersion } from './schema-history.ts'
 import { callRegistry } from './endpoints.ts'
 
 type Modelled = Omit<ObservedSchemaVersion, 'id'> & { readonly id?: number }
@@ -23,7 +23,7 @@ const textOf = (versions: readonly Modelled[]): string =>
   versions.map((one) => `${one.version}=${one.schema.unique}${one.deleted ? ' (deleted)' : ''}`).join(', ')
 
 export class SingleWriterSubject {
-  readonly #ledger: SchemaLedger
+  readonly #history: SchemaHistory
   readonly #name: string
   #versions: readonly Modelled[] = []
   /** The subject's versions if the request with an unknown outcome did take effect. */
@@ -31,8 +31,8 @@ export class SingleWriterSubject {
   /** Whether the subject has the compatibility level NONE. */
   #isUnchecked = false
 
-  constructor(ledger: SchemaLedger, name: string) {
-    this.#ledger = ledger
+  constructor(history: SchemaHistory, name: string) {
+    this.#history = history
     this.#name = name
   }
 
@@ -51,32 +51,32 @@ export class SingleWriterSubject {
 
   /** Compares the subject's versions with the model. Returns false if the node did not respond. */
   async check(client: Client, nodeId?: number): Promise<boolean> {
-    const ledger = this.#ledger
-    const listed = await ledger.list(client, this.#name, nodeId)
+    const history = this.#history
+    const listed = await history.list(client, this.#name, nodeId)
     if (listed === undefined) return false
     const [found, expected] = [textOf(listed), textOf(this.#versions)]
     if (found !== expected && found !== textOf(this.#otherwise ?? this.#versions)) {
-      ledger.report('registry-differs', this.#name, `it has [${found}], not [${expected}]`)
+      history.report('registry-differs', this.#name, `it has [${found}], not [${expected}]`)
       return true
     }
     for (const { version, id } of listed) {
       const acknowledged = this.#versions.find((one) => one.version === version)?.id ?? id
       if (acknowledged !== id) {
         const text = `version ${version} had id ${acknowledged}, and has id ${id}`
-        ledger.report('version-reused', this.#name, text)
+        history.report('version-reused', this.#name, text)
       }
     }
     const last = this.isCertain ? listed.at(-1) : undefined
-    return last === undefined || ledger.lookUp(client, last.id, nodeId)
+    return last === undefined || history.lookUp(client, last.id, nodeId)
   }
 
   /** Registers a schema, occasionally one that another subject has or had. */
   async #register(client: Client): Promise<void> {
-    const ledger = this.#ledger
+    const history = this.#history
     const { chance } = client
     const before = this.#versions
-    const isTwin = ledger.owned.length > 0 && chance.chance(0.2)
-    const schema = isTwin ? chance.pick(ledger.owned).schema : ledger.newSchema(chance)
+    const isTwin = history.owned.length > 0 && chance.chance(0.2)
+    const schema = isTwin ? chance.pick(history.owned).schema : history.newSchema(chance)
     const live = before.filter(({ deleted }) => !deleted)
     const request = { line: `POST /subjects/${this.#name}/versions`, body: schemaRequestBody(schema) }
     if (live.some((one) => one.schema.unique === schema.unique)) {
@@ -90,8 +90,8 @@ export class SingleWriterSubject {
     const added = { version: (before.at(-1)?.version ?? 0) + 1, schema, deleted: false }
     const json = await this.#change(client, { ...request, after: [...before, added] })
     if (json === undefined) return
-    const registered = ledger.acknowledge(json, schema)
-    ledger.owned.push(registered)
+    const registered = history.acknowledge(json, schema)
+    history.owned.push(registered)
     this.#versions = [...before, { ...added, id: registered.id }]
   }
 
@@ -121,14 +121,14 @@ export class SingleWriterSubject {
 
   /** Tries to import a schema under the id of another one, which may have been deleted permanently. */
   async #importOverId(client: Client): Promise<void> {
-    const ledger = this.#ledger
-    if (ledger.owned.length === 0) return
-    const { id } = client.chance.pick(ledger.owned)
+    const history = this.#history
+    if (history.owned.length === 0) return
+    const { id } = client.chance.pick(history.owned)
     const changes: readonly Change[] = [
       { line: `PUT /mode/${this.#name}?force=true`, body: { mode: 'IMPORT' } },
       {
         line: `POST /subjects/${this.#name}/versions`,
-        body: { ...schemaRequestBody(ledger.newSchema(client.chance)), id },
+        body: { ...schemaRequestBody(history.newSchema(client.chance)), id },
         refusal: { code: RegistryErrorCode.notPermitted, otherwise: 'id-reused' },
         counter: 'refused imports',
       },
@@ -139,7 +139,7 @@ export class SingleWriterSubject {
 
   /** Resolves to the response if the change was made. */
   async #change(client: Client, change: Change): Promise<unknown> {
-    const ledger = this.#ledger
+    const history = this.#history
     const { line, refusal, counter, after = this.#versions } = change
     let reply = await callRegistry(client, change)
     while (reply.kind === 'unserved') {
@@ -150,9 +150,9 @@ export class SingleWriterSubject {
     const code = reply.kind === 'refused' ? reply.code : undefined
     if (code !== refusal?.code) {
       const name = code === undefined ? refusal!.otherwise : 'registry-differs'
-      ledger.report(name, this.#name, `${line} got ${code ?? 200}, not ${refusal?.code ?? 200}`)
+      history.report(name, this.#name, `${line} got ${code ?? 200}, not ${refusal?.code ?? 200}`)
     }
-    if (counter !== undefined) ledger.world.count(counter)
+    if (counter !== undefined) history.world.count(counter)
     if (reply.kind !== 'ok') return undefined
     this.#versions = after
     return reply.json

@@ -10,7 +10,7 @@ import type { Client } from '../../client/client.ts'
 import { PartitionBatchArchive } from '../../client/log-copy.ts'
 import { produceBody } from '../../client/producer.ts'
 import type { World } from '../../world/world.ts'
-import type { SchemaLedger } from './ledger.ts'
+import type { SchemaHistory } from './schema-history.ts'
 import type { MultiWriterSubject } from './shared-subject.ts'
 
 export const VALIDATED_TOPIC = {
@@ -33,15 +33,15 @@ export function failSomeIdChecks(world: World): () => void {
 }
 
 export class SchemaValidatedProducer {
-  readonly #ledger: SchemaLedger
+  readonly #history: SchemaHistory
   readonly #subject: MultiWriterSubject
   readonly #log = new PartitionBatchArchive(PLACE)
   #identity: { readonly producerId: number; readonly producerEpoch: number } | undefined
   /** Each batch has one record, whose key is its sequence number. */
   #sequence = 0
 
-  constructor(ledger: SchemaLedger, subject: MultiWriterSubject) {
-    this.#ledger = ledger
+  constructor(history: SchemaHistory, subject: MultiWriterSubject) {
+    this.#history = history
     this.#subject = subject
   }
 
@@ -65,7 +65,7 @@ export class SchemaValidatedProducer {
       for (const [i, { outcome, isRetriable }] of replies.entries()) {
         const hasOvertaken = outcome === 'OUT_OF_ORDER_SEQUENCE_NUMBER' && i > 0
         if (outcome === 'NONE' || isRetriable || hasOvertaken) continue
-        return this.#ledger.report('valid-id-refused', PLACE.topic, `the error is ${outcome}`)
+        return this.#history.report('valid-id-refused', PLACE.topic, `the error is ${outcome}`)
       }
       pending = pending.filter((_, i) => replies[i]!.outcome !== 'NONE')
       if (pending.length > 0) await client.backOff()
@@ -74,10 +74,10 @@ export class SchemaValidatedProducer {
 
   /** Sends a batch with the id of another subject's schema, or with an unassigned id. */
   async sendInvalid(client: Client): Promise<void> {
-    const id = client.chance.pick([UNASSIGNED_ID, this.#ledger.owned.at(-1)?.id ?? UNASSIGNED_ID])
+    const id = client.chance.pick([UNASSIGNED_ID, this.#history.owned.at(-1)?.id ?? UNASSIGNED_ID])
     const { outcome, isRetriable } = await send(client, batchOf(client, INVALID_KEY, id, {}))
     if (outcome === 'INVALID_RECORD') client.world.count('refused batches')
-    else if (outcome === 'NONE') this.#ledger.report('invalid-id-stored', PLACE.topic, `id ${id}`)
+    else if (outcome === 'NONE') this.#history.report('invalid-id-stored', PLACE.topic, `id ${id}`)
     else if (!isRetriable) throw new Error(`Produce: unexpected ${outcome}`)
   }
 
@@ -90,7 +90,7 @@ export class SchemaValidatedProducer {
   async check(client: Client): Promise<void> {
     await this.#log.catchUp(client)
     const keys = this.#log.batches.flatMap(({ entries }) => entries.map(({ key }) => key))
-    const report = this.#ledger.report.bind(this.#ledger)
+    const report = this.#history.report.bind(this.#history)
     if (keys.includes(INVALID_KEY)) {
       report('invalid-id-stored', PLACE.topic, `at offset ${keys.indexOf(INVALID_KEY)}`)
     } else if (keys.length !== this.#sequence || keys.some((key, i) => key !== String(i))) {

@@ -14,7 +14,7 @@ import { checkFetchedOffset } from '../consumers/ownership.ts'
 import { STREAMS_BUGS } from './bugs.ts'
 import { checkExclusiveHoldings, isCompleteAssignment } from './holdings.ts'
 import { delayMetadataOfNewCoordinators } from './stale-metadata.ts'
-import { type StreamsLedger, StreamThread, type ThreadIdentity } from './thread.ts'
+import { type StreamsHistory, StreamThread, type ThreadIdentity } from './thread.ts'
 import { GROUP, INTERNAL_CONFIGS, PROBE, SOURCE, STATEFUL_TASKS } from './topology.ts'
 
 /** The process of each thread. Three processes leave room for two standbys. */
@@ -57,7 +57,7 @@ class StreamsWorkload implements FeatureHooks {
   ]
   readonly #world: World
   readonly #chance: Prng
-  readonly #ledger: StreamsLedger = { holdings: [], commits: [] }
+  readonly #history: StreamsHistory = { holdings: [], commits: [] }
   readonly #threads = new Map<ThreadIdentity, StreamThread>()
   readonly #expected: { sourcePartitions: number; standbys: number }
   readonly #operators: Promise<void>[] = []
@@ -103,7 +103,7 @@ class StreamsWorkload implements FeatureHooks {
       const threads = [...this.#threads.values()].map(({ client, tasksText }) => `${client.name} [${tasksText}]`)
       return { name: 'not-converged', where: GROUP, text: `${JSON.stringify(this.#expected)}: ${threads.join(', ')}` }
     })
-    for (const problem of checkExclusiveHoldings(this.#ledger.holdings)) world.report(problem)
+    for (const problem of checkExclusiveHoldings(this.#history.holdings)) world.report(problem)
     if (!isConverged) return
     const audited = world.spawn('auditor', async (client) => {
       await this.#checkOffsets(client)
@@ -134,7 +134,7 @@ class StreamsWorkload implements FeatureHooks {
       if (world.problems.length === 0 && !this.#isChecked) this.#keepRunning(identity)
     }
     const main = async (client: Client): Promise<void> => {
-      const thread = new StreamThread(client, this.#ledger, identity)
+      const thread = new StreamThread(client, this.#history, identity)
       this.#threads.set(identity, thread)
       await client.sleep(client.chance.between(0, client.chance.pick([150, 900])))
       while (!this.#isChecked && !client.misbehaves(0.03)) {
@@ -162,11 +162,11 @@ class StreamsWorkload implements FeatureHooks {
       body: { groupId: GROUP, memberId: '', generationIdOrMemberEpoch: -1, topics: [{ name: PROBE, partitions }] },
       errorOf: ({ topics }) => topics[0]!.partitions[0]!.errorCode,
     })
-    this.#ledger.commits.push({ topic: PROBE, partition: 1, offset: 0, sentMs, confirmedMs: this.#world.nowMs })
+    this.#history.commits.push({ topic: PROBE, partition: 1, offset: 0, sentMs, confirmedMs: this.#world.nowMs })
   }
 
   async #checkOffsets(client: Client): Promise<void> {
-    for (const [name, earlier] of Map.groupBy(this.#ledger.commits, ({ topic }) => topic)) {
+    for (const [name, earlier] of Map.groupBy(this.#history.commits, ({ topic }) => topic)) {
       const sentMs = this.#world.nowMs
       const partitionIndexes = [...new Set(earlier.map(({ partition }) => partition))]
       const { topics } = await client.insist(offsetFetch, {
@@ -175,7 +175,7 @@ class StreamsWorkload implements FeatureHooks {
         body: { groupId: GROUP, topics: [{ name, partitionIndexes }] },
         errorOf: (response) => response.errorCode || response.topics[0]!.partitions[0]!.errorCode,
       })
-      const commits = this.#ledger.commits.filter(({ topic }) => topic === name)
+      const commits = this.#history.commits.filter(({ topic }) => topic === name)
       for (const { partitionIndex: partition, committedOffset: offset } of topics[0]!.partitions) {
         for (const problem of checkFetchedOffset(commits, { partition, offset, sentMs })) this.#world.report(problem)
       }

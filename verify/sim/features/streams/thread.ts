@@ -14,7 +14,7 @@ type HeartbeatResponse = ResponseOf<typeof streamsGroupHeartbeat>
 type AssignedTask = Pick<Holding, 'task' | 'role'>
 
 /** What all threads have seen. */
-export interface StreamsLedger {
+export interface StreamsHistory {
   readonly holdings: Holding[]
   readonly commits: (Commit & { readonly topic: string })[]
 }
@@ -45,7 +45,7 @@ export class StreamThread {
   holdings: readonly Holding[] = []
   /** The send time of the last heartbeat if it changed nothing, and -1 otherwise. */
   settledMs = -1
-  readonly #ledger: StreamsLedger
+  readonly #history: StreamsHistory
   readonly #identity: ThreadIdentity
   #epoch = 0
   #target: readonly AssignedTask[] = []
@@ -55,9 +55,9 @@ export class StreamThread {
   /** The active tasks that the thread has given up, and not yet tried to commit again. */
   #revoked: (Holding & { readonly lastEpoch: number })[] = []
 
-  constructor(client: Client, ledger: StreamsLedger, identity: ThreadIdentity) {
+  constructor(client: Client, history: StreamsHistory, identity: ThreadIdentity) {
     this.client = client
-    this.#ledger = ledger
+    this.#history = history
     this.#identity = identity
   }
 
@@ -160,7 +160,7 @@ export class StreamThread {
   #checkStatus({ status, memberEpoch }: HeartbeatResponse): void {
     if (status === null) throw new Error('StreamsGroupHeartbeat: no status list')
     const trouble = status.find(({ statusCode }) => TOPIC_STATUSES.includes(statusCode))
-    if (trouble === undefined || !this.#ledger.holdings.some(({ epoch }) => epoch <= memberEpoch)) return
+    if (trouble === undefined || !this.#history.holdings.some(({ epoch }) => epoch <= memberEpoch)) return
     this.client.world.report({ name: 'wrong-topic-status', where: this.client.name, text: trouble.statusDetail })
   }
 
@@ -191,7 +191,7 @@ export class StreamThread {
     for (const holding of this.#inRole('active')) {
       if (!includes(tasks, holding)) this.#revoked.push({ ...holding, lastEpoch: this.#epoch })
     }
-    this.#ledger.holdings.push(...gained)
+    this.#history.holdings.push(...gained)
     this.holdings = [...this.holdings.filter((holding) => includes(tasks, holding)), ...gained]
     if (this.tasksText !== before) this.client.note(`holds [${this.tasksText}] in epoch ${this.#epoch}`)
   }
@@ -214,7 +214,7 @@ export class StreamThread {
 
   async #commitOffset({ topic, partition }: SimTopicPartition, epoch: number): Promise<Outcome> {
     const { client } = this
-    const { commits } = this.#ledger
+    const { commits } = this.#history
     const commit: (typeof commits)[number] = { topic, partition, offset: commits.length, sentMs: client.world.nowMs }
     commits.push(commit)
     const partitions = [{ partitionIndex: partition, committedOffset: commit.offset, committedMetadata: '' }]

@@ -7,7 +7,7 @@ import { Partition } from '#kafka/partition/partition.ts'
 import { ProducerTracker } from '#kafka/partition/producers/producer-tracker.ts'
 import { SequenceValidator } from '#kafka/partition/producers/sequence-validator.ts'
 import { TransactionCleaner } from '#kafka/partition/transactions/cleaner.ts'
-import { TransactionLedger } from '#kafka/partition/transactions/ledger.ts'
+import { TransactionIndex } from '#kafka/partition/transactions/transaction-index.ts'
 import { PartitionTransactions } from '#kafka/partition/transactions/participant.ts'
 import { ReadCommittedView } from '#kafka/partition/transactions/read-committed-view.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
@@ -50,7 +50,7 @@ const OF_READS: readonly Bug[] = [
     name: 'lso-off-by-one',
     what: 'the last stable offset lies after the first record of an open transaction',
     plant: () =>
-      replaceMethod(TransactionLedger.prototype, 'lastStableOffset', (_self, original, [highWatermark]) =>
+      replaceMethod(TransactionIndex.prototype, 'lastStableOffset', (_self, original, [highWatermark]) =>
         asOffset(Math.min(original(highWatermark) + 1, highWatermark)),
       ),
   },
@@ -68,7 +68,7 @@ const OF_READS: readonly Bug[] = [
   {
     name: 'lso-ignored',
     what: 'read_committed reads up to the high watermark, so that transactions read from each other',
-    plant: () => replaceMethod(TransactionLedger.prototype, 'lastStableOffset', (_self, _original, [end]) => end),
+    plant: () => replaceMethod(TransactionIndex.prototype, 'lastStableOffset', (_self, _original, [end]) => end),
   },
   {
     name: 'snapshot-forgets-open',
@@ -76,7 +76,7 @@ const OF_READS: readonly Bug[] = [
     nodes: 1,
     needs: { faults: ['rolling-restart'] },
     plant: () =>
-      replaceMethod(TransactionLedger.prototype, 'restore', (_self, original, [image]) =>
+      replaceMethod(TransactionIndex.prototype, 'restore', (_self, original, [image]) =>
         original({ ...image, open: [] }),
       ),
   },
@@ -87,8 +87,8 @@ const OF_READS: readonly Bug[] = [
     needs: FAILOVERS,
     plant: () =>
       replaceMethod(ProducerTracker.prototype, 'onRoleChanged', (self, original) => {
-        const { ledger } = self.state
-        ledger.restore({ ...ledger.image(), open: [] })
+        const { transactionIndex } = self.state
+        transactionIndex.restore({ ...transactionIndex.image(), open: [] })
         original()
       }),
   },

@@ -1,5 +1,5 @@
-// Test support: the window and the records of a share partition that is ordered by key, over a log in memory. The test
-// decides when a write begins and succeeds.
+// Test support: the delivery window and the records of a share partition that is ordered by key, over a log in memory.
+// The test decides when a write begins and succeeds.
 
 import assert from 'node:assert/strict'
 import { asOffset } from '#foundation/base/brand.ts'

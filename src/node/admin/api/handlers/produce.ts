@@ -1,6 +1,6 @@
 // Handlers for producing one record or a list.
 
-import { isLedgerTopic } from '#foundation/base/features/link-status.ts'
+import { isLinkOrRestoreStateTopic } from '#foundation/base/features/link-status.ts'
 import { ProduceError } from '#clients/client/producer/produce-batch.ts'
 import type { ProducerRecord } from '#clients/client/producer/record-partitioner.ts'
 import { Turns } from '#foundation/env/turns.ts'
@@ -55,12 +55,13 @@ export const produceHandlers: Handlers<typeof produceOperations> = {
 
 /**
  * Throws ApiError unless the node's client may produce to the topic for a caller that has Write on it. A schedule topic
- * delivers its records to a target topic later, so it also needs Write on that. A ledger topic is where a cluster link
+ * delivers its records to a target topic later, so it also needs Write on that. A state topic is where a cluster link
  * or a restore remembers what it has copied.
  */
 export function checkProduceTopic(context: ApiContext, may: IsAuthorized, topic: string): void {
   requireWriteOnScheduleTarget(may, context.controller.image, topic)
-  if (isLedgerTopic(topic)) throw new ApiError('BAD_REQUEST', `only a cluster link or a restore writes to ${topic}`)
+  if (isLinkOrRestoreStateTopic(topic))
+    throw new ApiError('BAD_REQUEST', `only a cluster link or a restore writes to ${topic}`)
   requirePartitionsExist(context, topic, [])
 }
 

@@ -6,7 +6,7 @@ import { activeFeatureLevelOf } from '#kafka/controller/metadata/metadata-image.
 import { AcknowledgeType } from '#foundation/protocol/messages/share-acknowledge.ts'
 import { shareGroupIdProblem } from '#foundation/protocol/share-state-port.ts'
 import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
-import { cutJobError } from '#kafka/share/delivery/acknowledgements.ts'
+import { truncateJobError } from '#kafka/share/delivery/acknowledgements.ts'
 import { ApiError, type ApiErrorCode } from '../../errors.ts'
 import type { AcknowledgedReceipt, AcknowledgeResult } from '../../queues/acknowledge.ts'
 import { ACKNOWLEDGED_RECEIPTS_MAX } from '../../queues/limits.ts'
@@ -105,7 +105,7 @@ function parseReceipts(body: OperationInput<Operations['acknowledge']>['body']):
   const reported = Object.entries(body.errors ?? {})
   if (reported.some(([receipt]) => !failed.has(receipt)))
     throw bad('errors: each key must be a receipt in release or reject')
-  const errors = new Map(reported.map(([receipt, error]) => [receipt, cutJobError(error)]))
+  const errors = new Map(reported.map(([receipt, error]) => [receipt, truncateJobError(error)]))
   const records = Object.entries(TYPES).flatMap(([action, type]) =>
     (body[action as keyof typeof TYPES] ?? []).map((receipt, i) => {
       const lock = decodeReceipt(receipt)

@@ -13,7 +13,7 @@ import { type IcebergField, nestedColumnsOf } from '../../table/schema.ts'
 import { FAKE_CATALOG_URL, FakeRestCatalog } from '../../testing/fake-rest-catalog.ts'
 import { committed, MemoryTable } from '../../testing/memory-table.ts'
 import { avroRecord, testBatch, type TestRecord, TestRegistry } from '../../testing/test-records.ts'
-import { remarkProperties, remarksOf } from '../table-ledger.ts'
+import { remarkProperties, remarksOf } from '../table-gaps.ts'
 import { columnWarningsOf } from './column-warnings.ts'
 
 const TEXT = { type: 'string' }

@@ -9,7 +9,7 @@ import { KEY_FIELDS_SOURCE, parseOrigin } from '../../convert/columns/column-ori
 import { IGNORED_SETTINGS_PROPERTY, ignoredSettingsOf } from '../../table/owner-settings.ts'
 import { type IcebergField, innerFieldsOf } from '../../table/schema.ts'
 import type { IcebergTable } from '../../table/table.ts'
-import { rawCommitOf, remarksOf } from '../table-ledger.ts'
+import { rawCommitOf, remarksOf } from '../table-gaps.ts'
 import { listed } from './listed.ts'
 
 export function columnWarningsOf(table: IcebergTable, topic: IcebergTopic): (IcebergWarning | undefined)[] {

@@ -1,11 +1,11 @@
 // A draft is the next commit of an Iceberg table while it is being prepared. It has the uploaded files, and what is
-// committed with them: the offsets, the schema, the remarks (examples for warnings) and the ledger, which counts
+// committed with them: the offsets, the schema, the remarks (examples for warnings) and the gap list, which counts
 // undecodable records and gaps (offsets that were deleted unread). Rows that are scattered over many days wait in local
 // files until `finish`.
 //
 // Invariant: the uploaded and the scattered files hold exactly the committed records between the table's offsets and
-// `positions`, apart from the ledger's new gaps. A catalog is *exclusive* if no other engine changes its tables, as in
-// Chronik's built-in one.
+// `positions`, apart from the gap list's new gaps. A catalog is *exclusive* if no other engine changes its tables, as
+// in Chronik's built-in one.
 //
 // The table is partitioned by the day of the record timestamp. In the `raw` mode, keys and values are binary columns,
 // and in the `schema` mode the value's fields are columns too. A range's `missed` counts the offsets directly before it
@@ -26,16 +26,16 @@ import type { IcebergTable } from '../../table/table.ts'
 import { type FetchedRange, PARTITION_BEGINNING } from '../reading/partition-cursor.ts'
 import {
   CAUGHT_UP_PROPERTY,
-  ledgerOf,
-  ledgerProperties,
+  tableGapsOf,
+  gapProperties,
   missedTombstoneProperties,
   missedTombstonesOf,
   RAW_COMMIT_PROPERTY,
   remarkProperties,
   remarksOf,
-  type TableLedger,
+  type TableGaps,
   withGap,
-} from '../table-ledger.ts'
+} from '../table-gaps.ts'
 
 export interface DraftOptions extends Pick<
   ConvertRequest,
@@ -63,7 +63,7 @@ export class CommitDraft {
   readonly files: DataFile[] = []
   readonly positions: Map<number, TablePosition>
   schema: IcebergSchema
-  ledger: TableLedger
+  tableGaps: TableGaps
   /** False until an offset has advanced, which it can do without a row. */
   hasChanges = false
   /** When the table was last caught up. The caller advances it if this draft reaches the end of the log. */
@@ -80,7 +80,7 @@ export class CommitDraft {
     this.base = base
     this.positions = new Map(base.checkpoint.partitions)
     this.schema = base.schema
-    this.ledger = ledgerOf(base.properties)
+    this.tableGaps = tableGapsOf(base.properties)
     this.caughtUpMs = options.caughtUpMs
     this.#options = options
   }
@@ -126,7 +126,7 @@ export class CommitDraft {
       await this.#upload(files)
       this.schema = schema
       this.#remarks.addAll(remarks)
-      this.ledger = { ...this.ledger, undecodableRecords: this.ledger.undecodableRecords + undecodableRows }
+      this.tableGaps = { ...this.tableGaps, undecodableRecords: this.tableGaps.undecodableRecords + undecodableRows }
       if (rest === undefined) break
       const { range } = pending[rest.index]!
       pending = [{ run: rest.run, range }, ...pending.slice(rest.index + 1)]
@@ -169,9 +169,9 @@ export class CommitDraft {
    */
   propertiesOn({ properties, commitCount }: IcebergTable): Record<string, string> {
     assert(!this.isScattered, 'a draft is committed with all its rows')
-    const added = this.ledger.undecodableRecords - ledgerOf(this.base.properties).undecodableRecords
+    const added = this.tableGaps.undecodableRecords - tableGapsOf(this.base.properties).undecodableRecords
     return {
-      ...ledgerProperties({ ...this.ledger, undecodableRecords: ledgerOf(properties).undecodableRecords + added }),
+      ...gapProperties({ ...this.tableGaps, undecodableRecords: tableGapsOf(properties).undecodableRecords + added }),
       ...missedTombstoneProperties([...missedTombstonesOf(properties), ...this.#missedTombstones]),
       ...remarkProperties(properties, remarksOf(properties).addAll(this.#remarks)),
       ...(this.#hasTransactions && { [TRANSACTIONAL_PROPERTY]: 'true' }),
@@ -188,7 +188,7 @@ export class CommitDraft {
         nextOffset === from - missed,
         () => `offset ${from} of partition ${partition} does not follow ${nextOffset}`,
       )
-      this.ledger = withGap(this.ledger, { partition, from: nextOffset, to: from })
+      this.tableGaps = withGap(this.tableGaps, { partition, from: nextOffset, to: from })
     }
     assert(end.nextOffset >= Math.max(from, nextOffset), 'an offset never moves back')
     if (end.nextOffset === nextOffset) return

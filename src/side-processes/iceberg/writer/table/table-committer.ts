@@ -22,7 +22,7 @@ import { isSameIcebergSchema } from '../../table/schema.ts'
 import { IcebergTableError } from '../../table/table-error.ts'
 import { IcebergTable, type TableContext } from '../../table/table.ts'
 import { findTableFolders } from '../../takeover/earlier-tables.ts'
-import { lateStartProperties } from '../table-ledger.ts'
+import { lateStartProperties } from '../table-gaps.ts'
 import type { CommitDraft } from './commit-draft.ts'
 import { TableStopped } from './table-problems.ts'
 

@@ -1,5 +1,5 @@
 // Keeps an Iceberg table's status report in the cluster's metadata current, and logs what changes in it. The report has
-// the problem of the latest round (one read and commit), the warnings, and the ledger: the counts of undecodable
+// the problem of the latest round (one read and commit), the warnings, and the gap list: the counts of undecodable
 // records and of offsets that were deleted unread.
 
 import type {
@@ -9,7 +9,7 @@ import type {
   IcebergWarning,
 } from '#foundation/base/features/iceberg-table.ts'
 import type { Clock, Logger } from '#foundation/env/env.ts'
-import type { TableLedger } from '../table-ledger.ts'
+import type { TableGaps } from '../table-gaps.ts'
 import type { TableProblem } from './table-problems.ts'
 
 export interface TableReporterOptions {
@@ -40,14 +40,14 @@ export class TableReporter {
     return this.#report.problem
   }
 
-  noteTable(ledger: TableLedger, externalLocation: string | null): void {
-    const missed = ledger.missedOffsets - this.#report.missedOffsets
+  noteTable(tableGaps: TableGaps, externalLocation: string | null): void {
+    const missed = tableGaps.missedOffsets - this.#report.missedOffsets
     if (missed > 0) {
       const message =
         'records were deleted before they reached their Iceberg table; "chronik iceberg status" names the gap'
       this.#options.log.warn(message, { topic: this.#topic, offsets: missed })
     }
-    this.#report = { ...this.#report, ...ledger, externalLocation }
+    this.#report = { ...this.#report, ...tableGaps, externalLocation }
   }
 
   noteWarnings(warnings: readonly IcebergWarning[]): void {

@@ -17,7 +17,7 @@ import { TABLE_DAY_MS } from '../../table/layout.ts'
 import { LOST_ROWS_PROPERTY, UNPROVEN_PARTITIONS_PROPERTY } from '../../table/lineage.ts'
 import { ownerRetentionOf, UNSUPPORTED_SETTINGS_REMEDY, unsupportedSettingsText } from '../../table/owner-settings.ts'
 import type { IcebergTable } from '../../table/table.ts'
-import { missedTombstonesOf, remarksOf } from '../table-ledger.ts'
+import { missedTombstonesOf, remarksOf } from '../table-gaps.ts'
 import { columnWarningsOf } from './column-warnings.ts'
 import { listed } from './listed.ts'
 

@@ -5,7 +5,7 @@
 // round (read new records, convert them, commit once), maintains the table, and reports its status. A failure becomes
 // part of that status and is not thrown, so it affects no other table.
 //
-// The table's *checkpoint* has the Kafka offsets that it has reached. Its *ledger* counts undecodable records, and
+// The table's *checkpoint* has the Kafka offsets that it has reached. Its *gap list* counts undecodable records, and
 // offsets that were deleted unread. A *standstill* is a partition that stays at one offset although its log goes on.
 
 import { stackOfError } from '#foundation/base/error-text.ts'
@@ -18,7 +18,7 @@ import { IcebergTableError } from '../../table/table-error.ts'
 import type { IcebergTable } from '../../table/table.ts'
 import type { TopicReader } from '../reading/topic-reader.ts'
 import { ClaimLost, offsetsOf } from '../table-contexts.ts'
-import { reportedLedgerOf } from '../table-ledger.ts'
+import { reportedGapsOf } from '../table-gaps.ts'
 import { RoundSchedule } from './round-schedule.ts'
 import { NewerGeneration, TableCommitter } from './table-committer.ts'
 import {
@@ -238,7 +238,7 @@ export class TableWriter {
   async #noteTable(table: IcebergTable | undefined): Promise<void> {
     if (table === undefined) return
     const isExternal = this.claim.catalog !== null
-    this.#reporter.noteTable(reportedLedgerOf(table.properties), isExternal ? table.location : null)
+    this.#reporter.noteTable(reportedGapsOf(table.properties), isExternal ? table.location : null)
     if (!isExternal || this.#recordedCommit === table.commitCount) return
     if (!(await recordIcebergOffsets(this.#services.cluster, this.claim, offsetsOf(table.checkpoint)))) {
       throw new ClaimLost('another writer has claimed the table')

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { mendedEntry, offsetAfterCuts } from './cut-offsets.ts'
+import { mendedEntry, offsetAfterLosses } from './offsets-after-loss.ts'
 import { decodeGroupRecord, encodeGroupRecord, LINKED_OFFSET_EPOCH, type OffsetEntry } from './group-records.ts'
 
 const COMMITTED: OffsetEntry = {
@@ -11,7 +11,7 @@ const COMMITTED: OffsetEntry = {
   expireTimestampMs: -1,
   topicId: 'AAECAwQFBgcICQoLDA0ODw',
 }
-const CUTS = {
+const LOG_ERAS = {
   eraStarts: [
     { era: 0, isTracked: false, startOffset: 0 },
     { era: 1, isTracked: false, startOffset: 20 },
@@ -23,9 +23,9 @@ const CUTS = {
 }
 const AT_LEVEL_27 = { nowMs: 9, hasMembers: false, storesAncestries: false }
 const offsetOf = (fields: Partial<OffsetEntry>, logStart = 0): number =>
-  offsetAfterCuts({ ...COMMITTED, ...fields }, { ...CUTS, logStart })
+  offsetAfterLosses({ ...COMMITTED, ...fields }, { ...LOG_ERAS, logStart })
 
-test('an offset goes back to the first cut that it is proved to predate', () => {
+test('an offset goes back to the first loss offset that it is proved to predate', () => {
   assert.equal(offsetOf({ leaderEpoch: 3 }), 20)
   assert.equal(offsetOf({}), 50, 'it may have been committed in the untracked era')
   assert.equal(offsetOf({ leaderEpoch: 0 }), 50, 'epoch 0 comes from Kafka')
@@ -41,13 +41,13 @@ test('an offset stops at the log start offset, and is never moved forward to it'
 
 test('a mended offset that a link has copied still counts as copied', () => {
   assert.equal(
-    mendedEntry({ ...COMMITTED, leaderEpoch: LINKED_OFFSET_EPOCH }, CUTS, AT_LEVEL_27).leaderEpoch,
+    mendedEntry({ ...COMMITTED, leaderEpoch: LINKED_OFFSET_EPOCH }, LOG_ERAS, AT_LEVEL_27).leaderEpoch,
     LINKED_OFFSET_EPOCH,
   )
 })
 
 test('the format of a mended offset of feature level 27 is unchanged, and keeps its expiry time', () => {
-  const entry = mendedEntry({ ...COMMITTED, expireTimestampMs: 8 }, CUTS, AT_LEVEL_27)
+  const entry = mendedEntry({ ...COMMITTED, expireTimestampMs: 8 }, LOG_ERAS, AT_LEVEL_27)
   const record = { type: 'offset', group: 'g', topic: 't', partition: 1, entry } as const
   const encoded = encodeGroupRecord(record)
   assert.equal(
@@ -59,7 +59,7 @@ test('the format of a mended offset of feature level 27 is unchanged, and keeps 
 })
 
 test('the format of a mended offset of feature level 31 is unchanged', () => {
-  const entry = mendedEntry({ ...COMMITTED, leaderEpoch: 3 }, CUTS, { ...AT_LEVEL_27, storesAncestries: true })
+  const entry = mendedEntry({ ...COMMITTED, leaderEpoch: 3 }, LOG_ERAS, { ...AT_LEVEL_27, storesAncestries: true })
   assert.deepEqual([entry.droppedEpoch, entry.ancestry?.map(({ startOffset }) => startOffset)], [3, [0, 20, 50, 70]])
   const record = { type: 'offset', group: 'g', topic: 't', partition: 1, entry } as const
   const encoded = encodeGroupRecord(record)

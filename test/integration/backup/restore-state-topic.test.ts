@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { RESTORE_LEDGER_TOPIC } from '#foundation/base/features/link-status.ts'
+import { RESTORE_STATE_TOPIC } from '#foundation/base/features/link-status.ts'
 import { alterQuotas } from '#clients/client/admin/quotas.ts'
 import { createTopic } from '#clients/client/admin/topics.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
@@ -12,7 +12,7 @@ import { rewriteResponses } from '#node/server/testing/linked.ts'
 import { copyBackupStore, newRestoreRun } from '#node/server/testing/restored.ts'
 import { SimCluster } from '#node/server/testing/sim-cluster.ts'
 
-test('a ledger that the user may not read stops only a restore that could bring removed items back', async () => {
+test('a state topic that the user may not read stops only a restore that could bring removed items back', async () => {
   const old = await SimCluster.start({ nodes: 1 })
   const world = await BackedUpCluster.of(old)
   await old.create('orders')
@@ -25,7 +25,7 @@ test('a ledger that the user may not read stops only a restore that could bring 
   rewriteResponses(cluster, metadata, (response) => ({
     ...response,
     topics: response.topics.map((topic) =>
-      topic.name === RESTORE_LEDGER_TOPIC ? { ...topic, errorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED } : topic,
+      topic.name === RESTORE_STATE_TOPIC ? { ...topic, errorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED } : topic,
     ),
   }))
   const plan = async (restoresRemoved = false) =>
@@ -36,9 +36,9 @@ test('a ledger that the user may not read stops only a restore that could bring 
   assert.equal((await plan(true)).access.added.length, 1)
 })
 
-test('the restore command of 0.3.0 may create the ledger, as it does every topic of a backup', async () => {
+test('the restore command of 0.3.0 may create the state topic, as it does every topic of a backup', async () => {
   const target = await SimCluster.start({ nodes: 1 })
   const cluster = target.client(target.simulation.host('operator').boot())
-  const topic = { name: RESTORE_LEDGER_TOPIC, partitions: 1, configs: { 'chronik.restoring': 'true' } }
+  const topic = { name: RESTORE_STATE_TOPIC, partitions: 1, configs: { 'chronik.restoring': 'true' } }
   await assert.doesNotReject(target.settle(createTopic(cluster, topic)))
 })

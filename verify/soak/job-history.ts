@@ -2,7 +2,7 @@
 
 import { Problems } from './audit.ts'
 
-export class JobLedger {
+export class JobHistory {
   acknowledged = 0
   /** The number of successful runs, including repeated ones. */
   runs = 0

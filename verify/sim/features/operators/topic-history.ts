@@ -1,5 +1,6 @@
-// The model that the operator feature checks against: what was acknowledged in one topic of one cluster, and what trims and retention
-// were allowed to delete by a given time. It knows nothing of segments, buckets or backups. All times are wall-clock times.
+// The model that the operator feature checks against: what was acknowledged in one topic of one cluster, and what trims
+// and retention were allowed to delete by a given time. It knows nothing of segments, buckets or backups. All times are
+// wall-clock times.
 
 export interface AcknowledgedRecord {
   /** Begins with a unique token and a line break. */
@@ -30,10 +31,12 @@ interface PartitionHistory {
 
 /** More than a batch header, a record header and a key take together. */
 const OVERHEAD_BYTES = 128
-/** How long a broker may still apply the old retention after a change was acknowledged, because its metadata can lag. */
+/**
+ * How long a broker may still apply the old retention after a change was acknowledged, because its metadata can lag.
+ */
 const STALE_CONFIG_MS = 2_000
 
-export class TopicLedger {
+export class TopicHistory {
   readonly #partitions: readonly PartitionHistory[]
   readonly #periods: RetentionPeriod[] = []
 
@@ -58,7 +61,10 @@ export class TopicLedger {
     this.#partitions[partition]!.trims.push({ atMs, offset })
   }
 
-  /** Records a retention change. Call it before sending the request, and call the returned function once the change is acknowledged. */
+  /**
+   * Records a retention change. Call it before sending the request, and call the returned function once the change is
+   * acknowledged.
+   */
   retentionRequested(retention: Retention, fromMs: number): (atMs: number) => void {
     const earlier = [...this.#periods]
     this.#periods.push({ ...retention, fromMs, untilMs: Infinity })
@@ -70,10 +76,10 @@ export class TopicLedger {
   }
 
   /**
-   * Initializes this ledger for a topic restored from a backup of `source`. The backup has every record acknowledged before `upToMs`
-   * and none after `atMs`. It may have any retention setting from between those times.
+   * Initializes this history for a topic restored from a backup of `source`. The backup has every record acknowledged
+   * before `upToMs` and none after `atMs`. It may have any retention setting from between those times.
    */
-  inherit(source: TopicLedger, { upToMs, atMs }: { readonly upToMs: number; readonly atMs: number }): void {
+  inherit(source: TopicHistory, { upToMs, atMs }: { readonly upToMs: number; readonly atMs: number }): void {
     for (const [i, own] of this.#partitions.entries()) {
       const { acknowledged, sent, trims } = source.#partitions[i]!
       own.acknowledged.unshift(...acknowledged.filter((one) => one.atMs < upToMs))
@@ -86,8 +92,8 @@ export class TopicLedger {
   }
 
   /**
-   * Returns the records that were acknowledged before `upToMs` and are missing from `values` (keyed by offset), although nothing was
-   * allowed to delete them by `atMs`. A record whose value has changed is always returned.
+   * Returns the records that were acknowledged before `upToMs` and are missing from `values` (keyed by offset),
+   * although nothing was allowed to delete them by `atMs`. A record whose value has changed is always returned.
    */
   missing(
     partition: number,

@@ -41,8 +41,10 @@ async function damagedAt(bad: number): Promise<{ world: StoreTestMachine; log: S
   return { world, log: existingLog(await world.open({ tailCacheBytes: 1 })) }
 }
 
-/** Truncates to offset 2 and appends new data, while a stalled segment write keeps the truncation out of the journal. */
-async function cutAtTwo(world: StoreTestMachine, log: StoredLog): Promise<void> {
+/**
+ * Truncates to offset 2 and appends new data, while a stalled segment write keeps the truncation out of the journal.
+ */
+async function truncateAtTwo(world: StoreTestMachine, log: StoredLog): Promise<void> {
   world.disk.holds = ({ operation, path }) => operation === 'write' && path === FILE
   appendTestBatch(log, LARGE)
   await world.pass(10)
@@ -57,7 +59,7 @@ for (const bad of [2, 3, 4]) {
     const { world, log } = await damagedAt(bad)
     const told: unknown[] = []
     log.onDamage((damage) => told.push(damage))
-    await cutAtTwo(world, log)
+    await truncateAtTwo(world, log)
     const request = { from: asOffset(0), below: log.end.offset, maxBytes: 100_000 }
     const { next } = await world.do(Promise.resolve(log.read(request)))
     assert.equal(next, 2)
@@ -87,7 +89,7 @@ test('data that is truncated and rewritten during a damage scan is not reported 
     const { world, log } = await damagedAt(3)
     const told: unknown[] = []
     log.onDamage((damage) => told.push(damage))
-    await cutAtTwo(world, log)
+    await truncateAtTwo(world, log)
     const isWrite = (call: DiskCall): boolean => call.operation === 'write' && call.path === FILE
     let reads = 0
     // Stall the third read of the file. The first two belong to the lookup that finds the corrupt batch.
@@ -118,7 +120,7 @@ test('corruption below the log start offset does not block a timestamp lookup', 
 test('a timestamp lookup that races with a truncation continues in the rest of the file', async () => {
   for (const held of [1, 2, 3]) {
     const { world, log } = await damagedAt(3)
-    await cutAtTwo(world, log)
+    await truncateAtTwo(world, log)
     const isWrite = (call: DiskCall): boolean => call.operation === 'write' && call.path === FILE
     let reads = 0
     world.disk.holds = (call) => call.operation === 'read' && call.path === FILE && ++reads === held

@@ -14,7 +14,7 @@ import {
   predatesEra,
   type StoredPosition,
 } from '#foundation/base/stored-position.ts'
-import type { LogCuts } from '#log/replicated-log/position-mending.ts'
+import type { LogEras } from '#log/replicated-log/position-mending.ts'
 import type { OffsetEntry } from './group-records.ts'
 
 /** Epoch 0 comes from Apache Kafka, and says nothing about this log. */
@@ -58,14 +58,14 @@ export function needsMending(entry: OffsetEntry, era: Era): boolean {
 
 /**
  * Returns the offset at which the group must continue. It is never above the committed one, and never below the first
- * cut since the commit. Records below the log start offset are gone, and an offset there would make the consumer follow
- * `auto.offset.reset`.
+ * loss offset since the commit. Records below the log start offset are gone, and an offset there would make the
+ * consumer follow `auto.offset.reset`.
  */
-export function offsetAfterCuts(entry: OffsetEntry, cuts: Pick<LogCuts, 'eraStarts' | 'logStart'>): number {
-  // A later epoch proves nothing by itself: a consumer that has read on across the cut commits it too.
+export function offsetAfterLosses(entry: OffsetEntry, logEras: Pick<LogEras, 'eraStarts' | 'logStart'>): number {
+  // A later epoch proves nothing by itself: a consumer that has read on across the loss offset commits it too.
   const witnesses = [positionOf(entry), { ...positionOf(entry), leaderEpoch: NO_EPOCH }]
-  const lostFrom = Math.min(...witnesses.map((position) => firstLostOffset(position, cuts.eraStarts) ?? Infinity))
-  return Math.min(entry.offset, Math.max(lostFrom, cuts.logStart))
+  const lostFrom = Math.min(...witnesses.map((position) => firstLostOffset(position, logEras.eraStarts) ?? Infinity))
+  return Math.min(entry.offset, Math.max(lostFrom, logEras.logStart))
 }
 
 /**
@@ -77,8 +77,8 @@ export function withoutEarlierEpoch(entry: OffsetEntry, era: Era): OffsetEntry {
 }
 
 /**
- * What kafkajs commits when its position is out of range, to continue at the log end. After a cut, that is beyond the
- * records that were written since, so it counts as a position above the cut while the group has members.
+ * What kafkajs commits when its position is out of range, to continue at the log end. After a loss, that is beyond the
+ * records that were written since, so it counts as a position above the loss offset while the group has members.
  */
 export const LOG_END_OFFSET = -1
 
@@ -88,12 +88,12 @@ export interface MendOptions {
   readonly storesAncestries: boolean
 }
 
-export function mendedEntry(entry: OffsetEntry, cuts: LogCuts, options: MendOptions): OffsetEntry {
-  const { eraStarts } = cuts
+export function mendedEntry(entry: OffsetEntry, logEras: LogEras, options: MendOptions): OffsetEntry {
+  const { eraStarts } = logEras
   const era = eraStarts.at(-1)!
   const isAfterLoss = isUncheckedAfterLoss(entry, eraStarts)
   const isAtLogEnd = options.hasMembers && entry.offset === LOG_END_OFFSET && isAfterLoss
-  const offset = offsetAfterCuts(isAtLogEnd ? { ...entry, offset: cuts.logEnd } : entry, cuts)
+  const offset = offsetAfterLosses(isAtLogEnd ? { ...entry, offset: logEras.logEnd } : entry, logEras)
   const mended = { ...withoutEarlierEpoch(entry, era), offset }
   if (!era.isTracked && !options.storesAncestries) return mended
   const isAffected = isAfterLoss || offset !== entry.offset

@@ -1,4 +1,5 @@
-// The schemas of a seed, and every schema that each id was seen to map to. Compatibility is decided here independently of the product.
+// The schemas of a seed, and every schema that each id was seen to map to. Compatibility is decided here independently
+// of the product.
 
 import type { Prng } from '#foundation/env/sim/prng.ts'
 import type { ProblemName } from '../../world/problems.ts'
@@ -37,9 +38,12 @@ function schemaOf(json: unknown): TestSchema {
   return { unique: fields[0]!.name, field: fields[1]!.name, type: fields[1]!.type }
 }
 
-export class SchemaLedger {
+export class SchemaHistory {
   readonly world: World
-  /** The acknowledged versions of single-writer subjects, including deleted ones. These schemas never occur in the shared subject. */
+  /**
+   * The acknowledged versions of single-writer subjects, including deleted ones. These schemas never occur in the
+   * shared subject.
+   */
   readonly owned: ObservedSchemaVersion[] = []
   readonly #uniqueById = new Map<number, string>()
   #serial = 0
@@ -75,7 +79,10 @@ export class SchemaLedger {
     return (reply.json as readonly unknown[]).map((json) => this.#versionOf(json))
   }
 
-  /** Looks up an id that must exist, which a follower may serve without the leader. Returns false if there was no response. */
+  /**
+   * Looks up an id that must exist, which a follower may serve without the leader. Returns false if there was no
+   * response.
+   */
   async lookUp(client: Client, id: number, nodeId?: number): Promise<boolean> {
     const reply = await callRegistry(client, { line: `GET /schemas/ids/${id}`, nodeId })
     if (reply.kind === 'ok') this.#see(id, schemaOf(reply.json))

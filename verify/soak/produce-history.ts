@@ -1,5 +1,5 @@
-// What one producer has sent, and what became of it. Records are numbered from 0. A record costs a few array slots, so an hour fits in
-// tens of megabytes.
+// What one producer has sent, and what became of it. Records are numbered from 0. A record costs a few array slots, so
+// an hour fits in tens of megabytes.
 
 /** A record that is not settled is in flight, or has an unknown outcome. It may be read or not. */
 export type Fate = 'unsettled' | 'acknowledged' | 'aborted'
@@ -11,7 +11,7 @@ export interface Position {
   readonly offset: number
 }
 
-export class Ledger {
+export class ProduceHistory {
   readonly name: string
   readonly fates: Fate[] = []
   readonly topics: string[] = []

@@ -1,27 +1,27 @@
-// Extends a window of unacknowledged bytes by the path's bandwidth-delay product, measured as the bytes that the peer
-// has acknowledged within the last round trip. That much is on the wire and in no queue. So a window grows by its own
-// size in each round trip until the link or the receiver's disk is busy, and queues no more in front of them than it
-// would for a near peer.
+// Extends a send window of unacknowledged bytes by the path's bandwidth-delay product, measured as the bytes that the
+// peer has acknowledged within the last round trip. That much is on the wire and in no queue. So a window grows by its
+// own size in each round trip until the link or the receiver's disk is busy, and queues no more in front of them than
+// it would for a near peer.
 
 import type { Clock } from '#foundation/env/env.ts'
 
 /** Acknowledgements are summed in this many intervals per round trip, which bounds the memory. */
 const INTERVALS = 32
 
-export interface WindowExtensionOptions {
+export interface SendWindowExtensionOptions {
   readonly clock: Pick<Clock, 'monotonicMs'>
-  /** 0 for a near peer, whose windows are not extended. */
+  /** 0 for a near peer, whose send windows are not extended. */
   readonly distanceMs: () => number
   readonly bytesMax: () => number
 }
 
-export class WindowExtension {
-  /** If several windows share the extension, they count here what they have in flight beyond their own sizes. */
+export class SendWindowExtension {
+  /** If several send windows share the extension, they count here what they have in flight beyond their own sizes. */
   usedBytes = 0
-  readonly #options: WindowExtensionOptions
+  readonly #options: SendWindowExtensionOptions
   readonly #intervals: { readonly sinceMs: number; bytes: number }[] = []
 
-  constructor(options: WindowExtensionOptions) {
+  constructor(options: SendWindowExtensionOptions) {
     this.#options = options
   }
 

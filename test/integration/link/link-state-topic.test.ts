@@ -1,8 +1,8 @@
-// Every later link must read what an earlier one stored in its ledger, so the stored key here never changes.
+// Every later link must read what an earlier one stored in its state topic, so the stored key here never changes.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { LINK_LEDGER_TOPIC } from '#foundation/base/features/link-status.ts'
+import { LINK_STATE_TOPIC } from '#foundation/base/features/link-status.ts'
 import { createTopic } from '#clients/client/admin/topics.ts'
 import { Producer } from '#clients/client/producer/producer.ts'
 import { QuietLog } from '#foundation/env/quiet-log.ts'
@@ -19,7 +19,7 @@ test('a stored record of the kind unconfirmed marks its topic, and no other', as
   const cluster = await SimCluster.start({ nodes: 1 })
   const env = cluster.simulation.host('link').boot()
   const destination = cluster.client(env)
-  const topic = LINK_LEDGER_TOPIC
+  const topic = LINK_STATE_TOPIC
   await cluster.settle(
     createTopic(destination, { name: topic, partitions: 1, configs: { 'cleanup.policy': 'compact' } }),
   )

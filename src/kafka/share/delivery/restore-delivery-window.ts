@@ -23,7 +23,7 @@ import {
 
 const { AVAILABLE, ACQUIRED, ARCHIVING } = DeliveryState
 
-export type StoredWindow = Pick<ShareSnapshot, 'startOffset' | 'stateBatches' | 'totals' | 'locks'>
+export type StoredDeliveryWindow = Pick<ShareSnapshot, 'startOffset' | 'stateBatches' | 'totals' | 'locks'>
 
 /**
  * The current time on both clocks. Deadlines use the monotonic clock. The wall clock is used only to persist a
@@ -35,8 +35,8 @@ export interface MonotonicAndWallTime {
 }
 
 /** The `retryAtMs` of the waiting records is on the monotonic clock. */
-export function restoreWindow(
-  { startOffset, stateBatches, locks }: StoredWindow,
+export function restoreDeliveryWindow(
+  { startOffset, stateBatches, locks }: StoredDeliveryWindow,
   rules: ShareDeliveryConfig,
   now: MonotonicAndWallTime,
 ): { readonly ranges: DeliveryRanges; readonly waiting: PackedBatches } {

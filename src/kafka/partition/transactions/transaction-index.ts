@@ -1,6 +1,6 @@
-// The ledger lists the transactions of one partition that hold back its last stable offset (LSO): those without a
-// marker, and those whose marker may be uncommitted. It does no I/O. It is part of the producer state, which is updated
-// with each batch that the log appends (law R9 in docs/laws.md).
+// The transaction index lists the transactions of one partition that hold back its last stable offset (LSO): those
+// without a marker, and those whose marker may be uncommitted. It does no I/O. It is part of the producer state, which
+// is updated with each batch that the log appends (law R9 in docs/laws.md).
 
 import { asOffset, type Offset } from '#foundation/base/brand.ts'
 import { SparseMap } from '#foundation/base/collections/sparse-map.ts'
@@ -22,7 +22,7 @@ export interface EndingTransaction {
   readonly markerOffset: Offset
 }
 
-export interface TransactionLedgerSnapshot {
+export interface TransactionIndexSnapshot {
   /** Ascending by first offset. */
   readonly open: readonly OpenTransaction[]
   readonly ending: readonly EndingTransaction[]
@@ -30,7 +30,7 @@ export interface TransactionLedgerSnapshot {
   readonly recordsEnd: Offset
 }
 
-export class TransactionLedger {
+export class TransactionIndex {
   /** By producer id, ascending by first offset. */
   readonly #open = new SparseMap<number, OpenTransaction>()
   /**
@@ -126,7 +126,7 @@ export class TransactionLedger {
     this.#open.clear()
   }
 
-  image(): TransactionLedgerSnapshot {
+  image(): TransactionIndexSnapshot {
     return {
       open: [...this.#open.values()],
       ending: this.#ending,
@@ -135,7 +135,7 @@ export class TransactionLedger {
     }
   }
 
-  restore({ open, ending, lastMarkerOffset, recordsEnd }: TransactionLedgerSnapshot): void {
+  restore({ open, ending, lastMarkerOffset, recordsEnd }: TransactionIndexSnapshot): void {
     this.#open.clear()
     for (const transaction of open) this.#open.set(transaction.producerId, { ...transaction })
     this.#ending = [...ending]
@@ -144,7 +144,7 @@ export class TransactionLedger {
   }
 }
 
-/** The ledger of a log that had no transaction below `end`. */
-export function emptyTransactionLedger(end: Offset): TransactionLedgerSnapshot {
+/** The transaction index of a log that had no transaction below `end`. */
+export function emptyTransactionIndex(end: Offset): TransactionIndexSnapshot {
   return { open: [], ending: [], lastMarkerOffset: NO_MARKER, recordsEnd: end }
 }

@@ -1,6 +1,6 @@
-// A *ledger* is a durable set of strings, kept in a compacted topic (decision 0053). Cluster links and restores have no
-// local state, so they use ledgers to remember what they have copied from another cluster, such as ACLs. Each item is a
-// record key, prefixed with its kind and source cluster, and a tombstone removes it.
+// A *stored set* is a durable set of strings, kept in a compacted topic (decision 0053). Cluster links and restores
+// have no local state, so they use stored sets to remember what they have copied from another cluster, such as ACLs.
+// Each item is a record key, prefixed with its kind and source cluster, and a tombstone removes it.
 
 import { createTopic, describeTopics } from '#clients/client/admin/topics.ts'
 import { KafkaError } from '#clients/client/client-error.ts'
@@ -16,14 +16,14 @@ import { sha256Base64Url } from '#foundation/security/crypto/sha256.ts'
 const FORMAT_VERSION = 1
 const RECORDS_AT_ONCE = 10_000
 
-/** An ACL as an item of a ledger, so its format must not change. */
-export const aclLedgerItem = (acl: AclBinding): string =>
+/** An ACL as an item of a stored set, so its format must not change. */
+export const aclSetItem = (acl: AclBinding): string =>
   JSON.stringify([
     [acl.resourceType, acl.patternType, acl.resourceName],
     [acl.principal, normalizeAclHost(acl.host), acl.operation, acl.permission],
   ])
 
-export interface LedgerOptions {
+export interface StoredSetOptions {
   readonly topic: string
   readonly kind: string
   readonly sourceClusterId: string
@@ -32,17 +32,17 @@ export interface LedgerOptions {
 }
 
 /** The methods throw the client's errors. */
-export class Ledger {
+export class StoredSet {
   readonly #cluster: Cluster
   readonly #partition: TopicPartition
   readonly #prefix: string
-  readonly #explain: NonNullable<LedgerOptions['explain']>
+  readonly #explain: NonNullable<StoredSetOptions['explain']>
   readonly #keys = new Set<string>()
   #exists = false
 
   private constructor(
     cluster: Cluster,
-    { topic, kind, sourceClusterId, explain = (request) => request }: LedgerOptions,
+    { topic, kind, sourceClusterId, explain = (request) => request }: StoredSetOptions,
   ) {
     this.#cluster = cluster
     this.#partition = { topic, partition: 0 }
@@ -50,10 +50,10 @@ export class Ledger {
     this.#explain = explain
   }
 
-  static async read(cluster: Cluster, options: LedgerOptions): Promise<Ledger> {
-    const ledger = new Ledger(cluster, options)
-    await ledger.#explain(ledger.#load())
-    return ledger
+  static async read(cluster: Cluster, options: StoredSetOptions): Promise<StoredSet> {
+    const set = new StoredSet(cluster, options)
+    await set.#explain(set.#load())
+    return set
   }
 
   get isEmpty(): boolean {

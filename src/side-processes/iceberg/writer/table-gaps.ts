@@ -1,7 +1,7 @@
-// An Iceberg table's ledger: its account of undecodable records and of gaps, the offsets that were deleted before they
-// were read. It is stored in the table's properties, so it changes atomically with the offsets and survives snapshot
-// expiry. So are the late starts (partitions whose log began above 0 when the table was created) and the remarks
-// (examples for the table's warnings).
+// An Iceberg table's gap list: its account of undecodable records and of gaps, the offsets that were deleted before
+// they were read. It is stored in the table's properties, so it changes atomically with the offsets and survives
+// snapshot expiry. So are the late starts (partitions whose log began above 0 when the table was created) and the
+// remarks (examples for the table's warnings).
 
 import {
   ICEBERG_GAPS_MAX,
@@ -14,7 +14,7 @@ import { REMARK_KINDS, Remarks } from '../convert/remarks.ts'
 import type { TablePosition } from '../table/checkpoint.ts'
 import { IcebergTableError } from '../table/table-error.ts'
 
-export type TableLedger = Pick<IcebergReport, 'gaps' | 'gapCount' | 'missedOffsets' | 'undecodableRecords'>
+export type TableGaps = Pick<IcebergReport, 'gaps' | 'gapCount' | 'missedOffsets' | 'undecodableRecords'>
 
 /** A list such as `0:10-25,3:0-7` of partitions, first offsets and exclusive end offsets. */
 const GAPS = 'chronik.gaps'
@@ -41,7 +41,7 @@ function numbersOf(name: string, text: string, pattern: RegExp): number[] {
 }
 
 /** Throws IcebergTableError if somebody has put other text in the properties. */
-export function ledgerOf(properties: Readonly<Record<string, string>>): TableLedger {
+export function tableGapsOf(properties: Readonly<Record<string, string>>): TableGaps {
   const count = (name: string): number => numbersOf(name, properties[name] ?? '0', /^(\d+)$/)[0]!
   const listed = properties[GAPS] ?? ''
   return {
@@ -55,15 +55,15 @@ export function ledgerOf(properties: Readonly<Record<string, string>>): TableLed
   }
 }
 
-/** The ledger as a report has it: with the late starts before the gaps, as far as there is room. */
-export function reportedLedgerOf(properties: Readonly<Record<string, string>>): TableLedger {
-  const ledger = ledgerOf(properties)
+/** The gap list as a report has it: with the late starts before the gaps, as far as there is room. */
+export function reportedGapsOf(properties: Readonly<Record<string, string>>): TableGaps {
+  const tableGaps = tableGapsOf(properties)
   const listed = properties[LATE_STARTS]?.split(',') ?? []
-  const starts = listed.slice(0, ICEBERG_GAPS_MAX - ledger.gaps.length).map((text) => {
+  const starts = listed.slice(0, ICEBERG_GAPS_MAX - tableGaps.gaps.length).map((text) => {
     const [partition, to] = numbersOf(LATE_STARTS, text, /^(\d{1,9}):([1-9]\d*)$/) as [number, number]
     return { partition, from: ICEBERG_LATE_START, to }
   })
-  return { ...ledger, gaps: [...starts, ...ledger.gaps] }
+  return { ...tableGaps, gaps: [...starts, ...tableGaps.gaps] }
 }
 
 /** The properties of a new table that begins at these positions. */
@@ -73,24 +73,24 @@ export function lateStartProperties(partitions: ReadonlyMap<number, TablePositio
   return listed.length === 0 ? {} : { [LATE_STARTS]: listed.join(',') }
 }
 
-export function ledgerProperties(ledger: TableLedger): Record<string, string> {
+export function gapProperties(tableGaps: TableGaps): Record<string, string> {
   return {
-    [GAPS]: ledger.gaps.map(({ partition, from, to }) => `${partition}:${from}-${to}`).join(','),
-    [GAP_COUNT]: String(ledger.gapCount),
-    [MISSED_OFFSETS]: String(ledger.missedOffsets),
-    [UNDECODABLE_RECORDS]: String(ledger.undecodableRecords),
+    [GAPS]: tableGaps.gaps.map(({ partition, from, to }) => `${partition}:${from}-${to}`).join(','),
+    [GAP_COUNT]: String(tableGaps.gapCount),
+    [MISSED_OFFSETS]: String(tableGaps.missedOffsets),
+    [UNDECODABLE_RECORDS]: String(tableGaps.undecodableRecords),
   }
 }
 
 /** A gap that continues an earlier one extends it. Beyond `ICEBERG_GAPS_MAX`, the oldest gaps are only counted. */
-export function withGap(ledger: TableLedger, gap: IcebergGap): TableLedger {
-  const continued = ledger.gaps.find(({ partition, to }) => partition === gap.partition && to === gap.from)
-  const others = ledger.gaps.filter((gap) => gap !== continued)
+export function withGap(tableGaps: TableGaps, gap: IcebergGap): TableGaps {
+  const continued = tableGaps.gaps.find(({ partition, to }) => partition === gap.partition && to === gap.from)
+  const others = tableGaps.gaps.filter((gap) => gap !== continued)
   return {
-    ...ledger,
+    ...tableGaps,
     gaps: [...others, { ...gap, from: continued?.from ?? gap.from }].slice(-ICEBERG_GAPS_MAX),
-    gapCount: ledger.gapCount + (continued === undefined ? 1 : 0),
-    missedOffsets: Math.min(ledger.missedOffsets + (gap.to - gap.from), Number.MAX_SAFE_INTEGER),
+    gapCount: tableGaps.gapCount + (continued === undefined ? 1 : 0),
+    missedOffsets: Math.min(tableGaps.missedOffsets + (gap.to - gap.from), Number.MAX_SAFE_INTEGER),
   }
 }
 

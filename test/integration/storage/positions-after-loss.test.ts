@@ -1,4 +1,5 @@
-// Groups' positions after a rollback has cut their partition (law R17): the cases that the simulation's `positions` profile lacks.
+// Groups' positions after a rollback has removed records of their partition (law R17): the cases that the simulation's
+// `positions` profile lacks.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -11,7 +12,7 @@ import { TestStreamsMember } from '#clients/client/testing/streams-member.ts'
 import { TransactionalProducer } from '#clients/client/transactions/transactional-producer.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { offsetFetch } from '#foundation/protocol/messages/offset-fetch.ts'
-import { LogCutReader } from '#log/replication/loss/log-eras.ts'
+import { LogEraReader } from '#log/replication/loss/log-eras.ts'
 import { acceptAllDataLoss, replaceDisks } from '#node/server/testing/lost-disks.ts'
 import { SimCluster } from '#node/server/testing/sim-cluster.ts'
 import {
@@ -25,7 +26,7 @@ import {
   withDoomedRecords,
 } from './doomed-records.ts'
 
-test("a streams group's members are removed, and its offset moves back to the cut", async () => {
+test("a streams group's members are removed, and its offset moves back to the loss offset", async () => {
   const { cluster, client, rollBack } = await withDoomedRecords()
   const member = new TestStreamsMember(client, 'app', ['audit'])
   await cluster.settle(member.awaitTasks(), WAIT_MS)
@@ -53,7 +54,7 @@ test('a consumer outside its group cannot commit a position among the lost recor
   assert.equal(await committed(cluster, client, 'assigned'), 4, 'a reset stays')
 })
 
-test('a consumer outside its group that commits its way across the cut in the lost epoch goes back to it', async () => {
+test('a consumer outside its group that commits its way across the loss offset in the lost epoch goes back to it', async () => {
   const { cluster, client, epoch, rollBack } = await withDoomedRecords()
   const lostEpoch = epoch()
   await commit(cluster, client, 'assigned', 1, lostEpoch)
@@ -84,7 +85,7 @@ test("a mend waits for an open transaction's offset, and then applies to it", as
   assert.deepEqual([await committed(cluster, client, 'below'), await committed(cluster, client, 'beyond')], [2, 2])
 })
 
-test('our consumer goes back to the cut after each rollback to one snapshot, although the log has regrown', async () => {
+test('our consumer goes back to the loss offset after each rollback to one snapshot, although the log has regrown', async () => {
   const { cluster, client, epoch, rollBack } = await withDoomedRecords()
   const truncations: Truncation[] = []
   const consumer = new Consumer(client, { onTruncation: (truncation) => truncations.push(truncation) })
@@ -144,7 +145,7 @@ test('a rollback after the upgrade does not begin the era of one before it', asy
   )
 })
 
-test("a member's first commit is moved back also by a coordinator that took over after the cut", async () => {
+test("a member's first commit is moved back also by a coordinator that took over after the loss", async () => {
   const { cluster, client, rollBack } = await withDoomedRecords()
   const { joined, commitAs } = membersOf(cluster, client)
   const older = await joined('older')
@@ -159,7 +160,7 @@ test("a member's first commit is moved back also by a coordinator that took over
   for (const member of [older, newer]) member.stop()
 })
 
-test('a member that resets itself to the log end after the cut, as kafkajs does, continues at the cut', async () => {
+test('a member that resets itself to the log end after the loss, as kafkajs does, continues at the loss offset', async () => {
   const { cluster, client, rollBack } = await withDoomedRecords()
   const { joined, commitAs } = membersOf(cluster, client)
   const member = await joined('readers')
@@ -193,10 +194,10 @@ test("a member's first commit is moved back after a second loss that the same no
   member.stop()
 })
 
-test('an offset whose cut is not known yet is never taken for a missing one', async (t) => {
+test('an offset whose loss offset is not known yet is never taken for a missing one', async (t) => {
   const { cluster, client, rollBack } = await withDoomedRecords()
   assert.equal(await commit(cluster, client, 'stopped', 4), ErrorCode.NONE)
-  t.mock.method(LogCutReader.prototype, 'read', () => Promise.resolve(new Map()))
+  t.mock.method(LogEraReader.prototype, 'read', () => Promise.resolve(new Map()))
   await rollBack()
   const coordinator = await cluster.connect(cluster.leaderOf('__consumer_offsets')!)
   const request = { groupId: 'stopped', topics: [{ name: 'audit', partitionIndexes: [0] }] }
@@ -286,7 +287,7 @@ test('after a newer snapshot, a node names a group that has read since the older
   for (const member of [silent, committing]) member.stop()
 })
 
-test('after a newer snapshot, a node names a consumer outside its group that resumes at the latest cut', async () => {
+test('after a newer snapshot, a node names a consumer outside its group that resumes at the latest loss offset', async () => {
   const { cluster, client, epoch, rollBack, snapshot, warned } = await withDoomedRecords()
   const newer = snapshot()
   await commit(cluster, client, 'lagging', 1, epoch())

@@ -3,16 +3,16 @@
 // which the leader drops further schedules with the same deduplication id. Few schedules have one, so the fixed-size
 // rows of the schedule index have no field for it.
 
-import { WINDOW_KEY_BYTES } from './deduplication.ts'
+import { DEDUPLICATION_KEY_BYTES } from './deduplication.ts'
 
-export interface OwnedWindow {
+export interface OwnedDeduplication {
   readonly key: Uint8Array
-  /** The window's end, which also tells it apart from a later window of the same id. */
+  /** The deduplication window's end, which also tells it apart from a later window of the same id. */
   readonly untilMs: number
 }
 
-export class WindowOwners {
-  /** By the schedule's offset: the window's key in latin1, followed by its end. */
+export class DeduplicationOwners {
+  /** By the schedule's offset: the deduplication window's key in latin1, followed by its end. */
   readonly #windows = new Map<number, string>()
   /** An entry takes about as much memory as a row of an index, and counts as one. */
   readonly #node: { rows: number }
@@ -25,17 +25,17 @@ export class WindowOwners {
     return this.#windows.size
   }
 
-  get(offset: number): OwnedWindow | undefined {
+  get(offset: number): OwnedDeduplication | undefined {
     const text = this.#windows.get(offset)
     if (text === undefined) return undefined
     return {
-      key: Buffer.from(text.slice(0, WINDOW_KEY_BYTES), 'latin1'),
-      untilMs: Number(text.slice(WINDOW_KEY_BYTES)),
+      key: Buffer.from(text.slice(0, DEDUPLICATION_KEY_BYTES), 'latin1'),
+      untilMs: Number(text.slice(DEDUPLICATION_KEY_BYTES)),
     }
   }
 
-  set(offset: number, { key, untilMs }: OwnedWindow): void {
-    if (key.length !== WINDOW_KEY_BYTES) return
+  set(offset: number, { key, untilMs }: OwnedDeduplication): void {
+    if (key.length !== DEDUPLICATION_KEY_BYTES) return
     if (!this.#windows.has(offset)) this.#node.rows++
     this.#windows.set(offset, Buffer.concat([key, Buffer.from(String(untilMs))]).toString('latin1'))
   }
