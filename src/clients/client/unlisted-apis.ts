@@ -1,7 +1,6 @@
 // Chronik's own APIs, which ApiVersions does not list. A client infers them from the feature levels that a node
-// supports. The APIs serve cluster links, Iceberg tables, cuts (transactionally consistent points for backups and
-// links), delayed delivery, the revocation of users' credentials, the lookup of a queue's jobs, and the progress of
-// groups. A *feature level* is a version of the cluster's formats, like Kafka's `metadata.version`.
+// supports. The APIs serve cluster links, Iceberg tables, cuts, delayed delivery, the revocation of users' credentials,
+// the lookup of a queue's jobs, and the progress of groups.
 
 import { FeatureLevel } from '#foundation/base/format-level.ts'
 import {

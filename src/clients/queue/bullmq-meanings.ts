@@ -1,7 +1,6 @@
 // Adjusts a job's id and times for the option `compatibility: 'bullmq'`, where an option of the BullMQ library has
-// another meaning in Chronik (decision 0167). A delayed or repeating job is stored in a compacted topic, under a key
-// called its schedule id. A *scheduler* is a stored repeating job, with an interval or a cron pattern.
-// `verify/jobs/bullmq/main.ts` compares the results with BullMQ's. Throws TypeError.
+// another meaning in Chronik (decision 0167). `verify/jobs/bullmq/main.ts` compares the results with BullMQ's. Throws
+// TypeError.
 
 // oxlint-disable-next-line no-restricted-imports -- a hash is a pure function
 import { hash } from 'node:crypto'

@@ -1,7 +1,6 @@
-// Implements `Queue.clean`: deletes the jobs (records) at the start of a queue's topic that every group has finished.
-// It never deletes the only copy of a failed job. A dead letter may lack its job's value or headers, and the original
-// must then stay until it is *redriven*, which means sent to the queue again. Jobs that every share group has skipped
-// through `share.auto.offset.reset` stay too.
+// Implements `Queue.clean`: deletes the jobs at the start of a queue's topic that every group has finished. It never
+// deletes the only copy of a failed job. A dead letter may lack its job's value or headers, and the original must then
+// stay until it is redriven. Jobs that every share group has skipped through `share.auto.offset.reset` stay too.
 
 import { fetchAllGroupOffsets } from '#clients/client/admin/all-offsets.ts'
 import { deleteRecordsBefore, describeTopics } from '#clients/client/admin/topics.ts'

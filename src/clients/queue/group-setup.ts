@@ -1,11 +1,10 @@
-// Prepares the share group of a job queue's worker (decision 0112). If the topic is a *queue*, which means that it has
-// `chronik.queue.enable=true`, the brokers already have safe defaults. For any other topic, the worker configures the
-// group to start at the first job, and to keep failed jobs in a dead-letter topic. A config that is already set stays,
-// unless an option of the worker names another value.
+// Prepares the share group of a job queue's worker (decision 0112). If the topic is a queue, the brokers already have
+// safe defaults. For any other topic, the worker configures the group to start at the first job, and to keep failed
+// jobs in a dead-letter topic. A config that is already set stays, unless an option of the worker names another value.
 //
-// `topic.level` is the cluster's feature level (like Kafka's `metadata.version`). From `FeatureLevel.QUEUES` on, topics
-// can be queues, and the brokers apply a worker's own attempts and back-off. The option `deadLetterTopic` names a
-// topic, or is null to drop failed jobs, or false to leave the group's dead-letter configs alone.
+// `topic.level` is the cluster's feature level. From `FeatureLevel.QUEUES` on, topics can be queues, and the brokers
+// apply a worker's own attempts and back-off. The option `deadLetterTopic` names a topic, or is null to drop failed
+// jobs, or false to leave the group's dead-letter configs alone.
 
 import { FeatureLevel } from '#foundation/base/format-level.ts'
 import {

@@ -1,9 +1,6 @@
 // Warns if the share group that a `Queue` names has no workers, as when it is misspelled (decision 0171). Its jobs then
-// wait for ever. A job can also hold a *unique id* until that group has finished it, so the broker would drop every
-// later job with the id. The checks run in the background, and delay no call except `close`.
-//
-// A `Queue` is the client object that adds *jobs*, which are records, to a topic. *Workers* are the share consumers
-// that run them.
+// wait for ever. A job can also hold a unique id until that group has finished it, so the broker would drop every later
+// job with the id. The checks run in the background, and delay no call except `close`.
 
 import { messageOfError } from '#foundation/base/error-text.ts'
 import { fetchAllGroupOffsets } from '#clients/client/admin/all-offsets.ts'

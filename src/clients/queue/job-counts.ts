@@ -1,7 +1,6 @@
 // Implements `Queue.getJobCounts` and `Queue.retryJobs` for one share group. The counts come from three places: the
-// schedule topic, where delayed jobs wait until they are due; the group's progress in the queue's topic; and the
-// dead-letter topic. `retryJobs` runs a *redrive*, which sends dead letters back to the queue in transactions. Throws
-// QueueError, or an error of the client.
+// schedule topic, the group's progress in the queue's topic, and the dead-letter topic. `retryJobs` runs a redrive.
+// Throws QueueError, or an error of the client.
 
 import { refuseArgument } from '#foundation/base/arguments.ts'
 import { scheduleTopicOf } from '#foundation/base/features/schedule-terms.ts'

@@ -1,5 +1,4 @@
-// Converts a job's data to a record's value and back. A job is one record of a topic that serves as a work queue. Data
-// that would arrive changed is refused.
+// Converts a job's data to a record's value and back. Data that would arrive changed is refused.
 
 import { isUtf8 } from 'node:buffer'
 import { types } from 'node:util'

@@ -1,9 +1,7 @@
 // Converts between jobs and records: builds the record that `Queue.add` writes, and the job that a worker gets.
 //
-// A plain job goes straight to the queue's topic. A job with a time or an id goes to the queue's compacted *schedule
-// topic*, under a key called its *schedule id*, and the broker copies it to the queue when it is due. An *immediate*
-// job is due at once, and takes that way only to be deduplicated. A deduplication *window* is the period in which the
-// broker drops further jobs with the same id.
+// A plain job goes straight to the queue's topic. A job with a time or an id goes to the queue's schedule topic. An
+// *immediate* job is due at once, and takes that way only to be deduplicated.
 
 // oxlint-disable-next-line no-restricted-imports -- a hash is a pure function
 import { createHash } from 'node:crypto'

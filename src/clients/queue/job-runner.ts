@@ -1,4 +1,4 @@
-// Runs a queue worker's handler for one delivery of a job (a share group's record), within the job's timeout.
+// Runs a queue worker's handler for one delivery of a job, within the job's timeout.
 //
 // The broker can deliver a job again to the same worker, as after a leader change. If the earlier run has lost its lock
 // but is still going, the new one waits for it. If the earlier run succeeded but its acknowledgement was not confirmed,

@@ -1,6 +1,5 @@
-// Lists a queue's job schedulers, which is BullMQ's term for repeating jobs. Each is stored as a *schedule*: a record
-// in the queue's compacted schedule topic, whose key is its id. The leader lists their times and offsets. The name and
-// the template (the data and options of each job) are then fetched from the records.
+// Lists a queue's job schedulers. The leader lists their times and offsets. The name and the template (the data and
+// options of each job) are then fetched from the records.
 
 import { SCHEDULE_LIST_MAX, scheduleTopicOf } from '#foundation/base/features/schedule-terms.ts'
 import {

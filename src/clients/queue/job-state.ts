@@ -1,10 +1,9 @@
 // Finds the state of the newest job with an id, as one share group sees it (decisions 0171 and 0192).
 //
 // No state is stored for a job, so it looks in the three topics through which a job moves, in that order: the schedule
-// topic, where a job with a time or an id waits until the broker copies it; the queue's topic; and the dead-letter
-// topic. The group knows only that a job has finished. The job has failed if it has a dead letter that was not
-// redriven (sent to the queue again). It has completed if the group's failure history, a hash chain through its dead
-// letters, shows that it never had one. Otherwise its state is `unknown`.
+// topic, the queue's topic and the dead-letter topic. The group knows only that a job has finished. The job has failed
+// if it has a dead letter that was not redriven. It has completed if the group's failure history shows that it never
+// had one. Otherwise its state is `unknown`.
 //
 // Throws QueueError, or an error of the client.
 

@@ -1,5 +1,5 @@
-// Decodes the record of a scheduler, which is a stored repeating job. The result is the name and the template (the data
-// and options that each of its jobs gets), in the form that `upsertJobScheduler` takes.
+// Decodes the record of a scheduler. The result is the name and the template (the data and options that each of its
+// jobs gets), in the form that `upsertJobScheduler` takes.
 
 import { ATTEMPTS_HEADER, BACKOFF_HEADER, parseBackoff, TIMEOUT_HEADER } from '#foundation/base/features/queue-terms.ts'
 import { TARGET_KEY_HEADER } from '#foundation/base/features/schedule-terms.ts'

@@ -1,6 +1,5 @@
 // Checks the options of `Queue.add` that say when and how often a job runs: delay, at, jobId, repeat and deduplication.
-// A job with one of them goes to the queue's *schedule topic*, from which the broker copies it to the queue when it is
-// due. A *scheduler* is a stored repeating job. Throws TypeError.
+// A job with one of them goes to the queue's schedule topic. Throws TypeError.
 
 import { types } from 'node:util'
 import { optionalIntegerArgument, refuseArgument } from '#foundation/base/arguments.ts'

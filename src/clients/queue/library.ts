@@ -1,9 +1,7 @@
 // The entry point of `chronik/queue`, a job queue for Node with an API like BullMQ's. A queue is a topic, and a job is
-// a record. A `Queue` produces jobs. Each `Worker` is a member of a share group (KIP-932), so it locks and acknowledges
-// jobs one by one. The broker retries a failed job, and in the end copies it to a dead-letter topic. A job with a time
-// or an id first goes to a second topic, from which the broker copies it to the queue when it is due.
+// a record.
 //
-// This file binds both classes to Node's clock and network. It must load nothing of the broker.
+// This file binds `Queue` and `Worker` to Node's clock and network. It must load nothing of the broker.
 
 import { watchBusyLoop } from '#foundation/env/node/embedded/busy-loop-watch.ts'
 import { nodeClientEnv } from '#foundation/env/node/embedded/client-env.ts'

@@ -1,8 +1,5 @@
 // A queue's rate and concurrency limits, which are configs of its topic, and a worker's `limiter`. The brokers enforce
 // them.
-//
-// A queue is a topic whose records are jobs, and its workers are the members of a share group. A `limiter` is a rate
-// limit that the workers send with their fetches.
 
 import { integerArgument, objectArgument } from '#foundation/base/arguments.ts'
 import {
@@ -37,10 +34,7 @@ export function limiterArgument(value: unknown): RateLimit | undefined {
   return rateLimitArgument('limiter.', max, duration)
 }
 
-/**
- * `level` is the cluster's feature level (like Kafka's `metadata.version`), or 0 unless the cluster is Chronik. Throws
- * QueueError.
- */
+/** `level` is the cluster's feature level, or 0 unless the cluster is Chronik. Throws QueueError. */
 export function refuseLimitsBelowLevel(what: string, level: number): void {
   if (level >= FeatureLevel.QUEUE_LIMITS) return
   const advice =

@@ -1,10 +1,7 @@
 // Works out whether a finished job may have failed although it has no dead letter, as when retention has deleted that
-// (decision 0178). A share group stores a *failure history* for each partition: a hash chain over its failed offsets
-// (`digest`), and an offset above them all (`below`). A dead letter carries the history from before its own failure.
-// This class follows the dead letters back from the group's history, until one is missing.
-//
-// A *job* is a record that a share group processes, and a *dead letter* reports its failure in the dead-letter topic.
-// `chronik.queue.enable` makes a topic a job queue. A *reset* is a reset of the group's offsets.
+// (decision 0178). A partition's failure history is a hash chain (`digest`), and an offset above all failed ones
+// (`below`). A dead letter carries the history from before its own failure. This class follows the dead letters back
+// from the group's history, until one is missing.
 
 import { type FailureHistory, historyAfter, historyFrom } from '#foundation/base/features/failure-history.ts'
 

@@ -1,6 +1,6 @@
 // Warns once if a queue's count of waiting jobs may be too high. The count comes from offsets, and transaction markers
 // and aborted records take offsets too. A partition's leader subtracts them, but only from a short backlog, and that
-// result applies only to a `read_committed` share group. A queue is a topic, and its jobs are the records.
+// result applies only to a `read_committed` share group.
 
 import { describeConfig } from '#clients/client/admin/configs.ts'
 import { ClientError, KafkaError, RequestError } from '#clients/client/client-error.ts'

@@ -1,5 +1,5 @@
 // Checks the options of a Queue and of a Worker, and fills in their defaults. Throws TypeError. No message repeats a
-// secret. A Queue produces jobs (records) to a topic, and a Worker runs them as a member of a share group.
+// secret.
 
 import {
   configArgument,

@@ -1,5 +1,5 @@
 // Chooses which of a worker's retried failures are reported, so that an outage is visible but a change of leader is not
-// an error. A worker is a share consumer that runs the jobs of a queue.
+// an error.
 
 import { RequestError } from '#clients/client/client-error.ts'
 import type { Clock } from '#foundation/env/env.ts'

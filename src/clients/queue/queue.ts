@@ -1,11 +1,8 @@
-// The producing side of a job queue, with an API like BullMQ's. A queue is a topic, a job is a record, and the workers
-// are a share group. A job with a time or an id goes to the queue's compacted *schedule topic* instead, under a key
-// called its *schedule id*, and the broker copies it to the queue when it is due. A *scheduler* is such a record that
-// repeats. A deduplication *window* is the period in which the broker drops further jobs with the same id.
+// The producing side of a job queue, with an API like BullMQ's.
 //
 // With `isLikeBullMq` (the option `compatibility: 'bullmq'`), the calls that have BullMQ's names also have its meanings
-// and defaults. A *feature level* is a version of the cluster's formats: `QUEUES` adds queue topics, `JOB_RULES` lets a
-// cancellation end a window, and `UNIQUE_JOBS` adds the lookup of a job by its id.
+// and defaults. The feature level `QUEUES` adds queue topics, `JOB_RULES` lets a cancellation end a window, and
+// `UNIQUE_JOBS` adds the lookup of a job by its id.
 
 // oxlint-disable-next-line no-restricted-imports -- the public interface is an EventEmitter, which does no I/O
 import { EventEmitter } from 'node:events'

@@ -1,8 +1,8 @@
 // Warns once if `Queue.remove` has freed a job's deduplication id, which release 0.5.0 kept taken (decision 0192).
 //
-// A delayed job waits in the queue's schedule topic. Another process may have added it, so only that topic's leader
-// knows whether it has such an id. `remove` sends a *release record* before the job's tombstone. The leader stores that
-// as the tombstone of the id, or as a placeholder if the job had none, so reading it back tells which.
+// Another process may have added the delayed job, so only the schedule topic's leader knows whether it has such an id.
+// `remove` sends a *release record* before the job's tombstone. The leader stores that as the tombstone of the id, or
+// as a placeholder if the job had none, so reading it back tells which.
 
 import { PLACEHOLDER_KEY } from '#foundation/base/features/schedule-terms.ts'
 import type { Cluster } from '#clients/client/cluster.ts'

@@ -1,7 +1,6 @@
-// Chooses the retention of a job queue's topic, and words the warnings about it (decision 0165). In a *queue*, a topic
-// with the property `chronik.queue.enable=true`, retention deletes only finished jobs. In an ordinary topic, it deletes
-// waiting jobs too. Programs of different releases expect either. Unless the program's `topicConfig` option shows
-// which, the library keeps the jobs and warns.
+// Chooses the retention of a job queue's topic, and words the warnings about it (decision 0165). In a queue, retention
+// deletes only finished jobs. In an ordinary topic, it deletes waiting jobs too. Programs of different releases expect
+// either. Unless the program's `topicConfig` option shows which, the library keeps the jobs and warns.
 
 import { QUEUE_CONFIG } from '#foundation/base/features/queue-terms.ts'
 

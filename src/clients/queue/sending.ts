@@ -1,8 +1,4 @@
 // The internal types with which a queue (`job-writer.ts`) sends its records.
-//
-// Plain jobs go to the queue's topic. Those with a time or an id go to a second topic as *schedules*, whose key is the
-// schedule id. A *scheduler* is a schedule that repeats. A *deduplication window* is the period in which the broker
-// drops further jobs with the same deduplication id.
 
 import type { Producer } from '#clients/client/producer/producer.ts'
 import type { JobRecord } from './job-record.ts'

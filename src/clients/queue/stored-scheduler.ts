@@ -1,5 +1,4 @@
 // Keeps the meaning of a stored scheduler when a program writes it again, as most do at every start (decision 0192).
-// A scheduler is a record in the queue's schedule topic from which the broker adds a job at each of its times.
 //
 // Releases 0.5.0 and 0.6.0 store two things differently. If the program gives no name, 0.5.0's jobs have none, and
 // 0.6.0's have the scheduler's id. And 0.6.0 stores the day `*/1` beside a weekday as `*`, which turns a daily cron

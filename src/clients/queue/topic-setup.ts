@@ -1,7 +1,6 @@
 // Creates the topics of a job queue if they are missing, and warns of configs that would lose jobs. There are three:
-// the topic of the jobs, its dead-letter topic, and its schedule topic, where delayed jobs wait until they are due.
-// Where it can, it gives the first one the *queue property*, `chronik.queue.enable=true`. The brokers then retry failed
-// jobs with a back-off, and retention spares unfinished ones.
+// the topic of the jobs, its dead-letter topic, and its schedule topic. Where it can, it makes the first one a queue.
+// The brokers then retry failed jobs with a back-off, and retention spares unfinished ones.
 
 import { PROTECTION_CONFIG } from '#foundation/base/config/topic/deletion-protection.ts'
 import { SHARE_ORDERING_CONFIG } from '#foundation/base/config/topic/ordering-configs.ts'
@@ -46,7 +45,7 @@ export interface QueueSetupContext {
 }
 
 export interface JobTopic {
-  /** The cluster's feature level, which is like Kafka's `metadata.version`. 0 unless it is Chronik. */
+  /** The cluster's feature level. 0 unless it is Chronik. */
   readonly level: number
   /** Whether the topic has the queue property. Undefined if this client may not know. */
   readonly isQueue: boolean | undefined

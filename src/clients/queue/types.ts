@@ -1,5 +1,4 @@
-// The public types of `chronik/queue`, a job queue with an API like BullMQ's. A queue is a topic, a job is a record,
-// and the workers are a share group. A scheduler is a stored repeating job. Times are in milliseconds.
+// The public types of `chronik/queue`, a job queue with an API like BullMQ's. Times are in milliseconds.
 
 export interface QueueTlsOptions {
   /** The CAs that the brokers' certificates must chain to, in PEM. Default: the well-known public CAs. */

@@ -1,9 +1,9 @@
-// The consuming side of a job queue. A queue is a topic, and a job is a record. A worker is a member of a share group
-// (KIP-932) that runs a handler for each job, and then accepts, releases or rejects its record. It stops only when it
-// is closed. Any other failure is reported as an event, and retried.
+// The consuming side of a job queue. A worker is a member of a share group (KIP-932) that runs a handler for each job,
+// and then accepts, releases or rejects its record. It stops only when it is closed. Any other failure is reported as
+// an event, and retried.
 //
 // `isLikeBullMq` is the option `compatibility: 'bullmq'`, with which the worker follows the BullMQ library where the
-// two differ. A queue's *schedule topic* holds its delayed and repeating jobs until they are due.
+// two differ.
 
 // oxlint-disable-next-line no-restricted-imports -- the public interface is an EventEmitter, which does no I/O
 import { EventEmitter } from 'node:events'

@@ -1,5 +1,5 @@
 // Corrupts a node's files for a chaos run, as a failing disk would: its segments if there are any, or else its journal
-// (the write-ahead log) if the node is stopped.
+// if the node is stopped.
 
 import { closeSync, openSync, readdirSync, readSync, statSync, writeSync } from 'node:fs'
 import path from 'node:path'

@@ -1,6 +1,5 @@
-// The sequences of faults that several chaos scenarios share. Each is divided into phases: named periods with an
-// expectation, such as that writes continue. A scenario supplies what happens in between: it waits, or it makes checks
-// of its own. `stage` is the scenario's API for injecting and repairing faults.
+// The sequences of faults that several chaos scenarios share. Each is divided into phases. A scenario supplies what
+// happens in between: it waits, or it makes checks of its own.
 
 import { everythingAcknowledged, nothingAcknowledged, writesContinue, writesMayStall } from './expectations.ts'
 import type { InjectedFault } from './journal.ts'

@@ -1,6 +1,6 @@
 // A cluster of real processes that a chaos run starts itself. Faults are real signals, cut links, full disks and
 // corrupted files. `mute` blocks a node's outbound traffic to its peers, and `deafen` the inbound. `rot` corrupts the
-// files of a running node. The journal is its write-ahead log.
+// files of a running node.
 
 import { rmSync } from 'node:fs'
 import { cp, rename, rm } from 'node:fs/promises'

@@ -1,6 +1,5 @@
 // The faults that can be injected into a node, and their repairs. The names are also the arguments of
-// `--fault-command`. The journal is a node's write-ahead log. Narrow links have little bandwidth, and a flapping node
-// freezes repeatedly.
+// `--fault-command`. Narrow links have little bandwidth, and a flapping node freezes repeatedly.
 
 import type { NodeDowntime, FaultKind } from './report-data.ts'
 

@@ -1,6 +1,6 @@
 // Runs `chronik chaos` in a terminal: shows the live view, prints the report and cleans up. The command runs a
-// *scenario*, which injects faults into a cluster under load, and checks that no acknowledged record is lost. The
-// cluster is `external` if the user has named a running one.
+// scenario, and checks that no acknowledged record is lost. The cluster is `external` if the user has named a running
+// one.
 
 import { accessSync, constants, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'

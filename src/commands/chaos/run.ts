@@ -1,11 +1,8 @@
-// One run of `chronik chaos`, which tests that a real cluster loses no acknowledged record under faults. A scenario is
-// a script of faults and repairs, and a round is one execution of it. The history is the list of all client operations
-// with their outcomes, and an anomaly is a violated guarantee that the checkers find in it.
+// One run of `chronik chaos`, which tests that a real cluster loses no acknowledged record under faults.
 //
 // The run sets up a cluster and a topic, executes the rounds under load, reads the log back and checks the history. If
-// a step fails, it still reports its findings so far. The `subject` is the cluster under test, the drivers are its
-// producer processes, and the tail is a consumer that follows the topic. The journal notes the phases and faults for
-// the report.
+// a step fails, it still reports its findings so far. The `subject` is the cluster under test, and the tail is a
+// consumer that follows the topic. The journal notes the phases and faults for the report.
 
 import { inspect } from 'node:util'
 import { Failure } from '#foundation/base/failure.ts'

@@ -1,8 +1,5 @@
 // The API for chaos scenarios, which call it `stage`. It injects (`break`) and repairs (`mend`) faults, waits, and
-// marks phases: named periods whose produced records must meet an expectation. Every action is noted for the report in
-// the run's journal, and shown in the terminal's live view. A load driver is a producer process. The *history* records
-// every client operation, for the checks at the end of the run. The *pipeline* is a set of workers that copy one topic
-// to another in transactions.
+// marks phases. Every action is noted for the report in the run's journal, and shown in the terminal's live view.
 
 import { messageOfError } from '#foundation/base/error-text.ts'
 import type { Env } from '#foundation/env/env.ts'

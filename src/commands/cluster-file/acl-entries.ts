@@ -1,5 +1,5 @@
-// Converts between ACLs and the entries in the `acls` section of a cluster file (the YAML input of `chronik apply`). An
-// entry has lists, such as of principals and operations, and stands for every combination of their values.
+// Converts between ACLs and the entries in the `acls` section of a cluster file. An entry has lists, such as of
+// principals and operations, and stands for every combination of their values.
 
 import {
   ACL_OPERATIONS,

@@ -4,8 +4,6 @@
 // The order is: add Denies, add Allows, remove Allows, remove Denies. While Allows change, the Denies of both states
 // hold, so whatever an Allow grants, its own state grants too. All additions precede all removals, so what both states
 // allow stays allowed, and a resource that has ACLs in both states is never open under allow.everyone.if.no.acl.found.
-//
-// `chronik apply` changes a cluster to match YAML files, and the *caller* is the user who runs it.
 
 import { type AclBinding, formatAclBinding, Permission } from '#foundation/security/acls/acl-binding.ts'
 import type { AclIndex } from '#foundation/security/acls/acl-index.ts'

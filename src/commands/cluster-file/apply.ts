@@ -1,9 +1,5 @@
-// The core of `chronik apply`, which makes a cluster match its cluster files. These are YAML files that declare topics,
-// ACLs, users and so on, each kind in a section. The plan is the list of differences. Nothing is stored between runs: a
-// run that was killed is continued by planning again.
-//
-// Pruning (`--prune`) deletes what no file declares. A consent is the user's permission (`--allow`) for one kind of
-// risky change. Drift is any difference between the files and the cluster.
+// The core of `chronik apply`, which makes a cluster match its cluster files. Nothing is stored between runs: a run
+// that was killed is continued by planning again.
 //
 // Topics and subjects are deleted before access changes, and created afterwards. So a new grant never reaches data that
 // is about to be deleted, and a grant that is being revoked never reaches a new topic (decision 0140).

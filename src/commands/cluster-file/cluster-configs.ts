@@ -1,7 +1,5 @@
-// Reads and validates the `cluster` section of a cluster file (the YAML input of `chronik apply`). It holds the
-// cluster-wide broker configs, from which topics inherit their defaults. A *dead letter* is a share group's failed
-// record, which the broker copies to another topic. A config's `source` is `node` if it was set dynamically for one
-// broker.
+// Reads and validates the `cluster` section of a cluster file. It holds the cluster-wide broker configs, from which
+// topics inherit their defaults. A config's `source` is `node` if it was set dynamically for one broker.
 
 import { allBrokerConfigs } from '#foundation/base/config/broker/broker-configs.ts'
 import type { ConfigTable } from '#foundation/base/config/definition.ts'

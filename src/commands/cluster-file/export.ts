@@ -1,7 +1,5 @@
-// `chronik export`: writes a cluster's state as a cluster file (the YAML input of `chronik apply`). The file has no
-// secrets, and the same state always gives the same text. A queue is a topic with `chronik.queue.enable`, which has a
-// dead-letter topic of its own. A protected topic has deletion protection, which pins the retention defaults that it
-// inherits.
+// `chronik export`: writes a cluster's state as a cluster file. The file has no secrets, and the same state always
+// gives the same text. A protected topic has deletion protection, which pins the retention defaults that it inherits.
 
 import { topicsWithWebhook } from '#clients/client/admin/webhook-warnings.ts'
 import { Document, isScalar, visit } from 'yaml'

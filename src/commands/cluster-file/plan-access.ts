@@ -1,10 +1,9 @@
 // Orders the user changes of `chronik apply` around its ACL changes. An old password must never work together with a
 // new grant, nor a new password with a grant that is being revoked. So old passwords are deleted before the ACLs
 // change, and new ones are set afterwards (decision 0140). A lockout is a change that takes away the caller's own
-// access. `plan.needs` makes the run depend on the user's consent (`--allow`).
+// access. `plan.needs` makes the run depend on a consent.
 //
-// `chronik apply` makes a cluster match YAML files that declare its topics, users and ACLs. `isDevelopment` is set if
-// it fits those files to a development cluster.
+// `isDevelopment` is set if the files are fitted to a development cluster.
 
 import { isPasswordLogin } from '#clients/client/login.ts'
 import { addAcls, removeAcls } from '#clients/client/admin/acls.ts'

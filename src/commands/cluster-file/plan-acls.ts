@@ -1,6 +1,5 @@
-// Compares the cluster's ACLs with the `acls` section of a cluster file (the YAML input of `chronik apply`). No Kafka
-// request validates an ACL without storing it, so this repeats the cluster's checks. Pruning (`--prune`) deletes what
-// no file declares.
+// Compares the cluster's ACLs with the `acls` section of a cluster file. No Kafka request validates an ACL without
+// storing it, so this repeats the cluster's checks.
 
 import { readAcls } from '#clients/client/admin/acls.ts'
 import { fetchClusterFeatureLevel } from '#clients/client/admin/feature-level.ts'

@@ -1,8 +1,6 @@
-// How `chronik apply` treats companion topics. A companion is a topic that holds data of another topic, its owner, such
-// as its dead letters or scheduled records. The broker may create companions by itself, so files need not declare them.
-// A prune, which deletes undeclared topics, therefore spares the companions of a topic that stays. A queue's new
-// dead-letter topic gets the configs that the broker would give it, and so keeps its records. A queue is a topic with
-// `chronik.queue.enable`. A schedule topic holds delayed records for its target topic.
+// How `chronik apply` treats companion topics. The broker may create companions by itself, so files need not declare
+// them. A prune therefore spares the companions of a topic that stays. A queue's new dead-letter topic gets the configs
+// that the broker would give it, and so keeps its records.
 
 import { deadLetterTopicOfQueue } from '#foundation/base/config/topic/queue-configs.ts'
 import { type Companion, companionContents, CompanionTopics } from '#foundation/base/features/companion-topics.ts'

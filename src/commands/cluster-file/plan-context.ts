@@ -1,6 +1,5 @@
 // `chronik apply` has a planner for each section of its YAML files, which finds the changes that the section needs.
-// This file has what they share: the files, the options, and facts about the whole cluster. A consent is the user's
-// permission (`--allow`) for one kind of risky change.
+// This file has what they share: the files, the options, and facts about the whole cluster.
 
 import { type ConfigEntry, describeConfigAt } from '#clients/client/admin/configs.ts'
 import { type DescribedRequester, describeRequester } from '#clients/client/admin/requester.ts'

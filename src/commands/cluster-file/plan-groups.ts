@@ -1,5 +1,4 @@
-// Plans the changes for the `groups` section of a cluster file (the YAML input of `chronik apply`). It changes only
-// configs, never members or offsets. Pruning (`--prune`) deletes what no file declares.
+// Plans the changes for the `groups` section of a cluster file. It changes only configs, never members or offsets.
 
 import { groupConfigs } from '#foundation/base/config/group/group-configs.ts'
 import { alterConfigsInBulk } from '#clients/client/admin/bulk-changes.ts'

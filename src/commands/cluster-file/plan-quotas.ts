@@ -1,5 +1,4 @@
-// Plans the changes for the `quotas` section of a cluster file (the YAML input of `chronik apply`). Pruning (`--prune`)
-// deletes what no file declares.
+// Plans the changes for the `quotas` section of a cluster file.
 
 import { alterQuotas, listQuotas } from '#clients/client/admin/quotas.ts'
 import { AclOperation } from '#foundation/security/acls/acl-operations.ts'

@@ -1,6 +1,6 @@
-// Plans the changes for the `schemas` section of a cluster file (the YAML input of `chronik apply`). A new schema is
-// parsed and checked here, because the registry can't check it against references, earlier versions or a compatibility
-// level that the same plan has yet to store.
+// Plans the changes for the `schemas` section of a cluster file. A new schema is parsed and checked here, because the
+// registry can't check it against references, earlier versions or a compatibility level that the same plan has yet to
+// store.
 
 import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { contextOfSubject, qualifySubject } from '#kafka/schema-registry/subjects.ts'

@@ -1,7 +1,4 @@
-// Plans the changes for the `topics` section of a cluster file (the YAML input of `chronik apply`), and has the cluster
-// validate each. Pruning (`--prune`) deletes what no file declares. A companion is a topic that holds data of another
-// topic, its owner, such as its dead letters or scheduled records. `plan.needs` makes the run depend on the user's
-// consent (`--allow`). A queue is a topic with `chronik.queue.enable`.
+// Plans the changes for the `topics` section of a cluster file, and has the cluster validate each.
 
 import { addedPartitionsWarning } from '#foundation/base/config/topic/added-partitions.ts'
 import {

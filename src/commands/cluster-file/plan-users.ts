@@ -1,6 +1,5 @@
-// Compares the cluster's SCRAM users with the `users` section of a cluster file (the YAML input of `chronik apply`). A
-// cluster never reveals a credential, so a password is compared by authenticating. Pruning (`--prune`) deletes the
-// users that no file declares.
+// Compares the cluster's SCRAM users with the `users` section of a cluster file. A cluster never reveals a credential,
+// so a password is compared by authenticating.
 //
 // `passwords` says how to treat a password that can't be compared. `set` treats it as changed, and `keep` as unchanged.
 // `compare` is like `keep`, but the plan fails if the user gains access. With `skip`, no password is compared.

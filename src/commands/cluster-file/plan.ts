@@ -1,5 +1,4 @@
-// The plan of `chronik apply`: the changes that would make a cluster match its YAML files, and how they are printed. A
-// consent is the user's permission (`--allow`) for one kind of risky change.
+// The plan of `chronik apply`: the changes that would make a cluster match its YAML files, and how they are printed.
 
 import { usageError } from '#foundation/base/failure.ts'
 import type { BulkRefusals } from '#clients/client/admin/bulk-changes.ts'

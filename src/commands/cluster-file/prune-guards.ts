@@ -1,6 +1,5 @@
-// Safety checks for `chronik apply --prune`, which deletes what the YAML files do not declare. Removing an effective
-// Deny ACL or the last superuser needs the user's consent (`--allow`). A deletion that may only be due to a file that
-// has lost its contents is refused.
+// Safety checks for `chronik apply --prune`. Removing an effective Deny ACL or the last superuser needs the user's
+// consent (`--allow`). A deletion that may only be due to a file that has lost its contents is refused.
 
 import { parseSuperusers } from '#foundation/base/config/security/superusers.ts'
 import {

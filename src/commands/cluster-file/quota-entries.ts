@@ -1,5 +1,4 @@
-// Converts between client quotas and the entries of the `quotas` section of a cluster file (the YAML input of
-// `chronik apply`).
+// Converts between client quotas and the entries of the `quotas` section of a cluster file.
 
 import type { ListedQuotas } from '#clients/client/admin/quotas.ts'
 import {

@@ -1,5 +1,5 @@
-// Reads cluster files (the YAML input of `chronik apply`), with the passwords and schemas that they name, into one
-// ClusterSpec. It reports the mistakes of all entries at once. Pruning (`--prune`) deletes what no file declares.
+// Reads cluster files, with the passwords and schemas that they name, into one ClusterSpec. It reports the mistakes of
+// all entries at once.
 
 import type { ConfigTable } from '#foundation/base/config/definition.ts'
 import { groupConfigs } from '#foundation/base/config/group/group-configs.ts'

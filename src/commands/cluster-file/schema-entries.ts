@@ -1,5 +1,4 @@
-// Converts between the subjects of a registry and the entries of the `schemas` section of a cluster file (the YAML
-// input of `chronik apply`).
+// Converts between the subjects of a registry and the entries of the `schemas` section of a cluster file.
 
 import { tryParseJson } from '#foundation/base/try-parse.ts'
 import { COMPATIBILITY_LEVELS, SCHEMA_TYPES } from '#foundation/schemas/schema.ts'

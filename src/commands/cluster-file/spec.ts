@@ -1,5 +1,4 @@
-// The desired state of a cluster, as read and merged from its cluster files (the YAML input of `chronik apply`). A
-// section is a top-level key of such a file.
+// The desired state of a cluster, as read and merged from its cluster files.
 
 import { usageError } from '#foundation/base/failure.ts'
 import type { RegistryConfig, RegistryMode } from '#kafka/schema-registry/model.ts'

@@ -1,6 +1,5 @@
 // Checks the configs that name another topic, as they will be after `chronik apply`. They name dead-letter topics, and
-// the target topics to which schedule topics deliver their records when these are due. A queue is a topic with
-// `chronik.queue.enable`, whose dead-letter topic the broker creates on demand.
+// the targets of schedule topics. The broker creates a queue's dead-letter topic on demand.
 
 import { deadLetterListOf, deadLetterTopicOfQueue } from '#foundation/base/config/topic/queue-configs.ts'
 import {

@@ -1,4 +1,4 @@
-// Checks cluster files (the YAML input of `chronik apply`) without connecting to a cluster.
+// Checks cluster files without connecting to a cluster.
 
 import { declaredAclProblems } from './plan-acls.ts'
 import { schemaSyntaxProblem } from './plan-schemas.ts'

@@ -1,7 +1,4 @@
 // The programs behind `chronik/testing`, in the source tree and in the built package (tools/build/bundle.mjs).
-//
-// That module starts clusters for users' tests. The *supervisor* is the process that runs the nodes of one such
-// cluster.
 
 import path from 'node:path'
 

@@ -3,8 +3,8 @@
 // nodes and deletes their files.
 //
 // The owner is the test process that called `startCluster()`. If that is a worker of a test runner, the cluster also
-// ends with the runner (`runnerPid`). With `sharedAs`, other test files can *attach*: they use the cluster through the
-// control server's Unix socket.
+// ends with the runner (`runnerPid`). With `sharedAs`, other test files can attach to the cluster through the control
+// server's Unix socket.
 
 import { assert } from '#foundation/base/assert.ts'
 import { messageOfError } from '#foundation/base/error-text.ts'

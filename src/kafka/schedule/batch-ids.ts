@@ -1,5 +1,4 @@
-// Lists the deduplication ids and unique job ids in a batch that is produced to a schedule topic, which holds jobs for
-// later delivery. An id that is taken has a *deduplication window*, in which further jobs with it are dropped. Some
+// Lists the deduplication ids and unique job ids in a batch that is produced to a schedule topic. Some deduplication
 // windows last until their job has finished, so the leader must look those jobs up before it decides on the batch.
 
 import { DEDUPLICATION_ID_HEADER } from '#foundation/base/features/schedule-terms.ts'

@@ -1,9 +1,8 @@
-// Appends the leader's own records to a partition of a schedule topic, a compacted topic of records for later delivery.
-// Each append is a compare-and-set: a record, such as the tombstone of a delivered schedule, is written only if the
-// record that it follows from is still the newest of its key (law R14 in docs/laws.md).
+// Appends the leader's own records to a partition of a schedule topic. Each append is a compare-and-set: a record, such
+// as the tombstone of a delivered schedule, is written only if the record that it follows from is still the newest of
+// its key (law R14 in docs/laws.md).
 //
-// It also writes the tombstones of deduplication windows, the periods in which further records with an id are dropped.
-// A window ends with its TTL or, if it is open-ended, once the job that opened it (its holder) has finished.
+// It also writes the tombstones of deduplication windows, when their TTL has passed or their holder has finished.
 
 import type { LeaderEpoch } from '#foundation/base/brand.ts'
 import { isJobUnfinished } from '#foundation/base/features/unique-job-terms.ts'

@@ -1,8 +1,7 @@
-// Makes the delivery of a schedule idempotent (law R14 in docs/laws.md). A *schedule* is a record that its partition's
-// leader copies to another topic, the *target*, when it is due. Before the target's leader appends a batch of copies,
-// it searches its log, including tiered storage, for the same copies from an earlier attempt. It recognizes them by
-// their *identity*, which their headers give. The log is the only evidence, so this works across leader changes on both
-// sides.
+// Makes the delivery of a schedule idempotent (law R14 in docs/laws.md). Before the target's leader appends a batch of
+// copies, it searches its log, including tiered storage, for the same copies from an earlier attempt. It recognizes
+// them by their *identity*, which their headers give. The log is the only evidence, so this works across leader changes
+// on both sides.
 
 import { asOffset, type Offset } from '#foundation/base/brand.ts'
 import { messageOfError } from '#foundation/base/error-text.ts'

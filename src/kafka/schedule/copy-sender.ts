@@ -1,5 +1,4 @@
-// Acts as the producer of scheduled delivery. A *schedule* is a record that its partition's leader copies to another
-// topic, the *target*, when it is due. This file partitions and batches the copies, and sends each batch to its
+// Acts as the producer of scheduled delivery. It partitions and batches the copies, and sends each batch to its
 // partition's leader. With a `search`, that leader first looks in its log for copies from an earlier attempt.
 
 import type { NodeId } from '#foundation/base/brand.ts'

@@ -1,7 +1,6 @@
 // Maps each delayed schedule to the deduplication window that it has opened, so that cancelling the schedule can end
-// the window (decision 0167). A schedule is a record that is delivered at a later time. A *window* is the period in
-// which the leader drops further schedules with the same deduplication id. Few schedules have one, so the fixed-size
-// rows of the schedule index have no field for it.
+// the window (decision 0167). Few schedules have one, so the fixed-size rows of the schedule index have no field for
+// it.
 
 import { DEDUPLICATION_KEY_BYTES } from './deduplication.ts'
 

@@ -1,9 +1,7 @@
-// The keys and records of deduplication windows (decision 0136). A schedule is a record in a compacted topic that the
-// broker delivers at a due time. If it has a deduplication id, it opens a *window*: a period in which the leader drops
-// further schedules with that id.
+// The keys and records of deduplication windows (decision 0136).
 //
-// The window starts as headers of that schedule, so both are committed or neither. The leader soon gives the window a
-// record of its own, and a tombstone when it ends. In memory, windows are indexed by a digest of their key.
+// A window starts as headers of the schedule that opens it, so both are committed or neither. The leader soon gives the
+// window a record of its own, and a tombstone when it ends. In memory, windows are indexed by a digest of their key.
 
 // oxlint-disable-next-line no-restricted-imports -- a hash is a pure function
 import { hash } from 'node:crypto'

@@ -1,6 +1,4 @@
-// The types of `ScheduleDelivery`, which runs on the leader of each partition of a schedule topic. A *schedule* is a
-// record that its partition's leader copies to another topic, the *target*, when it is due. A *search* looks in the
-// target for a copy from an earlier attempt.
+// The types of `ScheduleDelivery`, which runs on the leader of each partition of a schedule topic.
 
 import type { Env } from '#foundation/env/env.ts'
 import type { QuietLog } from '#foundation/env/quiet-log.ts'

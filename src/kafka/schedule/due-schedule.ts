@@ -1,15 +1,13 @@
-// Builds the records that the leader of a schedule topic writes when it delivers a schedule. A *schedule* is a record
-// that its partition's leader copies to another topic, the *target*, when it is due. Once the copy is committed, a
-// *successor* ends the schedule: its tombstone, or its next occurrence (due time) if it repeats. The successor has a
-// *receipt*, a header with the copy's position.
+// Builds the records that the leader of a schedule topic writes when it delivers a schedule. Once the copy is
+// committed, a *successor* ends the schedule: its tombstone, or its next occurrence if it repeats. The successor has a
+// receipt.
 //
-// A *deduplication window* is the period in which the leader drops further schedules with the same deduplication id. An
-// open-ended one lasts until a share group has finished the copy. A window is first stored in the headers of the
-// schedule that opened it, and needs a record of its own before compaction removes that schedule.
+// A deduplication window is first stored in the headers of the schedule that opened it, and needs a record of its own
+// before compaction removes that schedule.
 //
-// The *feature level* is the format version that all nodes support. `JOB_RULES` adds the record of a repeating
-// schedule's last copy, and the header by which a schedule names its window's record. `UNIQUE_JOBS` adds the record of
-// an open-ended window, which names the share group and the copy.
+// The feature level `JOB_RULES` adds the record of a repeating schedule's last copy, and the header by which a schedule
+// names its window's record. `UNIQUE_JOBS` adds the record of an open-ended window, which names the share group and the
+// copy.
 
 import {
   DEDUPLICATION_ID_HEADER,

@@ -1,12 +1,9 @@
 // Finds out whether the jobs that hold unique ids have finished (law R14 in docs/laws.md, decision 0171). It only
 // reads.
 //
-// A job starts as a *schedule*, a record that this partition's leader copies to a *target* topic when it is due. A
-// share group then runs the *copy*. While the job is unfinished, it is the *holder* of its id, and further jobs with
-// the id are dropped. That claim is stored as a *deduplication window*, whose record names its *owner*: the schedule's
-// key, and later the copy's position. So the leader reads the window's record, follows it to the pending schedule or to
-// the copy, and asks the target's leader for the group's progress. The progress `gone` means that the job was
-// cancelled, deleted or skipped.
+// The leader reads the record of the id's deduplication window, follows it to the pending schedule or to the copy, and
+// asks the target's leader for the group's progress. The progress `gone` means that the job was cancelled, deleted or
+// skipped.
 
 import { DELIVER_AT_HEADER, SCHEDULE_TARGET_CONFIG } from '#foundation/base/features/schedule-terms.ts'
 import { type IdHolder, type JobProgress, UNIQUE_GROUP_HEADER } from '#foundation/base/features/unique-job-terms.ts'
@@ -142,7 +139,6 @@ export class IdHolders {
       const record = read.get(lookup)
       lookup.owner = record && (ownerOfSchedule(record) ?? ownerIn(record))
       const digest = lookup.owner && digestOfId(lookup.owner.key)
-      // A pending record is *tentative* if its transaction may abort.
       const pending = digest && index.newestOf(digest)
       if (lookup.owner?.copy === undefined && undecided.has(lookup.name)) return []
       if (pending === undefined) leaveSchedule(lookup)

@@ -1,10 +1,8 @@
-// Implements `skipIfWaiting` (decision 0166). A repeating schedule is a record that the leader copies to a target topic
-// at each of its due times, or occurrences. With this option, an occurrence is skipped while no share group has
+// Implements `skipIfWaiting` (decision 0166). With this option, an occurrence is skipped while no share group has
 // received the last copy.
 //
 // The leader stores that copy's position in a record with a key of its own, so that it survives when a client writes
-// the schedule again. The record expires like a deduplication window (the period for which an id is taken), and so is
-// kept in the index `windows`.
+// the schedule again. The record expires like a deduplication window, and so is kept in the index `windows`.
 
 import { DEDUPLICATION_UNTIL_HEADER } from '#foundation/base/features/schedule-terms.ts'
 import type { Timers } from '#foundation/env/env.ts'

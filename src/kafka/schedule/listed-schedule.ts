@@ -1,5 +1,4 @@
-// What a partition's in-memory index reports about its pending schedules, for lists and metrics. A schedule is a record
-// that the leader copies to another topic at its due time. It is in flight while that delivery is under way.
+// What a partition's in-memory index reports about its pending schedules, for lists and metrics.
 
 export interface ListedSchedule {
   readonly offset: number

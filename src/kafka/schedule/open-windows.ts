@@ -1,10 +1,9 @@
-// The stored form of an id that stays taken until its job has finished (decision 0171). A job starts as a schedule, a
-// record that the leader copies to the queue's topic when it is due. A *deduplication window* is the period in which
-// the leader drops further schedules with the same deduplication id.
+// The stored form of an id that stays taken until its job has finished (decision 0171).
 //
-// Such an id is a window with an *open end*: a time that no clock reaches, plus the time at which it was opened. The
-// window starts in the schedule's headers, and later gets its own record. That record names the window's *owner*: the
-// schedule's key, the share group that must finish the job, and the position of the copy once there is one.
+// Such an id is an open-ended deduplication window. Its end is stored as a time that no clock reaches, plus the time at
+// which it was opened. The window starts in the schedule's headers, and later gets its own record. That record names
+// the window's owner: the schedule's key, the share group that must finish the job, and the position of the copy once
+// there is one.
 
 import {
   DEDUPLICATION_ID_HEADER,

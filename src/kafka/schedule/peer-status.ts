@@ -1,7 +1,7 @@
-// Samples the other nodes' clocks, and whether they have memory for more schedules (records for later delivery). A
-// leader delivers only while its clock agrees with a majority of its partition's Raft voters, so that one wrong clock
-// delivers nothing early. A peer's clock is stored relative to this node's monotonic clock, so a jump of this node's
-// wall clock shows at once. Nodes are asked only while this node leads a partition that has or receives schedules.
+// Samples the other nodes' clocks, and whether they have memory for more schedules. A leader delivers only while its
+// clock agrees with a majority of its partition's Raft voters, so that one wrong clock delivers nothing early. A peer's
+// clock is stored relative to this node's monotonic clock, so a jump of this node's wall clock shows at once. Nodes are
+// asked only while this node leads a partition that has or receives schedules.
 
 import type { NodeId } from '#foundation/base/brand.ts'
 import type { VoterSet } from '#foundation/base/voter-set.ts'

@@ -1,6 +1,4 @@
-// What scheduled delivery needs from the rest of a node. The broker implements it (`broker/open-schedules.ts`). A
-// *schedule* is a record that its partition's leader copies to another topic, the *target*, when it is due. If it must
-// be copied only once, the target's leader first *searches* its log for a copy from an earlier attempt.
+// What scheduled delivery needs from the rest of a node. The broker implements it (`broker/open-schedules.ts`).
 
 import type { NodeId, Offset } from '#foundation/base/brand.ts'
 import type { TopicConfigs } from '#foundation/base/config/topic/topic-configs.ts'
@@ -104,7 +102,6 @@ export interface ScheduleCluster {
   readonly dataCalls: RpcTransport | undefined
   /** The most schedules that this node's replicas may hold together. */
   readonly nodePendingMax: number
-  /** The format version that all nodes support, like Kafka's `metadata.version`. */
   featureLevel(): number
   /** Undefined if there is no such topic. */
   target(name: string): TargetTopic | undefined
@@ -121,7 +118,7 @@ export interface ScheduleCluster {
   catchUp(): Promise<boolean>
   /**
    * How far the group has durably got with each copy. Undefined if the partition's leader can't tell. `groupId` names a
-   * share group, whose *jobs* the copies are. With `orAnyGroup`, if that group does not read the partition, the group
+   * share group, whose jobs the copies are. With `orAnyGroup`, if that group does not read the partition, the group
    * that is furthest with a job counts.
    */
   progressOf(of: {

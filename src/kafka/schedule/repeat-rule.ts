@@ -1,12 +1,6 @@
-// Computes the due times of a repeating schedule, a record that the broker copies to another topic again and again
-// (decision 0135). Its *rule* is an interval or a cron pattern, with an optional start, end and limit. Each due time is
-// an *occurrence*. The stored record is always the next, or *pending*, occurrence, and carries the rule for the one
-// after it. An interval's *phase* is the time from which its multiples are counted. The functions throw
-// InvalidScheduleError.
-//
-// A *receipt* header gives the position of a delivered copy. A *redelivery* header marks a schedule that a restore or a
-// failover has written again because its copy was lost. A *sent digest* header identifies the record as its producer
-// sent it, before the leader rewrote it.
+// Computes the due times of a repeating schedule (decision 0135). The stored record is always the pending occurrence,
+// and carries the rule for the one after it. An interval's *phase* is the time from which its multiples are counted.
+// The functions throw InvalidScheduleError.
 
 import { assert } from '#foundation/base/assert.ts'
 import {

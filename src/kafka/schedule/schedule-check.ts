@@ -1,12 +1,9 @@
 // Checks a producer's batch before it enters a schedule topic, so that an undeliverable record is refused at once. A
-// *schedule* is a record that its partition's leader copies to another topic, the *target*, when it is due. Its key is
-// its id, and a null value cancels it.
+// record with a null value cancels a schedule.
 //
-// The leader *resolves* some records, which means that it stores its decision in their place. For a rule (an interval
-// or a cron pattern), that is the first occurrence, or due time. For a deduplication id, it is the end of the
-// deduplication window in which further records with that id are dropped, or a placeholder if this record is such a
-// duplicate. A *job* is a schedule whose copy a share group processes. Its *unique ids* stay taken until that group has
-// finished the copy.
+// The leader *resolves* some records, which means that it stores its decision in their place. For a rule, that is the
+// first occurrence. For a deduplication id, it is the end of the deduplication window, or a placeholder if this record
+// is a duplicate.
 
 import { retryHeaderProblem } from '#foundation/base/features/queue-terms.ts'
 import {

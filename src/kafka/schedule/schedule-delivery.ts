@@ -1,16 +1,13 @@
-// Delivers the due schedules of one partition during one leader epoch (law R14 in docs/laws.md). A *schedule* is a
-// record that the leader copies to a *target* topic when it is due. If it repeats, each due time is an *occurrence*. A
-// *round* takes due schedules from the in-memory index, reads them, confirms the leadership with a read barrier (Raft's
-// ReadIndex), and sends the copies. Once a copy is committed, a tombstone or the next occurrence ends its schedule,
-// with the copy's position as a *receipt*. Delivery needs a *sound* clock, which agrees with a majority of the
-// replicas, and a topic that is not `linked` (mirrored from another cluster).
+// Delivers the due schedules of one partition during one leader epoch (law R14 in docs/laws.md). A round takes due
+// schedules from the in-memory index, reads them, confirms the leadership with a read barrier, and sends the copies.
+// Once a copy is committed, a tombstone or the next occurrence ends its schedule, with a receipt. Delivery needs a
+// *sound* clock, which agrees with a majority of the replicas, and a topic that is not linked.
 //
 // Delivery is at least once. A repeating or deduplicated schedule has a `route`: bytes that stand in for a missing key,
-// so that every attempt chooses the same partition. For such a schedule, the target first *searches* its log for an
+// so that every attempt chooses the same partition. For such a schedule, the target first searches its log for an
 // earlier copy. Unless the schedule *needs history* (it may have been sent before), `asksEnd` starts that search at the
 // log end. With `skipIfWaiting`, an occurrence is skipped while no share group has received the last copy (the
-// *backlog*). Rounds also store and expire *deduplication windows*: periods in which one schedule, the *holder*, has a
-// deduplication id, and the leader drops others with that id.
+// backlog). Rounds also store and expire deduplication windows.
 
 import { assert } from '#foundation/base/assert.ts'
 import type { LeaderEpoch } from '#foundation/base/brand.ts'

@@ -1,5 +1,5 @@
-// Parses and replaces the `chronik-` headers of a schedule, which is a record that the broker delivers at a later time.
-// Their values are text. If a header is repeated, the last one counts, as in Kafka's clients.
+// Parses and replaces the `chronik-` headers of a schedule. Their values are text. If a header is repeated, the last
+// one counts, as in Kafka's clients.
 
 import { parseDeliverAt } from '#foundation/base/features/schedule-terms.ts'
 import type { RecordHeader } from '#foundation/records/record-cursor.ts'

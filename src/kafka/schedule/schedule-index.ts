@@ -1,13 +1,11 @@
-// An in-memory priority queue of one partition's pending schedules: records that are to be delivered at a due time, and
-// whose key is their id. Each id is a row of 56 bytes in one buffer, without its key and value. The rows form a 4-ary
-// min-heap by the time of their next attempt, and a hash table with linear probing finds them by their key's digest.
+// An in-memory priority queue of one partition's pending schedules. Each id is a row of 56 bytes in one buffer, without
+// its key and value. The rows form a 4-ary min-heap by the time of their next attempt, and a hash table with linear
+// probing finds them by their key's digest.
 //
 // Every replica *applies* the records below the last stable offset. The leader also *notes* each later record, so that
-// it never delivers a schedule that is being replaced or cancelled. A schedule is *in flight* during its delivery.
+// it never delivers a schedule that is being replaced or cancelled.
 //
-// A *deduplication window* is the period in which the leader drops further schedules with the same deduplication id.
-// The leader *saves* it by giving it a record of its own. A second instance of this class holds the windows, which are
-// due when they end.
+// A second instance of this class holds the deduplication windows, which are due when they end.
 
 import { assert } from '#foundation/base/assert.ts'
 import { KEY_DIGEST_WORDS } from '#foundation/records/key-digest.ts'

@@ -1,10 +1,4 @@
-// Reads the headers of a schedule, builds its copy, and computes their sizes. A *schedule* is a record that its
-// partition's leader copies to another topic, the *target*, when it is due. If it repeats, each due time is an
-// occurrence. A *deduplication window* is the period in which the leader drops further schedules with the same
-// deduplication id.
-//
-// A *receipt* header gives the position of a delivered copy. A *redelivery* header marks a schedule that a restore or a
-// failover has written again because its copy was lost.
+// Reads the headers of a schedule, builds its copy, and computes their sizes.
 
 import type { TopicConfigs } from '#foundation/base/config/topic/topic-configs.ts'
 import type { TimeParseResult } from '#foundation/base/text/point-in-time.ts'

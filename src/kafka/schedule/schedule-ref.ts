@@ -1,8 +1,5 @@
 // How the index of pending schedules (`schedule-index.ts`) refers to a schedule: by its offset and the digest of its
-// id, which is the record's key. A *schedule* is a record that the leader delivers to a target topic at its due time.
-//
-// A *deduplication window* is the period in which the leader drops duplicates of a schedule. It is first stored in the
-// schedule's headers, and the leader *saves* it by giving it a record of its own.
+// id, which is the record's key.
 
 import { digestKey, KEY_DIGEST_WORDS } from '#foundation/records/key-digest.ts'
 

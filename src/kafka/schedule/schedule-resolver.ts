@@ -1,13 +1,10 @@
-// Decides what the leader stores for the repeating and deduplicated schedules of one produced batch. A *schedule* is a
-// record that its partition's leader copies to another topic, the *target*, when it is due. The leader writes each
-// decision into the record, so that replicas, backups and cluster links need neither a clock nor a cron library to
+// Decides what the leader stores for the repeating and deduplicated schedules of one produced batch. The leader writes
+// each decision into the record, so that replicas, backups and cluster links need neither a clock nor a cron library to
 // agree.
 //
-// A repeating schedule has a *rule*: an interval or a cron pattern. The resolver computes its first *occurrence*, or
-// due time. A schedule with a deduplication id opens a *deduplication window*, in which later schedules with that id
-// are replaced by a placeholder. A window lasts for a TTL, or has an *open end*: it lasts until a share group has
-// finished the job that opened it, its *holder*. An open end is stored as a time in the far future that is unique for
-// the id.
+// For a repeating schedule, the resolver computes the first occurrence. A schedule with a deduplication id opens a
+// deduplication window, or is replaced by a placeholder if one is open. An open end is stored as a time in the far
+// future that is unique for the id.
 //
 // Each header needs the feature level that introduced it. `REPEATING_JOBS` adds rules and windows with a TTL.
 // `JOB_RULES` adds `skipIfWaiting`, deduplication by key, and the release of a window. `UNIQUE_JOBS` adds open ends.

@@ -1,6 +1,5 @@
-// The RPCs between nodes for scheduled delivery. A *schedule* is a record that its partition's leader copies to another
-// topic, the *target*, when it is due. That leader sends the copies to the target's leader, and asks its own replicas
-// for their clocks and whether they have memory for more schedules.
+// The RPCs between nodes for scheduled delivery. A schedule topic's leader sends the copies to the target's leader, and
+// asks its own replicas for their clocks and whether they have memory for more schedules.
 
 import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { defineRpc } from '#log/peers/define-rpc.ts'

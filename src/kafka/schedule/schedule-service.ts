@@ -1,13 +1,6 @@
 // Scheduled delivery: a producer writes a record now, and consumers get it at a later time (law R14 in docs/laws.md).
 //
-// A *schedule* is a record in a compacted *schedule topic*. Its key is its id, and a header has its due time. At that
-// time, the partition's leader appends a *copy* of it to an ordinary topic, the *target*, and then ends the schedule
-// with a tombstone. Until then the schedule is *pending*, and a producer can replace or cancel it by its key. The log
-// is the only stored state, so schedules survive whatever records survive.
-//
-// A repeating schedule also has a *rule*, which is an interval or a cron pattern. Each of its due times is an
-// *occurrence*, and the leader appends the next one instead of the tombstone. A schedule with a deduplication id opens
-// a *deduplication window*: a period in which the leader drops further schedules with that id.
+// The log is the only stored state, so schedules survive whatever records survive.
 //
 // This file is a node's entry point. It opens a `ScheduledPartition` for each local replica of a schedule topic, and
 // owns what they share, the RPC handlers and the metrics. Without such a replica it has no timer and sends nothing.

@@ -1,10 +1,8 @@
-// Reads a replica's log into its two in-memory indexes (law R14 in docs/laws.md). `index` has the pending schedules:
-// records that are to be delivered at a due time, and whose key is their id. `windows` has the deduplication windows:
-// periods in which the leader drops schedules with the same deduplication id. An open-ended window lasts until its job
-// has finished. `owners` records which delayed schedule has opened which window.
+// Reads a replica's log into its two in-memory indexes (law R14 in docs/laws.md). `index` has the pending schedules,
+// and `windows` the deduplication windows. `owners` records which delayed schedule has opened which window.
 //
-// Every replica *applies* what a `read_committed` consumer would read. The leader also *notes* each later record, up to
-// its log end, so that it never delivers a schedule that is being replaced or cancelled.
+// Every replica applies what a `read_committed` consumer would read, and the leader notes the rest of its log (see
+// `schedule-index.ts`).
 
 import { asOffset, type LeaderEpoch, type Offset } from '#foundation/base/brand.ts'
 import { stackOfError } from '#foundation/base/error-text.ts'

@@ -1,10 +1,5 @@
-// One local replica of a schedule topic. A *schedule* is a record that its partition's leader copies to another topic,
-// the *target*, when it is due. Every replica indexes its pending schedules in memory. The leader also checks produced
-// batches, answers queries, and runs the delivery.
-//
-// A *deduplication window* is the period in which the leader drops further schedules with the same deduplication id. An
-// open-ended window lasts until a share group has finished the copy of the schedule that opened it. That schedule, or
-// job, is the *holder* of the id. A read barrier (Raft's ReadIndex) confirms that this replica still leads.
+// One local replica of a schedule topic. Every replica indexes its pending schedules in memory. The leader also checks
+// produced batches, answers queries, and runs the delivery.
 
 import type { Offset } from '#foundation/base/brand.ts'
 import {

@@ -1,11 +1,11 @@
-// Computes where the search for an earlier copy of a schedule may begin (law R14 in docs/laws.md). A *schedule* is a
-// record that its partition's leader copies to another topic, the *target*, when it is due. A repeating or deduplicated
-// schedule, which has a `route`, must be copied only once. So the target's leader searches its log before each append.
+// Computes where the search for an earlier copy of a schedule may begin (law R14 in docs/laws.md). A repeating or
+// deduplicated schedule, which has a `route`, must be copied only once. So the target's leader searches its log before
+// each append.
 //
 // Most schedules can only have been copied by a later leader that this one does not know of yet. Such a copy lies above
-// every offset that was committed before this leader's last read barrier (Raft's ReadIndex), so the search is short. A
-// longer search is needed after a failed attempt, and for a schedule that an earlier leader may have copied. One
-// instance serves one leader epoch. A round is one pass of the delivery over the due schedules.
+// every offset that was committed before this leader's last read barrier, so the search is short. A longer search is
+// needed after a failed attempt, and for a schedule that an earlier leader may have copied. One instance serves one
+// leader epoch.
 
 import { FeatureLevel } from '#foundation/base/format-level.ts'
 import type { Env } from '#foundation/env/env.ts'

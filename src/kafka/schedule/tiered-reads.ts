@@ -1,7 +1,6 @@
-// Reads from tiered storage with a short timeout, for scheduled delivery. Before a leader appends the copy of a delayed
-// record to a partition (the target), it may search that log for a copy from an earlier attempt. Each call of the
-// search waits only briefly, so that an object store that hangs holds up no other delivery. A slower read goes on in
-// the background, and a retry gets its *late result*, so the search still advances.
+// Reads from tiered storage with a short timeout, for scheduled delivery. Each call of the search for an earlier copy
+// waits only briefly, so that an object store that hangs holds up no other delivery. A slower read goes on in the
+// background, and a retry gets its *late result*, so the search still advances.
 
 import type { Offset } from '#foundation/base/brand.ts'
 import type { Timer, Timers } from '#foundation/env/env.ts'

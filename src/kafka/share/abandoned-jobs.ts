@@ -1,6 +1,6 @@
 // Finds the jobs that a change of a share group's offsets would abandon (decision 0193). A queue's retention waits for
 // the jobs that a group has not finished (`finished-jobs.ts`). It stops waiting once the group has skipped them, or is
-// gone, and the jobs are then *abandoned*. A queue is a topic, and its jobs are the records.
+// gone, and the jobs are then *abandoned*.
 
 import type { SharePartitionStats } from './share-stats.ts'
 

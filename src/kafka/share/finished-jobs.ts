@@ -1,9 +1,9 @@
-// Computes how far retention may delete in one partition of a queue (law R10.25 in docs/laws.md). A *queue* is a topic
-// whose records, its *jobs*, are kept until every share group has finished them. Retention also stops while the log has
-// jobs that all groups skipped (`skippedBelow`), or a failed job that no dead letter has a copy of (`uncopiedBelow`).
+// Computes how far retention may delete in one partition of a queue (law R10.25 in docs/laws.md). Retention keeps each
+// job until every share group has finished it. It also stops while the log has jobs that all groups skipped
+// (`skippedBelow`), or a failed job that no dead letter has a copy of (`uncopiedBelow`).
 //
-// After an operator has accepted the loss of committed records, a log reuses the lost offsets, and `eraStarts` says
-// from where. A group's earlier progress beyond that offset does not count.
+// A log reuses the lost offsets in a new era (`eraStarts`), so a group's earlier progress beyond the era's start does
+// not count.
 
 import { assert } from '#foundation/base/assert.ts'
 import { firstLostOffset, type StoredPosition } from '#foundation/base/stored-position.ts'

@@ -1,5 +1,5 @@
-// Tells how far a share group has got with single *jobs*, the records of a queue (decision 0171). Clients ask for a
-// job's state, and deduplication asks whether a job has finished, so that its unique id can be used again.
+// Tells how far a share group has got with single jobs (decision 0171). Clients ask for a job's state, and
+// deduplication asks whether a job has finished, so that its unique id can be used again.
 //
 // The request goes to the partition's leader, which alone knows which records are acquired. The leader responds only
 // once its state is durable, so a job that is reported as finished is not delivered again after a crash.
@@ -36,8 +36,8 @@ export const JOB_PROGRESS_RPC = defineRpc({
     /** If that group does not read the partition, the group that is furthest with a job counts. */
     field('orAnyGroup', bool),
     /**
-     * With a `dueMs` of -1, the job is whichever record has the offset. Otherwise the record must be the *copy* that
-     * the schedule (delayed record) `id` appended for that due time, or the job is 'gone'.
+     * With a `dueMs` of -1, the job is whichever record has the offset. Otherwise the record must be the copy that the
+     * schedule `id` appended for that due time, or the job is 'gone'.
      */
     field('jobs', array(struct([field('offset', int64), field('id', bytes), field('dueMs', int64)]))),
   ]),

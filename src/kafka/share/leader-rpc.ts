@@ -59,7 +59,7 @@ const leaderCallResponse = structBody('SharePartitionResponse', [
         field('retrying', int64, { tag: 0, default: -1 }),
         // No new record is delivered, because too many wait for a retry.
         field('isFullOfRetries', bool, { tag: 1 }),
-        // The share partition's *gate*, which applies rate and concurrency limits, holds records back.
+        // The share partition's gate holds records back.
         field('isLimited', bool, { tag: 2 }),
         field('hasDueRetries', bool, { tag: 3 }),
         // Only in a topic that is ordered by key, and so from `FeatureLevel.KEY_ORDER` on.

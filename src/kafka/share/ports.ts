@@ -1,9 +1,8 @@
 // What share partitions need from the rest of the node: the partitions that they deliver from, the cluster's metadata,
 // and RPC.
 //
-// A *feature level* is a version of the cluster's formats, like Kafka's `metadata.version`. `QUEUES` adds waiting
-// retries and record locks to the stored share state, `QUEUE_LIMITS` rate and concurrency limits, and `FAILURE_HISTORY`
-// a hash over the failed offsets.
+// The feature level `QUEUES` adds waiting retries and record locks to the stored share state, `QUEUE_LIMITS` rate and
+// concurrency limits, and `FAILURE_HISTORY` the failure history.
 
 import type { BrokerConfigs } from '#foundation/base/config/broker/broker-configs.ts'
 import type { GroupConfigs } from '#foundation/base/config/group/group-configs.ts'
@@ -58,10 +57,7 @@ export interface ShareSourceReplica {
   readonly logStartOffset: number
   /** Reports that a group skips this many unfinished records, which end at the log start offset. */
   onDeletedSkipped?(count: number): void
-  /**
-   * The start offset of each era, ascending. An era is a range of leader epochs; a new one begins when an operator
-   * accepts a data loss, after which the lost offsets are reused for new records.
-   */
+  /** The start offset of each era, ascending. */
   readonly eraStarts: readonly EraStart[]
   /** True while a restore is filling the log. Nothing may be delivered meanwhile. */
   readonly isRestoring: boolean

@@ -1,7 +1,6 @@
 // Three share group RPCs between nodes, which need `FeatureLevel.QUEUES`. A new partition leader asks earlier leaders
-// to *hand over* their record locks, by storing them with the share coordinator (decision 0134). A former leader
-// forwards acknowledgements to the current one. Any node asks the leader to list its locked or retrying records
-// (*jobs*).
+// to hand over their record locks, by storing them with the share coordinator (decision 0134). A former leader forwards
+// acknowledgements to the current one. Any node asks the leader to list its locked or retrying jobs.
 
 import { FeatureLevel } from '#foundation/base/format-level.ts'
 import type { Env } from '#foundation/env/env.ts'

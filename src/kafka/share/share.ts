@@ -1,9 +1,5 @@
 // The data path of share groups (KIP-932) on one node: the share partitions that it leads, their consumers' sessions,
 // and its share coordinator. Membership is handled by the group coordinator (`src/kafka/groups/share`).
-//
-// A *queue* is a topic that keeps its records (*jobs*) until every share group has finished them. HTTP consumers have
-// no session, and acknowledge each record with a token called a *receipt*. *Gates* apply a group's rate and concurrency
-// limits to its share partitions.
 
 import type { ShareConfigs } from '#foundation/base/config/topic/queue-configs.ts'
 import type { MemoryBudget } from '#foundation/base/memory-budget.ts'
@@ -109,7 +105,7 @@ export class ShareManager {
         wake: (id) => this.#partitions.reportLimits(id),
       }),
       waitingMax: openRetryLimit(env.clock, memory, () => this.#partitions.all()),
-      // In a *hand-over*, an earlier leader stores the record locks that it held, and the new leader waits for that.
+      // A new leader waits until earlier leaders have stored their record locks.
       awaitHandOver: (id, leaderEpoch) => this.queues.awaitHandOver(id, leaderEpoch),
     })
     memory.track('shareState', () =>

@@ -1,7 +1,6 @@
-// Tells whether scheduled jobs still wait for their first delivery (decision 0166). At each due time, a repeating
-// *schedule* appends a *copy* of its record to a target topic. It can skip a due time while its previous copy still
-// waits, so that jobs don't pile up. The request goes to the partition's leader, which alone knows which records are
-// acquired.
+// Tells whether scheduled jobs still wait for their first delivery (decision 0166). A repeating schedule can skip an
+// occurrence while its previous copy still waits, so that jobs don't pile up. The request goes to the partition's
+// leader, which alone knows which records are acquired.
 
 import { SCHEDULE_DUE_HEADER, SCHEDULE_ID_HEADER } from '#foundation/base/features/schedule-terms.ts'
 import { FeatureLevel } from '#foundation/base/format-level.ts'

@@ -1,5 +1,4 @@
-// Checks in the background that tiered storage still has the objects of the partitions that this node leads. Each
-// partition's *manifest* lists those objects, and its *tier state* in the cluster metadata names the manifest.
+// Checks in the background that tiered storage still has the objects of the partitions that this node leads.
 //
 // An object is reported (a *finding*) only if the store says that it is missing or has the wrong size, and the current
 // metadata still lists it. A check that fails changes no finding, so an outage neither raises nor clears one.

@@ -2,7 +2,7 @@
 // but a request must be answered within seconds. So if the step is still running, the response has no findings, only a
 // cursor that the next request uses to keep waiting.
 //
-// That command looks for missing and orphaned objects in tiered storage. Each *step* checks one page of partitions.
+// Each step checks one page of partitions.
 
 import type { Env } from '#foundation/env/env.ts'
 import { raceTimeout } from '#foundation/env/retry.ts'

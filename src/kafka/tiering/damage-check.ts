@@ -1,8 +1,7 @@
 // Finds objects that a partition's manifest lists but that are missing from the store or have the wrong size. A bucket
 // listing finds candidates cheaply, a thousand objects per request, and each candidate is then confirmed by a read.
 //
-// The *manifest* is the partition's list of tiered segments, and keeps the older ones in separate *pages*. The
-// `TierState` in the cluster metadata names it. A `Suspect` is a candidate that is not confirmed yet.
+// A `Suspect` is a candidate that is not confirmed yet.
 
 import type { LogId } from '#foundation/base/brand.ts'
 import type { TierState } from '#foundation/base/features/tier-state.ts'

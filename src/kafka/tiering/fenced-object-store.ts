@@ -1,7 +1,5 @@
 // The object store as all of tiered storage uses it. Every write and deletion must pass the bucket fence, every upload
 // is verified by a read, and every deletion is checked against the metadata again.
-//
-// The *bucket fence* stops a cluster that does not hold the bucket's lease, such as one started from copied disks.
 
 import {
   type ByteRange,

@@ -1,9 +1,7 @@
 // Encodes manifests and their pages as human-readable JSON: one line per segment, with object names relative to the
 // manifest's folder. A final checksum covers all text before it, because a corrupted digit would still be valid JSON.
 //
-// A *manifest* lists a partition's tiered segments, each with a `records` and an `extras` (index) object. Older
-// segments are listed in separate objects, the *pages*. `garbage` names the objects that await deletion, and `setAside`
-// the old manifests that are kept after data loss.
+// `setAside` names the old manifests that are kept after data loss.
 
 import type { LeaderEpoch, Offset } from '#foundation/base/brand.ts'
 import { ProtocolError } from '#foundation/protocol/errors.ts'

@@ -1,10 +1,6 @@
 // Writes and commits one partition's manifests as its leader. A change writes its objects first and then commits the
-// manifest in the metadata. The objects that a change leaves behind are deleted once nothing can reference them any
-// more.
-//
-// A *manifest* lists the partition's tiered segments, the older ones in separate *pages*, and its *garbage*, the
-// objects that await deletion. A *draft* is a manifest that is not written yet. To *commit* a manifest is to name it in
-// the partition's `TierState`, by a compare-and-set on the cluster metadata (`register`).
+// manifest, by a compare-and-set on the cluster metadata (`register`). The objects that a change leaves behind are
+// deleted once nothing can reference them any more.
 
 import { asOffset, type LeaderEpoch, type LogId, type Offset } from '#foundation/base/brand.ts'
 import type { TierStateUpdate, TierState } from '#foundation/base/features/tier-state.ts'

@@ -1,9 +1,6 @@
 // The names of a partition's objects, relative to the cluster's folder. Each name includes the writing leader's epoch
 // and a random id. No name is ever reused for other records, so a late write by an old leader cannot overwrite another
 // leader's object.
-//
-// In tiered storage, each segment has a *records* object and an *extras* object with its indexes. A *manifest* lists
-// the segments, and a *page* holds an older part of that list.
 
 import { asOffset, type LeaderEpoch, type LogId, type Offset } from '#foundation/base/brand.ts'
 import type { Random } from '#foundation/env/env.ts'

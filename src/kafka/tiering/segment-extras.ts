@@ -2,7 +2,7 @@
 // lengths, and the parts follow. Indexes are in Kafka's format and named after its file extensions. Readers skip
 // unknown parts, so new ones can be added.
 //
-// The *manifest*, the partition's list of tiered segments, names this object and counts its aborted transactions.
+// The manifest names this object and counts its aborted transactions.
 
 import type { LeaderEpoch, Offset } from '#foundation/base/brand.ts'
 import type { Position } from '#foundation/base/position.ts'

@@ -1,6 +1,6 @@
 // Tells whether tiered segments hold this log's records. An equal epoch and offset normally prove that (law R1 in
 // docs/laws.md). But a log that was reverted to a disk snapshot reuses epochs and offsets for new records, so its
-// *manifest* (its list of tiered segments) may describe records that it has lost.
+// manifest may describe records that it has lost.
 //
 // The old and the new log differ everywhere after the snapshot, so it is enough to compare a segment's last batch. Only
 // the batch header is compared, which has the CRC, the timestamps and the producer.

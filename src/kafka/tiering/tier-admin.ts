@@ -1,8 +1,6 @@
 // The operator commands of tiered storage: `chronik tier check` and `chronik tier claim`.
 //
-// `check` finds missing or damaged objects, and *orphans*: objects that no partition's *manifest* (list of tiered
-// segments) references. `claim` takes the *bucket lease*, which lets only one copy of a cluster change the bucket. The
-// *fence* blocks the writes of a cluster that lacks the lease.
+// `check` finds missing or damaged objects, and orphans. `claim` takes the bucket lease by force.
 
 import type { LogId } from '#foundation/base/brand.ts'
 import type { Env } from '#foundation/env/env.ts'

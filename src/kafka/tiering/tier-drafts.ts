@@ -1,9 +1,7 @@
 // Derives the next manifest from the current one: adding segments, dropping expired ones, or dropping those that the
 // log has lost.
 //
-// A *manifest* lists a partition's tiered segments, the older ones in separate objects called *pages*. Its *garbage*
-// names the objects that await deletion. The results are *drafts*, which the caller still has to write and commit. Each
-// segment has two objects: `records`, and `extras` with its indexes. `setAside` names earlier manifests that list
+// The results are drafts, which the caller still has to write and commit. `setAside` names earlier manifests that list
 // records which the log has lost.
 
 import { assert } from '#foundation/base/assert.ts'
@@ -155,7 +153,7 @@ export function withSegmentsMovedToPage(manifest: Manifest, name: string, count:
   return { ...manifest, pages: [...manifest.pages, page], segments: manifest.segments.slice(count) }
 }
 
-/** Returns the *tier state*: the summary that the cluster metadata stores when this manifest is committed. */
+/** Returns the tier state that the cluster metadata stores when this manifest is committed. */
 export function tierStateOf(manifest: Manifest, name: string): Omit<TierState, 'epoch'> {
   const { start, end, pages, segments } = manifest
   return {

@@ -1,5 +1,5 @@
-// Size limits of tiered storage. A *manifest* is the object that lists a partition's tiered segments, and is rewritten
-// after each batch of uploads. To keep it small, older entries move to separate objects called *pages*.
+// Size limits of tiered storage. A manifest is rewritten after each batch of uploads. To keep it small, older entries
+// move to pages.
 
 export interface TierLimits {
   /** A manifest is written after this many bytes or segments, so that many small segments share one. */

@@ -1,6 +1,4 @@
 // The interface through which uploaders read and change the tier states in the cluster metadata.
-//
-// A partition's *tier state* says which of its offsets are in tiered storage, and names the object that lists them.
 
 import type { LogId } from '#foundation/base/brand.ts'
 import type { TierStateUpdate, TierState } from '#foundation/base/features/tier-state.ts'

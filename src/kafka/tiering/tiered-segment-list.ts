@@ -1,5 +1,5 @@
-// Reads and caches the ordered list of a partition's tiered segments. The list is in the object store: the *manifest*
-// object has the newest segments, and refers to *pages*, separate objects with the older ones. Pages load on demand.
+// Reads and caches the ordered list of a partition's tiered segments. The list is in the object store: the manifest has
+// the newest segments, and refers to pages with the older ones. Pages load on demand.
 
 import { binarySearchBoundary } from '#foundation/base/collections/binary-search.ts'
 import { asOffset, type Offset } from '#foundation/base/brand.ts'

@@ -1,7 +1,5 @@
 // Verifies that the store has an object by reading it, instead of trusting the upload's response. One ranged GET
 // fetches the object's last bytes, and asks for one extra byte to detect an object that is too long.
-//
-// A tiered segment has two objects, `records` and `extras` (its indexes). The partition's *manifest* lists both.
 
 import { type ObjectStore, ObjectStoreError } from '#foundation/objects/object-store.ts'
 import type { TieredSegment } from './manifest.ts'

@@ -2,7 +2,7 @@
 // needed to read those offsets. Uploads are verified too, but that may have been days ago, and this node may be
 // configured with a different store than the leader.
 //
-// Those objects are the segments, the *manifest* that lists them, and the *pages* that hold older parts of that list.
+// Those objects are the segments, the manifest and its pages.
 
 import { asOffset, type Offset } from '#foundation/base/brand.ts'
 import type { TierState } from '#foundation/base/features/tier-state.ts'

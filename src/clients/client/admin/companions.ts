@@ -1,7 +1,4 @@
-// Reads from a cluster's configs which topics are companions of which (`base/features/companion-topics.ts`). A
-// companion is a topic that holds data of another topic, its owner, such as its dead letters or scheduled records. A
-// redrive topic is the companion that records which dead letters were sent back. A queue is a topic with
-// `chronik.queue.enable=true`, which has a dead-letter topic of its own.
+// Reads from a cluster's configs which topics are companions of which (`base/features/companion-topics.ts`).
 
 import { deadLetterListOf, deadLetterTopicOfQueue } from '#foundation/base/config/topic/queue-configs.ts'
 import { CompanionTopics } from '#foundation/base/features/companion-topics.ts'

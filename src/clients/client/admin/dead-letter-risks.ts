@@ -1,7 +1,6 @@
 // Finds the changes of a group's configs that turn its dead letters off, for the command line, including
 // `chronik apply`, and the HTTP API. Without a dead letter that has its key and value, a failed record is gone once its
-// topic deletes it. A group may also inherit its dead-letter topic from a queue, a topic with
-// `chronik.queue.enable=true`.
+// topic deletes it. A group may also inherit its dead-letter topic from a queue.
 
 import { deadLetterListOf } from '#foundation/base/config/topic/queue-configs.ts'
 import { DEAD_LETTER_TOPICS_CONFIG, QUEUE_CONFIG } from '#foundation/base/features/queue-terms.ts'

@@ -184,8 +184,7 @@ export async function describeTopicContents(
  * decides anyway.
  */
 export async function whyTopicIsKept(cluster: Cluster, topic: string): Promise<string | undefined> {
-  // A topic's *family* is the topics that are tied to it, such as a queue and its dead-letter topic. Deletion
-  // protection extends from a topic to its dead letters and scheduled records.
+  // Deletion protection extends from a topic to its dead letters and scheduled records.
   return (await briefly(cluster, readFamilyOf(cluster, topic)))?.protectionOf(topic)
 }
 

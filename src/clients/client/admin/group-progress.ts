@@ -54,10 +54,7 @@ function unlessUnavailable<Result>(
   })
 }
 
-/**
- * A *lane* is a separate set of connections, one per node. A late response delays the lane's other requests, so pass
- * `progress` as the lane if there may be any.
- */
+/** A late response delays the other requests of its lane, so pass `progress` as the lane if there may be any. */
 export function fetchGroupProgress(
   cluster: Cluster,
   groupId: string,

@@ -1,6 +1,5 @@
-// Asks a partition's leader how far a share group has got with a job, which is one record of a queue. The cluster must
-// have `FeatureLevel.UNIQUE_JOBS`, the format version that adds these APIs. The functions retry transient failures, and
-// throw KafkaError, RequestError or ClientError.
+// Asks a partition's leader how far a share group has got with a job. The cluster must have `FeatureLevel.UNIQUE_JOBS`.
+// The functions retry transient failures, and throw KafkaError, RequestError or ClientError.
 
 import type { JobProgress } from '#foundation/base/features/unique-job-terms.ts'
 import type { RequestOf } from '#foundation/protocol/message.ts'

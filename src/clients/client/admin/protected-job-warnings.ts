@@ -1,9 +1,7 @@
-// Warnings for deleting a share group or resetting its offsets, if that affects a queue with deletion protection. A
-// queue is a topic whose records, called jobs, are kept until every share group has finished them. So both changes can
-// expose unfinished jobs to retention.
+// Warnings for deleting a share group or resetting its offsets, if that affects a queue with deletion protection. Both
+// changes can expose unfinished jobs to retention.
 //
-// Deletion protection is a topic config that blocks the deletion of the topic's data. The warnings are best effort:
-// `briefly` returns undefined if a request fails or is slow.
+// The warnings are best effort: `briefly` returns undefined if a request fails or is slow.
 
 import { readCompanionTopics } from './companions.ts'
 import { briefly } from './deletion-amounts.ts'

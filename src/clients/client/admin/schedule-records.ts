@@ -1,5 +1,4 @@
-// The records that schedule and cancel a delivery, for the command line, the HTTP API and `chronik/queue`. A schedule
-// is a record that waits in a compacted schedule topic, and is copied to a target topic when it is due.
+// The records that schedule and cancel a delivery, for the command line, the HTTP API and `chronik/queue`.
 
 import { CHRONIK_FEATURE_NAME, FeatureLevel } from '#foundation/base/format-level.ts'
 import {

@@ -1,5 +1,4 @@
-// Says why a schedule topic does not deliver, or why its list is incomplete. A schedule is a record that waits in a
-// compacted schedule topic, and is copied to a target topic when it is due.
+// Says why a schedule topic does not deliver, or why its list is incomplete.
 
 import { SCHEDULE_PAUSED_CONFIG, type SchedulePartitionState } from '#foundation/base/features/schedule-terms.ts'
 import type { ScheduleList } from './schedules.ts'

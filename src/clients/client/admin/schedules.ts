@@ -1,6 +1,5 @@
 // Admin client for scheduled delivery: finds and creates schedule topics, and lists their pending schedules. The
-// functions retry transient failures, and throw KafkaError, RequestError or ClientError. A schedule is a record that
-// waits in a compacted schedule topic, and is copied to a target topic when it is due.
+// functions retry transient failures, and throw KafkaError, RequestError or ClientError.
 
 import {
   parseDeliverAt,

@@ -1,7 +1,6 @@
 // Warns when a group sends the failed records of a topic with deletion protection to a dead-letter topic without it. A
 // group's `errors.deadletterqueue.topic.name` names no source topic, so that topic does not inherit the protection
-// (decision 0157). A queue is a topic with `chronik.queue.enable=true`, and a cluster file declares topics for `chronik
-// apply`.
+// (decision 0157).
 //
 // The lookups run through `briefly`, which resolves with undefined if a request fails or takes long.
 

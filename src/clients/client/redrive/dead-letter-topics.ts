@@ -1,5 +1,5 @@
-// Finds where a share group's dead letters go. A group may have its own dead-letter topic, or use that of each queue (a
-// topic with `chronik.queue.enable=true`) that it reads.
+// Finds where a share group's dead letters go. A group may have its own dead-letter topic, or use that of each queue
+// that it reads.
 
 import { DEAD_LETTER_TOPICS_CONFIG } from '#foundation/base/features/queue-terms.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'

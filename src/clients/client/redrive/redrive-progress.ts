@@ -1,6 +1,6 @@
-// Records which dead letters a group has redriven (sent back to their topics). Their offsets are called done. They are
-// stored in the progress topic, a compacted topic beside the dead-letter topic, in the transaction that writes the
-// records. Committed offsets would not do: they expire, and cannot express the gaps that a filter leaves.
+// Records which dead letters a group has redriven. Their offsets are called done. They are stored in the progress
+// topic, a compacted topic beside the dead-letter topic, in the transaction that writes the records. Committed offsets
+// would not do: they expire, and cannot express the gaps that a filter leaves.
 //
 // A chunk is a fixed range of offsets. Key: the JSON array [group, partition, chunk]. Value: a `Chunk` as JSON.
 

@@ -1,6 +1,5 @@
-// Keeps a redrive, which sends dead letters back to their topics, from writing to the wrong topic after a restore. If a
-// queue (a topic of jobs) was restored under a new name, its dead letters still name the old topic, which may be in
-// use.
+// Keeps a redrive from writing to the wrong topic after a restore. If a queue was restored under a new name, its dead
+// letters still name the old topic, which may be in use.
 //
 // Nothing records the renaming, but a restore keeps offsets. So this checks whether the queue that owns the dead-letter
 // topic has the failed job at the dead letter's original offset.

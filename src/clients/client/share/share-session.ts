@@ -84,7 +84,7 @@ export class ClientShareSession {
   readonly #node: NodeInfo
   readonly #member: Member
   readonly #onEnded: () => void
-  /** A key in the connection pool (a *lane*) that gives the session a connection of its own. */
+  /** Gives the session a connection of its own. */
   readonly #lane: ConnectionPoolKey
   #connection: Promise<BrokerConnection> | undefined
   /** Once it is set, a request is written synchronously. */

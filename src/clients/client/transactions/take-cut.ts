@@ -1,7 +1,6 @@
 // Asks a cluster for a cut, so that a backup or a cluster link can keep transactions atomic (law R13 in docs/laws.md).
-// A cut is one position in each partition of `__transaction_state`, which divides all transactions into earlier and
-// later ones. The coordinators hold back new commit markers while it is taken. It is closed once the commit markers of
-// all earlier transactions are committed.
+// The coordinators hold back new commit markers while it is taken. It is closed once the commit markers of all earlier
+// transactions are committed.
 
 import { ErrorCode, errorName } from '#foundation/protocol/error-codes.ts'
 import { takeCutApi } from '#foundation/protocol/messages/take-cut.ts'

@@ -1,6 +1,5 @@
 // The consumer group of `chronik chaos disaster`. It tails the topic and commits its offsets, so that the checks can
-// verify them in the cluster that is restored from the backup. The history is the list of all client operations with
-// their outcomes, which those checks read.
+// verify them in the cluster that is restored from the backup.
 
 import { Cluster } from '#clients/client/cluster.ts'
 import type { ClientEnv } from '#clients/client/client-env.ts'

@@ -1,7 +1,7 @@
 // Works out which records a destroyed cluster was allowed to lose: only those acknowledged after the backup's recovery
 // point. Such records are removed from the history if the restore did not bring them back. The remaining history is
-// then checked as if there had been no disaster. The history lists all client operations. A driver is a producer
-// process, and its deliveries are the records that it sent. A record's token is its unique id, `driver/number`.
+// then checked as if there had been no disaster. A driver's deliveries are the records that it sent. A record's token
+// is its unique id, `driver/number`.
 
 import type { LoadDriver } from '#commands/testbed/clients/driver.ts'
 import type { PartitionContents } from '#commands/testbed/clients/whole-log.ts'

@@ -1,8 +1,5 @@
 // Fault injection for the scaling scenarios: kills a node during partition reassignment. `stage.operator` scales the
 // cluster and moves partitions with an operator's commands.
-//
-// `stage` is a `chronik chaos` scenario's handle on the cluster under test. Its `break` injects a fault, and `mend`
-// repairs it.
 
 import type { ScenarioContext } from '../scenario-context.ts'
 

@@ -1,8 +1,4 @@
 // A `chronik chaos` scenario that fills the disk of the node that leads the most partitions.
-//
-// `stage` is the scenario's handle on the cluster under test. `stage.phase` runs a named step, and checks the records
-// that are produced during it against an expectation, such as `everythingAcknowledged`. The journal is the node's
-// write-ahead log.
 
 import { everythingAcknowledged } from '../expectations.ts'
 import { failLeader, recoverAndRest } from '../fault-steps.ts'

@@ -1,9 +1,5 @@
 // A `chronik chaos` scenario that kills nodes and workers while a transactional pipeline runs, and resumes a replaced
 // worker as a zombie.
-//
-// The pipeline's workers copy the produced records to another topic in transactions. `stage` is the scenario's handle
-// on the cluster under test. `stage.phase` runs a named step, and checks the records that are produced during it
-// against an expectation, such as `everythingAcknowledged`.
 
 import { everythingAcknowledged, writesContinue } from '../expectations.ts'
 import type { Scenario } from '../scenario.ts'

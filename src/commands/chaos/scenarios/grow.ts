@@ -1,8 +1,5 @@
 // In this `chronik chaos` scenario, a single node grows to `--nodes` nodes and then by two more, with a kill during
 // each change. `stage.operator` scales the cluster and moves partitions with an operator's commands.
-//
-// `stage` is the scenario's handle on the cluster under test. `stage.phase` runs a named step, and checks the records
-// that are produced during it against an expectation, such as `everythingAcknowledged`.
 
 import { everythingAcknowledged, writesContinue } from '../expectations.ts'
 import { killAndAwaitReassignment } from '../scaling/faults.ts'

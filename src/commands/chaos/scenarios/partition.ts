@@ -1,8 +1,8 @@
 // Cuts the busiest leader off from its peers: both ways, then outbound only, then inbound only. Clients can still reach
 // the leader.
 //
-// This is a scenario of `chronik chaos`, and `stage` is the context of its run. `proxied` puts proxies between the
-// nodes, so that their links can be cut. `roundMs` is the approximate duration of one call of `run`.
+// `proxied` puts proxies between the nodes, so that their links can be cut. `roundMs` is the approximate duration of
+// one call of `run`.
 
 import { everythingAcknowledged } from '../expectations.ts'
 import { failLeader, NETWORK_CUTS, recoverAndRest } from '../fault-steps.ts'

@@ -2,9 +2,7 @@
 // The node has then forgotten votes and acknowledged records. The cluster must detect and report that (law R16 in
 // docs/laws.md).
 //
-// The `stage` is the API of chaos scenarios. It injects faults (`break`), repairs them (`mend`), and marks *phases*,
-// which are periods with an expectation of what the producer (`driver`) observes. `WITNESS_WAIT_MS` is how long a
-// starting node waits for peers that may know of its rollback.
+// `WITNESS_WAIT_MS` is how long a starting node waits for peers that may know of its rollback.
 
 import { createTopic } from '#clients/client/admin/topics.ts'
 import { WITNESS_WAIT_MS } from '#log/peers/history/rollback-guard.ts'

@@ -1,9 +1,5 @@
-// Gives one node at a time a sickness: a gray failure, such as a hung disk, a slow CPU or slow links. The cluster must
-// demote the node (move its leaderships away), name the cause, and serve clients as before. An episode tests one
-// sickness, from its onset to the node's recovery.
-//
-// `stage` is the scenario's handle on the cluster under test. `stage.phase` runs a named step, and checks the records
-// that are produced during it against an expectation, such as `everythingAcknowledged`.
+// Gives one node at a time a sickness. The cluster must demote the node, name the cause, and serve clients as before.
+// An episode tests one sickness, from its onset to the node's recovery.
 
 import { type Sickness, SICKNESSES } from '#foundation/env/sickness.ts'
 import { everythingAcknowledged } from '../expectations.ts'

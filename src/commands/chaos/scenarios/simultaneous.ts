@@ -1,7 +1,4 @@
 // A scenario of `chronik chaos` that kills several nodes simultaneously: first a majority, then all of them.
-//
-// A round is one execution of the scenario on `stage`, the cluster under load. Each phase has an expectation, such as
-// `writesContinue`, that the run checks.
 
 import { writesContinue } from '../expectations.ts'
 import { killMajority, recoverAndRest, takeAllDown } from '../fault-steps.ts'

@@ -1,11 +1,8 @@
-// One episode of `chronik chaos sick-node`. It measures the healthy cluster, and gives one node a sickness: a gray
-// failure, such as a hung disk. It then checks that the node is demoted (gives up its leaderships) and that clients are
-// served, heals the node, and waits for its recovery. A flapping node freezes repeatedly. The backlog is the oldest
-// records of each partition.
+// One episode of `chronik chaos sick-node`. It measures the healthy cluster, and gives one node a sickness. It then
+// checks that the node is demoted and that clients are served, heals the node, and waits for its recovery. A flapping
+// node freezes repeatedly. The backlog is the oldest records of each partition.
 //
-// `stage` is the scenario's handle on the cluster under test. `stage.phase` runs a named step, and checks the records
-// that are produced during it against an expectation, such as `everythingAcknowledged`. A node's `causes` are the
-// health problems that the cluster's status names for it.
+// A node's `causes` are the health problems that the cluster's status names for it.
 
 import { poll } from '#foundation/env/retry.ts'
 import { DUTY_CYCLES, type Sickness } from '#foundation/env/sickness.ts'

@@ -1,7 +1,6 @@
-// Measures what clients observe while a node is sick (running, but with a bad disk, CPU or network): the produce
-// latency, the time that a new producer needs, and the time to read old records.
+// Measures what clients observe while a node is sick: the produce latency, the time that a new producer needs, and the
+// time to read old records.
 //
-// `stage` is the context of the running chaos scenario, and its `driver` is the producer that generates the load.
 // `machineP99Ms` is how long the machine itself delays a timer and an fsync meanwhile, without Chronik.
 
 import { isTransient } from '#clients/client/client-error.ts'

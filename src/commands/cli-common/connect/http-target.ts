@@ -1,5 +1,5 @@
 // Decides where a command sends its HTTP requests: to the addresses that the user named, to those that the bootstrap
-// servers report, or to the default ones. A *route* is a list of such addresses, with an `entry` that has the TLS
+// servers report, or to the default ones. Each route is a list of such addresses, with an `entry` that has the TLS
 // settings and credentials. A stored login is the OAuth token that `chronik login` has saved.
 
 import { isLoopback } from '#foundation/base/hosts.ts'

@@ -1,6 +1,5 @@
 // What `chronik apply` and `chronik export` share: their I/O, their connection options, and how they find the schema
-// registry. A cluster file is the YAML declaration of topics, ACLs and so on that the first reads and the second
-// writes.
+// registry.
 
 import type { Command } from 'commander'
 import { callController } from '#clients/client/admin/topics.ts'

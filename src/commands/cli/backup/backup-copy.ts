@@ -1,6 +1,4 @@
-// Selects the backup copy that `restore` and `backup verify` read, and suggests alternatives if that copy is damaged. A
-// backup consists of self-contained *copies* (bases), each a full backup plus its increments, stored as a chain of
-// objects (chunks). A partition is *stale* if the backup could not read its newest records.
+// Selects the backup copy that `restore` and `backup verify` read, and suggests alternatives if that copy is damaged.
 
 import type { Command } from 'commander'
 import { backupBaseIdOf, earliestRestoreMs, listBackupBases } from '#side-processes/backup/bases.ts'

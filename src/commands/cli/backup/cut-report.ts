@@ -1,6 +1,5 @@
 // Describes the cut of a backup, for `restore`, `backup verify` and `backup drill`, and defines their --transactions
-// option. A *cut* is a consistent set of committed transactions. A restore aborts all later ones, because the backup
-// may hold only part of them.
+// option. A restore aborts all transactions after the cut, because the backup may hold only part of them.
 
 import type { Command } from 'commander'
 import type { BackupCut } from '#side-processes/backup/cuts/find-cut.ts'

@@ -1,6 +1,5 @@
-// Runs a *drill*, a trial restore that proves a backup usable. It restores topics into a temporary node in this
-// process, and compares them with the backup. The result also names the *cut*, the transactionally consistent point
-// that was restored, and the *stale* partitions and groups, which the backup could not read up to its end.
+// Runs a drill, to prove a backup usable. It restores topics into a temporary node in this process, and compares them
+// with the backup. The result also names the cut that was restored, and the stale partitions and groups.
 
 import type { PointInTimeBackupView } from '#side-processes/backup/open-backup.ts'
 import type { StaleItem } from '#side-processes/backup/stale-items.ts'

@@ -1,9 +1,8 @@
 // What `chronik restore` prints: its plan, its warnings and its summary.
 //
-// The *cut* is the transactionally consistent point that is restored. A *stale* partition or group is one that the
-// backup could not read up to its end. A *pinned* config is an override that preserves a default of the old cluster. A
-// topic's *companions* hold its delayed or failed jobs. In a plan, `missing` topics are still to be created, and an
-// earlier run has started the `begun` ones. `formerName` and `formerId` identify a topic in the backup.
+// A *pinned* config is an override that preserves a default of the old cluster. In a plan, `missing` topics are still
+// to be created, and an earlier run has started the `begun` ones. `formerName` and `formerId` identify a topic in the
+// backup.
 
 import { ICEBERG_MODE_CONFIG } from '#foundation/base/config/topic/iceberg-configs.ts'
 import { twoReplicasWarnings } from '#foundation/base/two-replicas.ts'

@@ -1,5 +1,4 @@
-// Names the stale parts of a backup with their age, for `restore`, `backup verify` and `backup drill`. A partition or
-// group is *stale* if it is older than the rest, because the backup could not read it.
+// Names the stale parts of a backup with their age, for `restore`, `backup verify` and `backup drill`.
 
 import type { StaleItem } from '#side-processes/backup/stale-items.ts'
 import { timeLeftText } from '#commands/cli-common/terminal/amounts.ts'

@@ -1,6 +1,5 @@
 // `chronik apply`: compares a cluster with YAML files that declare its topics, ACLs, users and so on, and makes it
-// match them. Pruning (`--prune`) deletes what no file declares. A consent is the user's permission (`--allow`) for one
-// kind of risky change.
+// match them.
 
 import { Command, Option } from 'commander'
 import { Failure, usageError } from '#foundation/base/failure.ts'

@@ -1,6 +1,4 @@
-// `chronik backup drill`: proves that a backup can be restored, and reports how old its data is. A drill is a trial
-// restore of one copy: a full backup with its increments. A partition is stale if the backup could not read its newest
-// records. The cut is the consistent set of committed transactions that is restored.
+// `chronik backup drill`: proves that a backup can be restored, and reports how old its data is.
 
 import { Command } from 'commander'
 import { Failure } from '#foundation/base/failure.ts'

@@ -1,6 +1,4 @@
-// `chronik backup verify`: reads a backup back and reports whether it is intact. A copy (in code, a base) is a full
-// backup plus the increments that were appended to it. A cut is the consistent set of committed transactions that a
-// restore keeps. A partition or group is stale if the backup could not read it up to its end.
+// `chronik backup verify`: reads a backup back and reports whether it is intact.
 
 import { Command } from 'commander'
 import type { PointInTimeBackupView } from '#side-processes/backup/open-backup.ts'

@@ -1,5 +1,5 @@
 // `chronik cluster upgrade`: finalizes a rolling upgrade, after which nodes cannot be downgraded. It raises the feature
-// level, which decides the formats that nodes may store and send, like Kafka's `metadata.version`.
+// level.
 
 import { Command } from 'commander'
 import type { FeatureUpgradeResult } from '#node/admin/cluster-admin.ts'

@@ -1,6 +1,6 @@
 // `chronik dump`: prints a node's data files in readable form. It only reads, so it is safe while the node runs,
-// although the output may then lag slightly behind the node. The journal is the write-ahead log that all partitions of
-// a node share. The checkpoint is the saved state from which a restart replays it.
+// although the output may then lag slightly behind the node. The checkpoint is the saved state from which a restart
+// replays the journal.
 
 import { Command } from 'commander'
 import { METADATA_TOPIC } from '#kafka/controller/metadata/metadata-image.ts'

@@ -1,8 +1,7 @@
 // `chronik group describe`: the members of a group of any type, and the group's offset and lag in each partition. A
-// queue here is a share group. A dead letter is the entry for a failed record in a dead-letter topic.
+// queue here is a share group.
 //
-// A *verdict* is the coordinator's assessment of the group's progress: a status such as `behind` or `stuck`, and its
-// cause. For a partition without a committed offset, `retained` is the number of offsets in its log.
+// For a partition without a committed offset, `retained` is the number of offsets in its log.
 
 import { Command, Option } from 'commander'
 import { describeOrderBlock, RELEASING_A_KEY } from '#foundation/base/features/order-terms.ts'

@@ -1,6 +1,4 @@
-// `chronik group redrive`: sends a group's dead letters back to their topics. Without --execute, it is a preview. A
-// dead letter is the entry for a failed record in a dead-letter topic. The redrive topic notes which of them were sent
-// back. A queue is a topic with `chronik.queue.enable`, which has a dead-letter topic of its own.
+// `chronik group redrive`: sends a group's dead letters back to their topics. Without --execute, it is a preview.
 
 import { Command } from 'commander'
 import { isOrderedByKey } from '#foundation/base/config/topic/ordering-configs.ts'

@@ -1,6 +1,4 @@
 // How `chronik group describe` and `chronik group list` print the status of groups and their lag in time.
-//
-// A *verdict* is the coordinator's assessment of a group's progress: a status, its cause, and the lag in time.
 
 import {
   explainVerdict,

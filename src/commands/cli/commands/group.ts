@@ -1,5 +1,5 @@
 // `chronik group`: lists, describes, configures and deletes groups of every type, resets their offsets, and redrives
-// dead letters (sends them back to their topics).
+// dead letters.
 
 import { Command, Option } from 'commander'
 import { deleteGroup, describeGroup, listAllGroups } from '#clients/client/admin/groups.ts'

@@ -1,6 +1,5 @@
-// `chronik link`: copies a Kafka or Chronik cluster into this one with all offsets, for a migration or as a standby.
-// Promotion ends a topic's link and makes it writable. A failover does so without the source. A cut is a consistent set
-// of the source's committed transactions, so a failover at a cut keeps each transaction whole.
+// `chronik link`: copies a Kafka or Chronik cluster into this one with all offsets, for a migration or as a standby. A
+// failover at a cut keeps each transaction whole.
 
 import { Command } from 'commander'
 import { addHttpOptions } from '#commands/cli-common/connect/admin-client.ts'

@@ -1,6 +1,4 @@
-// `chronik restore`: restores a backup into a running cluster. A copy (in code, a base) is a full backup plus the
-// increments that were appended to it. A partition is stale if the backup could not read its newest records. The cut is
-// the consistent set of committed transactions that a restore keeps.
+// `chronik restore`: restores a backup into a running cluster.
 
 import { Command } from 'commander'
 import type { PointInTimeBackupView } from '#side-processes/backup/open-backup.ts'

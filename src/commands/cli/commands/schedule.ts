@@ -1,5 +1,4 @@
-// `chronik schedule`: lists and cancels the records that wait for their delivery time. A schedule is a record that
-// waits in a compacted schedule topic, and is copied to a target topic when it is due.
+// `chronik schedule`: lists and cancels the records that wait for their delivery time.
 
 import { Command } from 'commander'
 import { plainTextOf } from '#node/admin/api/record-json.ts'

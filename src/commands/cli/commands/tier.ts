@@ -1,6 +1,6 @@
 // `chronik tier`: checks and claims the bucket of tiered storage, over HTTP. A lease lets only one copy of a cluster
 // change the bucket. Claiming the bucket takes that lease over. Every other copy is then fenced: it may no longer
-// change the bucket. A partition's *manifest* is the object that lists its tiered segments.
+// change the bucket.
 
 import { Command } from 'commander'
 import type { OperationResponse } from '#node/admin/api/operation.ts'

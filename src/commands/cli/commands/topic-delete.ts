@@ -1,7 +1,4 @@
-// `chronik topic delete`: says what a deletion takes and what it leaves behind, and asks first. A companion is a topic
-// that holds data of another topic, its owner, such as its dead letters or scheduled records. A redrive topic, which
-// notes the dead letters that were sent back, is one too. A topic's family is its owners and companions. Deletion
-// protection is a topic config that makes the cluster refuse to delete the topic and its companions.
+// `chronik topic delete`: says what a deletion takes and what it leaves behind, and asks first.
 
 import { Command } from 'commander'
 import { Failure } from '#foundation/base/failure.ts'

@@ -1,5 +1,4 @@
-// Applies a profile to this process's environment, which every command reads. Loaded only if a profile is named. A
-// *profile* is a named cluster in a per-user file, which expands to the environment variables for connecting to it.
+// Applies a profile to this process's environment, which every command reads. Loaded only if a profile is named.
 
 import { NodeDisk } from '#foundation/env/node/disk/node-disk.ts'
 import { profileNameOf, profileEnvironmentVariables } from './profiles.ts'

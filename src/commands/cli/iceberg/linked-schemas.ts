@@ -1,8 +1,7 @@
-// Schema look-ups of the Iceberg writer for linked topics, which a cluster link copies from another cluster. A link
-// copies records at once, but schemas only every 5 to 60 seconds, or not at all. A row is permanent, so the writer
-// waits for a schema that may still arrive. It also refuses a local schema that has the same id but belongs to another
-// topic. A promotion ends the link and makes the topic writable. A link's process regularly stores a report of its
-// problems, which also shows that it is running.
+// Schema look-ups of the Iceberg writer for linked topics. A link copies records at once, but schemas only every 5 to
+// 60 seconds, or not at all. A row is permanent, so the writer waits for a schema that may still arrive. It also
+// refuses a local schema that has the same id but belongs to another topic. A link's process regularly stores a report
+// of its problems, which also shows that it is running.
 
 import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { isLinkReportLive } from '#foundation/base/features/link-report.ts'

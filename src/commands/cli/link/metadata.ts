@@ -1,6 +1,6 @@
 // Runs one sync of the metadata that a cluster link copies beside topics and group offsets: ACLs, quotas or schemas.
-// What a sync may change depends on which topics are still *linked* (read-only copies) and which are *promoted*
-// (writable). Once all are promoted, the link is *complete* and changes nothing.
+// What a sync may change depends on which topics are still linked and which are promoted. Once all are promoted, the
+// link is complete and changes nothing.
 
 import { Failure } from '#foundation/base/failure.ts'
 import { isLinkReportLive, type LinkProblemKind } from '#foundation/base/features/link-report.ts'

@@ -1,6 +1,5 @@
 // The options that the `chronik link` commands share, and their connections. A cluster link copies topics from a source
-// cluster (--from) to a destination cluster (--bootstrap). It never copies the state topics, in which links and
-// restores keep their own state.
+// cluster (--from) to a destination cluster (--bootstrap). It never copies the state topics.
 
 import type { Command } from 'commander'
 import { Failure, usageError } from '#foundation/base/failure.ts'

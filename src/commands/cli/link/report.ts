@@ -1,5 +1,5 @@
-// Formats the results of the `chronik link` commands as text or JSON. A cluster link continuously copies another
-// cluster's topics into this one. A *notice* is one warning or problem, which may name a topic or partition.
+// Formats the results of the `chronik link` commands as text or JSON. A *notice* is one warning or problem, which may
+// name a topic or partition.
 
 import { FeatureLevel } from '#foundation/base/format-level.ts'
 import {

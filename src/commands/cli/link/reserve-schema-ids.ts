@@ -1,7 +1,6 @@
 // Reserves schema ids when a cluster link ends. The source's registry may have assigned ids after its schemas were last
 // copied, and copied records or client caches may carry them. If this cluster gave those ids to other schemas, the
-// records would be decoded wrongly (decision 0120). A link copies topics from that source cluster. The feature level is
-// the cluster's format version, like Kafka's `metadata.version`.
+// records would be decoded wrongly (decision 0120).
 
 import { FeatureLevel } from '#foundation/base/format-level.ts'
 import type { Random } from '#foundation/env/env.ts'

@@ -1,7 +1,7 @@
 // Copies schemas from the source's registry for a cluster link. While topics are linked, the destination's registry
 // stays in IMPORT mode, so that its clients cannot take ids that the source may still assign. The link records this
-// mode in its *state topic*, a compacted topic. The promotion or failover that makes the last topic writable finds the
-// entry there, and ends the mode.
+// mode in its state topic. The promotion or failover that makes the last topic writable finds the entry there, and ends
+// the mode.
 
 import { Failure, usageError } from '#foundation/base/failure.ts'
 import type { LinkProblem, LinkProblemSeverity } from '#foundation/base/features/link-report.ts'

@@ -2,9 +2,7 @@
 // source is idle and fully copied. `chronik link failover` does not contact the source, and reports what may be
 // missing. This file confirms the action, syncs the last metadata, and prints the outcome.
 //
-// The link's *state topic* is a compacted topic that lists the ACLs and quotas it has copied. A *companion* is a topic
-// that belongs with another, such as its dead-letter topic. The link's process regularly stores a *report* of its
-// problems, and the next one is due within `leaseMs`.
+// The link's process regularly stores a report of its problems, and the next one is due within `leaseMs`.
 
 import type { Command } from 'commander'
 import { Failure, usageError } from '#foundation/base/failure.ts'

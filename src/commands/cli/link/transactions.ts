@@ -1,6 +1,6 @@
 // The --transactions option of `chronik link`, and what a failover prints about transactions. With `cut`, a failover
-// keeps a consistent set of the source's committed transactions (the cut), and aborts the others. With `latest`, it
-// keeps whatever each partition has copied, so a transaction may be *torn*: committed in only some of its partitions.
+// keeps the source's transactions up to a cut, and aborts the later ones. With `latest`, it keeps whatever each
+// partition has copied, so a transaction may be *torn*: committed in only some of its partitions.
 
 import { Option } from 'commander'
 import type { FailoverTransactions, MarkedTransaction } from '#side-processes/link/link-types.ts'

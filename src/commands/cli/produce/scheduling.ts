@@ -1,6 +1,5 @@
 // `chronik produce --delay`, `--at`, `--every`, `--cron` and `--deduplicate`: turns each record into a schedule for its
-// topic. A schedule is a record that waits in a compacted schedule topic, and is copied to a target topic when it is
-// due.
+// topic.
 
 import { Failure, usageError } from '#foundation/base/failure.ts'
 import { parseDuration } from '#foundation/base/text/point-in-time.ts'

@@ -1,6 +1,5 @@
-// The data directories of a machine's shards, the nodes that `chronik start --shards` runs as separate processes. Shard
-// 0 uses the data directory itself, and shard N uses its subdirectory `shard-N`. A node's member file stores its id and
-// the cluster's list of members.
+// The data directories of a machine's shards. Shard 0 uses the data directory itself, and shard N uses its subdirectory
+// `shard-N`. A node's member file stores its id and the cluster's list of members.
 
 import { usageError } from '#foundation/base/failure.ts'
 import { type MemberFile, readMemberFile } from '#log/peers/membership/member-file.ts'

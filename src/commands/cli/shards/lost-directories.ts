@@ -1,8 +1,8 @@
 // Names all data directories of a machine that has lost its disk, in one error. Each shard has its own directory, and
 // `--lost-directory` must list them all. The other shards don't start once shard 0 is refused, so it asks for them.
 //
-// A *shard* is one of several nodes that run on one machine. The cluster refuses a known node that returns with an
-// empty directory, until the operator confirms the loss by passing the old directory's id to `--lost-directory`.
+// The cluster refuses a known node that returns with an empty directory, until the operator confirms the loss by
+// passing the old directory's id to `--lost-directory`.
 
 import { resolveBrokerConfigs } from '#foundation/base/config/resolve.ts'
 import { Failure } from '#foundation/base/failure.ts'

@@ -1,6 +1,5 @@
 // Controls a load driver, a child process that produces numbered records on command and reports each outcome. Every
-// report is added to the history, the list of client operations that a chaos run checks at its end. clients/load.ts
-// describes the protocol.
+// report is added to the history. clients/load.ts describes the protocol.
 
 import { LineProtocolProcess } from '../processes/line-protocol-process.ts'
 import type { OperationInvocation, OperationBody, HistoryRecorder } from '../history/recorder.ts'

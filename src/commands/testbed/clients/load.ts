@@ -8,8 +8,6 @@
 // output: `ready`; `sent N PARTITION T`; `ok N OFFSET T` (-1 if unknown); `no N refused|unknown T TEXT`; `done` when
 // every record of a `send` has an outcome. T is wall-clock time in milliseconds. The Python and Java drivers use the
 // same protocol.
-//
-// A load driver is the child process that produces the records of a chaos run, and the harness is its parent.
 
 import { createInterface } from 'node:readline'
 import { performance } from 'node:perf_hooks'

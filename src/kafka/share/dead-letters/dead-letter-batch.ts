@@ -1,6 +1,6 @@
 // Builds a record batch of dead letters as Kafka 4.4 defines them: headers that say where the record was and why it
-// failed, and, if the group asks for it, the record's key and value. The dead letters of a queue (a topic with
-// `chronik.queue.enable`) also have the record's own headers.
+// failed, and, if the group asks for it, the record's key and value. The dead letters of a queue also have the record's
+// own headers.
 
 import {
   EARLIER_FAILURES_HEADER,

@@ -1,7 +1,6 @@
 // Which topics may take dead letters (KIP-1191), and how they are appended. The broker writes with its own authority,
 // so no ACL applies. Instead, a topic must opt in with `errors.deadletterqueue.group.enable`, and have the name prefix
-// that the operator has set. A *queue* is a topic with `chronik.queue.enable`. Its own dead-letter topic is created on
-// demand.
+// that the operator has set. A queue's own dead-letter topic is created on demand.
 
 import {
   DROPPED_FAILURES_WARNING,

@@ -3,9 +3,7 @@
 // without its dead letter. A failed step is retried indefinitely. A crash between the last two steps writes the dead
 // letter twice.
 //
-// The *delivery window* is the share partition's in-memory delivery state. Its *failure history* is a hash chain over
-// the failed offsets, by which a reader of the dead letters notices a missing one. A failed record is *uncopied* if no
-// dead letter has its contents. A *queue*, a topic with `chronik.queue.enable`, keeps such a record from retention.
+// A failed record is *uncopied* if no dead letter has its contents. A queue keeps such a record from retention.
 
 import type { ShareConfigs } from '#foundation/base/config/topic/queue-configs.ts'
 import { DEAD_LETTER_BYTES_MAX } from '#foundation/base/features/queue-terms.ts'

@@ -1,7 +1,7 @@
-// Finds and acquires the records that a share partition can deliver now. A record must be available in the *delivery
-// window* (the delivery state of each offset), and one of two log readers must have its batch in memory. One reader
-// serves new records, and the other serves retries. In a topic that is ordered by key, the first reads ahead for
-// `KeyScanner`, and the second serves the heads that it has left behind.
+// Finds and acquires the records that a share partition can deliver now. A record must be available in the delivery
+// window, and one of two log readers must have its batch in memory. One reader serves new records, and the other serves
+// retries. In a topic that is ordered by key, the first reads ahead for `KeyScanner`, and the second serves the heads
+// that it has left behind.
 
 import type { OrderBlock } from '#foundation/base/features/order-terms.ts'
 import type { Env } from '#foundation/env/env.ts'

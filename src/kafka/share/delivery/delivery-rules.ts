@@ -1,6 +1,6 @@
-// Decides how often a share group delivers a record, and how long the record waits between deliveries. In a queue (a
-// topic with `chronik.queue.enable`), records are *jobs* and consumers are *workers*. The retry options in a job's
-// headers override those in the worker's fetch, which override the configs of the group and the queue.
+// Decides how often a share group delivers a record, and how long the record waits between deliveries. In a queue, the
+// retry options in a job's headers override those in the worker's fetch, which override the configs of the group and
+// the queue.
 
 import type { ShareConfigs } from '#foundation/base/config/topic/queue-configs.ts'
 import { InternPool } from '#foundation/base/collections/intern-pool.ts'

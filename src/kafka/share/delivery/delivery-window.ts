@@ -1,7 +1,7 @@
-// The state machine of a share partition (KIP-932). Its *delivery window* is the offsets whose state is tracked. It
-// does no I/O: time is a parameter, and the caller persists the changes that `takeUpdate` returns. No new record is
-// delivered while `locksMax` are unfinished, but one record batch may exceed that limit by `OVERSHOOT_MAX`. In a topic
-// that is ordered by key, only the records that its `KeyOrder` has left in the ranges below `knownEnd` are available.
+// The state machine of a share partition's delivery window (KIP-932). It does no I/O: time is a parameter, and the
+// caller persists the changes that `takeUpdate` returns. No new record is delivered while `locksMax` are unfinished,
+// but one record batch may exceed that limit by `OVERSHOOT_MAX`. In a topic that is ordered by key, only the records
+// that its `KeyOrder` has left in the ranges below `knownEnd` are available.
 //
 //   AVAILABLE → ACQUIRED → ACKNOWLEDGED                 accepted
 //                        → AVAILABLE                    released, lock expired or session closed
@@ -295,7 +295,7 @@ export class DeliveryWindow {
     )
   }
 
-  /** Frees the member's *inherited* locks: those that an earlier leader granted, and that were not renewed here. */
+  /** Frees the member's inherited locks, unless they were renewed here. */
   dropInherited(memberId: string): void {
     this.#ranges.update(EVERYTHING, (part) =>
       part.delivery.isInherited && part.delivery.memberId === memberId ? this.#uncounted(part) : undefined,

@@ -1,5 +1,5 @@
-// Splits a record batch of a job queue into spans of offsets with equal retry options. A job (a record) can set its own
-// number of attempts and its back-off in headers.
+// Splits a record batch of a job queue into spans of offsets with equal retry options. A job can set its own number of
+// attempts and its back-off in headers.
 
 import { ATTEMPTS_HEADER, retryHeaderProblem } from '#foundation/base/features/queue-terms.ts'
 import { retryHeadersIn } from '#foundation/records/retry-headers.ts'

@@ -1,6 +1,5 @@
-// Reports on single records (*jobs*) of a share partition: lists the locked or retrying ones for operators, and tells
-// the progress of one job. `ranges` has each offset's delivery state, and `waiting` has the records in a retry
-// back-off.
+// Reports on single jobs of a share partition: lists the locked or retrying ones for operators, and tells the progress
+// of one job. `ranges` has each offset's delivery state, and `waiting` has the records in a retry back-off.
 
 import { binarySearchBoundary } from '#foundation/base/collections/binary-search.ts'
 import type { JobProgress } from '#foundation/base/features/unique-job-terms.ts'

@@ -1,6 +1,6 @@
 // Rebuilds a share partition's in-memory state (`DeliveryWindow`) from what the share coordinator has stored. The
 // result has two parts: `waiting` has the records in a retry back-off, and `ranges` has the state of all other offsets.
-// Locks that the previous leader stored are *inherited*: their members keep them for one more lock duration.
+// Members keep their inherited locks for one more lock duration.
 
 import { assert } from '#foundation/base/assert.ts'
 import type { PackedBatches } from '../state/packed-batches.ts'

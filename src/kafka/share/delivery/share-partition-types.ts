@@ -1,8 +1,4 @@
 // What a share partition (`share-partition.ts`) needs from its node, and what it holds once its state is loaded.
-//
-// The *delivery window* is the delivery state of each offset. In a *hand-over*, the previous leader stores its record
-// locks for this one. `hasQueueFormats` and `hasFailureHistory` say whether all nodes can read Chronik's additions to
-// the stored state: waiting retries and locks, and a hash over the failed offsets.
 
 import type { DeadLetterTopics } from '../dead-letters/dead-letter-topics.ts'
 import type { DeadLetterWriter } from '../dead-letters/dead-letter-writer.ts'

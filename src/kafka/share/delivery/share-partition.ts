@@ -2,7 +2,7 @@
 // (`delivery-window.ts`) with the log, the share coordinator, the dead-letter topic and time, and wakes waiting fetches
 // in the order of their arrival.
 //
-// Unlike in Kafka, locks survive an orderly leader change: `close` stores them, and the next leader *inherits* them.
+// Unlike in Kafka, locks survive an orderly leader change: `close` stores them, and the next leader inherits them.
 
 import { assert } from '#foundation/base/assert.ts'
 import type { TopicLimits } from '#foundation/base/config/topic/limit-configs.ts'

@@ -8,13 +8,10 @@
 // on its successor. Each partition's leadership is therefore confirmed once after the request arrives, by the write of
 // its acknowledgements or else by a read barrier (law R9 in docs/laws.md).
 //
-// Records that have failed repeatedly get a response of their own, and a last attempt needs a permit from
+// Records that have failed repeatedly (`suspects`) get a response of their own, and a last attempt needs a permit from
 // `last-attempts.ts`. Under a rate or concurrency limit, each record needs one from the partition's `LimitGate`.
 //
-// That *gate* requests permits from the share coordinator. A *read barrier* is Raft's ReadIndex: a round of heartbeats
-// that confirms the leadership. A *limiter* is a rate limit that the consumer sends with its fetch. *Suspects* are the
-// records that have failed repeatedly. *Inherited* locks were granted by an earlier leader, and a consumer with
-// `keepsLocks` goes on using them.
+// A consumer with `keepsLocks` goes on using its inherited locks.
 
 import { assert } from '#foundation/base/assert.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'

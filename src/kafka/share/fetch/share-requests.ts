@@ -1,8 +1,8 @@
 // Handles ShareFetch and ShareAcknowledge on the partition leader: first the session, then the acknowledgements, then
 // the fetch.
 //
-// Chronik's own consumers can add retry options and a *limiter* (a rate limit) to a fetch. They can also *defer*
-// acknowledgements: the leader applies them, but responds before they are durable, and a later request confirms them.
+// Chronik's own consumers can add retry options and a limiter to a fetch. They can also *defer* acknowledgements: the
+// leader applies them, but responds before they are durable, and a later request confirms them.
 
 import { isValidRateLimit, type RateLimit } from '#foundation/base/features/queue-limits.ts'
 import { ATTEMPTS_HEADER, BACKOFF_HEADER, retryHeaderProblem } from '#foundation/base/features/queue-terms.ts'

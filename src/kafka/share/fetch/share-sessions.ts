@@ -43,9 +43,8 @@ export class ShareSession {
    */
   readonly #forgotten = new Set<string>()
   /**
-   * By `topicPartitionKey`: the share partition that applied the oldest *deferred* acknowledgement, which is one that
-   * got its response before it was durable. If that share partition has closed since, the acknowledgements may be lost,
-   * whatever its successor commits.
+   * By `topicPartitionKey`: the share partition that applied the oldest deferred acknowledgement. If that share
+   * partition has closed since, the acknowledgements may be lost, whatever its successor commits.
    */
   readonly deferredIn = new Map<string, SharePartition>()
   /** The epoch that the next request must carry. */

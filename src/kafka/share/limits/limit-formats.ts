@@ -1,9 +1,4 @@
 // The wire and storage formats of a share group's rate and concurrency limits. All need `FeatureLevel.QUEUE_LIMITS`.
-//
-// A partition's leader needs a *permit* for each record (*job*) that it delivers. Its *gate* requests permits from the
-// *ledger*, the share coordinator's account of one group in one topic. Every request is also a *report* of the gate's
-// used permits and locked records. The ledger keeps a partition's latest report as a *holder*, and recent deliveries in
-// sliding *windows*. A *limiter* is a rate limit that workers (consumers) set, as opposed to the topic's.
 
 import { decodeVersioned, defineVersionedRecord, encodeVersioned } from '#foundation/protocol/message.ts'
 import { array, bool, type DecodedValue, field, int32, int64, struct } from '#foundation/protocol/schema.ts'

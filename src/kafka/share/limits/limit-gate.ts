@@ -1,10 +1,7 @@
-// The partition leader's side of a share group's rate and concurrency limits. The limits span all partitions of a
-// topic, so the share coordinator accounts for them in a *ledger*, and grants one *permit* for each record to deliver.
-//
-// A share partition's *gate* requests permits for its waiting fetches (*askers*). Each request also *reports* how many
-// permits were used and how many records are locked. One request is in flight at a time, and sending it gives up all
-// unused permits. A request is for one *limiter*, the optional rate limit that a worker (a consumer) sends with its
-// fetch.
+// The partition leader's side of a share group's rate and concurrency limits. A share partition's gate requests permits
+// from the ledger for its waiting fetches (*askers*). Each request also reports how many permits were used and how many
+// records are locked. One request is in flight at a time, and sending it gives up all unused permits. A request is for
+// at most one limiter.
 //
 // A worker fetches from one node at a time, so its demand comes and goes. A partition that has long been refused is
 // *starved*, and keeps asking while its worker is away. Otherwise the partitions whose workers always wait would get

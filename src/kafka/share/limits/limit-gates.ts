@@ -1,7 +1,6 @@
-// Carries the messages of share groups' rate and concurrency limits. Each limited share partition has a *gate* on its
-// leader, which requests *permits* to deliver records from the group's *ledger* on the share coordinator. The response
-// may name other partitions that the ledger wants to hear from. This node then *wakes* their gates, by RPC if
-// necessary.
+// Carries the messages of share groups' rate and concurrency limits. Gates send their requests for permits to the
+// group's ledger, and the response may name other partitions that the ledger wants to hear from. This node then wakes
+// their gates, by RPC if necessary.
 
 import { FeatureLevel } from '#foundation/base/format-level.ts'
 import type { Env } from '#foundation/env/env.ts'

@@ -1,15 +1,12 @@
 // Enforces one share group's rate and concurrency limits in one topic (decision 0172). The limits span partitions with
-// different leaders, so the share coordinator keeps one account for them, the *ledger*. A leader needs a *permit* for
-// each record (*job*) that it delivers. The ledger is committed before the response is sent, so a new coordinator knows
-// every permit.
+// different leaders, so the share coordinator keeps one ledger for them. The ledger is committed before the response is
+// sent, so a new coordinator knows every permit.
 //
-// A share partition's *gate* sends the requests, each of which also *reports* its used permits and running jobs. A
-// *holder* is the ledger's entry for a partition that has permits or running jobs, or waits in *line* for permits.
-// *Orphans* are jobs whose locks were lost with their leader, but which may still run. A *rate window* counts the
-// recent deliveries for the topic's rate limit or for a *limiter*, a rate limit that the workers set.
+// A *holder* is the ledger's entry for a partition that has permits or running jobs, or waits in line for permits.
+// *Orphans* are jobs whose locks were lost with their leader, but which may still run.
 //
 // Invariant: permits are granted only while running jobs + orphans + permits stay within the concurrency limit, and the
-// deliveries of each window + permits stay within its rate limit.
+// deliveries of each rate window + permits stay within its rate limit.
 
 import { assert } from '#foundation/base/assert.ts'
 import type { RateLimit } from '#foundation/base/features/queue-limits.ts'
@@ -150,9 +147,9 @@ export class LimitLedger {
   }
 
   /**
-   * Returns the silent partitions to *probe*, that is, to ask for a report. A partition that has not responded for a
-   * lock duration is assumed to have no leader that renews its locks, and is dropped. Probes are counted instead of
-   * time, so that an outage of the coordinator drops no partition.
+   * Returns the silent partitions to probe for a report. A partition that has not responded for a lock duration is
+   * assumed to have no leader that renews its locks, and is dropped. Probes are counted instead of time, so that an
+   * outage of the coordinator drops no partition.
    */
   #probeSilentHolders(): number[] {
     const probed: number[] = []

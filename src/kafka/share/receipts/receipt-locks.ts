@@ -1,9 +1,9 @@
 // The partition leader's side of consuming from a share group over HTTP. An HTTP consumer has no share session. Each
-// acquisition locks its records under a new *holder* id instead of a member id. The consumer gets a *receipt* for each
-// record, a token that names the holder, and acknowledges with it. A lock ends with an acknowledgement or expires.
+// acquisition locks its records under a new holder id instead of a member id, and the consumer acknowledges with
+// receipts. A lock ends with an acknowledgement or expires.
 //
-// A *lease* keeps the share partition in memory meanwhile. Under a rate or concurrency limit, each record needs a
-// permit, which the partition's *gate* requests from the share coordinator.
+// A `PartitionLease` keeps the share partition in memory meanwhile. Under a rate or concurrency limit, each record
+// needs a permit from the partition's gate.
 
 import type { NodeId } from '#foundation/base/brand.ts'
 import type { Env } from '#foundation/env/env.ts'
@@ -84,8 +84,8 @@ export class ReceiptLocks implements ReceiptLockService {
       const ready: PartitionLease[] = []
       for (const partition of request.partitions) {
         const lease = this.#lease(request, partition)
-        // A lease is *verified* if the state in memory is known not to predate an offset reset. That is checked again
-        // for each `membership`, which changes whenever the calling node rejoins the group.
+        // The state in memory must not predate an offset reset. That is checked again for each `membership`, which
+        // changes whenever the calling node rejoins the group.
         const isVerified = lease?.isVerifiedFor(from, membership) === true
         if (lease === undefined) problems.set(partition, SHARE_NOT_LEADER)
         else if (isVerified && lease.partition.hasAvailable()) {

@@ -1,6 +1,5 @@
 // The RPCs with which a node acquires and acknowledges records for its HTTP callers at a partition's leader (decision
-// 0113). Each acquisition locks its records under a new *holder* id, which the caller gets in a *receipt* for each
-// record.
+// 0113).
 //
 // The RPCs carry offsets and never records, and none is a long poll, because they share a connection with heartbeats.
 // Calls to this node itself bypass the network.

@@ -5,9 +5,8 @@
 //   with HAS_RETRY: retryAtMs | ownWaitMs
 //   with HAS_ERROR: length | UTF-8 bytes
 //
-// A batch is Kafka's state batch: a range of offsets with one delivery state. A *chunk* holds up to 128 of them.
-// `retryAtMs` is when a retry's back-off ends. `ownWaitMs` is its length if the record or its consumer chose it, and
-// otherwise 0.
+// A chunk holds up to 128 state batches. `retryAtMs` is when a retry's back-off ends. `ownWaitMs` is its length if the
+// record or its consumer chose it, and otherwise 0.
 
 import { assert } from '#foundation/base/assert.ts'
 import { ProtocolError } from '#foundation/protocol/errors.ts'

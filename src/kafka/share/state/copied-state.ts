@@ -2,8 +2,8 @@
 // the start offset. One retry can hold the start offset back for days, so a restore of the offset alone would deliver
 // all records of those days again.
 //
-// The copy includes the *failure history*, a hash chain over the offsets that have failed. It proves that no dead
-// letter is missing, and thus that a finished record without a dead letter has succeeded.
+// The copy includes the failure history, which proves that no dead letter is missing, and thus that a finished record
+// without a dead letter has succeeded.
 //
 // Two offsets hold retention back: the group has skipped the records below `skippedBelow`, and `uncopiedBelow` follows
 // the last failed record of which no dead letter has a copy.

@@ -1,9 +1,7 @@
 // Decides one command of the share coordinator against the state: the record to append, if any, and the result.
 //
-// After an accepted data loss, a log reuses the offsets from its *loss offset* on in a new *era* (a range of
-// leader epochs). State about the lost records is then discarded. Beyond Kafka's fields, the state has the locks that a
-// leader left for its successor, the *ledger* of permits for rate and concurrency limits, and the *failure history*, a
-// hash chain over the offsets that have failed.
+// When the topic's log begins a new era, state about the records from its loss offset on is discarded. Beyond Kafka's
+// fields, the state has the locks that a leader left for its successor, the ledger and the failure history.
 
 import { assert } from '#foundation/base/assert.ts'
 import { type Era, type EraStart, firstEpochOfEra } from '#foundation/base/era.ts'

@@ -1,8 +1,7 @@
 // An immutable list of state batches that stays small and cheap to change with hundreds of thousands of waiting retries
 // (decision 0133). It is cut into chunks, and a change decodes only the chunks that it touches.
 //
-// A *state batch* is a range of a share partition's offsets that have the same delivery state (KIP-932). A waiting
-// retry is a record that is not delivered again until its back-off ends, at `retryAtMs`.
+// A retry waits until its back-off ends, at `retryAtMs`.
 
 import { assert } from '#foundation/base/assert.ts'
 import { ProtocolError } from '#foundation/protocol/errors.ts'

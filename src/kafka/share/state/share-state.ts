@@ -1,8 +1,5 @@
 // The durable state of a share partition, and how an update changes it. Updates only ever move a record forward, so
 // they may be repeated or arrive out of order: the result is the same.
-//
-// A *job* is a record that a share group processes, and a *worker* is a consumer in that group. A *dead letter* is the
-// record that reports a failed job in the dead-letter topic.
 
 import { ProtocolError } from '#foundation/protocol/errors.ts'
 
@@ -58,8 +55,8 @@ export interface DeliveryTotals {
   /** The offset after the last failed record of which no dead letter has a copy. */
   readonly uncopiedBelow: number
   /**
-   * With `failureDigest`, the *failure history*: a hash chain over the failed offsets, all of which are below this one.
-   * It also covers failures from before a reset or a restore.
+   * With `failureDigest`, the failure history. All failed offsets are below this one. It also covers failures from
+   * before a reset or a restore.
    */
   readonly failedBelow: number
   /** 0 if there is no history. It does not grow, but changes with `archived`. */

@@ -1,8 +1,7 @@
 // The commands of the share coordinator that concern a whole group: for the group coordinator, and for operators.
 //
-// A topic's *readers* are the share groups that have state in it. A *queue* is a topic with `chronik.queue.enable`, and
-// a `shard` is a partition of `__share_group_state`. `createTimestamp` is when a partition's state was initialized. A
-// change applies only if that time still matches.
+// A topic's *readers* are the share groups that have state in it. A `shard` is a partition of `__share_group_state`.
+// `createTimestamp` is when a partition's state was initialized. A change applies only if that time still matches.
 
 import { ErrorCode, errorMessage } from '#foundation/protocol/error-codes.ts'
 import { ZERO_UUID } from '#foundation/protocol/schema.ts'

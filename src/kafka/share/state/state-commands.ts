@@ -1,10 +1,8 @@
 // The commands of the share coordinator, and their format between nodes. One RPC carries many commands,
 // and its response has one result for each.
 //
-// An *era* is a range of leader epochs, and a new one begins when an operator accepts a data loss. It is *tracked* if
-// coordinators store it with each start offset. `shareState` is the per-record state that a backup or a cluster link
-// copies. The *ledger* accounts for a group's rate and concurrency limits. A *queue* is a topic with
-// `chronik.queue.enable`.
+// An era is *tracked* if coordinators store it with each start offset. `shareState` is the per-record state that a
+// backup or a cluster link copies.
 
 import type { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { ancestrySchema } from '#foundation/protocol/persisted/offset-commit.ts'

@@ -1,13 +1,10 @@
 // The share coordinator of one partition of `__share_group_state`. Every replica applies the committed records. The
 // leader decides commands against its pending writes as well, and prunes the log, which is never compacted.
 //
-// After an accepted data loss, a topic's log reuses the offsets from its *loss offset* on. The leader then
-// *mends* the states of that partition: it discards what they say about the lost records. Each loss begins a new *era*,
-// a range of leader epochs. A state's *checked era* is the latest one whose loss offset it already takes into account.
+// When a topic's partition begins a new era, the leader *mends* the states of that partition: it discards what they say
+// about the lost records. A state's *checked era* is the latest one whose loss offset it already takes into account.
 //
-// A *queue* is a topic that keeps its records until all share groups have finished them. Two additions to the stored
-// state each need a feature level. The *queue formats* add waiting retries and the locks that a leader hands over. The
-// *failure history* is a hash over a share partition's failed offsets.
+// The queue formats and the failure history each need a feature level.
 
 import { assert } from '#foundation/base/assert.ts'
 import { asOffset } from '#foundation/base/brand.ts'

@@ -45,7 +45,7 @@ export class ShareStateTable {
   #size = 0
   #batchBytes = 0
 
-  /** The memory of all state batches, and of the *ledgers* that account for rate and concurrency limits. */
+  /** The memory of all state batches, and of the ledgers. */
   get batchBytes(): number {
     return this.#batchBytes
   }

@@ -1,8 +1,5 @@
 // Deletes the objects of deleted topics from the bucket. Their tier states stay in the metadata until the last object
 // is gone, so the cleanup survives controller changes and is safe if two nodes run it at once.
-//
-// A partition's *tier state* names its current *manifest*, the object that lists its tiered segments. An *orphan* is an
-// object that nothing references.
 
 import { assert } from '#foundation/base/assert.ts'
 import type { LogId } from '#foundation/base/brand.ts'

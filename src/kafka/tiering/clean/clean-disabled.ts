@@ -3,7 +3,7 @@
 // the recorded offset even if their own local logs start later, so the segments above that offset stay in the bucket
 // until retention deletes them.
 //
-// The offset is `endedAt` in the partition's *tier state*, the metadata record that describes its tiered data.
+// The offset is `endedAt` in the partition's tier state.
 
 import { asOffset } from '#foundation/base/brand.ts'
 import type { TopicConfigs } from '#foundation/base/config/topic/topic-configs.ts'

@@ -1,9 +1,6 @@
 // Fences earlier leaders of a tiered partition. Until a new leader commits a manifest, the previous leader can still
 // commit its uploads, so they cannot be deleted as orphans. The new leader therefore commits the same manifest under
 // its own epoch, after which the metadata rejects changes from earlier epochs.
-//
-// A *manifest* is the object that lists a partition's tiered segments and its `garbage`, the objects that await
-// deletion. It is *committed* once the cluster metadata names it. An *orphan* is an object that no manifest references.
 
 import type { LeaderEpoch, LogId } from '#foundation/base/brand.ts'
 import type { TierState } from '#foundation/base/features/tier-state.ts'

@@ -1,6 +1,4 @@
 // The view of the cluster metadata that the tiered storage cleanup needs.
-//
-// A *tier state* is the metadata record that says which part of a partition's log is in the object store.
 
 import type { LogId } from '#foundation/base/brand.ts'
 import type { TierState } from '#foundation/base/features/tier-state.ts'

@@ -1,6 +1,4 @@
-// Metrics for tiered and local log sizes and for the bucket cleanup, named after Kafka's where it has them. A
-// partition's *tier state* in the cluster metadata sums up its tiered segments. An *orphan* is an object in the bucket
-// that no partition references.
+// Metrics for tiered and local log sizes and for the bucket cleanup, named after Kafka's where it has them.
 
 import type { Counter, Metrics, ScrapeYieldPoint, MetricSeries } from '#foundation/base/metrics/registry.ts'
 import type { TierState } from '#foundation/base/features/tier-state.ts'

@@ -1,8 +1,8 @@
 // The bucket cleanup that runs on every node. It deletes the objects of deleted topics and of topics with tiering
 // disabled, and orphans. The work is idempotent and not urgent, so failures are retried in the next run.
 //
-// An *orphan* is an object that is not in its partition's *manifest*, the list of its tiered segments. A leader that
-// fails during an upload leaves orphans. `metadata.tiers` names each manifest and the leader epoch that committed it.
+// A leader that fails during an upload leaves orphans. `metadata.tiers` names each manifest and the leader epoch that
+// committed it.
 
 import type { TopicConfigs } from '#foundation/base/config/topic/topic-configs.ts'
 import { stackOfError } from '#foundation/base/error-text.ts'

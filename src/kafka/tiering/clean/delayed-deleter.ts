@@ -1,10 +1,6 @@
 // Deletes objects that no manifest references any more. Deletion is delayed because a reader may still use an older
 // manifest, and is never based on a bucket listing. Objects of a change with an unknown outcome stay until the change
-// can no longer be committed. Anything still pending when the process exits is later found as an orphan.
-//
-// A *manifest* lists a partition's tiered segments, the older ones in separate objects called *pages*. A *change*
-// replaces the manifest in the cluster metadata (`register`). An *orphan* is an unreferenced object, which a daily scan
-// deletes.
+// can no longer be committed. Anything still pending when the process exits is an orphan, which the daily scan deletes.
 
 import type { LogId } from '#foundation/base/brand.ts'
 import type { Clock, Timer, Timers } from '#foundation/env/env.ts'

@@ -4,9 +4,6 @@
 // same folder, and shares the older objects. When the clone commits a manifest, it deletes the one that it replaced. So
 // objects are deleted only if this cluster's committed manifest is still in the store, or if the store has no other
 // manifest.
-//
-// A *manifest* lists a partition's tiered segments, the older ones in separate *pages*. It is *committed* once the
-// cluster metadata names it. The *bucket lease* is what normally keeps a clone from writing.
 
 import { assert } from '#foundation/base/assert.ts'
 import { asLogId, asOffset, type LogId } from '#foundation/base/brand.ts'

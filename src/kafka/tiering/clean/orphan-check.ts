@@ -1,8 +1,5 @@
 // Finds and deletes orphaned objects in the bucket. In a manual check any node scans all partitions, page by page. In
 // the automatic check each leader scans its own (`clean.ts`).
-//
-// An object is an *orphan* if its topic was deleted, or if an earlier leader wrote it and the partition's *manifest*
-// (its list of tiered segments) lacks it. A partition's *tier state* in the cluster metadata names that manifest.
 
 import { assert } from '#foundation/base/assert.ts'
 import type { LogId } from '#foundation/base/brand.ts'

@@ -1,12 +1,7 @@
-// Finds orphans: objects that nothing references, because their leader failed before committing them or their topic was
-// deleted meanwhile. A partition's object is an orphan if it was written in an epoch older than the committed
-// manifest's, and that manifest does not reference it. Such an object can never be referenced again, because older
-// epochs are fenced and later manifests derive from the committed one. So the rule is safe even if this node's metadata
-// is stale.
-//
-// A *manifest* lists a partition's tiered segments, the older ones in separate *pages*. It is *committed* once the
-// partition's `TierState` in the cluster metadata names it. Each segment has a `records` and an `extras` (index)
-// object.
+// Finds the orphans that arise when a leader fails before committing its objects, or their topic is deleted meanwhile.
+// A partition's object is an orphan if it was written in an epoch older than the committed manifest's, and that
+// manifest does not reference it. Such an object can never be referenced again, because older epochs are fenced and
+// later manifests derive from the committed one. So the rule is safe even if this node's metadata is stale.
 
 import { asOffset, type LogId } from '#foundation/base/brand.ts'
 import type { TierState } from '#foundation/base/features/tier-state.ts'

@@ -1,8 +1,8 @@
 // Schedules a node's uploads to tiered storage. It uploads the closed segments of the partitions that the node leads
 // and maintains their manifests, a few partitions at a time, round-robin and within the node's rate limit.
 //
-// A *manifest* is the object that lists a partition's tiered segments. `lists` caches manifests, and `register` records
-// the current one in the cluster metadata. Each partition's `TierWriter` does the work.
+// `lists` caches manifests, and `register` records the current one in the cluster metadata. Each partition's
+// `TierWriter` does the work.
 
 import type { LogId } from '#foundation/base/brand.ts'
 import type { Metrics } from '#foundation/base/metrics/registry.ts'

@@ -1,6 +1,6 @@
 // The request body that uploads a range of a log to tiered storage. It is exactly the bytes of the record batches, read
-// from the log in *pieces* of about 2 MiB while they are sent. The first pass also builds the indexes, and finds the
-// timestamps for the *manifest*, the partition's list of tiered segments.
+// from the log in pieces of about 2 MiB while they are sent. The first pass also builds the indexes, and finds the
+// timestamps for the manifest.
 
 import { asOffset, type Offset } from '#foundation/base/brand.ts'
 import type { ByteRange, ObjectBody } from '#foundation/objects/object-store.ts'

@@ -4,9 +4,6 @@
 // The objects keep their names, so no manifest changes and no leader is needed. Every replica has the same bytes at
 // committed offsets, so replicas that repair at the same time write the same records. An upload that races with the
 // segment's expiry leaves an orphan.
-//
-// The *manifest* is the partition's list of tiered segments. An *orphan* is an object that it does not list, which is
-// deleted later. Each segment has two objects: `records`, and `extras` with its indexes.
 
 import type { LogId } from '#foundation/base/brand.ts'
 import { stackOfError } from '#foundation/base/error-text.ts'

@@ -1,6 +1,6 @@
 // Uploads one part of a log to the bucket as two objects: the records, and the extras (indexes and producer snapshot).
 //
-// The caller then adds the result to the *manifest*, the partition's list of tiered segments.
+// The caller then adds the result to the manifest.
 
 import { asOffset, type Offset } from '#foundation/base/brand.ts'
 import type { ObjectBody, ObjectStore } from '#foundation/objects/object-store.ts'

@@ -1,15 +1,13 @@
 // The core of tiered storage: moves one partition's old records to an object store, as its leader in one epoch. It
 // uploads sealed segments, and drops those below the log start offset. An object store can't fence a deposed leader, so
-// the cluster metadata decides which objects belong to the log:
-// - A *manifest* is an immutable object that lists the tiered segments, the older ones in separate *pages*. It also
-//   lists its *garbage*, the objects that await deletion. A *draft* is a manifest that is not written yet.
-// - The partition's *tier state* in the metadata (`register`) names the one *committed* manifest (`inForce`).
+// the cluster metadata decides which objects belong to the log: the partition's tier state (`register`) names the one
+// committed manifest (`inForce`).
 //
 // Each change has three steps: write the objects, write a manifest that lists them, then commit that manifest. A change
 // that fails or loses to another leader leaves the committed manifest as it was, and some objects to delete.
 //
-// A log can lose uploaded records to an accepted loss or a *rollback*, the restore of an old disk snapshot. The writer
-// then truncates the manifest to what the log still has, and *sets aside* the old manifest for the operator.
+// A log can lose uploaded records to an accepted loss or a rollback. The writer then truncates the manifest to what the
+// log still has, and sets aside the old manifest for the operator.
 
 import { assert } from '#foundation/base/assert.ts'
 import { asLeaderEpoch, asOffset, type LeaderEpoch, type Offset } from '#foundation/base/brand.ts'

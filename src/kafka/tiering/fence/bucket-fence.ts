@@ -8,9 +8,6 @@
 //
 // The state is not stored: each check derives it from the bucket and the metadata. Timing only determines how long a
 // node waits, never whether a marker belongs to another cluster.
-//
-// A *clone* is a second cluster that was started from copies of the same disks. The *generation* counts the lease's
-// renewals. An operator's *claim* takes the lease by force.
 
 import type { ObjectStoreLease, ObjectStoreLeaseChange } from '#foundation/base/features/bucket-lease.ts'
 import type { Metrics } from '#foundation/base/metrics/registry.ts'

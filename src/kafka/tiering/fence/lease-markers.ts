@@ -1,8 +1,5 @@
 // The markers of the bucket lease: one small object for each renewal, `lease/<generation>-<id>`. Only their names
 // matter, and no name is ever given other content, so the store needs no conditional writes.
-//
-// The *bucket lease* lets only one copy of a cluster change its tiered storage. The *generation* rises with each
-// renewal.
 
 import { assert } from '#foundation/base/assert.ts'
 import type { ObjectStoreLease } from '#foundation/base/features/bucket-lease.ts'

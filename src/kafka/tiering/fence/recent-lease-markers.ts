@@ -5,9 +5,6 @@
 // Safety does not depend on where it starts. Only the markers of the newest generation decide who holds the lease, and
 // names sort by generation. So a listing that finds any marker also finds all of the newest. A listing that finds none
 // proves nothing, and the whole folder is listed instead.
-//
-// The lease lets only one writer change a folder of the bucket. Each renewal writes a *marker*, a small object that is
-// named after a rising number, the *generation*.
 
 import { ObjectStoreError } from '#foundation/objects/object-store.ts'
 import { type LeaseMarkerStore, type ListedLeaseMarker, listLeaseMarkers, newestGeneration } from './lease-markers.ts'

@@ -4,7 +4,7 @@
 //
 //   fetched → in memory → fully read → on disk, if the disk is idle → evicted
 //
-// A *part* is one cached byte range of a tiered segment. It is *spent* once a reader has read it to its end.
+// A part is *spent* once a reader has read it to its end.
 
 import { assert } from '#foundation/base/assert.ts'
 import type { Clock } from '#foundation/env/env.ts'

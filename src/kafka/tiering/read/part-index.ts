@@ -1,5 +1,5 @@
-// An index of the read cache of tiered storage. It finds an object's cached byte ranges (*parts*) by position. Parts
-// can start and end anywhere, and may overlap.
+// An index of the read cache of tiered storage. It finds an object's cached parts by position. Parts can start and end
+// anywhere, and may overlap.
 
 import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 

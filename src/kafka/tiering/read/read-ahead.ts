@@ -1,5 +1,4 @@
-// Prefetches from tiered storage what a sequential reader will need next, across segment boundaries. A *part* is the
-// byte range that one request fetches. The reader's *share* is the amount of cache memory that it may fill.
+// Prefetches from tiered storage what a sequential reader will need next, across segment boundaries.
 
 import type { TieredSegment } from '../manifest.ts'
 import type { ObjectCache } from './object-cache.ts'

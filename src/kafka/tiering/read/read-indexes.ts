@@ -1,5 +1,5 @@
 // Fetches the offset, time and transaction indexes of tiered segments, and caches them for all partitions of a node.
-// They are in each segment's *extras*, an object that is stored next to its records.
+// They are in each segment's extras.
 
 import { binarySearchBoundary } from '#foundation/base/collections/binary-search.ts'
 import type { Offset } from '#foundation/base/brand.ts'

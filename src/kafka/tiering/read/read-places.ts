@@ -1,8 +1,5 @@
-// Remembers where each reader of a partition stopped, so that its next read needs no index lookup, and how far to read
-// ahead for it.
-//
-// This serves reads from tiered storage. A *place* is such a position, a *part* is the byte range that one request
-// fetches, and the *manifest* is the partition's list of tiered segments.
+// Remembers where each reader of a tiered partition stopped, so that its next read needs no index lookup, and how far
+// to read ahead for it.
 
 import type { LogId, Offset } from '#foundation/base/brand.ts'
 import type { TierState } from '#foundation/base/features/tier-state.ts'

@@ -1,6 +1,6 @@
 // Divides the memory of the tiered storage read cache among the active readers. Whatever a reader fetches beyond its
-// *share* would be evicted before it is used. So when there are many readers (the cache is *crowded*), each gets
-// smaller requests and less read-ahead.
+// share would be evicted before it is used. So when there are many readers (the cache is *crowded*), each gets smaller
+// requests and less read-ahead.
 
 import type { Clock } from '#foundation/env/env.ts'
 

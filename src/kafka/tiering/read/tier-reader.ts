@@ -3,10 +3,7 @@
 //   location → from the committed manifest and a segment's index, or where the last read ended
 //   data     → complete batches from the cache, each checked for its CRC and the leader epoch that the log has there
 //
-// The *manifest* lists the partition's tiered segments, and the *tier state* in the cluster metadata names the
-// committed one. A *place* is where a reader stopped, a *part* is a cached byte range, and a *share* is a reader's
-// portion of the cache. A node is *fenced* while another copy of the cluster may own the bucket. After a *rollback* (a
-// restore from an old disk snapshot), the bucket may hold other records than the log at the same offsets.
+// After a rollback, the bucket may hold other records than the log at the same offsets.
 
 import { asOffset, type LogId, type Offset } from '#foundation/base/brand.ts'
 import type { EpochTable } from '#foundation/base/epoch-table.ts'

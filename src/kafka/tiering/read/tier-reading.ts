@@ -19,7 +19,6 @@ import { CACHED_PART_BYTES } from './tiered-object.ts'
 export interface TierReadServiceOptions {
   readonly env: Pick<Env, 'clock' | 'disk' | 'timers' | 'log' | 'host'>
   readonly store: Pick<ObjectStore, 'get'>
-  /** The cache of *manifests*, the objects that list each partition's tiered segments. */
   readonly lists: Pick<ManifestCache, 'open'>
   /**
    * Whether another copy of the cluster may own the bucket. No local segment is deleted then, because that cluster

@@ -1,6 +1,5 @@
-// Reads a segment in tiered storage as if it were a local file. The bytes come from the node's cache in *parts*, ranges
-// of up to a few MB. A reader's *share* is its portion of the cache's memory. When many readers *crowd* the cache,
-// parts end at multiples of the smaller `grainBytes`.
+// Reads a segment in tiered storage as if it were a local file. The bytes come from the node's cache in parts of up to
+// a few MB. When many readers crowd the cache, parts end at multiples of the smaller `grainBytes`.
 
 import type { DiskFile } from '#foundation/env/disk.ts'
 import type { ByteRange } from '#foundation/objects/object-store.ts'
