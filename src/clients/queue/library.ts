@@ -1,5 +1,4 @@
-// The entry point of `chronik/queue`, a job queue for Node with an API like BullMQ's. A queue is a topic, and a job is
-// a record.
+// The entry point of `chronik/queue`, a job queue for Node with an API like BullMQ's.
 //
 // This file binds `Queue` and `Worker` to Node's clock and network. It must load nothing of the broker.
 
