@@ -1,5 +1,5 @@
-// Divides the nodes of a cluster into *cells*: the shards with the same index on each machine (decision 0228). Placement
-// keeps a partition's replicas in one cell where it can, so a shard replicates with about one peer per machine.
+// Divides the nodes of a cluster into cells (decision 0228). Placement keeps a partition's replicas in one cell where
+// it can, so a shard replicates with about one peer per machine.
 //
 // Cells are derived from the members' Raft ports, and are not stored. They are a preference: no guarantee depends on
 // them, and two nodes may disagree about them while their metadata differs.

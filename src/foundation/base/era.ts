@@ -1,10 +1,9 @@
 // Eras let any node tell from a leader epoch that a log has lost committed records. When an operator accepts data loss
 // (decision 0023) or restores an old disk snapshot, the highest epoch used so far may be unknown. To avoid reusing an
-// epoch, the log jumps to the next *era*, a range of one million leader epochs. Ordinary elections never get that far
-// in practice.
+// epoch, the log jumps to the next era. Ordinary elections never get that far in practice.
 //
-// The *loss offset* is where a new era starts: the records from there on were lost, and new records reuse
-// their offsets. So a consumer group's position from an earlier era is not valid beyond the loss offset.
+// New records reuse the lost offsets, so a consumer group's position from an earlier era is not valid beyond the loss
+// offset.
 
 import { asLeaderEpoch, type LeaderEpoch } from './brand.ts'
 
@@ -24,8 +23,8 @@ export function firstEpochOfNextEra(epoch: LeaderEpoch): LeaderEpoch {
 
 /**
  * A *tracked* era is one during which coordinators record the era with every position that they store
- * (`StoredPosition.checkedEra`). Eras are tracked once the cluster's format version has reached
- * `FeatureLevel.TRACKED_ERAS`. A tracked era skips at least this many epochs, so an epoch alone shows the difference.
+ * (`StoredPosition.checkedEra`). Eras are tracked from `FeatureLevel.TRACKED_ERAS` on. A tracked era skips at least
+ * this many epochs, so an epoch alone shows the difference.
  */
 const TRACKED_EPOCHS_FROM = 100_000
 /**

@@ -2,10 +2,6 @@
 // format change belongs to a level. A node reads all levels that it supports and writes nothing above the active level.
 // The cluster's active level is stored in the metadata (`controller/levels.ts`), and each data directory also stores
 // its own (`storage/directory/identity.ts`).
-//
-// The list below names features from all over Chronik. A linked topic is a read-only copy of another cluster's topic. A
-// queue is a topic whose records are jobs for share groups. A schedule is a record that is delivered at a due time, and
-// its deduplication window is the period in which duplicates of it are dropped.
 
 /** The inclusive range of feature levels that a build supports. */
 export interface FeatureLevelRange {
@@ -95,7 +91,7 @@ export const FeatureLevel = {
   PACKED_PRODUCERS: 18,
   /**
    * The metadata holds the warnings of Iceberg tables and the names of dropped ones; a rewrite commits without a claim
-   * (decision 0104). A claim is the controller's assignment of a table to one writer process.
+   * (decision 0104).
    */
   ICEBERG_WARNINGS: 19,
   /**
@@ -107,8 +103,7 @@ export const FeatureLevel = {
   SCHEDULES: 21,
   /**
    * `__transaction_state` may hold the guard of ids that have expired early, and any compacted log expiry fillers (law
-   * R12). An expiry filler is an empty batch that replaces one of an expired producer. The guard is a record that keeps
-   * fencing the old producers of such transactional ids.
+   * R12, `records/filler.ts`). The guard is a record that keeps fencing the old producers of such transactional ids.
    */
   EARLY_EXPIRY: 22,
   /**
@@ -158,10 +153,7 @@ export const FeatureLevel = {
   CHECKED_LOCKS: 25,
   /** Share state, its copies and a queue's dead letters hold a digest of the failed records (decision 0178). */
   FAILURE_HISTORY: 26,
-  /**
-   * The metadata reserves *eras*, the ranges of leader epochs that begin after a data loss, and groups' positions name
-   * the era in which they were checked (law R17).
-   */
+  /** The metadata reserves eras, and groups' positions name the era in which they were checked (law R17). */
   TRACKED_ERAS: 27,
   /**
    * A node's progress file, which records how far the nodes have written their logs, also holds each replica's commit

@@ -56,7 +56,7 @@ const HEAP_STEP_MIB = 256
 /** The `--max-old-space-size` for a budget. `bin/chronik` computes the same for the default budget. */
 export const heapMibOf = (bytes: number): number => Math.ceil(bytes / MIB / HEAP_STEP_MIB) * HEAP_STEP_MIB
 
-/** The memory of one *schedule* (a record that awaits its delivery time) on one replica, with spare index space. */
+/** The memory of one schedule on one replica, with spare index space. */
 const SCHEDULE_BYTES = 80
 /**
  * Like replicas, schedules have no share, so that a cluster without them loses no memory. New ones are refused beyond

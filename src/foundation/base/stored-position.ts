@@ -2,9 +2,8 @@
 // does the log still hold the records that the position has passed?
 //
 // Restored disk snapshots make a log's histories a tree, because a newer snapshot can bring back records that an older
-// one had dropped. The log knows only its own branch, so a position keeps its *ancestry*: where each era began in the
-// history that it has read. An era and an offset identify a record, so two histories fork at the first offset that
-// they assign to different eras.
+// one had dropped. The log knows only its own branch, so a position keeps its ancestry. An era and an offset identify a
+// record, so two histories fork at the first offset that they assign to different eras.
 
 import { asLeaderEpoch } from './brand.ts'
 import { epochEraOf, type Era, type EraStart } from './era.ts'

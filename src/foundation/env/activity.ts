@@ -3,8 +3,7 @@
 
 /**
  * The kinds of file that a disk operation can work on. `segmentWrite` includes fsyncs and so the writeback of log
- * tails. The journal is the node's write-ahead log, and a log's tail is the newest records, which are not in a segment
- * yet. A checkpoint records where the journal's replay begins.
+ * tails.
  */
 export type DiskWork = 'journal' | 'segmentRead' | 'segmentWrite' | 'index' | 'snapshot' | 'checkpoint' | 'otherDisk'
 

@@ -1,5 +1,5 @@
 // Limits how many operations run concurrently, and queues the rest in order. For example, it keeps background disk work
-// from filling the thread pool, where it would delay writes to the journal (the write-ahead log).
+// from filling the thread pool, where it would delay writes to the journal.
 
 import { assert } from '#foundation/base/assert.ts'
 import { Queue } from '#foundation/base/collections/queue.ts'

@@ -2,7 +2,7 @@
 // memory (shared-tasks.ts). Unlike a thread of `Workers`, it suits tasks of well under a millisecond, and has no
 // timeout.
 
-/** The thread's side of the queue. A *slot* is the number of a task. */
+/** The thread's side of the queue, which names each task by the number of its slot. */
 export interface TaskRunner {
   /** Takes the next queued task, and returns its slot. Undefined if there is none. */
   claim(): number | undefined

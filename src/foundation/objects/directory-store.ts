@@ -259,8 +259,8 @@ export class DirectoryStore implements ObjectStore {
 }
 
 /**
- * Sync interval while writing an object. The node's journal (write-ahead log) may share the disk, and its syncs queue
- * behind dirty pages: flushing a whole segment at once would stall producers for a quarter of a second.
+ * Sync interval while writing an object. The node's journal may share the disk, and its syncs queue behind dirty pages:
+ * flushing a whole segment at once would stall producers for a quarter of a second.
  */
 const SYNC_INTERVAL_BYTES = 4 * BODY_READ_BYTES_MAX
 

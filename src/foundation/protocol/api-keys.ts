@@ -103,9 +103,7 @@ export const API_KEYS = {
 
 /**
  * Chronik's own APIs, with keys far from those of Kafka and other vendors. ApiVersions does not list them, so clients
- * never see an unknown key. A node serves them if it supports `FeatureLevel.LINK`. These serve a cluster link, the
- * process that copies another cluster's topics. A feature level is a version of the cluster's formats, like Kafka's
- * `metadata.version`.
+ * never see an unknown key. A node serves them if it supports `FeatureLevel.LINK`. These serve cluster links.
  */
 export const LINK_API_KEYS = {
   DescribeLinks: { key: 25_000, flexibleSince: 0 },
@@ -120,18 +118,12 @@ export const ICEBERG_API_KEYS = {
   AlterIceberg: { key: 25_005, flexibleSince: 0 },
 } as const satisfies Readonly<Record<string, ApiInfo>>
 
-/**
- * Unlisted too. A node serves it if it supports `FeatureLevel.CUTS`. A cut is a position in `__transaction_state`, by
- * which a backup or a link keeps only whole transactions.
- */
+/** Unlisted too. A node serves it if it supports `FeatureLevel.CUTS`. */
 export const CUT_API_KEYS = { TakeCut: { key: 25_006, flexibleSince: 0 } } as const satisfies Readonly<
   Record<string, ApiInfo>
 >
 
-/**
- * Unlisted too. A node serves them if it supports `FeatureLevel.SCHEDULES`. A schedule is a record that the broker
- * delivers to another topic at a due time.
- */
+/** Unlisted too. A node serves them if it supports `FeatureLevel.SCHEDULES`. */
 export const SCHEDULE_API_KEYS = {
   ListScheduleTopics: { key: 25_010, flexibleSince: 0 },
   DescribeSchedules: { key: 25_011, flexibleSince: 0 },
@@ -147,10 +139,7 @@ export const REVOCATION_API_KEYS = {
   ReinstateUser: { key: 25_014, flexibleSince: 0 },
 } as const satisfies Readonly<Record<string, ApiInfo>>
 
-/**
- * Unlisted too. A node serves them if it supports `FeatureLevel.UNIQUE_JOBS`. A job is a record that a share group
- * processes.
- */
+/** Unlisted too. A node serves them if it supports `FeatureLevel.UNIQUE_JOBS`. */
 export const JOB_API_KEYS = {
   FindScheduledJobs: { key: 25_015, flexibleSince: 0 },
   DescribeJob: { key: 25_016, flexibleSince: 0 },

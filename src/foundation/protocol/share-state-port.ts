@@ -5,11 +5,7 @@
 import type { ErrorCode } from './error-codes.ts'
 import { bytes, field, int64Clamped, struct } from './schema.ts'
 
-/**
- * What a share group has finished or retried above its start offset, as backups and links carry it. A link copies
- * topics and groups from another cluster. A failure history is a hash over the offsets of failed records, which shows
- * whether a dead letter is missing.
- */
+/** What a share group has finished or retried above its start offset, as backups and links carry it. */
 export interface CopiedShareState {
   /**
    * The state above the start offset counts only below this offset. A backup or link lowers this to the end of the

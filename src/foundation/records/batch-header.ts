@@ -131,8 +131,8 @@ export const baseTimestampAt = (bytes: Uint8Array, at: number): number => int64A
 
 /**
  * The maximum timestamp in epoch milliseconds, or -1 if there is none. It is clamped to [-1, 2^53 − 1], because a batch
- * copied from another cluster may hold any int64, while the write-ahead log, the indexes and tiered storage support
- * only that range.
+ * copied from another cluster may hold any int64, while the journal, the indexes and tiered storage support only that
+ * range.
  */
 export function maxTimestampAt(bytes: Uint8Array, at: number): number {
   const ms = int64At(bytes, at + MAX_TIMESTAMP_FIELD_POS)

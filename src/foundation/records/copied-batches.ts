@@ -2,8 +2,7 @@
 // records are accepted as the source stored them. Only the header fields that storage and transaction state rely on are
 // checked (decision 0061).
 //
-// A cluster link is the process that continuously copies another cluster's topics. The feature level is the cluster's
-// format version: below the `WIDE_` levels, a node may be unable to read timestamps beyond ±2^53.
+// Below the `WIDE_` feature levels, a node may be unable to read timestamps beyond ±2^53.
 
 import { crc32c } from '#foundation/base/crc32c.ts'
 import * as header from './batch-header.ts'

@@ -1,10 +1,10 @@
 // Defines cuts (law R13 in docs/laws.md). A backup or a cluster link copies partitions independently, so its copy may
-// hold only part of a committed transaction. A *cut* divides a cluster's committed transactions into those that a
-// restore or a failover keeps, and those that it aborts.
+// hold only part of a committed transaction. A cut divides a cluster's committed transactions into those that a restore
+// or a failover keeps, and those that it aborts.
 //
-// A cut is one position in each partition of `__transaction_state`. A transaction is *in* the cut if its PrepareCommit
-// record lies below that position, and otherwise *beyond* it. A commit marker carries the position of that record, its
-// *stamp*, so every partition reaches the same decision from its own marker.
+// A transaction is *in* the cut if its PrepareCommit record lies below the cut's position in that partition of
+// `__transaction_state`, and otherwise *beyond* it. A commit marker's stamp is the position of that record, so every
+// partition reaches the same decision from its own marker.
 
 import { decodeVersioned, defineVersionedRecord, encodeVersioned } from '#foundation/protocol/message.ts'
 import { CUT_FIELDS } from '#foundation/protocol/messages/take-cut.ts'

@@ -1,7 +1,7 @@
-// Record headers for scheduled delivery. A schedule is a record in a compacted topic. When it is due, the leader
-// appends a copy of it to the target topic. It then overwrites the schedule with a tombstone or, if the schedule
-// repeats, with its next occurrence. That record carries a receipt: a header that says where the copy is, so that a
-// restore or a failover can tell whether the copy has survived too (law R14 in docs/laws.md).
+// Record headers for scheduled delivery. When a schedule is due, the leader appends a copy of it to the target topic.
+// It then overwrites the schedule with a tombstone or, if the schedule repeats, with its next occurrence. That record
+// carries a receipt: a header that says where the copy is, so that a restore or a failover can tell whether the copy
+// has survived too (law R14 in docs/laws.md).
 
 import type { RecordHeader } from './record-cursor.ts'
 

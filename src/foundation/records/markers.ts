@@ -3,11 +3,8 @@
 //
 //   key: int16 version (0) · int16 type (0 abort, 1 commit)        value: int16 version (0) · int32 coordinator epoch
 //
-// From the format version `FeatureLevel.CUTS` on, the value of a commit marker continues with a stamp (law R13 in
-// docs/laws.md), which Kafka's readers ignore. The key can't grow, because librdkafka rejects any other key size.
-//
-// The stamp is the log position of the coordinator's decision. A restore or a failover uses it to keep or abort a
-// transaction in all of its partitions alike.
+// From `FeatureLevel.CUTS` on, the value of a commit marker continues with a stamp (law R13 in docs/laws.md), which
+// Kafka's readers ignore and `cut.ts` interprets. The key can't grow, because librdkafka rejects any other key size.
 
 import { assert } from '#foundation/base/assert.ts'
 import { ProtocolError } from '#foundation/protocol/errors.ts'

@@ -1,5 +1,5 @@
-// Finds and validates the retry headers in a batch. With them, a job (a record of a queue, which share groups consume)
-// overrides its queue's number of delivery attempts and its back-off.
+// Finds and validates the retry headers in a batch. With them, a job overrides its queue's number of delivery attempts
+// and its back-off.
 
 import {
   ATTEMPTS_HEADER,

@@ -17,8 +17,8 @@ const EXACT_BELOW = 2 ** 52
 export const canAddTimestampExactly = (ms: number): boolean => ms < EXACT_BELOW && ms > -EXACT_BELOW
 
 /**
- * Whether a record with this base timestamp and delta needs `FeatureLevel.WIDE_TIMESTAMPS`. That is the cluster's
- * format version from which every node can read timestamps beyond ±2^53.
+ * Whether a record with this base timestamp and delta needs `FeatureLevel.WIDE_TIMESTAMPS`, from which every node can
+ * read timestamps beyond ±2^53.
  */
 export function isTimestampBeyondSafeRange(baseMs: number, deltaMs: number): boolean {
   const { isSafeInteger } = Number

@@ -1,10 +1,5 @@
 // Renders segments, indexes, journal files, checkpoints and snapshots as text, for troubleshooting. These are pure
 // functions of the bytes. They open and repair nothing, and report damage as an ordinary line.
-//
-// The *journal* is the node's write-ahead log, with one *frame* per group commit and a new *generation* at each
-// startup. Its records are described in `journal/journal-record.ts`. A *checkpoint* is the state of all logs as of one
-// frame. An *incarnation* is a log's unique number on this node, and its *descriptor* holds its initial voters. A
-// segment's *revision* rises when its file is rewritten.
 
 import { crc32c } from '#foundation/base/crc32c.ts'
 import type { EpochStart } from '#foundation/base/epoch-table.ts'

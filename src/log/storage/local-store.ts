@@ -1,8 +1,5 @@
-// Implements `Store` (`store.ts`). Changes go to the *journal*, a write-ahead log that all logs share. A log's *tail*,
-// its newest appends, is later *written back* to a segment, which an *extent* record in the journal confirms. *Slots*
-// are the journal's files. An *incarnation* is a log's unique number, its *descriptor* holds its initial voters, and
-// its *tombstone* keeps its term and vote after removal. A *suspect* store may have lost data. The *level* is the
-// version of the stored formats, and the *scrub* checks the files for corruption.
+// Implements `Store` (`store.ts`) on a data directory. It owns the logs, and connects them to the components that they
+// share, such as the journal, the tail cache and the accounting of disk space.
 
 import { assert } from '#foundation/base/assert.ts'
 import { InternPool } from '#foundation/base/collections/intern-pool.ts'

@@ -9,15 +9,13 @@ import type { SegmentRollScheduler } from './segments/segment-rolls.ts'
 import type { DiskSpaceManager } from './directory/space.ts'
 
 interface SharedComponents {
-  /** Writes the logs' queued changes to the node's write-ahead log. A log *wakes* it when it has some. */
   readonly committer: JournalCommitter
-  /** *Admits* an append if the disk has space for it. Some logs, and followers, may use the disk's reserved space. */
   readonly space: DiskSpaceManager
   readonly rolls: SegmentRollScheduler
   readonly repairs: SegmentRepairs
   readonly rewrites: CompactionRewrites
   readonly cleaned: CleanerCheckpoints
-  /** Returns the data directory's feature level, the version of the formats that may be written. */
+  /** Returns the data directory's feature level. */
   readonly level: () => number
 }
 

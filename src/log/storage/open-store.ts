@@ -1,12 +1,4 @@
 // Opens a data directory: takes its lock, reads or creates its identity, runs recovery, and starts the store.
-//
-// Recovery replays the *journal*, the node's write-ahead log, from its last checkpoint. A *level* is a version of the
-// stored formats. The store is *suspect* if it may have lost acknowledged data. Each startup begins a new journal
-// *generation*.
-//
-// `levelAge` counts how long this node has supported its latest level. Its `hasCoveredCopies` remembers an upgrade from
-// 0.6.0, whose ACLs also covered a topic's copies, such as its dead letters. Below `STRICT_REACH_LEVEL`, the level
-// alone does not show that.
 
 import { STRICT_REACH_LEVEL } from '#foundation/base/features/acl-reach.ts'
 import { isDiskError } from './files.ts'
@@ -22,7 +14,7 @@ import { declareStoreMetrics } from './storage-metrics.ts'
 import { resetDamagedDirectory, hasDataLossMarker } from './recovery/data-loss-marker.ts'
 import { DiskError } from '#foundation/env/disk.ts'
 
-/** A store whose files can be *scrubbed*: reread in the background to find corruption. */
+/** A store whose files can be scrubbed. */
 export type DiskStore = Store & Pick<LocalStore, 'scrubTarget'>
 
 export type OpenStoreOptions = Pick<StoreOptions, 'directory'> & Partial<StoreOptions>

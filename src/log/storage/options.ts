@@ -1,7 +1,4 @@
 // A store's options and their defaults. Sizes are in bytes, and times in milliseconds.
-//
-// The *journal* is the write-ahead log that all logs share. A log's *tail* is its appends that are in the journal and
-// in memory, until a *writeback* puts them into a segment.
 
 import { SUPPORTED_FEATURE_LEVELS, type FeatureLevelRange } from '#foundation/base/format-level.ts'
 import type { Metrics } from '#foundation/base/metrics/registry.ts'
@@ -59,7 +56,7 @@ export interface StoreOptions {
   readonly indexSaveBytes: number
   /** The reserve that producers must leave free, at most a quarter of the file system (see `space.ts`). */
   readonly freeBytesMin: number
-  /** Given a log's folder name, returns its *priority*, which decides how much of the reserve it may use. */
+  /** Given a log's folder name, returns its priority for the disk reserve. */
   readonly priorityOf: (folder: string) => LogPriority
   /** The interval for measuring free space and for retrying a full disk. */
   readonly probeMs: number

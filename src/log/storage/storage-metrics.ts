@@ -1,4 +1,4 @@
-// The metrics of the store and its *journal*, the write-ahead log that all logs of a node share.
+// The metrics of the store and its journal.
 
 import { BYTES_BUCKETS, SECONDS_BUCKETS } from '#foundation/base/metrics/buckets.ts'
 import type { Histogram } from '#foundation/base/metrics/histogram.ts'

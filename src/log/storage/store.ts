@@ -2,11 +2,6 @@
 // them. `local-store.ts` implements it. Calls that change a log are accepted synchronously and in order, so its
 // accepted state changes immediately. They become durable with the next group commit.
 //
-// The *journal* is that shared write-ahead log, and a *frame* is one group commit in it. A *feature level* is a version
-// of the stored formats. A *rollback* is a restore of the data directory from an older copy. An *epoch start* is the
-// entry that opens a leader epoch, and takes no offset. A *filler* is an empty batch that spans offsets which
-// compaction has removed. The *tail cache* holds each log's newest batches in memory. A *checkpoint* is the saved state
-// from which a restart replays the journal. The *reserve* is the disk space that producers must leave free.
 // `FeatureLevel.MEMBERSHIP` adds the formats for changing a group's voters, and `FeatureLevel.TIERS` those for tiered
 // storage.
 

@@ -1,7 +1,7 @@
 // Validates sets of configs from CreateTopics, AlterConfigs, flags or a config file.
 //
-// With `honoured: false`, a value that is valid in Kafka passes even if Chronik does not support it. The warehouse is
-// the location of Iceberg tables, which must not overlap tiered storage.
+// With `honoured: false`, a value that is valid in Kafka passes even if Chronik does not support it. The Iceberg
+// warehouse must not overlap tiered storage.
 
 import { allBrokerConfigs } from './broker/broker-configs.ts'
 import type { AnyConfigDefinition, ConfigTable } from './definition.ts'

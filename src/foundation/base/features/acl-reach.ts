@@ -3,8 +3,7 @@
 //
 // It is stored as a feature, because every released version keeps an unknown feature in its snapshots and backups.
 //
-// The copies of a topic are other topics that hold its data, such as its dead letters or its scheduled records. A group
-// is a group of users. The feature level is the cluster's format version, like Kafka's `metadata.version`.
+// It concerns the copies of a topic, such as its dead letters or its scheduled records, and groups of users.
 
 import { CHRONIK_FEATURE_NAME, FeatureLevel } from '../format-level.ts'
 

@@ -1,8 +1,6 @@
-// Works out which topics belong together. A *companion* holds data of another topic, its *owner*. A schedule topic
-// holds the records that are to be delivered to its owner later. A dead-letter topic holds its owner's failed records.
-// A redrive topic records which dead letters of its owner were sent back. The owner is often a *queue*, a topic with
-// `chronik.queue.enable=true`, whose records are called jobs. A dead-letter topic's *sources* are the topics whose
-// failed records it gets.
+// Works out which topics belong together. A companion's *owner* is the topic whose data it holds, often a queue. A
+// schedule topic holds the records that are to be delivered to its owner later. A dead-letter topic holds the failed
+// records of its *sources*. A redrive topic records which dead letters of its owner were sent back.
 //
 // All code that selects, protects or deletes topics uses this file (decision 0157).
 

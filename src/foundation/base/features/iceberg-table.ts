@@ -1,9 +1,8 @@
 // What the cluster's metadata knows about Iceberg tables and their writers (decision 0076).
 //
 // A topic whose `chronik.iceberg.mode` is on gets a table in the warehouse, a bucket or directory. A writer is a
-// separate process that copies records into tables. It first claims a table: the controller assigns the table to it
-// under a generation, a number that fences earlier writers as a leader epoch does. The table's catalog is an external
-// one or the built-in one, for which the controller stores the name of the current metadata file.
+// separate process that copies records into tables. It first claims a table from the controller. The table's catalog is
+// an external one or the built-in one, for which the controller stores the name of the current metadata file.
 //
 // A writer resumes from the offsets in the table's own properties. The offsets here are a copy, which the status shows,
 // and by which retention waits for records that the table does not have yet.

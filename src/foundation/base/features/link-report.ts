@@ -1,5 +1,4 @@
 // The report of what a cluster link failed to copy, stored in the destination cluster's metadata (decision 0057).
-// A link is a process that continuously copies topics, offsets, ACLs and schemas from a source cluster.
 
 import { isLinked, type TopicLink } from './topic-link.ts'
 

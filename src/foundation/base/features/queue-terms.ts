@@ -1,7 +1,5 @@
-// The configs, limits and header syntax of queues, which brokers and clients share (docs/guides/queues.md). A *queue*
-// is a topic with `chronik.queue.enable=true`, whose records, or *jobs*, are read by share groups. The broker retries a
-// failed job after a back-off, and after its last attempt copies it to a dead-letter topic. A *redrive* sends dead
-// letters back to their queue.
+// The configs, limits and header syntax of queues, which brokers and clients share (docs/guides/queues.md). The broker
+// retries a failed job after a back-off, and after its last attempt copies it to a dead-letter topic.
 
 import { derivedTopicName } from '../derived-topic-name.ts'
 

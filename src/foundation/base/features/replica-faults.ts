@@ -3,8 +3,8 @@
 // `chronik cluster what-if`, `/readyz?voter`, a stopping node and a leader that checks its followers' disks all use it
 // (decision 0152).
 //
-// Two states are not faults. A *demoted* node has given up its leaderships because of bad health, but still votes and
-// acknowledges while it keeps up (law R8 in docs/laws.md). A learner is not a voter at all.
+// Two states are not faults. A demoted node still votes and acknowledges while it keeps up (law R8 in docs/laws.md),
+// and a learner is not a voter at all.
 
 /** True, false, or undefined if the cluster can't tell. */
 type Ability = boolean | undefined

@@ -1,7 +1,6 @@
-// What a node reports about a rollback, for its peers, the cluster status and the console (law R16 in docs/laws.md). A
-// node is *rolled back* when its data directory is replaced by an older copy, such as a disk snapshot. Replicated
-// partitions recover from other nodes. A single-replica partition is *shortened*: it loses whatever was written after
-// the snapshot.
+// What a node reports about a rollback, for its peers, the cluster status and the console (law R16 in docs/laws.md).
+// Replicated partitions recover from other nodes. A single-replica partition is *shortened*: it loses whatever was
+// written after the snapshot.
 
 /** An operator creates this file in a data directory that was restored from a snapshot. The next start removes it. */
 export const ROLLED_BACK_FILE = 'rolled-back'

@@ -1,7 +1,6 @@
-// The headers, configs and limits of scheduled delivery, which clients and nodes share. A *schedule* is a record that
-// its partition's leader copies to another topic, the *target*, when it is due. Its key is its id, and a null value
-// cancels it. A repeating schedule has a *rule*, and each of its due times is an *occurrence*. A *deduplication window*
-// is the period in which the leader drops further schedules with the same deduplication id.
+// The headers, configs and limits of scheduled delivery, which clients and nodes share. The leader of a schedule's
+// partition delivers it. A schedule's key is its id, and a null value cancels it. A repeating schedule has a *rule*,
+// which gives its occurrences.
 
 import { derivedTopicName } from '../derived-topic-name.ts'
 import { parsePointInTime, type TimeParseResult } from '../text/point-in-time.ts'

@@ -1,5 +1,5 @@
-// The types that storage, replication and the HTTP API share for damage and the state of its repair. The *scrub* is a
-// background task that rereads a node's files and verifies their checksums. A `node-file` belongs to no partition.
+// The types that storage, replication and the HTTP API share for scrubs, damage and the state of its repair. A
+// `node-file` belongs to no partition.
 
 export const SCRUB_FINDING_KINDS = ['segment', 'index', 'transaction-index', 'snapshot', 'node-file'] as const
 export type ScrubFindingKind = (typeof SCRUB_FINDING_KINDS)[number]

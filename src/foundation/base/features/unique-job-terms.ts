@@ -1,7 +1,7 @@
 // The headers and types of unique jobs, which clients and nodes share (decision 0171). A unique job takes an id until a
 // share group has finished it, and the broker drops further jobs with that id meanwhile. That period is the id's
-// *deduplication window*. The job is first stored as a *schedule*, a record in the queue's schedule topic. It is
-// *pending* there until the leader has appended its *copy* to the queue's topic.
+// deduplication window. The job is first stored as a schedule in the queue's schedule topic, and stays pending there
+// until the leader has copied it to the queue.
 
 /**
  * A schedule is dropped while an unfinished job has this id. Its value is the key that a delayed job with that id has.

@@ -1,6 +1,6 @@
-// Counts bytes and records over a sliding window, without a timer. Time is divided into *slots* of equal length, and
-// the counter keeps a sum for each recent slot. Old slots are cleared by the next addition, so an idle counter costs
-// no time.
+// Counts bytes and records over a sliding window, without a timer. Time is divided into slots of equal length, and the
+// counter keeps a sum for each recent slot. Old slots are cleared by the next addition, so an idle counter costs no
+// time.
 
 /** Rates are averages over this time. */
 export const RATE_WINDOW_SECONDS = 10

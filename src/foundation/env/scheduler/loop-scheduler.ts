@@ -1,17 +1,16 @@
 // Divides a node's event loop among its clients and its background work (decision 0141).
 //
 // - Heartbeats, replication and completed fsyncs are not scheduled. They come first because scheduled work runs in
-//   short *slices*, with a whole turn of the event loop between two of them. Slices are longer while only bulk clients
+//   short slices, with a whole turn of the event loop between two of them. Slices are longer while only bulk clients
 //   use the node.
 // - The client that has used the least CPU time lately goes next, however many requests the others have pipelined
 //   (client-shares.ts).
-// - Slices would make journal frames and replication messages small. So what *bulk* clients append is written and sent
-//   once per *round* (round.ts), which ends when no client waits any more, or when it is full. A quiet client's appends
+// - Slices would make journal frames and replication messages small. So what bulk clients append is written and sent
+//   once per round (round.ts), which ends when no client waits any more, or when it is full. A quiet client's appends
 //   leave at once.
 // - Background work gets its share (background-shares.ts), and more of the time that clients leave.
 //
-// A client is one connection. It is *quiet* if it uses much less than the clients that keep the node busy, and *bulk*
-// otherwise. A journal frame is one write to the node's write-ahead log.
+// README.md beside this file explains slices, rounds, and quiet and bulk clients.
 
 import { assert } from '#foundation/base/assert.ts'
 import type { Clock, Timer, Timers } from '../env.ts'

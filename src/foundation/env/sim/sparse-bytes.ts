@@ -1,6 +1,6 @@
 // A growable, paged byte array for the contents of simulated files. Pages that were only ever written with zeros take
-// no memory. That matters because journal (write-ahead log) files are preallocated with zeros, and a simulated cluster
-// has dozens of them.
+// no memory. That matters because journal files are preallocated with zeros, and a simulated cluster has dozens of
+// them.
 
 const PAGE_BYTES = 16 * 1024
 /** Read-only zeros, as large as the writes that preallocate a journal. */

@@ -1,6 +1,5 @@
-// Chronik's own APIs that tell a share group's progress with a single *job*, a record of a queue. A job with an id
-// starts as a *schedule*: a record that is *pending* in a compacted *schedule topic* until it is copied to the queue.
-// A job *holds* an id while the broker drops further jobs with that id.
+// Chronik's own APIs that tell a share group's progress with a single job. `base/features/unique-job-terms.ts`
+// describes how a job takes an id and reaches its queue.
 //
 // A job's `progress` is `delayed`, `waiting`, `active`, `failed` or `finished`, or else `gone` if it was cancelled,
 // deleted or skipped.

@@ -1,5 +1,5 @@
-// Chronik's own APIs that list, add and remove revocations. A *revocation* invalidates the credentials that were issued
-// to a user before `notBeforeMs`.
+// Chronik's own APIs that list, add and remove revocations. Each invalidates the credentials that were issued to a user
+// before `notBeforeMs`.
 
 import { defineApi } from '../message.ts'
 import { array, bool, field, int16, int32, int64, nullable, string, struct } from '../schema.ts'

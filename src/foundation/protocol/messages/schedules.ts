@@ -1,5 +1,4 @@
-// Chronik's own APIs that list schedule topics and their pending schedules. A *schedule* is a record in a compacted
-// *schedule topic*. It is *pending* until its due time, when the broker copies it to a target topic.
+// Chronik's own APIs that list schedule topics and their pending schedules.
 
 import { defineApi } from '../message.ts'
 import { array, bool, bytes, field, int8, int16, int32, int64, nullable, string, struct } from '../schema.ts'

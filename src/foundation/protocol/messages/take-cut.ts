@@ -1,6 +1,6 @@
-// TakeCut, Chronik's own API, lets a backup or a cluster link copy only whole transactions (law R13). It returns a
-// *cut*: one position in each partition of `__transaction_state`, such that every transaction that committed below it
-// has all its markers. Backups store the cut's fields too, so none may change.
+// TakeCut, Chronik's own API, lets a backup or a cluster link copy only whole transactions (law R13). It returns a cut
+// such that every transaction that committed below it has all its markers. Backups store the cut's fields too, so none
+// may change.
 
 import { defineApi } from '../message.ts'
 import { array, field, int16, int32, int64, nullable, string, struct, uuid } from '../schema.ts'

@@ -27,10 +27,9 @@ export const offsetCommitValue = defineVersionedRecord({
     field('expireTimestamp', int64, { since: 1, until: 1, default: -1, ignorable: true }),
     field('topicId', uuid, { since: 4, tag: 0, ignorable: true }),
     // Chronik's additions, which Kafka's readers skip. Only the offsets of a partition that has lost committed records
-    // have them (law R17 in docs/laws.md).
-    // Each such loss begins an era, a new range of leader epochs. `checkedEra` is the latest era that the offset takes
-    // into account, and `mendedTimestamp` is when the coordinator checked the offset against that loss.
-    // `ownExpireTimestamp` replaces `expireTimestamp`, which version 4 lacks.
+    // have them (law R17 in docs/laws.md). `checkedEra` is the latest era that the offset takes into account, and
+    // `mendedTimestamp` is when the coordinator checked the offset against that loss. `ownExpireTimestamp` replaces
+    // `expireTimestamp`, which version 4 lacks.
     field('checkedEra', int32, { since: 4, tag: 10_000, ignorable: true }),
     field('mendedTimestamp', int64, { since: 4, tag: 10_001, ignorable: true }),
     field('ownExpireTimestamp', int64, { since: 4, tag: 10_002, default: -1, ignorable: true }),

@@ -1,5 +1,4 @@
-// Filters the problems that a cluster link (the process that copies another cluster into this one) reports to those
-// that a principal may see.
+// Filters the problems that a cluster link reports to those that a principal may see.
 
 import type { LinkProblemSummary } from '#foundation/base/features/link-report.ts'
 import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME, SUBJECT_RESOURCE_PREFIX } from './acl-operations.ts'

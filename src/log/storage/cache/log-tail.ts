@@ -2,9 +2,8 @@
 // the chunks, so that network buffers can be freed early and many small batches share one allocation. Bytes in a chunk
 // never change.
 //
-// A *piece* is one append. A chunk is *held* in memory while its only copy on disk is in the *journal*, the node's
-// write-ahead log. It becomes *clean*, and may be evicted, once it is in a segment file. A *pooled* chunk takes further
-// appends, and its memory is reused after eviction.
+// A chunk is *held* in memory while its only copy on disk is in the journal. It becomes *clean*, and may be evicted,
+// once it is in a segment file. A *pooled* chunk takes further appends, and its memory is reused after eviction.
 
 import { assert } from '#foundation/base/assert.ts'
 import { asOffset, type Offset } from '#foundation/base/brand.ts'

@@ -6,7 +6,7 @@
 
 import type { Host } from '#foundation/env/env.ts'
 
-/** A host that *poisons* released memory has it overwritten, so that tests notice any later use. */
+/** Says whether the pool overwrites released memory, so that tests notice any later use. */
 export type PoolHost = Pick<Host, 'poisonsReleasedMemory'>
 
 export interface PooledBuffer {

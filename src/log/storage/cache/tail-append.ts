@@ -1,12 +1,10 @@
 // A `TailAppend` is one append that is not in a segment file yet. A node may hold a few hundred thousand of them for
 // seconds, so each is a single flat object. Views and batch summaries are derived from its memory on demand.
-//
-// Until then, the append (`piece`) is durable only in the *journal*, the node's write-ahead log.
 
 import type { Offset } from '#foundation/base/brand.ts'
 import { maxTimestampAt } from '#foundation/records/batch-header.ts'
 
-/** The location of a blob (the bytes of one append) in the journal. */
+/** The location of a blob in the journal. */
 export interface JournalLocation {
   readonly sequence: number
   readonly position: number

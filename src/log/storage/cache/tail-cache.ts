@@ -1,13 +1,11 @@
-// The memory for the recent batches of all logs. Data that is only in the journal must stay here ("held"). Data that is
-// also in a segment file ("clean") stays until the node's limit is reached, and is evicted oldest first. Small held
-// chunks, which stay for seconds, displace clean ones from up to three quarters of the cache.
+// The memory for the recent batches of all logs. Held chunks (`log-tail.ts`) must stay here. Clean ones stay until the
+// node's limit is reached, and are evicted oldest first. Small held chunks, which stay for seconds, displace clean ones
+// from up to three quarters of the cache.
 //
 // A chunk's memory is reused only if all of the following hold. Otherwise it is left to the garbage collector.
 // - An extent record has made it clean, so no journal or segment write references it any more.
 // - It was evicted because of the size limit.
 // - Every reader has released it.
-//
-// The *journal* is the node's write-ahead log. An *extent record* in it says that bytes are durable in a segment file.
 
 import type { Offset } from '#foundation/base/brand.ts'
 import { MemoryPool, type PoolHost } from './memory-pool.ts'

@@ -1,10 +1,7 @@
-// Decides when log tails (batches that are only in the journal and in memory) are written back to segment files, and
-// bounds their memory.
+// Decides when log tails are written back to segment files, and bounds their memory.
 //
 // Even a short writeback costs as much CPU time as dozens of small appends, and its fsync delays the journal's fsync.
 // So tails stay in the journal for as long as memory allows, and few are written back at a time.
-//
-// The *journal* is the write-ahead log that all logs of the node share.
 
 import { staggerFactor } from '#foundation/base/stagger.ts'
 import type { Timer } from '#foundation/env/env.ts'

@@ -1,8 +1,5 @@
 // Formats a data directory, or reads the identity of an existing one. A directory counts as formatted once its identity
 // file exists. That file is written last, so an interrupted format leaves no data behind, and is simply redone.
-//
-// The *journal* is the node's write-ahead log, and the *checkpoint* is the state from which it is replayed. A *feature
-// level* is a version of the stored formats.
 
 import type { FeatureLevelRange } from '#foundation/base/format-level.ts'
 import { type Disk, DiskError, FILE_NAME_BYTES_MAX, PATH_BYTES_MAX } from '#foundation/env/disk.ts'
@@ -37,7 +34,7 @@ export async function openOrFormatDataDirectory(
 export async function createEmptyDataLayout(disk: Disk, directory: string): Promise<void> {
   await disk.makeDirectory(`${directory}/journal`)
   await disk.makeDirectory(`${directory}/logs`)
-  // Replay starts at the cursor. Each startup begins a new journal *generation*, so 0 means that the store never ran.
+  // Generation 0 means that the store never ran.
   const cursor = { generation: { number: 0, salt: 0 }, nextLsn: 1, previousCrc: 0, sequence: 0, position: 0 }
   const empty = encodeCheckpoint({ cursor, state: new JournaledNodeState() })
   // Writing the checkpoint fsyncs the directory, which also makes the two new folders durable.

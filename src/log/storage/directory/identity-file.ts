@@ -1,5 +1,5 @@
-// Updates the identity file of an open data directory, one write at a time. The file holds the directory's id and its
-// *feature level*, the version of its stored formats. `checked` lets the background check for corruption verify it.
+// Updates the identity file (`identity.ts`) of an open data directory, one write at a time. `checked` lets the scrub
+// verify it.
 
 import type { Disk } from '#foundation/env/disk.ts'
 import type { CheckedFile } from '../scrub/scrub-target.ts'

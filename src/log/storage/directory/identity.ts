@@ -1,8 +1,6 @@
 // The data directory's identity file. It holds a random id, which is durable before anything else happens and never
 // changes (law R6 in docs/laws.md), and the feature level of the directory's contents. Formatting writes it last, so if
 // it is missing, no write was ever accepted.
-//
-// A *feature level* is a version of the stored formats, like Kafka's `metadata.version`.
 
 import { crc32c } from '#foundation/base/crc32c.ts'
 import { FeatureLevel, unsupportedLevelProblem, type FeatureLevelRange } from '#foundation/base/format-level.ts'

@@ -7,8 +7,6 @@
 //
 // The file is also the only trace of version 0.6.0 in a cluster whose upgrade to it was never finalized (decision
 // 0190).
-//
-// A *feature level* is a version of the stored and wire formats. The *journal* is the node's write-ahead log.
 
 import { crc32c } from '#foundation/base/crc32c.ts'
 import { alwaysCoversCopies } from '#foundation/base/features/acl-reach.ts'
@@ -54,8 +52,8 @@ export interface FeatureLevelAgeOptions {
 
 export class LatestLevelSupportTimer {
   /**
-   * Whether this build took over from one whose ACLs covered the copies of a topic at every feature level. The *copies*
-   * are other topics that hold its data, such as its dead letters. An upgrade must not change who has access to them.
+   * Whether this build took over from one whose ACLs covered the copies of a topic, such as its dead letters, at every
+   * feature level. An upgrade must not change who has access to them.
    */
   readonly hasCoveredCopies: boolean
   readonly #options: FeatureLevelAgeOptions

@@ -1,8 +1,7 @@
 // Records which data directories have replaced lost ones (law R6 in docs/laws.md), so that a lost disk is ignored if it
 // reappears. A replacement is persisted before it is reported.
 //
-// A voter keeps the id of its original directory. A replacement's id adds a *generation*, which rises with each new
-// disk.
+// A voter keeps the id of its original directory, and a replacement's id extends it (`base/directory-id.ts`).
 
 import { crc32c } from '#foundation/base/crc32c.ts'
 import { directoryGeneration, originalDirectoryId } from '#foundation/base/directory-id.ts'

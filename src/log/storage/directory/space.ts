@@ -4,10 +4,6 @@
 //
 // *Available* space is the file system's reported free space, minus what this store has written since, and minus what
 // it has yet to write: accepted bytes that are not in a segment yet, and journal files that are still missing.
-//
-// The *journal* is the node's write-ahead log, whose files are allocated in advance. Those files are the `slots`, and a
-// *spare* is one that is not in use. A log's *priority* is `records` for user topics, `offsets` for the coordinators'
-// topics, and `metadata` for the metadata log.
 
 import type { Disk } from '#foundation/env/disk.ts'
 import type { Clock, LogFields, Logger, Timer, Timers } from '#foundation/env/env.ts'

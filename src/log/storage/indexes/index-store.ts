@@ -3,8 +3,7 @@
 //
 // Invariant: a cached index describes one version of its segment file, because it is dropped from the cache before the
 // file is truncated or replaced. A scan that is still running then fills the dropped index, which is never saved or
-// given to a later reader. A segment is *sealed* when it takes no more appends. An index is `coveredTo` the file
-// position of the first batch that it lacks.
+// given to a later reader.
 
 import type { Offset } from '#foundation/base/brand.ts'
 import type { Disk } from '#foundation/env/disk.ts'

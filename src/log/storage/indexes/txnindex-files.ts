@@ -2,7 +2,7 @@
 // Their contents are opaque here. The index describes this replica's data, so the checkpoint is durably deleted before
 // a snapshot install or a repair replaces that data with another replica's.
 //
-// The *generation* counts those deletions, so that an update from before one of them is not written.
+// `generation` counts those deletions, so that an update from before one of them is not written.
 
 import type { Offset } from '#foundation/base/brand.ts'
 import { DiskError, type Disk } from '#foundation/env/disk.ts'

@@ -1,8 +1,5 @@
 // Encodes a checkpoint of a running store over several event loop turns. The result is the state as of one journal
 // position all the same, because a log that is about to change is encoded first.
-//
-// A *checkpoint* is the state of all logs, from which recovery replays the *journal*, the node's write-ahead log. It
-// refers to each log's *tail*, the appends that are not in a segment yet, by their location in the journal.
 
 import { forEachInTurns, type PassEnv } from '#foundation/env/turns.ts'
 import { CheckpointEncoder, CheckpointLayout, type JournalCursor } from './checkpoint.ts'

@@ -3,12 +3,6 @@
 // are recorded by their location there.
 //
 // Format: "CHCP", version u16, 0 u16, body bytes u32, CRC-32C of the body u32, body.
-//
-// The *journal* is the node's write-ahead log. Each *frame* (group commit) in it has a log sequence number (LSN), and
-// each startup begins a new *generation*. A log's *tail* is its appends (*pieces*) that are not in a segment yet. An
-// *incarnation* is the unique number of a log on this node. A log's *descriptor* holds its initial voters, and its
-// *floor* is the lowest log end for which it votes. A segment's *revision* rises when its file is rewritten. A *blob*
-// is an append's bytes in the journal.
 
 import { assert } from '#foundation/base/assert.ts'
 import { crc32c } from '#foundation/base/crc32c.ts'
@@ -32,10 +26,7 @@ import { recoveredTailAppend, type TailAppend } from '../cache/tail-append.ts'
 import { decodeEpochs, decodeHardState, encodeEpochs, encodeHardState } from './raft-fields.ts'
 
 export const CHECKPOINT_FILE = 'checkpoint'
-/**
- * Version 2 adds log descriptors, the `suspect` flag (possible data loss), the highest removed tombstone, and segment
- * revisions.
- */
+/** Version 2 adds log descriptors, the `suspect` flag, the highest removed tombstone, and segment revisions. */
 const PLAIN_VERSION = 2
 /**
  * Version 3 (feature level 6) adds `released`, the offset below which data is only in tiered storage. It is written

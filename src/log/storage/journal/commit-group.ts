@@ -1,8 +1,4 @@
 // One group commit: its journal frame, and the changes to report to each log once the frame is durable.
-//
-// A *frame* is one atomic write to the *journal*, the node's write-ahead log. A log's *tail* is its appends (*pieces*)
-// that are not in a segment yet. `markers` are callbacks that run once the frame is durable. An *install* empties a log
-// for a Raft snapshot. Records name a log by its *incarnation*, its unique number on this node.
 
 import type { JournalRecord } from './journal-record.ts'
 import type { JournalFrameBuilder } from './journal-writer.ts'

@@ -10,14 +10,6 @@
 //   wait, and the changes after that install.
 // - A floor is journaled no later than the install that needs it. A tombstone is journaled with its drop, and with the
 //   next creation (law R7).
-//
-// Terms: the *journal* is the write-ahead log that all logs share, and a *frame* is one atomic write to it. A log's
-// *tail* is its appends (*pieces*) that are not in a segment yet. An *extent* record says that bytes are durable in a
-// segment. An *install* resets a log for a Raft snapshot. The *floor* is the lowest log
-// end for which a replica may vote. A *tombstone* is the Raft hard state that a removed replica leaves behind. A
-// *marker* is a callback that waits for the earlier changes. A *release* deletes local data that is in tiered storage,
-// and a *swap* puts a rewritten segment in place. *Slots* are the journal's files, and an *incarnation* is a log's
-// unique number.
 
 import { assert } from '#foundation/base/assert.ts'
 import { asOffset } from '#foundation/base/brand.ts'

@@ -1,7 +1,5 @@
 // Waits until all accepted changes are durable. It looks only at the logs that have changed since an earlier flush
-// found them settled, and callers in the same event loop turn share one pass over those.
-//
-// A log is *settled* when all of its changes are durable in the *journal*, the node's write-ahead log.
+// found all of their changes durable, and callers in the same event loop turn share one pass over those.
 
 import type { Log } from '../log/log.ts'
 

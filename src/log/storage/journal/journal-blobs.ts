@@ -1,9 +1,6 @@
 // Loads the tails of all logs from the journal files during recovery. There may be very many small appends, so those
 // that are close in a file are read together. Consecutive appends of a log share one buffer, which the tail cache then
 // takes over.
-//
-// A log's *tail* is its appends (*pieces*) that are in the *journal*, the node's write-ahead log, but not in a segment
-// yet. A *blob* is the bytes of one append in a journal file.
 
 import { crc32c } from '#foundation/base/crc32c.ts'
 import type { DiskFile } from '#foundation/env/disk.ts'

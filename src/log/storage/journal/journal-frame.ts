@@ -1,7 +1,7 @@
-// The journal's on-disk layout. A journal file ("slot") starts with a header that gives its generation and sequence
-// number. Frames follow, one per commit group, 8-byte aligned. A frame is atomic: its CRC covers the generation, salt,
-// LSN, the previous frame's CRC and every record, and the records carry the CRCs of the data blobs (law R4 in
-// docs/laws.md). Replay therefore never accepts a stale frame of a recycled slot, or a frame after a torn one.
+// The journal's on-disk layout. A slot starts with a header that gives its generation and sequence number. Frames
+// follow, one per group commit, 8-byte aligned. A frame is atomic: its CRC covers the generation, salt, LSN, the
+// previous frame's CRC and every record, and the records carry the CRCs of the data blobs (law R4 in docs/laws.md).
+// Replay therefore never accepts a stale frame of a recycled slot, or a frame after a torn one.
 //
 // Slot header, 64 bytes: "CHRJ", version u16, 0 u16, generation u32, salt u32, sequence i64, capacity i64, first LSN
 // i64, zero padding, CRC-32C u32 (of the preceding 60 bytes).
@@ -9,9 +9,6 @@
 // Frame header, 48 bytes: "CHRF", meta bytes u32, data bytes u32, record count u32, generation u32, salt u32, LSN i64,
 // previous frame's CRC u32, 0 u32, 0 u32, CRC-32C u32 (of the preceding 44 bytes, then the meta section). The meta
 // section (records) and the data section (blobs) follow, padded to 8 bytes.
-//
-// The journal is the write-ahead log that all logs of a node share. A *blob* holds the record batches of one append. A
-// *commit group* is the changes that one write makes durable together.
 
 import { crc32c } from '#foundation/base/crc32c.ts'
 import { ByteReader, ByteWriter, FormatError, NewerFormatError } from '../byte-io.ts'

@@ -4,11 +4,7 @@
 //
 // Every append passes through these checks, so they allocate nothing: their messages are constants.
 //
-// The *committer* writes changes to the *journal*, the node's write-ahead log, in atomic *frames*. A *direct write*
-// puts large appends straight into a segment, and then journals *extents* that say where they are. The *floor* is the
-// lowest log end for which a replica may vote, and a *tombstone* is the Raft hard state that a removed replica leaves
-// behind. An *install* empties the log for a Raft snapshot, and first waits until its index of aborted transactions is
-// deleted (`isDiscarding`).
+// An install may stay queued while its log's index of aborted transactions is being deleted (`isDiscarding`).
 
 import { assert } from '#foundation/base/assert.ts'
 import { comparePositions, type Position } from '#foundation/base/position.ts'

@@ -2,10 +2,7 @@
 // later frame is corruption, because a frame is written only after the previous one was fsynced (law R4 in
 // docs/laws.md).
 //
-// The *journal* is the node's write-ahead log. A *frame* is one group commit: its records, and the appended batches
-// (*blobs*). Journal files (*slots*) are reused, so each frame names its *generation*, the startup that wrote it.
-// Frames have consecutive log sequence numbers (LSNs), and a `sequence` numbers the files. A `copy` record repeats an
-// earlier append, so that the older file can be reused.
+// Slots are reused, so a frame counts only if it has the expected generation and the next LSN.
 
 import { crc32c } from '#foundation/base/crc32c.ts'
 import { ByteReader, FormatError } from '../byte-io.ts'

@@ -5,11 +5,6 @@
 // Record layout (big-endian): type u8, incarnation i64, then the fields in the order of the interfaces below. The
 // format version is in each journal file's header. A type's layout never changes. A record that needs different fields
 // gets a new type, and the old type stays readable.
-//
-// The *journal* is the write-ahead log that all logs share, and a *frame* is one atomic write to it. An *incarnation*
-// is the unique number that a log gets at its creation. Its *descriptor* is opaque data that holds its initial voters.
-// In a hard state, `suspect` says that the replica may have lost data, and `floor` is the lowest log end for which it
-// votes. A *tail* is a log's appends that are not in a segment yet.
 
 import { asLeaderEpoch, asLogId, asOffset } from '#foundation/base/brand.ts'
 import type { LeaderEpoch, LogId, Offset } from '#foundation/base/brand.ts'
@@ -147,7 +142,7 @@ export interface ReplaceSegmentsRecord {
   readonly base: Offset
   /** Exclusive. */
   readonly end: Offset
-  /** Rises with each rewrite of the segment, and is part of the name of the new (*swap*) file. */
+  /** The segment's new revision, which is part of the swap file's name. */
   readonly revision: number
   readonly bytes: number
   readonly crc: number

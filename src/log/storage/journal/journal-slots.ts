@@ -1,11 +1,8 @@
-// The journal's files ("slots"), which are zero-filled once and then recycled. A slot is live while the last durable
-// checkpoint needs it or it holds appends that are not in a segment yet. Otherwise it is spare.
+// The journal's slots, which are zero-filled once and then recycled. A slot is live while the last durable checkpoint
+// needs it or it holds appends that are not in a segment yet. Otherwise it is spare.
 //
 // One spare slot is a reserve that appends may not use. Votes, truncations, drops, log start changes and extents may
 // use it, so that a full disk never blocks them.
-//
-// The *journal* is the node's write-ahead log, and a *frame* is one atomic write to it. An *extent* record says that
-// appends have reached a segment.
 
 import { assert } from '#foundation/base/assert.ts'
 import type { Disk, DiskFile } from '#foundation/env/disk.ts'

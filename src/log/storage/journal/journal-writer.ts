@@ -1,8 +1,5 @@
 // Writes frames one at a time, each only after the previous one's fsync has returned (law R4 in docs/laws.md). A failed
 // write or fsync ends the process, because the disk's contents are then unknown.
-//
-// A *frame* is one group commit in the *journal*, the node's write-ahead log. It holds records, followed by the bytes
-// (*blob*) of each append (*piece*). A *slot* is a journal file, and the *generation* identifies this startup.
 
 import { assert } from '#foundation/base/assert.ts'
 import type { DiskFile } from '#foundation/env/disk.ts'

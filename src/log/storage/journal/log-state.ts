@@ -8,11 +8,6 @@
 // - `tail` holds the pieces that are only in the journal. They are contiguous from the end of the files to `endOffset`.
 // - An extent covers pieces of the tail only in full.
 // - A truncation is applied to files only after its record is durable, and no extent is written before that either.
-//
-// The *journal* is the node's write-ahead log. A *piece* is one append, and an *extent* record says that a range is
-// durable in a segment. The *incarnation* is the log's unique number on this node. A *copy* record repeats a piece, so
-// that an older journal file can be reused. An *install* empties the log for a Raft snapshot. A *suspect* replica may
-// have lost data.
 
 import { assert } from '#foundation/base/assert.ts'
 import {

@@ -1,12 +1,8 @@
 // Keeps the journal bounded, in the background: writes checkpoints, empties and recycles old journal files, and adds
 // new ones.
 //
-// The *journal* is the node's write-ahead log, written in *frames* to reusable files (*slots*). A file can be reused
-// once a checkpoint covers it and it holds no log's *tail*, the appends that are not in a segment yet. So a tail is
-// either copied to the newest file, or *written back* to its segment, which an *extent* record then confirms. A
-// *checkpoint* stores the state of all logs, so that a restart replays only the frames after it. A *spare* is a file
-// that is ready for use. The last spare is the *reserve*, which appends may not take. The *committer* writes the
-// frames.
+// A slot can be reused once a checkpoint covers it and it holds no log's tail. So a tail is either copied to the newest
+// slot, or written back to its segment.
 
 import type { Disk } from '#foundation/env/disk.ts'
 import type { Clock, Timer, Timers } from '#foundation/env/env.ts'
@@ -228,7 +224,7 @@ export class JournalMaintenance {
 
   /**
    * Whether an optional journal file may be added: it must fit within the journal's size limit and must not use the
-   * disk reserve, the free space that the node keeps for metadata, offsets and deletions.
+   * disk reserve.
    */
   #mayGrow(): boolean {
     return this.#deps.slots.canGrow && this.#deps.space.mayGrowJournal

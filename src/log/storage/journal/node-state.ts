@@ -1,10 +1,5 @@
 // The journaled state of the whole node: the live logs by incarnation, and the tombstones of removed replicas. Records
 // of dropped incarnations have no effect (law R10 in docs/laws.md).
-//
-// The state results from applying the records of the *journal*, the node's write-ahead log. An *incarnation* is the
-// unique number that a log gets at its creation. A *piece* is the data of one append. A `copy` record repeats an
-// append, so that an older journal file can be reused. A log's *tail* is its appends that are not in a segment yet. The
-// *committer* writes the journal, and a *checkpoint* stores this state so that replay can start from it.
 
 import { assert } from '#foundation/base/assert.ts'
 import type { LogId } from '#foundation/base/brand.ts'

@@ -1,11 +1,5 @@
 // What the committer needs to know about each kind of operation: whether it changes segment files, how much of a frame
 // it takes, and whether it is still valid.
-//
-// The *committer* writes the logs' queued operations to the *journal*, the node's write-ahead log, in atomic *frames*.
-//
-// `install` empties the log for a Raft snapshot, and `release` deletes local data that is in tiered storage. `replace`
-// puts a rewritten segment in place, under a new `revision` number. A `marker` only waits for the earlier operations. A
-// log's *descriptor* holds its initial voters, and its *tombstone* keeps its term and vote after it is removed.
 
 import { JOURNAL_RECORD_BYTES_MAX } from './journal-record.ts'
 import type { Log } from '../log/log.ts'

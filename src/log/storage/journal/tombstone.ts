@@ -9,8 +9,7 @@ import { comparePositions, type Position } from '#foundation/base/position.ts'
 import type { StoredHardState } from '../store.ts'
 
 /**
- * Merges two tombstones of a replica, keeping the stricter values: the later term with its vote, and the higher `floor`
- * (the minimum log position required for a vote).
+ * Merges two tombstones of a replica, keeping the stricter values: the later term with its vote, and the higher floor.
  */
 export function mergeReplicaTombstones(
   stored: StoredHardState | undefined,

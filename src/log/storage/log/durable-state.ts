@@ -2,9 +2,6 @@
 //
 // Invariant: the durable position is a prefix of the accepted log. While a truncation or an install is pending, the
 // position does not advance, because records journaled before it no longer describe the current log.
-//
-// The *accepted* log includes changes that are still queued. A *frame*
-// is one group commit's write to the node's write-ahead log.
 
 import { assert } from '#foundation/base/assert.ts'
 import { comparePositions, type Position } from '#foundation/base/position.ts'

@@ -1,5 +1,4 @@
-// Assertions that a change must pass before a log accepts it, because an invalid log can't be repaired later. The
-// *local start* is the first offset on this disk. With tiered storage, it can be above the log start offset.
+// Assertions that a change must pass before a log accepts it, because an invalid log can't be repaired later.
 
 import { assert } from '#foundation/base/assert.ts'
 import { asOffset, type Offset } from '#foundation/base/brand.ts'

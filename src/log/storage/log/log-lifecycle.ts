@@ -1,9 +1,6 @@
 // The lifecycle of one incarnation of a log. Its creation and its drop are each accepted first and journaled later, and
 // a drop may be accepted before the creation is journaled. The log rejects calls once it is dropped or its store is
 // closed.
-//
-// A log that is dropped and created again is a new *incarnation*. A change is *accepted* when it is queued, and
-// *journaled* when it is added to the node's write-ahead log.
 
 import type { LogId } from '#foundation/base/brand.ts'
 import { StoreError } from '../store.ts'

@@ -1,8 +1,4 @@
 // The operations that a log has accepted and queued for the journal.
-//
-// The *journal* is the node's write-ahead log, and a *frame* is one atomic write to it. The `tombstone` of a drop or
-// creation is the Raft hard state that a removed replica leaves behind. An *install* empties the log for a Raft
-// snapshot. A *piece* is the record batches of one append, in memory.
 
 import type { Offset } from '#foundation/base/brand.ts'
 import type { EpochStart } from '#foundation/base/epoch-table.ts'

@@ -3,11 +3,6 @@
 //
 // The changes are a linked list, because the queue of a busy log runs empty after almost every append, and an array
 // would then allocate a new backing store each time.
-//
-// The *journal* is the node's write-ahead log. The *tail* is the appends that are not in a segment yet. Before a
-// journal file is reused, they are *moved*: copied to a newer file, or written to a segment and recorded as *extents*.
-// The *committer* takes the changes from here and writes them in *frames*, one for each group commit. A drop's
-// *tombstone* is the term and vote that the removed replica leaves behind.
 
 import type { AppendOp, QueuedOp } from './log-op.ts'
 import type { StoredHardState } from '../store.ts'

@@ -1,9 +1,7 @@
 // The read path of a log: reads from memory (synchronously) or from segment files, timestamp lookups, and the list of
 // accepted segments.
 //
-// The *tail* is the newest batches, in memory. The segment files are valid below `cleanBelow`. While a read waits for
-// the disk, its segment may be truncated or *swapped* (replaced by a rewritten file), and the read then
-// restarts. A *hint* is the file position at which a sequential reader will continue.
+// While a read waits for the disk, its segment may be truncated or swapped, and the read then restarts.
 
 import { binarySearchBoundary } from '#foundation/base/collections/binary-search.ts'
 import { asOffset, type Offset } from '#foundation/base/brand.ts'
@@ -399,8 +397,8 @@ function truncatedSince(log: Log, segment: SegmentState): () => boolean {
 }
 
 /**
- * If the read begins with a filler (an empty batch left by compaction), trims the filler to start at `from`. A
- * follower's log may end in the middle of the filler's offset range.
+ * If the read begins with a filler, trims the filler to start at `from`. A follower's log may end in the middle of the
+ * filler's offset range.
  */
 function fillerFrom(from: Offset, read: LogReadResult): LogReadResult {
   const first = read.chunks[0]

@@ -8,7 +8,7 @@ import type { LogPriority, SegmentRange, SegmentRewriter } from '../store.ts'
 import type { CleanerFiles } from '../derived-state.ts'
 
 export interface LogStoreCallbacks {
-  /** Signals that the log has changes for the node's write-ahead log. */
+  /** Signals that the log has changes for the journal. */
   wake(log: Log): void
   /**
    * Throws StoreError `storage-full` if there is no space for `bytes` more. The kind of log (`priority`), and whether

@@ -4,14 +4,7 @@
 //
 // Invariant: accepted state = journaled state + direct writes (`files`) + `queue`, applied in order.
 //
-// The *journal* is the node's write-ahead log. A *direct write* puts large appends straight into a segment. The *tail*
-// holds the newest appends (*pieces*) in memory. `StoredLog` in `store.ts` documents the public methods.
-//
-// An *install* empties the log for a Raft snapshot. A *release* deletes
-// local data that is in tiered storage. The *incarnation* is the log's unique number, and its *descriptor* holds its
-// initial voters. In the hard state, `suspect` means possible data loss, and `floor` is the lowest log end that gets a
-// vote. A drop's *tombstone* is the hard state that a removed replica leaves behind. `host.level()` is the feature
-// level, the version of the formats that the data directory may hold.
+// `StoredLog` in `store.ts` documents the public methods.
 
 import { assert } from '#foundation/base/assert.ts'
 import {

@@ -1,6 +1,6 @@
 // Snapshots of state that is derived from a log, such as producer state. They are stored beside a log as
 // `<offset>-<epoch>.snapshot`. A snapshot is unusable if the log does not contain its position, or if it is below the
-// local start offset (the first offset on this disk), because the records after it can't be read here.
+// local start offset, because the records after it can't be read here.
 //
 // A snapshot is "settled" if its position is committed, so that no truncation can invalidate it. Retention keeps the
 // newest two settled snapshots, and the oldest and newest unsettled ones. So once a settled snapshot has existed at or

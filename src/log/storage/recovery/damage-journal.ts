@@ -1,8 +1,5 @@
 // Corrupts durable journal data as a failing disk would, in a frame that later frames follow. Used by `chronik chaos`
 // and tests.
-//
-// The *journal* is the node's write-ahead log. A *frame* is one write to it, and names its startup by a *generation*.
-// The *checkpoint* file has the state of all logs as of one frame, and recovery replays the frames after it.
 
 import type { Disk } from '#foundation/env/disk.ts'
 import { decodeCheckpoint } from '../journal/checkpoint.ts'

@@ -1,9 +1,5 @@
 // Lists the logs, with their voters, that a directory held before its journal was damaged. The node uses the list to
 // decide whether it may discard those logs (law R5 in docs/laws.md).
-//
-// The *journal* is the node's write-ahead log, made of checksummed *frames*. It names each log by a unique number, its
-// *incarnation*. A log's *descriptor* holds its initial voters. An *epoch start* is the entry that opens a leader's
-// term, and may name new voters.
 
 import type { EpochStart } from '#foundation/base/epoch-table.ts'
 import type { Disk } from '#foundation/env/disk.ts'

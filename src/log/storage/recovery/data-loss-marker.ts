@@ -2,9 +2,7 @@
 // nodes (law R5 in docs/laws.md). Votes and acknowledged writes after the damage are lost, so none of the contents can
 // be trusted. The directory keeps its identity (law R6), its contents are moved aside for inspection, and it restarts
 // empty. A marker file is made durable first. While the marker exists, every replica in the directory, even one created
-// later, is "suspect": it may have lost acknowledged data.
-//
-// The *journal* is the node's write-ahead log, and the *checkpoint* is the state from which it is replayed.
+// later, is a suspect.
 
 import { crc32c } from '#foundation/base/crc32c.ts'
 import { CHECKPOINT_FILE } from '../journal/checkpoint.ts'

@@ -45,7 +45,7 @@ export interface SegmentToVerify {
   readonly base: Offset
   /** Exclusive. */
   readonly end: Offset
-  /** The segment's size according to the node's write-ahead log. */
+  /** The segment's size according to the journal. */
   readonly bytes: number
   /** Returns the epoch that a batch must have according to the epoch table, or undefined to skip the check. */
   readonly epochAt: (offset: Offset) => LeaderEpoch | undefined

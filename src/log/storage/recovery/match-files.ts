@@ -2,9 +2,8 @@
 // required ones exist. It reads a segment only if it is too short, to see how much is left. The journal alone
 // determines where a log ends (law R3 in docs/laws.md).
 //
-// The *journal* is the node's write-ahead log, and an *incarnation* is a log's unique number in it. A *swap file* is a
-// rewritten segment, which is valid only if the journal has its *revision* number. A segment is `indexed` (*sealed*) if
-// its index files are complete and fsynced.
+// A swap file is valid only if the journal has its revision. A segment is `indexed` if its index files are complete and
+// fsynced.
 
 import { FeatureLevel } from '#foundation/base/format-level.ts'
 import type { DirectoryEntry, Disk } from '#foundation/env/disk.ts'
@@ -27,7 +26,7 @@ export interface ReconciledFiles {
   readonly folders: ReadonlySet<string>
 }
 
-/** `level` is the directory's feature level, the version of its stored formats. */
+/** `level` is the feature level of the data directory, not of the cluster. */
 export async function reconcileSegmentFiles(
   env: StoreEnv,
   logsDirectory: string,

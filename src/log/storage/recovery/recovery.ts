@@ -9,11 +9,6 @@
 //    ones. A segment that is shorter than recorded counts as damage of its log; the log is never shortened to fit.
 // 4. Start the new generation with a checkpoint of that state. Tails stay in the old journal files. The files that the
 //    checkpoint does not need may be reused only once it is durable.
-//
-// The *journal* is the node's write-ahead log, written in atomic *frames* to reusable files (*slots*). Each startup
-// begins a new *generation* of it. A log's *tail* is its appends that are not in a segment yet. The checkpoint's
-// *cursor* says where replay starts. A *spare* is a journal file that is ready for reuse. A log's *descriptor* holds
-// its initial voters.
 
 import type { DirectoryIdentity } from '../directory/identity.ts'
 import type { LatestLevelSupportTimer } from '../directory/level-age.ts'
@@ -274,7 +269,7 @@ export interface OpenedDirectory {
   readonly identity: DirectoryIdentity
   readonly replacedDirectories: ReplacedDirectories
   readonly recovered: RecoveryResult
-  /** How long this node has supported its latest feature level (version of the stored formats). */
+  /** How long this node has supported its latest feature level. */
   readonly levelAge: LatestLevelSupportTimer
   /** True if the directory may have lost acknowledged data. */
   readonly suspect: boolean

@@ -1,9 +1,6 @@
 // Replaces damaged batches with batches fetched from the leader (law R5 in docs/laws.md). The segment is rewritten from
-// its intact bytes and the fetched ones, read back, and swapped in under a journal record (law R3). The log stays
-// usable meanwhile. A conflicting log change restarts the repair.
-//
-// The record in the *journal*, the node's write-ahead log, makes the swap atomic across a crash. Each rewrite of a
-// segment gets a new *revision* number, by which that record names its file.
+// its intact bytes and the fetched ones, read back, and swapped in under a journal record, which makes the swap atomic
+// across a crash (law R3). The log stays usable meanwhile. A conflicting log change restarts the repair.
 
 import { assert } from '#foundation/base/assert.ts'
 import { crc32c } from '#foundation/base/crc32c.ts'
@@ -207,10 +204,7 @@ function requireFit(fits: boolean, problem: () => string): asserts fits {
   if (!fits) throw new StoreError('corrupt', problem())
 }
 
-/**
- * If the last batch is a filler (an empty batch left by the leader's compaction) that extends past the damage, trims it
- * to end at `to`.
- */
+/** If the last batch is a filler that extends past the damage, trims it to end at `to`. */
 function upTo(
   to: Offset,
   batches: Uint8Array,

@@ -1,8 +1,6 @@
-// Compares an index file with the batches of its segment while they are verified. Kafka's index formats have no
+// Compares an index file with the batches of its segment while the scrub verifies them. Kafka's index formats have no
 // checksum, so each entry must describe the batch that it names. Missing entries are no damage, because indexes are
 // saved lazily.
-//
-// This is part of the *scrub*, the background task that rereads a node's files to find corruption.
 
 import type { Offset } from '#foundation/base/brand.ts'
 import { int32At, int64At } from '#foundation/records/batch-header.ts'

@@ -1,7 +1,5 @@
 // Scrubs the files that a replica derives from its log: snapshots and the transaction index. A damaged one is replaced
 // from the replica's state in memory or from the log, and is deleted only if nothing depends on it any more.
-//
-// To *scrub* a file is to reread it in the background and verify its checksum.
 
 import { comparePositions, type Position } from '#foundation/base/position.ts'
 import { decodeTxnIndexCheckpoint } from '../indexes/txnindex-checkpoint.ts'

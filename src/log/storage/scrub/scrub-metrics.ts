@@ -1,4 +1,4 @@
-// The metrics of the *scrub*, the background task that verifies a node's files. One *pass* reads all of them.
+// The metrics of the scrub.
 
 import type { Metrics } from '#foundation/base/metrics/registry.ts'
 import type { ScrubSettings } from './scrub-schedule.ts'

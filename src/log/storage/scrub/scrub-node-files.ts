@@ -1,9 +1,8 @@
-// *Scrubs* (rereads and verifies) the files that the whole node needs at its next start. Damage there would force it to
-// fetch all of its replicas again, or keep it from starting. A running node can still rewrite each file from memory.
+// Scrubs the files that the whole node needs at its next start. Damage there would force it to fetch all of its
+// replicas again, or keep it from starting. A running node can still rewrite each file from memory.
 //
-// Of the *journal*, the node's write-ahead log, only the active file's header is read. A new checkpoint makes the rest
-// unnecessary, except for recent appends that have not reached a segment yet. The *checkpoint* is the state of all
-// logs, from which recovery replays the journal. A *slot* is one journal file.
+// Of the journal, only the active slot's header is read. A new checkpoint makes the rest unnecessary, except for the
+// logs' tails.
 
 import { isDiskError } from '../files.ts'
 import { CHECKPOINT_FILE, CHECKPOINT_HEADER_BYTES, checkpointBodyOf } from '../journal/checkpoint.ts'

@@ -1,5 +1,5 @@
-// Loads and saves the progress of the *scrub*, the background task that verifies a node's files. Losing the progress
-// only repeats work, so no failure here stops the scrub or the node.
+// Loads and saves the scrub's progress. Losing the progress only repeats work, so no failure here stops the scrub or
+// the node.
 
 import { DiskError } from '#foundation/env/disk.ts'
 import { Limiter } from '#foundation/env/limiter.ts'

@@ -1,6 +1,6 @@
-// Reads files for the *scrub*, the background check for corruption. The reads bypass the page cache, run one at a time
-// at a limited rate, and share one buffer. A read error reaches the caller only if it persists while the rest of the
-// disk works, so an outage of shared storage is not taken for damage (law R5 in docs/laws.md).
+// Reads files for the scrub. The reads bypass the page cache, run one at a time at a limited rate, and share one
+// buffer. A read error reaches the caller only if it persists while the rest of the disk works, so an outage of shared
+// storage is not taken for damage (law R5 in docs/laws.md).
 
 import { crc32c } from '#foundation/base/crc32c.ts'
 import type { Disk, DiskFile } from '#foundation/env/disk.ts'

@@ -1,7 +1,5 @@
 // When a scrub pass starts, and how fast it reads. A pass is paced to take a quarter of the interval, and the next one
 // starts three quarters after it. So no byte waits longer than the interval, wherever in the two passes it is read.
-//
-// A *scrub pass* rereads all of a node's files in the background to find corruption.
 
 import type { ScrubPass, ScrubState } from './scrub-state.ts'
 

@@ -1,6 +1,6 @@
-// *Scrubs* a log's segments and their indexes: rereads them in the background to find corruption. The log may change
-// meanwhile, so one failed verification proves nothing. A second scan decides, during which the segment must not
-// change. It reports damage as a failed read would (law R5 in docs/laws.md).
+// Scrubs a log's segments and their indexes. The log may change meanwhile, so one failed verification proves nothing. A
+// second scan decides, during which the segment must not change. It reports damage as a failed read would (law R5 in
+// docs/laws.md).
 
 import type { Offset } from '#foundation/base/brand.ts'
 import type { SegmentState } from '../journal/log-state.ts'

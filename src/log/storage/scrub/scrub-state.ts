@@ -2,9 +2,6 @@
 // because it refers to log incarnations and must be moved aside with a damaged journal. Older builds ignore it.
 //
 // Format: {"format": "chronik-scrub", "version": 1, "state": …, "crc": the CRC-32C of the state's JSON text}.
-//
-// A *scrub pass* rereads all of a node's files to find corruption. An *incarnation* is a log's unique number in the
-// *journal*, the node's write-ahead log.
 
 import { crc32c } from '#foundation/base/crc32c.ts'
 import { SCRUB_FINDING_KINDS, type ScrubFindingKind } from '#foundation/base/features/scrub-terms.ts'

@@ -1,6 +1,4 @@
-// The interfaces of the *scrub*, the background task that verifies a node's files: what it needs from the store, and
-// what its parts need from the `Scrubber`. A *journal slot* is one file of the node's write-ahead log. The *checkpoint*
-// is the state of all logs, from which recovery replays that log. To *seal* an index is to complete and fsync it.
+// The interfaces of the scrub: what it needs from the store, and what its parts need from the `Scrubber`.
 
 import type { LogId } from '#foundation/base/brand.ts'
 import type { IndexStore } from '../indexes/index-store.ts'

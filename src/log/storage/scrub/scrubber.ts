@@ -1,7 +1,6 @@
-// The *scrub* verifies everything that a node stores (decision 0093). Old data may go unread for months, so its
-// corruption could otherwise stay hidden until no intact replica is left. Each *pass* rereads the node's own files, and
-// then the logs by ascending *incarnation*, the number that a log gets at its creation. A pass takes no lock, and
-// treats leaders and followers alike.
+// The scrub verifies everything that a node stores (decision 0093). Old data may go unread for months, so its
+// corruption could otherwise stay hidden until no intact replica is left. Each pass rereads the node's own files, and
+// then the logs by ascending incarnation. A pass takes no lock, and treats leaders and followers alike.
 
 import { asOffset, type LogId } from '#foundation/base/brand.ts'
 import { Condition } from '#foundation/env/condition.ts'

@@ -1,6 +1,6 @@
-// Verifies a segment's batches in one sequential read: the CRC, and the header fields outside it. The base offset must
-// continue the previous batch, the length must lead to the next one, and the leader epoch must match the epoch table.
-// This is part of the *scrub*, the background task that rereads a node's files to find corruption.
+// Verifies a segment's batches for the scrub, in one sequential read: the CRC, and the header fields outside it. The
+// base offset must continue the previous batch, the length must lead to the next one, and the leader epoch must match
+// the epoch table.
 
 import { asOffset } from '#foundation/base/brand.ts'
 import { crc32c } from '#foundation/base/crc32c.ts'

@@ -1,6 +1,6 @@
-// Limits concurrent large segment writes. Small appends are acknowledged after a write to the *journal*, the node's
-// write-ahead log, and that write queues behind them at the disk. The limit costs more fsyncs, so it applies only while
-// the journal takes small appends.
+// Limits concurrent large segment writes. Small appends are acknowledged after a write to the journal, and that write
+// queues behind them at the disk. The limit costs more fsyncs, so it applies only while the journal takes small
+// appends.
 
 import type { DiskFile } from '#foundation/env/disk.ts'
 import type { Clock } from '#foundation/env/env.ts'

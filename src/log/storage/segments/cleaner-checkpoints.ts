@@ -22,7 +22,7 @@ const VERSION = 1
 /** Changes are collected for a while, and for longer if the file is large. That limits its writes to 28 kB/s. */
 const SAVE_DELAY = { msMin: 500, msPerEntry: 1 }
 
-/** Keyed by *incarnation*, the unique number that a log gets when this node creates it. */
+/** Keyed by incarnation. */
 type Entries = Map<number, CleanerCheckpoint & { readonly fingerprint: number }>
 
 export class CleanerCheckpoints {

@@ -7,11 +7,6 @@
 // - while `isDirect`, the appends from the queue's front are being written to a segment, and no later change is
 //   journaled;
 // - no file is written before the journal is durable up to `barrierLsn` (law R3 in docs/laws.md).
-//
-// The *committer* writes changes to the *journal*, the node's write-ahead log. An *extent* record there says that bytes
-// are durable in a segment. A *writeback* copies journaled appends to a segment. A *swap*
-// replaces its file, and a *release* deletes local data that is in tiered storage. An *install* empties the log for a
-// Raft snapshot.
 
 import type { Offset } from '#foundation/base/brand.ts'
 import type { AppendOp, ReplaceSegmentsOp } from '../log/log-op.ts'

@@ -1,10 +1,5 @@
 // All writes to the segment files of a running store: direct writes, writeback of journaled tails, and cleanup after
 // truncations, log start changes and drops. Each log runs one task at a time (`file-work.ts`).
-//
-// A log's *tail* is its appends (*pieces*) that are only in the *journal*, the node's write-ahead log, and in memory. A
-// *direct write* bypasses the journal. After either kind of write, *extent* records in the journal say where the bytes
-// are. A *swap* puts a rewritten segment in place. The files match the log below `cleanBelow`,
-// which queued truncations lower. No file may be written until the journal is durable up to the log's `barrierLsn`.
 
 import { assert } from '#foundation/base/assert.ts'
 import { asOffset, type Offset } from '#foundation/base/brand.ts'

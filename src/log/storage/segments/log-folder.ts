@@ -1,7 +1,5 @@
 // The name of a log's folder: `<topic>-<partition>.<incarnation>`. The journal records each log's folder name, so
 // nothing derives it again, and the incarnation alone makes it unique.
-//
-// The *incarnation* is a number that the node gives each log that it creates. The *journal* is its write-ahead log.
 
 import { FILE_NAME_BYTES_MAX } from '#foundation/env/disk.ts'
 

@@ -1,9 +1,6 @@
 // Rewrites sealed segments for compaction (law R10 in docs/laws.md). Only committed, durable data is rewritten. Several
-// segments may be merged into one, which is swapped in under a journal record (see `segment-rewrite.ts`). Offsets stay
-// contiguous: each is covered by a batch of the new file.
-//
-// The record in the *journal*, the node's write-ahead log, makes the swap atomic across a crash. Each rewrite of a
-// segment gets a new *revision* number, by which that record names its file. A *sealed* segment takes no more appends.
+// segments may be merged into one, which is swapped in atomically, under a journal record (see `segment-rewrite.ts`).
+// Offsets stay contiguous: each is covered by a batch of the new file.
 
 import { assert } from '#foundation/base/assert.ts'
 import { asOffset, type Offset } from '#foundation/base/brand.ts'

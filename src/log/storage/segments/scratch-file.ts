@@ -1,6 +1,5 @@
 // A temporary file for what a compaction pass can't keep in memory. It is never fsynced. It is named as the swap file
-// of a segment that can't exist, so that every version deletes it at startup. A *swap file* holds a rewritten segment
-// until it replaces the old one, and its *revision* number makes its name unique.
+// of a segment that can't exist, so that every version deletes it at startup. A revision makes the name unique.
 
 import { asOffset } from '#foundation/base/brand.ts'
 import type { Disk } from '#foundation/env/disk.ts'

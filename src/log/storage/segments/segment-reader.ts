@@ -1,6 +1,6 @@
 // Reads batches from segment files. Every batch is verified (header, order, CRC-32C) before it is returned. A bad batch
-// is reported as corruption, and never moves the log end (law R5 in docs/laws.md). A *hint* is the file position at
-// which a reader's previous read ended, which saves an index lookup.
+// is reported as corruption, and never moves the log end (law R5 in docs/laws.md). A sequential reader's hint saves an
+// index lookup.
 
 import type { Offset } from '#foundation/base/brand.ts'
 import type { Disk, DiskFile } from '#foundation/env/disk.ts'

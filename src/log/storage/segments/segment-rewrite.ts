@@ -1,9 +1,7 @@
-// A segment file being rewritten beside the old one, as `<base>.<revision>.swap`. The file and its directory entry are
-// fsynced before the replace record is journaled, and it is renamed into place only after that record is durable (law
-// R3 in docs/laws.md). The log's state names the valid revision, so any other swap file is garbage from an attempt that
-// was never journaled.
-//
-// Compaction and repair use this. The *journal* is the node's write-ahead log, and the *revision* numbers the rewrites.
+// A segment file that compaction or a repair is rewriting beside the old one, as `<base>.<revision>.swap`. The file and
+// its directory entry are fsynced before the replace record is journaled, and it is renamed into place only after that
+// record is durable (law R3 in docs/laws.md). The log's state names the valid revision, so any other swap file is
+// garbage from an attempt that was never journaled.
 
 import { crc32c } from '#foundation/base/crc32c.ts'
 import type { Offset } from '#foundation/base/brand.ts'

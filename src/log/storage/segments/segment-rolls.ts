@@ -6,8 +6,7 @@
 // second, and a record from the future would keep its segment open. A roll is not journaled, so after a restart the
 // last segment is open again, and its age is taken from its first timestamp.
 //
-// A log's newest records, its *tail*, may be on disk only in the *journal*, the node's write-ahead log. A roll first
-// *writes them back* to the segment, and the journal records the written ranges as *extents*.
+// A roll first writes the log's tail back to the segment.
 
 import type { Offset } from '#foundation/base/brand.ts'
 import type { Clock, Timer, Timers } from '#foundation/env/env.ts'

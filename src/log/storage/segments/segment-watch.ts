@@ -1,7 +1,4 @@
 // Tells a scan of a segment's file, which takes no lock, whether the segment has changed meanwhile.
-//
-// A segment's `revision` rises when compaction or a repair rewrites it, and a *swap* puts the new file in place. The
-// files match the log below `cleanBelow`, which a queued truncation lowers.
 
 import type { SegmentState } from '../journal/log-state.ts'
 import type { Log } from '../log/log.ts'

@@ -1,8 +1,5 @@
 // Writes and fsyncs batches past the valid end of segment files. They become valid only when the caller journals their
 // extent records (law R3 in docs/laws.md). Nothing here changes the log's state.
-//
-// An *extent* record in the *journal*, the node's write-ahead log, says which bytes of a segment are durable. A *piece*
-// is one append. Its *blob* is its copy in the journal, if it has one.
 
 import { assert } from '#foundation/base/assert.ts'
 import { crc32c, crc32cCombine } from '#foundation/base/crc32c.ts'

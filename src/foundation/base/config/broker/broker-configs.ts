@@ -1,9 +1,6 @@
 // The broker configs. They use Kafka's names and defaults where Kafka has them (KafkaConfig and related classes);
 // Chronik's own have the prefix `chronik.`. The defaults of topic configs (`log.retention.ms` and so on) are derived
 // from the topic config table, so that the two cannot drift apart.
-//
-// The journal is the write-ahead log that a node's partitions share. Shards are nodes that run as processes on one
-// machine. The feature level is the cluster's format version, like Kafka's `metadata.version`.
 
 import {
   type AnyConfigDefinition,

@@ -1,5 +1,4 @@
 // The warning for adding partitions to a compacted topic, which every surface gives in the same words.
-// A schedule topic is a compacted topic whose records the broker copies to a target topic when they are due.
 
 import { MOVED_KEYS_RISK } from '../../text/moved-keys.ts'
 import { cleanupPoliciesOf, type TopicConfigTexts } from './topic-policy.ts'

@@ -1,6 +1,5 @@
 // The configs of deletion protection (decision 0156). The controller enforces it in
 // `controller/topic-rules/protection.ts`.
-// A queue is a topic whose records, its jobs, are retained until every share group has finished them.
 
 import { booleanConfig, stringConfig } from '../definition.ts'
 

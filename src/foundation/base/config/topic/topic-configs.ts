@@ -1,7 +1,6 @@
 // The topic configs: Kafka's names and defaults (org.apache.kafka.common.config.TopicConfig and
 // ServerTopicConfigSynonyms), and Chronik's own under `chronik.`. A value whose guarantee would not hold is rejected
 // with the reason.
-// The journal is the write-ahead log that a node's partitions share.
 
 import {
   booleanConfig,
@@ -290,7 +289,6 @@ export const topicConfigs = {
   ...formerSourcesConfigs,
   ...leaderRackConfigs,
   ...deletionProtectionConfigs,
-  // A cut is a point in a backup that decides which committed transactions a restore keeps.
   'chronik.restored.from': stringConfig({
     default: '',
     documentation:

@@ -1,10 +1,6 @@
 // What the rest of Chronik must know about each topic config: its feature level, what a change of it deletes, and how
 // links, backups and cluster files treat it. The compiler demands a row for every config, and every surface reads this
 // table (decision 0155).
-//
-// The feature level is the cluster's format version, like Kafka's `metadata.version`. A link copies topics from a
-// source cluster. A cluster file declares the wanted topics and configs, and a prune removes what the file omits. A
-// queue is a topic of jobs for share groups, and a schedule topic holds records for later delivery.
 
 import { FeatureLevel } from '../../format-level.ts'
 import { compareLongs } from '../parse.ts'

@@ -1,7 +1,5 @@
 // Tunes V8's garbage collector. Its defaults suit a heap of objects, but a node's memory is mostly off-heap buffers
 // that live for a few seconds at most.
-//
-// The *budget* is the memory that the node may use (`chronik.memory.bytes`).
 
 import { realTime } from '../real-time.ts'
 import { heapUsedBytes, residentBytes } from './memory-usage.ts'

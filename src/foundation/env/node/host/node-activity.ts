@@ -25,10 +25,7 @@ export class BusyTime {
   }
 }
 
-/**
- * Classifies an operation by the name of its file (docs/internals/storage.md). The journal is the node's write-ahead
- * log, and a checkpoint records where its replay begins.
- */
+/** Classifies an operation by the name of its file (docs/internals/storage.md). */
 export function diskWorkOf(operation: string, path: string): DiskWork {
   if (operation.startsWith('direct')) return 'otherDisk'
   if (path.endsWith('.journal')) return 'journal'

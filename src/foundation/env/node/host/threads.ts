@@ -1,5 +1,5 @@
 // Divides libuv's thread pool between disk I/O and DNS lookups. The pool's queue is FIFO, so all other work is capped
-// to keep threads free for writes to the journal (the write-ahead log).
+// to keep threads free for writes to the journal.
 
 import { QUEUE_WIDTH, type QueueShares, WIDE_QUEUE_WIDTH } from '../../disk-queues.ts'
 
