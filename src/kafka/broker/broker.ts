@@ -362,11 +362,6 @@ const connectionLimitsOf = (config: BrokerConfigs): ConnectionLimits => ({
   coalesceMsMax: config['chronik.produce.coalesce.ms'],
 })
 
-/**
- * Kafka's APIs, and Chronik's own. A link copies topics from another cluster, a schedule is a record with delayed
- * delivery, and a job is a record of a queue. A revocation invalidates a user's earlier credentials. A cut is a
- * consistent set of committed transactions, which a backup or a link asks for.
- */
 function allApis(services: Services, options: BrokerOptions, lag: LagMonitor): ServedApi[] {
   return [
     ...servedApis(services),

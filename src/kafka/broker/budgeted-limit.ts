@@ -1,5 +1,5 @@
-// Derives the limits on transactional ids, share partitions and schemas from their *shares*, the named parts of the
-// node's memory budget. A limit whose config is set explicitly keeps that value (decision 0127).
+// Derives the limits on transactional ids, share partitions and schemas from their shares of the node's memory budget.
+// A limit whose config is set explicitly keeps that value (decision 0127).
 
 import type { MemoryBudget } from '#foundation/base/memory-budget.ts'
 import type { MetadataView } from '#kafka/controller/metadata/metadata-view.ts'

@@ -1,8 +1,7 @@
 // The cluster as advertised to clients: each node's address for the client's listener, and each partition's leader.
 //
-// This node is in *doubt* about an unreachable peer if the fault may be its own connection. The *presumed* nodes,
-// leaders and ISRs include such peers (law R15 in docs/laws.md). They are only reported to clients, and never used for
-// a decision.
+// The presumed nodes, leaders and ISRs include the peers about which this node is in doubt (law R15 in docs/laws.md).
+// They are only reported to clients, and never used for a decision.
 
 import type { NodeId } from '#foundation/base/brand.ts'
 import type { MetadataView } from '#kafka/controller/metadata/metadata-view.ts'
@@ -142,7 +141,7 @@ export class ClusterView {
     return this.#host.isUp(nodeId)
   }
 
-  /** The node is up, is not stopping or *demoted* for bad health, and its disk responds and has space. */
+  /** The node is up, is not stopping or demoted, and its disk responds and has space. */
   isHealthy(nodeId: NodeId): boolean {
     return this.#host.isLeaderEligible(nodeId) && !this.#host.isDemoted(nodeId)
   }

@@ -112,10 +112,7 @@ export interface ServedApi {
   start(context: RequestContext, correlationId: number, body: Reader, listening: DispatchHooks): HandlerResult
 }
 
-/**
- * The connection's state, passed with each request. A *misrouted* client keeps ignoring redirects to another node, a
- * *keyed* produce request writes to several partitions, and `responses` accounts for the memory of the responses.
- */
+/** The connection's state, passed with each request. */
 export interface RequestOrigin extends Pick<
   RequestContext,
   | 'principal'

@@ -25,8 +25,8 @@ export function withExplainedDenials<Response>(
   { version, denials }: { readonly version: number; readonly denials: readonly ExplainedDenial[] },
 ): Response {
   if (denials.every(({ text }) => text === undefined)) return response
-  // An ACL's pattern must not reveal the name of a topic that was requested by its id.
-  // A topic is *hidden* if the requester may not describe it.
+  // An ACL's pattern must not reveal the name of a topic that was requested by its id. A topic is hidden if the
+  // requester may not describe it.
   const explanationOf = (resource: AclResource, name: string | undefined): string | undefined => {
     const ofType = denials.filter((denial) => denial.resource === resource)
     const named = ofType.find((denial) => denial.name === name)

@@ -1,7 +1,6 @@
 // Rebalances leaders by leadership transfer, a few at a time: back to each partition's preferred replica once it is
 // eligible (Kafka's `auto.leader.rebalance.enable`), and away from a node that is being drained. Each node moves only
-// the partitions that it leads. `controller/leader-racks.ts` says which replicas are preferred. An operator *drains* a
-// node to move all leaderships off it.
+// the partitions that it leads. `controller/leader-racks.ts` says which replicas are preferred.
 
 import type { LogId, NodeId } from '#foundation/base/brand.ts'
 import { LEADER_RACKS_CONFIG } from '#foundation/base/config/topic/leader-rack-configs.ts'
@@ -153,7 +152,6 @@ export class LeaderBalancer {
 
   async #move(log: ReplicatedLog, isBulk: boolean): Promise<boolean> {
     const { role } = log
-    // A leader is *established* once it has committed the first entry of its epoch.
     if (log.isSoleVoter || role.kind !== 'leader' || !role.established) return false
     for (const node of this.#targets(log)) {
       const outcome = await this.#options.host.transferLeadership(log.id, node)

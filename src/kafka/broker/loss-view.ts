@@ -1,7 +1,6 @@
 // Tells the coordinators which partitions have lost committed records, through an accepted data loss or a restored disk
-// snapshot (law R17 in docs/laws.md). Such a log reuses the offsets from its *loss offset* on in a new *era*, a
-// range of leader epochs. If the era is *tracked*, coordinators store it with each position that is valid in it, as the
-// *checked* era.
+// snapshot (law R17 in docs/laws.md). Such a log reuses the offsets from its loss offset on, in a new era. If that era
+// is tracked, coordinators store it as the checked era of each position that is valid in it.
 
 import { asLeaderEpoch, asLogId, type LogId } from '#foundation/base/brand.ts'
 import { eraOf } from '#foundation/base/era.ts'

@@ -1,10 +1,8 @@
 // Connects scheduled delivery (`src/kafka/schedule`) with this node's partitions and the cluster's metadata.
 //
-// A *schedule* is a record that waits in a compacted topic. When it is due, a *copy* is appended to its *target* topic.
-// If an earlier attempt may have succeeded, the target's log is first *searched* for the copy, to avoid a duplicate. A
-// *job* is a copy that a share group consumes. `progressOf` asks how far a group has got with some copies, and
-// `areWaiting` whether no group has received them yet. `calls` carries RPCs to other nodes, and `dataCalls` does so
-// over the replication connections.
+// If an earlier attempt to deliver a schedule may have succeeded, the target's log is first searched for the copy, to
+// avoid a duplicate. `progressOf` asks how far a group has got with some copies, and `areWaiting` whether no group has
+// received them yet. `calls` carries RPCs to other nodes, and `dataCalls` does so over the replication connections.
 
 import { isRestoring } from '#foundation/base/config/topic/topic-configs.ts'
 import { messageOfError } from '#foundation/base/error-text.ts'
@@ -95,7 +93,6 @@ function targetOf({ controller }: ScheduleServiceOptions, name: string): TargetT
   if (topic === undefined) return undefined
   const config = controller.topicConfigs(topic)
   let problem: string | undefined
-  // A linked topic is a read-only copy from another cluster, until its promotion makes it writable.
   if (isLinked(controller.image.links.get(topic.id)))
     problem = `the target topic ${name} is linked, and not promoted yet`
   else if (isRestoring(config)) problem = `the target topic ${name} is being restored`

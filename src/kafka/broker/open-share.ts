@@ -88,8 +88,7 @@ function shareCluster(options: CreateShareManagerOptions): ShareCluster {
       const isSet = (name: string): boolean => groupConfigs.get(groupId)?.has(name) === true
       return shareConfigsOf(controller.groupConfigs(groupId), isSet, describe(topicsById.get(topicId)))
     },
-    // Whether every node supports *queues* (topics that keep records until all share groups have finished them), their
-    // rate and concurrency limits, and the *failure history* (a hash over a share partition's failed offsets).
+    // Whether every node supports queues, their rate and concurrency limits, and the failure history.
     hasQueueFormats: () => activeFeatureLevelOf(controller.image) >= FeatureLevel.QUEUES,
     hasQueueLimits: () => activeFeatureLevelOf(controller.image) >= FeatureLevel.QUEUE_LIMITS,
     hasFailureHistory: () => activeFeatureLevelOf(controller.image) >= FeatureLevel.FAILURE_HISTORY,

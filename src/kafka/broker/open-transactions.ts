@@ -64,7 +64,6 @@ function transactionCluster(parts: Parts): TransactionCluster {
     offsetsTopic: OFFSETS_TOPIC,
     nodes: () => Array.from(controller.image.brokers.values(), ({ nodeId }) => nodeId),
     isEnabled: () => activeFeatureLevelOf(controller.image) >= FeatureLevel.TRANSACTIONS,
-    // A *cut* is the consistent set of committed transactions that a backup or a cluster link keeps.
     hasCuts: () => activeFeatureLevelOf(controller.image) >= FeatureLevel.CUTS,
     // Whether idle transactional ids may expire ahead of time, to make room for new ones.
     hasEarlyExpiry: () => activeFeatureLevelOf(controller.image) >= FeatureLevel.EARLY_EXPIRY,
@@ -90,7 +89,6 @@ function transactionCluster(parts: Parts): TransactionCluster {
       if (topic?.partitions[partition] === undefined) return undefined
       return { topicId: topic.id, leader: host.leaderOf(logIdOf(topic, partition)) }
     },
-    // A *participant* is a local partition that transactions write to. Its *transaction index* lists the open ones.
     participant: (topicId, index) => {
       const partition = partitions.getById(topicId, index)
       return partition && participantOf(partition)

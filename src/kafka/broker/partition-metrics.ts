@@ -21,7 +21,6 @@ export function declarePartitionMetrics(metrics: Metrics, parts: Parts): void {
   declareTransactions(metrics, parts)
 }
 
-/** Reads each partition's *transaction index*, its list of open transactions. */
 function declareTransactions(metrics: Metrics, { partitions }: Parts): void {
   const gauge = (name: string, help: string, add: (value: number, of: Partition) => number): void =>
     metrics.readEach('gauge', { name, help, labels: [] }, () => reduced(partitions.all(), add))

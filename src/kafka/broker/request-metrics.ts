@@ -22,7 +22,7 @@ type Stages = { readonly [Stage in 'queue' | 'append' | 'commit' | 'respond']: H
 const STAGES_EVERY_MS = 1
 
 /**
- * The APIs whose slow requests count as *stalls*, for which the node logs what it was doing at the time. These are
+ * The APIs whose slow requests count as stalls, for which the node logs what it was doing at the time. These are
  * hot-path requests that, unlike a fetch or a join, never wait by design.
  */
 const LATENCY_CRITICAL_APIS: ReadonlySet<string> = new Set([

@@ -93,7 +93,6 @@ export class PartitionShareSource implements ShareSourceReplica, TrafficClient {
   async confirmLeadership(): Promise<ErrorCode> {
     const errorCode = await this.#partition.confirmLeadership()
     const { role } = this.#partition
-    // A leader is *established* once it has committed the entry that starts its epoch.
     const isEstablished = role.kind === 'leader' && role.established
     return errorCode === ErrorCode.NONE && !isEstablished ? ErrorCode.OFFSET_NOT_AVAILABLE : errorCode
   }

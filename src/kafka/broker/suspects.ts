@@ -1,9 +1,5 @@
-// Monitors a node whose journal was damaged (law R5 in docs/laws.md), and logs its suspect replicas: those that may
-// have lost acknowledged data. Once all of the node's earlier replicas exist again, it clears the store's suspect flag,
-// so that new replicas are trusted.
-//
-// The *journal* is the write-ahead log that all replicas of a node share. A suspect replica neither votes nor counts
-// towards a majority until it has recovered (*healed*).
+// Monitors a node whose journal was damaged (law R5 in docs/laws.md), and logs its suspect replicas. Once all of the
+// node's earlier replicas exist again, it clears the store's suspect flag, so that new replicas are trusted.
 
 import type { LogId, NodeId } from '#foundation/base/brand.ts'
 import { VoterSet } from '#foundation/base/voter-set.ts'

@@ -4,8 +4,6 @@
 // Two rules keep a withdrawn step from running later: a new leader catches up on metadata before its first step, and a
 // leader confirms its leadership before reporting. So once a step is reported, no leader starts an earlier one, and
 // replicas named only by earlier steps may be deleted.
-//
-// A *step* is one Raft configuration change. A leader is *established* once it has committed its epoch's first entry.
 
 import type { LeaderEpoch, LogId } from '#foundation/base/brand.ts'
 import { logIdOf, METADATA_LOG_ID, type MetadataChange } from '#kafka/controller/metadata/metadata-image.ts'

@@ -1,9 +1,9 @@
 // Decides which reach of the ACLs (`base/features/acl-reach.ts`) a node enforces, and when the metadata records one.
 //
-// The *reach* is what a Deny ACL covers. With `direct`, that is only what it names, as in Kafka. With `copies`, it also
-// covers topics that hold copies of the records, such as dead letters. With `strict`, a user group's Deny also covers
-// credentials that leave the group out. The config value `current` changes nothing, and the stored value `byLevel` lets
-// the feature level choose between `copies` and `strict`. A node's *build* is the version and levels that it reports.
+// With `direct`, a Deny ACL covers only what it names, as in Kafka. With `copies`, it also covers topics that hold
+// copies of the records, such as dead letters. With `strict`, a user group's Deny also covers credentials that leave
+// the group out. The config value `current` changes nothing, and the stored value `byLevel` lets the feature level
+// choose between `copies` and `strict`.
 
 import type { NodeId } from '#foundation/base/brand.ts'
 import type { BrokerConfigs } from '#foundation/base/config/broker/broker-configs.ts'

@@ -1,10 +1,8 @@
 // Decides AlterConfigs and IncrementalAlterConfigs for topics, groups and brokers. Dynamic broker configs are part of
 // the metadata. The rules follow Kafka's ConfigurationControlManager.
 //
-// Chronik adds *deletion protection*, a topic config that blocks changes which would delete more of its data. It
-// extends from that topic, the *owner*, to its *companions*: the dead-letter and schedule topics that configs *tie* to
-// it. `ACL_REACH` is the broker config that decides whether a Deny ACL also covers such copies of a topic's records. A
-// *queue* is a topic whose records are jobs for share groups, and its *limits* bound their rate and concurrency.
+// Chronik adds checks for deletion protection, which extends to a topic's companions, for the reach of the ACLs, and
+// for queues and their limits.
 
 import { allBrokerConfigs, type BrokerConfigs } from '#foundation/base/config/broker/broker-configs.ts'
 import {
@@ -139,8 +137,8 @@ export function decideAlterConfigs(
 ): CommandDecision<MetadataRecord, AlterConfigsResult[]> {
   return decideEach(state, resources, context, (resource, { current }) => {
     const wanted = new Map<string, string | null>()
-    // *Former sources* are topics whose records were once copied here, and whose Deny ACLs still apply. A tool that
-    // does not know this config must not lift those ACLs by omitting it.
+    // The Deny ACLs of a topic's former sources still apply to it. A tool that does not know this config must not lift
+    // those ACLs by omitting it.
     for (const name of current.keys()) if (name !== FORMER_SOURCES_CONFIG) wanted.set(name, null)
     if (asksForProtection(current)) wanted.delete(PROTECTION_CONFIG)
     for (const { name, value } of resource.configs) {

@@ -1,11 +1,9 @@
 // Decides AlterLinks. A topic can be linked only at creation, and its phase only advances: linked, promoting, promoted.
 //
-// A *linked* topic is a read-only copy that a link process fills from a source cluster. A process *claims* the topic,
-// which raises its *generation* and fences other processes, and numbers its requests by `sequence`. *Promotion* makes
-// the topic writable once each partition is *sealed*, which ends its open transactions. A report's `selection`
-// identifies the topics that its process copies. `leaseMs` is the time within which the process must report again, and
-// is 0 while no process holds the topic. The cluster's *feature level* says which formats all nodes support: `LINK`
-// adds linked topics to the metadata, and `LINK_REPORTS` adds the reports of what a process could not copy.
+// A link process claims the topic, and numbers its requests by `sequence`. Promotion makes the topic writable once each
+// partition is sealed. A report's `selection` identifies the topics that its process copies. `leaseMs` is the time
+// within which the process must report again, and is 0 while no process holds the topic. Feature level `LINK` adds
+// linked topics to the metadata, and `LINK_REPORTS` adds the reports of what a process could not copy.
 
 import { isDestinationOwnedConfig } from '#foundation/base/config/topic/topic-policy.ts'
 import { FeatureLevel, CHRONIK_FEATURE_NAME } from '#foundation/base/format-level.ts'
@@ -249,8 +247,7 @@ function update(
   // The source can remove its order by key, add partitions and set it again between two updates.
   const grown = decideCreatePartitions(unlinked, growth, { ...context, mayMoveKeys: true })
   const current = Array.from(topic.configs, ([key, value]) => ({ name: key, value }))
-  // *Destination-owned* configs are those that this cluster's operator may set, so the source's values don't replace
-  // them.
+  // This cluster's operator may set the destination-owned configs, so the source's values don't replace them.
   const configs = [
     ...current.filter((config) => isDestinationOwnedConfig(config.name)),
     ...change.configs.filter((config) => !isDestinationOwnedConfig(config.name)),

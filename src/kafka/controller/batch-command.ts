@@ -1,9 +1,6 @@
 // Splits large controller requests into chunks, and decides one chunk per event loop turn. A request may name every
 // topic in the cluster, and deciding it at once would exceed the heartbeat timeout. Each chunk is decided like a
 // separate request, against the state after all earlier chunks, committed or not. A single item is never split.
-//
-// To *decide* is to compute the metadata records and the response of a request, without writing anything. The *tip* is
-// the metadata state that includes the uncommitted records.
 
 import { duplicatesIn } from '#foundation/base/collections/duplicates.ts'
 import type { Timers } from '#foundation/env/env.ts'

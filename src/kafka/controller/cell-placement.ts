@@ -33,8 +33,8 @@ export class CellPlacer {
   }
 
   /**
-   * Like `follow`, for machines of unequal size. `partitions` are one *round*, in which every leader has one turn. The
-   * shards of a machine get equal quotas of its followers, and a follower leaves the cell if that shard's is used up.
+   * Like `follow`, for machines of unequal size. `partitions` give every leader one turn. The shards of a machine get
+   * equal quotas of its followers, and a follower leaves the cell if that shard's is used up.
    */
   followEvenly(partitions: readonly Replicas[], round: number): Replicas[] {
     const placed = partitions.map((replicas) => [...this.follow(replicas)])

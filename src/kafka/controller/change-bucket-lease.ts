@@ -2,7 +2,7 @@
 // succeeds.
 //
 // The lease keeps a cluster that was started from copied disks from changing the original's objects. Each renewal has a
-// random id and a higher *generation*, and is also written to the bucket as a marker object.
+// random id and a higher generation, and is also written to the bucket as a marker object.
 
 import type { ObjectStoreLease, ObjectStoreLeaseChange } from '#foundation/base/features/bucket-lease.ts'
 import { FeatureLevel, CHRONIK_FEATURE_NAME } from '#foundation/base/format-level.ts'

@@ -2,9 +2,8 @@
 // unique, so a late or duplicate change finds a different manifest active, and is either rejected or recognized as
 // already applied.
 //
-// A *manifest* is the object that lists a log's uploaded segments. A change's `before` is the manifest that it
-// replaces, or null if the log has none. Its `to` is the new state, or null to remove the log's state.
-// `FeatureLevel.TIERS` is the cluster's format version from which the metadata holds such states.
+// A change's `before` is the manifest that it replaces, or null if the log has none. Its `to` is the new state, or null
+// to remove the log's state.
 
 import { FeatureLevel, CHRONIK_FEATURE_NAME } from '#foundation/base/format-level.ts'
 import type { TierStateUpdate, TierState } from '#foundation/base/features/tier-state.ts'

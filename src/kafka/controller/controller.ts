@@ -73,7 +73,6 @@ export class Controller extends CommandMethods implements MetadataView {
   readonly #isDemoted: (node: NodeId) => boolean
   readonly knownLevels: FeatureLevelRange
   readonly #buildOf: NodeBuildLookup
-  /** Decides the *reach* of the ACLs: what a Deny covers beyond the resource and the principal that it names. */
   readonly #aclReach: NodeAclReach
   readonly #machine: ReplicatedStateMachine<MetadataState, MetadataRecord>
   readonly #reassignments: ReassignmentDriver
@@ -284,7 +283,7 @@ export class Controller extends CommandMethods implements MetadataView {
       newId: () => newUuid(this.#env.random),
       bounds: this.#bounds,
       nowMs: this.#env.clock.nowMs(),
-      // An *era* is a range of leader epochs. Each accepted loss of metadata begins a new one.
+      // Each accepted loss of metadata begins a new era.
       era: epochEraOf(this.#log.role.epoch),
       tiering: {
         hasObjectStore: broker['chronik.object.store'] !== '',

@@ -1,8 +1,7 @@
 // Decides CreateTopics and automatic topic creation. The checks and their order follow Kafka's
 // ReplicationControlManager, but the error messages differ.
 //
-// `bounds.refused` logs that a limit has caused a refusal. The *feature level* is the cluster's format version, like
-// Kafka's `metadata.version`.
+// `bounds.refused` logs that a limit has caused a refusal.
 
 import type { BrokerConfigs } from '#foundation/base/config/broker/broker-configs.ts'
 import { FeatureLevel, CHRONIK_FEATURE_NAME } from '#foundation/base/format-level.ts'

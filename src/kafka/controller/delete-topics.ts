@@ -86,7 +86,6 @@ function decideDeleteTopics(
   // Track deletions here too, because `twice` misses topics that were created after the request's first chunk was
   // decided.
   const deleted = new Set<string | undefined>()
-  // A topic's deletion protection extends to its *companions*, which hold its dead letters or its scheduled records.
   const companions = new ProtectedCompanions(state, brokerLayers.staticBroker)
   const response = keys.map((key): DeleteTopicResult => {
     const topic = topicOfKey(state, key)
@@ -101,8 +100,7 @@ function decideDeleteTopics(
       topicId: topic?.id ?? key.id ?? ZERO_UUID,
     }
   })
-  // Topics with copies of a deleted topic's records note it as a *former source*, so that its Deny ACLs still cover
-  // them.
+  // Topics with copies of a deleted topic's records note it as a former source, so that its Deny ACLs still cover them.
   return { changes: [...changes, ...formerSourceRecords(state, changes, { brokerLayers, bounds })], response }
 }
 
@@ -167,7 +165,7 @@ function decideOne(
       `Partitions can't be added to '${name}': their number determines which node is the coordinator of each key.`,
     )
   }
-  // A linked topic is a read-only copy from another cluster, and follows that topic's partition count.
+  // A linked topic follows the partition count of its source.
   if (isLinked(state.links.get(topic.id))) {
     return commandError('POLICY_VIOLATION', `Partitions can't be added: ${linkedTopicReadOnlyMessage(name)}.`)
   }

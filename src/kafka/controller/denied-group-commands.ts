@@ -14,7 +14,7 @@ export const USERS_WITH_DENIED_GROUPS_MAX = 10_000
 
 export const deniedGroupCommands = {
   rememberDeniedGroups: defineCommand({
-    // Below this feature level (format version), the metadata can't hold the groups.
+    // Below this feature level, the metadata can't hold the groups.
     since: FeatureLevel.REVOCATIONS,
     args: json.tuple(json.object({ user: json.string, groups: json.array(json.string), issuedMs: json.number })),
     result: commandResult,

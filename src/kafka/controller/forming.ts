@@ -1,5 +1,5 @@
-// The first metadata records of a new cluster. The cluster starts at the highest feature level that all its founding
-// nodes (*founders*) support. The feature level is the cluster's format version, like Kafka's `metadata.version`.
+// The first metadata records of a new cluster. The cluster starts at the highest feature level that all its founders
+// support.
 
 import { STRICT_REACH_LEVEL } from '#foundation/base/features/acl-reach.ts'
 import { highestCommonLevel, FeatureLevel, type FeatureLevelRange } from '#foundation/base/format-level.ts'
@@ -48,8 +48,8 @@ export async function initialFeatureLevel(env: RetryEnv, { members, own, buildOf
 }
 
 /**
- * The *reach* is what a Deny ACL covers beyond what it names, and `strict` is the widest. A new cluster is strict even
- * if a silent founder makes it start at a low level, unless a founder is known to be too old.
+ * A new cluster gets the widest reach, `strict`, even if a silent founder makes it start at a low level, unless a
+ * founder is known to be too old.
  */
 export function initialAclReachRecords({ members, own, buildOf }: FoundersOptions, level: number): MetadataRecord[] {
   const ranges = [own, ...members.flatMap(({ nodeId }) => buildOf(nodeId)?.levels ?? [])]

@@ -102,7 +102,7 @@ export function findInternalTopic(image: Pick<MetadataImage, 'topics'>, name: st
 
 /**
  * Whether a backup copies the topic's records. The schema registry's topic is the only internal one that it copies. It
- * also skips the working topics of restores (the *state topic*) and of cluster links (*staging*).
+ * also skips the state topic of restores and the staging topics of cluster links.
  */
 export function isTopicIncludedInBackup({ name, isInternal }: Pick<TopicImage, 'name' | 'isInternal'>): boolean {
   return isInternal ? name === SCHEMAS_TOPIC : name !== RESTORE_STATE_TOPIC && !isLinkStagingTopic(name)

@@ -1,8 +1,7 @@
 // Decides feature level upgrades (`base/format-level.ts`). The level rises only while every member is connected and
 // supports the new level, because a disconnected node may return with its old build.
 //
-// A *feature level* is a version of the stored and wire formats, like Kafka's `metadata.version`. `FeatureLevel.SAID`
-// is the first level that the metadata records.
+// `FeatureLevel.SAID` is the first level that the metadata records.
 
 import type { NodeId } from '#foundation/base/brand.ts'
 import {
@@ -113,8 +112,8 @@ function decideUpdateFeatures(
     if (update.feature === CHRONIK_FEATURE_NAME) level = Math.max(level, update.maxVersionLevel)
   }
   if (level === present) return { changes: [], response: COMMAND_OK }
-  // The *reach* is what a Deny ACL covers beyond what it names. Store it, so that the upgrade does not widen it. But a
-  // node of 0.6.0 takes the widest reach whatever is stored, and the others must agree with it.
+  // Store the reach, so that the upgrade does not widen it. But a node of 0.6.0 takes the widest reach whatever is
+  // stored, and the others must agree with it.
   const keepsReach =
     wouldWidenAclReach(state, aclReach, level) &&
     whyLevelUpgradeBlocked(state, FeatureLevel.ACL_REACH, buildOf) === undefined

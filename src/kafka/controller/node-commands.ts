@@ -1,10 +1,7 @@
 // The commands that concern a node rather than topics: its registration, its drain, producer ids, eras, and its view of
 // the metadata.
 //
-// An *era* is a range of a million leader epochs. A log that has lost committed records continues in a new era, so that
-// positions from before the loss can be recognized. A *rollback* replaces data directories by older copies. An operator
-// must *accept* a loss before the log continues. The `era` of a command's context counts the accepted losses of
-// metadata.
+// The `era` of a command's context counts the accepted losses of metadata.
 
 import { ERA_MAX } from '#foundation/base/era.ts'
 import { FeatureLevel } from '#foundation/base/format-level.ts'

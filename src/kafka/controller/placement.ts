@@ -1,6 +1,4 @@
 // Places the replicas of new partitions, and validates manual assignments.
-//
-// The *rack rule* says that the loss of any one rack must leave a majority of the voters.
 
 import { asNodeId, type NodeId } from '#foundation/base/brand.ts'
 import { cellsOf } from '#foundation/base/cells.ts'
@@ -33,16 +31,13 @@ export interface PlacementNode extends NodeLocation, InCell {
    * replicas.
    */
   readonly up: boolean
-  /**
-   * A node that is *demoted* for bad health is a preferred leader only if all live nodes are demoted (law R8 in
-   * docs/laws.md).
-   */
+  /** A demoted node is a preferred leader only if all live nodes are demoted (law R8 in docs/laws.md). */
   readonly isDemoted?: boolean
   /** A draining node is about to stop, so it gets a replica only if the partition would be worse off without it. */
   readonly isDraining?: boolean
 }
 
-/** The name of the node's machine: the id of the first node (*shard*) that runs on it (decision 0051). */
+/** The name of the node's machine: the id of its first shard (decision 0051). */
 export const machineNameOf = (image: Pick<MetadataImage, 'members'>, nodeId: NodeId): string =>
   image.members.get(nodeId)?.machine ?? String(nodeId)
 

@@ -1,5 +1,4 @@
-// Validates the configs of job queues and of their dead-letter topics. A *queue* is a topic with
-// `chronik.queue.enable=true`, whose records are kept until every share group has finished them.
+// Validates the configs of job queues and of their dead-letter topics.
 
 import type { BrokerConfigs } from '#foundation/base/config/broker/broker-configs.ts'
 import { deadLetterTopicsIn, queueTopicConfigs } from '#foundation/base/config/topic/queue-configs.ts'

@@ -1,7 +1,6 @@
 // Controller commands that revoke and reinstate users, and end console sessions (decision 0159).
 //
-// A *revocation* invalidates the credentials that were issued to a user before `notBeforeMs`, and deletes the user's
-// password and delegation tokens. *Reinstating* the user removes the revocation.
+// A revocation also deletes the user's password and delegation tokens.
 
 import { CHRONIK_FEATURE_NAME, FeatureLevel } from '#foundation/base/format-level.ts'
 import { json } from '#foundation/protocol/json.ts'

@@ -1,5 +1,5 @@
-// The warnings for an operator who *revokes* a user, which invalidates the user's existing credentials. They say if the
-// name is probably mistaken, and how the person could still authenticate.
+// The warnings for an operator who revokes a user. They say if the name is probably mistaken, and how the person could
+// still authenticate.
 
 import { nearestName } from '#foundation/base/text/nearest.ts'
 import { partiesOfToken } from '#foundation/security/identity/delegation-token.ts'

@@ -1,8 +1,8 @@
 // Revokes and reinstates users for a caller of the Kafka protocol or of the HTTP API.
 //
-// A *revocation* invalidates the credentials that a user has so far, and *reinstating* removes it. One person may have
-// several user names, because listeners can add different prefixes to an identity provider's names. `certain` lists the
-// names that surely belong to the same person. A *copy* repeats another cluster's revocation with its original time.
+// One person may have several user names, because listeners can add different prefixes to an identity provider's names.
+// `certain` lists the names that surely belong to the same person. A copied revocation comes from another cluster, and
+// keeps its original time.
 
 import type { NodeId } from '#foundation/base/brand.ts'
 import { parseSuperusers } from '#foundation/base/config/security/superusers.ts'

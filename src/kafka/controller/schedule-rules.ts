@@ -1,5 +1,4 @@
-// Validates the topic configs of scheduled delivery. A *schedule topic* is a compacted topic whose records, the
-// *schedules*, are copied to its *target* topic when they are due.
+// Validates the topic configs of scheduled delivery.
 
 import { scheduleTargetOf } from '#foundation/base/config/topic/schedule-configs.ts'
 import { SCHEDULE_TARGET_CONFIG } from '#foundation/base/features/schedule-terms.ts'

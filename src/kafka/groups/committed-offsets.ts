@@ -23,7 +23,7 @@ export const bytesOfOffset = (entry: Pick<OffsetEntry, 'metadata' | 'ancestry'> 
     ? 0
     : BYTES.offset + entry.metadata.length + BYTES.era * (entry.ancestry?.length ?? 0)
 
-/** A *commit interval* is the time between two commits of one partition. It is remembered for one to two periods. */
+/** The time between two commits of a partition is remembered for one to two periods. */
 const INTERVAL = { periodMs: 600_000, countMin: 2 }
 
 interface CommitTimes {

@@ -30,10 +30,7 @@ export interface OffsetEntry {
    * if unknown.
    */
   readonly topicId: string
-  /**
-   * The *era* in which this offset is known to be valid. An era is a range of leader epochs, and a partition that has
-   * lost committed records continues in a new one.
-   */
+  /** The era in which this offset is known to be valid. */
   readonly checkedEra?: number
   /** When the coordinator checked this offset after its partition lost records. Absent in a client's commit. */
   readonly mendedAtMs?: number

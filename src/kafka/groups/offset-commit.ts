@@ -51,8 +51,7 @@ export async function commitGroupOffsets(
   if (needsMetadataCatchUp(request, byId, metadata) && !(await refreshMetadataForCommit(metadata))) {
     return offsetCommitErrorResponse(request, ErrorCode.COORDINATOR_NOT_AVAILABLE)
   }
-  // After a partition has lost committed records, the *mender* moves committed offsets back to where the loss begins. A
-  // non-member may still hold a position from before, so its commit is compared with the log end.
+  // A non-member may still hold a position from before a loss, so its commit is compared with the log end.
   const isTrusted = request.generationIdOrMemberEpoch >= 0 || context.isOfLink === true || context.isOfRestore === true
   const preparing = isTrusted ? undefined : routeOf().coordinatorPartition?.mender?.prepareCommit(request.groupId)
   const isBeyondLogEnd = preparing && (await preparing)

@@ -111,7 +111,6 @@ async function fetchGroup(
     error = (await metadata.caughtUp()) ? offsetsPartition.unavailable : ErrorCode.COORDINATOR_NOT_AVAILABLE
     if (error !== ErrorCode.NONE) return failedGroup(groupId, error)
   }
-  // If a partition has lost committed records, the *mender* first moves the offset back to where the loss begins.
   const { mender } = offsetsPartition
   const mending = mender?.mendNow(groupId, () => committedOf(offsetsPartition, groupId, asked))
   if (mending !== undefined) {

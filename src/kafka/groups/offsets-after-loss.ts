@@ -1,5 +1,4 @@
-// Applies the rule for stored positions (`base/stored-position.ts`) to a committed offset. To *mend* an offset is to
-// move it back to where its partition has lost records, and to mark it as valid in the partition's current era.
+// Applies the rule for stored positions (`base/stored-position.ts`) to a committed offset.
 //
 // An offset has two witnesses of its era. Its leader epoch comes from the client, and may be missing. Its `checkedEra`
 // comes from the coordinator.

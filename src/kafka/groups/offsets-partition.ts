@@ -65,10 +65,7 @@ interface DeletionInParts {
 export class OffsetsPartition {
   readonly host: CoordinatedGroups
   readonly offsets = new GroupOffsetStore()
-  /**
-   * Moves committed offsets back after a partition has lost records, and *stamps* each commit with the last loss that
-   * it accounts for. Undefined if losses are not tracked.
-   */
+  /** Undefined if losses are not tracked. */
   readonly mender: OffsetMender | undefined
   readonly #stored = new StoredGroups()
   readonly #earlierMembers = new StoredEarlierMembers()

@@ -69,8 +69,8 @@ export async function commitTransactionalOffsets(
   const partition = count === undefined ? -1 : offsetsPartitionForGroup(request.groupId, count)
   const appender = port.appenderOf(partition)
   if (appender === undefined) return refuse(ErrorCode.NOT_COORDINATOR)
-  // To *join* is to add the partition to the transaction. The guard lets the append detect that the transaction has
-  // ended meanwhile. There is none if the transaction is already open in this partition.
+  // The guard lets the append detect that the transaction has ended meanwhile. There is none if the transaction is
+  // already open in this partition.
   const guard = appender.beginJoin({ producerId, producerEpoch })
   let join: TxnVerification | undefined
   if (guard !== undefined) {

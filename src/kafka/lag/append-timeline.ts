@@ -1,6 +1,5 @@
-// When the records of one replica were appended. A *span* is a range of offsets, with the first and the last second in
-// which they arrived. Spans are merged as they age, so their number grows with the logarithm of the time covered. The
-// lag monitor uses these times to tell how long a group's oldest unread record has waited.
+// When the records of one replica were appended. Spans are merged as they age, so their number grows with the logarithm
+// of the time covered. The lag monitor uses these times to tell how long a group's oldest unread record has waited.
 
 /** A record is dated to the middle of its span, so the error is half of this width. */
 const SPAN_WIDTH = { seconds: 12, fractionOfAge: 0.08 }

@@ -1,8 +1,7 @@
 // Follows one group on its coordinator: how it commits, and the trackers of its topics.
 //
-// A *sample* reads the group's positions, probes the partitions' leaders, and gives each partition a verdict. A group
-// is *inherited* if this coordinator has loaded it from the log. Its tracker then continues from what the last
-// coordinator has saved, or else from the commit times in the log.
+// The tracker of an inherited group continues from what the last coordinator has saved, or else from the commit times
+// in the log.
 
 import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import {

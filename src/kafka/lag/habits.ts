@@ -12,7 +12,7 @@ const HABIT_MS_MAX = 3_600_000
 /** Each advance shrinks the usual stall by this factor. */
 const DECAY = 0.9
 
-/** A stall this long is *overdue*. A consumer that commits rarely does so by a timer, and needs less slack. */
+/** A consumer that commits rarely does so by a timer, and needs less slack. */
 export const overdueMsOf = (usualMs: number): number =>
   Math.max(STALL_MS_MIN, Math.min(3 * usualMs, 1.25 * usualMs + 75_000))
 

@@ -1,5 +1,5 @@
 // The one place where the progress of groups is computed (decision 0199). It samples the groups that this node
-// coordinates: in a periodic *round* those that may have changed, and at once those that a caller asks for.
+// coordinates: in a periodic round those that may have changed, and at once those that a caller asks for.
 
 import type { NodeId } from '#foundation/base/brand.ts'
 import { type GroupProgress, UNKNOWN_VERDICT } from '#foundation/base/features/group-progress.ts'

@@ -1,7 +1,4 @@
 // Sends probes (`probe-rpc.ts`) to the partitions' leaders, in batches, and serves those of other nodes.
-//
-// A *probe* is a group coordinator's question about what lies ahead of a group's offset. The answer, a *backlog*, names
-// the oldest unread record and its age, from which the coordinator computes the lag in time.
 
 import type { NodeId } from '#foundation/base/brand.ts'
 import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'

@@ -2,8 +2,7 @@
 // consumers have asked for. Followers remember too, so that the times survive a leader change.
 //
 // A replica reports only its first commit in each *reporting window* of a few seconds. One that gets no records has no
-// state here, and no timer runs while no replica gets any. A replica's *timeline* holds the append times as *spans*:
-// ranges of offsets that arrived at about the same time.
+// state here, and no timer runs while no replica gets any.
 
 import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import type { Env, Timer } from '#foundation/env/env.ts'

@@ -1,8 +1,8 @@
 // Follows one group in one partition, and decides its status (decisions 0199 and 0216).
 //
-// A *stall* is the time for which the group has had a record to read without advancing. After an overdue one
-// (`habits.ts`), the group is `stuck` if it has a member, and otherwise `stopped`. Either raises an *alarm*, which only
-// evidence of progress ends: not a joining member, not a new coordinator, and not one record that gets through.
+// After an overdue stall (`habits.ts`), the group is `stuck` if it has a member, and otherwise `stopped`. Either raises
+// an *alarm*, which only evidence of progress ends: not a joining member, not a new coordinator, and not one record
+// that gets through.
 
 import {
   isAlarm,

@@ -1,5 +1,5 @@
-// A group's *position* in each partition of its topics: a committed offset, or a share group's start offset. This is
-// where group types differ. A new type that commits offsets needs no change here.
+// A group's position in each partition of its topics. This is where group types differ. A new type that commits offsets
+// needs no change here.
 
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import type { MetadataImage, TopicImage } from '#kafka/controller/metadata/metadata-image.ts'

@@ -1,5 +1,4 @@
-// A *probe* asks a partition's leader what lies ahead of a group's offset. The answer is a *backlog*. The group's
-// coordinator sends probes to compute the group's lag in time.
+// The RPC by which a group's coordinator sends probes to the partitions' leaders, to compute the group's lag in time.
 
 import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { json } from '#foundation/protocol/json.ts'
@@ -66,7 +65,7 @@ const backlog = json.object({
 export type Probe = json.Infer<typeof probe>
 export type ProbedBacklog = json.Infer<typeof backlog>
 
-/** Only builds that support the feature level (cluster-wide format version) in `since` serve this RPC. */
+/** Only builds that support the feature level in `since` serve this RPC. */
 export const LAG_PROBE_RPC = defineRpc({
   name: 'LAG_PROBE',
   since: FeatureLevel.GROUP_PROGRESS,

@@ -83,7 +83,6 @@ export class TopicTracker {
       isUnsubscribed: state.isUnsubscribed,
       pauseLeftMs: pauseLeftMsOf(state.schedule, nowMs),
       isFailing: nowMs - (state.failingSinceMs ?? nowMs) >= FAILING.msMin,
-      // A queue is a topic that keeps its records until all share groups have finished them.
       holdsRetention: group.type === 'share' && topic.configs.get('chronik.queue.enable')?.toLowerCase() === 'true',
     }
     let [usualMs, hasCaughtUp, hasSucceeded] = [-1, true, false]

@@ -1,9 +1,8 @@
-// The leader's side of a cluster link for one partition (decision 0052). A link process copies a topic from a source
-// cluster, and this file appends the copied batches unchanged, at their original offsets. Each process that takes over
-// the topic gets a higher generation number, and writes of earlier generations are fenced.
+// The leader's side of a cluster link for one partition (decision 0052). It appends the copied batches unchanged,
+// at their original offsets, and fences the writes of earlier generations.
 //
-// Promotion ends the link and makes the topic writable. It seals the log, which means writing a marker for each open
-// transaction of the source's producers. The state of those producers is then dropped.
+// Promotion seals the log, which means writing a marker for each open transaction of the source's producers. The state
+// of those producers is then dropped.
 
 import { asOffset, type LeaderEpoch } from '#foundation/base/brand.ts'
 import {
@@ -44,10 +43,7 @@ export interface LinkedWrite {
    * open transactions.
    */
   readonly records: Uint8Array | null
-  /**
-   * The open transactions that sealing commits. They belong to the cut: the consistent set of the source's committed
-   * transactions that a failover keeps (decision 0109).
-   */
+  /** The open transactions that sealing commits. They belong to the cut that a failover keeps (decision 0109). */
   readonly commits?: readonly SourceCommit[]
 }
 

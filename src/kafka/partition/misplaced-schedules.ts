@@ -1,7 +1,6 @@
-// Detects scheduled messages that were produced to the wrong kind of topic. A schedule is a record whose headers say
-// when to deliver it to a target topic, and only a topic that is configured as a schedule topic acts on those headers.
-// Any other topic would acknowledge the record and never deliver it. That typically happens when a producer has caused
-// the automatic creation of its schedule topic, with default configs.
+// Detects scheduled messages that were produced to the wrong kind of topic. Only a schedule topic acts on a schedule's
+// headers. Any other topic would acknowledge the record and never deliver it. That typically happens when a producer
+// has caused the automatic creation of its schedule topic, with default configs.
 
 import {
   DELIVER_AT_HEADER,
@@ -16,8 +15,8 @@ import type { ProduceTarget } from './produce.ts'
 
 const NAMES = SCHEDULING_HEADERS.map((name) => Buffer.from(name))
 /**
- * The headers that a job queue (a topic with `chronik.queue.enable`) refuses. The due-time header is exempt, because
- * queues accepted it in version 0.4.0. Their workers warn about it instead.
+ * The headers that a queue refuses. The due-time header is exempt, because queues accepted it in version 0.4.0. Their
+ * workers warn about it instead.
  */
 const REFUSED_IN_QUEUES = NAMES.filter((name) => name.toString() !== DELIVER_AT_HEADER)
 

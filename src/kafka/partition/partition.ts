@@ -161,7 +161,7 @@ export class Partition implements LogObserver {
     void index.load()
   }
 
-  /** The write path of a *cluster link*, which copies this partition from another cluster at the original offsets. */
+  /** The write path of a cluster link, which keeps the source's offsets. */
   get linked(): LinkedLog {
     return (this.#linked ??= new LinkedLog({
       topic: this.topic,
@@ -464,7 +464,7 @@ export class Partition implements LogObserver {
     this.#wake()
   }
 
-  /** Whether local segments may be deleted (*released*) once tiered storage has them. */
+  /** Whether local segments may be deleted once tiered storage has them. */
   allowsRelease(): boolean {
     return !this.isCompacted
   }

@@ -209,7 +209,7 @@ function validateAndAppend(target: ProduceTarget, request: ProduceRequest, nowMs
   )
 }
 
-/** A *queue* is a topic of jobs for share groups. It refuses records whose retry headers are malformed. */
+/** A queue refuses records whose retry headers are malformed. */
 function checkJobs({ config }: ProduceTarget, records: Uint8Array): ProduceRefused | undefined {
   if (!config['chronik.queue.enable']) return undefined
   const recordErrors = retryHeaderErrors(records)

@@ -10,8 +10,8 @@ import { recordNamesOf } from './validation/subject-names.ts'
 export const CONTEXT_CONFIG = 'confluent.schema.validation.context.name'
 
 /**
- * The look-ups in a schema registry, limited to what the caller may read. A `scope` is a subject, or a context such as
- * `:.eu:`. All look-ups but the first may be stale, so that a replica that knows an id can decode without a leader.
+ * The look-ups in a schema registry, limited to what the caller may read. All look-ups but the first may be stale, so
+ * that a replica that knows an id can decode without a leader.
  */
 export interface SchemaDirectory<Schema> {
   /** Resolves to undefined if there is no such schema. */

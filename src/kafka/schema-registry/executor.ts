@@ -1,6 +1,5 @@
-// Executes schema registry commands on this node. They run against the table, the state that the local replica has
-// replayed from the registry's topic, or against an empty table while that topic does not exist.
-// A change also gets `floors`, the lowest schema ids that it may assign.
+// Executes schema registry commands on this node. They run against the local replica's table, or against an empty table
+// while the registry's topic does not exist.
 
 import { BoundLog } from '#foundation/env/bound-log.ts'
 import type { SchemaFormats } from '#foundation/schemas/schema.ts'

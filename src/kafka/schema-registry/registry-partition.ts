@@ -120,8 +120,7 @@ export class RegistryPartition {
     const { clock, random } = this.#env
     const { role, epochs } = this.#log
     const floors = currentMinimumSchemaIds(this.#table, topicId, clock.nowMs() - this.#lastRecordMs)
-    // When an operator accepts a data loss or declares a rollback, the log begins a new era (a range of leader epochs).
-    // The first change in an era skips the schema ids that the lost records may have assigned.
+    // The first change in an era skips the schema ids that records lost before it may have assigned.
     const writtenEra = this.#appliedTo === 0 ? 0 : epochEraOf(epochs.epochAt(asOffset(this.#appliedTo - 1)))
     return writtenEra < epochEraOf(role.epoch) ? skipSchemaIds(this.#table, floors, randomSchemaIdLeap(random)) : floors
   }

@@ -1,8 +1,7 @@
 // The client and server of the RPC by which a partition's leader asks the transaction coordinator to add the partition
 // to a transaction, or to verify that it was added (KIP-890).
 //
-// Such a request is called a *join*. Its result has a position in the coordinator's log, by which the partition orders
-// it against markers.
+// The result of a join has a position in the coordinator's log, by which the partition orders it against markers.
 
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import type { CoordinatorRoute } from '#log/replicated-log/coordinator-router.ts'

@@ -1,7 +1,6 @@
 // Takes a cut (law R13 in docs/laws.md). A backup or a cluster link copies partitions independently, so it may have a
 // transaction's commit marker in one partition and not in another. A cut tells a restore or a failover which
-// transactions to keep. It is one log position in each partition of `__transaction_state`, and contains the commits
-// decided below them.
+// transactions to keep. It contains the commits that were decided below its positions.
 //
 // The first round of RPCs collects the positions. Each coordinator also begins a hold: it delays the commit markers of
 // later decisions, so that no transaction in the cut can have read the output of one outside it. The second round ends

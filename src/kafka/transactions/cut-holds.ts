@@ -1,6 +1,4 @@
-// A coordinator's side of taking a cut (law R13 in docs/laws.md, `cut-collector.ts`). A cut is one log position in each
-// partition of `__transaction_state`, and a restore or a failover keeps exactly the commits that were decided below
-// them.
+// A coordinator's side of taking a cut (law R13 in docs/laws.md, `cut-collector.ts`).
 //
 // While the positions are collected, this node places a hold on the partitions that it leads, which delays the commit
 // markers of new decisions. To close the cut, it ends the hold, confirms that the hold had not expired, and waits for

@@ -1,7 +1,6 @@
 // Decides when the coordinator of one `__transaction_state` partition may send commit markers, so that cuts are
-// consistent (law R13 in docs/laws.md). A cut is one log position in each such partition, and a restore or a failover
-// keeps exactly the commits that were decided below them. The gate has three jobs:
-// - It gives each commit marker a stamp, the position of its PrepareCommit record, which can be compared with a cut.
+// consistent (law R13 in docs/laws.md). The gate has three jobs:
+// - It gives each commit marker its stamp, which can be compared with a cut.
 // - While a cut is being taken, a hold delays the commit markers of new decisions.
 // - To close the cut, it waits until the markers of all earlier commits are committed.
 

@@ -23,7 +23,7 @@ export interface OrphanTransactionAborterOptions {
   readonly askAfterMs: number
 }
 
-/** An open transaction that is due to be checked, with the local partition (*participant*) in which it is open. */
+/** An open transaction that is due to be checked, with the local partition in which it is open. */
 interface Suspect {
   readonly key: string
   readonly participant: LocalTransactionalPartition

@@ -61,7 +61,6 @@ export class TransactionCoordinator implements AddPartitionToTxnPort {
   readonly #rpcs: BatchedRpcs
   readonly #retries: SharedBackoffTimer
   readonly #bounds: BoundLog
-  /** Asks a transaction's coordinator to add (*join*) a partition, or to verify that it was added. */
   readonly #joins: AddPartitionToTxnRpc
   readonly #inquiries: TransactionLookupRpc
   readonly #orphans: OrphanTransactionAborter
@@ -269,10 +268,7 @@ export class TransactionCoordinator implements AddPartitionToTxnPort {
     return participant?.isLeader === true ? ErrorCode.INVALID_TXN_STATE : ErrorCode.NOT_LEADER_OR_FOLLOWER
   }
 
-  /**
-   * Takes a cut: a log position from each coordinator, which together define a consistent set of commits for a backup
-   * or a cluster link (law R13 in docs/laws.md). Calls must not overlap.
-   */
+  /** Takes a cut for a backup or a cluster link (law R13 in docs/laws.md). Calls must not overlap. */
   takeCut(): Promise<CutResult> {
     return this.#cuts.take()
   }

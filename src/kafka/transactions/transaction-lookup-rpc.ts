@@ -1,9 +1,9 @@
 // Asks every partition of `__transaction_state` about transactions that are open in a data partition. A batch carries a
 // producer id but no transactional id, so there is no way to tell which coordinator to ask.
 //
-// A *verdict* is an error code: NONE if a coordinator holds the transaction, INVALID_PRODUCER_EPOCH if it holds only a
-// later one of that producer, and otherwise TRANSACTIONAL_ID_NOT_FOUND. A request's `shards` are partitions of
-// `__transaction_state`.
+// The verdict on a transaction is an error code: NONE if a coordinator holds the transaction, INVALID_PRODUCER_EPOCH if
+// it holds only a later one of that producer, and otherwise TRANSACTIONAL_ID_NOT_FOUND. A request's `shards` are
+// partitions of `__transaction_state`.
 
 import type { NodeId } from '#foundation/base/brand.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'

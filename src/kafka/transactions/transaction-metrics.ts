@@ -1,7 +1,4 @@
 // The metrics of the transactions that this node coordinates.
-//
-// A cut is a consistent set of commits that a backup or a cluster link asks for (`cut-collector.ts`). An orphan is a
-// hanging transaction, which is open in a partition but unknown to every coordinator.
 
 import { SECONDS_BUCKETS } from '#foundation/base/metrics/buckets.ts'
 import type { Histogram } from '#foundation/base/metrics/histogram.ts'

@@ -72,7 +72,7 @@ export class TransactionPartition {
   readonly #table: TransactionTable
   readonly #partition: CoordinatorPartition<TransactionRecord>
   readonly #queue: TransitionQueue
-  /** Applies `holdMarkers`, and gives each commit marker a *stamp*: the position of its PrepareCommit record. */
+  /** Applies `holdMarkers`, and stamps the commit markers. */
   readonly #gate: MarkerGate
   /** The prepared transactions that this node is completing, by transactional id. */
   readonly #rounds = new Map<string, PendingTransactionMarkers>()
@@ -277,11 +277,7 @@ export class TransactionPartition {
     return errorCode
   }
 
-  /**
-   * Whether the log has lost records since the one at this offset was written. That happens only when an operator
-   * accepts a data loss, or declares that the data directories were rolled back. Each loss begins a new *era*, a range
-   * of leader epochs.
-   */
+  /** Whether the log has lost records since the one at this offset was written. */
   #predatesLoss(offset: number): boolean {
     const { role, epochs } = this.#options.log
     const era = epochEraOf(role.epoch)

@@ -1,9 +1,7 @@
-// The handlers of `chronik iceberg run`. A *writer*, the process that copies topics into Iceberg tables, decides what a
-// table's readers see and what retention may delete, so it needs a cluster-level ACL. The operation under `request` is
-// checked on the cluster.
+// The handlers of `chronik iceberg run`. An Iceberg writer decides what a table's readers see and what retention may
+// delete, so it needs a cluster-level ACL.
 //
-// `runsOnCopy` tells whether this node's data directory is a file-level copy of another. With `keep-repeats`, a handler
-// gets its request as sent, even if that repeats a name.
+// `runsOnCopy` tells whether this node's data directory is a file-level copy of another.
 
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { alterIcebergApi, describeIcebergApi } from '#foundation/protocol/messages/iceberg.ts'

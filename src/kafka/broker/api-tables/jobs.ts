@@ -1,8 +1,4 @@
 // The handlers that tell a single job's progress in a share group.
-//
-// A *job* is a record that a share group processes. A delayed job is *pending* in a *schedule topic*, under its record
-// key, until the leader copies it to the *target* topic. It may also *hold* a deduplication id, which makes the leader
-// drop other jobs with that id. With `keep-repeats`, a handler gets its request as sent, even if that repeats a name.
 
 import { SCHEDULE_TARGET_CONFIG } from '#foundation/base/features/schedule-terms.ts'
 import { CHRONIK_FEATURE_NAME, FeatureLevel } from '#foundation/base/format-level.ts'

@@ -1,7 +1,4 @@
-// The handlers of `chronik link`. A *link* is a process that copies topics from another cluster. It can write anything
-// that a log can contain, so it needs a cluster-level ACL.
-//
-// With `keep-repeats`, a handler gets its request as sent, even if that repeats a name.
+// The handlers of `chronik link`. A link can write anything that a log can contain, so it needs a cluster-level ACL.
 
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import {

@@ -1,7 +1,4 @@
 // The handlers that move partitions and change the nodes of the cluster, with the ACL operations that each needs.
-//
-// With `drop-repeats`, a handler sees each name in a request once, and with `keep-repeats` as often as it was sent. The
-// operation under `request` is checked on the cluster.
 
 import { APIS } from '#foundation/protocol/apis.ts'
 import { AclOperation } from '#foundation/security/acls/acl-operations.ts'

@@ -1,7 +1,4 @@
 // The handlers that list, add and remove revocations of users.
-//
-// A *revocation* invalidates the credentials that were issued to a user before `notBeforeMs`, and *reinstating* the
-// user removes it. With `keep-repeats`, a handler gets its request as sent, even if that repeats a name.
 
 import { type CommandResult, isCommandOutcomeUnknown } from '#kafka/controller/commands.ts'
 import { reinstateAnotherUser, revokeAndReport, sortedRevocationsOf } from '#kafka/controller/revoke-user.ts'

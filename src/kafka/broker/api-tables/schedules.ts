@@ -1,8 +1,4 @@
 // The handlers that list schedule topics and their pending schedules.
-//
-// A *schedule* is a record that waits in a *schedule topic* until it is due, and is then copied to a *target* topic. A
-// *job scheduler* is a schedule that repeats. With `keep-repeats`, a handler gets its request as sent, even if that
-// repeats a name.
 
 import { scheduleTargetOf } from '#foundation/base/config/topic/schedule-configs.ts'
 import { SCHEDULE_LIST_MAX, SCHEDULE_PAUSED_CONFIG } from '#foundation/base/features/schedule-terms.ts'
@@ -78,7 +74,7 @@ function listScheduleTopicsHandler({ controller, authorizer }: Services): Handle
 
 function neededAclOf({ limit, includeSchedulerForm }: RequestOf<typeof describeSchedulesApi>): [AclOperation, string] {
   if (limit > 0) return [AclOperation.read, 'Read']
-  // A scheduler's *form* tells how the queue library stored it, which differs between versions. It holds no job data.
+  // A job scheduler's form only tells how a version of the queue library stored it, and holds no job data.
   return includeSchedulerForm ? [AclOperation.write, 'Write'] : [AclOperation.describe, 'Describe']
 }
 

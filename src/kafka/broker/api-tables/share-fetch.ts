@@ -1,8 +1,5 @@
 // The handlers of share consumers that fetch and acknowledge records (KIP-932), with the ACL operations that each
 // needs.
-//
-// With `keep-repeats`, a handler gets its request as sent, even if that repeats a name. The handler checks the
-// operations under `each` for every resource.
 
 import { APIS } from '#foundation/protocol/apis.ts'
 import { AclOperation } from '#foundation/security/acls/acl-operations.ts'

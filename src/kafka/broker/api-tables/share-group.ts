@@ -1,7 +1,4 @@
 // The handlers of share group membership and administration (KIP-932), with the ACL operations that each needs.
-//
-// With `drop-repeats`, a handler sees each name in a request once, and with `keep-repeats` as often as it was sent. The
-// handler checks the operations under `each` for every resource.
 
 import { APIS } from '#foundation/protocol/apis.ts'
 import { AclOperation } from '#foundation/security/acls/acl-operations.ts'

@@ -1,8 +1,6 @@
 // The handlers of streams groups (KIP-1071), with the ACL operations that each needs.
 //
-// With `keep-repeats`, a handler gets its request as sent, even if that repeats a name. The handler checks the
-// operations under `each` for every resource. A heartbeat also checks Create for missing internal topics, but it
-// succeeds without.
+// A heartbeat also checks Create for missing internal topics, but it succeeds without.
 
 import { APIS } from '#foundation/protocol/apis.ts'
 import { AclOperation } from '#foundation/security/acls/acl-operations.ts'

@@ -1,7 +1,4 @@
 // The handlers of transactions, with the ACL operations that each needs.
-//
-// With `drop-repeats`, a handler sees each name in a request once, and with `keep-repeats` as often as it was sent. The
-// operations under `each` are checked for every resource, and the one under `request` on the cluster.
 
 import { APIS } from '#foundation/protocol/apis.ts'
 import { takeCutApi } from '#foundation/protocol/messages/take-cut.ts'
@@ -48,8 +45,8 @@ export function transactionApis(services: Services) {
 }
 
 /**
- * Chronik's own API, which ApiVersions does not list. It takes a *cut*: the consistent set of committed transactions
- * that a backup or a cluster link keeps. A cut reveals no record, and its delay of other clients is bounded.
+ * Chronik's own API, which ApiVersions does not list. A cut reveals no record, and its delay of other clients is
+ * bounded.
  */
 export function cutApi(services: Services): ServedApi {
   return defineServedApi(takeCutApi, 'keep-repeats', takeCutHandler(services), { request: describe })

@@ -3,10 +3,10 @@
 //   socket → RequestQueue (memory budgets) → ClientSession (SASL) → dispatcher → ResponseQueue (order, in-flight limits) → socket
 //
 // A request starts when all earlier ones have been answered. Only a Produce request may start earlier, behind other
-// Produce requests that are *accepted*: their batches have their place in the log (handler.ts, law R15 in
-// docs/laws.md). While none can start, the socket is not read, so TCP applies backpressure. When the client closes, its
-// queued acks=0 requests still start (closed-connection-backlog.ts). The node's scheduler decides which connection's
-// request starts next. Meanwhile, another thread may decompress the queued batches (early-validation.ts).
+// Produce requests that are accepted (handler.ts, law R15 in docs/laws.md). While none can start, the socket is not
+// read, so TCP applies backpressure. When the client closes, its queued acks=0 requests still start
+// (closed-connection-backlog.ts). The node's scheduler decides which connection's request starts next. Meanwhile,
+// another thread may decompress the queued batches (early-validation.ts).
 
 import { ScheduledClient } from '#foundation/env/scheduler/client-shares.ts'
 import { ProtocolError } from '#foundation/protocol/errors.ts'

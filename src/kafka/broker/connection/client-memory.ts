@@ -1,7 +1,4 @@
 // The memory that all client connections of a node share, sized from the node's memory budget.
-//
-// That budget is divided into named *shares*, such as `responses`. A *request budget* limits the total size of the
-// requests in flight.
 
 import type { BrokerConfigs } from '#foundation/base/config/broker/broker-configs.ts'
 import type { MemoryBudget } from '#foundation/base/memory-budget.ts'

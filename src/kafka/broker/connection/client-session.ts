@@ -45,12 +45,9 @@ export class ClientSession {
       login: sasl?.login,
       caller: options.caller ?? this.#callerAs(principal),
       limits: sasl === undefined ? options.quotas?.of(principal) : undefined,
-      // A Produce request is *accepted* once its batches are appended, and *keyed* if it spans several partitions.
       onAccepted: hooks.onAccepted,
       onKeyedProduce: hooks.onKeyedProduce,
       summaries: hooks.summaries,
-      // A client is *misrouted* if it has ignored redirects to another node for seconds. A handler reserves memory in
-      // `responses`, and registers in `longPoll` while it waits for records or an election.
       isMisrouted: hooks.isMisrouted,
       responses: hooks.responses,
       longPoll: hooks.longPoll,

@@ -1,8 +1,6 @@
 // Limits the input that connections buffer before a request budget covers it: the first bytes of an incomplete request,
 // and requests that wait to start. A connection holds little of it, but thousands may. Reading can't stop for all of
 // them without starving new clients, so at the limit the connections that have been silent for longest are closed.
-//
-// A *request budget* is the node's separate limit on the total size of the requests in flight.
 
 export interface InputHolder {
   /** Must set the holder's bytes to 0, usually by closing the connection at once. */

@@ -9,8 +9,6 @@
 //   full               no records and no descriptions
 //
 // The response that crosses a threshold is admitted, so a batch of any size is delivered.
-//
-// The *share* is the part of the node's memory budget that is set aside for responses.
 
 import { assert } from '#foundation/base/assert.ts'
 import type { Clock, Timer, Timers } from '#foundation/env/env.ts'

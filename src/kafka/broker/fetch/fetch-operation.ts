@@ -8,9 +8,6 @@
 // A read from tiered storage delays no other partition: its records are in this response if they arrive in time, or
 // else in a later one. A fetch that gets no memory for its records waits for that instead. If it ends without any,
 // `withheld-records.ts` has the response.
-//
-// The *set* holds an *entry* for each partition of the request or its fetch session. An entry is *pending* if it may
-// have something new for the consumer. Records are *withheld* if they are readable, but missing from the response.
 
 import type { Env, Timer } from '#foundation/env/env.ts'
 import type { PartitionFetchResult } from '#kafka/partition/fetch.ts'

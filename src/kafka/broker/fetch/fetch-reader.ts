@@ -1,5 +1,5 @@
-// Reads the partitions of a fetch in order, within the byte limits of one response. Each partition has an *entry*,
-// which receives the result. Only *pending* entries are read: those that may have something new for the consumer.
+// Reads the partitions of a fetch in order, within the byte limits of one response. It reads only the pending entries,
+// and leaves each result in its entry.
 
 import { asOffset } from '#foundation/base/brand.ts'
 import { failedFetch, type PartitionFetchResult, type FetchRequest } from '#kafka/partition/fetch.ts'

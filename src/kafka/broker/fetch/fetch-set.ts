@@ -1,5 +1,5 @@
-// The partitions of a fetch session, or of one sessionless fetch. Only the *pending* entries are read, so a request
-// costs what has changed since the last response, however many partitions the session has (decision 0050).
+// The partitions of a fetch session, or of one sessionless fetch. Only the pending entries are read, so a request costs
+// what has changed since the last response, however many partitions the session has (decision 0050).
 //
 // Invariant: an entry that is neither pending nor forgotten is subscribed to its partition, has nothing to read, and
 // the consumer was sent its current offsets.

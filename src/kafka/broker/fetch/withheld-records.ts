@@ -1,10 +1,9 @@
 // Keeps a Fetch response from hiding a record (law R15.7 in docs/laws.md).
 //
-// A partition's records are *withheld* if the consumer may read some, but the response has none of them: the node is
-// short of response memory, a read from tiered storage is still in flight, or the partition is loading its
-// transactions. Kafka always returns the first batch that a request can read (KIP-74). So to a client such as brod, a
-// response that has no records, no error and a higher end offset proves that compaction has removed the record at its
-// position, and it asks for the next offset.
+// Records are withheld when the node is short of response memory, a read from tiered storage is still in flight, or the
+// partition is loading its transactions. Kafka always returns the first batch that a request can read (KIP-74). So to a
+// client such as brod, a response that has no records, no error and a higher end offset proves that compaction has
+// removed the record at its position, and it asks for the next offset.
 //
 //   the response                                        a partition with withheld records is
 //   has records of another partition                    sent as it is, as Kafka does once a response is full

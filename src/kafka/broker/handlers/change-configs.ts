@@ -1,7 +1,6 @@
 // What AlterConfigs and IncrementalAlterConfigs share: authorization per resource, the audit log, and the response.
 //
-// *Deletion protection* is a topic config that blocks deletions. On a *queue*, a topic that keeps its records (*jobs*)
-// until every share group has finished them, it also blocks group configs that would let retention delete such jobs.
+// On a queue, deletion protection also blocks group configs that would let retention delete unfinished jobs.
 
 import { stackOfError } from '#foundation/base/error-text.ts'
 import { ResourceType } from '#kafka/controller/commands.ts'
@@ -39,8 +38,7 @@ export async function changeConfigs<Changed extends Resource>(
       if (error !== undefined) return refused(resource, error)
       const { resourceType, resourceName, configs } = resource
       const isTopic = resourceType === ResourceType.topic
-      // A Deny ACL on a topic also covers its dead-letter topic, while configs *tie* the two together. A user who is
-      // denied that way must not untie them.
+      // A user whom a topic's Deny ACL keeps from its dead-letter topic must not untie the two.
       const missing =
         (isTopic ? topicConfigsDenial(services, context, resourceName, configs) : undefined) ??
         untyingDenial(services, context, resource, { replacesAll })
@@ -73,10 +71,7 @@ export async function changeConfigs<Changed extends Resource>(
   return { throttleTimeMs: 0, responses: results }
 }
 
-/**
- * Warns if the user has directed a group's dead letters, and so *exposed* the records of a topic that the user may not
- * read.
- */
+/** Warns if the user has directed a group's dead letters from a topic that the user may not read. */
 async function logExposures(
   services: Services,
   context: RequestContext,
@@ -109,7 +104,7 @@ async function protectedJobRefusals(
   for (const resource of resources) {
     const { resourceType, resourceName, configs } = resource
     if (resourceType !== ResourceType.group) continue
-    // A *late start* is a `share.auto.offset.reset` other than `earliest`, which can skip unfinished jobs.
+    // A `share.auto.offset.reset` other than `earliest` can skip unfinished jobs.
     let refusal = await checkLateStart(services, resourceName, configs)
     if (software?.isChronik !== true) refusal ??= await checkDeadLettersStayOn(services, resourceName, configs)
     if (refusal !== undefined) refusals.set(resource, { resourceType, resourceName, ...errorFieldsOf(refusal) })

@@ -71,10 +71,7 @@ export function alterConfigsAuthorizationError(
   return isAllowed ? undefined : ErrorCode.TOPIC_AUTHORIZATION_FAILED
 }
 
-/**
- * Returns the error message if the change would let the requester read a copy of a denied topic. A Deny ACL on a topic
- * covers its dead-letter topic only while configs *tie* the two together.
- */
+/** Returns the error message if the change would let the requester read a copy of a denied topic. */
 export function untyingDenial(
   { authorizer, controller }: Pick<Services, 'authorizer' | 'controller'>,
   requester: Requester,

@@ -68,8 +68,8 @@ export class CreateAclsHandler extends BrokerHandler<Request, Response> {
 }
 
 /**
- * Returns the ACL as requested, or an *inactive* form of it, which matches no client. A client sets the tagged fields
- * `knowsSubnets` and `knowsUserGroups` to show that it knows such ACLs to take effect.
+ * Returns the ACL as requested, or an inactive form of it. A client sets the tagged fields `knowsSubnets` and
+ * `knowsUserGroups` to show that it knows such ACLs to take effect.
  */
 function aclToStore(creation: Request['creations'][number], { clientId }: RequestContext): AclBinding {
   const {

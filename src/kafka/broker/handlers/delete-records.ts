@@ -30,7 +30,6 @@ export class DeleteRecordsHandler extends BrokerHandler<Request, Response> {
   async handle(context: RequestContext, request: Request): Promise<Response> {
     const deletions: Promise<Deletion>[] = []
     const { controller } = this.services
-    // A topic's deletion protection extends to its *companions*, which hold its dead letters or its scheduled records.
     const companions = new ProtectedCompanions(controller.image, controller.brokerConfigLayers().staticBroker)
     const topics = request.topics.map(async ({ name, partitions }) => ({
       name,

@@ -1,7 +1,7 @@
 // DescribeCluster: lists the nodes with their addresses on the client's listener (KIP-700).
 //
-// Chronik adds tagged fields. A *shard* is one of several nodes on one machine, and a *drained* node has been told to
-// lead no partitions. A client's *own principals* are its user and that user's groups at the identity provider.
+// Chronik adds tagged fields for shards, drained nodes and the client's own principals: its user, and that user's
+// groups at the identity provider.
 
 import { asNodeId } from '#foundation/base/brand.ts'
 import { parseSuperusers } from '#foundation/base/config/security/superusers.ts'
@@ -37,8 +37,8 @@ export class DescribeClusterHandler extends BrokerHandler<Request, Response> {
   handle(context: RequestContext, request: Request): HandlerOutcome<Response> {
     const { cluster, controller } = this.services
     const { endpointType, includeHttpEndpoints } = request
-    // A node whose metadata may be outdated (*stale*) serves only a request for the HTTP addresses. They lead an
-    // operator to the status of a cluster that has lost its majority (law R8.12 in docs/laws.md).
+    // A node with stale metadata serves only a request for the HTTP addresses. They lead an operator to the status of a
+    // cluster that has lost its majority (law R8.12 in docs/laws.md).
     const asksOnlyForAddresses = includeHttpEndpoints && !request.includeClusterAuthorizedOperations
     if (cluster.isStale && !asksOnlyForAddresses) return CLOSE_CONNECTION
     if (endpointType !== BROKERS) {

@@ -72,10 +72,7 @@ export class DescribeProducersHandler extends BrokerHandler<Request, Response> {
   }
 }
 
-/**
- * The producers with an open transaction, and up to `othersMax` others, recently active ones first. The *transaction
- * index* is the partition's list of open transactions.
- */
+/** The producers with an open transaction, and up to `othersMax` others, recently active ones first. */
 function listed(state: ProducerState, othersMax: number): ProducerEntry[] {
   const entries = new Map<number, ProducerEntry>()
   let others = 0

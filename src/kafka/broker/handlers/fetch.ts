@@ -130,7 +130,7 @@ class FetchCall implements FetchSource {
     this.#operation = new FetchOperation({ services, set: session.set, limits, source: this })
   }
 
-  /** Has all partitions read again if their *scope* has changed, such as the metadata or the consumer's principal. */
+  /** Has all partitions read again if their scope has changed, such as the metadata or the consumer's principal. */
   revalidate(): void {
     const { fetchSessions, env } = this.#services
     const { scope, set } = this.#session
@@ -175,8 +175,7 @@ class FetchCall implements FetchSource {
     const recordBytes = pending.reduce((sum, { answer }) => sum + fetchedRecordByteCount(answer), 0)
     const isWithinQuota = this.#context.charge?.mayFetch(recordBytes) !== false
     const isFull = session.state !== 'cached'
-    // Records are *withheld* if they are readable but not ready, as when memory is short. Such a partition must not
-    // look empty, or some clients would skip its next offset.
+    // A partition with withheld records must not look empty, or some clients would skip its next offset.
     const withheld = recordBytes > 0 ? 'none' : replaceWithheldResults(pending, { isFull, readCommitted })
     const throttleTimeMs = withheld === 'none' ? 0 : WITHHELD_THROTTLE_MS
     if (!isWithinQuota || withheld === 'all') {

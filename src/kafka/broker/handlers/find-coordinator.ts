@@ -82,7 +82,6 @@ export class FindCoordinatorHandler extends BrokerHandler<Request, Response> {
     if (errorCode !== ErrorCode.NONE) return refused(key, errorCode, errorMessage)
     await this.#opening.wait(topicName, () => partitions.whenOpen([topicName]))
     const topic = controller.image.topics.get(topicName)
-    // The *presumed* leader may be one that this node can't reach, because the fault may be this node's own.
     const leader = topic === undefined ? -1 : cluster.presumedLeadership(topic, partition).leaderId
     const node = cluster.node(leader, context.listener)
     if (node === undefined) return refused(key, ErrorCode.COORDINATOR_NOT_AVAILABLE, null)

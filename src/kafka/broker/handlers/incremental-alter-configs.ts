@@ -55,7 +55,6 @@ type Change = Resource['configs'][number]
 const valueOf = ({ configOperation, value }: Change): string | null =>
   configOperation === ConfigOperation.delete ? null : value
 
-/** Whether the change removes *deletion protection*, the topic config that blocks the deletion of its data. */
 const deletesProtection = (change: Change): boolean => change.name === PROTECTION_CONFIG && valueOf(change) === null
 
 /** The controller ignores a deletion of the protection's recorded defaults, and the response can't say so. */

@@ -1,6 +1,4 @@
-// Metadata: the nodes with their addresses on the client's listener, and the topics with their partition leaders. A
-// *demoted* node has given up its leaderships because it is unhealthy. A node's metadata is *stale* if it lacks
-// committed changes, or may lack changes of ACLs.
+// Metadata: the nodes with their addresses on the client's listener, and the topics with their partition leaders.
 
 import { isLinkStagingTopic } from '#foundation/base/features/link-status.ts'
 import { topicNameProblem } from '#foundation/base/topic-names.ts'

@@ -31,7 +31,6 @@ export function describePartition(
 ): PartitionDescription {
   const partition = topic.partitions[index]
   const replicas = partition?.replicas ?? []
-  // The *presumed* leader may be one that this node can't reach, because the fault may be this node's own.
   const leadership = cluster.presumedLeadership(topic, index)
   const reachable = isReachable(leadership.leaderId)
   let errorCode: number = ErrorCode.NONE

@@ -1,6 +1,6 @@
-// Shares the description of a *wide* topic, one with many partitions, among the Metadata requests of one turn of the
-// event loop. After a leader change, librdkafka sends a request for each affected partition. Describing thousands of
-// partitions for each would stall the node until its peers take it for dead, which changes more leaders.
+// Shares the description of a topic with many partitions among the Metadata requests of one turn of the event loop.
+// After a leader change, librdkafka sends a request for each affected partition. Describing thousands of partitions for
+// each would stall the node until its peers take it for dead, which changes more leaders.
 
 import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import type { TopicImage } from '#kafka/controller/metadata/metadata-image.ts'

@@ -1,6 +1,6 @@
 // Keeps a user from evading a group's Deny ACL by choosing another listener or credential (decision 0160). Listeners
 // may read different groups and user names from one OAuth token, and a delegation token has no groups. This file finds
-// the *hidden* groups that a credential does not show, and stores a token's groups in the cluster metadata.
+// the groups that a credential does not show, and stores a token's groups in the cluster metadata.
 
 import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import type { BrokerConfigs } from '#foundation/base/config/broker/broker-configs.ts'
@@ -87,8 +87,8 @@ export class ProviderGroups {
   }
 
   /**
-   * The listeners that read groups. None below the feature level (format version) `REVOCATIONS`, where another node
-   * would ignore hidden groups.
+   * The listeners that read groups. None below the feature level `REVOCATIONS`, where another node would ignore hidden
+   * groups.
    */
   #readers(): readonly BrokerConfigs[] {
     if (activeFeatureLevelOf(this.#metadata.image) < FeatureLevel.REVOCATIONS) return []

@@ -31,8 +31,8 @@ export class TokenVerifier {
   /** By a digest of the rules and the token, oldest first. */
   readonly #verified = new Map<string, VerifiedToken>()
   /**
-   * One verification at a time, because unauthenticated clients trigger them and the write-ahead log's fsyncs need the
-   * same thread pool.
+   * One verification at a time, because unauthenticated clients trigger them and the journal's fsyncs need the same
+   * thread pool.
    */
   readonly #limiter = new Limiter(1)
   #waitingBytes = 0

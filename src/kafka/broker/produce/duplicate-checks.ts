@@ -1,6 +1,5 @@
-// Compares *presumed duplicates* with the log, within node-wide limits on memory and concurrent reads. Such a batch
-// repeats sequence numbers that its producer has already used. It counts as a retry only if the log has the same
-// records.
+// Compares presumed duplicates with the log, within node-wide limits on memory and concurrent reads. Such a batch
+// counts as a retry only if the log has the same records.
 
 import { stackOfError } from '#foundation/base/error-text.ts'
 import { Limiter } from '#foundation/env/limiter.ts'

@@ -155,7 +155,7 @@ function checkUniqueIds(
   for (const { target, records, isRestore } of batches) {
     if (typeof target === 'number' || isRestore || !mayBeAppended(target, records)) continue
     const schedules = scheduler.get(target)
-    // An *open window* is a unique id that stays taken until its job has finished.
+    // An open window keeps a unique id taken until its job has finished.
     if (schedules?.mayHaveOpenWindows !== true) continue
     if (!mayWriteToTarget(withoutDenialLogging(authorizer), context, target)) continue
     const checked = schedules.checkIds(records, Math.max(UNCOMPRESSED_BYTES_MAX, target.config['max.message.bytes']))

@@ -109,8 +109,8 @@ export function resolveProducePartitions(
       const target = finder.find(batch)
       batch.target = target
       if (typeof target === 'number') continue
-      // A *state topic* is the topic in which a cluster link or a restore records its progress. Writing to it needs
-      // Alter on the cluster, because it decides which ACLs a link deletes and a restore adds.
+      // Writing to a state topic needs Alter on the cluster, because it decides which ACLs a link deletes and a restore
+      // adds.
       if (
         isLinkOrRestoreStateTopic(target.topic) &&
         !allowsOnCluster(services.authorizer, context, AclOperation.alter)

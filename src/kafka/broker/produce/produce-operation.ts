@@ -46,7 +46,7 @@ type Response = ResponseInputOf<typeof produce>
 /** Shared by all operations of a node. */
 export interface ProduceServices {
   readonly services: Services
-  /** Briefly queues (*holds*) batches while a reassignment changes their partition's voters or leader. */
+  /** Briefly queues batches while a reassignment changes their partition's voters or leader. */
   readonly holds: ProduceHoldQueues
   /** Limits the wait for partitions that are opening or loading their producer state. */
   readonly loads: LoadWaits
@@ -258,7 +258,7 @@ export class ProduceOperation {
     batch.logStartOffset = log.logStart
     this.#awaitsFollowers ||= this.acks === -1 && log.voters.length > 1
     this.#pendingCount++
-    // An *unproven* duplicate repeats stored sequences, but its records have yet to be compared with the log.
+    // An unproven duplicate is acknowledged only after the comparison with the log.
     const verdict = result.unproven && this.#shared.duplicates.compare(partition, result.unproven)
     onProduceCommitOutcome(log, result, verdict === undefined ? this.#settle : this.#settleAfter(verdict), i)
   }

@@ -1,5 +1,5 @@
-// Checks a batch that is produced to a *schedule topic*, whose records the broker copies to a *target* topic when they
-// are due. The producer needs the Write ACL on the target, and the records must pass the target's schema id validation.
+// Checks a batch that is produced to a schedule topic. The producer needs the Write ACL on the target topic, and the
+// records must pass the target's schema id validation.
 
 import { SCHEDULE_TARGET_CONFIG } from '#foundation/base/features/schedule-terms.ts'
 import type { Partition } from '#kafka/partition/partition.ts'

@@ -4,8 +4,8 @@
 // Clients choose their ids, so there can be any number of flows. A full table keeps the busiest by the Misra-Gries
 // algorithm: traffic raises a flow's *score*, and an eviction lowers all scores by the highest one that lost. A busy
 // newcomer thus displaces older flows even if each of its requests is small. Scores only decide evictions; the reported
-// rates are counted separately, and are never too high. Rates cover a sliding *window* of ten seconds, which is divided
-// into numbered periods called *slots*.
+// rates are counted separately, and are never too high. Rates cover a sliding window of ten seconds, which is divided
+// into slots (`rate-counter.ts`).
 
 import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { RATE_WINDOW_SECONDS, RateCounter } from '#foundation/base/metrics/rate-counter.ts'

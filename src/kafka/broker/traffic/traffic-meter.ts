@@ -1,6 +1,6 @@
 // Counts what this node accepts from producers and sends to consumers, by partition and by client (decision 0200).
-// Replication does not pass through here. A *slot* is a short period of time (`rate-counter.ts`); a request with many
-// batches reads it once.
+// Replication does not pass through here. A request with many batches reads the current slot (`rate-counter.ts`) only
+// once.
 
 import { flowTableBytesMaxOf } from '#foundation/base/memory-budget.ts'
 import { RateCounter, rateSlotAt } from '#foundation/base/metrics/rate-counter.ts'

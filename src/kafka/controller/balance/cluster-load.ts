@@ -1,8 +1,5 @@
 // Gathers what the planners of reassignments need: the placement from the metadata, and sizes and free disk space from
 // the nodes.
-//
-// A *leaving* node is being removed from the cluster, and gets no new replicas. A *draining* node gives up its
-// leaderships.
 
 import type { LogId, NodeId } from '#foundation/base/brand.ts'
 import { cellsOf } from '#foundation/base/cells.ts'
@@ -35,9 +32,7 @@ export interface ClusterProbe {
 
 export interface PartitionLoad extends BalancePartition {
   readonly isMoving: boolean
-  /**
-   * False if no leader reported the size. Then `bytes` is 0 and the partition is *pinned*, so that no plan moves it.
-   */
+  /** False if no leader reported the size. Then `bytes` is 0 and the partition is pinned. */
   readonly isMeasured: boolean
 }
 

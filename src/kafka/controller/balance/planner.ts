@@ -3,8 +3,7 @@
 // so planning ends, and a cluster that has carried out a plan gets an empty one next (decision 0044).
 // Cells are no goal: they decide between steps, and never cause a plan (decision 0228).
 //
-// A *machine* may run several nodes. The first two goals spread each partition's replicas over machines and racks.
-// `PausableWork` is a generator that yields how many operations it has done, so that its caller can pause it.
+// The planner yields how many operations it has done, so that its caller can pause it.
 
 import type { NodeId } from '#foundation/base/brand.ts'
 import type { Timers } from '#foundation/env/env.ts'

@@ -1,8 +1,5 @@
 // Plans that add or drop single replicas: changing a topic's replication factor, and replacing the replicas of dead
 // nodes.
-//
-// The *rack rule* says that the loss of any one rack must leave a majority of the voters. A *pinned* partition must not
-// move, and a *drained* node is about to stop.
 
 import type { NodeId } from '#foundation/base/brand.ts'
 import { lowest } from '#foundation/base/collections/lowest.ts'

@@ -21,9 +21,6 @@ export function icebergConfigProblem(
   return isTurnedOn && broker['chronik.iceberg.warehouse'] === '' ? `${set} ${WAREHOUSE_NEEDED}` : undefined
 }
 
-/**
- * Whether the writer, the process that copies topics into their tables, should copy this one. The log of a topic that
- * is being restored may still be discarded.
- */
+/** Whether the writer should copy this topic. The log of a topic that is being restored may still be discarded. */
 export const isReadyForIceberg = ({ configs }: Pick<TopicImage, 'configs'>): boolean =>
   icebergModeOf(configs) !== 'off' && configs.get('chronik.restoring')?.trim().toLowerCase() !== 'true'

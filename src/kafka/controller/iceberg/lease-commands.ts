@@ -1,6 +1,6 @@
-// The controller's commands for the two kinds of Iceberg lease. A writer, the process that fills tables, renews its own
-// lease as a heartbeat; once that expires, other writers may take its tables. The cluster has one warehouse lease,
-// whose renewals are also written to the warehouse, so that a clone of the cluster can be detected and fenced.
+// The controller's commands for the two kinds of Iceberg lease. A writer renews its own lease as a heartbeat; once that
+// expires, other writers may take its tables. The cluster has one warehouse lease, whose renewals are also written to
+// the warehouse, so that a clone of the cluster can be detected and fenced.
 
 import {
   ICEBERG_ID_LENGTH_MAX,

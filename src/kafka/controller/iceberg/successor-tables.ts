@@ -34,7 +34,7 @@ export function newTableRecord(
 /** The source of a promoted topic, unless an operator has dropped a table of this name, and so asked for a new one. */
 export function promotedOriginOf(state: MetadataState, { id, name }: TopicImage): string | undefined {
   const link = state.links.get(id)
-  // From this feature level (the cluster's format version), `icebergRetiredNames` lists the dropped tables.
+  // From this feature level, `icebergRetiredNames` lists the dropped tables.
   const remembersDrops = activeFeatureLevelOf(state) >= FeatureLevel.ICEBERG_WARNINGS
   if (link?.phase !== LinkPhase.promoted || link.sourceTopicId === ZERO_UUID || !remembersDrops) return undefined
   return state.icebergRetiredNames.includes(name) ? undefined : link.sourceTopicId

@@ -1,7 +1,7 @@
-// The controller's commands for Iceberg tables. A writer, the process that fills a table, first claims it under a
-// generation, a number that fences earlier writers. In the built-in catalog, a commit is a compare-and-swap of the name
-// of the table's metadata file. Two commits need no claim: a rewrite, which replaces data files, and a takeover (or
-// adoption), in which a restored or failed-over topic continues an existing table.
+// The controller's commands for Iceberg tables. A writer first claims its table, which fences earlier writers. In the
+// built-in catalog, a commit is a compare-and-swap of the name of the table's metadata file. Two commits need no claim:
+// a rewrite, which replaces data files, and a takeover (or adoption), in which a restored or failed-over topic
+// continues an existing table.
 //
 // Every command may be repeated after a lost response. FENCED_STATE_EPOCH means that the writer does not hold the
 // table.
@@ -60,7 +60,7 @@ const reportJson = json.object({
     json.object({ isStopped: json.boolean, kind: json.string, message: json.string, remedy: json.string }),
   ),
   undecodableRecords: json.integer,
-  // The offsets that were deleted before the writer copied them. A *late start* only marks where the table begins.
+  // The offsets that were deleted before the writer copied them. A late start only marks where the table begins.
   gaps: json.array(json.object({ partition: json.integer, from: json.integer, to: json.integer })),
   gapCount: json.integer,
   missedOffsets: json.integer,

@@ -1,6 +1,6 @@
 // The conditions under which a node may start leaving, and may then be removed.
 //
-// A machine may run several nodes, its *shards*. They count as one failure domain, named after the first shard.
+// The shards of a machine count as one failure domain, named after the first shard.
 
 import type { NodeId } from '#foundation/base/brand.ts'
 import type { BrokerConfigs } from '#foundation/base/config/broker/broker-configs.ts'

@@ -1,5 +1,4 @@
-// Finds the *companion* topics in a metadata image. A companion holds data of another topic: its scheduled records, its
-// dead letters, or the record of which dead letters were sent back.
+// Finds the companion topics in a metadata image.
 
 import { CompanionTopics } from '#foundation/base/features/companion-topics.ts'
 import { DEAD_LETTER_PREFIX_CONFIG } from '#foundation/base/features/queue-terms.ts'

@@ -13,7 +13,6 @@ export function metadataChangeOf(
   const touched = new Set<string>()
   const parts = {
     brokersChanged: false,
-    // A *draining* node has been told to lead no partitions.
     drainingChanged: false,
     brokerConfigsChanged: false,
     groupConfigsChanged: false,

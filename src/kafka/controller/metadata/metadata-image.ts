@@ -59,7 +59,7 @@ export interface MetadataImage extends MembersImage {
   readonly partitionCount: number
   /** The first producer id that has not been allocated in a block. */
   readonly nextProducerId: number
-  /** The highest reserved *era*, the range of leader epochs in which a log continues after a data loss; 0 if none. */
+  /** The highest reserved era; 0 if none. */
   readonly reservedEra: number
   /** The ACLs, which apply if authorization is enabled. */
   readonly accessRules: AclIndex

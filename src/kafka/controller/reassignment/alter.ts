@@ -1,5 +1,5 @@
 // Decides AlterPartitionReassignments (KIP-455, KIP-860). It only records each partition's target replicas. `driver.ts`
-// then reaches the target in *steps*, each of which is one Raft configuration change.
+// then reaches the target in steps.
 
 import type { LogId } from '#foundation/base/brand.ts'
 import type { Voter } from '#foundation/base/voter.ts'
@@ -24,7 +24,7 @@ export function decideAlterReassignments(
   items: readonly PartitionReassignmentSpec[],
   context: AlterContext,
 ): CommandDecision<MetadataRecord, CommandResult[]> {
-  // The *era* rises with each accepted loss of metadata, and keeps the ids of steps increasing.
+  // The era keeps the ids of steps increasing after an accepted loss of metadata.
   const moment = { stepId: stepIdOf(image, context.era), nowMs: context.nowMs }
   const changed = new Map<LogId, RaftGroupMembership>()
   const response = items.map((item) => {

@@ -1,6 +1,4 @@
 // The controller's commands that move partitions.
-//
-// A reassignment reaches its target replicas in *steps*, each of which is one Raft configuration change.
 
 import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { json } from '#foundation/protocol/json.ts'

@@ -1,9 +1,6 @@
 // Drives reassignments on the controller: it sets the targets that membership changes and racks call for, and each
 // group's next step. Every pass plans from the metadata alone, so a new controller resumes wherever the old one
 // stopped.
-//
-// A Raft group's *target* is its final set of voters, and a *step* is one configuration change towards it. The
-// *founders* are the nodes that formed the cluster, and are the first voters of the metadata log.
 
 import type { LogId, NodeId } from '#foundation/base/brand.ts'
 import type { BrokerConfigs } from '#foundation/base/config/broker/broker-configs.ts'
@@ -109,7 +106,7 @@ export class ReassignmentDriver {
     const isActive =
       !this.#closed &&
       machine.serving !== undefined &&
-      // Below this feature level (the cluster's format version), the voters of a group can't change.
+      // Below this feature level, the voters of a group can't change.
       activeFeatureLevelOf(image) >= FeatureLevel.MEMBERSHIP &&
       (image.reassignments.size > 0 || hasMembershipChanged(image, log.voters) || hasRackChoices(image))
     if (!isActive) return this.#downSinceMs.clear()
@@ -148,7 +145,7 @@ export class ReassignmentDriver {
 
   #plan(state: MetadataState, health: NodeHealth, withTargets: boolean): MetadataRecord[] {
     const { env, log, configs } = this.#options
-    // The *era* rises with each accepted loss of metadata, and keeps the ids of steps increasing.
+    // The era keeps the ids of steps increasing after an accepted loss of metadata.
     const moment = { stepId: stepIdOf(state, epochEraOf(log.role.epoch)), nowMs: env.clock.nowMs() }
     const targets = withTargets ? this.#planTargets(state, health, moment) : new Map()
     const steps = planReassignmentSteps(buildVoterChangeRecords(targets).reduce(applyRecord, state), {
@@ -207,9 +204,7 @@ export class ReassignmentDriver {
   }
 
   /**
-   * A *rack repair* moves the voters of the metadata log or of an internal partition if the loss of one rack would
-   * leave it without a majority. Below the feature level, an older controller would undo the change from five voters to
-   * three.
+   * Repairs wait for the feature level, because an older controller would undo the change from five voters to three.
    */
   #mayRepairRacks(image: MetadataImage, nodes: readonly PlacementNode[]): boolean {
     if (!hasRackChoices(image) || activeFeatureLevelOf(image) < FeatureLevel.RACKS) return false

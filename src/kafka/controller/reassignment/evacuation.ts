@@ -1,9 +1,7 @@
 // Plans the controller's automatic reassignments: moving replicas off leaving nodes, and adding replicas to internal
 // topics when the cluster has grown. The functions are pure, so the removal preview uses them too.
 //
-// A partition's *target* is the replicas that it will have after any running reassignment. Its *survival* is the
-// machine and rack failures that it tolerates. The *rack rule* says that the loss of any one rack must leave a majority
-// of the voters. New replicas avoid nodes that are *draining* (about to stop) or *demoted* (unhealthy).
+// New replicas avoid nodes that are draining or demoted.
 
 import type { NodeId } from '#foundation/base/brand.ts'
 import { countInRack, machineOf, racksAllow, replicasPerRackMax } from '#foundation/base/rack-rule.ts'

@@ -1,5 +1,5 @@
-// Finds a Raft group's voters and reassignment (its *membership*) in the metadata, and builds the records that change
-// them. It works for partitions and for the metadata log alike.
+// Finds a Raft group's voters and reassignment in the metadata, and builds the records that change them. It works for
+// partitions and for the metadata log alike.
 
 import type { LogId } from '#foundation/base/brand.ts'
 import { FeatureLevel, CHRONIK_FEATURE_NAME } from '#foundation/base/format-level.ts'

@@ -1,9 +1,7 @@
 // The replication factor of internal topics follows the size and the racks of the cluster, unless a config fixes it.
 //
 // With uneven racks, five replicas may survive any two machines but not the largest rack, while three survive any rack.
-// `chronik.survival.priority` then chooses: `nodes`, `rack`, or `current` for what the partition survives now. A
-// *machine* may run several nodes, which fail together. A partition's *target* is its replicas once any reassignment
-// has finished.
+// `chronik.survival.priority` then chooses: `nodes`, `rack`, or `current` for what the partition survives now.
 
 import type { NodeId } from '#foundation/base/brand.ts'
 import type { BrokerConfigs } from '#foundation/base/config/broker/broker-configs.ts'

@@ -1,10 +1,7 @@
 // Chooses the voters of the metadata log: an odd number, never two on one machine, each in the least used rack. There
 // are at most five, unless more nodes founded the cluster and a topic needs them.
 //
-// The *rack rule* says that the loss of any one rack must leave a majority of the voters. The *target* is the voters
-// after any running change. A node is *gone* if it has been down for longer than a restart takes, and *demoted* if it
-// is unhealthy. A *draining* node is about to stop. The *founders* are the nodes that formed the cluster. They are the
-// voters until the first change, which sets `image.metadataGroup`.
+// The founders are the voters until the first change, which sets `image.metadataGroup`.
 
 import type { NodeId } from '#foundation/base/brand.ts'
 import { countInRack, dependsOnOneRack, machineOf, racksAllow, racksFavorThree } from '#foundation/base/rack-rule.ts'

@@ -1,8 +1,7 @@
 // Plans the automatic moves of internal partitions that depend on one rack, as after an upgrade or a change of racks
 // (decision 0151).
 //
-// A partition *depends* on a rack if it would have no majority without it. A repair never reduces the failures that it
-// survives. It avoids nodes that are *gone* (down for long), *draining* (about to stop) or *demoted* (unhealthy).
+// A repair never reduces the failures that a partition survives. It avoids nodes that are gone, draining or demoted.
 
 import type { NodeId } from '#foundation/base/brand.ts'
 import { lowest } from '#foundation/base/collections/lowest.ts'

@@ -1,6 +1,4 @@
 // Plans the next step of each reassignment: which replica to swap, and which partitions may proceed now.
-//
-// A *step* is one Raft configuration change towards the *target*, the final set of voters.
 
 import type { LogId, NodeId } from '#foundation/base/brand.ts'
 import type { Voter } from '#foundation/base/voter.ts'

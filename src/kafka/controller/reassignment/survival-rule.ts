@@ -48,7 +48,7 @@ export function survivalOf(voters: readonly NodeLocation[], minInSync = 1, worki
   return { machines, anyRack: domainSizes(working, rackOf)[0]! <= spare }
 }
 
-/** A change must not rely on a drained node, which is about to stop, or a *demoted* (unhealthy) one. */
+/** A change must not rely on a drained or demoted node. */
 const isDependable = ({ up, isDraining, isDemoted }: PlacementNode): boolean =>
   up && isDraining !== true && isDemoted !== true
 

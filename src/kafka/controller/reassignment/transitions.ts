@@ -3,8 +3,8 @@
 // The group's leader may already be executing a published reassignment step. So a step is never dropped, only replaced
 // by one with a higher id, and a reassignment ends only when the leader has confirmed the last step.
 //
-// A *step* is one Raft configuration change towards the *target*, the final voters. `superseded` lists the nodes that a
-// replaced step was adding. They keep their replicas, because they may already have become voters.
+// `superseded` lists the nodes that a replaced step was adding. They keep their replicas, because they may already have
+// become voters.
 
 import type { Voter } from '#foundation/base/voter.ts'
 import type { MetadataImage } from '../metadata/metadata-image.ts'
@@ -26,7 +26,7 @@ export interface ReassignmentStepStamp {
 
 /**
  * Step ids jump by this much after each accepted metadata loss, so that they keep increasing even if the metadata log
- * got shorter. The *era* is a number that rises whenever an operator accepts such a loss.
+ * got shorter.
  */
 const STEP_IDS_PER_ERA = 1_000_000_000_000
 

@@ -38,7 +38,7 @@ export const featureLevelRecord = defineRecord({
 /**
  * Below `SUBNET_ACLS` and `USER_GROUPS`, an Allow ACL for a subnet or a user group is stored but not enforced. These
  * ACLs have allowed nobody so far, and must not grant access just because the level rises (decision 0089). Each is
- * replaced by an *inactive* form, which matches no client.
+ * replaced by an inactive form.
  */
 function withInactive(rules: AclIndex, wasIgnored: (acl: AclBinding) => boolean): AclIndex {
   return [...rules].filter(wasIgnored).reduce((after, acl) => after.without(acl).with(inactiveAclOf(acl)), rules)

@@ -1,6 +1,5 @@
 // The metadata record with a cluster link's problem report. It replaces the earlier report for the same source cluster
-// and topic selection. A *link* is a process that copies topics from another cluster, and its report lists what it
-// could not copy. The next report is due within `leaseMs`.
+// and topic selection. The report lists what the link could not copy. The next report is due within `leaseMs`.
 
 import { assert } from '#foundation/base/assert.ts'
 import { LINK_REPORTS_MAX, linkReportKey } from '#foundation/base/features/link-report.ts'

@@ -1,6 +1,5 @@
-// The metadata record that marks all eras up to `era` as used (law R17 in docs/laws.md). An *era* is a range of a
-// million leader epochs, and a log that has lost committed records continues in a new one. The record keeps a partition
-// that was restored from an old disk snapshot from using an era twice.
+// The metadata record that marks all eras up to `era` as used (law R17 in docs/laws.md). It keeps a partition that was
+// restored from an old disk snapshot from using an era twice.
 
 import { assert } from '#foundation/base/assert.ts'
 import { field, int32 } from '#foundation/protocol/schema.ts'

@@ -1,7 +1,5 @@
 // The metadata records that end access: a user's revocation, and a user's logouts from the console. Null removes the
 // entry.
-//
-// A *revocation* invalidates the credentials that were issued to the user before `notBeforeMs`.
 
 import { array, field, int64, nullable, string, struct } from '#foundation/protocol/schema.ts'
 import { defineRecord, recordFormat } from './definition.ts'

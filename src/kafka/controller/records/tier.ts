@@ -1,7 +1,5 @@
 // The metadata record with a log's complete tiered storage state. The state outlives its topic, because the objects are
 // deleted afterwards.
-//
-// A *manifest* is the object that lists a log's uploaded segments.
 
 import { asLeaderEpoch, asLogId, asOffset, type LogId } from '#foundation/base/brand.ts'
 import type { TierState } from '#foundation/base/features/tier-state.ts'

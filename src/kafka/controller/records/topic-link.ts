@@ -1,7 +1,6 @@
 // The state of a topic's cluster link. Partitions that a record leaves out keep their state.
 //
-// A link process copies the topic from a source cluster, until *promotion* makes it writable. Each process that takes
-// the topic over raises the *generation*, which fences the others, and numbers its reports by `sequence`.
+// Each link process that claims the topic numbers its reports by `sequence`.
 
 import { assert } from '#foundation/base/assert.ts'
 import { LinkPhase, type TopicLink } from '#foundation/base/features/topic-link.ts'

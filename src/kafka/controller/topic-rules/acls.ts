@@ -2,8 +2,7 @@
 // Chronik's ACLs do not reach, the target of a schedule topic, or a dead-letter topic. The Kafka protocol and the HTTP
 // API both ask here.
 //
-// A *schedule topic* copies its records to its *target* topic when they are due. A *queue* is a topic whose share
-// groups write dead letters by default.
+// A queue's share groups write dead letters by default.
 
 import type { BrokerConfigs } from '#foundation/base/config/broker/broker-configs.ts'
 import { enablesIceberg } from '#foundation/base/config/topic/iceberg-configs.ts'

@@ -1,10 +1,9 @@
 // Keeps a topic's Deny ACLs applying to copies of its records in other topics, such as its dead letters (decision
-// 0157). A Deny on the *source* topic covers the other topic while configs *tie* the two together, but the copies
-// outlast those configs. So a change that ends a tie also adds the source to a config of the other topic, the list of
-// its *former sources*. Only a cluster at `FeatureLevel.FORMER_SOURCES` or above can store that list.
+// 0157). The copies outlast the configs that tie the two topics together. So a change that ends a tie also adds the
+// source to a config of the other topic, the list of its former sources. Only a cluster at
+// `FeatureLevel.FORMER_SOURCES` or above can store that list.
 //
-// A topic's *companions* hold its dead letters or its scheduled records, and it is their *owner*. `QUEUE_CONFIG` makes
-// a topic a job queue, which has a dead-letter topic. `bounds` logs a warning when a limit is reached.
+// `bounds` logs a warning when a limit is reached.
 
 import {
   DEAD_LETTER_PREFIX_CONFIG,

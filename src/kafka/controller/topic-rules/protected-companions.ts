@@ -1,9 +1,5 @@
-// Extends deletion protection from a topic, the *owner*, to its *companions*: the topics that hold its scheduled
-// records and its dead letters (decision 0157). Configs *tie* a companion to its owner, so a config change that would
-// end the protection is refused too.
-//
-// Deletion protection is the topic config `chronik.deletion.protection`, which makes the cluster refuse to delete the
-// topic.
+// Extends deletion protection from a topic to its companions (decision 0157). Configs tie a companion to its owner, so
+// a config change that would end the protection is refused too.
 
 import { isProtected } from '#foundation/base/config/topic/deletion-protection.ts'
 import type { RawConfigValues } from '#foundation/base/config/resolve.ts'

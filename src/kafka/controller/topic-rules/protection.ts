@@ -1,5 +1,5 @@
 // Deletion protection (decision 0156): refuses the config changes that would let the cluster delete more of a protected
-// topic. A topic *asks* for protection with `chronik.deletion.protection=true`, and is *protected* from then on, except
+// topic. A topic asks for protection with `chronik.deletion.protection=true`, and is protected from then on, except
 // while it is being restored.
 
 import {
@@ -30,7 +30,7 @@ interface Sources {
 }
 
 interface Owned {
-  /** Set if the topic is protected because it holds data of a protected topic, its *owner*, such as dead letters. */
+  /** Set if the topic is protected as the companion of a protected topic. */
   readonly ownersReason?: string | undefined
 }
 
@@ -111,10 +111,7 @@ export function protectedDefaultsChange(
   return new Map(value === (before.get(PROTECTED_DEFAULTS_CONFIG) ?? null) ? [] : [[PROTECTED_DEFAULTS_CONFIG, value]])
 }
 
-/**
- * Those of the topics that are protected queues, and whose finished jobs expire on some node. A *queue* is a topic that
- * keeps its records (*jobs*) until every share group has finished them.
- */
+/** Those of the topics that are protected queues, and whose finished jobs expire on some node. */
 export function expiringProtectedQueues(
   image: MetadataImage,
   topics: readonly TopicImage[],

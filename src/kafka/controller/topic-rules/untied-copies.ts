@@ -1,6 +1,6 @@
-// Prevents a user from gaining access to dead letters by a config change (decision 0157). A Deny ACL on a topic also
-// covers its dead-letter topic, but only while configs *tie* the two together. So a user who is denied the dead letters
-// for that reason must not change those configs. The Kafka protocol and the HTTP API both use this check.
+// Prevents a user from gaining access to dead letters by a config change (decision 0157). A user who is denied them
+// only through their tie to the source topic must not change the configs that make the tie. The Kafka protocol and the
+// HTTP API both use this check.
 
 import type { BrokerConfigs } from '#foundation/base/config/broker/broker-configs.ts'
 import { deadLetterListOf, deadLetterTopicOfQueue } from '#foundation/base/config/topic/queue-configs.ts'
@@ -74,7 +74,6 @@ function untiedTopics(metadata: Metadata, change: OverridesChange): string[] {
   // `TAKES_DEAD_LETTERS_CONFIG` lets share groups write their dead letters to the topic.
   const [was, now] = [before, after].map((configs) => configs.get(TAKES_DEAD_LETTERS_CONFIG)?.trim().toLowerCase())
   const optsOut = type === 'topic' && was !== undefined && now !== was && now !== 'true'
-  // *Former sources* are topics that were once tied to this one, and whose Deny ACLs still cover it.
   const editsSources = type === 'topic' && change.configs.some((config) => config.name === FORMER_SOURCES_CONFIG)
   return optsOut || editsSources ? [name, ...untied] : untied
 }

@@ -92,7 +92,6 @@ function decide(
   if (unknown !== ErrorCode.NONE) return memberError(unknown)
   if (memberEpoch < JOIN_EPOCH) {
     handleMemberLeave(group, batch, request)
-    // A member is *inherited* from the previous coordinator until its first heartbeat after the failover.
     batch.onAppended(() => group.inheritedMembers.delete(memberId))
     return { errorCode: ErrorCode.NONE, memberId, memberEpoch }
   }

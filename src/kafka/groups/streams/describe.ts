@@ -1,7 +1,6 @@
 // Builds StreamsGroupDescribe responses.
 //
-// A group's *plan* is what follows from its topology and the existing topics. It has a `status` only if a topic is
-// missing or has the wrong partition count. `canJudgeTopics` is false while that finding may rest on stale metadata.
+// A group's plan has a `status` only if a topic is missing or has the wrong partition count.
 
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import type { ResponseInputOf } from '#foundation/protocol/message.ts'

@@ -157,8 +157,6 @@ function advanceMember(
   const { memberId } = request
   // `pacing` tracks each member's latest assignment change, on which its heartbeat interval depends.
   const { configs, pacing } = group
-  // The *plan* says which tasks and internal topics the topology needs. `canJudgeTopics` is false while the plan shows
-  // a problem with a topic, but this node's metadata may be too old to prove it.
   const plan = group.canJudgeTopics ? group.plan : undefined
   if (plan?.isInvalid === true) return new GroupError(ErrorCode.STREAMS_INVALID_TOPOLOGY, plan.status?.statusDetail)
   // This needs no rollback: if the join fails, the group is still empty, and the next join sets the time again.

@@ -1,5 +1,4 @@
-// What a heartbeat changes in the records of a streams group's member: its details, and its current tasks. A member is
-// a stream thread, and its *siblings* are the other threads of its process.
+// What a heartbeat changes in the records of a streams group's member: its details, and its current tasks.
 //
 // The code is shared with consumer groups, so `assignedPartitions` are the active tasks, and a `topicId` is a
 // subtopology id.

@@ -6,7 +6,7 @@
 // is revoked (demotion).
 //
 // Invariants, counting pending revocations: an active task has one owner, and a process holds a task on one thread.
-// *Siblings*, the threads of one process, share a state directory.
+// Siblings share a state directory.
 
 import { type Assignment, isSameAssignment } from '../heartbeat/assignment.ts'
 import type { PartitionsWithEpochs } from '../heartbeat/current-assignment.ts'

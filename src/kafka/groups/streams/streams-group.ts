@@ -1,6 +1,5 @@
 // A streams group (KIP-1071): the topology of a Kafka Streams application, and the tasks of its threads. The base class
-// tracks the active tasks as it does a consumer group's partitions. This class adds standby tasks, and the *plan*: the
-// tasks and internal topics that follow from the topology and the existing topics.
+// tracks the active tasks as it does a consumer group's partitions. This class adds standby tasks, and the plan.
 //
 // The group is NotReady, and assigns no tasks, while a topic is missing or has the wrong partition count.
 

@@ -1,6 +1,5 @@
-// Derives a streams group's *plan* from its topology and the existing topics: how many tasks each subtopology has, and
-// how many partitions each internal (repartition or changelog) topic needs. A subtopology's *inputs* are its source
-// topics and the repartition topics that it reads.
+// Derives a streams group's plan from its topology and the existing topics: how many tasks each subtopology has, and
+// how many partitions each internal (repartition or changelog) topic needs.
 //
 // The counts follow Kafka's rules, even where another rule would do, because an application may bring its internal
 // topics from a Kafka cluster. Some counts also depend on the order in which the subtopologies are visited. Kafka's

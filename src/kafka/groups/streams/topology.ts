@@ -1,5 +1,5 @@
 // The topology of a Kafka Streams application, as its coordinator knows it (KIP-1071), and the checks that it must pass
-// before it is stored. A subtopology's *inputs* are its source topics and the repartition topics that it reads.
+// before it is stored.
 
 import { duplicatesIn } from '#foundation/base/collections/duplicates.ts'
 import { topicNameProblem } from '#foundation/base/topic-names.ts'

@@ -9,8 +9,7 @@
 // Every untyped field is a little-endian varint whose first byte has the sign in bit 6; zigzag would overflow a double
 // for ids near 2^53.
 //
-// `earlier records` counts the producer's contiguous records before the listed batches. A producer's *kind* says what
-// forgetting it would cost: it has ended its transaction, has written only one batch, or is any other idempotent one.
+// `earlier records` counts the producer's contiguous records before the listed batches.
 
 import { asLeaderEpoch, asOffset } from '#foundation/base/brand.ts'
 import { incrementSequence } from '#foundation/records/batch-header.ts'

@@ -1,7 +1,6 @@
-// Remembers which producers a partition has evicted: their entries were dropped to free memory, although they may still
-// retry. Such a retry can't be recognized as a duplicate any more, so it must be refused (law R12 in docs/laws.md). The
-// set is a bounded number of id ranges. It may therefore include producers that were never evicted, but never omits one
-// that was.
+// Remembers which producers a partition has evicted. Their retries can't be recognized as duplicates any more, and so
+// must be refused (law R12 in docs/laws.md). The set is a bounded number of id ranges. It may therefore include
+// producers that were never evicted, but never omits one that was.
 
 import { binarySearchBoundary } from '#foundation/base/collections/binary-search.ts'
 import { kindOf, type ProducerEntry } from './producer-entry.ts'

@@ -1,10 +1,9 @@
-// Enforces a memory limit on the producer state of a node or of one partition, by choosing which entries to drop
-// (law R12 in docs/laws.md). It covers the packed entries, those already in the compact encoding of `entry-page.ts`.
-// Near the limit, it forgets idle producers that can continue without their entry. Above the limit, it evicts other
-// idempotent producers too, and the partition then refuses any batch that could be their retry.
+// Enforces a memory limit on the producer state of a node or of one partition, by choosing which entries to drop (law
+// R12 in docs/laws.md). It covers the packed entries. Near the limit, it forgets idle producers that can continue
+// without their entry. Above the limit, it evicts other idempotent producers too, and the partition then refuses any
+// batch that could be their retry.
 //
-// Entries go in the order of their *kind*: `transactional` ones have ended their transaction, `oneBatch` ones have
-// written only their first batch, and `idempotent` ones are the rest.
+// Entries go in the order of their kind: `transactional`, `oneBatch`, `idempotent`.
 
 import type { Clock } from '#foundation/env/env.ts'
 import type { ProducerKind } from './producer-entry.ts'

@@ -7,9 +7,7 @@
 // 4. Throttle, and then refuse, the first batches of new producers (`admission`).
 // 5. Evict any idempotent producer (`packed-limit.ts`).
 //
-// To pack an entry is to turn its object into a few bytes (`entry-page.ts`). To evict a producer is to drop its entry
-// although it may still retry, so that the partition must refuse whatever could be a retry. A user is the producer
-// state of one partition, and a fill is the used fraction of a limit.
+// A user is the producer state of one partition, and a fill is the used fraction of a limit.
 
 import type { Clock } from '#foundation/env/env.ts'
 import type { AbortedIndexMemory } from '../transactions/aborted-list.ts'
@@ -116,7 +114,7 @@ export class ProducerMemory {
     this.#limit.enforce()
     const { bytes } = user.state.packed
     const [nodeFill, ownFill] = [this.#limit.fill, own?.fill ?? 0]
-    // A partition with very little state is *spared*, so that a flood elsewhere can't keep its few producers out.
+    // A partition with very little state is spared, so that a flood elsewhere can't keep its few producers out.
     if (bytes <= this.#limit.sparedBytes || Math.max(nodeFill, ownFill) < FILL.throttled) return 'admitted'
     const isSmall = bytes < (SMALL_PARTITION_FRACTION * this.#packedBytes) / this.#counted.size
     if (ownFill < FILL.refused && (nodeFill < FILL.refused || isSmall)) return 'throttled'

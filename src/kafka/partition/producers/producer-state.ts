@@ -1,12 +1,9 @@
 // A partition's state for idempotent producers (KIP-98) and their transactions, used to detect duplicate and missing
 // batches. It does no I/O: the partition feeds it each batch that the log appends (law R9 in docs/laws.md), and
-// consults it before an append. The rules come from Kafka's `ProducerAppendInfo` and `ProducerStateManager`. Chronik
-// adds these terms:
-// - A packed entry is encoded in a few bytes, to save memory. An entry is either an object or packed, never both.
-//   Packing loses only CRCs, and the producer's next batch unpacks its entry.
-// - An evicted producer has lost its entry for lack of memory, although it may still retry.
-// - An expiry filler is an empty batch that compaction leaves where it has removed batches of expired producers.
-// - The transaction index lists the transactions that hold back the last stable offset.
+// consults it before an append. The rules come from Kafka's `ProducerAppendInfo` and `ProducerStateManager`.
+//
+// An entry is either an object or packed, never both. Packing loses only CRCs, and the producer's next batch unpacks
+// its entry.
 
 import { assert } from '#foundation/base/assert.ts'
 import { asOffset, type Offset } from '#foundation/base/brand.ts'

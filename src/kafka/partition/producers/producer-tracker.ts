@@ -5,9 +5,6 @@
 // Invariant: once the log start has moved, a snapshot (possibly empty) exists for a committed position at or above the
 // log start, because no replica can replay the deleted records. A replica that is rebuilt from the leader gets the
 // leader's snapshot (law R10 in docs/laws.md), which may be ahead of the replica's log.
-//
-// In the state, the *transaction index* lists the open transactions, and *packed* entries are encoded compactly to save
-// memory.
 
 import { assert } from '#foundation/base/assert.ts'
 import { asOffset, type Offset } from '#foundation/base/brand.ts'

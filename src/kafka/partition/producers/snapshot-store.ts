@@ -79,7 +79,6 @@ export class ProducerSnapshots {
       ...entry,
       lastSeenMs: Math.min(entry.lastSeenMs, nowMs),
     })
-    // Pages hold compactly encoded (*packed*) entries. `evicted` has the ids whose entries were dropped to free memory.
     const { pages = [], evicted = [] } = image.packed ?? {}
     state.packed.restore(pages.map((page) => ({ ...page, bytes: new Uint8Array(page.bytes) })))
     state.packed.rewrite(capped, ({ newestMs }) => newestMs > nowMs)

@@ -10,8 +10,7 @@ import type { ReplicatedLog } from '#log/replicated-log/replicated-log.ts'
 const ACTIVE_BYTES_MIN = 64 * 1024
 /**
  * How long compaction spares a rolled segment, depending on whether a client has read the log recently. Backups and
- * cluster links must read these records before they are compacted, or they lose a cut: a restore point at which
- * transactions and group offsets are consistent (law R13 in docs/laws.md).
+ * cluster links must read these records before they are compacted, or they lose a cut (law R13 in docs/laws.md).
  */
 const HOLD_MS = { withoutReader: 30_000, withReader: 600_000 }
 

@@ -55,8 +55,7 @@ export class PartitionRetention {
     const { role } = log
     const { config } = partition
     if (!config['cleanup.policy'].includes('delete')) return isReleased
-    // A leader is *established* once it has committed its epoch's first entry. A *timed* hold has a time limit, whose
-    // wait a follower must count too, or each new leader would begin it again.
+    // A timed hold has a time limit, whose wait a follower must count too, or each new leader would begin it again.
     const mayDelete = role.kind === 'leader' && role.established
     if (partition.isClosed || (!mayDelete && !this.#holds.isTimed)) return isReleased
     const expired = await this.#segments.expired(config).catch((error: unknown) => {

@@ -1,11 +1,9 @@
 // The partition leader's side of transactions: which batch may begin one, and which marker may end one. The epoch rules
-// are those of Kafka's `ProducerAppendInfo`. A "join" is the coordinator's confirmation that this partition is in a
-// transaction. Transaction version 1 keeps one producer epoch over many transactions, so joins and markers are also
-// ordered by their positions in the coordinator's log. Those positions are known only for the current leader epoch.
+// are those of Kafka's `ProducerAppendInfo`. Transaction version 1 keeps one producer epoch over many transactions, so
+// joins and markers are also ordered by their positions in the coordinator's log. Those positions are known only for
+// the current leader epoch.
 //
-// An accepted loss is an operator's decision to continue a log without some of its committed records. It begins a new
-// era, a range of leader epochs, so comparing the eras of two epochs shows whether a loss lies between them. The
-// transaction index is the partition's list of open transactions.
+// An accepted loss begins a new era, so comparing the eras of two epochs shows whether a loss lies between them.
 
 import { assert } from '#foundation/base/assert.ts'
 import { asLeaderEpoch, asOffset, type LeaderEpoch, type Offset } from '#foundation/base/brand.ts'
@@ -91,8 +89,8 @@ export class PartitionTransactions implements TransactionParticipant, Transactio
   }
 
   /**
-   * Call before asking the coordinator. Returns a *guard*, by which `admit` later detects a marker or a leader change
-   * in between. Undefined if the transaction is already open here, or if the batch will be refused anyway.
+   * Call before asking the coordinator. Returns a guard, by which `admit` later detects a marker or a leader change in
+   * between. Undefined if the transaction is already open here, or if the batch will be refused anyway.
    */
   beginJoin({ producerId, producerEpoch }: ProducerAtEpoch): TxnVerificationGuard | undefined {
     if (this.#unavailable() !== ErrorCode.NONE) return undefined

@@ -1,7 +1,4 @@
 // The offsets that a reader skips, by its isolation level: markers, and under `read_committed` also aborted records.
-//
-// The *transaction index* is the partition's summary of its transactions. From its `recordsEnd` on, the log has only
-// markers and the records of aborted or open transactions.
 
 import { asOffset } from '#foundation/base/brand.ts'
 import type { Partition } from '../partition.ts'

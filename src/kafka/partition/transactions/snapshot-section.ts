@@ -5,9 +5,6 @@
 //   int64 offset of the last marker · int64 end of the records ·
 //   uint32 count × (int64 producer id · int32 epoch · int64 first offset · int64 last offset · int64 started ms) of those that are open ·
 //   uint32 count × (int64 first offset · int64 marker offset) of those whose marker may be uncommitted
-//
-// The *transaction index* is the partition's summary of its transactions. From its `recordsEnd` on, the log has only markers and
-// the records of aborted or open transactions.
 
 import { asOffset, type Offset } from '#foundation/base/brand.ts'
 import { ByteReader, ByteWriter } from '#log/storage/byte-io.ts'

@@ -1,6 +1,6 @@
-// The transaction index lists the transactions of one partition that hold back its last stable offset (LSO): those
-// without a marker, and those whose marker may be uncommitted. It does no I/O. It is part of the producer state, which
-// is updated with each batch that the log appends (law R9 in docs/laws.md).
+// A partition's transaction index. The last stable offset is held back by the transactions without a marker, and by
+// those whose marker may be uncommitted. It does no I/O. It is part of the producer state, which is updated with each
+// batch that the log appends (law R9 in docs/laws.md).
 
 import { asOffset, type Offset } from '#foundation/base/brand.ts'
 import { SparseMap } from '#foundation/base/collections/sparse-map.ts'

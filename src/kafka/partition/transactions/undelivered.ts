@@ -1,8 +1,5 @@
 // Counts the offsets for which a `read_committed` consumer receives no record: markers and aborted records. Lag leaves
 // them out, so that a group that has read everything has none.
-//
-// The *transaction index* is the partition's summary of its transactions. From its `recordsEnd` on, the log has only
-// markers and the records of aborted or open transactions.
 
 import { asOffset, type Offset } from '#foundation/base/brand.ts'
 import { LAG_EXACT_OFFSETS_MAX } from '#foundation/protocol/messages/list-offsets.ts'

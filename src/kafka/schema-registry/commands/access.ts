@@ -1,5 +1,5 @@
 // Authorizes the schema registry's commands. A subject's ACLs are those of the topic resource `/subjects/NAME`, so that
-// Kafka's tools can manage them. A scope is a subject, a context (a namespace of subjects), or the whole registry.
+// Kafka's tools can manage them.
 //
 // `checkImport` (a dry run of an import) and `reserveIds` (which keeps schema ids from being assigned) are Chronik's
 // extensions of Confluent's API.

@@ -1,6 +1,6 @@
 // The schema registry's commands and their results. Each REST request becomes a command, which may be forwarded to the
 // registry's leader as JSON. A change to a command therefore needs a new feature level, so that it is sent only once
-// all nodes understand it. A `scope` is a subject, a context (a namespace of subjects), or the whole registry.
+// all nodes understand it.
 
 import { json } from '#foundation/protocol/json.ts'
 import { SCHEMA_TYPES } from '#foundation/schemas/schema.ts'

@@ -75,10 +75,7 @@ export function requireVersion(
   return found
 }
 
-/**
- * Throws RegistryError if the scope is in a read-only mode. A scope is a subject, a schema context, or the whole
- * registry.
- */
+/** Throws RegistryError if the scope is in a read-only mode. */
 export function requireWritable(table: RegistryTable, scope: string): void {
   if (!table.effectiveMode(scope).startsWith('READONLY')) return
   const what = scope === GLOBAL_SCOPE ? 'The registry' : `Subject ${scope}`

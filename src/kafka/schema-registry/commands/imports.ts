@@ -1,8 +1,5 @@
 // Extensions to Confluent's API for `chronik schema import`: a dry run of an import, and reserving the ids that it
 // skips.
-//
-// The table is the registry's state in memory. A scope is a subject, a context or the whole registry. A context's floor
-// is the lowest id that it may assign. A retired id belonged to a permanently deleted schema, whose digest is kept.
 
 import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
 import { contentDigest } from '../content.ts'

@@ -1,8 +1,4 @@
-// The schema registry's read-only commands, answered from its state in memory (the table). Each may throw
-// RegistryError.
-//
-// A scope is a subject, a schema context or the whole registry. A version is live unless it is soft-deleted, and its
-// referrers are the versions that reference it.
+// The schema registry's read-only commands, answered from the table. Each may throw RegistryError.
 
 import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
 import { RegistryError, schemaNotFound, versionNotFound } from '../errors.ts'

@@ -2,9 +2,7 @@
 // identifies one content (schema, references, metadata and rules) forever. It is reused only for equal content, even in
 // IMPORT mode.
 //
-// The table is the registry's state in memory, and `floors` are the lowest ids that may be assigned. A retired id
-// belonged to a permanently deleted schema. A version's contract is its metadata and rules. With `lenient`, parsing
-// accepts soft-deleted references, and invalid schemas that other registries accept.
+// With `lenient`, parsing accepts soft-deleted references, and invalid schemas that other registries accept.
 
 import { asGuid, contentDigest, contentFingerprint, isSameContent, mergeMetadata, mergeRuleSets } from '../content.ts'
 import { RegistryError } from '../errors.ts'

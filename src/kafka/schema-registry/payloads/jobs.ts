@@ -1,5 +1,5 @@
-// What the broker and its payload threads send each other. A *payload* is a key or value without its schema id. A thread
-// knows nothing of the registry: each job says which schemas the ids stand for, and the thread names what it lacks.
+// What the broker and its payload threads send each other. A thread knows nothing of the registry: each job says which
+// schemas the ids stand for, and the thread names what it lacks.
 
 import type { RecordError } from '#foundation/records/validate.ts'
 import type { RecordPart } from '#foundation/schemas/records/framing.ts'

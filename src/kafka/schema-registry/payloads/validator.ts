@@ -1,8 +1,8 @@
 // Payload validation of produced batches (decision 0225): how long a request waits for a check, and how much memory the
-// checks take that no request waits for, the *backlog*.
+// checks take that no request waits for, the backlog.
 //
 // A batch that waits holds up its connection, so it waits only briefly for the registry or the slow thread (decision
-// 0163). Its check is then *overdue*: the producer gets a retriable error, the check goes on, and the retry takes its
+// 0163). Its check is then overdue: the producer gets a retriable error, the check goes on, and the retry takes its
 // result. If the backlog has no room for it, the check is abandoned instead, and the retry begins again.
 
 import type { Timer } from '#foundation/env/env.ts'

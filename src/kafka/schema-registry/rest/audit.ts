@@ -1,7 +1,4 @@
 // The audit records of changes to the registry. They hold names, numbers and levels, but no schema, metadata or rule.
-//
-// A scope is a subject, a context or the whole registry. `reserveIds` keeps ids that an import has skipped from being
-// assigned.
 
 import type { LogFields, Logger } from '#foundation/env/env.ts'
 import { type AuditAction, auditChange, type AuditOutcome } from '#foundation/security/audit.ts'

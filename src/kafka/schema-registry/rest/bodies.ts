@@ -295,7 +295,7 @@ export function parseModeBody(body: string): RegistryMode {
   throw fields.error(`mode must be one of ${REGISTRY_MODES.join(', ')}`)
 }
 
-/** Parses the request for a dry run of an import. A scope is a subject, a context or the whole registry. */
+/** Parses the request for a dry run of an import. */
 export function parseImportPlanBody(body: string): ImportPlan {
   const fields = bodyFields(body, 'unprocessable')
   const [versions, configs] = [fields.array('versions') ?? [], fields.strings('configs') ?? []]

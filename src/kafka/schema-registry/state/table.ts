@@ -1,6 +1,5 @@
 // The schema registry's state and its indexes, replayed from the registry's topic. Only `apply` changes it. Schemas are
-// kept as text, so a replay parses none. A scope is a subject, a context (a namespace of subjects), or the whole
-// registry. The floors are the lowest ids that may still be assigned (`ids.ts`).
+// kept as text, so a replay parses none.
 
 import { assert, unreachable } from '#foundation/base/assert.ts'
 import { binarySearchBoundary } from '#foundation/base/collections/binary-search.ts'

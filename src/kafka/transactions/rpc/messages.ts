@@ -2,8 +2,7 @@
 //
 // Request: int8 kind, int16 version, items. Response: int16 version, results.
 //
-// Two of the RPCs take a cut: one log position in each partition of `__transaction_state`, which tells a restore or a
-// failover which commits to keep (`../cut-collector.ts`).
+// Two of the RPCs take a cut (`../cut-collector.ts`).
 
 import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { defineRpc, type RpcDefinition } from '#log/peers/define-rpc.ts'
@@ -43,7 +42,6 @@ function itemList<Item>(name: string, item: WireType<Item, unknown>): RpcBody<It
 
 const position = struct([field('coordinatorEpoch', int32), field('offset', int64)])
 
-/** A *join* adds a partition to a transaction, or verifies that it was added (KIP-890). */
 const joinItem = struct([
   field('transactionalId', string),
   field('producerId', int64),
@@ -132,10 +130,7 @@ export const MARKER_RPC: BatchedRpcSpec<MarkerRpcItem, number> = {
   unknown: ErrorCode.REQUEST_TIMED_OUT,
 }
 
-/**
- * Tells a node to look at once for *orphaned* transactions, which are open in a partition but unknown to every
- * coordinator. The item is the sender's node id; the result says whether it will.
- */
+/** Tells a node to look at once for orphans. The item is the sender's node id; the result says whether it will. */
 export const ORPHAN_CHECK_RPC: BatchedRpcSpec<number, boolean> = {
   rpc: defineRpc({
     name: 'TRANSACTION_MARKERS',

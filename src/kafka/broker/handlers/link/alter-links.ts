@@ -1,9 +1,6 @@
-// AlterLinks, Chronik's API for the topics that a cluster link copies from another cluster. A change creates or updates
-// such a topic, stores its progress, *claims* it (fences other link processes), or *promotes* it (makes it writable).
-// This handler authorizes and audits the changes, and the controller decides them.
-//
-// A *schedule topic* holds records that the broker later delivers to a target topic. A *queue* is a topic of jobs,
-// whose failed jobs the broker copies to a dead-letter topic.
+// AlterLinks, Chronik's API for the topics that a cluster link copies from another cluster. A change creates, updates,
+// claims or promotes such a topic, or stores its progress. This handler authorizes and audits the changes, and the
+// controller decides them.
 
 import type { LinkChange } from '#kafka/controller/alter-links.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'

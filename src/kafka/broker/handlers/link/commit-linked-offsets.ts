@@ -1,6 +1,6 @@
 // CommitLinkedOffsets, Chronik's API with which a cluster link stores group offsets from its source cluster. The group
-// must have no members in this cluster. Each offset carries its topic's *generation*, a counter that fences a link
-// process once another has taken the topic over.
+// must have no members in this cluster. Each offset carries its topic's generation, which fences a link process once
+// another has taken the topic over.
 
 import { LinkPhase } from '#foundation/base/features/topic-link.ts'
 import { GroupError } from '#kafka/groups/group-write-batch.ts'

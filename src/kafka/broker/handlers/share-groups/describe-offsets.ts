@@ -72,8 +72,7 @@ export class DescribeShareGroupOffsetsHandler extends BrokerHandler<Request, Res
     const { share, authorizer } = this.services
     const { errorCode, partitions } = await (withShareState ? share.export(groupId) : share.describe(groupId))
     if (errorCode !== ErrorCode.NONE) return new GroupError(errorCode)
-    // `shareState` is the delivery state that backups and cluster links copy. It may hold only the *failure history*, a
-    // hash over the failed offsets, and is then sent only on request.
+    // Backups and cluster links copy `shareState`. If it holds only the failure history, it is sent only on request.
     const figuresOf = (stats: SharePartitionStats): DescribedPartition =>
       withState(
         withFailureHistory || stats.shareState.endOffset > 0 ? stats : { ...stats, shareState: NO_COPIED_STATE },

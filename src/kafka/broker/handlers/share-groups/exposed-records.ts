@@ -1,6 +1,6 @@
 // Logs who has configured dead letters for a topic without the Read ACL on it. Kafka and earlier versions allow that,
 // so it is not refused, and the protocol has no way to warn the client (decision 0197). The broker copies a share
-// group's failed records to its dead-letter topic (KIP-1191), so they are *exposed* to whoever may read that topic.
+// group's failed records to its dead-letter topic (KIP-1191), so they are exposed to whoever may read that topic.
 
 import { deadLetterListOf } from '#foundation/base/config/topic/queue-configs.ts'
 import { directsDeadLetters, EXPOSURE_WARNING } from '#foundation/base/features/dead-letter-hazards.ts'

@@ -1,6 +1,5 @@
-// Extends deletion protection to requests about share groups (decision 0193). A *queue* is a topic whose retention
-// deletes only the records (*jobs*) that every share group has finished. Resetting or deleting a group's offsets, or
-// turning off its dead letters, could let retention delete jobs that have not run or have failed. For a protected
+// Extends deletion protection to requests about share groups (decision 0193). Resetting or deleting a group's offsets,
+// or turning off its dead letters, could let retention delete jobs that have not run or have failed. For a protected
 // queue, such requests are refused. The command line, the HTTP API and the console send these same requests.
 
 import { GROUP_HAS_PROTECTED_JOBS, PROTECTION_CONFIG } from '#foundation/base/config/topic/deletion-protection.ts'
@@ -34,8 +33,8 @@ interface ConfigChange {
 interface OffsetChange {
   readonly topicIds: readonly string[]
   /**
-   * Tells whether the change *abandons* jobs, so that retention could delete them unfinished. The view has this group's
-   * progress in the partition (`own`), and that of the `others`.
+   * Tells whether the change would let retention delete jobs that are unfinished. The view has this group's progress in
+   * the partition (`own`), and that of the `others`.
    */
   readonly judge: (view: QueuePartitionView, topicId: string, partition: number) => AbandonmentVerdict
   readonly refusalText: (topic: string, partition: number) => string

@@ -1,7 +1,6 @@
 // TakeCut, an API of Chronik's own, which lets a backup or a cluster link copy only whole transactions (law R13 in
-// docs/laws.md). A *cut* is one position in each partition of `__transaction_state`, which divides all transactions
-// into earlier and later ones. The coordinators briefly *hold* back new commit markers while it is taken. Only a
-// *closed* cut is returned; the request fails if, for example, a committed transaction still waits for its marker.
+// docs/laws.md). The coordinators briefly hold back new commit markers while the cut is taken. Only a closed cut is
+// returned; the request fails if, for example, a committed transaction still waits for its marker.
 
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '#foundation/protocol/message.ts'
