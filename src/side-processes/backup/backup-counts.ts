@@ -1,5 +1,4 @@
-// The counters that a running backup exports as metrics. A chunk is one object of the backup, with a few seconds of
-// records.
+// The counters that a running backup exports as metrics.
 
 import type { Counter, Metrics } from '#foundation/base/metrics/registry.ts'
 

@@ -1,6 +1,5 @@
-// Fetches all partitions of a cluster for a backup, and tracks how current each one is. The data of one fetch from one
-// partition is a *piece*. A partition's `upToMs` is the time before which all of its acknowledged records have been
-// fetched. A partition whose fetches keep failing is *stale*, and the rest of the backup stops waiting for it.
+// Fetches all partitions of a cluster for a backup, and tracks how current each one is. A partition whose fetches keep
+// failing becomes stale, and the rest of the backup stops waiting for it.
 
 import { fetchPositionKey } from '#clients/client/consumer/fetch-session.ts'
 import type { Clock, Logger } from '#foundation/env/env.ts'

@@ -2,20 +2,11 @@
 // separate process reads the cluster like a consumer, and appends its records, metadata and group offsets to an object
 // store. Objects are never rewritten, which lets a restore choose a point in time.
 //
-// Terms:
-// - A *base*, which users see as a *copy*, is a full backup plus the increments appended to it. It is *complete* once
-//   it has caught up with every partition.
-// - A *chunk* is one object of a base, written every few seconds. A *piece* is one partition's range of batches in a
-//   chunk.
-// - A *cut* is a consistent set of committed transactions. A restore aborts all others, so that each is whole or
-//   absent.
-//
 // A base only grows. So this class periodically starts a new one, keeps the old one current until the new one is
 // complete, and then deletes the surplus bases.
 //
-// `persist` retries an action while the object store is unavailable. A base is *held back* if unreadable data keeps it
-// from completing. An old base is *held* if it is kept despite `keep`, because it may have data that the newer ones
-// lack.
+// A base is *held back* if unreadable data keeps it from completing. An old base is *held* if it is kept despite
+// `keep`, because it may have data that the newer ones lack.
 
 import { messageOfError } from '#foundation/base/error-text.ts'
 import type { Metrics } from '#foundation/base/metrics/registry.ts'

@@ -1,10 +1,6 @@
-// Decides whether a newer base (a full backup copy) makes an old one redundant, so that `--keep` may delete it. That is
-// so only if everything the newer base lacks was deleted on purpose, by retention, compaction or an operator. After a
-// *rollback*, in which nodes restart from old disk snapshots, the old base may hold the only copy of some records. Boot
-// ids, which change with each start of a node, show when a rollback was possible.
-//
-// A base stores records as *pieces* (ranges of batches) in objects called *chunks*. A *recopy* reads a partition again
-// and replaces its earlier pieces. A *filler* is an empty batch that covers removed offsets.
+// Decides whether a newer base makes an old one redundant, so that `--keep` may delete it. That is so only if
+// everything the newer base lacks was deleted on purpose, by retention, compaction or an operator. After a rollback,
+// the old base may hold the only copy of some records. Boot ids show when a rollback was possible.
 
 import { RESTORE_STATE_TOPIC } from '#foundation/base/features/link-status.ts'
 import type { MetadataImage, TopicImage } from '#kafka/controller/metadata/metadata-image.ts'

@@ -1,12 +1,7 @@
-// Keeps one *base*, a self-contained backup copy, up to date. Fetched ranges of batches (*pieces*) collect in a
-// *draft*, which is uploaded every few seconds as one object, a *chunk*. The base is *complete* once it has caught up
-// with every partition.
+// Keeps one base up to date. Fetched pieces collect in a draft, which is uploaded as a chunk every few seconds.
 //
-// Group offsets and *cuts* (consistent sets of committed transactions) must not get ahead of the records. Each
-// therefore waits in a *gate* until the records before it have been fetched. A partition that keeps failing is *stale*.
-// Each chunk's *coverage* lists the stale partitions and groups, and says how current the rest is. A `complete` cut is
-// one for which every partition could be read. `upToMs` is the time before which every acknowledged record is backed
-// up.
+// Group offsets and cuts must not get ahead of the records. Each therefore waits in a gate until the records before it
+// have been fetched. A `complete` cut is one for which every partition could be read.
 
 import { messageOfError } from '#foundation/base/error-text.ts'
 import { ClientError } from '#clients/client/client-error.ts'

@@ -1,6 +1,5 @@
-// Summarizes a *base* (a *copy*: a full backup with its increments) in one pass over its index, which may be too large
-// for memory. The base's objects (*chunks*) list *pieces*, each a range of one partition's batches. The summary keeps
-// only a short history for each partition.
+// Summarizes a base in one pass over its index, which may be too large for memory. The summary keeps only a short
+// history for each partition.
 
 import { fetchPositionKey } from '#clients/client/consumer/fetch-session.ts'
 import type { NamedChunk } from './chain.ts'

@@ -1,9 +1,5 @@
-// Lists, inspects and deletes the bases of a backup. A base is a full backup and the increments that were appended to
-// it. Commands call it a *copy*. A new base reads everything again, which is how a backup drops data that the cluster
-// deleted long ago.
-//
-// A base is a chain of objects (*chunks*), each of which names its predecessor. It is *complete* once it has caught up
-// with every partition, and *partial* if it lacks only what could not be read.
+// Lists, inspects and deletes the bases of a backup. A new base reads everything again, which is how a backup drops
+// data that the cluster deleted long ago.
 
 import type { ObjectStore } from '#foundation/objects/object-store.ts'
 import { allChunks, openChainTail } from './chain.ts'

@@ -1,6 +1,4 @@
-// Appends chunks to a *base*, a self-contained backup copy. A *chunk* is an immutable object with a few seconds of
-// records and an index, built from a buffer called the *draft*. Each chunk names its predecessor, so they form a
-// *chain*. A *page* periodically collects the indexes of many chunks. `word` is the id of a chunk or page.
+// Appends chunks and pages to a base.
 //
 // Everything needed to resume is in the object store, so the process keeps no local state. There is no lock either. If
 // two processes write at once, the chain forks: readers take the longest branch, and the writer that is behind stops.

@@ -1,7 +1,5 @@
-// Reads the index of a *base*, a self-contained backup copy. A base consists of immutable objects called *chunks*. Each
-// chunk names its predecessor, so they form a *chain*, and the output of two concurrent writers never mixes: the
-// longest chain wins. A *page* is an object that repeats the indexes of many chunks, which saves a request for each. A
-// `word` is the id of a chunk or a page, which contains its number and ends its object name.
+// Reads the index of a base. Each chunk names its predecessor, so the output of two concurrent writers never mixes: the
+// longest chain wins. Pages save a request for each chunk that they cover.
 
 import { type ObjectStore, ObjectStoreError } from '#foundation/objects/object-store.ts'
 import { type ChunkIndex, chunkIndex, type BackupIndexPage, backupIndexPage } from './chunk-index.ts'
@@ -105,9 +103,7 @@ export async function* allChunks(store: StoreReader, tail: ChainTail): AsyncGene
   for (let number = 0; number <= tail.pages.length; number++) yield* await readSection(store, tail, number)
 }
 
-/**
- * Returns the chunks of one *section*. Each page is a section, and the chunks after the last page form the final one.
- */
+/** Returns the chunks of one section. */
 export async function readSection(
   store: StoreReader,
   { folder, pages, chunks }: ChainTail,

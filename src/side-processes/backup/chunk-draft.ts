@@ -1,7 +1,6 @@
-// Builds a *chunk*, the object that a backup uploads every few seconds. The *draft* buffers fetched batches, and merges
-// a partition's consecutive fetches into one *piece*. `seal` then lays the chunk out: the batches grouped by partition,
-// the changed cluster state, and the index. The state may include a *cut*, the consistent set of committed transactions
-// that a restore keeps.
+// Builds the next chunk. The draft buffers fetched batches, and merges a partition's consecutive fetches into one
+// piece. `seal` then lays the chunk out: the batches grouped by partition, the changed cluster state (which may include
+// a cut), and the index.
 
 import { assert } from '#foundation/base/assert.ts'
 import { binarySearchBoundary } from '#foundation/base/collections/binary-search.ts'

@@ -1,13 +1,12 @@
-// The format of the index at the end of each *chunk*, the object that a backup uploads every few seconds. The index
-// lists the chunk's *pieces*, each a range of one partition's batches, and says where the cluster state is stored.
-// Chunks are never rewritten, so this format must stay readable forever. A *copy* is a full backup with its increments.
+// The format of the index at the end of each chunk. The index lists the chunk's pieces, and says where the cluster
+// state is stored. Chunks are never rewritten, so this format must stay readable forever.
 //
 // Index version 1 is written only for data that Chronik 0.2.0 would restore incorrectly: transactional batches (it
 // would expose aborted records) and share group offsets. Chronik 0.2.0 rejects index version 1 before it changes
 // anything.
 //
-// Index version 2 is written only if a chunk leaves a recopy (see below) unfinished. Versions up to 0.4.0 would restore
-// only part of that partition.
+// Index version 2 is written only if a chunk leaves a recopy unfinished. Versions up to 0.4.0 would restore only part
+// of that partition.
 
 import {
   encodeVersioned,
@@ -105,7 +104,7 @@ const piece = struct([
   field('isUnproven', bool, { tag: 6, default: false }),
 ])
 
-/** How current each part of the backup is. A partition or group is *stale* if it lags because it could not be read. */
+/** How current each part of the backup is. */
 const coverage = struct([
   /** Like `upToMs`, for the partitions that are not in `staleTopics`. -1 until the copy can be restored. */
   field('recordsUpToMs', int64),

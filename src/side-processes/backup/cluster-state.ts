@@ -1,7 +1,6 @@
 // The contents of a backup other than records: the cluster's metadata, its secrets if a key was given, and the groups'
 // committed offsets. Each part is written only when it has changed. Changed parts wait in `PendingClusterState` for the
-// next *chunk*, the object that the backup uploads every few seconds. The *sealer* encrypts the secrets, and *boot ids*
-// identify the nodes' processes, to reveal restarts.
+// next chunk.
 
 import { crc32c } from '#foundation/base/crc32c.ts'
 import { asOffset } from '#foundation/base/brand.ts'

@@ -3,19 +3,15 @@
 // remove a tombstone before the backup reads it, so a restore would bring the key back. So records are appended only on
 // proof that the log continues the copy.
 //
-// Terms:
-// - A *piece* is the range of batches from one fetch.
-// - A *hole* is an offset whose record compaction removed before the backup read it. It may have been a tombstone or an
-//   abort marker.
-// - A *recopy* reads the partition again from its log start offset. It is *whole*, and can replace the copy, once it
-//   reaches the high watermark seen at its start or at its last hole.
-// - A recopy is *suspect* if one of its holes may hide a tombstone. It is *proven* if it is not suspect, or if two
-//   attempts read the same batches up to their last hole.
+// A hole may have held a tombstone or an abort marker. A recopy is whole once it reaches the high watermark seen at its
+// start or at its last hole. It is suspect (unrelated to suspect replicas) if one of its holes may hide a tombstone. It
+// is *proven* if it is not suspect, or if two attempts read the same batches up to their last hole.
 //
 // `Link` (unrelated to cluster links) has the first three of these transitions, and `Copy` the others:
 //
-//   connected → unknown     on a reconnect, because a node that restarts from a snapshot of its disk repeats offsets and leader epochs
-//   unknown   → comparing   the anchor, which is the last copied batch with records, is fetched again
+//   connected → unknown     on a reconnect, because a node that restarts from a snapshot of its disk repeats
+//                           offsets and leader epochs
+//   unknown   → comparing   the anchor is fetched again
 //   comparing → connected   the anchor is unchanged, or else the copy starts over
 //
 //   following → recopying   compaction has left no proof either way

@@ -1,6 +1,5 @@
-// A backup's *coverage* says how current each of its parts is (decision 0106). A partition or group that can't be read
-// is recorded as *stale*, so that it holds back no other. Every chunk (uploaded object) stores the coverage in its
-// index. All times are wall-clock times, and -1 means never or unknown. A *copy* is a full backup plus its increments.
+// Computes the coverage that every chunk stores in its index (decision 0106). A partition or group that can't be read
+// is recorded as stale, so that it holds back no other. All times are wall-clock times, and -1 means never or unknown.
 
 import type { ChunkIndex } from './chunk-index.ts'
 

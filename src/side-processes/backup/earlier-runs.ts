@@ -1,6 +1,5 @@
 // Reads what earlier runs left in the backup and a new run would otherwise drop unnoticed: group offsets and users'
-// credentials. A backup consists of self-contained *copies*, each a full backup with its increments. `ChainTail`
-// describes a copy's newest objects, and the *sealer* encrypts the credentials with the key from --key-file.
+// credentials. `ChainTail` describes a base's newest objects.
 
 import type { ObjectStore } from '#foundation/objects/object-store.ts'
 import { type SecretSealer, WrongKey } from '#foundation/security/crypto/sealed.ts'

@@ -1,8 +1,7 @@
-// Chooses a restore's group offsets if some partitions are *stale*, which means that the backup could not read their
-// newest records (decision 0106).
+// Chooses a restore's group offsets if some partitions are stale (decision 0106).
 //
-// The backup then has two sets of offsets. The *latest* ones may skip input whose output went to a stale partition. The
-// *safe* ones are older, and the backup has every record acknowledged before they were read.
+// The latest offsets may then skip input whose output went to a stale partition. The safe ones skip nothing, but are
+// older.
 
 import type { OffsetsOfGroup } from '#side-processes/cluster-reader/offsets-of-group.ts'
 import type { PartitionSummary } from './partition-history.ts'

@@ -1,5 +1,4 @@
-// Lists the objects and folders of a backup, following the store's pagination. A *chunk* is an object with records, and
-// a *page* one with the indexes of many chunks. `word` is the id of either, which starts with a sequence number.
+// Lists the objects and folders of a backup, following the store's pagination.
 
 import type { ListedObject, ObjectStore } from '#foundation/objects/object-store.ts'
 import { listKeyBeforeChunk, type ParsedChunkId, parseChunkId } from './names.ts'

@@ -1,5 +1,4 @@
-// The object names of a backup. Each *base*, a self-contained copy of the cluster, has its own folder. Its *chunks*
-// hold the records, and its *pages* collect the indexes of many chunks. Both sort in write order.
+// The object names of a backup. Each base has its own folder, in which chunks and pages sort in write order.
 //
 //   backups/<backup>/<time>-<random>/chunks/<number>-<time>-<random>
 //                                   /pages/<number of its last chunk>-<time>-<random>

@@ -1,9 +1,8 @@
-// Decides which *readings* (polls of all groups' offsets) enter a backup (decision 0106). A reading must wait for the
-// records acknowledged before it, or a restored consumer could skip input whose output is missing.
+// Decides which readings enter a backup (decision 0106). A reading must wait for the records acknowledged before it, or
+// a restored consumer could skip input whose output is missing.
 //
-// The *safe* offsets wait for every partition. The *latest* offsets do not wait for *stale* partitions, which can't be
-// read, and are stored only while they differ from the safe ones. A *backup copy* is a full backup with its increments.
-// `parts` holds what the backup uploads next besides records.
+// The safe offsets wait for every partition. The latest offsets do not wait for stale partitions, and are stored only
+// while they differ from the safe ones. `parts` holds what the backup uploads next besides records.
 
 import type { BackupProblem } from './backup-problems.ts'
 import type { PendingClusterState } from './cluster-state.ts'

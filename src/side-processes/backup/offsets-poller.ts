@@ -1,5 +1,5 @@
-// Polls the committed offsets of all groups while a backup runs. The result of one poll is a *reading*. A group that
-// can't be read keeps its earlier offsets, and is marked as *stale*.
+// Polls the committed offsets of all groups while a backup runs. A group that can't be read keeps its earlier offsets,
+// and is marked as stale.
 
 import { fetchAllGroupOffsets } from '#clients/client/admin/all-offsets.ts'
 import { ClientError, isTransient, KafkaError, RequestError } from '#clients/client/client-error.ts'
@@ -44,8 +44,8 @@ export interface GroupOffsetsPollerOptions {
   /** Returns the topic ids by topic name. */
   topicIds(): ReadonlyMap<string, string>
   /**
-   * Reads the newest offsets that the backup has, in the previous *copy* (a full backup with its increments) if this
-   * one has none yet. Throws ObjectStoreError.
+   * Reads the newest offsets that the backup has, in the previous base if this one has none yet. Throws
+   * ObjectStoreError.
    */
   readStored(): Promise<EarlierOffsets>
   take(reading: OffsetsReading): void

@@ -1,12 +1,8 @@
 // A read-only view of a backup as of one point in time: the cluster's state, and where each partition's records are
 // stored. Restores and verifications read through it.
 //
-// A view shows one *base* (or *copy*), a self-contained chain of objects called *chunks*. A chunk holds *pieces*, each
-// a range of one partition's batches. The chain's *tail* is its newest part, and `head` is its newest chunk. A *cut* is
-// a consistent set of committed transactions, with matching group offsets.
-//
-// A partition that the backup could not read is *stale*. The *latest* group offsets may be ahead of it, so by default
-// the view returns the older, *safe* ones.
+// A view shows one base, whose newest chunk is `head`. The latest group offsets may be ahead of a stale partition, so
+// by default the view returns the safe ones.
 
 import { crc32c } from '#foundation/base/crc32c.ts'
 import { fetchPositionKey } from '#clients/client/consumer/fetch-session.ts'

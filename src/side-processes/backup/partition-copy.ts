@@ -1,6 +1,5 @@
-// Reads one partition of a backup copy and compares it with a newer copy, before `--keep` deletes the old one. A *copy*
-// is a full backup with its increments, and `--keep` says how many copies to retain. A *piece* is a stored range of
-// batches, and a *filler* is an empty batch that covers removed offsets. The methods throw ObjectStoreError.
+// Reads one partition of a backup copy and compares it with a newer copy, before `--keep` deletes the old one. The
+// methods throw ObjectStoreError.
 
 import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import type { ObjectStore } from '#foundation/objects/object-store.ts'

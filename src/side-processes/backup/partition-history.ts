@@ -1,12 +1,8 @@
-// Decides which of a partition's *pieces*, the ranges of batches in a backup's objects (chunks), a restore takes
-// (decision 0125).
+// Decides which of a partition's pieces a restore takes (decision 0125).
 //
-// Pieces normally follow each other, but two events replace earlier ones. After a *loss* of records in the cluster, the
-// new pieces count at once. In a *recopy*, the backup reads the partition again because compaction may have hidden a
-// change, and the new pieces count only once the recopy is *whole* (finished). *Spans* record which pieces still count,
-// so memory grows with these events and not with the number of pieces.
-//
-// A *cut* is the transactionally consistent point at which a backup is restored.
+// Pieces normally follow each other, but two events replace earlier ones. After a loss of records in the cluster, the
+// new pieces count at once. Those of a recopy count only once it is whole. Spans record which pieces still count, so
+// memory grows with these events and not with the number of pieces.
 
 import { type ChunkRecordRange, RecopyPart } from './chunk-index.ts'
 

@@ -1,6 +1,5 @@
-// Finds a partition's *pieces* (stored ranges of batches) in a backup by offset. The backup's index may not fit in
-// memory, so it is read in *sections*, each of which describes a few hundred objects. This class remembers only the
-// offset ranges of each section, and caches the recently used sections.
+// Finds a partition's pieces in a backup by offset. The backup's index may not fit in memory, so it is read in
+// sections. This class remembers only the offset ranges of each section, and caches the recently used sections.
 
 import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import type { PointInTimeBackupView } from './open-backup.ts'

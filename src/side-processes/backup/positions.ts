@@ -1,6 +1,5 @@
 // Tracks how far a backup has copied each partition, so that a restarted process can resume. A position is the end of
-// the partition's last *piece* (stored range of batches). It includes the *anchor*, a batch to refetch and compare, and
-// the progress of a *recopy*, which reads the partition again from its start.
+// the partition's last piece. It includes the anchor, and the progress of a recopy.
 
 import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { type ChainTail, decodeChunks } from './chain.ts'

@@ -1,7 +1,5 @@
-// Deletes old bases (full backups with their increments, also called *copies*) for `--keep`. A base is deleted only if
-// `keep` newer bases are complete, have just been verified and show no loss, and one of them provably continues it
-// (`base-contents.ts`). A base is complete once it has caught up with every partition. Its objects, the *chunks*, form
-// a chain in which each names its predecessor.
+// Deletes old bases for `--keep`. A base is deleted only if `keep` newer bases are complete, have just been verified
+// and show no loss, and one of them provably continues it (`base-contents.ts`).
 
 import { assert } from '#foundation/base/assert.ts'
 import type { ObjectStore } from '#foundation/objects/object-store.ts'
@@ -97,7 +95,7 @@ export class Pruner {
       // It suffices that one newer base provably continues the old one, because deleting that base will in turn need a
       // proof.
       isProven ||= objection === undefined
-      // A *doubt* is a weak objection: nothing shows a loss, but nothing rules one out either.
+      // A base with only a doubt still counts towards `keep`: nothing shows a loss, although nothing rules one out.
       if (objection === undefined || objection.isDoubt === true) replacing += 1
       if (isProven && replacing >= this.#options.keep) return undefined
       reason ??= objection?.reason

@@ -2,9 +2,8 @@
 // node is down, so a partition keeps its acknowledged records as long as the processes of a majority of its replicas
 // keep running (decision 0105).
 //
-// A *boot id* identifies one run of a node's process. A backup records changed boot ids in its objects (chunks), and
-// `--keep` uses them to decide whether an old copy may hold lost records. A *copy* is a full backup with its
-// increments, and `--keep` deletes old copies once newer ones replace them.
+// A backup records changed boot ids in its chunks, and `--keep` uses them to decide whether an old base may hold lost
+// records.
 
 import { majorityOf } from '#foundation/base/voter-set.ts'
 import type { ChunkIndex } from './chunk-index.ts'

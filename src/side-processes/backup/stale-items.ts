@@ -1,5 +1,4 @@
-// Lists the *stale* topics and groups of a backup by name, for reports. They are older than the rest, because the
-// backup could not read them.
+// Lists the stale topics and groups of a backup by name, for reports.
 
 import type { PointInTimeBackupView } from './open-backup.ts'
 

@@ -2,9 +2,9 @@
 // compaction may have removed a tombstone before the backup read it, in which case a restore would bring a deleted key
 // back.
 //
-// A *copy* is a full backup with its increments. A partition's `uncheckedMs` is the longest time that compaction had to
-// remove a tombstone unnoticed. Tombstones from before `unprotectedBeforeMs` may be removed sooner than
-// `delete.retention.ms`. A topic has `chronik.restoring` while a restore writes it.
+// A partition's `uncheckedMs` is the longest time that compaction had to remove a tombstone unnoticed. Tombstones from
+// before `unprotectedBeforeMs` may be removed sooner than `delete.retention.ms`. A topic has `chronik.restoring` while
+// a restore writes it.
 
 import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { activeFeatureLevelOf, type TopicImage } from '#kafka/controller/metadata/metadata-image.ts'

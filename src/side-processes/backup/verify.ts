@@ -1,8 +1,5 @@
 // Verifies a backup by reading all of it back: every byte must match its checksum, and the records must pass the checks
 // of a restore.
-//
-// A *chunk* is one object of the backup, and a *piece* is one partition's range of batches in it. A *cut* is the
-// transactionally consistent point at which a backup is restored. The *sealer* decrypts users' credentials.
 
 import { crc32c } from '#foundation/base/crc32c.ts'
 import { fetchPositionKey } from '#clients/client/consumer/fetch-session.ts'

@@ -1,6 +1,6 @@
-// Fetches the partitions that one broker leads, with one request at a time that covers all of them. It serves a backup,
-// a cluster link or the Iceberg writer, called the *host*. After an error it *hands back* a partition, so that the host
-// looks up the leader again. A *place* is a fetch position, and a *lane* is a dedicated connection.
+// Fetches the partitions that one broker leads, with one request at a time that covers all of them, on a dedicated
+// connection (`lane`). After an error it hands a partition back, so that the host looks up the leader again. A `place`
+// is a fetch position.
 
 import {
   FetchSession,

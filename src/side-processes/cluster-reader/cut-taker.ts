@@ -1,9 +1,7 @@
-// Takes cuts for a backup or a cluster link, each with the matching group offsets. A *cut* is a consistent set of
-// committed transactions. While it is taken, the coordinators briefly *hold* the markers of later commits. It is
-// *closed* once its own markers are written.
+// Takes cuts for a backup or a cluster link, each with the matching group offsets.
 //
-// OffsetFetch can't return the offsets as of a cut. So the caller first makes a *reading* (a poll of all groups), and
-// this class replays `__consumer_offsets` to compute the changes from the reading to the cut.
+// OffsetFetch can't return the offsets as of a cut. So the caller first makes a reading, and this class replays
+// `__consumer_offsets` to compute the changes from the reading to the cut.
 
 import { crc32c } from '#foundation/base/crc32c.ts'
 import { ClientError, isTransient, KafkaError, RequestError, throwIfError } from '#clients/client/client-error.ts'

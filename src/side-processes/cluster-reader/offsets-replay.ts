@@ -1,13 +1,10 @@
-// Computes the group offsets that match a *cut*, the consistent set of committed transactions that a restore or a
-// failover keeps (law R13 in docs/laws.md). Offsets committed by a transaction beyond the cut must be left out, or its
-// input would be skipped.
+// Computes the group offsets that match a cut (law R13 in docs/laws.md). Offsets committed by a transaction beyond the
+// cut must be left out, or its input would be skipped.
 //
-// The result is a list of changes to a *reading*, a poll of all offsets made before the cut. The replay of
-// `__consumer_offsets` starts at a last stable offset that precedes the reading, and remembers only keys that a
-// transaction wrote.
+// The result is a list of changes to a reading that was made before the cut. The replay of `__consumer_offsets` starts
+// at a last stable offset that precedes the reading, and remembers only keys that a transaction wrote.
 //
-// A marker's *stamp* shows whether its transaction is in the cut. The *hold* is the period in which the coordinators
-// delay markers to take the cut. A *plain* commit is one outside any transaction.
+// A marker's stamp shows whether its transaction is in the cut. A *plain* commit is one outside any transaction.
 
 import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { decodeGroupRecord, type OffsetRecord } from '#kafka/groups/group-records.ts'

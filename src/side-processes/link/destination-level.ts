@@ -1,5 +1,5 @@
-// Tracks the feature level of a cluster link's destination. Like Kafka's `metadata.version`, the level says which
-// formats all nodes support, and so what the link may send. It never decreases.
+// Tracks the feature level of a cluster link's destination. The level decides what the link may send. It never
+// decreases.
 
 import { FeatureLevel } from '#foundation/base/format-level.ts'
 import type { Cluster } from '#clients/client/cluster.ts'

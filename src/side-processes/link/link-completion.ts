@@ -1,6 +1,5 @@
-// Decides when a cluster link is *complete*: all of its topics are promoted (no longer copied, and writable), so the
-// destination has replaced the source. A complete link changes nothing, whatever happens in the source, and stays
-// complete when its command is restarted (decision 0057).
+// Decides when a cluster link is complete, so that the destination has replaced the source. A complete link changes
+// nothing, whatever happens in the source, and stays complete when its command is restarted (decision 0057).
 
 import { LinkPhase } from '#foundation/base/features/topic-link.ts'
 import type { LinkStates } from './link-state.ts'

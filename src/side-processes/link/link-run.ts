@@ -1,23 +1,11 @@
 // Runs a cluster link (decision 0052).
 //
 // Clients can move to another cluster only if their offsets are valid there. So a link copies record batches from a
-// *source* cluster (Kafka or Chronik) to the same offsets in a *destination* cluster, along with configs and group
-// offsets. It is a separate process, and stores all of its state in the destination. This class runs its loops.
+// source cluster (Kafka or Chronik) to the same offsets in a destination cluster, along with configs and group offsets.
+// It is a separate process, and stores all of its state in the destination. This class runs its loops.
 //
-// Terms:
-// - A *linked* topic is a read-only copy. A *promotion* copies the last records (it *drains* the source), and makes the
-//   topic writable. A *failover* makes it writable without the source. The link is *complete* once all topics are
-//   promoted.
-// - A process *claims* a topic to become its only writer. That increments the topic's *generation*, which fences
-//   earlier processes. Progress reports renew the claim's lease.
-// - A *cut* is a consistent set of the source's committed transactions. The link *stages* (stores) each cut in the
-//   destination before it appends the commit markers, so a failover never *tears* a transaction by keeping only part of
-//   it.
-// - With `--transactions latest`, the link copies without cuts.
-// - A topic is *unconfirmed* if the source may have re-created it unnoticed. Group offsets are held back until a
-//   later fetch *confirms* that the source partition has not diverged from its copy.
-// - A *route* names a share group's dead-letter topic.
-// - The destination's *feature level* says which formats all of its nodes support.
+// With `--transactions latest`, the link copies without cuts. Group offsets are held back until a later fetch confirms
+// that the source partition has not diverged from its copy.
 
 import { messageOfError } from '#foundation/base/error-text.ts'
 import { Condition } from '#foundation/env/condition.ts'

@@ -1,7 +1,6 @@
 // Client calls for DescribeLinks and AlterLinks, which read and change a cluster link's state in the destination's
 // metadata: the topics that it copies, their progress, and its problem reports. The functions retry within the request
-// timeout, and throw LinkError, KafkaError or RequestError. A topic's *generation* is a counter that fences earlier
-// link processes. During its *lease*, a standby process leaves the topic alone.
+// timeout, and throw LinkError, KafkaError or RequestError.
 
 import { assert } from '#foundation/base/assert.ts'
 import type { LinkReport } from '#foundation/base/features/link-report.ts'

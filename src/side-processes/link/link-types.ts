@@ -1,9 +1,4 @@
-// The options, results and errors of a cluster link, which keeps read-only copies of a source cluster's topics in a
-// destination cluster. A *promotion* makes the copies writable after they have caught up. A *failover* does so without
-// the source.
-//
-// A *cut* is a consistent set of the source's committed transactions, which a failover keeps whole. Without a cut, a
-// transaction may be *torn*: committed in only some of its partitions.
+// The options, results and errors of a cluster link.
 
 import type { LinkProblem, LinkProblemWithSource } from '#foundation/base/features/link-report.ts'
 import type { TopicLink } from '#foundation/base/features/topic-link.ts'

@@ -1,12 +1,11 @@
 // Ends a cluster link, by making its read-only copies writable. There are two ways:
-// - `promote` is for a planned migration. It waits until the source is idle, *drains* it (copies what is left), and
-//   *releases* the topics to clients.
-// - `failover` is for a lost source. It first completes the last *cut*, a consistent set of committed transactions that
-//   the link has stored in its staging topic.
+// - `promote` is for a planned migration. It waits until the source is idle, drains it, and releases the topics to
+//   clients.
+// - `failover` is for a lost source. It first completes the last cut in the staging topic.
 //
-// Both *seal* the logs, by appending a marker for each open transaction. Both also check the schedule topics, which
-// hold delayed records and start to deliver them once writable. They can be repeated after any failure, and throw
-// LinkError (such as PromotionRefused and PromotionUnfinished), KafkaError or RequestError.
+// Both seal the logs. Both also check the schedule topics, which start to deliver once they are writable. They can be
+// repeated after any failure, and throw LinkError (such as PromotionRefused and PromotionUnfinished), KafkaError or
+// RequestError.
 
 import { messageOfError } from '#foundation/base/error-text.ts'
 import { distinctLinkProblems, summarizeLinkProblems } from '#foundation/base/features/link-report.ts'

@@ -1,6 +1,5 @@
-// The messages between the two processes of an SQL query. The runner (in the CLI or a node) authorizes and fetches. The
-// engine, its child process, decodes records and runs DuckDB. The runner sends the job, and from then on only replies
-// to the engine's blocking calls. Before it scans a topic, the engine reads a sample of records to infer the columns.
+// The messages between the two processes of an SQL query. The runner sends the job, and from then on only replies to
+// the engine's blocking calls. Before it scans a topic, the engine reads a sample of records to infer the columns.
 
 import type { FramedSchemaId, RecordPart } from '#foundation/schemas/records/framing.ts'
 import type { RecordSchema } from '#foundation/schemas/records/record-schema.ts'

@@ -1,6 +1,4 @@
 // The types that callers of `runQuery` use: what a query needs, its limits, and what it returns.
-// An SQL query runs in the engine, a child process with DuckDB, which infers each topic's columns from its schemas and
-// a sample of its records.
 //
 // Every topic also has the `_kafka_` columns, which hold the record's own parts, such as its partition, offset and key.
 

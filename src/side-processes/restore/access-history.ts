@@ -1,6 +1,6 @@
 // Keeps a repeated restore from bringing back users, ACLs and quotas that an operator has removed since (decision
-// 0105). Each restore records which of the backup's items the target cluster has in a *state topic*, a compacted topic
-// there. An item that is in the state topic but no longer in the cluster was removed on purpose.
+// 0105). Each restore records which of the backup's items the target cluster has in its state topic. An item that is in
+// the state topic but no longer in the cluster was removed on purpose.
 
 import { RESTORE_STATE_TOPIC } from '#foundation/base/features/link-status.ts'
 import { readAcls } from '#clients/client/admin/acls.ts'

@@ -1,6 +1,5 @@
-// Reads the records for a restore from the backup, object by object. Each object holds *pieces*, ranges of one
-// partition's batches. Nearby pieces share one request, and reading pauses while too much data waits to be written to
-// the cluster.
+// Reads the records for a restore from the backup, object by object. Nearby pieces share one request, and reading
+// pauses while too much data waits to be written to the cluster.
 
 import { crc32c } from '#foundation/base/crc32c.ts'
 import type { StoredRecordRange } from '#side-processes/backup/partition-history.ts'

@@ -1,7 +1,5 @@
 // Reads a backup's batches newest first, while a restore is planned: to find superseded records, and to check schema
-// ids. The backup's index is read in *sections*. It lists *chunks* (objects) and their *pieces*, each a range of one
-// partition's batches. A `WantedLog` is a partition to read, and `persist` retries a read while the object store is
-// unavailable.
+// ids. A `WantedLog` is a partition to read.
 
 import { isDamagedBackupError } from '#side-processes/backup/object-footer.ts'
 import {

@@ -1,6 +1,5 @@
 // Assembles copied record batches into a write that starts at a log's end offset. Batches already in the log are
 // skipped, and offset gaps are closed with empty filler batches. Restores and cluster links use it to preserve offsets.
-// Its input comes in *pieces*, each a range of consecutive batches.
 
 import { assert } from '#foundation/base/assert.ts'
 import { asLeaderEpoch, asOffset } from '#foundation/base/brand.ts'

@@ -1,8 +1,8 @@
 // Compares restored topics with the backup, record by record, for `chronik backup drill` (a trial restore). Nothing may
 // write to the topics or compact them meanwhile.
 //
-// The backup's *pieces* (stored ranges of batches) first get the changes that a restore makes. Superseded records are
-// dropped, and commits after the *cut*, the backup's transactionally consistent point, become aborts.
+// The backup's pieces first get the changes that a restore makes. Superseded records are dropped, and commits after the
+// cut become aborts.
 
 import { offsetInRestoredLog } from '#side-processes/backup/held-back-offsets.ts'
 import { type PointInTimeBackupView, readRange } from '#side-processes/backup/open-backup.ts'

@@ -1,8 +1,4 @@
 // Chooses the topics that a restore creates, and adapts their settings from the backup to the target cluster.
-//
-// A topic may have *companions*. Its schedule topic holds records until they are due, its dead-letter topic holds its
-// failed jobs, and a redrive topic holds the progress of resending those. A *queue* is a topic whose records are jobs
-// for a share group.
 
 import { PROTECTED_DEFAULTS_CONFIG } from '#foundation/base/config/topic/deletion-protection.ts'
 import { scheduleTargetOf } from '#foundation/base/config/topic/schedule-configs.ts'

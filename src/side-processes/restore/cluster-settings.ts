@@ -1,6 +1,5 @@
 // Restores cluster-level settings: users, ACLs, quotas and cluster-wide configs. Existing settings in the target are
-// left unchanged. It also restores *revocations*, which invalidate the tokens and certificates issued to a user before
-// some time.
+// left unchanged. It also restores the revocations of users' tokens and certificates.
 
 import { topicConfigs } from '#foundation/base/config/topic/topic-configs.ts'
 import { RESTORE_STATE_TOPIC } from '#foundation/base/features/link-status.ts'

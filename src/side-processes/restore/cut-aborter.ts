@@ -1,8 +1,6 @@
-// Keeps transactions atomic in a restore (law R13 in docs/laws.md). A *cut* is the consistent set of committed
-// transactions that a restore keeps. The backup has all records of the transactions in its cut, but perhaps only part
-// of the later ones. This class turns one partition's commit markers beyond the cut into abort markers, and notes their
-// producers. A marker's *stamp*, the position of its commit in `__transaction_state`, shows on which side it lies. A
-// restore moves all producer ids into a *reserved* range.
+// Keeps transactions atomic in a restore (law R13 in docs/laws.md). The backup has all records of the transactions in
+// its cut, but perhaps only part of the later ones. This class turns one partition's commit markers beyond the cut into
+// abort markers, and notes their producers. A marker's stamp shows on which side it lies.
 
 import { assert } from '#foundation/base/assert.ts'
 import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'

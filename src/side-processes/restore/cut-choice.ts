@@ -1,11 +1,5 @@
-// Decides whether a restore uses a cut, and which one (decision 0108). A *cut* is a consistent set of committed
-// transactions that the backup has stored. Using it aborts all later transactions, even acknowledged ones. Ignoring it
-// may *tear* them: leave them committed in only some partitions. Where neither is clearly better, the operator must
-// choose.
-//
-// A *partial* cut leaves out the *stale* partitions, which the backup could not read. A *piece* is a stored range of
-// batches. A commit marker's *stamp* names the cluster that wrote it. A *reserved* producer id shows that a restore has
-// copied it.
+// Decides whether a restore uses a cut, and which one (decision 0108). Using a cut aborts all later transactions, even
+// acknowledged ones. Ignoring it may tear them. Where neither is clearly better, the operator must choose.
 
 import type { ChunkByteRange } from '#side-processes/backup/chunk-index.ts'
 import { type BackupCut, findCut } from '#side-processes/backup/cuts/find-cut.ts'

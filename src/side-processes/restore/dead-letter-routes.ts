@@ -1,7 +1,5 @@
-// Restores dead-letter routes (decision 0179). A *route* is a share group's config that names the topic for its failed
-// jobs from one source topic. A restore of selected topics copies no other group configs, and a rename changes the
-// names in a route, so both need this step. A *queue* is a topic with `chronik.queue.enable`, which has a default
-// dead-letter topic of its own.
+// Restores dead-letter routes (decision 0179). A restore of selected topics copies no other group configs, and a rename
+// changes the names in a route, so both need this step. A queue also has a default dead-letter topic of its own.
 
 import { deadLetterListOf, deadLetterTopicOfQueue } from '#foundation/base/config/topic/queue-configs.ts'
 import {

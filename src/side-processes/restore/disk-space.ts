@@ -1,6 +1,5 @@
 // Compares the logs that a restore writes with the target's disks. The placement of their replicas is not known yet. A
-// node can't use all of its free space for logs: it keeps a *reserve* free, and needs space for its *journal*, the
-// write-ahead log that all partitions share.
+// node can't use all of its free space for logs: it keeps a reserve free, and needs space for its journal.
 
 import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { describeMachines } from '#clients/client/admin/machines.ts'

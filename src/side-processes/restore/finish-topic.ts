@@ -1,7 +1,6 @@
 // The end of a topic's restore: its log start offsets are set, its offsets are compared with the backup, groups get
 // their offsets, and the topic is released to clients. The leaders then abort the transactions that the backup left
-// open. The release removes `chronik.restoring`, the config that keeps clients out. A topic's `formerId` is its id in
-// the backup.
+// open. The release removes `chronik.restoring`, the config that keeps clients out.
 
 import { assert } from '#foundation/base/assert.ts'
 import { RESTORED_PRODUCER_ID_MIN } from '#foundation/base/producer-id-leap.ts'
@@ -27,7 +26,7 @@ export interface TopicRestore {
 
 /**
  * A producer whose records in this partition are aborted from `firstOffset` on. They have no marker, or committed after
- * the *cut*, the transactionally consistent point that is restored.
+ * the cut.
  */
 export interface TransactionAbortedByRestore {
   readonly topic: string

@@ -1,9 +1,9 @@
 // Recovers delayed records after a restore or a cluster link's failover (law R14 in docs/laws.md).
 //
-// A *schedule* is a record that waits in a schedule topic. When it is due, the broker appends a *copy* to the target
-// topic. It then supersedes the schedule with a tombstone or the next occurrence, whose *receipt* header has the copy's
-// offset. A backup or a link reads the two partitions at different moments, so it may have the receipt but not the
-// copy. This file appends such schedules again, which makes them pending.
+// When a schedule is due, the broker appends a copy to the target topic. It then supersedes the schedule with a
+// tombstone or the next occurrence, whose receipt header has the copy's offset. A backup or a link reads the two
+// partitions at different moments, so it may have the receipt but not the copy. This file appends such schedules again,
+// which makes them pending.
 
 import { messageOfError } from '#foundation/base/error-text.ts'
 import { escapeControlCharacters } from '#foundation/base/text/visible-text.ts'

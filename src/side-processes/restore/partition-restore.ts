@@ -1,8 +1,7 @@
 // Restores one partition: buffers the record batches read from the backup, and assembles them into writes that start at
 // the log end.
 //
-// A *piece* is a stored range of batches. A `Cut` is the consistent set of transactions that the restore keeps, whereas
-// the method `cut` slices off the next write. The target's *feature level* says which formats all of its nodes support.
+// The method `cut` slices off the next write, and is unrelated to the `Cut` of transactions.
 
 import { assert } from '#foundation/base/assert.ts'
 import type { PartitionSummary, StoredRecordRange } from '#side-processes/backup/partition-history.ts'

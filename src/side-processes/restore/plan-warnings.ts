@@ -1,6 +1,5 @@
 // Warnings for the operator before a restore creates topics: records that will be missing or expire at once, and
-// missing redundancy. A *queue* is a topic whose records are jobs for a share group. Its *companions* are the topics
-// that belong with it, such as its dead-letter topic. A *piece* is a range of one partition's batches in the backup.
+// missing redundancy.
 
 import type { PointInTimeBackupView } from '#side-processes/backup/open-backup.ts'
 import { parseCleanupPolicies } from '#foundation/base/config/topic/topic-policy.ts'

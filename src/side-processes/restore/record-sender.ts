@@ -1,6 +1,6 @@
-// Sends copied batches to the leaders of their partitions, for a restore or a cluster link (the *host*). Each node gets
-// a few requests at a time, each on its own connection (*lane*) and for many partitions. A partition has one write in
-// flight, which the code calls a `cut`.
+// Sends copied batches to the leaders of their partitions, for a restore or a cluster link. Each node gets a few
+// requests at a time, each on its own connection (`lane`) and for many partitions. A partition has one write in flight,
+// which the code calls a `cut`.
 
 import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { isTransient, KafkaError, RequestError } from '#clients/client/client-error.ts'

@@ -1,8 +1,5 @@
-// Computes the feature level that a restore needs in the target cluster. Like Kafka's `metadata.version`, the level
-// says which features all nodes support. The restore must check it itself: 0.2.0 nodes, for example, would accept
-// transactional batches and expose aborted records.
-//
-// A *queue* is a topic whose records are jobs for a share group, and its *limits* bound their rate and concurrency.
+// Computes the feature level that a restore needs in the target cluster. The restore must check it itself: 0.2.0 nodes,
+// for example, would accept transactional batches and expose aborted records.
 
 import type { PointInTimeBackupView } from '#side-processes/backup/open-backup.ts'
 import { SHARE_ORDERING_CONFIG } from '#foundation/base/config/topic/ordering-configs.ts'

@@ -1,9 +1,7 @@
-// Runs one *round* of a restore, a set of topics that are restored concurrently. It reads their records from the backup
-// and sends them to the leaders. When a topic is complete, it is verified and opened to clients.
+// Runs one round of a restore. It reads the topics' records from the backup and sends them to the leaders. When a topic
+// is complete, it is verified and opened to clients.
 //
-// A *piece* is a range of one partition's batches in the backup. The *cut* is the consistent set of committed
-// transactions that the restore keeps. `compactions` says which superseded records it leaves out. `formerId` is a
-// topic's id in the backup.
+// `compactions` says which superseded records the restore leaves out.
 
 import type { PointInTimeBackupView } from '#side-processes/backup/open-backup.ts'
 import { fetchPositionKey } from '#clients/client/consumer/fetch-session.ts'

@@ -1,10 +1,5 @@
 // Plans a restore before anything is changed: what the backup contains, and what the target cluster already has or
 // would refuse.
-//
-// The *cut* is the consistent set of committed transactions that the restore keeps. A *stale* partition or group is one
-// that the backup could not read up to its end. A topic's *companions* hold its delayed or failed jobs. The *feature
-// level* says which formats all of the target's nodes support. A *queue* is a topic whose records are such jobs, and
-// its *schedule topic* is the companion that holds them until they are due.
 
 import type { PointInTimeBackupView } from '#side-processes/backup/open-backup.ts'
 import { listStaleItems, type StaleItem } from '#side-processes/backup/stale-items.ts'
@@ -85,7 +80,7 @@ export interface RestorePlan {
   readonly level: number
   /** True if any topic to be restored has transactional records. */
   readonly hasTransactions: boolean
-  /** Computes the *pinned* configs: overrides that keep the old cluster's defaults where the target's differ. */
+  /** Computes the overrides that pin the old cluster's defaults where the target's differ. */
   readonly effective: EffectiveConfigs
   readonly bytes: BackupRecordSizes
   /** Whether the restore fits on the disks, and which superseded records of compacted topics it leaves out. */

@@ -2,14 +2,13 @@
 // committed offsets stay valid.
 //
 // `plan` checks the restore without changing anything. `run` creates the topics with `chronik.restoring`, which keeps
-// producers and groups out, and restores the cluster's settings. It then fills the topics in *rounds*, smallest first,
-// and opens each once it has its records and group offsets. All topics use the same *cut*, a consistent set of
-// committed transactions, and later transactions are aborted (law R13 in docs/laws.md).
+// producers and groups out, and restores the cluster's settings. It then fills the topics in rounds, smallest first,
+// and opens each once it has its records and group offsets. All topics use the same cut, and later transactions are
+// aborted (law R13 in docs/laws.md).
 //
 // A restore keeps no local state. A new run resumes from the topics' configs and log end offsets. In a plan, `missing`
 // topics are still to be created, `begun` ones were partly restored by an earlier run, and `complete` ones are already
-// open. `level` is the cluster's feature level, like Kafka's `metadata.version`. With `isStrict`, a topic or group that
-// would be skipped is an error.
+// open. With `isStrict`, a topic or group that would be skipped is an error.
 
 import type { PointInTimeBackupView } from '#side-processes/backup/open-backup.ts'
 import { StoreRetrier } from '#side-processes/backup/store-retrier.ts'

@@ -1,9 +1,5 @@
 // Gives the target cluster of a restore the reach of the backed-up ACLs (`base/features/acl-reach.ts`). A target that
 // is in use, has ACLs or has chosen `strict` keeps its own.
-//
-// The *reach* says what a Deny covers. With `direct`, that is only what it names, as in Kafka. `copies` adds the topics
-// that hold a denied topic's data, such as its dead letters. With `strict`, a user group's Deny also covers credentials
-// that leave the group out.
 
 import { ACL_REACH, aclReachDifference, aclReachOf, storedAclReachOf } from '#foundation/base/features/acl-reach.ts'
 import { readAcls } from '#clients/client/admin/acls.ts'

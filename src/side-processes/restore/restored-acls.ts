@@ -1,6 +1,6 @@
 // The ACLs that a restore creates. They grant nothing that the backed-up cluster did not grant. A cluster below the
-// required feature level (its counterpart of `metadata.version`) stores an Allow for a subnet or a user group without
-// enforcing it. Such an ACL is restored in an *inactive* form that matches no client.
+// required feature level stores an Allow for a subnet or a user group without enforcing it. Such an ACL is restored in
+// an inactive form that matches no client.
 
 import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { activeFeatureLevelOf } from '#kafka/controller/metadata/metadata-image.ts'

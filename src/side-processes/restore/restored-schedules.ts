@@ -1,6 +1,5 @@
-// Finishes the restore of *schedule topics*, which hold records (schedules) until they are due and a *copy* is
-// delivered to a target topic. The backup may show a schedule as delivered but lack its copy, and that schedule is made
-// pending again. The topics stay paused until an operator resumes them.
+// Finishes the restore of schedule topics. The backup may show a schedule as delivered but lack its copy, and that
+// schedule is made pending again. The topics stay paused until an operator resumes them.
 
 import type { PointInTimeBackupView } from '#side-processes/backup/open-backup.ts'
 import { scheduleTargetOf } from '#foundation/base/config/topic/schedule-configs.ts'

@@ -1,10 +1,6 @@
 // Checks, before a restore resumes, that the records which an earlier run wrote are those of this backup. With another
 // `--at` or `--copy` they may not be. If the old cluster deleted records in between, the first batch differs. If it
-// lost and replaced records, the last one does. So only those two are looked up in the backup's *pieces* (stored ranges
-// of batches) and compared.
-//
-// A backup has one or more *copies*, each a full backup with its increments. `--copy` chooses the copy to restore, and
-// `--at` the point in time. A topic's `formerId` is its id in the backup.
+// lost and replaced records, the last one does. So only those two are looked up in the backup's pieces and compared.
 
 import { type PointInTimeBackupView, readRangeWithCrc } from '#side-processes/backup/open-backup.ts'
 import type { Cluster } from '#clients/client/cluster.ts'

@@ -1,6 +1,6 @@
 // Before a restore, finds the topics whose records carry a schema id that means something else in the target cluster's
-// registry. Consumers would decode those records with the wrong schema, often without an error. The backup's pieces
-// (stored ranges of batches) are scanned only if the two registries disagree about some id.
+// registry. Consumers would decode those records with the wrong schema, often without an error. The backup's pieces are
+// scanned only if the two registries disagree about some id.
 
 import { type PointInTimeBackupView, readRangeWithCrc } from '#side-processes/backup/open-backup.ts'
 import { RequestError } from '#clients/client/client-error.ts'

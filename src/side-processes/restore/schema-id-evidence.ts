@@ -1,6 +1,6 @@
 // Tells schema ids from binary data that only begins like one. The 64-bit integer 20,000,000, for example, begins with
 // the bytes 0 0 0 0 1, as does a record of schema 1. A restore uses this to decide whether a topic really uses an id
-// that conflicts with the target's registry. A record's *part* is its key or its value.
+// that conflicts with the target's registry. A `part` is a record's key or value.
 
 import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import {

@@ -1,6 +1,6 @@
 // Fits a restore onto the target's disks: decides how much of the compacted topics' history it writes, and checks the
-// result. Superseded records are left out, except in each partition's *tail*, its newest batches. The scarcer the
-// space, the shorter the tails.
+// result. Superseded records are left out, except in each partition's tail. The scarcer the space, the shorter the
+// tails.
 
 import type { PointInTimeBackupView } from '#side-processes/backup/open-backup.ts'
 import { ICEBERG_MODE_CONFIG } from '#foundation/base/config/topic/iceberg-configs.ts'

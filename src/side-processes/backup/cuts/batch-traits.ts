@@ -1,5 +1,5 @@
 // Classifies a run of backed-up record batches by their headers. A backup and a restore use the result to judge whether
-// missing records affect a *cut*, the consistent set of committed transactions that a restore keeps.
+// missing records affect a cut.
 
 import { baseOffsetAt, batchPositionsIn, nextOffsetAt } from '#foundation/records/batch-header.ts'
 import { isFillerAt } from '#foundation/records/filler.ts'

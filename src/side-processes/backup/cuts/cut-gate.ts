@@ -1,14 +1,10 @@
-// Decides which cuts enter a backup (decision 0108, law R13 in docs/laws.md). A *cut* is a consistent set of committed
-// transactions, which a restore keeps while it aborts all others. It is *closed* once all of its commit markers are
-// written.
+// Decides which cuts enter a backup (decision 0108, law R13 in docs/laws.md).
 //
-// A cut waits here until the backup has fetched every record acknowledged before it closed. It is then *released* into
-// the next chunk (uploaded object). A *partial* cut is released without waiting for the *stale* partitions, which can't
-// be read.
+// A cut waits here until the backup has fetched every record acknowledged before it closed. It is then released into
+// the next chunk. A partial cut is released without waiting for the stale partitions.
 //
-// Each cut's *window* notes what the pieces (fetched ranges) have shown since the cut was requested. A *hole* means
-// that records were removed before the backup read them, and a *loss* that the cluster lost records it had served. The
-// cut is dropped if such a gap may affect its transactions or their *inputs*, the partitions that they have consumed.
+// Each cut's window notes what the pieces have shown since the cut was requested. The cut is dropped if a hole or a
+// loss may affect its transactions or their *inputs*, the partitions that they have consumed.
 
 import { assert } from '#foundation/base/assert.ts'
 import { fetchPositionKey } from '#clients/client/consumer/fetch-session.ts'

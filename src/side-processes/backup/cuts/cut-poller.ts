@@ -1,9 +1,7 @@
-// Keeps taking cuts while a backup runs, and tells the run whether it must still wait for one. A *cut* is a consistent
-// set of committed transactions, which a restore keeps while it aborts all others.
+// Keeps taking cuts while a backup runs, and tells the run whether it must still wait for one.
 //
-// The *taker* requests each cut, and derives its group offsets from a *reading*, an earlier poll of all groups. The
-// *gate* then holds the cut until its records are backed up, or drops it if some are missing. A partition or group that
-// can't be read is *stale*.
+// The taker requests each cut, and derives its group offsets from an earlier reading. The gate then holds the cut until
+// its records are backed up, or drops it if some are missing.
 
 import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { fetchClusterFeatureLevel } from '#clients/client/admin/feature-level.ts'

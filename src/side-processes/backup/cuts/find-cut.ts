@@ -1,12 +1,10 @@
-// Finds the cut at which a backup is restored. A *cut* is a consistent set of committed transactions, and a restore
-// aborts all others.
+// Finds the cut at which a backup is restored.
 //
-// The search scans the index of each chunk (backup object) up to the chosen time. It also notes what the *pieces*
-// (ranges of batches) after the cut show: a *hole*, where records were removed before the backup read them, or a *loss*
-// of records in the cluster. Either may deprive an application that resumes at the cut of records that it needs.
+// The search scans the index of each chunk up to the chosen time. It also notes what the pieces after the cut show. A
+// hole or a loss there may deprive an application that resumes at the cut of records that it needs.
 //
-// A *view* is the backup as of the chosen time. With `usesLatestOffsets`, it returns the newest group offsets, even if
-// they are ahead of partitions that the backup could not read.
+// With `usesLatestOffsets`, the view returns the newest group offsets, even if they are ahead of partitions that the
+// backup could not read.
 
 import { fetchPositionKey } from '#clients/client/consumer/fetch-session.ts'
 import { type Cut, cutFromWire } from '#foundation/records/cut.ts'

@@ -1,7 +1,6 @@
-// Tracks what a backup has read of each partition since it requested a *cut*, a consistent set of committed
-// transactions. Each *piece* (fetched range of batches) may show later transactions or missing records, which decide
-// whether the cut is usable. The backup tracks this until it stores the cut, and a restore continues from there to the
-// restored point in time.
+// Tracks what a backup has read of each partition since it requested a cut. Each piece may show later transactions or
+// missing records, which decide whether the cut is usable. The backup tracks this until it stores the cut, and a
+// restore continues from there to the restored point in time.
 
 import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { fetchPositionKey } from '#clients/client/consumer/fetch-session.ts'

@@ -1,6 +1,5 @@
-// The format in which a backup stores a *cut*: the consistent set of committed transactions that a restore keeps, with
-// the matching group offsets. It is part of a chunk (backup object). Chunks are never rewritten, so this format must
-// stay readable forever.
+// The format in which a backup stores a cut and its group offsets, as part of a chunk. Chunks are never rewritten, so
+// this format must stay readable forever.
 
 import { type DecodedMessageOf, defineVersionedRecord } from '#foundation/protocol/message.ts'
 import { CUT_FIELDS } from '#foundation/protocol/messages/take-cut.ts'

@@ -1,6 +1,6 @@
 // The built-in Iceberg catalog, which needs no service besides the cluster. A commit writes a new metadata file to the
 // warehouse, and the controller then replaces the current file's name by compare-and-swap. So the object store needs no
-// conditional writes. The swap also gives the controller the checkpoint: the Kafka offsets that the table has reached.
+// conditional writes. The swap also gives the controller the checkpoint.
 
 import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { ICEBERG_METADATA_BYTES_MAX } from '#foundation/base/features/iceberg-table.ts'

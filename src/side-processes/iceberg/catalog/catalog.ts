@@ -1,5 +1,5 @@
 // The interface through which an Iceberg table is loaded and committed. Chronik's built-in catalog and external REST
-// catalogs implement it. Every change carries the checkpoint: the Kafka offsets that the table has reached.
+// catalogs implement it. Every change carries the checkpoint.
 
 import type { TableCheckpoint } from '../table/checkpoint.ts'
 import type { IcebergMetadata, IcebergPartitionSpec, IcebergSnapshot, StoredIcebergSchema } from '../table/metadata.ts'

@@ -1,7 +1,7 @@
-// Records which cluster owns a table of the built-in Iceberg catalog. In a takeover, a restored or failed-over cluster
-// continues another cluster's table. Each controller has its own pointer to the table's metadata, so neither can fence
-// the other. The takeover therefore writes a marker, a small numbered object, into the table's folder. The marker that
-// sorts last names the owner. No marker is ever deleted or changed.
+// Records which cluster owns a table of the built-in Iceberg catalog. In a takeover, the old and the new cluster's
+// controllers each have their own pointer to the table's metadata, so neither can fence the other. The takeover
+// therefore writes a marker, a small numbered object, into the table's folder. The marker that sorts last names the
+// owner. No marker is ever deleted or changed.
 
 import { objectBody } from '#foundation/objects/object-body.ts'
 import type { ObjectStore } from '#foundation/objects/object-store.ts'

@@ -3,9 +3,8 @@
 // simulator. It keeps nothing about a table between calls. Its output lies in a local scratch directory until it is
 // uploaded.
 //
-// Tables are partitioned by day, so a data file has rows of one day. Rows that span many days are called scattered.
-// They are collected in temporary files and split by day later, which avoids many tiny files. Remarks are findings that
-// become warnings in the table's status, such as a field without a column.
+// Tables are partitioned by day, so a data file has rows of one day. Scattered rows are collected in temporary files
+// and split by day later, which avoids many tiny files.
 //
 // The `_kafka_` columns hold a record's own parts: `_kafka_value` the bytes of its value, and `_kafka_error` the reason
 // why they could not be decoded.

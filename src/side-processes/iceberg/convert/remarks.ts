@@ -1,6 +1,5 @@
-// Remarks are findings from converting records into Iceberg rows that may mislead the table's readers, such as a field
-// without a column. The table keeps a few examples of each kind in its properties, and its status shows them as
-// warnings.
+// Collects a conversion's remarks, so that the table's readers learn of what may mislead them. The table keeps a few
+// examples of each kind in its properties, and its status shows them as warnings.
 
 export const REMARK_KINDS = [
   /** The paths of fields that have no column. */

@@ -1,8 +1,7 @@
 // The only place where an Iceberg table's objects are deleted. Each object is queued with a proof: a committed version
 // of the table that does not refer to it, and whose successors never can. It then waits, on the monotonic clock, for
 // running queries to finish. The queue is only in memory: after a restart, a listing finds its objects again, and their
-// modification times in the warehouse tell how long they have waited. A catalog is *exclusive* if no other engine
-// changes its tables, as in Chronik's built-in one.
+// modification times in the warehouse tell how long they have waited.
 
 import { assert } from '#foundation/base/assert.ts'
 import type { Clock } from '#foundation/env/env.ts'

@@ -1,6 +1,5 @@
-// Tracks an erasure: the removal of some keys' rows from an Iceberg table by `chronik iceberg rewrite`. The rows leave
-// the current snapshot at once, but stay in older snapshots, and then in unreferenced files. They are purged when those
-// are gone.
+// Tracks an erasure until its rows are purged. The rows leave the current snapshot at once, but stay in older
+// snapshots, and then in unreferenced files. They are purged when those are gone.
 //
 // Each file's name has the number of the commit that it was written for. A file with an erased row has at most the
 // erasing commit's number, because later files are made from the clean ones. So the rows are gone once no snapshot

@@ -3,10 +3,9 @@
 // run makes at most one commit, which changes neither the Kafka offsets nor the schema.
 // src/side-processes/iceberg/README.md has the rules.
 //
-// Data files are touched only if the catalog is exclusive: no other engine changes the table. Every deletion asks the
-// fence, a lease on the warehouse that stops a clone of the cluster. Each renewal of that lease writes a marker object,
-// whose modification time shows the warehouse's clock. Rows that `chronik iceberg rewrite` has erased count as purged
-// once a run finds no file that may still hold them.
+// Data files are touched only if the catalog is exclusive. Every deletion asks the fence. Each renewal of the warehouse
+// lease writes a marker object, whose modification time shows the warehouse's clock. Rows that
+// `chronik iceberg rewrite` has erased count as purged once a run finds no file that may still hold them.
 
 import { assert, AssertionError } from '#foundation/base/assert.ts'
 import { messageOfError } from '#foundation/base/error-text.ts'

@@ -1,7 +1,6 @@
-// Records unfinished erasures in an Iceberg table's properties. An erasure (`chronik iceberg rewrite --erase-key`)
-// removes the rows of some keys over several commits, so an interruption leaves some of them. Each erasure is
-// identified by a digest of its keys, so that only a run with the same keys finishes it. The digest is then removed, so
-// that it does not outlast the keys.
+// Records unfinished erasures in an Iceberg table's properties. An erasure takes several commits, so an interruption
+// leaves some of its rows. Each erasure is identified by a digest of its keys, so that only a run with the same keys
+// finishes it. The digest is then removed, so that it does not outlast the keys.
 
 import { Failure } from '#foundation/base/failure.ts'
 import { sha256Base64Url } from '#foundation/security/crypto/sha256.ts'

@@ -1,8 +1,8 @@
 // A copy of a cluster names the same Iceberg tables as the original, and would delete the original's new files as
-// orphans. A lease on the warehouse prevents that (decision 0031). The writers, the processes that fill the tables,
-// renew it: one commits the next generation (a counter) and a random id to the cluster's metadata, and then writes a
-// marker, an object named after both, to the warehouse. A marker that the metadata does not know was written by another
-// copy. Timing only decides how long a new process waits, never whose marker it is.
+// orphans. A lease on the warehouse prevents that (decision 0031). The writers renew it: one commits the next
+// generation (a counter) and a random id to the cluster's metadata, and then writes a marker, an object named after
+// both, to the warehouse. A marker that the metadata does not know was written by another copy. Timing only decides how
+// long a new process waits, never whose marker it is.
 
 import type { ObjectStoreLease, ObjectStoreLeaseChange } from '#foundation/base/features/bucket-lease.ts'
 import type { Env } from '#foundation/env/env.ts'

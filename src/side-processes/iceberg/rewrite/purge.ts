@@ -1,11 +1,8 @@
 // `chronik iceberg rewrite --purge`: removes erased rows from a table's history at once. It expires all older
 // snapshots, and deletes their files without the usual wait for running queries. `../maintenance/erasure.ts` explains
-// which files those are. Deleting needs the warehouse lease, which shows that this cluster is not a clone of the one
-// that owns the files. A catalog is *exclusive* if no other engine changes its tables, as in Chronik's built-in one.
+// which files those are. Deleting needs the warehouse lease.
 //
-// A table's commits are numbered, and each data file is named after the commit that it was written for. A file below
-// `oldestPendingCommit` can no longer be committed. The *writer* is the process that appends the topic's records to the
-// table, and `fence` tells whether this cluster holds the lease.
+// A data file that is named for a commit below `oldestPendingCommit` can no longer be committed.
 
 import { assert } from '#foundation/base/assert.ts'
 import { Failure } from '#foundation/base/failure.ts'

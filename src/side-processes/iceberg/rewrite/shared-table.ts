@@ -1,7 +1,7 @@
 // Access to an Iceberg table for `chronik iceberg rewrite`, while the table's writer process may be appending to it.
-// Unlike the writer, a rewrite needs no claim (exclusive assignment by the controller), because it moves no Kafka
-// offset. Each of its commits names the version that it replaces, and is built again if the writer was first. Every
-// load checks the warehouse lease, so that a clone of the cluster changes nothing.
+// Unlike the writer, a rewrite needs no claim, because it moves no Kafka offset. Each of its commits names the version
+// that it replaces, and is built again if the writer was first. Every load checks the warehouse lease, so that a clone
+// of the cluster changes nothing.
 
 import { Failure } from '#foundation/base/failure.ts'
 import { FeatureLevel } from '#foundation/base/format-level.ts'

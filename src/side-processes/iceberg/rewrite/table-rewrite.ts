@@ -1,7 +1,7 @@
 // A rewrite changes rows that an Iceberg table already has: it erases the rows of some keys, or decodes the stored
 // values again. It visits every data file, and replaces some files per commit. Each commit is complete in itself, so a
-// rewrite that is killed leaves a valid table, and is finished by repeating it. The commits also update the table's
-// gap list (which counts undecodable records) and remarks (examples for its warnings).
+// rewrite that is killed leaves a valid table, and is finished by repeating it. The commits also update the table's gap
+// list and remarks.
 //
 // The table's writer process may merge a file between its rewrite and the commit. The rewrite of that file is then
 // given up, and a further pass over the files finds the merged one. A pass that gives up nothing has seen every row

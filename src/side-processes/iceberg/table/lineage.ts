@@ -1,6 +1,5 @@
-// The properties in which an Iceberg table records its takeovers. In a takeover, a topic that was restored from a
-// backup or promoted from a cluster link continues the table of its original, although its log may lack some of the
-// table's records.
+// The properties in which an Iceberg table records its takeovers. The new topic's log may lack some of the table's
+// records.
 
 type Properties = Readonly<Record<string, string>>
 

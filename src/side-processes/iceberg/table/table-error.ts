@@ -1,5 +1,4 @@
-// The error for a table that cannot be loaded or changed. Failures of the warehouse itself are ObjectStoreErrors. An
-// Iceberg table's *checkpoint* is the next offset of each partition, which every commit stores in its properties.
+// The error for a table that cannot be loaded or changed. Failures of the warehouse itself are ObjectStoreErrors.
 
 /**
  * `unavailable`: the catalog did not answer; try again later.

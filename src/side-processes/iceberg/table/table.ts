@@ -1,9 +1,6 @@
 // One immutable version of a topic's Iceberg table: a commit returns the next version. Every commit adds a snapshot on
-// top of this version's, so of two commits on the same version at most one succeeds. It also stores the checkpoint: the
-// Kafka offsets that the table has reached, and the writer's generation, an epoch that fences earlier writers.
-//
-// A catalog is exclusive if only Chronik changes its tables, as in the built-in one. A takeover is a commit that hands
-// the table to a restored or failed-over copy of its topic.
+// top of this version's, so of two commits on the same version at most one succeeds. It also stores the checkpoint and
+// the writer's generation.
 
 import { assert } from '#foundation/base/assert.ts'
 import type { Env } from '#foundation/env/env.ts'

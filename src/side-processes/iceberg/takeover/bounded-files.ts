@@ -1,6 +1,5 @@
-// Lists an Iceberg table's live data files with the bounds of their Kafka partitions and offsets. A takeover, which
-// hands the table to a restored or failed-over topic, compares rows with the log, and skips most of a large table by
-// these bounds.
+// Lists an Iceberg table's live data files with the bounds of their Kafka partitions and offsets. A takeover compares
+// rows with the log, and skips most of a large table by these bounds.
 
 import type { DataFileRef } from '../table/data-file.ts'
 import { isLiveEntry, MANIFEST_DATA_CONTENT } from '../table/manifests/manifest-schemas.ts'

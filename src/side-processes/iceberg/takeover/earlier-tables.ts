@@ -1,10 +1,9 @@
 // Finds the Iceberg tables of a topic name, and their latest versions, by listing the warehouse. A restored or
 // failed-over topic needs that to continue its original's table, because the cluster that knew the table may be gone.
 //
-// A commit records the latest commits that erased rows by key and that expired snapshots, and its writer's
-// *generation*, an epoch that fences earlier writers. Data files are named for a commit number, and those below
-// `chronik.oldest-pending-commit` can no longer be added to the table. The *built-in catalog* is the Iceberg catalog
-// that the cluster's controller keeps.
+// A commit records the latest commits that erased rows by key and that expired snapshots, and its writer's generation.
+// Data files are named for a commit number, and those below `chronik.oldest-pending-commit` can no longer be added to
+// the table.
 
 import { icebergTopicFolderOf } from '#foundation/base/features/iceberg-table.ts'
 import { isObjectName } from '#foundation/base/object-name.ts'

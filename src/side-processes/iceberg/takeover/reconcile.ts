@@ -1,11 +1,9 @@
-// The comparison in an Iceberg takeover, which hands a table to a restored or failed-over copy of its topic. The new
-// log may end earlier than the old one, have other records at the same offsets, or have aborted a transaction that the
-// old one committed.
+// The comparison in an Iceberg takeover. The new log may end earlier than the old one, have other records at the same
+// offsets, or have aborted a transaction that the old one committed.
 //
 // This file walks one partition's rows and the new log together, a chunk (one fetch) at a time. It decides the offset
 // at which the table's writer continues, and gives each row that can't stay a fate: the reason why. It compares the
-// records themselves, so it needs no history of the restores and failovers. Erased rows are those that an operator has
-// removed by key.
+// records themselves, so it needs no history of the restores and failovers.
 
 import { assert } from '#foundation/base/assert.ts'
 import { binarySearchBoundary } from '#foundation/base/collections/binary-search.ts'

@@ -1,14 +1,12 @@
 // A topic that was restored from a backup, or promoted from a cluster link, has a new id, and its log may differ from
 // its original's. So it can't simply append to the original's Iceberg table. A takeover hands that table over (law R11
 // in docs/laws.md, decision 0110). It fences the table's writers, compares the rows with the log, and commits the
-// corrections together with the new checkpoint (the cluster id, topic id and offsets that the table stores). It keeps
-// no state, so after any failure it is finished by repeating it.
+// corrections together with the new checkpoint. It keeps no state, so after any failure it is finished by repeating it.
 //
-// Lost rows are those whose records the new log lacks. The table's `record` is its entry in this cluster's metadata.
+// The table's `record` is its entry in this cluster's metadata.
 //
-// `isModeOn` means that the topic's Iceberg mode config enables a table. In mode `schema` the table has columns for the
-// values' fields, and in mode `raw` only their bytes. A `DIVERGED` problem means that the log no longer matches the
-// table.
+// `isModeOn` means that the topic's Iceberg mode config enables a table. A `DIVERGED` problem means that the log no
+// longer matches the table.
 
 import { ICEBERG_MODE_CONFIG } from '#foundation/base/config/topic/iceberg-configs.ts'
 import { Failure } from '#foundation/base/failure.ts'

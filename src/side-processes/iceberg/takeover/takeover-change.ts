@@ -1,10 +1,7 @@
-// Builds the commit of an Iceberg takeover, which hands a table to a restored or failed-over copy of its topic. The
-// commit stores the new checkpoint (topic id and offsets), and replaces the files with rows that the plan found not to
-// match the new log. It also corrects the gap list: the table's account of undecodable records and of gaps, offsets
-// that were deleted unread.
+// Builds the commit of an Iceberg takeover. The commit stores the new checkpoint (topic id and offsets), and replaces
+// the files with rows that the plan found not to match the new log. It also corrects the gap list.
 //
-// A row is `aborted` or `lost` if its record is, and `repeated` if the writer will read the record again. A partition
-// is *unproven* if the old and the new log may differ at offsets that can't be compared.
+// A row is `aborted` or `lost` if its record is, and `repeated` if the writer will read the record again.
 
 import { assert } from '#foundation/base/assert.ts'
 import { Failure } from '#foundation/base/failure.ts'

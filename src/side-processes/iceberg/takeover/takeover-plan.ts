@@ -1,11 +1,6 @@
-// Plans an Iceberg takeover, which hands a table to a restored or failed-over copy of its topic. It compares one
-// version of the table with the new log, and changes nothing. A row that can't stay gets a fate: its transaction was
-// aborted, its record is lost, or it would be repeated when the writer resumes. Lost rows may be kept in lost
-// partitions, which have negative numbers.
-//
-// The table's *checkpoint* has the Kafka offsets that it has reached, and its *gap list* lists the offsets that were
-// deleted unread. A *late start* is a gap list entry for a log that began above 0 when the table was created. *Erased*
-// rows were removed by key. A partition is *unproven* if the logs may differ at offsets that can't be compared.
+// Plans an Iceberg takeover. It compares one version of the table with the new log, and changes nothing. A row that
+// can't stay gets a fate: its transaction was aborted, its record is lost, or it would be repeated when the writer
+// resumes. Lost rows may be kept in lost partitions, which have negative numbers.
 
 import { Failure } from '#foundation/base/failure.ts'
 import { isLateStart } from '#foundation/base/features/iceberg-table.ts'

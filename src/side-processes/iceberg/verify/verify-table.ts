@@ -1,8 +1,5 @@
 // `chronik iceberg verify`: compares the current snapshot of a topic's table with the topic's log, value by value, up
-// to the table's checkpoint (its stored offsets). The writer may keep running meanwhile. The table's gap list counts
-// the records that were deleted unread or were undecodable. A lost partition holds rows whose records a restore or
-// failover has lost; those are only counted. An erased row was removed by `chronik iceberg rewrite`. In the `raw` mode,
-// a table's values are binary, and in the `schema` mode their fields are columns too.
+// to the table's checkpoint. The writer may keep running meanwhile. Rows in lost partitions are only counted.
 
 import { messageOfError } from '#foundation/base/error-text.ts'
 import { Failure } from '#foundation/base/failure.ts'

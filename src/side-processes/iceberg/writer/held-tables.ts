@@ -1,8 +1,6 @@
 // The Iceberg tables that one writer process holds. At each discovery, a periodic read of the cluster's metadata, the
-// writer claims free tables and gives up others. A claim makes it a table's only writer, under a generation that fences
-// earlier ones. A table that is given up first retires: it finishes its running turn (one read, commit and
-// maintenance), and starts no other. A table is `blocked` while the writer keeps retrying, and `stopped` if it needs an
-// operator.
+// writer claims free tables and gives up others. A table that is given up first retires: it finishes its running turn,
+// and starts no other.
 
 import type { IcebergTableState } from '#foundation/base/features/iceberg-table.ts'
 import {

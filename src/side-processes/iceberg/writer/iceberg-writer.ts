@@ -6,8 +6,7 @@
 // - The writer's lease is its heartbeat to the controller. When it expires, other writers may take the tables.
 // - The warehouse lease keeps a clone of the cluster from changing the original's files.
 // - Discovery reads the cluster's metadata, and claims this writer's share of the tables.
-// - The scheduler gives each table turns. A turn has one round, which reads new records in chunks of bounded size,
-//   converts them to Parquet and commits once. Maintenance and a status report follow.
+// - The scheduler gives each table turns. A turn has one round, and then maintenance and a status report.
 
 import { messageOfError } from '#foundation/base/error-text.ts'
 import { ICEBERG_ID_LENGTH_MAX } from '#foundation/base/features/iceberg-table.ts'

@@ -1,6 +1,5 @@
 // Opens the warehouse and the catalog of an Iceberg table, from its entry in the cluster's metadata. The entry also
-// describes the claim: which writer process holds the table, and under which generation (an epoch that fences earlier
-// writers). A *checkpoint* has the Kafka offsets that a table has reached.
+// describes the table's claim.
 
 import { Failure } from '#foundation/base/failure.ts'
 import type { IcebergTableRecord } from '#foundation/base/features/iceberg-table.ts'

@@ -1,7 +1,5 @@
-// An Iceberg table's gap list: its account of undecodable records and of gaps, the offsets that were deleted before
-// they were read. It is stored in the table's properties, so it changes atomically with the offsets and survives
-// snapshot expiry. So are the late starts (partitions whose log began above 0 when the table was created) and the
-// remarks (examples for the table's warnings).
+// Keeps an Iceberg table's gap list. It is stored in the table's properties, so it changes atomically with the offsets
+// and survives snapshot expiry. So are the late starts and the remarks.
 
 import {
   ICEBERG_GAPS_MAX,

@@ -1,6 +1,5 @@
-// Decides which Iceberg tables a writer process claims (asks the controller for) and releases, so that the live writers
-// hold about as many each. Nothing here affects safety: the controller grants a table to one writer at a time, and
-// fences the writer before.
+// Decides which Iceberg tables a writer process claims and releases, so that the live writers hold about as many each.
+// Nothing here affects safety: the controller grants a table to one writer at a time, and fences the writer before.
 
 import type { IcebergDescription, IcebergTopic } from '#clients/client/admin/iceberg.ts'
 

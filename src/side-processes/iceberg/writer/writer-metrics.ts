@@ -1,7 +1,4 @@
-// The metrics of a writer, the process that copies topics into Iceberg tables. The nodes report the lag, so that it
-// stays visible when this process is down.
-//
-// A table is `blocked` while the writer keeps retrying, and `stopped` if it needs an operator.
+// The metrics of an Iceberg writer. The nodes report the lag, so that it stays visible when this process is down.
 
 import type { Metrics } from '#foundation/base/metrics/registry.ts'
 import { WRITER_TABLE_STATES, type WriterCounts, type WriterProgress } from './writer-types.ts'

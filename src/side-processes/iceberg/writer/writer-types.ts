@@ -1,5 +1,4 @@
-// The options, limits and progress of an Iceberg writer, the process that copies topics into tables. It works on a
-// table in rounds. A round reads the topic's new records in chunks, converts each chunk to Parquet, and commits once.
+// The options, limits and progress of an Iceberg writer.
 
 import type { Metrics } from '#foundation/base/metrics/registry.ts'
 import type { Cluster } from '#clients/client/cluster.ts'

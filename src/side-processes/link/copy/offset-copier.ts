@@ -1,10 +1,9 @@
 // Copies group offsets for a cluster link: the committed offsets of consumer groups, and the start offsets and delivery
 // state of share groups. Records keep their offsets in the destination, so nothing is translated. One call of `copy` is
-// a *round*.
+// a round.
 //
-// A group has *moved* if it already consumes in the destination, and the link must not undo its progress there. Each
-// write carries the topic's generation, a counter that fences earlier link processes. A promotion ends the link and
-// makes the topics writable, so it needs the offsets to be complete.
+// The link must not undo the progress of a group that has moved. Each write carries the topic's generation. A promotion
+// needs the offsets to be complete, because nothing is copied after it.
 
 import { assert } from '#foundation/base/assert.ts'
 import { messageOfError } from '#foundation/base/error-text.ts'

@@ -1,10 +1,7 @@
 // A cluster link's state for one partition. Batches flow from `cursor`, the read position in the source, through
-// `queue` to the destination. The state is rebuilt each time this process claims the topic, which starts a new
-// generation and fences earlier link processes.
+// `queue` to the destination. The state is rebuilt each time this process claims the topic.
 //
-// While `gate` is closed, it holds commit markers back until a *cut* includes them. A cut is a consistent set of
-// committed transactions, which a failover keeps whole. The *anchor* is a copied batch that the cursor refetches to
-// recognize the source's log.
+// While `gate` is closed, it holds commit markers back until a cut includes them.
 
 import type { FetchablePartition } from '#side-processes/cluster-reader/broker-partition-fetcher.ts'
 import { assert } from '#foundation/base/assert.ts'

@@ -1,13 +1,12 @@
 // Copies a cluster link's records: fetches from the source's partition leaders and writes to the destination's, reusing
 // the backup and restore code. Batches wait in a queue for each partition. Three memory limits apply, so that a blocked
 // partition does not starve the others:
-// - *Queued* bytes are ready to be written.
-// - *Parked* bytes belong to partitions whose writes fail.
-// - *Held* bytes wait at a commit gate, which delays a commit marker until a failover could complete the transaction in
-//   all of its partitions.
+// - Queued bytes are ready to be written.
+// - Parked bytes belong to partitions whose writes fail.
+// - Held bytes wait at a commit gate.
 //
-// This process copies only the topics that it has *claimed*. Each claim starts a new generation, which fences earlier
-// link processes. Dropping a topic discards its queues, and topic discovery may then claim it again.
+// This process copies only the topics that it has claimed. Dropping a topic discards its queues, and topic discovery
+// may then claim it again.
 
 import { ClusterFollower } from '#side-processes/cluster-reader/cluster-follower.ts'
 import { Condition } from '#foundation/env/condition.ts'

@@ -1,5 +1,4 @@
-// Copies dead-letter routes for a cluster link (decision 0179). A *route* names the topic to which a share group sends
-// the failed jobs of a queue, which is a topic whose records are jobs.
+// Copies dead-letter routes for a cluster link (decision 0179).
 //
 // The source reports the routes with the groups' offsets, so the link needs no further ACL there. In the destination,
 // it needs one only for a group whose route differs.

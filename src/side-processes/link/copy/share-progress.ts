@@ -1,9 +1,6 @@
-// Decides what a cluster link, which copies from a source cluster, does with a share partition that the destination
-// cluster already has. A group's *progress* is the set of records that it has finished: all below its start offset, and
-// some above it. If the group has worked in both clusters, each may have progress that the other lacks. The link then
-// writes the union of both, so that no finished record is delivered again (decision 0187).
-//
-// The state also has a *failure history*, a running hash of the records that failed.
+// Decides what a cluster link does with a share partition that the destination cluster already has. If the group has
+// worked in both clusters, it may have finished different records in each, below or above its start offset. The link
+// then writes the union of both, so that no finished record is delivered again (decision 0187).
 //
 // Two offsets hold retention back: the group has skipped the records below `skippedBelow`, and `uncopiedBelow` follows
 // the last failed record of which no dead letter has a copy.

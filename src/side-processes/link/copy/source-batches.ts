@@ -1,6 +1,4 @@
-// Validates the batches that a cluster link fetches from its source, and splits them into runs of one leader epoch. An
-// *anchor* is the fingerprint of a copied batch, which the link later refetches to recognize the source's log. A
-// *filler* is an empty batch with which Chronik covers offsets whose records were removed.
+// Validates the batches that a cluster link fetches from its source, and splits them into runs of one leader epoch.
 
 import { crc32c } from '#foundation/base/crc32c.ts'
 import type { LinkBatchFingerprint } from '#foundation/base/features/topic-link.ts'

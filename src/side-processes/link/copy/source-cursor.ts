@@ -3,8 +3,8 @@
 //
 // The leader reports truncation, because each fetch carries the last epoch (KIP-320). But epochs reveal neither a
 // rollback to a disk snapshot nor a re-created topic, which old brokers fetch by name. So at startup and after an
-// interruption, the cursor first refetches an already copied batch, the *anchor*, and compares it. If retention or
-// compaction has removed or changed that batch, the cursor continues and sets `lostAnchor`.
+// interruption, the cursor first refetches the anchor and compares it. If retention or compaction has removed or
+// changed that batch, the cursor continues and sets `lostAnchor`.
 
 import type { LinkBatchFingerprint } from '#foundation/base/features/topic-link.ts'
 import type { SessionFetchResult, SessionFetchPosition } from '#clients/client/consumer/fetch-session.ts'

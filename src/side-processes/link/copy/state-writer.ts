@@ -1,6 +1,5 @@
 // Stores a cluster link's progress, and the partition counts and configs of its topics, in the destination's metadata,
-// one request at a time. A link process *claims* a topic to become its only writer. Each progress report renews the
-// claim's lease, during which a standby process leaves the topic alone.
+// one request at a time. Each progress report renews the lease of the topic's claim.
 
 import type { KafkaError } from '#clients/client/client-error.ts'
 import type { Cluster } from '#clients/client/cluster.ts'

@@ -1,6 +1,5 @@
-// A cluster link's state for one topic, from when this process *claims* it until it loses or releases it. A claim makes
-// the process the topic's only writer: it increments the topic's *generation*, and the destination rejects writes of
-// earlier generations.
+// A cluster link's state for one topic, from when this process claims it until it loses or releases it. The destination
+// rejects the writes of earlier generations.
 
 import { initialPartitionLink } from '#foundation/base/features/topic-link.ts'
 import type { Clock } from '#foundation/env/env.ts'

@@ -1,9 +1,5 @@
 // Keeps the topics in a cluster link's destination in line with the source's. Each round creates and claims new topics,
 // copies partition counts and configs, and detects deleted or re-created source topics. It never deletes anything.
-//
-// A *claim* makes this process a topic's only writer, by incrementing the generation that fences other link processes.
-// A *plan* holds the settings that a topic should have in the destination. A *promoted* topic is no longer copied, and
-// accepts client writes. The link is *complete* once all of its topics are promoted.
 
 import { assert } from '#foundation/base/assert.ts'
 import type { LinkProblem } from '#foundation/base/features/link-report.ts'

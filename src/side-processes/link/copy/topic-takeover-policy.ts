@@ -2,8 +2,8 @@
 // loses one to another process, it waits until that process releases the topic or stops reporting, so that two
 // processes never keep fencing each other.
 //
-// A link process copies topics from another cluster. Each claim increments the topic's generation, and each progress
-// report its sequence number, so a change in either shows that the other process is alive.
+// Each claim increments the topic's generation, and each progress report its sequence number, so a change in either
+// shows that the other process is alive.
 
 import type { Clock } from '#foundation/env/env.ts'
 import type { LinkedTopic } from '../link-types.ts'

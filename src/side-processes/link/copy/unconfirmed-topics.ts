@@ -1,9 +1,8 @@
 // Warns of linked topics that the source cluster may have re-created unnoticed. Without a topic id, a cluster link
-// recognizes a topic by refetching a copied batch, the *anchor*. If the source no longer has that batch, the topic is
-// *unconfirmed*.
+// recognizes a topic by refetching its anchor. If the source no longer has that batch, the topic is unconfirmed.
 //
-// The finding is stored in the link's *state topic*, a compacted topic in the destination. A restarted link could not
-// repeat it, because it would check a newer anchor (decision 0120).
+// The finding is stored in the link's state topic. A restarted link could not repeat it, because it would check a newer
+// anchor (decision 0120).
 
 import type { LinkProblem } from '#foundation/base/features/link-report.ts'
 import type { Cluster } from '#clients/client/cluster.ts'

@@ -1,6 +1,6 @@
 // Buffers one partition's batches for a cluster link, from their fetch in the source until their commit in the
-// destination. Each entry is a *run* of batches of one leader epoch, and `piece.to` is its end offset. `nextWrite`
-// slices off the next write.
+// destination. Each entry is a run of batches of one leader epoch, and `piece.to` is its end offset. `nextWrite` slices
+// off the next write.
 //
 // The destination stamps its own leader epoch on every batch, but a restarted link needs the source's epoch at the log
 // end to detect a truncation. So a batch is written only after the start of its epoch is stored in the destination's

@@ -1,13 +1,11 @@
 // Holds back those batches of one linked partition that a failover could not undo (decision 0109).
 //
 // A cluster link copies partitions independently. A copied commit marker is final, although the transaction's records
-// in other partitions may never arrive. So a closed gate stops at the first commit marker, until a *cut* includes it. A
-// cut is a consistent set of the source's committed transactions. The link first *stages* the cut, by storing in the
-// destination everything that a failover needs to complete it.
+// in other partitions may never arrive. So a closed gate stops at the first commit marker, until a cut includes it. The
+// link stages that cut first.
 //
-// The gate also stops at a *hole*, a range of offsets whose records the source has removed. Compaction may have removed
-// them in favor of a transaction that a failover will abort. Any cut requested after the hole was fetched includes that
-// transaction.
+// The gate also stops at a hole, because compaction may have removed its records in favor of a transaction that a
+// failover will abort. Any cut requested after the hole was fetched includes that transaction.
 
 import { assert } from '#foundation/base/assert.ts'
 import { isControlAt, producerEpochAt, producerIdAt } from '#foundation/records/batch-header.ts'
@@ -141,8 +139,8 @@ export class CommitGate {
       const earlier = hasRecords.get(producerId)
       hasRecords.set(producerId, earlier === true || !isControlAt(bytes, at))
       if (!isCommit(batch) || isCommitBeyondCutAt(bytes, at, timed.cut)) continue
-      // A cut says nothing about the transactions that the source has copied from elsewhere. A commit marker's *stamp*
-      // names the cluster that committed its transaction.
+      // A cut says nothing about the transactions that the source has copied from elsewhere. The stamp tells them apart
+      // by its cluster id.
       if (earlier === true && stampAt(bytes, at)?.clusterId === timed.cut.clusterId) return undefined
       if (earlier === undefined) commits.push({ producerId, producerEpoch: producerEpochAt(bytes, at) })
     }

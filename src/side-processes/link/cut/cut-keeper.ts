@@ -1,13 +1,11 @@
 // Keeps transactions atomic when a cluster link fails over (decision 0109, law R13 in docs/laws.md).
 //
-// Partitions are copied independently, so losing the source could *tear* a transaction: leave it committed in some
-// partitions and missing in others. To prevent that, each partition has a *gate* that holds commit markers back, and
-// this class repeats three steps:
-// - *Take* a cut, a consistent set of the source's committed transactions. The cut is *called* when it is requested,
-//   and *closed* once the source has written all of its markers.
-// - *Stage* the cut when all partitions have fetched its records: store the held batches and the group offsets in the
+// Partitions are copied independently, so losing the source could tear a transaction. To prevent that, each partition
+// has a gate, and this class repeats three steps:
+// - Take a cut of the source.
+// - Stage the cut when all partitions have fetched its records: store the held batches and the group offsets in the
 //   destination's staging topic, from which a failover can complete the cut.
-// - *Release* the cut's batches through the gates.
+// - Release the cut's batches through the gates.
 //
 // If that takes too much time or memory, gates are opened and the risk is reported. Cuts also leave out *chained*
 // partitions, whose transactions the source itself copies from a third cluster. Times are on the monotonic clock.
@@ -210,8 +208,8 @@ export class CutKeeper {
     // The margin lets `advance` leave out the lagging partitions first.
     if (copier.gatesNewPartitions && this.#stalledMs > PATIENCE_MS.transactional + RECENT_MS) this.#openAll()
     for (const cut of this.#pending.all) cut.noteGoals()
-    // A partition's *goal* is the offset that it must fetch to reach a cut. The cut is *void* for it if the source has
-    // removed records below the goal, perhaps for a transaction outside the cut.
+    // A cut is void for a partition if the source has removed records below its goal, perhaps for a transaction outside
+    // the cut.
     const isUsable = (cut: PendingCut): boolean => !partitions.some((partition) => cut.isVoidFor(partition))
     const awaited = copier.heldBytes >= copier.heldBytesMax / 2 ? this.#pending.all.find(isUsable) : undefined
     copier.pauseOnly(

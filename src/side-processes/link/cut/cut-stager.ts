@@ -1,9 +1,7 @@
 // Writes a cluster link's cuts to its staging topic, and deletes those that no failover can need any more.
 //
-// A *cut* is a consistent set of the source's committed transactions. A *release* is the range of held-back batches
-// that the cut lets one partition append. The staging topic is a redo log in the destination: it receives these batches
-// first, so that a failover can finish appending them. A topic's generation identifies the process that may write to
-// it. The staging topic has one partition for the batches, and one for the *manifests*, which describe the cuts.
+// The staging topic receives the batches of each release before their partition does, so that a failover can finish
+// appending them.
 
 import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { LinkPhase } from '#foundation/base/features/topic-link.ts'

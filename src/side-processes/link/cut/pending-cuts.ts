@@ -1,7 +1,5 @@
-// Queues the cuts whose records a cluster link has not fetched yet, oldest first. A *cut* is a consistent set of the
-// source's committed transactions, which a failover keeps whole. It is *called* when the link requests it, and *closed*
-// once the source has written all of its commit markers. So a high watermark read after the closing, the partition's
-// *goal*, covers the whole cut. Times are on the monotonic clock.
+// Queues the cuts whose records a cluster link has not fetched yet, oldest first. A partition's goal is a high
+// watermark that was read after the cut closed, so it covers the whole cut. Times are on the monotonic clock.
 
 import type { GroupCommittedOffsets } from '#clients/client/admin/all-offsets.ts'
 import type { PartitionCopyState } from '../copy/partition-copy.ts'
@@ -55,7 +53,7 @@ export class PendingCut {
     return partition.gate.firstHoleSince(this.closed.calledMs) < (this.goals.get(partition) ?? -1)
   }
 
-  /** Whether the partition is fetched up to its goal, and written up to its *gate*, which holds commit markers back. */
+  /** Whether the partition is fetched up to its goal, and written up to its gate. */
   isReachedBy(partition: PartitionCopyState): boolean {
     const goal = this.goals.get(partition)
     return goal !== undefined && !partition.isStopped && partition.gate.isReadyFor(this.closed, goal)

@@ -1,9 +1,8 @@
-// Requests cuts from a cluster link's source (law R13 in docs/laws.md). A *cut* is a consistent set of committed
-// transactions, which a failover keeps whole. It is *closed* once all of their markers are written.
+// Requests cuts from a cluster link's source (law R13 in docs/laws.md).
 //
 // The order matters. Log start offsets are noted before the request, and topics and log end offsets are read after the
-// closing. The cut's group offsets are an earlier *reading* (a poll of all groups) plus the changes replayed from
-// `__consumer_offsets`. Times are on the monotonic clock.
+// closing. The cut's group offsets are an earlier reading plus the changes replayed from `__consumer_offsets`. Times
+// are on the monotonic clock.
 
 import { type CutFailure, CutTaker } from '#side-processes/cluster-reader/cut-taker.ts'
 import { applyOffsetChanges, type OffsetChange } from '#side-processes/cluster-reader/offsets-replay.ts'

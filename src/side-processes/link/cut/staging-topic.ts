@@ -1,10 +1,8 @@
 // The staging topic, a cluster link's redo log in the destination (decision 0109).
 //
-// A *cut* is a consistent set of the source's committed transactions. Before the link appends any of its commit
-// markers, it stores the cut's remaining batches and group offsets in this topic. A failover can then complete the cut
-// without the source. Partition 1 holds the batches. Partition 0 holds a *manifest* for each cut, which describes it
-// and is written last. The manifest includes each topic's generation, the fencing counter of the process that staged
-// the cut.
+// Before the link appends any of a cut's commit markers, it stores the cut's remaining batches and group offsets in
+// this topic. A failover can then complete the cut without the source. Partition 1 holds the batches. Partition 0 holds
+// each cut's manifest, which is written last. The manifest includes the generation under which each topic was staged.
 
 import { LINK_STAGING_TOPIC_PREFIX } from '#foundation/base/features/link-status.ts'
 import { createTopic, deleteRecordsBefore, deleteTopic, listTopics } from '#clients/client/admin/topics.ts'

@@ -1,8 +1,5 @@
 // `chronik link check`, a dry run of a cluster link: reports what it would copy and what would not work in the
 // destination. It writes to neither cluster.
-//
-// A feature level is Chronik's counterpart of `metadata.version`. A promoted topic is a copy that was made writable,
-// and a fail-back is a link from such copies back to their former source.
 
 import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { isLinked, isLinkStoppedPermanently } from '#foundation/base/features/topic-link.ts'

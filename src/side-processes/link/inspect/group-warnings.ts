@@ -1,8 +1,5 @@
 // The warnings of `chronik link check` about groups. A cluster link copies a group's offsets, but not its configs, and
 // it copies the state of a Kafka Streams application only if the application's internal topics are selected.
-//
-// To *promote* a topic ends its copying and makes it writable. A *feature level* is Chronik's counterpart of
-// `metadata.version`.
 
 import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { configsOfResources, listConfiguredGroups } from '#clients/client/admin/configs.ts'

@@ -1,6 +1,6 @@
-// Finds the differences that outlast a *promotion*, which ends a cluster link's copying and makes the copies writable:
-// source topics that were never linked, records that reached the source too late, and group offsets that only the
-// destination has. A partition counts as sealed if its promotion appended markers to end open transactions.
+// Finds the differences that outlast a promotion: source topics that were never linked, records that reached the source
+// too late, and group offsets that only the destination has. A partition counts as sealed only if its promotion
+// appended markers.
 
 import { isLinked } from '#foundation/base/features/topic-link.ts'
 import type { GroupCommittedOffsets } from '#clients/client/admin/all-offsets.ts'

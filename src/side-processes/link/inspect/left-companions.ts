@@ -1,9 +1,5 @@
-// Finds the companion topics that a cluster link's topic selection leaves out. A topic's *companions* hold its jobs
-// that are not due yet (schedule topic), its failed jobs (dead-letter topic), or the progress of resending those
-// (redrive topic). A link never adds them by itself, because its user may lack the ACLs for them, and another link may
-// copy them.
-//
-// A *cluster link* copies topics from another cluster, and a *job* is a record of a topic that serves as a queue.
+// Finds the companion topics that a cluster link's topic selection leaves out. A link never adds them by itself,
+// because its user may lack the ACLs for them, and another link may copy them.
 
 import { type Companion, companionContents } from '#foundation/base/features/companion-topics.ts'
 import { isLinked } from '#foundation/base/features/topic-link.ts'

@@ -1,8 +1,5 @@
 // Probes whether the destination cluster would authorize a cluster link's writes. The requests name a topic id that no
 // topic has, so they change nothing.
-//
-// A *claim* is the request by which a link process becomes a topic's only writer, and the *generation* is the counter
-// that fences earlier processes.
 
 import { callController } from '#clients/client/admin/topics.ts'
 import { throwIfError } from '#clients/client/client-error.ts'

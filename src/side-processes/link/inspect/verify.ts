@@ -1,6 +1,6 @@
 // `chronik link verify`: reads the topics of a cluster link from both clusters and compares them. It writes nothing,
-// and may run beside the link. A *promoted* topic accepts client writes in the destination, so it is compared only up
-// to the offset at which copying ended.
+// and may run beside the link. A promoted topic accepts client writes in the destination, so it is compared only up to
+// the offset at which copying ended.
 
 import { isLinked, isLinkStoppedPermanently } from '#foundation/base/features/topic-link.ts'
 import { configsOfTopics } from '#clients/client/admin/configs.ts'

@@ -1,5 +1,5 @@
-// Finds the topics that a cluster link leaves *exposed*: the destination may allow more on them than the source,
-// because an ACL change was not copied. The link's placeholder ACLs allow nobody, so they are ignored.
+// Finds the topics that a cluster link leaves with more access in the destination than in the source, because an ACL
+// change was not copied. The link's placeholder ACLs allow nobody, so they are ignored.
 
 import { ACL_OPERATION_ALL, ACL_WILDCARD, type AclBinding, Permission } from '#foundation/security/acls/acl-binding.ts'
 import { normalizeAclHost } from '#foundation/security/acls/acl-host.ts'

@@ -1,7 +1,6 @@
 // Plans a cluster link's placeholder ACLs (decision 0053). With allow.everyone.if.no.acl.found, a resource is open
 // until any ACL matches it, whatever that ACL's principal. So failing to copy one of the source's ACLs, even an Allow,
-// can open a resource in the destination. A *placeholder* is an ACL that allows nobody, and so keeps the resource
-// closed.
+// can open a resource in the destination. A placeholder allows nobody, and so keeps the resource closed.
 
 import { describeConfig } from '#clients/client/admin/configs.ts'
 import type { Cluster } from '#clients/client/cluster.ts'

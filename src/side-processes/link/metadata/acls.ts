@@ -1,10 +1,9 @@
 // Copies ACLs from a cluster link's source to its destination (decision 0053). The link records the ACLs that it
-// creates in its *state topic*, a compacted topic, to tell them from an operator's.
+// creates in its state topic, to tell them from an operator's.
 //
 // A *restriction* adds a Deny or removes an Allow, and a *grant* does the opposite. If a restriction can't be applied,
-// the grants that overlap it are held back. A *placeholder* is an ACL that allows nobody, and keeps
-// allow.everyone.if.no.acl.found from opening a resource whose ACLs are missing. A *promoted* topic is no longer copied
-// and serves clients in the destination, so the link makes no change that could affect it.
+// the grants that overlap it are held back. A promoted topic serves clients in the destination, so the link makes no
+// change that could affect it.
 //
 // A *refusal* says why the copied topics would be unprotected. It blocks a promotion and the start of a link. With
 // `endsOnRefusal`, the link then ends before it copies any topic. With `namesPending`, a dry run reports the missing

@@ -1,9 +1,9 @@
 // Finds outdated access during a *fail-back* (decision 0105). Suppose that a first cluster link copied cluster A to B,
-// and the copies were *promoted* (made writable). A fail-back is a link from B, now the source, back to A.
+// and the copies were promoted. A fail-back is a link from B, now the source, back to A.
 //
 // A still has its old ACLs, quotas and users, including those that were since removed in B. They must not come back
-// into effect. The first link's *state topic*, a compacted topic in B, lists the ACLs and quotas that it copied. If B
-// lacks a listed one, it was removed there.
+// into effect. The first link's state topic in B lists the ACLs and quotas that it copied. If B lacks a listed one, it
+// was removed there.
 
 import { isLinkOrRestoreStateTopic, LINK_STATE_TOPIC } from '#foundation/base/features/link-status.ts'
 import { isLinked } from '#foundation/base/features/topic-link.ts'

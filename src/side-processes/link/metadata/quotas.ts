@@ -1,6 +1,6 @@
 // Copies client quotas from a cluster link's source to its destination. The link records the values that it sets in its
-// *state topic*, a compacted topic, and leaves an operator's values alone. It stops changing quotas once a topic is
-// *promoted* (made writable), because clients then run in the destination.
+// state topic, and leaves an operator's values alone. It stops changing quotas once a topic is promoted, because
+// clients then run in the destination.
 
 import type { LinkProblem, LinkProblemSeverity } from '#foundation/base/features/link-report.ts'
 import { listQuotas } from '#clients/client/admin/quotas.ts'

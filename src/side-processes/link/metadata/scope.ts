@@ -1,5 +1,4 @@
-// Shared options and helpers for the parts of a cluster link that copy or inspect ACLs, quotas and schemas. A topic is
-// *linked* while it is a read-only copy of the source's, and *promoted* once it has been made writable.
+// Shared options and helpers for the parts of a cluster link that copy or inspect ACLs, quotas and schemas.
 
 import type { LinkProblem } from '#foundation/base/features/link-report.ts'
 import { KafkaError } from '#clients/client/client-error.ts'

@@ -1,10 +1,8 @@
 // Translates ACLs for subnets and user groups before a cluster link copies them. A cluster may store such an Allow
 // without enforcing it, and the copy must not grant more than the original. So unless both clusters enforce it, it is
-// copied in an *inactive* form that matches no client. Enforcement depends on the feature level, Chronik's counterpart
-// of `metadata.version`.
+// copied in an inactive form that matches no client. Enforcement depends on the feature level.
 //
-// A cluster's *reach* (`chronik.acl.reach`) says what a Deny covers beyond what it names. That may include a topic's
-// *companions*, which hold its data too, such as its dead-letter topic.
+// What a Deny covers beyond what it names, such as a topic's companions, depends on each cluster's `chronik.acl.reach`.
 
 import { aclReachDifference, aclReachOf } from '#foundation/base/features/acl-reach.ts'
 import { CHRONIK_FEATURE_NAME, FeatureLevel } from '#foundation/base/format-level.ts'

@@ -1,6 +1,5 @@
-// Computes each topic's *plan* for a cluster link: the settings of its copy, from its configs in the source and the
-// destination's defaults. The plan also names the *companion* topics that the link does not select, such as the topic's
-// dead-letter topic.
+// Computes each topic's plan for a cluster link: the settings of its copy, from its configs in the source and the
+// destination's defaults. The plan also names the companion topics that the link does not select.
 
 import { readTopicDefaults } from '#side-processes/cluster-reader/topic-defaults.ts'
 import { deadLetterTopicOfQueue } from '#foundation/base/config/topic/queue-configs.ts'

@@ -1,10 +1,8 @@
-// The first step of a cluster link's failover (decision 0109). A *cut* is a consistent set of the source's committed
-// transactions. The link *stages* each cut, by storing its batches in a staging topic, before it appends them. So the
-// last cut may be only partly appended.
+// The first step of a cluster link's failover (decision 0109). The link stages each cut before it appends the batches,
+// so the last cut may be only partly appended.
 //
-// This step *claims* the topics, which increments their generation and so fences the link. It then appends the rest of
-// the cut, and commits the cut's group offsets. That only continues the copy, so it may be interrupted anywhere, and a
-// link may resume afterwards.
+// This step claims the topics, which fences the link. It then appends the rest of the cut, and commits the cut's group
+// offsets. That only continues the copy, so it may be interrupted anywhere, and a link may resume afterwards.
 
 import { messageOfError } from '#foundation/base/error-text.ts'
 import { KafkaError, throwIfError } from '#clients/client/client-error.ts'

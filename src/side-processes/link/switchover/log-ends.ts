@@ -1,6 +1,6 @@
-// Asks the destination's leaders for their log end offsets while a cluster link's topics are promoted (made writable).
-// The request is an empty WriteLinked. It carries the topic's current generation, a counter that fences earlier link
-// processes at the leader. It can also *seal* the log, which appends a marker for each open transaction.
+// Asks the destination's leaders for their log end offsets while a cluster link's topics are promoted. The request is
+// an empty WriteLinked. It carries the topic's current generation, and so fences earlier link processes at the leader.
+// It can also seal the log.
 
 import { messageOfError } from '#foundation/base/error-text.ts'
 import {

@@ -1,10 +1,7 @@
-// Copies the last records and group offsets of an idle source before a *promotion*, which makes a cluster link's topics
-// writable. It runs its own link, which fences any running link process, so the promotion does not depend on another
-// process.
+// Copies the last records and group offsets of an idle source before a promotion. It runs its own link, which fences
+// any running link process, so the promotion does not depend on another process.
 //
-// A *sample* has the source's end offsets and group offsets. An *obstacle* is a reason why a partition can't be
-// promoted yet. A *route* names a share group's dead-letter topic. A topic is *dropped* once this process no longer
-// copies it.
+// A topic `isDropped` once this process no longer copies it.
 
 import type { LinkProblem } from '#foundation/base/features/link-report.ts'
 import type { FoundOffset } from '#clients/client/partition-offsets.ts'

@@ -1,10 +1,9 @@
-// Promotes a cluster link's topics, which makes them writable. Each step can be repeated:
+// Promotes a cluster link's topics. Each step can be repeated:
 // - The controller fences all link processes, and records where the copied records end.
-// - The leaders *seal* their logs, by appending a marker for each open transaction.
+// - The leaders seal their logs.
 // - The controller records where the sealed logs end, and clients may write.
 //
-// Sealing aborts a transaction unless it is in the failover's *cut*, a consistent set of transactions that the source
-// had committed.
+// Sealing aborts a transaction unless it is in the failover's cut.
 
 import { assert } from '#foundation/base/assert.ts'
 import { LinkPhase, type PartitionLink } from '#foundation/base/features/topic-link.ts'

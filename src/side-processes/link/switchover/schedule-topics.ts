@@ -1,9 +1,7 @@
 // Handles schedule topics when a cluster link's topics become writable, by a planned promotion or by a failover (law
-// R14 in docs/laws.md). Until then they are *linked*: read-only copies of the topics of the source cluster.
+// R14 in docs/laws.md).
 //
-// A *schedule topic* holds records (schedules) until they are due. The broker then writes a copy to the *target* topic,
-// and a tombstone to the schedule topic. Delivery starts as soon as the topic is writable, so these checks guard
-// against duplicate and lost deliveries.
+// Delivery starts as soon as a schedule topic is writable, so these checks guard against duplicate and lost deliveries.
 
 import { messageOfError } from '#foundation/base/error-text.ts'
 import type { LinkProblem, LinkProblemWithSource } from '#foundation/base/features/link-report.ts'

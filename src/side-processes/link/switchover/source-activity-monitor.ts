@@ -1,6 +1,5 @@
 // Detects whether clients still use the source of a cluster link, by comparing samples of its end offsets and group
-// offsets. A *promotion* stops copying and makes the copies writable, so it must wait until the source is quiet. Each
-// reason to wait or to refuse is an *obstacle*.
+// offsets. A promotion stops copying, so it must wait until the source is quiet.
 
 import { crc32c } from '#foundation/base/crc32c.ts'
 import { isLinkStoppedPermanently, type PartitionLink } from '#foundation/base/features/topic-link.ts'

@@ -1,7 +1,5 @@
-// Finds the cut at which each topic of a cluster link fails over (decision 0109). A *cut* is a consistent set of the
-// source's committed transactions. The link *stages* (stores) its cuts in a staging topic of the destination, along
-// with each topic's *generation*. That fencing counter rises when a process takes the topic over, and when its
-// promotion to a writable topic begins.
+// Finds the cut at which each topic of a cluster link fails over (decision 0109). The link stages its cuts along with
+// each topic's generation, which rises when a process takes the topic over, and when its promotion begins.
 //
 // A cut `isChosen` once a failover has picked it and stored it again. `leftOut` names the partitions that it does not
 // cover.

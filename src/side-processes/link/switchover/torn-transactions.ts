@@ -1,9 +1,8 @@
-// Reports what a cluster link's failover did to transactions. The failover *seals* each log, by appending a marker for
-// every open transaction. In the partitions that a *cut* covers (a consistent set of the source's commits), each
-// transaction is whole or absent.
+// Reports what a cluster link's failover did to transactions. In the partitions that a cut covers, each transaction is
+// whole or absent.
 //
-// Elsewhere a transaction may be *torn*, that is, committed in only some of its partitions. Two kinds are reported:
-// those that sealing aborted, and those that committed so recently that another partition may lack their records.
+// Elsewhere a transaction may be torn. Two kinds are reported: those that sealing aborted, and those that committed so
+// recently that another partition may lack their records.
 
 import { messageOfError } from '#foundation/base/error-text.ts'
 import { isLinkStoppedPermanently } from '#foundation/base/features/topic-link.ts'

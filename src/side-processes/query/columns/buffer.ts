@@ -1,6 +1,5 @@
-// The buffer into which records are decoded for SQL queries and Iceberg tables. It holds one column of a chunk (the up
-// to 2,048 rows that DuckDB takes at a time), in the memory layout of a DuckDB vector. A row is NULL until a value is
-// set.
+// The buffer into which records are decoded for SQL queries and Iceberg tables. It holds one column of a chunk, in the
+// memory layout of a DuckDB vector. A row is NULL until a value is set.
 
 import { isUtf8 } from 'node:buffer'
 import { assert } from '#foundation/base/assert.ts'

@@ -1,5 +1,5 @@
-// Translates column types to DuckDB's, and copies decoded records from column buffers into a DuckDB data chunk (a batch
-// of rows). A node must never load this file, because DuckDB is optional native code that runs only in other processes.
+// Translates column types to DuckDB's, and copies decoded records from column buffers into a DuckDB data chunk. A node
+// must never load this file, because DuckDB is optional native code that runs only in other processes.
 
 import * as api from '@duckdb/node-api'
 import duckdb from '@duckdb/node-bindings'

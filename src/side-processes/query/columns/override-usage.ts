@@ -1,8 +1,7 @@
 // Warns of the overrides (`--column NAME=TYPE`) that had no effect on a query, which usually means that a name is
 // misspelt.
 //
-// A table's columns come from the topic's schemas or from a *sample* of its records. A column `isAdded` if only an
-// override says that its field exists, and `declaredAs` is the name in its override.
+// A column `isAdded` if only an override says that its field exists, and `declaredAs` is the name in its override.
 
 import { nearestName } from '#foundation/base/text/nearest.ts'
 import { quoteExcerpt } from '#foundation/schemas/errors.ts'

@@ -1,6 +1,5 @@
-// Collects the schemas of the keys or values that a query samples before it runs. It adds their fields to a *shape*,
-// which collects all that is known about each field, and from which the column types are derived. For open decimals,
-// whose schema fixes no DECIMAL type, it also measures the sampled values.
+// Collects the schemas of the keys or values that a query samples before it runs. It adds their fields to a shape. For
+// open decimals, it also measures the sampled values.
 
 import { InvalidRecordError } from '#foundation/schemas/records/codec.ts'
 import { OpenDecimalSample } from './open-decimals.ts'

@@ -1,6 +1,5 @@
 // A shape collects what schemas and sampled records say about one field, and derives the one column type that holds all
-// of it. Shapes nest like the fields, and the root shape yields a topic's columns. Traits are facts beyond the type,
-// such as aliases.
+// of it. Shapes nest like the fields, and the root shape yields a topic's columns.
 
 import { DecimalDigits, NumberRange } from './numbers.ts'
 import {

@@ -1,7 +1,5 @@
-// One scan of a topic in an SQL query. It decodes records into a chunk, the up to 2,048 rows that DuckDB takes at a
-// time, and fills only the columns that the query uses. An undecodable record becomes a row with `_kafka_error`. A
-// misfit, a valid value that does not fit its column's type, throws. Overrides are the types that the user chose with
-// `--column`.
+// One scan of a topic in an SQL query. It decodes records into a chunk, and fills only the columns that the query uses.
+// An undecodable record becomes a row with `_kafka_error`. A misfit throws.
 
 import { assert } from '#foundation/base/assert.ts'
 import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'

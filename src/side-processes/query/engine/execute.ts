@@ -1,10 +1,7 @@
-// Runs one SQL query in the engine, the child process with DuckDB. Its parent, the runner, fetches the records.
+// The engine's main loop: plans and runs one SQL query.
 //
-// A plan is a choice of columns and type conversions, made from a sample of each topic. If a scan meets a field or type
-// that the sample lacked, the plan is stale. The engine then surveys the topic (reads more records only to learn their
-// types), and plans and runs again. A plan is provisional if another may follow it. A *feed* delivers a topic's records
-// from the runner. A *template* is the SQL text of a type conversion that the engine has inserted into the query's
-// syntax tree.
+// If a scan meets a field or type that the sample lacked, the plan is stale. The engine then surveys the topic (reads
+// more records only to learn their types), and plans and runs again. A plan is provisional if another may follow it.
 
 import type { DuckDBConnection, DuckDBPreparedStatement } from '@duckdb/node-api'
 import type { ParentPipe } from '#foundation/env/confined-process.ts'

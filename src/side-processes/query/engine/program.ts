@@ -1,5 +1,5 @@
-// The entry point of the engine, the resource-limited child process that runs one SQL query (see `ConfinedProgram`).
-// The parent imports this file too, to get its URL, so DuckDB and the code that uses it are imported dynamically.
+// The entry point of the engine (see `ConfinedProgram`). The parent imports this file too, to get its URL, so DuckDB
+// and the code that uses it are imported dynamically.
 
 import type { ParentPipe } from '#foundation/env/confined-process.ts'
 import type { FromEngine, ToEngine } from '../engine-messages.ts'

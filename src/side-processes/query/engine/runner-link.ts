@@ -1,6 +1,5 @@
-// The calls from the engine (a query's DuckDB process) to the runner (its parent, which fetches records and schemas).
-// They block, because DuckDB's table functions are synchronous. Records arrive in runs: committed batches of one
-// partition each.
+// The calls from the engine to the runner. They block, because DuckDB's table functions are synchronous. Records arrive
+// in runs: committed batches of one partition each.
 
 import type { ParentPipe } from '#foundation/env/confined-process.ts'
 import { crc32c } from '#foundation/base/crc32c.ts'

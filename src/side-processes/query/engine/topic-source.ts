@@ -1,9 +1,8 @@
-// One topic in an SQL query. It decodes a feed of records from the parent process into chunks (batches of rows) for
-// DuckDB, and notices when the query's plan no longer fits them.
+// One topic in an SQL query. It decodes a feed of records from the runner into chunks for DuckDB, and notices when the
+// query's plan no longer fits them.
 //
-// The plan is the columns and type conversions that were chosen from a sample of records, and `use` says what it needs
-// from this topic. A field is observed if a conversion or warning depends on the kinds of its values. A new field, or a
-// misfit (a value that does not fit its column), makes the plan stale, and the query starts again.
+// `use` says what the plan needs from this topic. A new field or a misfit makes the plan stale, and the query starts
+// again.
 //
 // `job.fields` is false if the query needs only the `_kafka_` columns. `use.isWhole` means that the result depends on
 // all top-level fields, as with `SELECT *`. `gaps` collects warnings about what `latest` leaves out, such as records

@@ -1,7 +1,7 @@
-// Presents each topic of an SQL query to DuckDB as a view over a table function, which decodes records one chunk (batch
-// of rows) at a time. It also types the statement: it adds conversions so that JSON and text compare by their values.
-// Those choices rest on a sample of records, so they are checked against every chunk. If one no longer holds, StalePlan
-// starts the query again.
+// Presents each topic of an SQL query to DuckDB as a view over a table function, which decodes records one chunk at a
+// time. It also types the statement: it adds conversions so that JSON and text compare by their values. Those choices
+// rest on a sample of records, so they are checked against every chunk. If one no longer holds, StalePlan starts the
+// query again.
 
 import { type DuckDBConnection, DuckDBTableFunction } from '@duckdb/node-api'
 import { quoteExcerpt } from '#foundation/schemas/errors.ts'

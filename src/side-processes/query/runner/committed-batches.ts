@@ -1,6 +1,6 @@
 // Picks the committed data batches of a query's offset range from one partition's fetch response. The result is a
 // piece: the batches, and a `run` that gives their partition and offsets. Only batch headers and transaction markers
-// are read. The engine, the query's child process, decompresses and decodes.
+// are read. The engine decompresses and decodes.
 
 import { AbortedBatchFilter } from '#foundation/records/aborted-batch-filter.ts'
 import type { FetchedBatches } from '#clients/client/consumer/fetch-request.ts'

@@ -1,7 +1,6 @@
-// Answers the calls of the engine, the child process that runs a query's SQL. The SQL is the user's, so no call is
-// trusted: the engine gets only authorized topics, and only the offset ranges in each topic's plan. It scans either
-// those ranges or a sample of them, from which it infers columns. Records go to it in pieces: one partition's committed
-// batches from one fetch.
+// Answers the calls of the engine. The SQL is the user's, so no call is trusted: the engine gets only authorized
+// topics, and only the offset ranges in each topic's plan. It scans either those ranges or a sample of them, from which
+// it infers columns. Records go to it in pieces.
 
 import { assert } from '#foundation/base/assert.ts'
 import type { EngineCall, ToEngine } from '../engine-messages.ts'

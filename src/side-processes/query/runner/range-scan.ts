@@ -1,6 +1,5 @@
-// One pass of an SQL query over a topic's offset ranges. It returns pieces, each with one partition's committed batches
-// from one fetch. It reads ahead, so that fetching overlaps with the work of the engine, the child process that runs
-// the SQL.
+// One pass of an SQL query over a topic's offset ranges. It returns pieces, and reads ahead, so that fetching overlaps
+// with the work of the engine.
 
 import { Condition } from '#foundation/env/condition.ts'
 import type { FetchedPiece, RangeCursor } from './committed-batches.ts'

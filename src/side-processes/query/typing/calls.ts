@@ -1,9 +1,5 @@
 // Rewrites a function call in an SQL query, so that arguments in JSON or text are used as the numbers, times or lists
-// that they hold. It also finds the result's lineage: the topic fields that its values come from, and their current
-// form (JSON, text or converted). Conversions are SQL templates, chosen by the kinds of values seen in those fields.
-//
-// `useWhole` notes that the result depends on every field inside a value, and `examine` that a field's values are
-// compared or given to a function. JSON is *explicit* if the query asked for it, with `->` or a JSON function.
+// that they hold. It also finds the result's lineage. Conversions are chosen by the facts about the lineage's fields.
 
 import { foldName, type SqlNode } from '../engine/syntax-tree.ts'
 import { expectsQuotes, sortOperands } from './comparisons.ts'

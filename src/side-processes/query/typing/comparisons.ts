@@ -1,6 +1,5 @@
 // Converts the operands of comparisons and sorts, so that numbers and times compare by their values and not by their
-// text. An operand's lineage names the topic fields that its values come from. The facts (`Seen`) about those fields'
-// values decide the conversion, which is an SQL template with `$1` for the operand.
+// text. The facts about the fields in an operand's lineage decide the conversion.
 //
 // A lineage's `form` gives the operand's SQL type: `column` is the fields' own type, `json` is JSON, and `typed` is the
 // non-text type that a path into JSON was given. `Wanted` says what an operand that is JSON of mixed types must become.

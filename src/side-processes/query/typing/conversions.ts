@@ -1,7 +1,6 @@
-// Chooses the SQL that converts a query's JSON and text to the type of their values. A conversion is a template, with
-// `$1` for the operand. It depends on the operand's lineage (the topic fields that its values come from), and on the
-// facts about those fields: `Seen` bits for the kinds of values read so far. Each choice is kept, so that a scan can
-// tell when later values overturn it and the query must start again.
+// Chooses the SQL that converts a query's JSON and text to the type of their values. A conversion depends on the
+// operand's lineage, and on the facts about its fields. Each choice is kept, so that a scan can tell when later values
+// overturn it and the query must start again.
 
 import { quoteExcerpt } from '#foundation/schemas/errors.ts'
 import { columnOption } from '../columns/messages.ts'

@@ -1,11 +1,7 @@
 // Rewrites one expression of an SQL query, so that JSON and text behave as the numbers or times that they hold. A path
 // into JSON, such as `data.amount`, gets the type of its values, and the operands of comparisons, sorts and functions
-// are converted with SQL templates. Each result has a lineage: the topic fields that its values come from. Uses are
-// also reported to `unproven`, which warns if a result may depend on a type that was inferred from other records.
-//
-// `useWhole` notes that the result depends on every field inside a value, and `examine` that a field's values are
-// compared or given to a function. JSON is *explicit* if the query asked for it, with `->` or a JSON function.
-// `noteUse` notes that the statement depends on a field's type.
+// are converted with SQL templates. Each result has a lineage. Uses are also reported to `unproven`, which warns if a
+// result may depend on a type that was inferred from other records.
 
 import { foldName, selectNode, type SqlNode, type SqlOrder } from '../engine/syntax-tree.ts'
 import { QueryError } from '../result.ts'

@@ -1,9 +1,8 @@
 // Records which parts of a topic an SQL statement uses: columns, the fields and elements inside them, and paths into
 // JSON.
 //
-// A query's plan (its columns and type conversions) is made from a sample of records. These notes tell a scan whether a
-// field that the sample lacked requires a new plan. A field is observed if the plan or a warning depends on its values.
-// Scans then collect facts about it: `Seen` bits for the kinds of values that it has had.
+// A query's plan is made from a sample. These notes tell a scan whether a field that the sample lacked requires a new
+// plan.
 
 import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { type Column, type ColumnType, isIntegerKind, UNKNOWN_TYPE } from '../columns/types.ts'

@@ -1,6 +1,5 @@
 // Records which kinds of values (numbers, times, objects and so on) a query's JSON and text fields have. Only observed
-// fields are inspected: those on whose values a type conversion or a warning depends. The input is one decoded chunk
-// (batch of rows), from a scan or from the sample of records that is read before it.
+// fields are inspected. The input is one decoded chunk, from a scan or from the sample.
 
 import type { ColumnBuffer } from '../columns/buffer.ts'
 import {

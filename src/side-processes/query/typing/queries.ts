@@ -1,10 +1,9 @@
 // Typing: rewrites an SQL query so that JSON and text compare by their values. DuckDB alone would sort the JSON number
 // 10 before 9, and compare ISO 8601 times as text. README.md has the rules.
 //
-// This file walks the query clause by clause. It follows each column's lineage (the topic fields that its values come
-// from) through subqueries, joins and set operations. Conversions are chosen from the values seen in those fields, and
-// are inserted as templates: SQL text with placeholders. A use is unproven, and causes a warning, if its result may
-// depend on a type that was inferred from other records. A relation is partial if we don't know all its columns.
+// This file walks the query clause by clause. It follows each column's lineage through subqueries, joins and set
+// operations. Conversions are chosen from the values seen in those fields, and are inserted as templates. A relation is
+// partial if we don't know all its columns.
 
 import { foldName, type SqlNode, type SqlOrder, sqlNodesIn } from '../engine/syntax-tree.ts'
 import { sortOperands } from './comparisons.ts'

@@ -1,6 +1,6 @@
-// Resolves a query's column names as DuckDB does, each to its lineage: the topic fields that its values come from. A
-// topic's columns are inferred from a sample of records, so a later record may have a field that changes what a name
-// means. Such names are noted, and the query starts again if a scan meets one.
+// Resolves a query's column names as DuckDB does, each to its lineage. A topic's columns are inferred from a sample of
+// records, so a later record may have a field that changes what a name means. Such names are noted, and the query
+// starts again if a scan meets one.
 
 import { foldName } from '../engine/syntax-tree.ts'
 import type { TopicField, TopicUse } from './field.ts'

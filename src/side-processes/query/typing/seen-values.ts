@@ -1,7 +1,6 @@
-// Summarizes the values that a query has seen in one JSON or text field, as bits called facts. They decide whether the
-// field is compared as a number, a time or text. They come first from a sample of records, and then from each chunk
-// (batch of rows) of the scan. If a new fact changes that decision, the query is planned again. Each attempt to
-// execute a plan is a *run*.
+// Summarizes the values that a query has seen in one JSON or text field, as facts. They decide whether the field is
+// compared as a number, a time or text. They come first from a sample of records, and then from each chunk of the scan.
+// If a new fact changes that decision, the query is planned again.
 
 import { isJsonNumberText } from '#foundation/schemas/exact-json.ts'
 import { isPrintedDouble, scaledInteger, survivesDouble } from '../columns/numbers.ts'

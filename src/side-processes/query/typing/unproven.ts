@@ -2,9 +2,8 @@
 // records, also from those that a filter excludes. A use of the field is unproven, and causes a warning, unless this
 // file knows that its result is the same under each type. Nothing here changes a statement.
 //
-// A doubt is one rule for a warning. It selects values by their lineage (the topic fields that they come from, and
-// their form: JSON, text or converted), and applies if the scan has seen certain kinds of values in those fields. JSON
-// is *explicit* if the query asked for it, with `->` or a JSON function. The bits of `Seen` name the kinds of values.
+// A doubt is one rule for a warning. It selects values by their lineage, and applies if the scan has seen certain kinds
+// of values in those fields.
 
 import { foldName, type SqlNode, sqlNodesIn } from '../engine/syntax-tree.ts'
 import { expectsQuotes, isNumeric } from './comparisons.ts'

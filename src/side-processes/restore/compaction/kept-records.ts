@@ -1,6 +1,6 @@
 // Filters the backed-up batches of a compacted partition down to the records that a restore writes. An earlier scan has
-// chosen them: the whole *tail* (the newest batches), and a set of offsets below it. A record is left out only if it is
-// aborted, superseded, or an expired tombstone (law R10 in docs/laws.md).
+// chosen them: the whole tail, and a set of offsets below it. A record is left out only if it is aborted, superseded,
+// or an expired tombstone (law R10 in docs/laws.md).
 
 import { assert } from '#foundation/base/assert.ts'
 import * as header from '#foundation/records/batch-header.ts'

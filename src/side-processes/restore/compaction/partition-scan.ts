@@ -2,8 +2,7 @@
 // newest first, so a marker comes before its transaction, and the first committed record of a key supersedes all that
 // follow in the scan.
 //
-// The newest batches, the *tail*, are restored unchanged. Only the older ones, the *head*, are compacted. A *cut* is
-// the consistent set of transactions that the restore keeps, so a commit outside it counts as an abort.
+// Only the head is compacted. A commit outside the cut counts as an abort.
 
 import { assert } from '#foundation/base/assert.ts'
 import { RESTORED_PRODUCER_ID_MIN } from '#foundation/base/producer-id-leap.ts'
@@ -25,14 +24,13 @@ const MARKER_MEMORY_BYTES = 128
 const RECORD_OVERHEAD_BYTES = 8
 
 export interface ScanRules {
-  /** The *tail* is restored as it is, and supersedes nothing. It has at least these bytes, and the last record. */
+  /** The tail supersedes nothing. It has at least these bytes, and the last record. */
   readonly tailBytes: number
   /** The tail also has every batch with a later timestamp (`min.compaction.lag.ms`). */
   readonly youngAfterMs: number
   /**
-   * Set for a schedule topic, which holds delayed records. A *receipt* supersedes such a record once it is copied to
-   * its target topic. If the backup lacks that copy, the receipt goes into the tail, so the record survives for another
-   * delivery (law R14).
+   * Set for a schedule topic. A receipt supersedes a schedule once that is copied to its target topic. If the backup
+   * lacks that copy, the receipt goes into the tail, so the schedule survives for another delivery (law R14).
    */
   readonly copiedEndOf?: CopiedEndOf | undefined
   /**

@@ -1,10 +1,9 @@
 // Compacts topics while they are restored (decision 0146). A backup holds every overwritten value, which may not fit on
-// the target's disks. So a restore leaves out superseded records, except in each partition's *tail*, its newest
-// batches.
+// the target's disks. So a restore leaves out superseded records, except in each partition's tail.
 //
 // A record is left out in favor of a later one that is not written yet, so a resumed restore must make the same choice.
-// A *mark* in the topic's `chronik.restored.from` records how to repeat and check it. It names the *copy*, which is one
-// full backup with its later changes, and the point in time.
+// A *mark* in the topic's `chronik.restored.from` records how to repeat and check it. It names the base and the point
+// in time.
 
 import type { PointInTimeBackupView } from '#side-processes/backup/open-backup.ts'
 import type { PartitionSummary } from '#side-processes/backup/partition-history.ts'
@@ -151,8 +150,7 @@ export class BackupCompactor {
 
   /**
    * Record ages are measured at the end of the backup, because no consumer could read during the outage. If
-   * transactions consume the topic, they are measured at the *cut*, the consistent point at which those applications
-   * resume.
+   * transactions consume the topic, they are measured at the cut, where those applications resume.
    */
   #rulesOf(backup: PointInTimeBackupView, topic: TopicToRestore, choice: CompactionChoice): ScanRules {
     const { cut } = backup

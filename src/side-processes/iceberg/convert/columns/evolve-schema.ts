@@ -1,6 +1,6 @@
 // Adds and widens columns until an Iceberg table has one for each field of a source schema (the records' Avro, Protobuf
 // or JSON schema). No column is removed or renamed. A field first tries to claim an existing column, by the column's
-// origin: the note in its `doc` that says which field it holds.
+// origin.
 
 import { assert } from '#foundation/base/assert.ts'
 import type { Column, ColumnType } from '#side-processes/query/columns/types.ts'

@@ -1,6 +1,6 @@
-// Matches the fields of a source schema (the records' Avro, Protobuf or JSON schema) with an Iceberg table's columns.
-// Each column has an origin, a note in its `doc` that says which field it holds. A field claims the oldest column whose
-// origin and type suit it. Columns are only added and widened, so a schema's fields keep their columns for ever.
+// Matches the fields of a source schema (the records' Avro, Protobuf or JSON schema) with an Iceberg table's columns. A
+// field claims the oldest column whose origin and type suit it. Columns are only added and widened, so a schema's
+// fields keep their columns for ever.
 
 import { widthOf } from '#side-processes/query/columns/buffer.ts'
 import { type Column, type ColumnType, withInnermostType } from '#side-processes/query/columns/types.ts'

@@ -1,5 +1,5 @@
 // Finds the new columns whose field has an Avro default that the table's earlier rows lack. A table of format version 2
-// has no defaults, so engines read null there. A field *claims* the existing column that holds its values.
+// has no defaults, so engines read null there.
 
 import type { Column } from '#side-processes/query/columns/types.ts'
 import { type IcebergField, innerFieldsOf } from '../../table/schema.ts'

@@ -1,8 +1,5 @@
 // Adapts the columns that `chronik sql` derives from a schema for use in an Iceberg table. A query can choose a type
 // from a sample of records. A table's type is permanent, so it must hold every value that the schema allows.
-//
-// A field's *traits* are facts beyond its SQL type. `tableType` is its type in a new Iceberg table, and
-// `formerTableType` the one that Chronik chose before it understood the field's logical type.
 
 import { type Column, type ColumnType, UNKNOWN_TYPE, withInnermostType } from '#side-processes/query/columns/types.ts'
 

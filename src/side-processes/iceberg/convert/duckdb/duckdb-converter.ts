@@ -1,7 +1,6 @@
 // Converts record batches into an Iceberg table's Parquet files with DuckDB, in this process. A conversion writes one
 // file for each day, unless its rows are scattered over many days: those go into one temporary file, which `split`
-// divides later. Load this module with `import()`, because DuckDB is optional. *Remarks* are findings that become
-// warnings in the table's status, such as a field without a column.
+// divides later. Load this module with `import()`, because DuckDB is optional.
 
 import type { Disk } from '#foundation/env/disk.ts'
 import { writtenFields } from '../columns/written-fields.ts'

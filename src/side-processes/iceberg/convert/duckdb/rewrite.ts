@@ -1,7 +1,6 @@
 // Rewrites one Iceberg data file with DuckDB, in one of three ways: it erases the rows of some keys, removes or moves
-// the rows at some offsets, or decodes the raw values in `_kafka_value` again. A checksum then verifies the new file.
-// The result's remarks are findings that become warnings in the table's status. A *moved* row is kept under the
-// negative partition `-(movedBy + partition)`, because the topic has lost its record.
+// the rows at some offsets, or decodes the raw values in `_kafka_value` again. A checksum then verifies the new file. A
+// moved row is kept under the negative partition `-(movedBy + partition)`, because the topic has lost its record.
 
 import type { DuckDBBlobValue, DuckDBListValue, DuckDBStructValue, DuckDBValue } from '@duckdb/node-api'
 import { quoteIdentifier } from '#side-processes/query/sql-text.ts'

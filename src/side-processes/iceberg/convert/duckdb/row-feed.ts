@@ -1,6 +1,5 @@
 // Feeds decoded records to DuckDB through a table function, so that it writes them as one Iceberg data file. The input
-// is sets of rows that share a schema. DuckDB pulls them in chunks of up to 2,048 rows. *Remarks* are findings that
-// become warnings in the table's status, such as a field without a column.
+// is sets of rows that share a schema. DuckDB pulls them in chunks of up to 2,048 rows.
 
 import { type DuckDBConnection, type DuckDBDataChunk, DuckDBTableFunction } from '@duckdb/node-api'
 import { assert } from '#foundation/base/assert.ts'

@@ -1,6 +1,5 @@
 // Decodes records that share a schema into the column buffers of an Iceberg data file, one chunk (a DuckDB vector of
-// rows) at a time. A misfit is a value that does not fit its column's type. Its field stays null, `_kafka_error` names
-// it, and `_kafka_value` keeps the record's bytes.
+// rows) at a time. A misfit's field stays null, `_kafka_error` names it, and `_kafka_value` keeps the record's bytes.
 //
 // The `RowSet` holds the records, and its `binding` maps their fields to the table's columns. Its `keepsValues` makes
 // every row keep its bytes in `_kafka_value`, as when some field has no column.

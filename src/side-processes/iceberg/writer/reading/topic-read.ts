@@ -1,8 +1,8 @@
 // One read of a topic by the Iceberg writer: from the table's offsets up to the last stable offsets at the read's
 // start. The caller takes the fetched batches in chunks of bounded size, and fetching pauses while it converts one.
 //
-// A *cursor* is the read's position in one partition. Its `divergence` is set if the log no longer matches what was
-// read before, which ends the read. `unfollow` stops the fetches of a partition.
+// A cursor's `divergence` is set if the log no longer matches what was read before, which ends the read. `unfollow`
+// stops the fetches of a partition.
 
 import { assert } from '#foundation/base/assert.ts'
 import type { Cluster } from '#clients/client/cluster.ts'

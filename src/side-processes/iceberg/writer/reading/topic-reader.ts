@@ -1,9 +1,6 @@
 // Fetches records for the Iceberg writer, one topic after another over the same connections. Each read delivers a
 // topic's new records in chunks of about `chunkBytes`. Between two reads, the reader fetches nothing and holds no
 // records.
-//
-// The *writer* is the process that copies topics into Iceberg tables. `ClusterFollower` is a client that fetches
-// partitions from their leaders, not a Raft follower. A *cursor* is the read position in one partition.
 
 import { ClusterFollower } from '#side-processes/cluster-reader/cluster-follower.ts'
 import { assert } from '#foundation/base/assert.ts'

@@ -1,6 +1,5 @@
 // The warnings of `chronik iceberg status` about columns that lack some of their field's values, or don't have its
-// name. They come from each column's origin (the note in its `doc` that names its field), and from the remarks:
-// examples that the writer has stored in the table's properties.
+// name. They come from each column's origin, and from the table's remarks.
 
 import type { IcebergWarning } from '#foundation/base/features/iceberg-table.ts'
 import type { IcebergTopic } from '#clients/client/admin/iceberg.ts'

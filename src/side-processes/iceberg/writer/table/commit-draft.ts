@@ -1,15 +1,11 @@
 // A draft is the next commit of an Iceberg table while it is being prepared. It has the uploaded files, and what is
-// committed with them: the offsets, the schema, the remarks (examples for warnings) and the gap list, which counts
-// undecodable records and gaps (offsets that were deleted unread). Rows that are scattered over many days wait in local
-// files until `finish`.
+// committed with them: the offsets, the schema, the remarks and the gap list. Rows that are scattered over many days
+// wait in local files until `finish`.
 //
 // Invariant: the uploaded and the scattered files hold exactly the committed records between the table's offsets and
-// `positions`, apart from the gap list's new gaps. A catalog is *exclusive* if no other engine changes its tables, as
-// in Chronik's built-in one.
+// `positions`, apart from the gap list's new gaps.
 //
-// The table is partitioned by the day of the record timestamp. In the `raw` mode, keys and values are binary columns,
-// and in the `schema` mode the value's fields are columns too. A range's `missed` counts the offsets directly before it
-// that were deleted unread.
+// A range's `missed` counts the offsets directly before it that were deleted unread.
 
 import { assert } from '#foundation/base/assert.ts'
 import type { ObjectStore } from '#foundation/objects/object-store.ts'

@@ -1,10 +1,5 @@
-// Loads an Iceberg table and commits drafts (uploaded files with their offsets) to it. It works under one claim: the
-// controller's assignment of the table to this writer, whose generation number fences earlier writers. The checkpoint,
-// the Kafka offsets in the table's properties, is the only record of progress. So when the outcome of a commit is in
-// doubt, the committer reloads the table and goes by that. A catalog is *exclusive* if no other engine changes its
-// tables, as in Chronik's built-in one.
-//
-// A *promoted* topic was copied from another cluster by a cluster link, and then made writable.
+// Loads an Iceberg table and commits drafts to it, under one claim. The checkpoint is the only record of progress. So
+// when the outcome of a commit is in doubt, the committer reloads the table and goes by that.
 
 import {
   ICEBERG_EARLIER_TABLE,

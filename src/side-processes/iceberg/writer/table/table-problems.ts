@@ -1,9 +1,4 @@
-// The reasons why an Iceberg table does not advance, each with its remedy, as `chronik iceberg status` prints them. A
-// table is stopped if it needs an operator, and blocked if the writer expects a later round (one read and commit) to
-// succeed.
-//
-// The *writer* is the process that copies topics into their tables. A *takeover* hands an existing table to a restored
-// or failed-over copy of its topic.
+// The reasons why an Iceberg table does not advance, each with its remedy, as `chronik iceberg status` prints them.
 
 import { messageOfError } from '#foundation/base/error-text.ts'
 import { Failure } from '#foundation/base/failure.ts'

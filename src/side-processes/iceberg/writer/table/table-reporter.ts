@@ -1,6 +1,5 @@
 // Keeps an Iceberg table's status report in the cluster's metadata current, and logs what changes in it. The report has
-// the problem of the latest round (one read and commit), the warnings, and the gap list: the counts of undecodable
-// records and of offsets that were deleted unread.
+// the problem of the latest round, the warnings and the gap list.
 
 import type {
   IcebergProblem,

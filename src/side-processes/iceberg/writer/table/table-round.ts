@@ -1,6 +1,6 @@
-// One round of the Iceberg writer: it reads a topic from the table's checkpoint (its stored offsets), and commits once.
-// The records are converted and uploaded in chunks of bounded size, and a draft collects the files and offsets for the
-// commit. Rows that are scattered over many days wait in local files until then.
+// One round of the Iceberg writer: it reads a topic from the table's checkpoint, and commits once. The records are
+// converted and uploaded in chunks of bounded size, and a draft collects the files and offsets for the commit. Rows
+// that are scattered over many days wait in local files until then.
 
 import type { IcebergTopic } from '#clients/client/admin/iceberg.ts'
 import { ObjectStoreError } from '#foundation/objects/object-store.ts'

@@ -1,6 +1,5 @@
-// Runs an Iceberg table's maintenance (merges, snapshot expiry and deletion) between the writer's appends. Its commits
-// use the same claim as those: the controller's assignment of the table to this writer, whose generation fences earlier
-// writers. A catalog is *exclusive* if no other engine changes its tables, as in Chronik's built-in one.
+// Runs an Iceberg table's maintenance (merges, snapshot expiry and deletion) between the writer's appends. Both commit
+// under the same claim.
 
 import type { IcebergTopic } from '#clients/client/admin/iceberg.ts'
 import { TableOwnership } from '../../catalog/table-owner.ts'

@@ -1,10 +1,6 @@
 // The warnings and notes that `chronik iceberg status` prints for a running table. A note is no fault, and does not
 // fail `--strict`. All follow from the table's metadata, so every writer reports the same. Only a message may name a
 // field, because a remedy is shown without the Read ACL.
-//
-// Remarks are examples that the writer has stored in the table's properties. A takeover hands the table to a restored
-// or failed-over topic. An erasure removes the rows of some keys. A catalog is *exclusive* if no other engine changes
-// its tables, as in Chronik's built-in one.
 
 import type { IcebergWarning } from '#foundation/base/features/iceberg-table.ts'
 import type { IcebergTopic } from '#clients/client/admin/iceberg.ts'

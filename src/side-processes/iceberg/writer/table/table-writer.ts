@@ -1,12 +1,9 @@
-// Everything that the Iceberg writer does for one table that it has claimed. A claim is the controller's assignment of
-// the table to this writer, and its generation number fences earlier writers.
+// Everything that the Iceberg writer does for one table that it has claimed.
 //
-// The work is done in turns, one at a time. A turn checks the warehouse's fence against clones of the cluster, runs a
-// round (read new records, convert them, commit once), maintains the table, and reports its status. A failure becomes
-// part of that status and is not thrown, so it affects no other table.
+// The work is done in turns, one at a time. A turn checks the warehouse's fence, runs a round, maintains the table, and
+// reports its status. A failure becomes part of that status and is not thrown, so it affects no other table.
 //
-// The table's *checkpoint* has the Kafka offsets that it has reached. Its *gap list* counts undecodable records, and
-// offsets that were deleted unread. A *standstill* is a partition that stays at one offset although its log goes on.
+// A *standstill* is a partition that stays at one offset although its log goes on.
 
 import { stackOfError } from '#foundation/base/error-text.ts'
 import type { IcebergProblem, IcebergReport, IcebergTableState } from '#foundation/base/features/iceberg-table.ts'

@@ -1,11 +1,5 @@
-// Maps Avro types to the column types of SQL queries and Iceberg tables. Each field is described to its shape, which
-// collects what all schemas say about the field and then chooses one type. Traits are further facts, such as the
-// field's aliases or its type in Iceberg. An open decimal has no fixed DECIMAL type, so a query chooses one from
-// sampled values.
-//
-// The trait `tableType` is a field's type in a new Iceberg table. `formerTableType` is the type that Chronik chose
-// before it understood the logical type, which existing columns keep. The *evolution* says what later versions of the
-// schema do to a record: the `laterNames` of its fields, and the fields that they have `added` with a default.
+// Maps Avro types to the column types of SQL queries and Iceberg tables. Each field is described to its shape, with
+// traits such as its aliases and its type in Iceberg.
 
 import type { AvroEvolution } from '#foundation/schemas/avro/evolution.ts'
 import {

@@ -1,6 +1,5 @@
 // Reads Avro keys and values as columns, for SQL queries and Iceberg tables. `describe` adds the schema's fields to a
-// shape, the collector from which column types are derived, and `reader` decodes payloads into those columns. The
-// *evolution* has the aliases and defaults that later versions of the schema give to its fields.
+// shape, and `reader` decodes payloads into those columns.
 
 import { avroCodec } from '#foundation/schemas/avro/codec.ts'
 import { AvroCursor } from '#foundation/schemas/avro/cursor.ts'

@@ -1,9 +1,5 @@
 // The decimals and times of Kafka Connect and Debezium in JSON. They have the values that they have in Avro, with bytes
 // in base64, so they are described and stored like Avro's.
-// A shape collects a field's types, and a misfit is a value that its column can't hold unchanged.
-//
-// The trait `tableType` is a field's type in a new Iceberg table. `formerTableType` is the type that Chronik chose
-// before it understood the logical type, which existing columns keep.
 
 import { avroDecimalDigits } from '#foundation/schemas/avro/logical-types.ts'
 import type { AvroType } from '#foundation/schemas/avro/types.ts'
