@@ -1,11 +1,10 @@
-// Decides once a second whether this node is *demoted*, which means that it gives up its leaderships but still votes.
-// The input is its *symptoms*: measurements that are severe, or far worse than its peers'. A symptom is *acute* if the
-// node is slow or failing now, rather than *flapping* (going down repeatedly). The output is the node's *verdict*.
+// Decides once a second, from this node's symptoms, whether it is demoted, and produces its verdict. A symptom is
+// *acute* if the node is slow or failing now, rather than flapping.
 //
-// Only a minority may be demoted (law R8 in docs/laws.md), so a node *asks* for one of those *places* by reporting an
-// urgency to its peers. A demotion needs a symptom that persists. It continues for a back-off after the symptom ends,
-// because many symptoms vanish as soon as the node leads nothing. An *urgency* ranks those requests: `RECOVERED` (only
-// finishing a back-off) < `FLAPPING` < `SLOW` < `FAILED` (severe).
+// Only a minority may be demoted (law R8 in docs/laws.md), so a node asks for one of those places by reporting an
+// *urgency* to its peers, which ranks the requests: `RECOVERED` (only finishing a back-off) < `FLAPPING` < `SLOW` <
+// `FAILED` (severe). A demotion needs a symptom that persists. It continues for a back-off after the symptom ends,
+// because many symptoms vanish as soon as the node leads nothing.
 
 import { assert } from '#foundation/base/assert.ts'
 import type { NodeId } from '#foundation/base/brand.ts'

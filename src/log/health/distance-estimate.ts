@@ -1,5 +1,4 @@
-// Estimates a peer's *distance*: the part of the round-trip time that is due to the network path, and not to queues or
-// busy event loops.
+// Estimates a peer's distance from round-trip times, which also include the delays of queues and busy event loops.
 
 const PROBES = { min: 3, max: 5 }
 /**

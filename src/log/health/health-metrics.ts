@@ -1,6 +1,4 @@
-// The metrics of this node's health. Its *verdict* lists what is wrong with it, such as a slow disk, and says whether
-// it is *demoted*, that is, gives up its leaderships. A peer's *distance* is its network round-trip time, by which
-// timeouts and limits on bytes in flight are extended.
+// The metrics of this node's health verdict, and of its peers' distances.
 
 import type { NodeId } from '#foundation/base/brand.ts'
 import type { Metrics } from '#foundation/base/metrics/registry.ts'

@@ -1,18 +1,13 @@
 // Moves leaderships and clients away from a node that is up but unwell, which Raft alone would leave in charge (law R8
 // in docs/laws.md, decision 0090). Once a second each node measures its disk, event loop and links, fetches its peers'
-// reports, and decides its own *verdict*. No node decides for another, so a sick controller cannot prevent its own
+// reports, and decides its own verdict. No node decides for another, so a sick controller cannot prevent its own
 // demotion.
-// - A *signal* is one measurement. It is a *symptom* if it is severe, or far worse than on the peers.
-// - A *demoted* node gives up its leaderships, but still votes and replicates. Only a minority may be demoted.
-// - A *sick* node is demoted and still has an acute symptom. It *sheds* its clients by closing their connections.
-// - A *flapping* node goes down or stalls repeatedly.
-// - A *stale* node may have outdated metadata, and refuses clients.
 //
 // In a large cluster of shards, a node is compared only with its partners (`peers/partners.ts`). It fetches another
 // peer's report only if that peer's heartbeats say that it has a finding, or if the peer is a metadata voter.
 //
 // The reports also carry findings for the cluster status: damaged replicas, missing objects in tiered storage
-// (`bucket`), and whether the data directory was restored from an older copy (`rollback`).
+// (`bucket`), and any rollback.
 
 import type { NodeId } from '#foundation/base/brand.ts'
 import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
@@ -69,7 +64,6 @@ const POLL_DELAY_MS_MAX = 4_300
 
 const WRITE_TEST_MS = 1_000
 
-/** `link-backlog` is the time for which log entries queue on the *data lane*, the connection that carries them. */
 const LINK_CAUSES = ['link-latency', 'link-backlog'] as const
 
 export interface HealthMonitorOptions {
@@ -93,7 +87,7 @@ export interface HealthMonitorOptions {
   readonly evacuate: (options: { readonly isForced: boolean }) => void
   /** Returns by how many bytes each peer has reduced its replication lag since the last call. */
   readonly takeGains: () => ReadonlyMap<NodeId, number>
-  /** Called after each check with every peer's *distance*: its network round-trip time, or 0 if it is near. */
+  /** Called after each check with every peer's distance. */
   readonly onDistances: (distancesMs: ReadonlyMap<NodeId, number>) => void
   readonly damage: () => NodeDamage | undefined
   readonly bucket: () => BucketFindings | undefined

@@ -1,9 +1,7 @@
 // The RPCs by which nodes exchange their health reports and measure their links.
 //
-// A report has the node's *signals* (its disk, event loop and link measurements) and its *verdict*: what is wrong with
-// it, and whether it is *demoted*, that is, gives up its leaderships. It also lists damaged replicas, missing objects
-// in tiered storage (`bucket`), and any restore from an old disk snapshot (`rollback`). The *data lane* is the
-// connection to a peer that carries log entries.
+// A report has the node's signals and its verdict. It also lists damaged replicas, missing objects in tiered storage
+// (`bucket`), and any rollback.
 
 import { FeatureLevel } from '#foundation/base/format-level.ts'
 import type { BucketFindings } from '#foundation/base/features/bucket-findings.ts'

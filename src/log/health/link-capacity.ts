@@ -1,7 +1,7 @@
 // Finds out whether moving a congested node's leaderships would help. Idle network links look healthy, so if all links
-// are too *narrow* (low in bandwidth), the health monitor would blame whichever node leads. To prevent that, the
-// congested node reports its send rate, and its peers measure the links between them with a short burst. Until their
-// results arrive, the congestion counts as that node's own fault.
+// are too narrow, the health monitor would blame whichever node leads. To prevent that, the congested node reports its
+// send rate, and its peers measure the links between them with a short burst. Until their results arrive, the
+// congestion counts as that node's own fault.
 
 import { upperMedian } from './symptoms.ts'
 import type { HealthReport } from './health-rpc.ts'

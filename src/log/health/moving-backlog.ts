@@ -1,15 +1,13 @@
-// Keeps leaderships from moving in circles when all network links are too slow for the load. A node with a *backlog*
-// (replication data queued on its links) is *demoted*: it gives up its leaderships. Its links then look healthy, and
-// the next leader gets the backlog. This class recognizes such a backlog from the peers' health *verdicts*, so that
-// this node is not demoted in turn. `link-capacity.ts` usually prevents the first demotion by a bandwidth test, but a
-// traffic shaper may let that short test pass.
+// Keeps leaderships from moving in circles when all network links are too slow for the load. A node with a backlog is
+// demoted. Its links then look healthy, and the next leader gets the backlog. This class recognizes such a backlog from
+// the peers' health verdicts, so that this node is not demoted in turn. `link-capacity.ts` usually prevents the first
+// demotion by a bandwidth test, but a traffic shaper may let that short test pass.
 
 import { type HealthVerdict, isSick } from './verdict.ts'
 
 /** The time that the peer needs to transfer its leaderships, and this node to measure a sustained backlog. */
 const MOVE_MS = 20_000
 
-/** A *sick* node is demoted and still has its symptom, rather than just waiting to lead again. */
 const isSickWithBacklog = (verdict: HealthVerdict): boolean =>
   isSick(verdict) && verdict.causes.some(({ cause }) => cause === 'link-backlog')
 

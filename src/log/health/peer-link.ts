@@ -1,8 +1,5 @@
 // Probes one peer once a second: fetches its health report on the control lane, and measures the queue on the data
 // lane.
-//
-// The *lanes* are the two connections to a peer: `data` for log entries, and `control` for small messages. The peer's
-// *gain* is the number of bytes by which it has reduced its replication lag.
 
 import type { NodeId } from '#foundation/base/brand.ts'
 import type { Clock } from '#foundation/env/env.ts'

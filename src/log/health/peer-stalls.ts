@@ -1,7 +1,6 @@
 // Keeps the health monitor from blaming this node for stalls that all nodes have (law R8 in docs/laws.md). If all disks
 // or links stall now and then, one node's stalls sometimes fall close together by chance. The usual ten seconds of
-// samples are too few to tell that from a fault. So this class keeps a minute of the peers' *signals*, their health
-// measurements.
+// samples are too few to tell that from a fault. So this class keeps a minute of the peers' signals.
 
 import type { NodeId } from '#foundation/base/brand.ts'
 import { type HealthSignals, type SignalLimit, upperMedian } from './symptoms.ts'

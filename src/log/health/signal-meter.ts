@@ -1,8 +1,5 @@
-// Collects one node's health signals from its disk, its event loop, its links and the reports of its peers.
-//
-// A *signal* is a measurement that the health monitor compares between nodes, and a *symptom* is one that stands out. A
-// link's *backlog* is the time for which replication data queues on it. The backlog counts only on a *narrow*
-// (low-bandwidth) link. `flapping` counts repeated outages and disk stalls.
+// Collects one node's health signals from its disk, its event loop, its links and the reports of its peers. A backlog
+// counts only on a narrow link.
 
 import type { NodeId } from '#foundation/base/brand.ts'
 import type { DiskStalls } from '#log/peers/disk-health.ts'

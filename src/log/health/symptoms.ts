@@ -1,10 +1,6 @@
 // Decides from the measurements of all nodes whether one node is unhealthy, and whether it may be demoted (law R8 in
 // docs/laws.md). Everything here is pure. A node is compared with its peers, because demoting it helps only if another
 // node is better off.
-//
-// A *demoted* node gives up its leaderships. A *signal* is one measurement, and a *symptom* is a signal that is severe
-// or far worse than the peers'. Among the signals, `pauses` is the time without CPU, `link-backlog` the time for which
-// replication data queues, and `flapping` the number of recent outages or disk stalls.
 
 import type { NodeId } from '#foundation/base/brand.ts'
 import type { HealthCause } from './verdict.ts'

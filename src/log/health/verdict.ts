@@ -1,6 +1,4 @@
-// A node's health *verdict*, as the status, the readiness check and other nodes see it. The verdict says what is wrong
-// with the node, and whether it is *demoted*, that is, gives up its leaderships. Among the causes, `pauses` means that
-// the process gets no CPU, `link-backlog` that replication data queues up, and `flapping` that it fails repeatedly.
+// A node's health verdict, as the status, the readiness check and other nodes see it.
 
 import type { NodeId } from '#foundation/base/brand.ts'
 import type { ReplicaFault } from '#foundation/base/features/replica-faults.ts'

@@ -1,8 +1,7 @@
 // Measures the disk operations of the data directory. It measures the lack of progress and not the latency, which would
 // also grow with a long queue in front of a healthy disk.
 //
-// The results feed the health monitor. Files in the `commit` *lane* (I/O queue) are those that acknowledgements wait
-// for.
+// The results feed the health monitor. Files in the `commit` disk lane are those that acknowledgements wait for.
 
 import { type Disk, DiskError, type DiskFile } from '#foundation/env/disk.ts'
 import type { Clock } from '#foundation/env/env.ts'

@@ -3,9 +3,7 @@
 
 import { type Disk, DiskError, type DiskFile } from '#foundation/env/disk.ts'
 
-/**
- * The file is next to the journal (the write-ahead log), because acknowledgements wait for that disk. It is never read.
- */
+/** The file is next to the journal, because acknowledgements wait for that disk. It is never read. */
 const WRITE_PROBE_FILE = 'journal/write-probe'
 
 export class WriteProbe {
@@ -42,7 +40,7 @@ export class WriteProbe {
     }
   }
 
-  /** The `commit` lane is the I/O queue that the journal's writes use too. */
+  /** Opens the file in the disk lane that the journal's writes use too. */
   async #open(): Promise<DiskFile> {
     try {
       return await this.#disk.open(this.#path, 'write', { lane: 'commit' })

@@ -1,5 +1,4 @@
-// The options and callbacks of `ClusterNode`, which connects this node to its peers and tracks their liveness. A
-// *claim* is a peer's announcement, in its heartbeat, that it leads a Raft group.
+// The options and callbacks of `ClusterNode`, which connects this node to its peers and tracks their liveness.
 
 import type { NodeId } from '#foundation/base/brand.ts'
 import type { FeatureLevelRange } from '#foundation/base/format-level.ts'
@@ -24,7 +23,7 @@ export interface ClusterNodeOptions {
   readonly nodeId: NodeId
   /**
    * `presentId` differs from `directoryId` if the directory has replaced a lost one. `levelAge` is how long this node
-   * has supported its highest feature level. `suspect` means that the store may have lost acknowledged data.
+   * has supported its highest feature level.
    */
   readonly store: Pick<
     Store,
@@ -52,7 +51,7 @@ export interface ClusterJoinOptions {
   /** See TransportOptions. */
   readonly encryption?: PeerEncryptionMode
   readonly memory?: MemoryBudget
-  /** Sets up the check for data directories that were restored from an older copy. If absent, no peer is checked. */
+  /** Sets up the check for rollbacks. If absent, no peer is checked. */
   readonly rollbacks?: RollbackGuardSetup
   readonly frameBytesMax: number
   readonly handlers: ClusterHandlers

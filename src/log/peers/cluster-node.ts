@@ -1,9 +1,9 @@
 // This node's view of the cluster: peer connections, liveness, disk health, peer builds, RPCs and cluster formation.
-// Events and frames that concern Raft groups go to the replication layer. Each peer has two connections (*lanes*):
-// `data` for log entries and `control` for the rest. A *claim* is a node's announcement that it leads a group. `doubts`
-// tells peers that are down from those that only this node has lost. `rollbacks` *admits* a peer once neither node
-// seems restored from an older copy of its disk. `levels` are the format versions that a build supports. `founders` is
-// the number of nodes with which this one would form a new cluster if its data directory were empty.
+// Events and frames that concern Raft groups go to the replication layer.
+//
+// `doubts` tells peers that are down from those that only this node has lost. `rollbacks` admits a peer once neither
+// node seems rolled back. `levels` are the feature levels that a build supports. `founders` is the number of nodes with
+// which this one would form a new cluster if its data directory were empty.
 
 import { assert } from '#foundation/base/assert.ts'
 import type { NodeId } from '#foundation/base/brand.ts'
@@ -411,8 +411,8 @@ export class ClusterNode {
   }
 
   /**
-   * True if the node is up and is not *suspect*, meaning that it cannot have lost acknowledged data (law R5). New
-   * replicas on a suspect node don't vote, so a group with too many of them never elects a leader.
+   * True if the node is up and is not suspect (law R5). New replicas on a suspect node don't vote, so a group with too
+   * many of them never elects a leader.
    */
   takesReplicas(node: NodeId): boolean {
     return node === this.nodeId ? !this.store.suspect : this.#diskHealth?.isPeerTrusted(node) === true

@@ -12,7 +12,7 @@ export interface RpcDefinitionOptions<Request, Response> {
   readonly name: keyof typeof RpcMethodId
   /** Tells apart RPCs that share a number. It is sent as the first byte of the request. */
   readonly kind?: number
-  /** The feature level (cluster-wide format version) that introduced the RPC, or else `FeatureLevel.FIRST`. */
+  /** The feature level that introduced the RPC, or else `FeatureLevel.FIRST`. */
   readonly since: number
   readonly request: RpcBody<Request>
   readonly response: RpcBody<Response, NoInfer<Request>>

@@ -3,7 +3,7 @@
 // leaderships to healthy nodes that are caught up, if there are any. A node with a full disk also transfers its
 // leaderships but still campaigns, because reading and deleting records needs a leader even when all disks are full.
 //
-// The *journal* is the write-ahead log that all replicas of a node share. The status travels in the node's heartbeats.
+// The status travels in the node's heartbeats.
 
 import type { NodeId } from '#foundation/base/brand.ts'
 import type { Clock, Timer, Timers } from '#foundation/env/env.ts'
@@ -44,7 +44,7 @@ export interface DiskHealthOptions {
   readonly graceMs?: () => number
   /** Whether appends are rejected for lack of disk space. */
   readonly isFull: () => boolean
-  /** True if this node may have lost acknowledged data, so that its new replicas start as suspect (law R5). */
+  /** True if this node is suspect, so that its new replicas start as suspect too (law R5). */
   readonly isSuspect: () => boolean
   /** Whether to ask all peers to fetch this node's health report. Default false. */
   readonly hasFindings?: () => boolean

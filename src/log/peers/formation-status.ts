@@ -1,7 +1,7 @@
 // The status that nodes exchange while a cluster forms, and when a node returns with a replacement disk.
 //
-// The *founders* are the nodes that first formed the cluster. Each data directory has a random id, so that the peers
-// can tell a node's new, empty disk from the one with which it has voted.
+// Each data directory has a random id, so that the peers can tell a node's new, empty disk from the one with which it
+// has voted.
 
 import { ProtocolError } from '#foundation/protocol/errors.ts'
 import { json } from '#foundation/protocol/json.ts'

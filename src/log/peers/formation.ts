@@ -47,7 +47,7 @@ export interface ClusterFormationOptions {
   readonly log: Logger
   /**
    * `presentId` is the id that the directory announces. After replacing a lost directory, it is the original
-   * `directoryId` plus a *generation*, which rises with each new disk, and a random part.
+   * `directoryId` plus a generation and a random part.
    */
   readonly self: { readonly nodeId: NodeId } & Pick<Store, 'directoryId' | 'presentId'>
   /** The nodes that found the cluster, this node included. */

@@ -1,7 +1,6 @@
-// Keeps a node that has lost its disk from founding a second cluster (law R6 in docs/laws.md, decision 0058). A
-// *founder* is a node that is configured to form a new cluster if its data directory is empty. It cannot tell a first
-// start from a lost disk, but the members of an existing cluster keep dialling a missing node's address. So a founder
-// listens briefly before it founds a cluster, and keeps waiting while such members connect.
+// Keeps a node that has lost its disk from founding a second cluster (law R6 in docs/laws.md, decision 0058). A founder
+// cannot tell a first start from a lost disk, but the members of an existing cluster keep dialling a missing node's
+// address. So a founder listens briefly before it founds a cluster, and keeps waiting while such members connect.
 
 import type { Clock } from '#foundation/env/env.ts'
 import type { HandshakeFailure } from './transport/handshake.ts'

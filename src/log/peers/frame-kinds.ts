@@ -1,5 +1,5 @@
 // The kinds of frames between nodes. The first byte of a frame is its kind. These numbers are sent on the wire, so
-// never reuse one. A *feature level* is a version of the cluster's formats, like Kafka's `metadata.version`.
+// never reuse one.
 
 export const FrameKind = {
   /** Heartbeats, which list the groups that the sender leads and carry ReadIndex rounds (`liveness/`). */
@@ -17,7 +17,7 @@ export const FrameKind = {
   LAGGING: 7,
   /** From `FeatureLevel.BATCHED_FRAMES`: appends and acknowledgements of many groups (`batched/entry-codec.ts`). */
   GROUP_BATCH: 8,
-  /** From `FeatureLevel.ROLLBACKS`: the durable end of the sender's write-ahead log (`history/history-messages.ts`). */
+  /** From `FeatureLevel.ROLLBACKS`: the durable end of the sender's journal (`history/history-messages.ts`). */
   PROGRESS: 9,
   /** From `FeatureLevel.QUIET_PEERS`: names a peer that has not answered the sender's heartbeats (`late-partners.ts`). */
   LATE_PARTNER: 10,

@@ -9,7 +9,7 @@ export const RpcMethodId = {
   SNAPSHOT: 5,
   HIGH_WATERMARKS: 6,
   WATCH: 7,
-  /** Asks which replicas may have lost acknowledged data. The next three let an operator resume their groups anyway. */
+  /** Asks which replicas are suspect. The next three let an operator resume their groups anyway. */
   SUSPECTS: 8,
   LOSSES: 9,
   ACCEPT_LOSS: 10,
@@ -30,10 +30,8 @@ export const RpcMethodId = {
   HEALTH: 25,
   /** Asks the leader whether a damaged replica may discard its log and replicate it again. */
   DISCARD_PERMIT: 26,
-  /** A *scrub* is the background check of a node's files for corruption. */
   SCRUB: 27,
   SHARE_RECEIPTS: 28,
-  /** A *schedule* is a record that is copied to its target topic when it is due. */
   SCHEDULE_STATUS: 29,
   SCHEDULE_COPY: 30,
   LIVE_PEERS: 31,

@@ -1,8 +1,8 @@
 // Decides the next step for a node that lost its disk and starts with an empty directory (laws R5, R6 in docs/laws.md).
 // The node must not vote as if it had never voted before, and the old directory must not vote too if it reappears. So
 // an operator names the lost directory, and the new one replaces it once every other node has durably recorded that the
-// old one is invalid. Recovery then proceeds as after journal damage: the node's replicas start empty and suspect (they
-// may have lost acknowledged data) until the other nodes have confirmed what was lost.
+// old one is invalid. Recovery then proceeds as after journal damage: the node's replicas start empty and suspect until
+// the other nodes have confirmed what was lost.
 
 import type { NodeId } from '#foundation/base/brand.ts'
 import {
@@ -51,7 +51,7 @@ export function nextDiskReplacementStep({
   others,
 }: DiskReplacementState): DiskReplacementStep {
   const replaced = [...others.values()].flatMap((status) => status?.replaced ?? [])
-  // The directory that holds the voter's place now. Each replacement's id has a higher *generation* than the last.
+  // The directory that holds the voter's place now. Each replacement's id has a higher generation than the last.
   const present = replaced
     .filter((id) => originalDirectoryId(id) === voter)
     .reduce((last, id) => (directoryGeneration(id) > directoryGeneration(last) ? id : last), voter)

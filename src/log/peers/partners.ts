@@ -1,9 +1,9 @@
 // Decides which peers a node watches closely, so that its cost does not grow with the size of a cluster of shards (law R8
 // in docs/laws.md, decision 0226).
 //
-// A *large* cluster has shards, and more than 16 members. There, a node's *partners* are the other nodes of its cell
+// A *large* cluster has shards, and more than 16 members. There, a node's partners are the other nodes of its cell
 // (`base/cells.ts`), and the other voters of the Raft groups in which it votes. In any other cluster, all peers are
-// partners. Two nodes are *quiet* if both have said that the other is no partner. They stay connected and exchange every
+// partners. Two nodes are quiet if both have said that the other is no partner. They stay connected and exchange every
 // change at once, but they test their link only every few seconds, or when there is a reason to (`liveness/`).
 //
 // No safety rule depends on who is a partner.

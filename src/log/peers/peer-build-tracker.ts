@@ -1,7 +1,5 @@
 // Tracks which feature levels the other nodes support (`base/format-level.ts`). A node queries each peer again whenever
 // it comes up, because it may have restarted as a different build. Nothing here is persisted.
-//
-// A *feature level* is a version of the stored and wire formats, like Kafka's `metadata.version`.
 
 import type { NodeId } from '#foundation/base/brand.ts'
 import { FeatureLevel, type FeatureLevelRange } from '#foundation/base/format-level.ts'

@@ -10,8 +10,7 @@
 //
 // In every state but `down`, the peer's last claims are presumed to hold.
 //
-// A peer's *claims* are the leaderships that it has announced in its heartbeats. A *witness* is another node that this
-// one asks whether it still reaches the peer.
+// To resolve a doubt, this node asks other nodes, as witnesses, whether they still reach the peer.
 
 import type { LeaderEpoch, LogId, NodeId } from '#foundation/base/brand.ts'
 import type { Env, Timer } from '#foundation/env/env.ts'

@@ -4,8 +4,6 @@
 // CALL: u8 kind, u32 call id, u16 method, body.
 // ANSWER: u8 kind, u32 call id, u8 status, body (status 0: the result; 1: the error text).
 // Each side numbers its own calls. A response without a pending call is dropped.
-//
-// Each peer has two connections (*lanes*): the data lane for log entries, and the control lane for small messages.
 
 import { assert, isDefect } from '#foundation/base/assert.ts'
 import type { NodeId } from '#foundation/base/brand.ts'

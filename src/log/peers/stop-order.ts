@@ -55,9 +55,7 @@ export interface ShutdownSequencerOptions {
   readonly buildOf: (peer: NodeId) => PeerBuild | undefined
 }
 
-/**
- * The turns of whole machines are spaced out: each *round* is a range of turn numbers with a value for every machine.
- */
+/** The turns of whole machines are spaced out: each round is a range of turn numbers with a value for every machine. */
 const TURNS_PER_MACHINE = 2 ** 8
 const TURNS_PER_ROUND = 2 ** 28
 

@@ -1,5 +1,5 @@
-// The RPCs by which a node asks the others about a peer that it does not reach (`peer-doubts.ts`). A node that is asked
-// is a *witness*. Its answer tells a peer that is down from one that only the caller has lost.
+// The RPCs by which a node asks the others about a peer that it does not reach (`peer-doubts.ts`). The answer of such a
+// witness tells a peer that is down from one that only the caller has lost.
 
 import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { json } from '#foundation/protocol/json.ts'

@@ -3,7 +3,7 @@
 //
 // In a new group, the replicas are not all created at once. The first voter should lead from the start, so that clients
 // need not switch leaders soon after. The other voters therefore use a longer timeout as long as the first voter's node
-// is up and eligible to lead. A voter's *distance* is the round-trip time to it, or 0 if it is near.
+// is up and eligible to lead.
 
 import type { NodeId } from '#foundation/base/brand.ts'
 import { majorityOf } from '#foundation/base/voter-set.ts'

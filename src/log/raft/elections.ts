@@ -2,8 +2,8 @@
 // once the term and vote are durable. Logs are compared by their last appended position, fsynced or not, which is never
 // behind anything that the replica has acknowledged.
 //
-// Two rules go beyond the thesis. A *suspect* replica, which may have lost data, grants no vote. A replica that has
-// discarded its log remembers a position, its *floor*, and votes for no log that ends below it.
+// Two rules go beyond the thesis: a suspect replica grants no vote, and no replica votes for a log that ends below its
+// floor.
 
 import { asLeaderEpoch, type NodeId, type Offset } from '#foundation/base/brand.ts'
 import { comparePositions, type Position } from '#foundation/base/position.ts'

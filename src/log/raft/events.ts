@@ -1,9 +1,5 @@
 // The inputs (events) and outputs (effects) of the Raft core. The core does no I/O: the driver executes the effects in
 // the order of their fields and reports the results as events.
-//
-// The *driver* is the code that runs the core (`replication/`). An *epoch start* is the log entry that opens a leader's
-// term. The leader is *established* once that entry is committed. An *install* is Raft's InstallSnapshot, which empties
-// a follower's log.
 
 import type { LeaderEpoch, LocalLogStartOffset, NodeId, Offset } from '#foundation/base/brand.ts'
 import type { EpochStart } from '#foundation/base/epoch-table.ts'
@@ -52,10 +48,7 @@ export type RaftEvent<B extends BatchOffsetRange> =
       readonly forced?: boolean
       readonly nowMs: number
     }
-  /**
-   * The local log is unreliable: discard it and mark the replica as possibly missing acknowledged data (law R5). Never
-   * sent to a leader.
-   */
+  /** The local log is unreliable: discard it and mark the replica as suspect (law R5). Never sent to a leader. */
   | { readonly kind: 'distrust' }
   /**
    * An operator accepts that this damaged, leaderless replica has lost data (law R5, decision 0023). `term` is above

@@ -2,11 +2,8 @@
 // truncates only conflicting entries, and acknowledges the prefix that is both verified against this leader and
 // durable.
 //
-// A *suspect* replica may have lost data, and does not vote until the leader *clears* it. The leader starts a new
-// *round* for each such recovery, and acknowledgements echo its number. An *era* is a range of epochs, and a new one
-// begins when an operator accepts data loss. `keptPosition` is the highest position known to be committed, even from
-// before a restart. A leader that would truncate below it is reported as a *conflict*, because that can happen only if
-// a disk has lost writes.
+// `keptPosition` is the highest position known to be committed, even from before a restart. A leader that would
+// truncate below it is reported as a commit conflict, because that can happen only if a disk has lost writes.
 
 import { assert } from '#foundation/base/assert.ts'
 import { asOffset, type NodeId, type Offset } from '#foundation/base/brand.ts'

@@ -1,8 +1,6 @@
 // The leader's duties apart from progress tracking: it steps down without a quorum (Raft thesis 6.2), transfers
-// leadership (thesis 3.10), retries followers that deferred an append, tells damaged followers when they have recovered
-// (law R5 in docs/laws.md), and drives changes of voters (law R7). A damaged (*suspect*) follower may have lost
-// acknowledged data, and does not vote until the leader sends it `clear`. An *epoch start* is the log entry that opens
-// a leader's term, and may carry new voters.
+// leadership (thesis 3.10), retries followers that deferred an append, clears suspect followers that have recovered
+// (law R5 in docs/laws.md), and drives changes of voters (law R7).
 
 import { asOffset, type NodeId } from '#foundation/base/brand.ts'
 import { comparePositions, type Position } from '#foundation/base/position.ts'

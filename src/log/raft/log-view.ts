@@ -1,9 +1,6 @@
 // The Raft core's view of the log: its epochs, start and end, but no records. Every change also queues the matching
 // operation for the driver, so the log and this view never diverge. Records that were deleted locally but are above the
 // log start offset still count as part of the log.
-//
-// An *epoch start* is the entry that opens a leader epoch, and takes no offset. A *position* is an epoch and an offset.
-// The *driver* is the code that runs the core and does its I/O.
 
 import { assert } from '#foundation/base/assert.ts'
 import { asOffset, type LeaderEpoch, type LocalLogStartOffset, type Offset } from '#foundation/base/brand.ts'

@@ -1,7 +1,6 @@
 // The messages between the replicas of a Raft group. Votes and acknowledgements are sent as `PersistedRaftMessage`
 // values, which can be created only once the state that they report is durable (law R2 in docs/laws.md,
-// `durability.ts`). A *position* is an epoch and an offset. An *epoch start* is the log entry that opens a leader's
-// term, and takes no offset. The *driver* is the code that runs the Raft core and does its I/O.
+// `durability.ts`).
 
 import type { LeaderEpoch, Offset } from '#foundation/base/brand.ts'
 import type { EpochStart } from '#foundation/base/epoch-table.ts'
@@ -93,7 +92,7 @@ export interface AppendAck {
   /** The sender's durable log start offset. */
   readonly logStart: Offset
   readonly round: number
-  /** True if the sender may have lost acknowledged data. Its position must then not count towards a quorum (law R5). */
+  /** True if the sender is suspect. Its position must then not count towards a quorum (law R5). */
   readonly suspect: boolean
   /**
    * The `tombstonesRemovedBelow` of the install with which this leader durably reset the sender's log, or 0 if there

@@ -1,8 +1,7 @@
 // Tracks replication for one leader in one epoch: each follower's progress, the commit position, and the recovery of
-// damaged (suspect) followers. Only entries of the leader's own epoch are committed by counting replicas (law R2 in
-// docs/laws.md; thesis 3.6.2), and the leader counts its own log only once it is durable. Learners are tracked too, but
-// count in no quorum. A suspect may have lost acknowledged data, and its `suspicion` tracks its recovery. The *epoch
-// start* is the log entry that opens the leader's term.
+// suspect followers. Only entries of the leader's own epoch are committed by counting replicas (law R2 in docs/laws.md;
+// thesis 3.6.2), and the leader counts its own log only once it is durable. Learners are tracked too, but count in no
+// quorum.
 
 import { assert } from '#foundation/base/assert.ts'
 import { type LeaderEpoch, type NodeId, type Offset } from '#foundation/base/brand.ts'

@@ -4,9 +4,8 @@
 // reports data loss (law R5 in docs/laws.md) or its log is reset (law R10). `next` is where the logs are assumed to
 // agree; in state `probe` it is a guess and may be too high or too low.
 //
-// The leader starts a new *round* whenever a follower rejoins after losing data. Responses echo the round's number,
-// which shows whether they were sent after that. An *install* (InstallSnapshot) resets the follower's log, for example
-// if it lacks tombstones that the leader has compacted away below `tombstonesRemovedBelow`.
+// A follower also needs an install if it lacks tombstones that the leader has compacted away below
+// `tombstonesRemovedBelow`.
 
 import { assert } from '#foundation/base/assert.ts'
 import { asOffset, type Offset } from '#foundation/base/brand.ts'
@@ -19,7 +18,7 @@ import type { AppendAck, AppendMismatch } from './messages.ts'
  * - `down`: its node is unreachable, so nothing is sent.
  * - `probe`: the match point is uncertain, so one message is sent at a time.
  * - `stream`: the logs agree at `next`, so messages are pipelined.
- * - `install`: the logs have nothing in common above the leader's local start, the first offset on its disk.
+ * - `install`: the logs have nothing in common above the leader's local start.
  * - `deferred`: the follower asked the leader to back off.
  */
 export type ProgressState = 'down' | 'probe' | 'stream' | 'install' | 'deferred'
@@ -173,8 +172,8 @@ export class Progress {
   }
 
   /**
-   * Marks the follower as having possibly lost data, and discards its earlier acknowledgements (law R5). Only responses
-   * from `round` on count towards its recovery.
+   * Marks the follower as suspect, and discards its earlier acknowledgements (law R5). Only responses from `round` on
+   * count towards its recovery.
    */
   markSuspect(round: number): FollowerRecoveryProgress {
     this.match = EMPTY_LOG_POSITION

@@ -1,20 +1,14 @@
 // Raft for one group, as a pure state machine: events in, effects out, with no I/O, clock or promises. It tracks the
-// log as positions (epoch, offset) and leaves the batch contents to the driver. "Thesis" refers to Ongaro, "Consensus:
-// Bridging Theory and Practice".
+// log as positions (epoch, offset) and leaves the batch contents to the driver (`replication/`). "Thesis" refers to
+// Ongaro, "Consensus: Bridging Theory and Practice".
 //
 // Each piece of state has one owner: `replica.ts` (term, vote, log, commit, durability), `roles.ts` (role transitions),
 // `elections.ts` (votes), `election-timer.ts` (timeouts), `follower.ts`, `leader.ts` with `progress-tracker.ts`
 // (quorums) and `progress.ts` (one follower), `voter-change.ts` (joint consensus), `sending.ts` (what to send next),
 // `outbox.ts` (a step's effects).
 //
-// The *driver* (`replication/`) feeds in the events and carries out the effects. A *suspect* replica may have lost
-// acknowledged data, and does not vote until it has recovered. The event `distrust` discards the log and makes the
-// replica suspect, and `accept-loss` is an operator's order to let it vote anyway. Groups have no heartbeats of their
-// own: a leader's node *claims* the group in its node heartbeat, and `leader-unsupported` ends that claim.
-//
-// An *epoch* is a Raft term, and its *epoch start* is the entry that opens it and takes no offset. An *install* is
-// Raft's InstallSnapshot. The leader raises its `round` whenever a suspect follower rejoins, and followers echo it,
-// which shows that a response was sent after the rejoin.
+// Groups have no heartbeats of their own: a leader's node claims the group in its node heartbeat, and the event
+// `leader-unsupported` ends that claim.
 
 import { assert, unreachable } from '#foundation/base/assert.ts'
 import type { LeaderEpoch, NodeId, Offset } from '#foundation/base/brand.ts'

@@ -1,6 +1,5 @@
 // Decides when a replica that was removed from its group may delete its data, and which state it must keep afterwards
-// (law R7 in docs/laws.md). That state includes a *floor*, the lowest log end for which the replica votes, and
-// `suspect`, which says that it may have lost acknowledged data.
+// (law R7 in docs/laws.md). That state includes its floor, and whether it is suspect.
 
 import { asLeaderEpoch, asOffset, type LeaderEpoch, type NodeId } from '#foundation/base/brand.ts'
 import { comparePositions, type Position } from '#foundation/base/position.ts'

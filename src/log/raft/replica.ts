@@ -1,9 +1,5 @@
 // The role-independent state of a replica: term, vote, log, commit position, and how much of them is durable. All parts
 // of the Raft state machine share it; every other part owns its own state.
-//
-// A *suspect* replica may have lost data, and does not vote. The *floor* is the lowest log end for which this replica
-// votes. An *era* is a range of epochs, and a new one begins when an operator accepts data loss. A *position* is an
-// epoch (a Raft term) and an offset. An *epoch start* is the log entry that opens an epoch, and takes no offset.
 
 import { assert } from '#foundation/base/assert.ts'
 import { asOffset, type LeaderEpoch, type NodeId, type Offset } from '#foundation/base/brand.ts'

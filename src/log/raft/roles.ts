@@ -5,11 +5,9 @@
 //      │                        │  └───────────deadline──────────────┘                            │
 //      └── higher term, a leader's message, or (leader) no quorum ◀──────────────────────────────┘
 //
-// To change the voters, a leader becomes a candidate of the next term directly (`voter-change.ts`).
-// A leader never becomes leader of the same epoch again, not even after a restart (law R2 in docs/laws.md).
-//
-// A *suspect* replica may have lost acknowledged data, and does not vote until the leader sends it `clear`. A replica
-// that has discarded its log remembers a position, its *floor*, and does not campaign until its log reaches that again.
+// To change the voters, a leader becomes a candidate of the next term directly (`voter-change.ts`). A leader never
+// becomes leader of the same epoch again, not even after a restart (law R2 in docs/laws.md). A replica does not
+// campaign while it is suspect, or while its log ends below its floor.
 
 import { assert, unreachable } from '#foundation/base/assert.ts'
 import type { LeaderEpoch, NodeId } from '#foundation/base/brand.ts'
@@ -352,9 +350,7 @@ export class RaftRoleTransitions<B extends BatchOffsetRange> implements Electing
 
   // Liveness (law R8)
 
-  /**
-   * Called when a node's heartbeat *claims* this group, which means that it announces itself as the leader of `epoch`.
-   */
+  /** Called when a node's heartbeat claims this group in `epoch`. */
   claimed(leader: NodeId, epoch: LeaderEpoch, nowMs: number): void {
     if (leader === this.#replica.self) return
     if (epoch < this.#term) {

@@ -1,9 +1,4 @@
 // Plans the leader's next message to a follower, based on the follower's progress.
-//
-// An *install* (InstallSnapshot) resets the follower's log. An *epoch start* is the entry that opens a leader epoch.
-// The leader raises `round` when it needs a fresh response from every follower. A follower in the state `deferred` has
-// asked the leader to retry later. In `probe`, the leader sends one message at a time to find where the logs match, and
-// in `stream` it pipelines them.
 
 import { assert } from '#foundation/base/assert.ts'
 import { asOffset, type LeaderEpoch, type Offset } from '#foundation/base/brand.ts'

@@ -7,9 +7,6 @@
 //                           └── not committed in time: the leader that introduced it withdraws it
 //
 // Any leader that finds itself in a joint epoch finishes the change, even one that another leader began.
-//
-// An *epoch start* is the log entry that opens a leader's epoch, and the leader is *established* once that is
-// committed. A *suspect* replica may have lost acknowledged data.
 
 import type { NodeId } from '#foundation/base/brand.ts'
 import { comparePositions } from '#foundation/base/position.ts'

@@ -1,8 +1,7 @@
 // Applies the committed batches of one replicated log to a state machine, in order and exactly once. It reads them from
 // the log at startup and as a follower, and takes its own pending batches from memory as a leader. It also signals when
 // this node may serve: it leads, its epoch start is committed, and everything before that is applied (law R9 in
-// docs/laws.md). The *epoch start* is the entry that opens a leader's epoch, and the leader is `established` once that
-// is committed.
+// docs/laws.md).
 
 import { assert } from '#foundation/base/assert.ts'
 import { asOffset, type LeaderEpoch, type Offset } from '#foundation/base/brand.ts'

@@ -1,10 +1,9 @@
 // Helps the group coordinator and the share coordinator correct groups' positions after data loss (law R17 in
 // docs/laws.md).
 //
-// When an operator accepts a loss or restores an old disk snapshot (a *rollback*), a log loses its records
-// from the *loss offset* on, and new records reuse those offsets. A group that had read past the loss offset would skip
-// them. To *mend* a position is to move it back to the loss offset. Each loss starts a new *era*, a range of one
-// million leader epochs, so a position's era shows whether it predates the loss.
+// After an accepted loss or a rollback, new records reuse the offsets from the loss offset on. A group that had read
+// past the loss offset would skip them. To *mend* a position is to move it back to the loss offset. Each loss starts a
+// new era, so a position's era shows whether it predates the loss.
 
 import type { Env } from '#foundation/env/env.ts'
 import { backoffMs, raceTimeout } from '#foundation/env/retry.ts'

@@ -1,9 +1,5 @@
-// Implements `ReplicatedLogHost`, this node's set of replicated logs, on top of its Raft groups.
-//
-// That interface documents the methods. A log that has lost committed records continues in
-// a new *era*, a range of leader epochs. A *demoted* node is unhealthy and should not lead. A peer is in *doubt* if
-// this node can't reach it but others may. A *suspect* replica may have lost data. A removed replica leaves a
-// *tombstone*: its term and vote, in case it is created again.
+// Implements `ReplicatedLogHost`, this node's set of replicated logs, on top of its Raft groups. That interface
+// documents the methods.
 
 import { assert } from '#foundation/base/assert.ts'
 import type { LeaderEpoch, LogId, NodeId } from '#foundation/base/brand.ts'
@@ -202,8 +198,8 @@ export class RaftLogHost implements ReplicatedLogHost {
       const [log] = logs
       assert(log !== undefined, () => `${id} opened without a listener`)
       this.#logs.set(id, log)
-      // Do not wait for leadership if the sole voter may have lost data, because such a replica never becomes leader
-      // (law R5 in docs/laws.md).
+      // Do not wait for leadership if the sole voter is suspect, because such a replica never becomes leader (law R5 in
+      // docs/laws.md).
       if (group.isSoleVoter && !group.raft.suspect) await whenEstablishedLeader(log)
       return log
     } finally {

@@ -1,8 +1,4 @@
 // Implements `ReplicatedLog` on Raft: the view that state machines and partitions have of one group's local replica.
-//
-// A leader is *established* once its *epoch start*, the entry that opens its epoch, is committed. To *release* records
-// is to delete their local copies once they are in tiered storage. A *reset* discards a follower's log, which then
-// starts again at the leader's log start offset.
 
 import { assert, isDefect } from '#foundation/base/assert.ts'
 import type { LeaderEpoch, LocalLogStartOffset, LogId, NodeId, Offset } from '#foundation/base/brand.ts'

@@ -1,7 +1,6 @@
 // The interface through which a partition reads records from tiered storage once they are no longer on its local disk.
 //
-// The *local start* is Kafka's local log start offset. A node is *fenced* from the object store while another copy of
-// the cluster may be using it.
+// A node is *fenced* from the object store while another copy of the cluster may be using it.
 
 import type { Offset } from '#foundation/base/brand.ts'
 import type { TierState } from '#foundation/base/features/tier-state.ts'

@@ -1,9 +1,6 @@
 // The interface through which all higher modules use replication. A replicated log is one Raft group, with one voter on
 // a standalone node and several in a cluster; `raft-log.ts` implements it. Every state change above it follows decide →
 // append → apply: nothing takes effect, and no response is sent, before the commit.
-//
-// In an *accepted loss*, an operator lets a log continue although it may lack committed records. A *replica tombstone*
-// is the Raft state that a removed replica leaves behind, so that one created there later cannot vote twice in a term.
 
 import type { KnownEras, LogEras } from '#log/replication/loss/log-eras.ts'
 import type { LeaderEpoch, LocalLogStartOffset, LogId, NodeId, Offset } from '#foundation/base/brand.ts'
@@ -126,7 +123,7 @@ export interface ReplicatedLog {
   readonly isSoleVoter: boolean
   /**
    * Leader only. The offset up to which the follower has acknowledged. Undefined if it has sent no acknowledgement in
-   * this epoch, or may have lost data.
+   * this epoch, or is suspect.
    */
   followerEnd(node: NodeId): Offset | undefined
   /**
@@ -225,7 +222,7 @@ export interface LastLeader {
 
 /**
  * The state of a node's peers. `silent`: one is sick, or unreachable without refusing connections, so requests to it
- * may hang. A *sick* peer is up, but is demoted, ineligible to lead, or late with its responses.
+ * may hang. Here a peer counts as sick if it is up, but is demoted, ineligible to lead, or late with its responses.
  */
 export type PeerCondition = 'none' | 'responsive' | 'silent'
 
@@ -255,8 +252,7 @@ export interface ReplicatedLogHost {
    */
   onReplicaChanged(listener: (id: LogId) => void): () => void
   /**
-   * Which logs of the cluster have lost committed records to an accepted loss or a restored disk
-   * snapshot, and continue in a new *era* (range of leader epochs).
+   * Which logs of the cluster have lost committed records to an accepted loss or a rollback, and continue in a new era.
    */
   readonly eras: Pick<KnownEras, 'isEmpty' | 'of' | 'onNewEra'>
   /** Asks the leaders for these logs' loss offsets. A log whose leader does not respond has no entry. */

@@ -4,8 +4,6 @@
 // (law R10 in docs/laws.md).
 //
 // Invariant: once the local start has moved, a snapshot at or above it is durable here.
-//
-// The *local start* is the first offset on this replica's disk. An *established* leader has committed in its own epoch.
 
 import { asOffset, type Offset } from '#foundation/base/brand.ts'
 import type { Timers } from '#foundation/env/env.ts'

@@ -1,7 +1,6 @@
 // Decides which of a node's due elections start now (decision 0098). Only a bounded number are under way at once, so
 // the messages that a heartbeat can wait behind are bounded too, and a slow peer slows the elections down instead of
-// being declared dead. A *claim* is a peer's announcement that it has won an election, and a *burst* is many claims in
-// a short time.
+// being declared dead. A *burst* is many claims from peers in a short time.
 
 import type { Clock } from '#foundation/env/env.ts'
 

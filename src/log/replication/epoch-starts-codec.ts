@@ -4,9 +4,6 @@
 //   u8 0: no configuration | u8 1: same as the previous start | u8 2: one set | u8 3: the outgoing and the incoming set
 //
 // A set is u8 count, then each voter as i32 node id and u16 + bytes directory id.
-//
-// An *epoch start* is a leader epoch with its first offset, as in Kafka's leader epoch cache. Its *configuration* is
-// the Raft voter set of that epoch, or both sets during joint consensus.
 
 import { asLeaderEpoch, asNodeId, asOffset } from '#foundation/base/brand.ts'
 import type { EpochStart } from '#foundation/base/epoch-table.ts'

@@ -1,8 +1,8 @@
 // Routes incoming frames to the Raft groups that they name, and defers the senders of frames for groups that are not
 // open yet.
 //
-// A *frame* is one message between nodes. `GROUP` carries one Raft message, and `GROUP_BATCH` those of many groups.
-// `GROUP_HERE` says that the sender has now opened its replica. To *defer* a sender is to tell it to retry later.
+// `GROUP` carries one Raft message, and `GROUP_BATCH` those of many groups. `GROUP_HERE` says that the sender has now
+// opened its replica.
 
 import type { LogId, NodeId } from '#foundation/base/brand.ts'
 import { originalDirectoryId } from '#foundation/base/directory-id.ts'

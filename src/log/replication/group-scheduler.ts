@@ -2,8 +2,7 @@
 // and groups whose deadline has passed get a `tick`, a bounded number at a time. A group with neither costs nothing
 // here.
 //
-// A `pump` sends a leader's pending appends over a *lane*, one of the connections to a peer. The node serves clients
-// that send a lot (*bulk* clients) in *rounds* that span several turns, and their appends are sent once per round.
+// The node serves bulk clients in rounds that span several turns, and their appends are sent once per round.
 
 import { Heap } from '#foundation/base/collections/heap.ts'
 import type { Env, Timer } from '#foundation/env/env.ts'

@@ -3,15 +3,15 @@
 // or CPU, elections take longer but still finish. Timeouts also allow for the round trips to distant peers. Otherwise
 // the configured ones apply.
 //
-// The *journal* is the node's write-ahead log. Voters campaign in order of preference, `rankStepMs` apart.
+// Voters campaign in order of preference, `rankStepMs` apart.
 
 import type { NodeId } from '#foundation/base/brand.ts'
 import type { RaftTiming } from '#log/raft/raft.ts'
 import type { PeerDistances } from './peer-distances.ts'
 
 /**
- * The extra election delay of a *demoted* (unhealthy) node. It is longer than the healthy voters need to elect a
- * leader, even in a new group or after a split vote.
+ * The extra election delay of a demoted node. It is longer than the healthy voters need to elect a leader, even in a
+ * new group or after a split vote.
  */
 const DEMOTED_HANDICAP_MS = 2_000
 
@@ -85,7 +85,7 @@ export class AdaptiveRaftTiming implements RaftTiming {
     return this.#least.quorumMs
   }
 
-  /** The delay before a leader retries a follower that has *deferred* an append: asked to be sent it again later. */
+  /** The delay before a leader retries a follower that has deferred an append. */
   get deferMs(): number {
     return Math.max(
       this.#least.deferMs,

@@ -1,11 +1,6 @@
 // The Raft groups of one node. Opens and closes them, passes peer events to them, and tracks each group's leader.
 // `GroupRouter` delivers their frames, and `ReplicaServices` provides the node's services to them. Transport, liveness
 // and RPC are in `peers/`.
-//
-// A *claim* is a peer's announcement, in its heartbeats, that it leads a group. A replica's *descriptor* lists the
-// group's initial voters, and its *tombstone* keeps its term and vote after it is removed. A *suspect* replica may have
-// lost data, as after damage to the *journal* (the node's write-ahead log), and does not vote. `eras` notes the logs
-// whose epoch has jumped because a data loss was accepted.
 
 import { assert } from '#foundation/base/assert.ts'
 import type { LeaderEpoch, LogId, NodeId } from '#foundation/base/brand.ts'
@@ -170,7 +165,6 @@ export class MultiRaft {
       epochOf: (group) => this.#groups.get(group)?.trustedEpoch,
       replicaCount: () => Math.max(this.#groups.size, this.#storedCount),
       groupPeers: () => [...this.#groups.values()].flatMap((group) => group.peers.partners),
-      // A node is *fit* to campaign unless its disk has stalled or it is stopping.
       onFit: () => forEachInTurns(this.#env, this.#groups.values(), (group) => group.setDiskHealthy(this.cluster.fit)),
       onHandOver: () => void this.transfers.handOver({ withinMs: this.services.timing.transferMs }),
     }

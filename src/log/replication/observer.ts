@@ -17,10 +17,6 @@ export interface GroupObserver {
   closed(group: ObservedGroup): void
 }
 
-/**
- * An `established` leader has committed in its own epoch. A `suspect` replica may have lost data, and does not vote.
- * `floor` is the lowest log end for which the replica votes.
- */
 export type ObservedGroup = Pick<RaftGroup, 'id' | 'voters' | 'stored'> & {
   readonly raft: Pick<
     RaftGroup['raft'],

@@ -38,7 +38,7 @@ export interface MultiRaftOptions extends StandaloneRaftOptions {
     /** See TransportOptions. */
     readonly encryption?: PeerEncryptionMode
     readonly memory?: MemoryBudget
-    /** Sets up the check for data directories that were restored from an older copy. */
+    /** Sets up the check for rollbacks. */
     readonly rollbacks?: RollbackGuardSetup
   }
 }

@@ -1,6 +1,5 @@
-// Holds each peer's *distance*, the round-trip time that the health monitor has measured. A *send window* limits the
-// unacknowledged bytes in flight to a peer. For a distant peer it gets an *extension*, so that latency does not limit
-// throughput. No safety rule depends on these figures.
+// Holds each peer's distance, as the health monitor has measured it. The send window of a distant peer gets an
+// extension, so that latency does not limit throughput. No safety rule depends on these figures.
 
 import type { NodeId } from '#foundation/base/brand.ts'
 import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'

@@ -1,10 +1,5 @@
 // Implements `RaftGroupServices`, the services that all Raft groups of a node share: scheduling, catch-up limits,
-// replica repair and access to the peers.
-//
-// That interface documents the methods. A *lane* is one of the two connections to a peer, a *claim* announces a
-// leadership in heartbeats, and a *suspect* replica may have lost data. `cluster.rollbacks` guards against data
-// directories that were restored from an older copy. A *demoted* node is unhealthy and should not lead. A node is *fit*
-// to campaign unless its disk has stalled or it is stopping.
+// replica repair and access to the peers. That interface documents the methods.
 
 import { assert } from '#foundation/base/assert.ts'
 import type { LeaderEpoch, LogId, NodeId } from '#foundation/base/brand.ts'
@@ -69,7 +64,6 @@ export class ReplicaServices implements RaftGroupServices {
   readonly diskReads: CatchUpReadScheduler
   /** Counts by how many bytes each peer has reduced its lag, for the health monitor. */
   readonly gains = new FollowerGains()
-  /** Limits *express* appends: small ones of *quiet* (low-traffic) clients, which overtake bulk data. */
   readonly express = new ExpressBudget()
   readonly installs = new Limiter(INSTALLS_MAX)
   readonly throttle: CatchUpThrottle
@@ -189,7 +183,7 @@ export class ReplicaServices implements RaftGroupServices {
     return this.cluster.queueTo(to, lane)?.addEntry(FrameKind.GROUP_BATCH, bytes)
   }
 
-  /** Schedules the group's *pump*, which sends its pending appends. */
+  /** Schedules the group's pump. */
   markDirty(group: RaftGroup): void {
     // A standalone node has no peers to send to.
     if (this.cluster.liveness === undefined) return

@@ -1,5 +1,4 @@
-// Replication metrics: catch-up bytes, follower lag in the groups that this node leads, and *suspect* replicas, which
-// may have lost acknowledged data.
+// Replication metrics: catch-up bytes, follower lag in the groups that this node leads, and suspect replicas.
 
 import type { NodeId } from '#foundation/base/brand.ts'
 import type { Metrics, ScrapeYieldPoint } from '#foundation/base/metrics/registry.ts'

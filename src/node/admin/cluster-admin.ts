@@ -1,7 +1,4 @@
 // The node's cluster administration interface. It is independent of HTTP; the HTTP API (`api/`) is one of its callers.
-//
-// Shards are nodes that run as separate processes on one machine, to use its cores. A founder is one of the nodes that
-// formed the cluster. A rollback is the replacement of a data directory by an older copy.
 
 import type { BucketFindings } from '#foundation/base/features/bucket-findings.ts'
 import type { NodeDamage } from '#foundation/base/features/scrub-terms.ts'
@@ -97,7 +94,7 @@ export interface ClusterOverview {
    * has no authorizer.
    */
   readonly acls?: { readonly reach: 'direct' | 'copies'; readonly warning: string }
-  /** Absent unless replicas on this node may have lost acknowledged data. */
+  /** Absent unless replicas on this node are suspect. */
   readonly suspects?: DamagedReplicaCounts
 }
 
@@ -115,10 +112,7 @@ export interface FeatureLevelView {
   readonly known: number
 }
 
-/**
- * Replicas on this node that may have lost data to disk damage. Until they recover, they neither vote nor count towards
- * a majority.
- */
+/** Counts the replicas on this node that are suspect after disk damage. */
 export interface DamagedReplicaCounts {
   readonly replicas: number
   /**

@@ -80,7 +80,6 @@ export function declareLinkedTopicMetrics(metrics: Metrics, topics: LinkedTopics
   metrics.readEach(
     'gauge',
     {
-      // A cut is a consistent set of committed transactions, which a failover keeps.
       name: 'chronik_link_problems',
       help:
         'Topics, configs, groups, ACLs, quotas, schemas and cuts that links left out or that are stale; reported by ' +

@@ -1,10 +1,9 @@
 // Chooses the Raft term (leader epoch) in which a partition resumes after it has lost committed records (law R17 in
 // docs/laws.md).
 //
-// An era is a range of one million terms. A partition resumes in an era that it has never used, so that positions from
-// before the loss can be recognized. Its replicas' terms do not show which eras those are, because their data
-// directories may have been rolled back to older copies. So the controller reserves each era in the metadata. Such an
-// era is called tracked, and the clock picks its first term.
+// A partition resumes in an era that it has never used, so that positions from before the loss can be recognized. Its
+// replicas' terms do not show which eras those are, because they may have been rolled back. So the controller reserves
+// each era in the metadata. Such an era is called tracked, and the clock picks its first term.
 
 import type { LeaderEpoch, LogId } from '#foundation/base/brand.ts'
 import { epochEraOf, firstEpochOfLosslessEra, firstEpochOfTrackedEra } from '#foundation/base/era.ts'
@@ -47,7 +46,7 @@ export class LossTerms {
   ): Promise<ReadonlyMap<LogId, LeaderEpoch> | undefined> {
     const controller = this.#options.metadata()
     if (lowest.size === 0 || controller === undefined || lowest.has(METADATA_LOG_ID)) return lowest
-    // Below this feature level (a version of the cluster's formats), the metadata cannot reserve eras.
+    // Below this feature level, the metadata cannot reserve eras.
     if (activeFeatureLevelOf(controller.image) < FeatureLevel.TRACKED_ERAS) return lowest
     const eraMin = [...lowest.values()].reduce((most, term) => Math.max(most, epochEraOf(term)), 0)
     // The number of eras is limited, so reuse the reserved one if none of these partitions can have used it. This

@@ -94,7 +94,7 @@ export interface NodeClusterAdminOptions {
   readonly controllerEpoch: () => number
   readonly facts: (nodeId: NodeId) => PeerNodeStatus
   readonly moves: LeaderMover
-  /** Counts this node's replicas that may have lost acknowledged data. */
+  /** Counts this node's suspect replicas. */
   readonly suspects: () => DamagedReplicaCounts | undefined
   readonly buildOf: NodeBuildLookup
   readonly metadataQuorum: () => MetadataQuorumView

@@ -2,7 +2,7 @@
 // 0023). Such a partition elects no leader, because the remaining replicas may lack acknowledged records. Accepting the
 // loss lets it resume with the records that are left.
 //
-// The metadata log must be recovered first, because it defines which partitions exist. Each partition gets a *verdict*:
+// The metadata log must be recovered first, because it defines which partitions exist. Each partition gets a verdict:
 // `lost` if its loss can be accepted, `led` if it has a leader, and otherwise the obstacle (see `whyNot`). `newDisks`
 // are the nodes whose lost disk was replaced.
 
@@ -56,8 +56,8 @@ export interface DataLossAdminOptions {
 
 export interface NodeDataLossAdmin extends DataLossAdmin {
   /**
-   * With the cause `rollback`, no operator is involved: the node has found that its data directory is an older copy,
-   * and has already reported the loss (law R16 in docs/laws.md).
+   * With the cause `rollback`, no operator is involved: the node has found that it was rolled back, and has already
+   * reported the loss (law R16 in docs/laws.md).
    */
   acceptLoss(request: AcceptDataLossRequest, cause?: 'rollback'): Promise<AcceptDataLossResult | undefined>
 }
@@ -90,9 +90,7 @@ const NO_LOSSES: DataLossAdmin = {
 
 class NodeLossAdmin implements NodeDataLossAdmin {
   readonly #options: DataLossAdminOptions
-  /**
-   * Chooses the Raft term in which each partition resumes. It lies in an era, a range of terms, that it has never used.
-   */
+  /** Chooses the Raft term in which each partition resumes. It lies in an era that it has never used. */
   readonly #terms: LossTerms
 
   constructor(options: DataLossAdminOptions) {
@@ -233,7 +231,7 @@ function rowOf(
   const byNode = [...voters].toSorted(([a], [b]) => a - b)
   const replicas = byNode.map(([node, state]) => ({
     node,
-    // A suspect may have lost acknowledged data. A torso is a log that was reset, and is not refilled far enough yet.
+    // A torso is a log that was reset, and is not refilled far enough yet.
     lost: state === undefined ? null : state.suspect || state.torso,
     logEnd: state?.end.offset ?? null,
   }))

@@ -1,5 +1,4 @@
-// Raises the feature level to the highest that all nodes support, without waiting for the automatic upgrade. The
-// feature level is the version of the storage and wire formats, like Kafka's `metadata.version`.
+// Raises the feature level to the highest that all nodes support, without waiting for the automatic upgrade.
 
 import type { AdminErrorCode, AdminResult, FeatureUpgradeResult } from './cluster-admin.ts'
 import { CHRONIK_FEATURE_NAME } from '#foundation/base/format-level.ts'

@@ -1,5 +1,5 @@
 // The composition root, which assembles one node for the CLI, embedding programs and the simulator. All access to the
-// environment goes through `env`. Shards are nodes that run as separate processes on one machine, to use its cores.
+// environment goes through `env`.
 
 import { type RawConfigValues, resolveBrokerConfigs } from '#foundation/base/config/resolve.ts'
 import { SUPPORTED_FEATURE_LEVELS } from '#foundation/base/format-level.ts'
@@ -402,7 +402,6 @@ async function startParts(asked: ChronikOptions, basis: StartBasis, closing: Cle
   await makeFirstUser({ env, controller, closing }, options)
   await createInitialTopics(env, controller, options.initialTopics)
   dropOrphanedReplicas({ env, store, host, controller })
-  // Suspects are the replicas that may have lost acknowledged data.
   const suspects = openRecovery({ ...member, controller, log, broker, losses, closing })
   // `doubts` tracks the peers that this node does not reach, but that are not confirmed to be down.
   await node.cluster.doubts.settled()

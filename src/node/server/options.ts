@@ -1,5 +1,4 @@
-// The options of a node. The CLI and embedding programs use the same options and the same validation. Shards are nodes
-// that run as separate processes on one machine, to use its cores.
+// The options of a node. The CLI and embedding programs use the same options and the same validation.
 
 import type { FeatureLevelRange } from '#foundation/base/format-level.ts'
 import type { RawConfigValues } from '#foundation/base/config/resolve.ts'

@@ -5,10 +5,9 @@
 // entry, 32 bytes, big-endian:
 // version u32 | CRC-32C of the log id u32 | incarnation f64 | offset f64 | epoch i32 | CRC-32C u32
 //
-// The positions let a restarted replica refuse a leader that lacks committed records, as after a disk was restored from
-// an old snapshot. The table is an array of fixed-size *slots*, which `progress-file.ts` overwrites in place. An
-// *incarnation* is the number that the node gives each replica that it creates. The counter is kept in the *journal*,
-// the node's write-ahead log.
+// The positions let a restarted replica refuse a leader that lacks committed records, as after a rollback. The table is
+// an array of fixed-size slots, which `progress-file.ts` overwrites in place. The counter of incarnations is kept in
+// the journal.
 
 import { assert } from '#foundation/base/assert.ts'
 import { asLeaderEpoch, asOffset } from '#foundation/base/brand.ts'

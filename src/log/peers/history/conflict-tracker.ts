@@ -1,6 +1,6 @@
-// Decides when a commit conflict ends (law R16.6 in docs/laws.md). A *commit conflict* begins when a leader tells a
-// replica of this node to drop committed entries. Raft rules that out, so some disk was restored from an old snapshot
-// or has lost writes. This node keeps its records and stops replicating with all peers.
+// Decides when a commit conflict ends (law R16.6 in docs/laws.md). It begins when a leader tells a replica of this node
+// to drop committed entries. Raft rules that out, so some disk was rolled back or has lost writes. This node keeps its
+// records and stops replicating with all peers.
 //
 // The node cannot tell which peers have that leader's version of the log. So every other member counts as being on the
 // leader's side, even if it is not connected, joins later, or has filled a new disk from that side. The conflict ends

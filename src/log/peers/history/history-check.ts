@@ -1,11 +1,7 @@
-// The rules that detect a *rollback*, a data directory that was replaced by an older copy (law R16 in docs/laws.md).
-// They do no I/O.
+// The rules that detect a rollback (law R16 in docs/laws.md). They do no I/O.
 //
-// A *run* is the time in which one process takes part in Raft groups. A directory's *history* lists its runs, each with
-// the log sequence number (`lsn`) that its write-ahead log reached. Nodes keep copies of each other's histories. If a
-// peer's copy is ahead of this node's own history, this node was rolled back. If two copies continue differently from
-// one point, the history has *forked*. The two nodes then store a *separation*, and stop replicating to each other.
-// `isRunOpen` is true once this process has begun its run.
+// If a peer's copy of this node's history is ahead of the node's own, this node was rolled back. If two copies have
+// forked, the two nodes store a separation. `isRunOpen` is true once this process has begun its run.
 
 import { assert } from '#foundation/base/assert.ts'
 import type { NodeId } from '#foundation/base/brand.ts'

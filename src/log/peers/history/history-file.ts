@@ -1,6 +1,4 @@
-// Reads and writes `history.json`, which serves to detect a *rollback*: a data directory that was replaced by an older
-// copy (law R16 in docs/laws.md). A directory's *history* lists its *runs*, one for each process that took part in Raft
-// groups, with the position that the *journal* (the node's write-ahead log) reached in each.
+// Reads and writes `history.json`, which serves to detect a rollback (law R16 in docs/laws.md).
 //
 // The file holds this node's history, its copies of the peers' histories, and the problems that it has found. It is
 // replaced atomically and changes rarely, mostly when a node starts. Frequent updates go to `progress-file.ts`.
@@ -21,10 +19,7 @@ const VERSION = 1
 
 type Directory = Pick<RunHistory, 'node' | 'directory'>
 
-/**
- * A peer that this node does not replicate with, because their copies of some directory's history have *forked*: they
- * continue differently from one point.
- */
+/** A peer that this node does not replicate with, because their copies of some directory's history have forked. */
 export interface Separation extends Directory {
   /** The directory whose history has forked. */
   readonly forked: Directory
@@ -41,7 +36,7 @@ export interface CommitConflict {
 
 /**
  * How far the handling of a rollback has got.
- * - `detected`: the replicas have yet to be marked *suspect*, which keeps them from voting until they have recovered.
+ * - `detected`: the replicas have yet to be marked suspect.
  * - `recovering`: the replicas are marked. Those of groups with fewer than three voters have yet to be resumed.
  * - `late`: the node served before the rollback was detected, so its replicas are never marked.
  * - `handled`: only the report remains.

@@ -2,10 +2,8 @@
 //
 // PROGRESS: u8 kind, u32 run number, u32 run id, i64 lsn.
 //
-// Peers remember these reports, and so can tell a node that its data directory was restored from an older copy. A *run*
-// is the time in which one process takes part in Raft groups, and `lsn` is the durable log sequence number of the
-// node's write-ahead log. A *history* lists a directory's runs. The HISTORY RPC exchanges whole histories, and a
-// PROGRESS frame updates the `lsn` of the sender's current run.
+// Peers remember these reports, and so can tell a node that it was rolled back. The HISTORY RPC exchanges whole
+// histories, and a PROGRESS frame updates the `lsn` of the sender's current run.
 
 import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { json } from '#foundation/protocol/json.ts'

@@ -1,7 +1,6 @@
-// Owns and persists the state by which nodes detect that a data directory was restored from an older copy (law R16 in
-// docs/laws.md):
-// - The *history* of this node and of each peer: a list of *runs*, one for each process that took part in Raft groups.
-// - Each node's *progress*: the log sequence number (`lsn`) that its write-ahead log has reached in its last run.
+// Owns and persists the state by which nodes detect a rollback (law R16 in docs/laws.md):
+// - The history of this node and of each peer.
+// - Each node's progress in its last run.
 // - The commit positions of this node's replicas.
 //
 // Histories change rarely, and go to the history file. The rest is overwritten in place in the progress file. All

@@ -6,8 +6,7 @@
 //
 // entry, 32 bytes, big-endian: version u32 | node id u32 | run number u32 | run id u32 | lsn f64 | 0 u32 | CRC-32C u32
 //
-// A *run* is the time in which one process of a peer takes part in Raft groups, and `lsn` is the durable log sequence
-// number of its write-ahead log. A peer that returns with a lower `lsn` was restored from an older copy of its disk.
+// A peer that returns with a lower `lsn` was rolled back.
 
 import { assert } from '#foundation/base/assert.ts'
 import { crc32c } from '#foundation/base/crc32c.ts'

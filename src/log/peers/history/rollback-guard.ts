@@ -1,16 +1,12 @@
-// Detects a *rollback*: a data directory that was replaced by an older copy, such as a disk snapshot (law R16 in
-// docs/laws.md). The node has then forgotten votes and acknowledged records, so its vote could elect a leader that
-// lacks committed data. Its own disk looks consistent, so only its peers can notice. They remember how far each node
-// has got:
-// - A *run* is the time in which one process takes part in Raft groups.
-// - A run's *progress* is the durable log sequence number (`lsn`) of the node's write-ahead log.
-// - A directory's *history* lists its runs. A *witness* is a peer that may hold a later copy of that history.
+// Detects a rollback (law R16 in docs/laws.md). A rolled-back node has forgotten votes and acknowledged records, so its
+// vote could elect a leader that lacks committed data. Its own disk looks consistent, so only its peers can notice.
+// They remember how far each node has got. A node's witnesses are the peers that may hold a later copy of its history.
 //
-// Two nodes compare histories when they connect. A peer is *admitted* once they agree, and until then its heartbeats
-// and Raft messages are dropped. A node that finds itself rolled back restarts as a *suspect*, whose replicas don't
-// vote until they have recovered. If it has already begun a new run, its history has *forked*, and nodes on different
-// branches store a *separation* and refuse each other. A node that is told to drop committed records has a *conflict*,
-// and refuses all peers. Histories are kept once the cluster's format version (feature level) supports them.
+// Two nodes compare histories when they connect. A peer is admitted once they agree, and until then its heartbeats and
+// Raft messages are dropped. A node that finds itself rolled back restarts as a suspect. If it has already begun a new
+// run, its history has forked, and nodes on different branches store a separation and refuse each other. A node that is
+// told to drop committed records has a commit conflict, and refuses all peers. Histories are kept once the cluster's
+// feature level supports them.
 //
 // Only a node itself decides that it was rolled back. A peer can't, because what the node has told it may be older than
 // what it has heard from a third node meanwhile.
@@ -46,7 +42,7 @@ const LOG_INTERVAL_MS = 60_000
 /** What the server provides. `isRecovering` is true if every replica was a suspect when this process started. */
 export interface RollbackGuardSetup extends Pick<HistoryCheckOptions, 'isRecovering'> {
   readonly histories: HistoryStore
-  /** `presentId` is this directory's id. `writeBackTails` copies records from the write-ahead log to their segments. */
+  /** `presentId` is this directory's id. `writeBackTails` copies records from the journal to their segments. */
   readonly store: Pick<Store, 'presentId' | 'level' | 'durableLsn' | 'writeBackTails' | 'logs'>
 }
 

@@ -1,7 +1,6 @@
-// Defines and compares the histories that reveal a *rollback*, a data directory that was replaced by an older copy
-// (law R16 in docs/laws.md). A directory's *history* lists its runs, with the position that the node's write-ahead log
-// reached in each. The node and each of its peers keep their own copy of that history, called an *account*. Without a
-// rollback, every peer's account is a prefix of the node's own.
+// Defines and compares the histories that reveal a rollback (law R16 in docs/laws.md). The node and each of its peers
+// keep their own copy of its history, called an *account*. Without a rollback, every peer's account is a prefix of the
+// node's own.
 
 import type { NodeId } from '#foundation/base/brand.ts'
 import { json } from '#foundation/protocol/json.ts'
@@ -15,12 +14,9 @@ export interface Run {
   readonly number: number
   /** 32 random bits, which tell apart two runs that began from the same snapshot. */
   readonly id: number
-  /**
-   * How many runs, including this one, were *recoveries*: they began with every replica marked as possibly having lost
-   * data, and so barred from voting until it had caught up.
-   */
+  /** How many runs, including this one, were *recoveries*: they began with every replica marked suspect. */
   readonly recoveries: number
-  /** The durable log sequence number of the write-ahead log. It is final once another run follows. */
+  /** The durable log sequence number of the journal. It is final once another run follows. */
   readonly lsn: number
 }
 

@@ -1,7 +1,7 @@
 // Lets a replica remember across a restart how much of its log is committed (law R16.9 in docs/laws.md). Raft needs no
-// such memory, because every leader holds all committed entries. But a leader may lack some if a disk was restored from
-// an old snapshot and no peer noticed. The stored position then keeps the replica from dropping them. `HistoryStore`
-// writes the positions to disk, once the cluster's format version (feature level) allows it.
+// such memory, because every leader holds all committed entries. But a leader may lack some after a rollback that no
+// peer noticed. The stored position then keeps the replica from dropping them. `HistoryStore` writes the positions to
+// disk, once the cluster's feature level allows it.
 //
 // No request waits for a position to be stored, so a crash can erase the newest. The replica then can't tell its last
 // committed records from those that no majority ever held. If a leader makes it drop such records, the node logs and

@@ -4,11 +4,8 @@
 //   version u8 | flags u8 | from boot, to boot: length u8, UTF-8 | varints as in `encodeHead` | the parts that flags name
 //
 // A varint is the shortest LEB128 form of a non-negative safe integer, so every message has exactly one encoding. The
-// decoder validates every count and length, and rejects trailing bytes.
-//
-// A *claim* says that the sender leads a Raft group in some epoch. An *objection* says that the sender does not support
-// one of the receiver's claims. A *boot id* identifies one process of a node. The `status` is opaque here, and tells
-// the peers of the sender's disk health. A *suspect* replica may have lost data, including its epoch.
+// decoder validates every count and length, and rejects trailing bytes. The `status` is opaque here, and tells the
+// peers of the sender's disk health.
 
 import { assert } from '#foundation/base/assert.ts'
 import { asLeaderEpoch, asLogId, type LeaderEpoch, type LogId } from '#foundation/base/brand.ts'

@@ -1,5 +1,4 @@
-// The options and callbacks of `Liveness`, which tracks by heartbeats which nodes are up and which groups they lead. A
-// *boot id* is random for each start of a node's process.
+// The options and callbacks of `Liveness`, which tracks by heartbeats which nodes are up and which groups they lead.
 
 import type { LeaderEpoch, LogId, NodeId } from '#foundation/base/brand.ts'
 import type { Clock, Logger, Random, Timers } from '#foundation/env/env.ts'

@@ -5,13 +5,9 @@
 //
 // Claims, objections and round acknowledgements are versioned, so that their order is known. An acknowledgement counts
 // for a claim only if the peer had applied the claim before acknowledging, and only once this node has applied all
-// objections that the peer had by then. This requires the driver to call `claim` and `unclaim` in the event loop turn
-// in which the role changes, and `termChanged` in the turn in which a group's epoch changes, before any resulting vote
-// or response leaves this node.
-//
-// A *claim* says that a node leads a group in some epoch. A peer *objects* if it knows a higher epoch, or can't trust
-// its own. A *pairing* is the state shared with one peer since the last reconnect or timeout. The *driver* is the
-// replication layer, which runs the Raft groups.
+// objections that the peer had by then. This requires the replication layer to call `claim` and `unclaim` in the event
+// loop turn in which the role changes, and `termChanged` in the turn in which a group's epoch changes, before any
+// resulting vote or response leaves this node.
 
 import { assert } from '#foundation/base/assert.ts'
 import type { LeaderEpoch, LogId, NodeId } from '#foundation/base/brand.ts'

@@ -1,6 +1,6 @@
-// Decides in each heartbeat interval whether a peer gets a heartbeat, and counts the intervals that it leaves unanswered.
-// A watched peer is always expected to send. A quiet one (`../partners.ts`) is expected only to reply: this node *probes*
-// it with one urgent heartbeat, which a session cannot lose, and then counts as for a watched peer.
+// Decides in each heartbeat interval whether a peer gets a heartbeat, and counts the intervals that it leaves
+// unanswered. A watched peer is always expected to send. A quiet one (`../partners.ts`) is expected only to reply: this
+// node probes it with one urgent heartbeat, which a session cannot lose, and then counts as for a watched peer.
 
 import type { Clock } from '#foundation/env/env.ts'
 import type { LivenessOptions, QuietPolicy } from './liveness-options.ts'

@@ -1,10 +1,8 @@
-// The heartbeat state for one peer: what this node has received from it and sent to it. A *pairing* is a period in
-// which both sides agree on each other's session. It ends when the connection closes, either process exits, or
-// heartbeats time out, and all state is then sent again. A frame applies only to the pairing that it names, so that
-// stale frames are never mistaken for current ones.
+// The heartbeat state for one peer: what this node has received from it and sent to it. A pairing ends when the
+// connection closes, either process exits, or heartbeats time out, and all state is then sent again. A frame applies
+// only to the pairing that it names, so that stale frames are never mistaken for current ones.
 //
-// Each side sends two versioned lists as deltas. Its *claims* name the Raft groups that it leads. Its *objections* name
-// the other side's claims that it does not support, because it knows a higher epoch or can't trust its own.
+// Each side sends two versioned lists as deltas: its claims, and its objections to the other side's claims.
 
 import { assert } from '#foundation/base/assert.ts'
 import type { LeaderEpoch, LogId, NodeId } from '#foundation/base/brand.ts'

@@ -1,10 +1,7 @@
 // Batches the ReadIndex confirmations of all groups of a node into shared heartbeat rounds (thesis 6.4, law R9 in
-// docs/laws.md). A call joins the next round that begins after it. A round asks each node once, and an answer to a
-// round also answers all earlier rounds. A group has at most one waiter in a round and one queued for a later round,
-// which its callers share.
-//
-// A round confirms a *claim*: this node's announcement, in its heartbeats, that it leads the group. A peer *objects* to
-// a claim if it knows a higher epoch, or can't trust its own.
+// docs/laws.md), each of which confirms this node's claims. A call joins the next round that begins after it. A round
+// asks each node once, and an answer to a round also answers all earlier rounds. A group has at most one waiter in a
+// round and one queued for a later round, which its callers share.
 
 import { assert } from '#foundation/base/assert.ts'
 import type { LogId, NodeId } from '#foundation/base/brand.ts'

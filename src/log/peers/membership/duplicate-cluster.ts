@@ -1,8 +1,6 @@
 // Decides whether this node's cluster duplicates another cluster's founders, which happens if they started on empty
 // directories while the other members were unreachable (law R6 in docs/laws.md, decision 0058). A cluster that only
 // reuses an address is not a duplicate.
-//
-// The *founders* are the nodes that first formed a cluster. *Shards* are nodes that one machine runs side by side.
 
 import type { NodeId } from '#foundation/base/brand.ts'
 import { isSameAddress, type Member, type MemberList, memberOf } from './member-list.ts'

@@ -2,8 +2,6 @@
 // and has missed a new node, a new address or a removal. Nodes with a session send their lists in formation messages
 // instead. These requests also let a node detect that it runs at the address of another cluster's member (law R6 in
 // docs/laws.md).
-//
-// A *session* is the set of regular connections between two members. A *founder* is one of the cluster's first nodes.
 
 import { originalDirectoryId } from '#foundation/base/directory-id.ts'
 import { hostPort } from '#foundation/base/hosts.ts'

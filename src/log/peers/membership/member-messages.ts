@@ -1,7 +1,6 @@
 // Requests on a membership connection (`transport/client-lane.ts`), which needs no session: the caller has proved the
 // cluster secret, but may have no node id yet, or be unknown to the node that it calls. One connection carries one
-// request and its response, each as u32 length · JSON. A *session* is the set of regular connections between two
-// members. A node's *member file* stores its id and its list of members.
+// request and its response, each as u32 length · JSON.
 
 import type { NodeId } from '#foundation/base/brand.ts'
 import type { FeatureLevelRange } from '#foundation/base/format-level.ts'

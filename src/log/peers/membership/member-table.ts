@@ -65,8 +65,8 @@ export class MemberTable {
   }
 
   /**
-   * Undefined until the cluster's format version is known to have reached `FeatureLevel.MEMBERSHIP`, from which nodes
-   * can join and leave. Until then, the members are the nodes that first formed the cluster.
+   * Undefined until the cluster's feature level is known to have reached `FeatureLevel.MEMBERSHIP`, from which nodes
+   * can join and leave. Until then, the members are the founders.
    */
   get list(): MemberList | undefined {
     return this.#list
@@ -136,7 +136,7 @@ export class MemberTable {
     return this.#writing
   }
 
-  /** Lets the background check for disk corruption verify the member file, and rewrite it. */
+  /** Lets the scrub verify the member file, and rewrite it. */
   get checked(): CheckedFile {
     const rewrite = (): Promise<boolean> => (this.#writing = this.#writing.then(() => this.#write({ isForced: true })))
     return { name: MEMBER_FILE, isExpected: () => this.#written.length > 0, check: decodeMemberFile, rewrite }

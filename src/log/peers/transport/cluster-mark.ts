@@ -2,8 +2,7 @@
 // another cluster may run by now, with the same node id and, if both were set up alike, the same secret.
 //
 // The mark is at the start of the nonce, just as an acceptor's encryption offer is at its end. The proofs cover the
-// nonces, and older builds see an ordinary nonce. A node that belongs to no cluster yet adds no mark. A *proof* is the
-// HMAC by which a node shows that it knows the secret.
+// nonces, and older builds see an ordinary nonce. A node that belongs to no cluster yet adds no mark.
 
 import { hmacSha256 } from '#foundation/security/crypto/mac.ts'
 

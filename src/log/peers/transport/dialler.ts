@@ -1,7 +1,5 @@
 // Schedules the connection attempts for one lane to a peer. It makes one attempt at a time: at once if there is reason
 // to expect success, and otherwise with exponential backoff.
-//
-// A *lane* is one of the two connections to a peer: `data` for log entries, or `control` for small messages.
 
 import type { Timer } from '#foundation/env/env.ts'
 import { backoffMs, wideJitter } from '#foundation/env/retry.ts'

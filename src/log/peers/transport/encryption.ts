@@ -5,9 +5,6 @@
 // the nonce, so the offer cannot be stripped in transit, and two nodes that should encrypt never end up in plaintext.
 // Builds without encryption see an ordinary nonce. A node that requires encryption sends no plaintext welcome: it
 // refuses with `unencrypted`, and the dialler retries with encryption.
-//
-// The *dialler* opens the connection. The *acceptor* replies with a *welcome* message, whose *proof* is an HMAC keyed
-// with the cluster secret.
 
 import { hmacSha256 } from '#foundation/security/crypto/mac.ts'
 import { NONCE_BYTES } from './handshake-messages.ts'

@@ -1,7 +1,6 @@
 // Builds frames in place, entry by entry, in slabs of memory that are reused. Consecutive frames share a slab, so a
-// peer that does not read pins little more memory than its pending bytes. A *frame* is one checksummed message on a
-// connection between nodes. Its *entries* are the small appends and acknowledgements of many Raft groups, which share
-// it to save work.
+// peer that does not read pins little more memory than its pending bytes. A frame's entries are the small appends and
+// acknowledgements of many Raft groups, which share it to save work.
 
 import { assert } from '#foundation/base/assert.ts'
 import { FRAME_HEADER_BYTES, putFrameHeader } from './frames.ts'

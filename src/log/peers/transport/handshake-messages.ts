@@ -3,17 +3,16 @@
 //
 //   magic u32 | version u16 | kind u8 | 0 u8 | body length u16 | body | CRC-32C u32 of the preceding bytes
 //
-// Numbers are big-endian, and a string is a u8 length followed by UTF-8. Each message has exactly one encoding. The
-// *dialler* opens the connection to the *acceptor*. A *proof* is an HMAC that shows knowledge of the cluster secret. A
-// node's identity has the id of its data directory, and a `bootId` that is random for each process.
+// Numbers are big-endian, and a string is a u8 length followed by UTF-8. Each message has exactly one encoding. A
+// node's identity has the id of its data directory and its boot id.
 
 import { asNodeId, type NodeId } from '#foundation/base/brand.ts'
 import { crc32c } from '#foundation/base/crc32c.ts'
 import type { Lane, NodeIdentity } from './transport.ts'
 
 /**
- * What a connection carries: control messages or log entries (the two *lanes* to a peer), a Kafka client's bytes, or a
- * membership request (`client-lane.ts`). A build rejects an unknown purpose as malformed.
+ * What a connection carries: one of the two lanes to a peer, a Kafka client's bytes, or a membership request
+ * (`client-lane.ts`). A build rejects an unknown purpose as malformed.
  */
 export type ConnectionPurpose = Lane | 'client' | 'member'
 

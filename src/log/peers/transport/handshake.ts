@@ -11,8 +11,7 @@
 // authenticate nobody, but a replay still fails. Individual frames are not authenticated; encryption protects against
 // tampering on the wire (`encryption.ts`).
 //
-// The *lane* says what the connection will carry. The `member` lane opens a *membership connection*, for one request to
-// join the cluster or to exchange member lists. A nonce's *cluster mark* is a hash of the sender's cluster id.
+// The hello's `lane` says what the connection will carry. The `member` lane opens a membership connection.
 
 import { assert } from '#foundation/base/assert.ts'
 import type { NodeId } from '#foundation/base/brand.ts'

@@ -1,5 +1,5 @@
 // The lifecycle of one inbound connection to the Raft port. After a successful handshake, it carries a peer's frames
-// for one *lane*: either `data` (log entries) or `control` (heartbeats, votes, acknowledgements and RPCs).
+// for one lane.
 
 import type { NodeId } from '#foundation/base/brand.ts'
 import { copyOf } from '#foundation/base/copy-bytes.ts'

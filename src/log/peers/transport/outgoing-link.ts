@@ -1,5 +1,4 @@
-// The lifecycle of one connection that this node dialled. It carries this node's frames for one *lane*: either `data`
-// (log entries) or `control` (heartbeats, votes, acknowledgements and RPCs).
+// The lifecycle of one connection that this node dialled. It carries this node's frames for one lane.
 
 import { assert } from '#foundation/base/assert.ts'
 import type { Timer } from '#foundation/env/env.ts'

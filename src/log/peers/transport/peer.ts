@@ -4,9 +4,6 @@
 // ended.
 //
 // If two processes claim the peer's id, the one that this node's own dial reaches at the configured address wins.
-//
-// A *lane* is a one-way connection. Log entries take the data lane, so that they never delay the heartbeats and votes
-// on the control lane.
 
 import type { LogFields } from '#foundation/env/env.ts'
 import type { Lane, NodeIdentity, PeerAddress, PeerState } from './transport.ts'

@@ -1,6 +1,5 @@
 // The outgoing frame queue of one connection. The frames of one event loop turn are written together. Under
 // backpressure they stay here, so that the connection's own buffer remains small and the pending bytes can be measured.
-// A *frame* is one checksummed message between nodes, and a *lane* is one of the two connections to a peer.
 
 import { assert } from '#foundation/base/assert.ts'
 import type { Timer, Timers } from '#foundation/env/env.ts'

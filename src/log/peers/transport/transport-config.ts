@@ -1,5 +1,4 @@
-// Validates the transport's configuration before the Raft port opens. The transport manages the connections between
-// nodes. Its handshake carries the id of the data directory, and a *boot id* that is random for each process.
+// Validates the transport's configuration before the Raft port opens.
 
 import { hostPort, isLoopback } from '#foundation/base/hosts.ts'
 import { isValidHandshakeId } from './handshake-messages.ts'

@@ -4,9 +4,6 @@
 //
 // Guarantees: `onPeerUp` and `onPeerDown` alternate for each peer. Between them, the frames of one lane arrive in order
 // and without gaps. Frames sent shortly before a session ends may be lost.
-//
-// A *session* is the time from a peer's `onPeerUp` to its `onPeerDown`. A *membership request* asks to join the cluster
-// or to exchange member lists, and has a connection of its own.
 
 import type { NodeId } from '#foundation/base/brand.ts'
 import { assert } from '#foundation/base/assert.ts'
@@ -188,7 +185,7 @@ export class Transport {
       clientsMax: () => Math.max(CLIENTS_MAX.least, CLIENTS_MAX.perPeer * this.#peers.size),
       graceTicks: () => Math.round((options.graceMs?.() ?? 0) / TICK_MS),
       handlers,
-      // The *cluster mark* is a hash of the cluster id, by which the handshake recognizes a node of another cluster.
+      // The mark lets the handshake recognize a node of another cluster.
       nonce: () => withClusterMark(env.random.bytes(NONCE_BYTES), options.clusterId?.()),
       quietLog: new QuietLog({ clock: env.clock, log: env.log, intervalMs: LOG_INTERVAL_MS }),
       counters: this.#counters,

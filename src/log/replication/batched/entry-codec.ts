@@ -6,10 +6,9 @@
 //   type 1, append:           the offsets of `prev` and of the commit, then u32 length and the record batches
 //   type 2, acknowledgement:  the offsets of `durable` and of `accepted`
 //
-// `round` is a counter of the leader that followers echo, which shows that an acknowledgement is recent. Rare messages
-// don't fit this layout, such as probes and the acknowledgements of a *suspect* replica (one that may have lost data).
-// `accepted` is the position up to which the follower's log matches the leader's, fsynced or not. `begunBelow` is 0
-// unless this leader has reset that log after compacting tombstones away.
+// Rare messages don't fit this layout, such as probes and the acknowledgements of a suspect replica. `accepted` is the
+// position up to which the follower's log matches the leader's, fsynced or not. `begunBelow` is 0 unless this leader
+// has reset that log after compacting tombstones away.
 
 import { asLeaderEpoch, asOffset, type Offset } from '#foundation/base/brand.ts'
 import type { FrameEntrySlot } from '#log/peers/transport/frame-builder.ts'

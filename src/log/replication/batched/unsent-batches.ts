@@ -1,6 +1,5 @@
 // The batches that a leader has appended since it last sent to its followers. Followers that are up to date get them
-// without a read of the log. A *batched frame* is one message to a peer that carries the small appends of many Raft
-// groups.
+// without a read of the log.
 
 import type { Offset } from '#foundation/base/brand.ts'
 import { copyOf } from '#foundation/base/copy-bytes.ts'

@@ -8,8 +8,6 @@
 //
 // Groups that have to wait are served in FIFO order, one append each, so a small partition is not starved by a large
 // one.
-//
-// A node's *distance* is its measured round-trip time, or 0 if it is near.
 
 import type { LogId, NodeId } from '#foundation/base/brand.ts'
 import { FeatureLevel } from '#foundation/base/format-level.ts'

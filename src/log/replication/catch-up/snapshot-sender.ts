@@ -5,8 +5,8 @@
 // The snapshot was taken at a committed position. The follower cannot be elected until its log contains that position,
 // and from then on the snapshot is valid for its log.
 //
-// The *data lane* is the connection to a peer that carries log entries. An install waits until the follower's build
-// supports its format version (feature level). Its `begin` is the offset at which the follower's log restarts.
+// An install waits until the follower's build supports its feature level. Its `begin` is the offset at which the
+// follower's log restarts.
 
 import type { LogId, NodeId } from '#foundation/base/brand.ts'
 import { FeatureLevel } from '#foundation/base/format-level.ts'

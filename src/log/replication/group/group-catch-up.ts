@@ -64,7 +64,7 @@ export class GroupCatchUp {
     if (from >= raft.commit.offset || stored.priority === 'metadata') return this.#uncounted(to)
     // Do not throttle during a voter change, because producers are waiting for it.
     if (raft.changingVoters || followers.isCaughtUp(to, CAUGHT_UP_MS)) return this.#uncounted(to)
-    // The *sides* say whether Kafka's leader and follower replication throttles list this replica.
+    // Whether Kafka's leader and follower replication throttles list this replica.
     const sides = node.throttle.config.sidesOf(group, to)
     if (followers.isLearner(to)) {
       const learner = this.#learner(to)

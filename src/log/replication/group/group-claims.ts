@@ -1,7 +1,6 @@
 // Publishes one group's state through the node's heartbeats: whether this replica leads it (law R8 in docs/laws.md),
-// and the highest epoch in which the replica may have acted (law R9). A *claim* is that announcement of a leadership.
-// The `vouched` epoch is the replica's term at the start, or undefined if it may have lost data and so can't trust its
-// term.
+// and the highest epoch in which the replica may have acted (law R9). The `vouched` epoch is the replica's term at the
+// start, or undefined if it may have lost data and so can't trust its term.
 
 import type { LeaderEpoch, LogId } from '#foundation/base/brand.ts'
 import type { RaftGroupServices } from './group-services.ts'

@@ -5,11 +5,10 @@
 //
 // Decoding is strict: malformed input throws ProtocolError, which closes the connection.
 //
-// Beyond standard Raft: `deferred` asks the leader to retry later, and `clear` tells a *suspect* replica (one that may
-// have lost data) at which position it has recovered. `round` and `candidacy` are numbers that a reply echoes, so that
-// stale replies are recognized. An `install` (InstallSnapshot) restarts a follower's log at `begin`, unless that log
-// holds the position `keep`. An acknowledgement's `begunBelow` identifies the last such restart. An *epoch start* is a
-// leader epoch with its first offset.
+// Beyond standard Raft: `deferred` asks the leader to retry later, and `clear` tells a suspect replica at which
+// position it has recovered. `round` and `candidacy` are numbers that a reply echoes, so that stale replies are
+// recognized. An `install` restarts a follower's log at `begin`, unless that log holds the position `keep`. An
+// acknowledgement's `begunBelow` identifies the last such restart.
 
 import { asLeaderEpoch, asOffset, type LogId, type Offset } from '#foundation/base/brand.ts'
 import type { Position } from '#foundation/base/position.ts'

@@ -1,7 +1,6 @@
 // Handles the leader's InstallSnapshot messages on a follower (law R10 in docs/laws.md). Each carries one chunk
 // (`piece`) of the snapshot. If an install shows that damaged local records are in tiered storage, the follower
-// *releases* (deletes) its local copy. A replica creates this object at its first install, because most replicas never
-// get one.
+// releases its local copy. A replica creates this object at its first install, because most replicas never get one.
 
 import type { NodeId } from '#foundation/base/brand.ts'
 import type { InstallRequest } from '#log/raft/messages.ts'

@@ -1,8 +1,5 @@
 // Sends one Raft group's messages to its peers: as entries of a shared, batched frame where possible, and otherwise as
 // separate frames.
-//
-// A *lane* is one of the two connections to a peer: `data` for log entries, or `control` for small messages. A *batched
-// frame* is one message that carries the small appends and acknowledgements of many groups.
 
 import type { LogId, NodeId } from '#foundation/base/brand.ts'
 import type { Lane } from '#log/peers/transport/transport.ts'

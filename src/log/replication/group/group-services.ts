@@ -1,9 +1,5 @@
 // The options of a Raft group's replica, and the services that it needs from its node, which `ReplicaServices`
 // implements.
-//
-// A *lane* is one of the two connections to a peer, `control` or `data`. A group's `pump` sends its pending appends. A
-// *claim* announces a leadership in the node's heartbeats. A *feature level* is a version of the stored and wire
-// formats.
 
 import type { LeaderEpoch, LogId, NodeId } from '#foundation/base/brand.ts'
 import type { VoterSet } from '#foundation/base/voter-set.ts'
@@ -41,10 +37,7 @@ export interface RaftGroupServices {
   /** Counts by how many bytes each peer has reduced its lag, for the health monitor. */
   readonly gains: FollowerGains
   readonly express: ExpressBudget
-  /**
-   * True during a request of a low-traffic client while others keep the node busy. Its appends may be sent *express*,
-   * ahead of bulk data.
-   */
+  /** True during a request of a quiet client while others keep the node busy. Its appends may be sent express. */
   isClientQuiet(): boolean
   /** Limits concurrent snapshot transfers, because each is held in memory. */
   readonly installs: Limiter

@@ -1,8 +1,5 @@
 // One replica of a Raft group. It carries out the effects of the Raft core in the order that law R2 in docs/laws.md
-// requires: save term and vote, write the log, send messages, notify the listener. A *claim* is a node's announcement,
-// in its heartbeats, that it leads the group. A *suspect* replica may have lost data, and does not vote until it has
-// recovered. A replica that discards its log remembers a *floor*, and votes for no log that ends below it. To *release*
-// records is to delete their local copy once they are in tiered storage. An *install* is Raft's InstallSnapshot.
+// requires: save term and vote, write the log, send messages, notify the listener.
 
 import { assert, isDefect } from '#foundation/base/assert.ts'
 import type { LeaderEpoch, LogId, NodeId, Offset } from '#foundation/base/brand.ts'

@@ -1,6 +1,5 @@
-// Applies the log changes that the Raft core requests, first to storage, and then notifies the listener. An `install`
-// (InstallSnapshot) empties the log. To *release* records is to delete their local copy once they are in tiered
-// storage. Law R10 in docs/laws.md has the rules for moving the log start offset.
+// Applies the log changes that the Raft core requests, first to storage, and then notifies the listener. Law R10 in
+// docs/laws.md has the rules for moving the log start offset.
 
 import { assert } from '#foundation/base/assert.ts'
 import { asOffset, type LeaderEpoch, type Offset } from '#foundation/base/brand.ts'

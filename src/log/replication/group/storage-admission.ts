@@ -1,10 +1,6 @@
 // Decides whether a follower may store what its leader sends: the disk must have space, and the data directory must
 // have the feature level. A directory's level lags the metadata, and an older build that opened it would misread
-// unknown formats.
-//
-// A *feature level* is a version of the stored formats, like Kafka's `metadata.version`. `MEMBERSHIP` lets an *epoch
-// start*, the entry that opens a leader's epoch, record the voters. An *install* empties the follower's log, which then
-// continues at `begin`.
+// unknown formats. An epoch start that records the voters, for example, needs `MEMBERSHIP`.
 
 import { FeatureLevel } from '#foundation/base/format-level.ts'
 import type { AppendRequest, InstallRequest } from '#log/raft/messages.ts'
@@ -42,6 +38,6 @@ export function canStoreFromLeader(
   }
   if (bytes.length === 0) return true
   if (level < FeatureLevel.TRANSACTIONS && hasTransactionalWireBatch(message.batches)) return false
-  // The *priority* decides how much of the disk's reserved space the append may use.
+  // The priority decides how much of the disk's reserved space the append may use.
   return store.admits(bytes.length, priorityOfAppend(stored.priority, bytes))
 }

@@ -21,7 +21,7 @@ export function assertDurableBeforeSend(
   }
 }
 
-/** Checks a replica that has just won an election. It must not be *suspect*, that is, possibly missing data. */
+/** Checks a replica that has just won an election. It must not be suspect. */
 export function assertMayLead({ term, end, suspect }: Pick<Raft, 'term' | 'end' | 'suspect'>): void {
   assert(end.epoch === term, 'a leader has not begun an epoch of its own (law R2.6)')
   assert(!suspect, 'a suspect replica leads (law R5.3)')

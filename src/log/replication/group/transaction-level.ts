@@ -1,7 +1,6 @@
-// Tells which *feature level* (version of the stored formats) a follower needs for a batch or a producer snapshot. Both
-// its build and its data directory must have that level, because the directory's level is what keeps older builds from
-// opening it. An older build would expose aborted records, and discard snapshots whose producer entries use the compact
-// (*packed*) encoding.
+// Tells which feature level a follower needs for a batch or a producer snapshot. Both its build and its data directory
+// must have that level, because the directory's level is what keeps older builds from opening it. An older build would
+// expose aborted records, and discard snapshots whose producer entries use the packed encoding.
 
 import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { isTransactionalOrControlAt } from '#foundation/records/markers.ts'

@@ -1,9 +1,8 @@
 // The encoded frame of one append from a leader. Followers at the same position share it, so its batches are read and
 // checksummed once.
 //
-// A *plan* is the Raft core's description of the next append. Its `starts` are the leader epochs that begin after
-// `prev`, and `probe` demands a response. The follower echoes `round`, so that the leader can recognize stale
-// responses.
+// The Raft core plans the append. The plan's `starts` are the leader epochs that begin after `prev`, and `probe`
+// demands a response.
 
 import type { LogId, NodeId } from '#foundation/base/brand.ts'
 import { FeatureLevel } from '#foundation/base/format-level.ts'

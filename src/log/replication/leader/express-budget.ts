@@ -1,6 +1,5 @@
-// Limits the bytes of express appends in flight to each node (decision 0141). An *express* append is a small append of
-// a low-traffic client. It overtakes bulk data by using the peer's control connection instead of its data connection.
-// The limit keeps such appends from delaying the heartbeats and votes on that connection.
+// Limits the bytes of express appends in flight to each node (decision 0141). The limit keeps them from delaying the
+// heartbeats and votes on the control lane.
 
 import type { NodeId } from '#foundation/base/brand.ts'
 

@@ -3,9 +3,6 @@
 //
 //   data → control   for express appends, once nothing is in flight
 //   control → data   at once, so that nothing limits the throughput, and then for at least `DATA_MS_MIN`
-//
-// A *lane* is one of the two connections to a peer. Appends normally take the data lane. An *express* append, a small
-// one from a low-traffic client, takes the control lane so that it does not queue behind bulk data.
 
 import type { Lane } from '#log/peers/transport/transport.ts'
 

@@ -1,6 +1,5 @@
-// A leader's view of its followers: how far each has replicated, when it was last caught up, and which ones lag.
-//
-// A *suspect* follower may have lost data, and never counts as in sync. A follower's *distance* is its round-trip time.
+// A leader's view of its followers: how far each has replicated, when it was last caught up, and which ones lag. A
+// suspect follower never counts as in sync.
 
 import type { NodeId, Offset } from '#foundation/base/brand.ts'
 import { comparePositions, type Position } from '#foundation/base/position.ts'
@@ -118,8 +117,8 @@ export class FollowerTracker {
   }
 
   /**
-   * The offset up to which the follower has acknowledged in this epoch. Undefined if it has not acknowledged yet, or
-   * may have lost data.
+   * The offset up to which the follower has acknowledged in this epoch. Undefined if it has not acknowledged yet, or is
+   * suspect.
    */
   acknowledgedEnd(node: NodeId): Offset | undefined {
     const progress = this.#raft.followers.get(node)
@@ -128,7 +127,7 @@ export class FollowerTracker {
 
   /**
    * Counts the voters that have persisted the position, by the rules of `inSyncCountOf`. Includes the leader, and
-   * excludes replicas that may have lost data.
+   * excludes suspects.
    */
   holders(position: Position): number {
     const { self, followers, voters } = this.#raft

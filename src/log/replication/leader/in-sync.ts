@@ -2,8 +2,6 @@
 // `replica.lag.time.max.ms`, as in Kafka's `Replica.maybeUpdateFetchState`. Leaders report their reachable but lagging
 // followers to the other nodes, so that every node knows every partition's ISR. An unreachable or suspect follower
 // (law R5 in docs/laws.md) is out of sync at once.
-//
-// A follower is *suspect* while it may have lost data that it had acknowledged. A *group* is a Raft group.
 
 import { asNodeId, type LogId, type NodeId } from '#foundation/base/brand.ts'
 import { comparePositions, type Position } from '#foundation/base/position.ts'

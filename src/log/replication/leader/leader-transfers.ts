@@ -1,8 +1,6 @@
 // Leadership transfer (thesis 3.10). The leader lets the target catch up, tells it to campaign at once, and loses the
-// election to it. That is safe, because it is an ordinary election.
-//
-// A *demoted* node was found unhealthy, and should lead only where no other node can. A *suspect* replica may have lost
-// data, and can't lead until it has recovered. A *draining* node is one that an operator wants to lead nothing.
+// election to it. That is safe, because it is an ordinary election. A demoted node should lead only where no other node
+// can, and a suspect replica cannot lead at all.
 
 import type { LeaderEpoch, LogId, NodeId } from '#foundation/base/brand.ts'
 import { asNodeId } from '#foundation/base/brand.ts'

@@ -1,11 +1,6 @@
 // The sending side of one group's leader. It asks the core what each follower needs next, reads the bytes, and keeps a
 // bounded send window of them in flight. Live batches come from memory in the same event loop turn; a follower that is
 // behind is fed from disk.
-//
-// A *pump* is one pass that sends each follower what is pending. Appends normally take the data *lane*, one of the two
-// connections to a peer. Small appends of *quiet* (low-traffic) clients go *express*: they take the control lane, and
-// so overtake bulk data. The *window* holds a follower's unacknowledged appends. An *install* (InstallSnapshot)
-// restarts its log at `begin`, unless that log holds the position `keep`.
 
 import type { LogId, NodeId, Offset } from '#foundation/base/brand.ts'
 import { comparePositions, type Position } from '#foundation/base/position.ts'

@@ -1,8 +1,8 @@
 // The appends that were sent to one follower and are not durable there yet, oldest first.
 //
 // The send window limits their total size, and an `extension` raises the limit for a follower with a long round trip.
-// An append may hold a permit of the catch-up throttle, or part of the budget for *express* appends (small ones that
-// overtake bulk data). Both are released when the append leaves the window.
+// An append may hold a permit of the catch-up throttle, or part of the budget for express appends. Both are released
+// when the append leaves the window.
 
 import { comparePositions, type Position } from '#foundation/base/position.ts'
 import type { CatchUpPermit } from '../catch-up/catch-up-throttle.ts'

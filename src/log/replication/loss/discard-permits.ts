@@ -1,7 +1,7 @@
 // The leader's side of letting a damaged follower discard its log and replicate it again (law R5 in docs/laws.md). The
-// follower then becomes a *suspect*: it does not vote or count towards a majority until it has recovered. Two suspects
-// among three voters could never recover, so the leader grants one *permit* at a time. The leader first verifies its
-// own log on disk, because the discarded log may hold the last intact copy of a batch.
+// follower then becomes a suspect. Two suspects among three voters could never recover, so the leader grants one permit
+// at a time. The leader first verifies its own log on disk, because the discarded log may hold the last intact copy of
+// a batch.
 
 import { assert } from '#foundation/base/assert.ts'
 import { asOffset, type LeaderEpoch, type LogId, type NodeId } from '#foundation/base/brand.ts'

@@ -1,6 +1,6 @@
 // The per-replica part of accepting data loss (law R5 in docs/laws.md): the replica's report to the operator, and the
-// Raft events that apply the decision. A replica that may have lost acknowledged data does not vote, so a group with
-// too many of them has no leader until an operator accepts the loss.
+// Raft events that apply the decision. A suspect replica does not vote, so a group with too many of them has no leader
+// until an operator accepts the loss.
 
 import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { buildDataLossAcceptEvents, type LossOrder, lossStateOf } from '#log/raft/accepted-loss.ts'

@@ -14,9 +14,7 @@
 //
 // If the leader has the range only in tiered storage, the replica deletes its local copy too.
 //
-// A repair is *stuck* if no voter could supply the records. `distrust` discards the log, after which the replica does
-// not vote until it has recovered. Older builds have no RPC for the leader's permit, and use the response's flag
-// `spared`. An *install* is Raft's InstallSnapshot. A replica's *local start* is the first offset on its disk.
+// Older builds have no RPC for the leader's permit, and use the response's flag `spared`.
 
 import { isDefect } from '#foundation/base/assert.ts'
 import { asOffset, type LogId, type NodeId, type Offset } from '#foundation/base/brand.ts'

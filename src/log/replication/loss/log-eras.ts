@@ -1,7 +1,5 @@
 // Tells a node which logs of the cluster have lost committed records, and from which offset, so that consumer positions
-// can be corrected (law R17 in docs/laws.md). When an operator accepts data loss or restores an old disk snapshot, the
-// log's leader epoch jumps to a new *era*, a range of one million epochs. The *loss offset* is where that era
-// starts.
+// can be corrected (law R17 in docs/laws.md).
 //
 // Leaders announce their epochs in heartbeats, so even a node without a replica notices a new era. It then asks the
 // leader for the loss offsets.

@@ -1,8 +1,6 @@
-// Detects groups that can no longer recover. A replica that may have lost data (a suspect) needs a leader to recover
-// (law R5 in docs/laws.md), but an election needs an intact majority. So if too many voters are suspect, no leader is
-// ever elected. Each node knows only its own replicas, so the nodes query each other.
-//
-// A replica's stored `descriptor` lists the group's initial voters.
+// Detects groups that can no longer recover. A suspect needs a leader to recover (law R5 in docs/laws.md), but an
+// election needs an intact majority. So if too many voters are suspect, no leader is ever elected. Each node knows only
+// its own replicas, so the nodes query each other.
 
 import type { LogId, NodeId } from '#foundation/base/brand.ts'
 import { VoterSet } from '#foundation/base/voter-set.ts'
@@ -18,7 +16,7 @@ const ANSWER_MS_MAX = 1_000
 
 const logIds = jsonBody(json.array(json.logId))
 
-/** Asks a node which of its replicas of the listed groups may have lost acknowledged data. */
+/** Asks a node which of its replicas of the listed groups are suspect. */
 export const LIST_SUSPECT_REPLICAS_RPC = defineRpc({
   name: 'SUSPECTS',
   since: FeatureLevel.FIRST,

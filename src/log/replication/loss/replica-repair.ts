@@ -2,10 +2,9 @@
 // replica normally neither leads nor acknowledges past its damage. But the partition worked before the corruption was
 // noticed, and noticing it must not stop the partition for good.
 //
-// A repair is *stuck* if no voter could supply the records. The replica may then acknowledge again, provided that the
-// damaged records are committed. It is *stranded* if every voter is corrupt, and may then lead too. A *permit* is the
-// leader's permission to discard the whole log and replicate it again. The leader answers `verifying` while it checks
-// its own log for corruption.
+// If the repair is stuck, the replica may acknowledge again, provided that the damaged records are committed. It is
+// *stranded* if every voter is corrupt, and may then lead too. The leader answers a request for a discard permit with
+// `verifying` while it checks its own log for corruption.
 
 import type { NodeId } from '#foundation/base/brand.ts'
 import type { RepairState } from '#foundation/base/features/scrub-terms.ts'

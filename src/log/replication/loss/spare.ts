@@ -1,6 +1,5 @@
 // Decides when a group can remove tombstones (law R10 in docs/laws.md), and when a damaged replica may discard its log
-// and replicate it again (law R5). A *suspect* replica may have lost acknowledged data, as one has after discarding its
-// log.
+// and replicate it again (law R5).
 
 import { asOffset, type NodeId, type Offset } from '#foundation/base/brand.ts'
 import { comparePositions, type Position } from '#foundation/base/position.ts'

@@ -1,8 +1,5 @@
-// Inspects the data directory for suspect replicas, which have forgotten what they acknowledged (law R5 in
-// docs/laws.md), and decides whether other replicas can recover them.
-//
-// The *journal* is the write-ahead log that all replicas of a node share. A replica's *descriptor* lists its group's
-// initial voters. Its *floor* is a log position that it remembers from before it discarded its log.
+// Inspects the data directory for suspect replicas (law R5 in docs/laws.md), and decides whether other replicas can
+// recover them.
 
 import { comparePositions } from '#foundation/base/position.ts'
 import { VoterSet } from '#foundation/base/voter-set.ts'

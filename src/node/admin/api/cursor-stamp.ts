@@ -1,4 +1,4 @@
-// The *stamp* of a record cursor says which log its offsets refer to, so that any node can check them (decision 0211).
+// A *cursor stamp* says which log a record cursor's offsets refer to, so that any node can check them (decision 0211).
 // It is written as further pairs of the first partition, followed by that partition's real pair once more. A program or
 // an older node that reads the pairs into a map therefore gets the real offsets, and drops the stamp.
 

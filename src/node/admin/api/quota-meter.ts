@@ -2,7 +2,7 @@
 // this node.
 //
 // HTTP has no connection to mute, so a caller over quota is throttled before its next request starts. A short throttle
-// time delays the request, and a long one rejects it with status 429 and Retry-After. An operation's *kind* selects its
+// time delays the request, and a long one rejects it with status 429 and Retry-After. An operation's kind selects its
 // quotas, and `copy` is the kind that produces what it fetches.
 
 import { assert } from '#foundation/base/assert.ts'

@@ -259,7 +259,6 @@ class Scan {
       partitionBytesMax: PARTITION_BYTES_MAX,
     }
     try {
-      // The `main` lane is the set of connections that the client's ordinary requests share.
       const answers = await fetchBatches(kafka.cluster, { node, lane: 'main' }, wanted, options)
       let came = false
       for (const progress of partitions) {

@@ -76,8 +76,8 @@ function mayDescribeAll(may: IsAuthorized, admin: Pick<ClusterAdmin, 'topics'>):
 
 /**
  * Hides the names of the topics that the caller may not describe. They occur in a node's damaged ranges on disk and in
- * tiered storage (`bucket`), among the partitions that lost records when its data directory was replaced by an older
- * copy (`shortened`), and among those that the loss of a rack would affect (`survival`).
+ * tiered storage (`bucket`), among the partitions that lost records to a rollback (`shortened`), and among those that
+ * the loss of a rack would affect (`survival`).
  */
 export function visibleStatus(status: ClusterStatus, may: IsAuthorized): ClusterStatus {
   const visible = <T extends { readonly topic: string | null }>(range: T): T =>

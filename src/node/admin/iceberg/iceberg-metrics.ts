@@ -1,5 +1,5 @@
 // The nodes' metrics of Iceberg tables. They come from the metadata and the logs, so they keep working while no writer
-// (the process that fills the tables) runs. A partition is held while its retention or compaction waits for the table.
+// runs. A partition is held while its retention or compaction waits for the table.
 
 import type { Metrics } from '#foundation/base/metrics/registry.ts'
 import type { MetadataView } from '#kafka/controller/metadata/metadata-view.ts'

@@ -1,5 +1,5 @@
-// The Iceberg tables as this node's metadata shows them, for the HTTP API, the catalog and the metrics.
-// A table's state depends on its writer, the separate process that copies the topic's records into it.
+// The Iceberg tables as this node's metadata shows them, for the HTTP API, the catalog and the metrics. A table's state
+// depends on its writer.
 
 import { icebergModeOf, type IcebergMode, warehouseUrlOf } from '#foundation/base/config/topic/iceberg-configs.ts'
 import {

@@ -1,6 +1,6 @@
-// The messages that a node adds to an Iceberg table's status. They cover what the writer, the process that fills the
-// table, does not know or cannot report, such as that no writer is running. A table's origin is the id that its topic
-// had before it was restored from a backup, or promoted (made writable after being copied from another cluster).
+// The messages that a node adds to an Iceberg table's status. They cover what the writer does not know or cannot
+// report, such as that no writer is running. A table's origin is the id that its topic had before it was restored from
+// a backup, or promoted.
 
 import {
   type IcebergOffset,

@@ -53,7 +53,6 @@ export function declareClusterMetrics(metrics: Metrics, parts: ClusterMetricsOpt
     () => (controller.controllerId === nodeId ? findTwoVoterPartitions(controller.image).count : 0),
   )
   declarePeerMetrics(metrics, parts)
-  // A linked topic is one that a cluster link copies from another cluster.
   declareLinkedTopicMetrics(
     metrics,
     new LinkedTopics(controller, parts.clock),

@@ -1,6 +1,6 @@
 // The flight recorder. It keeps a few seconds of readings of what the process spends its time on. When the event loop,
 // a journal fsync or a request is slow, it counts the stall under its likely cause, and logs what the node was doing
-// meanwhile. The journal is the write-ahead log that all replicas of a node share.
+// meanwhile.
 
 import type { Counter, LabelledMetric, Metrics } from '#foundation/base/metrics/registry.ts'
 import type { StallKind } from '#foundation/base/metrics/stall-reports.ts'

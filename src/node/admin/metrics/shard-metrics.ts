@@ -1,6 +1,5 @@
 // The metrics of a machine's shards on one page. Each shard renders its own series, and the shard that serves HTTP
-// merges them by family, because the text format allows each family only once. Shards are nodes that run as separate
-// processes on one machine, to use its cores.
+// merges them by family, because the text format allows each family only once.
 
 import type { Metrics } from '#foundation/base/metrics/registry.ts'
 import { metricFamilyLines, lineMatchesSeriesFilter, type SeriesFilter } from '#foundation/base/metrics/text-format.ts'

@@ -1,6 +1,6 @@
 // Lets HTTP callers consume from share groups (decision 0113). They have no Kafka session, so the node joins the group
-// and acquires records for them. A receive is one such request, which may long-poll. It returns each record with a
-// receipt, a token that names the record's lock, so the caller can acknowledge at any node.
+// and acquires records for them. A receive returns each record with a receipt, so the caller can acknowledge at any
+// node.
 //
 // This file owns the node's group memberships and the memory of unsent responses. The HTTP handlers check ACLs and
 // quotas.

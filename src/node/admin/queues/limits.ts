@@ -1,4 +1,4 @@
-// The limits of consuming from share groups over HTTP. A receive is one request for records, which may long-poll.
+// The limits of consuming from share groups over HTTP.
 
 export const RECEIVE_RECORDS_MAX = 100
 /** The size of the keys, values and headers in one response. The first record is returned regardless of its size. */
@@ -11,5 +11,5 @@ export const RECEIVES_MAX = 200
  * longest.
  */
 export const MEMBERSHIPS_MAX = 256
-/** The receipts in one acknowledgement request. A receipt is the token that acknowledges one received record. */
+/** The receipts in one acknowledgement request. */
 export const ACKNOWLEDGED_RECEIPTS_MAX = 500

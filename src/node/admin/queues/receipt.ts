@@ -1,6 +1,6 @@
-// A receipt is the token with which an HTTP consumer acknowledges a share group's record. It names the record's lock,
-// so any node can take the acknowledgement. The holder is a random id that owns the lock in place of a member id. A
-// receipt is opaque to callers, and ACLs are checked at each use.
+// The encoding of a receipt. It names the record's lock, so any node can take the acknowledgement. The holder is a
+// random id that owns the lock in place of a member id. A receipt is opaque to callers, and ACLs are checked at each
+// use.
 //
 // URL-safe base64 of: u8 version, topic id (16 bytes), i32 partition, i64 offset, i32 leader epoch, holder (16 bytes).
 

@@ -18,7 +18,7 @@ export interface ClusterProbeOptions {
   readonly host: Pick<ReplicatedLogHost, 'nodeId' | 'get' | 'leaderOf' | 'isUp' | 'isDemoted' | 'isLeaderEligible'>
   readonly calls: RpcTransport
   readonly buildOf: (peer: NodeId) => PeerBuild | undefined
-  /** False if the node is down, or may have lost acknowledged data. */
+  /** False if the node is down, or suspect. */
   readonly isTrusted: (nodeId: NodeId) => boolean
 }
 
@@ -54,7 +54,6 @@ export class NodeClusterProbe implements ClusterProbe {
     return this.#options.host.isUp(nodeId)
   }
 
-  /** Whether the node gives up its leaderships because it is unhealthy. */
   isDemoted(nodeId: NodeId): boolean {
     return this.#options.host.isDemoted(nodeId)
   }

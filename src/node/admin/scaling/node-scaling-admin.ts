@@ -117,7 +117,7 @@ export class NodeScalingAdmin implements ScalingAdmin {
     return this.#removal.start(nodeId, options)
   }
 
-  /** Undoes `removeNode`, which marks a node as *leaving* until its replicas have moved to other nodes. */
+  /** Undoes `removeNode`, which marks a node as leaving until its replicas have moved to other nodes. */
   async keepNode(nodeId: number, options: RemovalOptions = {}): Promise<AdminResult<RemovalState>> {
     const { controller, probe } = this.#parts
     const undone = await this.#removal.undo(nodeId, options)

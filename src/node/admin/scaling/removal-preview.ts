@@ -1,5 +1,4 @@
-// Previews the moves that removing nodes would cause, and the obstacles to the removal. Shards are nodes that run as
-// separate processes on one machine, to use its cores.
+// Previews the moves that removing nodes would cause, and the obstacles to the removal.
 
 import type { NodeId } from '#foundation/base/brand.ts'
 import { dependsOnOneRack, type NodeLocation } from '#foundation/base/rack-rule.ts'
@@ -72,9 +71,7 @@ export function explainStalledNodeRemoval(parts: Parts, departure: LeavingNodes)
   return obstaclesOf(planOf(parts, departure), departure).concat(shards ?? [])
 }
 
-/**
- * Plans the moves off the leaving nodes. A demoted node is one that gives up its leaderships because it is unhealthy.
- */
+/** Plans the moves off the leaving nodes. */
 function planOf({ controller, probe }: Parts, { nodes }: LeavingNodes): EvacuationPlan {
   return planEvacuation(
     controller,

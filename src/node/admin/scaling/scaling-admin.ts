@@ -1,5 +1,4 @@
-// The node's interface for moving partitions and removing nodes. The HTTP API is one of its callers. Shards are nodes
-// that run as separate processes on one machine, to use its cores.
+// The node's interface for moving partitions and removing nodes. The HTTP API is one of its callers.
 
 import type { OperationResponse } from '../api/operation.ts'
 import type { scalingOperations } from '../api/operations/scaling.ts'

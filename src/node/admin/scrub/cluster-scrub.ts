@@ -1,5 +1,4 @@
-// Starts scrubs on all nodes, and collects their progress and findings. A scrub rereads a node's files to find
-// corruption, and a pass is one run over all of them.
+// Starts scrubs on all nodes, and collects their progress and findings.
 
 import type { LogId, NodeId } from '#foundation/base/brand.ts'
 import { FeatureLevel } from '#foundation/base/format-level.ts'

@@ -1,7 +1,5 @@
 // Models each Raft group, in order to predict which node failures the cluster survives. It combines the metadata with a
-// survey, in which every live node reports on its replicas. `base/availability.ts` then decides what the loss of some
-// nodes does to the group. A fault is a condition, such as a full disk, that keeps a live replica from counting towards
-// a majority.
+// survey. `base/availability.ts` then decides what the loss of some nodes does to the group.
 
 import {
   AVAILABILITIES,

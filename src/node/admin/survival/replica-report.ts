@@ -1,7 +1,6 @@
 // A node's report on its own replicas, and on the followers of the groups that it leads. It lists only the exceptions,
 // so the report of a healthy node is small however many partitions the node has. The reports of all nodes show which
-// failures the cluster survives. A fault is a condition, such as a full disk, that keeps a live replica from counting
-// towards a majority.
+// failures the cluster survives.
 
 import type { LogId, NodeId } from '#foundation/base/brand.ts'
 import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
@@ -68,10 +67,7 @@ export async function reportReplicas(parts: ReportingNode): Promise<ReplicaRepor
   }
 }
 
-/**
- * What the replica itself refuses to do (law R5 in docs/laws.md). A suspect may have lost acknowledged data. The floor
- * is the log end that a candidate, even this replica, needs to get this replica's vote.
- */
+/** What the replica itself refuses to do (law R5 in docs/laws.md). */
 function faultOf(group: RaftGroup): ReplicaFault | undefined {
   const { suspect, floor, end } = group.raft
   if (suspect) return 'suspect'

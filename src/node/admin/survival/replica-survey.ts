@@ -1,6 +1,6 @@
 // Surveys the cluster: asks every live node for the state of its replicas, in order to predict which failures the
-// cluster survives. One node's view is not enough. Only a replica knows that it is damaged or suspect (it may have
-// forgotten a vote or records), and only its leader knows how far it has replicated.
+// cluster survives. One node's view is not enough. Only a replica knows that it is damaged or suspect, and only its
+// leader knows how far it has replicated.
 //
 // A follower is unconfirmed if it is in the ISR, but has not caught up with the current leader yet.
 
@@ -46,7 +46,7 @@ export class ReplicaSurveyor {
     const deadline = new Deadline(env.clock, SURVEY_MS_MAX)
     const lastLagging: ReplicaSurvey['lastLagging'] = (log, leader) => node.isr.lastLagging(log, asNodeId(leader))
     const nodes = [nodeId, ...cluster.peers.filter((peer) => cluster.isUp(peer))]
-    // A node's claims are the leaderships that it announces. Their version changes whenever they do.
+    // The version of a node's claims changes whenever they do.
     const claimVersions = new Map<number, unknown>()
     const collect = (): Promise<Reports> => {
       for (const id of nodes) claimVersions.set(id, this.#claimsVersionOf(id))

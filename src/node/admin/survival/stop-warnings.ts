@@ -18,7 +18,6 @@ export async function stopWarnings(
   // Asks every live node for the state of its replicas.
   const model = await LossModel.survey(admin)
   const machine = model.nodes.find(({ nodeId }) => nodeId === node)?.machine
-  // Shards are the nodes that share a machine.
   const shards = model.nodes.filter((node) => machine !== undefined && node.machine === machine)
   const stopping = new Set([node, ...shards.map(({ nodeId }) => nodeId)])
   const pairs = { count: 0, topics: new Set<string>() }

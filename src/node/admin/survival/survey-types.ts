@@ -1,6 +1,5 @@
-// The results of a survey, in which every live node reports on its replicas. A fault is a condition, such as a full
-// disk, that keeps a live replica from counting towards a majority. The types have their own file, because the console
-// must not depend on the code that takes the survey.
+// The results of a survey. The types have their own file, because the console must not depend on the code that takes
+// the survey.
 
 import type { LogId, NodeId } from '#foundation/base/brand.ts'
 

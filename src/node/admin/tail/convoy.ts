@@ -1,5 +1,5 @@
-// A *convoy* is the tails that wait at the same position with the same view. It makes one page for all of them, and then
-// ends. A page reaches as far as the feeds do, so tails that keep up arrive at one position, wherever they began.
+// Makes one page for all tails of a convoy, and then ends. A page reaches as far as the feeds do, so tails that keep up
+// arrive at one position, wherever they began.
 
 import type { Env } from '#foundation/env/env.ts'
 import { backoffMs, sleepFor } from '#foundation/env/retry.ts'

@@ -1,4 +1,4 @@
-// Turns fetched batches into a *page*: the bytes of the events that lead from one position to the next. Every event has
+// Turns fetched batches into a page: the bytes of the events that lead from one position to the next. Every event has
 // the id of the position just after it, because a connection may break after any event.
 
 import { decodeRecordsFromOffset } from '#clients/client/consumer/fetch-request.ts'

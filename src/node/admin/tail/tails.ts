@@ -1,5 +1,5 @@
-// The tails of a node: their limits, their memory and their pace. A *tail* is one response that streams a topic's records
-// as server-sent events. The README beside this file explains how tails share their work.
+// The tails of a node: their limits, their memory and their pace. The README beside this file explains how tails share
+// their work.
 
 import { stackOfError } from '#foundation/base/error-text.ts'
 import type { MemoryBudget } from '#foundation/base/memory-budget.ts'

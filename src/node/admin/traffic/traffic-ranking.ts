@@ -1,8 +1,8 @@
 // Adds up the nodes' traffic reports, and ranks what one caller may see. Hidden rows are dropped before they are added,
 // so no total includes the traffic of a hidden topic.
 //
-// A *flow* is the traffic of one user and client id on one topic. A row's *weight* is its bytes or its records,
-// whichever the caller sorts by. `visitInTurns` yields to the event loop between rows.
+// A row's *weight* is its bytes or its records, whichever the caller sorts by. `visitInTurns` yields to the event loop
+// between rows.
 
 import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { groupByMachine, type NodeOnMachine } from '#foundation/base/features/machine-text.ts'

@@ -1,5 +1,5 @@
 // A node's report of its recent traffic, and the RPC that asks for it. The amounts are sums over the rate window of
-// `rate-counter.ts`. A *flow* is the traffic of one user and client id on one topic.
+// `rate-counter.ts`.
 
 import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { FeatureLevel } from '#foundation/base/format-level.ts'

@@ -37,7 +37,6 @@ const TIMES = {
   produceMs: ['chronik_request_duration_seconds', { api: 'Produce' }],
   fetchMs: ['chronik_request_duration_seconds', { api: 'Fetch' }],
   commitMs: ['chronik_commit_duration_seconds', {}],
-  // The journal is the write-ahead log that all replicas of a node share.
   syncMs: ['chronik_journal_sync_duration_seconds', {}],
   loopMs: ['chronik_event_loop_delay_seconds', {}],
 } as const

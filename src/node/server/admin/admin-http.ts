@@ -1,5 +1,5 @@
 // The node's HTTP server. It opens first during startup, so that probes can see that the node is alive and why it is
-// not ready yet. Shards are nodes that run as separate processes on one machine, to use its cores.
+// not ready yet.
 
 import type { ApiContext } from '#node/admin/api/context.ts'
 import type { NodeQuotas } from '#node/admin/api/quota-meter.ts'

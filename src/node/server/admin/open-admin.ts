@@ -23,7 +23,6 @@ export function createClusterAdmin(parts: {
   readonly nodeId: NodeId
   readonly node: MultiRaft
   readonly health: HealthMonitor
-  /** Watches the replicas that may have lost acknowledged data. */
   readonly suspects: SuspectReplicaMonitor
   readonly controller: MetadataView
   readonly broker: Broker
@@ -55,8 +54,7 @@ export function createClusterAdmin(parts: {
 
 /**
  * What this node knows of the node `of`. `founders` is the size of the cluster that it would form on an empty data
- * directory. `rollback` says that its directory was replaced by an older copy, and `bucket` is what its check of tiered
- * storage has found.
+ * directory, and `bucket` is what its check of tiered storage has found.
  */
 function factsOf(
   of: NodeId,

@@ -14,7 +14,7 @@ export function openHttpQueues(
     cluster,
     controller,
     share,
-    // The RPCs that lock and acknowledge records at their leaders. A receipt is the token for one such lock.
+    // The RPCs that lock and acknowledge records at their leaders.
     leaders: share.receipts,
     memory,
     addressOf: (nodeId) => client.addressOf(nodeId),

@@ -7,7 +7,7 @@ import type { Env } from '#foundation/env/env.ts'
 
 const FILES = 'chronik.open.files.max'
 const CONNECTIONS = 'max.connections'
-/** For the journal (the node's write-ahead log), peers, HTTP connections, the object store and the runtime. */
+/** For the journal, peers, HTTP connections, the object store and the runtime. */
 const RESERVED_DESCRIPTORS = 512
 /** The reserve allows for this many members, and grows by their connections for each further one. */
 const RESERVED_MEMBERS = 64

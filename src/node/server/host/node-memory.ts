@@ -1,5 +1,5 @@
 // Decides a node's memory budget at startup, and the defaults of the configs that derive from it. The budget is divided
-// into named parts, called shares. Shards are nodes that run as separate processes on one machine, to use its cores.
+// into named parts, called shares.
 
 import { brokerConfigs } from '#foundation/base/config/broker/broker-configs.ts'
 import { type RawConfigValues, resolveBrokerConfigs } from '#foundation/base/config/resolve.ts'

@@ -1,5 +1,5 @@
-// The interface between a shard and its supervisor (decision 0051). Shards are nodes that share one machine to use its
-// cores, and the supervisor is their parent process.
+// The interface between a shard and its supervisor (decision 0051). The supervisor is the parent process of a machine's
+// shards.
 
 import type { Readiness } from '#node/admin/cluster-admin.ts'
 import type { ReadinessCriteria } from '#node/admin/health.ts'

@@ -1,6 +1,5 @@
-// Aborts the waits during startup if the node learns that it was removed from the cluster, or that its data directory
-// was rolled back to an older copy. No peer would respond in either case. The member file, `members.json`, holds the
-// node's id and its list of members.
+// Aborts the waits during startup if the node learns that it was removed from the cluster, or that it was rolled back.
+// No peer would respond in either case.
 
 import type { MemberTable } from '#log/peers/membership/member-table.ts'
 

@@ -1,5 +1,4 @@
-// Applies joins and removals from the metadata to this node's member list. The founders are the nodes that formed the
-// cluster.
+// Applies joins and removals from the metadata to this node's member list.
 
 import { FeatureLevel } from '#foundation/base/format-level.ts'
 import type { Member } from '#log/peers/membership/member-list.ts'
@@ -22,7 +21,7 @@ export function syncMembersFromMetadata(
   let merged: MetadataImage['members'] | undefined
   const follow = (): void => {
     const { image } = metadata
-    // Below this feature level (a version of the cluster's formats), the metadata holds no members.
+    // Below this feature level, the metadata holds no members.
     if (activeFeatureLevelOf(image) < FeatureLevel.MEMBERSHIP || image.members === merged) return
     merged = image.members
     const members = [...merged.values()].flatMap(({ nodeId, directoryId, raft }): Member[] => {

@@ -1,6 +1,6 @@
-// Keeps a node from founding (forming) a new cluster by accident, as when a failed mount leaves its data directory
-// empty. Its configs, or a marker file outside that directory, can say that the cluster already exists (law R6 in
-// docs/laws.md, decision 0105). The founders are a cluster's initial nodes.
+// Keeps a node from founding a new cluster by accident, as when a failed mount leaves its data directory empty. Its
+// configs, or a marker file outside that directory, can say that the cluster already exists (law R6 in docs/laws.md,
+// decision 0105).
 
 import type { BrokerConfigs } from '#foundation/base/config/broker/broker-configs.ts'
 import { type Disk, DiskError } from '#foundation/env/disk.ts'

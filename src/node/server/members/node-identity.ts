@@ -52,7 +52,6 @@ export async function resolveNodeIdentity(
   const known = knownIdOf(asked, file, dataDir)
   const nodeId = asNodeId(known ?? asked.nodeId ?? 1)
   const hasGrown = (file?.list.members.length ?? 1) > 1
-  // Shards are the nodes that run on this machine.
   const hasOtherMachines = (file?.list.members.length ?? 1) > (asked.shard?.count ?? 1)
   // `chronik.founding=never` keeps a node with an empty data directory from founding a new cluster. The marker file
   // does the same once it exists: the node creates it on another volume when it belongs to a cluster.
@@ -92,7 +91,7 @@ function knownIdOf(
   dataDir: string,
 ): number | undefined {
   const mayJoin = cluster?.join !== undefined
-  // A founder is one of the nodes in `peers`, which form a new cluster if their data directories are empty.
+  // A node is a founder if `peers` lists it.
   const founder = cluster && findSelfInInitialPeers(configuredId, cluster)
   if (file === undefined) {
     // `lostDirectory` names the permanently lost data directory that this empty one is to replace.

@@ -61,8 +61,8 @@ export async function openMetadata(
   const { env, nodeId, store, metrics, staticConfigs, levels, closing, http } = parts
   const { node, voters, clusterId: formed, isCluster, unlessRemoved } = parts
   http.waitsForNodes(() => describeControllerQuorumWait(node.cluster))
-  // A rollback replaces a data directory by an older copy, which peers detect from the `histories` of its use. Declare
-  // its metrics now, because a node that has diverged after one never gets past the wait for a controller.
+  // Declare the rollback metrics now, because a node that has diverged after a rollback never gets past the wait for a
+  // controller.
   declareRollbackMetrics(metrics, env.clock, parts.histories, node.cluster)
   const host = new RaftLogHost({ node, host: env.host, metrics })
   closing.add('logs', () => host.close())
@@ -93,7 +93,6 @@ export async function openMetadata(
       hasCoveredCopies: store.levelAge.hasCoveredCopies,
       ...(isCluster ? { members: voters } : {}),
       isUp: (peer) => node.cluster.takesReplicas(peer),
-      // A demoted node gives up its leaderships because it is unhealthy.
       isDemoted: (peer) => node.cluster.isDemoted(peer),
       buildOf: (peer) => node.cluster.buildOf(peer),
       ...(formed === undefined ? {} : { clusterId: formed }),

@@ -68,13 +68,10 @@ export function openHealth(parts: {
     linkLatencyMs: config['chronik.health.link.latency.ms'],
     evacuate: ({ isForced }) =>
       node.transfers.evacuate({ isForced, isDraining: (peer) => controller.image.draining.has(peer) }),
-    // A gain is the number of bytes by which a follower has reduced its lag.
     takeGains: () => node.services.gains.take(),
     bucket: parts.bucket,
     serviceFindings: () => [...parts.kerberos.findings(), ...access.findings],
-    // A peer's distance is the part of its round-trip time that is due to the network path.
     onDistances: (distancesMs) => node.services.distances.update(distancesMs),
-    // Whether the data directory was recently replaced by an older copy, which `histories` records.
     rollback: () => recentRollback(parts.replication.histories, env.clock),
     damage: () => describeDamage(node.services.damagedReplicas(), controller.image),
   })

@@ -1,7 +1,5 @@
 // Starts the tasks that bring a node back after journal damage, a new disk or a rollback (laws R5, R16 in
-// docs/laws.md). The journal is the write-ahead log that all replicas of a node share. A rollback is the replacement of
-// a data directory by an older copy. A suspect is a replica that may have lost acknowledged data, and does not vote
-// until it has recovered.
+// docs/laws.md).
 
 import { SuspectReplicaMonitor, type SuspectReplicaMonitorOptions } from '#kafka/broker/suspects.ts'
 import type { Env } from '#foundation/env/env.ts'

@@ -1,6 +1,5 @@
-// Starts Raft replication, either standalone or as a cluster member. A cluster's initial nodes first form the cluster
-// if needed. They are called its founders, and are recorded in the metadata log's descriptor, which lists a Raft
-// group's initial voters.
+// Starts Raft replication, either standalone or as a cluster member. The founders first form the cluster if needed, and
+// are recorded in the metadata log's descriptor.
 
 import type { NodeId } from '#foundation/base/brand.ts'
 import type { FeatureLevelRange } from '#foundation/base/format-level.ts'
@@ -51,7 +50,7 @@ export interface NodeReplication {
   /** Assigned when the cluster was formed. Undefined on a standalone node's first start. */
   readonly clusterId: string | undefined
   readonly isCluster: boolean
-  /** How far each data directory is known to have got. It reveals a rollback: a directory replaced by an older copy. */
+  /** How far each data directory is known to have got, which reveals a rollback. */
   readonly histories: HistoryStore
   /** Resumes the Raft groups that have lost most of their replicas. Absent on a standalone node. */
   readonly losses?: LossAcceptance

@@ -1,9 +1,6 @@
-// Handles a *rollback* at startup, before any replica opens: the data directory was replaced by an older copy (law R16
-// in docs/laws.md). If a peer has detected that or an operator has declared it, every replica is marked *suspect*, and
-// does not vote until it has recovered from the other nodes.
-//
-// This file also opens the *histories* by which peers detect rollbacks. A history lists a directory's *runs*, one for
-// each process, with the log sequence number (`lsn`) that the *journal*, the node's write-ahead log, reached in each.
+// Handles a rollback at startup, before any replica opens (law R16 in docs/laws.md). If a peer has detected one or an
+// operator has declared it, every replica is marked suspect. This file also opens the histories by which peers detect
+// rollbacks.
 
 import { assert } from '#foundation/base/assert.ts'
 import { asLeaderEpoch, type NodeId } from '#foundation/base/brand.ts'
@@ -92,9 +89,8 @@ async function beginRecovery(
   if (!isAlone) await store.distrust()
   for (const log of store.logs()) {
     const { hardState } = log
-    // A single node has no peer to recover from. It jumps to the next *era* (range of a million epochs) instead, so
-    // that it reuses no epoch from after the snapshot. In a *tracked* era, the clock picks the first epoch
-    // (`base/era.ts`).
+    // A single node has no peer to recover from. It jumps to the next era instead, so that it reuses no epoch from
+    // after the snapshot. In a tracked era, the clock picks the first epoch (`base/era.ts`).
     const next = firstEpochOfNextEra(asLeaderEpoch(hardState.term))
     const isTracked = store.level >= FeatureLevel.TRACKED_ERAS
     const term = isTracked ? firstEpochOfTrackedEra(epochEraOf(next), env.clock.nowMs()) : next

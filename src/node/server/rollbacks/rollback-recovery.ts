@@ -1,6 +1,5 @@
-// Finishes the recovery from a *rollback*, in which the data directory was replaced by an older copy (law R16 in
-// docs/laws.md). At startup, every replica was marked *suspect*: it does not vote until a leader has brought it up to
-// date. A partition with fewer than three replicas can't elect a leader without that vote, so this class resumes it by
+// Finishes the recovery from a rollback (law R16 in docs/laws.md). At startup, every replica was marked suspect. A
+// partition with fewer than three replicas can't elect a leader without this node's vote, so this class resumes it by
 // accepting the loss, once the node has the current metadata.
 //
 // It first reports the single-replica partitions as *shortened*, since they have lost any later records. If the

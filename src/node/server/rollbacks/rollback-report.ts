@@ -1,5 +1,5 @@
-// Reports a node's latest *rollback*, in which its data directory was replaced by an older copy such as a disk
-// snapshot, to the cluster status and the metrics. `HistoryStore` holds the record of that rollback.
+// Reports a node's latest rollback to the cluster status and the metrics. `HistoryStore` holds the record of that
+// rollback.
 
 import type { NodeRollback } from '#foundation/base/features/rollback-terms.ts'
 import type { Metrics } from '#foundation/base/metrics/registry.ts'

@@ -56,8 +56,7 @@ export async function openKerberos(options: ChronikOptions, parts: Parts): Promi
   const queues = await env.host.compute(() => import('#kafka/broker/login/kerberos/gssapi-queue.ts'))
   const queue = new queues.GssapiQueue(env, configFile)
   parts.closing.add('kerberos', () => queue.close())
-  // The shards of a machine share a principal, so each must refuse a token that another has accepted. A shard is one of
-  // several nodes that run on the same machine.
+  // The shards of a machine share a principal, so each must refuse a token that another has accepted.
   const dataDir = options.shard?.machineDataDir ?? parts.dataDir
   const { GssapiExchange, verifySignedTicket } = await env.host.compute(
     () => import('#kafka/broker/login/kerberos/gssapi-exchange.ts'),

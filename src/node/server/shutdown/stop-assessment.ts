@@ -1,7 +1,5 @@
-// Finds out which of a stopping node's Raft groups still need it, and which its stop would take offline. It uses a
-// survey, in which every live node reports on its replicas. From those reports, `LossModel` predicts whether a group
-// stays available without some nodes. A *fault* is a condition, such as a full disk, that keeps a replica from counting
-// towards a majority.
+// Finds out which of a stopping node's Raft groups still need it, and which its stop would take offline. From a survey
+// of the live nodes' replicas, `LossModel` predicts whether a group stays available without some nodes.
 
 import type { ClusterAdmin } from '#node/admin/cluster-admin.ts'
 import { type RaftGroupState, LossModel, visitPartitions } from '#node/admin/survival/loss-model.ts'

@@ -1,13 +1,11 @@
 // Tiered storage on a node that has an object store: it uploads old segments, reads them back, and deletes unused
-// objects. A partition's manifest is the object that lists its tiered segments. A node is fenced from the bucket if
-// another copy of the cluster holds the bucket's lease.
+// objects. A node is fenced from the bucket if another copy of the cluster holds the bucket's lease.
 //
 // open → recordsOf (used to open partitions) → serve (once they are open)
 //
 // `TierCleaner` deletes the unused objects from the bucket, and is unrelated to log compaction. `BucketMonitor` checks
-// that the objects in each manifest exist, and reports missing or damaged ones as *findings*. A *tier* is one
-// partition's entry in the cluster metadata, which names its manifest. `bounds` overrides intervals and limits in
-// tests.
+// that the objects in each manifest exist, and reports missing or damaged ones as findings. A tier is one partition's
+// entry in the cluster metadata, which names its manifest. `bounds` overrides intervals and limits in tests.
 
 import type { LogId, NodeId } from '#foundation/base/brand.ts'
 import { FeatureLevel } from '#foundation/base/format-level.ts'

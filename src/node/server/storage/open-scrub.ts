@@ -1,5 +1,4 @@
-// Assembles this node's scrubber, its metrics, and the access to the other nodes' scrubbers. A scrub rereads a node's
-// files to find corruption, and a pass is one run over all of them.
+// Assembles this node's scrubber, its metrics, and the access to the other nodes' scrubbers.
 
 import { ClusterScrub } from '#node/admin/scrub/cluster-scrub.ts'
 import { asNodeId, type NodeId } from '#foundation/base/brand.ts'

@@ -1,5 +1,4 @@
-// Opens this node's data directory, and checks which node owns it before anything is written. Shards are nodes that run
-// as separate processes on one machine, to use its cores.
+// Opens this node's data directory, and checks which node owns it before anything is written.
 
 import type { NodeId } from '#foundation/base/brand.ts'
 import type { BrokerConfigs } from '#foundation/base/config/broker/broker-configs.ts'
@@ -47,7 +46,6 @@ export async function openStorage(
     // The tail cache holds the logs' recent batches.
     tailCacheBytes: options.storage?.tailCacheBytes ?? config['chronik.tail.cache.bytes'],
     maxOpenFiles: config['chronik.open.files.max'],
-    // The journal is the write-ahead log that all replicas of the node share.
     onJournalDamage: (damage) => whyJournalDamageIsFatal(damage, nodes),
   })
   memory.track('tailCache', () => store.stats().tailCacheBytes)
@@ -66,10 +64,7 @@ function bufferLimitsOf(memory: MemoryBudget): Pick<StoreOptions, 'bufferScale' 
   }
 }
 
-/**
- * The disk space priority of the log in `folder`, which is named `<topic>-<partition>.<incarnation>`. The incarnation
- * is the replica's unique number on this node.
- */
+/** The disk space priority of the log in `folder`, which is named `<topic>-<partition>.<incarnation>`. */
 function priorityOf(folder: string): LogPriority {
   const directory = folder.slice(0, folder.lastIndexOf('.'))
   if (directory === METADATA_LOG_DIRECTORY) return 'metadata'
@@ -92,8 +87,7 @@ function ownerOf(store: Store): NodeId | undefined {
   const metadata = store.get(METADATA_LOG_ID)
   if (metadata === undefined) return undefined
   const descriptor = decodeRaftConfiguration(metadata.descriptor)
-  // Old data directories have no descriptor (the list of initial voters). They belong to standalone nodes, which always
-  // vote for themselves.
+  // Old data directories have no descriptor. They belong to standalone nodes, which always vote for themselves.
   if (descriptor === undefined) return metadata.hardState.votedFor
   return descriptor.voters.find(({ directoryId }) => directoryId === store.directoryId)?.nodeId
 }

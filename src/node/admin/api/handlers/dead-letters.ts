@@ -1,7 +1,6 @@
-// Handlers that count a group's dead letters and redrive them, which means sending them back to their topics. The
-// node's Kafka client has every permission, so the handlers check the caller's ACLs for each topic themselves. A
-// compacted progress topic (`redriveTopicOf`) records which dead letters were sent. A queue is a topic with
-// `chronik.queue.enable=true`, which has a dead-letter topic of its own.
+// Handlers that count a group's dead letters and redrive them. The node's Kafka client has every permission, so the
+// handlers check the caller's ACLs for each topic themselves. A compacted progress topic (`redriveTopicOf`) records
+// which dead letters were sent. A queue has a dead-letter topic of its own.
 
 import { isOrderedByKey } from '#foundation/base/config/topic/ordering-configs.ts'
 import { redriveOrderWarning } from '#foundation/base/features/order-terms.ts'

@@ -1,8 +1,7 @@
 // The HTTP handlers that list, describe and delete groups of every type, and reset their offsets.
 //
-// A group's *progress* is its coordinator's assessment of its lag. It has a *verdict* for each partition: a status,
-// such as stuck, and its cause. Requests for the progress use a separate *lane* (set of connections), because they may
-// wait for other nodes.
+// A group's progress is its coordinator's assessment of its lag. It gives each partition a status, such as stuck, and
+// its cause. Requests for the progress use a separate client lane, because they may wait for other nodes.
 
 import { assert } from '#foundation/base/assert.ts'
 import { deleteGroup, findGroup } from '#clients/client/admin/groups.ts'

@@ -1,8 +1,8 @@
-// The status of Iceberg tables, from this node's metadata and the partitions' leaders. A writer is the separate process
-// that copies a topic into its table. A gap is a range of offsets that were deleted before a writer read them. If that
-// happened before the table was created, the range is called a late start instead.
+// The status of Iceberg tables, from this node's metadata and the partitions' leaders. A gap is a range of offsets that
+// were deleted before a writer read them. If that happened before the table was created, the range is called a late
+// start instead.
 //
-// An *entry* pairs a topic's metadata (`image`) with the state of its table, and either may be absent. Its `mode` is
+// An entry pairs a topic's metadata (`image`) with the state of its table, and either may be absent. Its `mode` is
 // `off` if the topic is not being copied.
 
 import {

@@ -1,5 +1,4 @@
-// Handlers that list queues and jobs. A queue is a topic whose records, called jobs, are kept until every share group
-// has finished them.
+// Handlers that list queues and jobs.
 
 import { describeOrderBlock } from '#foundation/base/features/order-terms.ts'
 import { queueTopicSettingsOf } from '#foundation/base/config/topic/queue-configs.ts'

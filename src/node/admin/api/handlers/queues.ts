@@ -66,8 +66,7 @@ export const queueHandlers: Handlers<Operations> = {
     if (body.renew?.length && !context.controller.groupConfigs(groupId)['share.renew.acknowledge.enable']) {
       throw bad(`group ${groupId} does not allow renewing locks (share.renew.acknowledge.enable)`)
     }
-    // Only from `FeatureLevel.QUEUES`, a format version of the cluster, can an acknowledgement carry an error text or
-    // hand a record back.
+    // Only from `FeatureLevel.QUEUES` can an acknowledgement carry an error text or hand a record back.
     const needsQueues = records.some(({ error, isUnattempted }) => error !== '' || isUnattempted === true)
     if (needsQueues && activeFeatureLevelOf(context.controller.image) < FeatureLevel.QUEUES) {
       const message = `handBack and errors need feature level ${FeatureLevel.QUEUES}; run "chronik cluster upgrade"`

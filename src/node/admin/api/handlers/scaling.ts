@@ -1,6 +1,5 @@
 // Reassignments, balancing and node removal. Lists and messages name only the topics that the caller may describe;
-// totals count all. A drained node is one that an operator has told to give up its leaderships. With `machine`, a
-// removal covers all nodes that run on the same machine.
+// totals count all. With `machine`, a removal covers all nodes that run on the same machine.
 
 import { misplacementTest, misplacementWarning } from '#foundation/base/rack-rule.ts'
 import { hasTwoReplicas, twoReplicasWarnings } from '#foundation/base/two-replicas.ts'

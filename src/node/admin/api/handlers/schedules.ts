@@ -1,7 +1,6 @@
-// Handlers for scheduled delivery. A schedule is a record that waits in a compacted schedule topic, and is copied to a
-// target topic when it is due. The node's Kafka client has every permission, so the handlers check the caller's ACLs on
-// both topics themselves. A schedule with `repeat` is delivered periodically, and one with `deduplication` makes the
-// broker drop further schedules with the same deduplication id for a while.
+// Handlers for scheduled delivery. The node's Kafka client has every permission, so the handlers check the caller's
+// ACLs on both topics themselves. A schedule with `repeat` is delivered periodically, and one with `deduplication`
+// makes the broker drop further schedules with the same deduplication id for a while.
 
 import { scheduleTargetOf } from '#foundation/base/config/topic/schedule-configs.ts'
 import { parseDeliverAt, SCHEDULE_PAUSED_CONFIG, scheduleTopicOf } from '#foundation/base/features/schedule-terms.ts'

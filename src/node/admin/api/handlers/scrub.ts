@@ -1,5 +1,4 @@
-// Handlers that start scrubs and report on them. A scrub rereads a node's files to find corruption, and a pass is one
-// run over all of them.
+// Handlers that start scrubs and report on them.
 
 import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '#foundation/security/acls/acl-operations.ts'
 import type { NodeScrubStatus } from '../../scrub/cluster-scrub.ts'

@@ -13,7 +13,7 @@ export const survivalHandlers: Handlers<typeof survivalOperations> = {
     const { nodes } = context.admin.view()
     const named = query.nodes?.split(',').map((id) => nodeWithId(nodes, id)) ?? []
     const machines = new Set(query.machine ? named.flatMap(({ machine }) => machine ?? []) : [])
-    // Shards are nodes that share one machine, and so fail together.
+    // The shards of a machine fail together.
     const shards = nodes.filter(({ machine }) => machine !== undefined && machines.has(machine))
     const lost = [...named, ...shards, ...(query.racks === undefined ? [] : nodesInRacks(nodes, query.racks))]
     const report = await computeWhatIf(context, new Set(lost.map(({ nodeId }) => nodeId)), (topic) =>

@@ -152,8 +152,7 @@ const withCause =
     if (!(error instanceof KafkaError) || error.error !== 'POLICY_VIOLATION' || topic === undefined) throw error
     const policies = cleanupPoliciesOf(topicConfigTextsIn(controller.topicConfigLayers(topic)))
     const compacted = `topic ${name} is compacted: first add delete to its cleanup.policy`
-    // A linked topic is a read-only copy from another cluster. A topic is protected by `chronik.deletion.protection`,
-    // either its own or that of a topic whose data it holds.
+    // A topic is protected by `chronik.deletion.protection`, either its own or that of a topic whose data it holds.
     const cause = isLinked(image.links.get(topic.id))
       ? linkedTopicReadOnlyMessage(name)
       : (companionTopicsIn(image).protectionOf(name) ?? (policies.join() === 'compact' ? compacted : undefined))
@@ -229,7 +228,7 @@ async function detailOf(context: ApiContext, name: string, may: IsAuthorized): P
 
 /**
  * Returns the related topics, such as the topic's dead-letter topic. It names only those that the caller may describe.
- * A companion is a topic that holds data of another, its owner. It is exclusive if it has no other owner.
+ * A companion is exclusive if it has only one owner.
  */
 function relativesOf(
   { controller }: ApiContext,

@@ -1,6 +1,4 @@
-// Operations on the reports of `chronik chaos`, the fault injection test, that are stored on this node. These are
-// operations of the HTTP API. `needs.request` is the ACL operation that the caller needs on the cluster, and
-// `quota: 'request'` applies the `request_percentage` quota. `subject` is a heading in the API reference.
+// Operations on the reports of `chronik chaos`, the fault injection test, that are stored on this node.
 
 import * as z from 'zod/mini'
 import { AclOperation } from '#foundation/security/acls/acl-operations.ts'

@@ -1,10 +1,5 @@
-// Cluster-wide operations: status and partition leadership. Draining a node moves all leaderships off it. Accepting a
-// loss resumes a partition that has lost most of its replicas, with the records that are left. Shards are nodes that
-// share one machine, and founders are the nodes that form a new cluster. A scrub rereads a node's files to find
-// corruption. The reach of ACLs is what they deny beyond what they name.
-//
-// An operation's `needs.request` is the ACL operation that it requires on the cluster. `quota` selects the client
-// quotas that apply, and `subject` is its heading in the API reference.
+// Cluster-wide operations: status, partition leadership, draining a node, and accepting a loss. The reach of ACLs is
+// what they deny beyond what they name.
 
 import * as z from 'zod/mini'
 import { REPAIR_STATES } from '#foundation/base/features/scrub-terms.ts'

@@ -1,8 +1,4 @@
 // Operations on the configs of topics, groups and nodes.
-//
-// `needs` lists the caller's required ACL operations: `request` on the cluster, `named` on the resource in the path,
-// and `each` for those that the handler checks itself, resource by resource. `quota: 'request'` means that only the
-// client quota `request_percentage` applies.
 
 import * as z from 'zod/mini'
 import { AclOperation } from '#foundation/security/acls/acl-operations.ts'

@@ -1,7 +1,4 @@
-// Operations that list a group's dead letters and redrive them, which means sending them back to their topics.
-//
-// A dead letter is the entry for a share group's failed record in a dead-letter topic. `needs` lists an operation's
-// ACLs: `named` applies to the resource in the path, and `each` to every resource that the handler touches.
+// Operations that list a group's dead letters and redrive them.
 
 import * as z from 'zod/mini'
 import { AclOperation } from '#foundation/security/acls/acl-operations.ts'

@@ -1,6 +1,4 @@
-// Groups of every type: their members, committed offsets and lag, and resetting offsets. An operation's `needs` lists
-// the ACLs that it requires: `named` on the resource in the path, and `each` on every resource that its handler checks.
-// Its `quota` says which client quotas apply.
+// Groups of every type: their members, committed offsets and lag, and resetting offsets.
 
 import * as z from 'zod/mini'
 import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
@@ -258,7 +256,7 @@ export const groupOperations = {
     answer: groupDetail,
     errors: UNKNOWN,
   },
-  // A protected queue is a topic with `chronik.queue.enable` and `chronik.deletion.protection`. Its records are jobs.
+  // A protected queue is a topic with `chronik.queue.enable` and `chronik.deletion.protection`.
   deleteGroup: {
     method: 'DELETE',
     path: '/groups/{id}',

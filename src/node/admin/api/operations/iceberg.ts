@@ -1,6 +1,5 @@
-// Operations on the Iceberg tables into which a separate writer process copies topics. An operation's `needs.each`
-// lists the ACLs that its handler checks for each resource, and its `quota` says which client quotas apply. The
-// *built-in catalog* is the Iceberg catalog that the cluster itself keeps.
+// Operations on the Iceberg tables into which a separate writer process copies topics. The *built-in catalog* is the
+// Iceberg catalog that the cluster itself keeps.
 
 import * as z from 'zod/mini'
 import { ICEBERG_GAPS_MAX, ICEBERG_STATES } from '#foundation/base/features/iceberg-table.ts'

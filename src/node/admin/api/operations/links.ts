@@ -1,8 +1,5 @@
 // Operations on linked topics, which `chronik link` copies from another cluster. Promotion ends a topic's link and
 // makes it writable.
-//
-// `needs.each` lists the ACL operations that the handler checks for each resource, and `quota` names the kind of client
-// quota that applies.
 
 import * as z from 'zod/mini'
 import { LINK_STATES } from '#foundation/base/features/link-status.ts'

@@ -1,6 +1,5 @@
-// Operations that list queues, and a group's active and retrying jobs. A queue is a topic whose records, called jobs,
-// are kept until every share group has finished them. A schedule topic holds a queue's delayed jobs until they are due.
-// A dead letter is redriven when it is sent back to its queue.
+// Operations that list queues, and a group's active and retrying jobs. A schedule topic holds a queue's delayed jobs
+// until they are due.
 
 import * as z from 'zod/mini'
 import { AclOperation } from '#foundation/security/acls/acl-operations.ts'

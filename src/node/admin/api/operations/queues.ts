@@ -1,9 +1,5 @@
 // Operations with which a worker takes records from a share group, without a Kafka client. The caller names each record
-// by its receipt, a token for the lock that it got with the record.
-//
-// In each operation, `needs` lists the ACL operations that it requires: `named` on the resource in the path, and `each`
-// on every resource that the handler touches. `quota` selects the client quotas that apply, and `subject` is its
-// heading in the API reference.
+// by its receipt.
 
 import * as z from 'zod/mini'
 import { JOB_ERROR_BYTES_MAX } from '#foundation/base/features/queue-terms.ts'

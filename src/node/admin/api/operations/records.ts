@@ -1,5 +1,4 @@
-// Operations that read records by offset, timestamp or content. `needs.named` is the ACL that an operation requires on
-// the topic in its path, and `quota` says which client quotas apply.
+// Operations that read records by offset, timestamp or content.
 
 import * as z from 'zod/mini'
 import { PRIMITIVE_FORMATS } from '#foundation/base/text/primitive-formats.ts'

@@ -1,8 +1,5 @@
 // Revoking a user's credentials on every node and port. A revocation makes every node refuse the credentials that a
 // user was issued up to that time.
-//
-// In each HTTP operation, `needs.request` is the ACL operation that the caller needs on the cluster.
-// `quota: 'request'` means that only `request_percentage` applies. `subject` is the heading in the API reference.
 
 import * as z from 'zod/mini'
 import { ACL_NAME_LENGTH_MAX } from '#foundation/security/acls/acl-binding.ts'

@@ -1,8 +1,4 @@
-// Moving partitions between nodes: reassignments, balancing, and the removal of a node. Shards are nodes that share one
-// machine. A drained node is one that an operator has told to give up its leaderships.
-//
-// `needs.request` is the ACL operation that the caller needs on the cluster, and `quota` names the kind of client quota
-// that applies.
+// Moving partitions between nodes: reassignments, balancing, and the removal of a node.
 
 import * as z from 'zod/mini'
 import { AclOperation } from '#foundation/security/acls/acl-operations.ts'

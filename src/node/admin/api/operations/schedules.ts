@@ -1,8 +1,4 @@
-// Operations that schedule records, and list and cancel the pending ones. A schedule is a record that waits in a
-// compacted schedule topic, and is copied to a target topic when it is due.
-//
-// In `needs`, `named` is the ACL operation on the topic in the path, and `each` lists those that the handler checks on
-// the topics that it uses. `quota` names the kind of client quota that the request is charged to.
+// Operations that schedule records, and list and cancel the pending ones.
 
 import * as z from 'zod/mini'
 import {

@@ -1,5 +1,4 @@
-// Scrubbing: starting a pass on all nodes, and their progress and findings. A scrub rereads a node's files to find
-// corruption, and a pass is one run over all of them.
+// Scrubbing: starting a pass on all nodes, and their progress and findings.
 
 import * as z from 'zod/mini'
 import { REPAIR_STATES, SCRUB_FINDING_KINDS } from '#foundation/base/features/scrub-terms.ts'

@@ -1,7 +1,4 @@
 // SCRAM users, ACLs and client quotas. Each operation needs the same ACL as the Kafka API that does its work.
-//
-// In `needs`, `request` is the ACL operation that the caller must have on the cluster. `quota: 'request'` means that
-// only the client quota `request_percentage` applies.
 
 import * as z from 'zod/mini'
 import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'

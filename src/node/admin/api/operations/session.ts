@@ -1,6 +1,4 @@
-// Operations that identify the caller and log a browser in or out. These are operations of the HTTP API. `needs` has
-// the ACLs that the caller must have, `quota` the client quotas that apply, and `audit` what the audit log records.
-// `subject` is a heading in the API reference.
+// Operations that identify the caller and log a browser in or out.
 
 import * as z from 'zod/mini'
 import { SESSION_HOURS_MAX, HTTP_AUTH_METHODS, HTTP_LOGIN_WAYS } from '../../callers/auth-methods.ts'

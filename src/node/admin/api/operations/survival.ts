@@ -1,6 +1,5 @@
 // Operations that report which failures the cluster survives: the summary in the status, and the prediction for the
-// loss of chosen nodes and racks. A replica counts if a majority can rely on it, which a fault rules out. A `suspect`
-// replica, for example, may have lost data. Shards are nodes that share one machine.
+// loss of chosen nodes and racks. A replica counts if it has no fault, so that a majority can rely on it.
 
 import * as z from 'zod/mini'
 import { AclOperation } from '#foundation/security/acls/acl-operations.ts'

@@ -1,9 +1,5 @@
 // The HTTP API's operations on tiered storage: checking the bucket for missing, damaged and orphaned objects, and
-// claiming it. A lease lets only one copy of a cluster change the bucket. Claiming the bucket takes that lease over. A
-// partition's manifest is the object that lists its tiered segments.
-//
-// `needs.request` is the ACL operation that the caller needs on the cluster. With `onlyIf`, a request is audited only
-// if that field of its body is true.
+// claiming it. A lease lets only one copy of a cluster change the bucket. Claiming the bucket takes that lease over.
 
 import * as z from 'zod/mini'
 import { AclOperation } from '#foundation/security/acls/acl-operations.ts'

@@ -1,8 +1,4 @@
 // Operations that list, describe, create and delete topics, add partitions and delete records.
-//
-// In each operation, `needs` lists the ACL operations that it requires: `named` on the resource in the path, and `each`
-// on every resource that the handler touches. `quota` selects the client quotas that apply, and `subject` is its
-// heading in the API reference.
 
 import * as z from 'zod/mini'
 import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
@@ -53,8 +49,8 @@ const tier = z.strictObject({
 })
 
 /**
- * A companion is a topic that holds data of another, its owner: records for later delivery (`schedule`), failed records
- * (`dead-letter`), or which dead letters were sent back (`redrive`).
+ * What a companion holds for its owner: records for later delivery (`schedule`), failed records (`dead-letter`), or
+ * which dead letters were sent back (`redrive`).
  */
 const companion = z.strictObject({
   topic: z.string(),

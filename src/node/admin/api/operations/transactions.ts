@@ -1,8 +1,4 @@
 // Operations that list, describe and abort transactions, and find those that hold back a topic's last stable offset.
-//
-// `needs` lists the caller's required ACL operations: `named` for the resource in the path, and `each` for those that
-// the handler checks itself, resource by resource. `quota: 'request'` means that only the client quota
-// `request_percentage` applies.
 
 import * as z from 'zod/mini'
 import { AclOperation } from '#foundation/security/acls/acl-operations.ts'

@@ -1,7 +1,4 @@
 // Monitoring operations: node statistics, cluster events, and a stream of both.
-//
-// These are operations of the HTTP API. `needs.request` is the ACL operation that the caller needs on the cluster, and
-// `quota: 'request'` charges only the request time. `subject` is the heading on the reference page.
 
 import * as z from 'zod/mini'
 import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
@@ -35,7 +32,6 @@ const work = namedSchema(
     produceMs: times,
     fetchMs: withDescription('Fetch latency, including the wait for records.', times),
     commitMs: withDescription('The time from an append until a majority holds it.', times),
-    // The journal is the write-ahead log that all replicas of a node share.
     syncMs: withDescription('The fsync latency of the journal.', times),
     connections: withDescription('Open connections from Kafka clients.', integerField()),
     memoryBytes: integerField(),

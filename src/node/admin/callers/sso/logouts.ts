@@ -39,7 +39,7 @@ export class ClusterLogouts {
   async add(user: string, session: EndedSession): Promise<boolean> {
     this.#closedHere.add(session.id)
     if (this.#closedHere.size > REMEMBERED_HERE_MAX) this.#closedHere.delete(this.#closedHere.values().next().value!)
-    // Below this feature level (format version), the metadata cannot store logouts.
+    // Below this feature level, the metadata cannot store logouts.
     if (activeFeatureLevelOf(this.#metadata.image) < FeatureLevel.REVOCATIONS) return false
     await raceTimeout(this.#env.timers, this.#store(user, session), STORE_WAIT_MS_MAX)
     return this.#isStored(user, session)

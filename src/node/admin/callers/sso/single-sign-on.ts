@@ -181,8 +181,8 @@ export class SingleSignOn {
     }
     const peers = (): NodeId[] =>
       Array.from(metadata.image.brokers.values(), (node) => node.nodeId).filter((id) => id !== nodeId)
-    // Holds the lists of groups that are too long for a session's cookie. Nodes exchange these lists only from the
-    // feature level (format version) `SESSION_GROUP_LISTS` on.
+    // Holds the lists of groups that are too long for a session's cookie. Nodes exchange these lists only from feature
+    // level `SESSION_GROUP_LISTS` on.
     const lists = new SessionGroupLists({ clock: env.clock, calls, peers })
     const activeLists = () =>
       activeFeatureLevelOf(metadata.image) >= FeatureLevel.SESSION_GROUP_LISTS ? lists : undefined
