@@ -7,6 +7,7 @@ import type { Operation, ApiDocsSection } from '#node/admin/api/operation.ts'
 import { operations } from '#node/admin/api/operations.ts'
 import { type JsonSchema, describeAcceptedValues } from '#node/admin/api/accepted-values.ts'
 import { markdownTable } from '../../harness/docs/markdown.ts'
+import { anchorOf } from '../tidy-docs.ts'
 import { REPEATED_SHAPES, repeatedShapes } from './api-shapes.ts'
 
 /** The named types. */
@@ -35,11 +36,12 @@ export function apiPage(): string {
   for (const { answer } of Object.values(table)) if (answer !== undefined) toOpenApiSchema(answer, 'output', components)
   Object.assign(components, repeatedShapes(Object.values(table), components))
   const shared = sharedInputsOf(Object.values(table))
+  const described = new Map<string, readonly Input[]>()
   const sections = SUBJECTS.flatMap((subject) => [
     `## ${subject}`,
     ...Object.values(table)
       .filter((operation) => operation.subject === subject)
-      .flatMap((operation) => section(operation, components, shared)),
+      .flatMap((operation) => section(operation, components, { summary: operation.summary, shared, described })),
   ])
   return `${[
     '# The HTTP API',
@@ -76,7 +78,7 @@ const intro = [
   '- **Errors** are `{"error": {"code": "UNKNOWN_TOPIC_OR_PARTITION", "message": "there is no topic orders"}}` with a matching HTTP',
   "  status. Errors from the Kafka protocol have Kafka's name as their code. `TIMED_OUT` means that the outcome of the request is",
   '  unknown. A node that is starting or has [stale metadata](../operations/health.md#stale-metadata) responds with status 503 and',
-  '  `NOT_READY`; ask another node.',
+  '  `NOT_READY`; ask another node. The operations below do not list `UNKNOWN_TOPIC_OR_PARTITION`, `NO_LEADER` and `TIMED_OUT`.',
   '- **Pages**: if a response has the field `next`, pass its value as the `after` parameter to get the next page; `next` is null on the',
   '  last page. The parameter `limit` is the maximum number of entries in a response.',
   '- **Names** in a path are percent-encoded. A path cannot hold an empty name, `.` or `..`: for such a name, write `-` in the path and',
@@ -86,6 +88,7 @@ const intro = [
   '',
   'Below, `name?` is optional, `[string]` is a list of strings, and `...Type` stands for all fields of that [type](#schemas).',
   'A range after `string` is its length in characters. A response omits an optional field that has nothing to report.',
+  "A partition's offsets and sizes are null if its leader did not respond.",
 ].join('\n')
 
 /** A query parameter, or a field of a request body. */
@@ -100,6 +103,17 @@ interface Input {
 type SharedInputs = ReadonlyMap<string, Input>
 
 const SHARED_USES_MIN = 3
+
+/** What an operation's section need not describe again. */
+interface Context {
+  readonly summary: string
+  readonly shared: SharedInputs
+  /** The inputs in the tables of the earlier sections, by their headings. */
+  readonly described: Map<string, readonly Input[]>
+}
+
+/** The introduction names these errors, so the operations leave them out. */
+const COMMON_ERRORS: ReadonlySet<string> = new Set(['UNKNOWN_TOPIC_OR_PARTITION', 'NO_LEADER', 'TIMED_OUT'])
 
 /** Shortens the words of the validation errors to the notation of the responses. */
 function inputTypeOf(schema: JsonSchema): string {
@@ -140,14 +154,14 @@ function sharedInputsOf(all: readonly Operation[]): SharedInputs {
   return shared
 }
 
-function section(operation: Operation, components: Components, shared: SharedInputs): string[] {
+function section(operation: Operation, components: Components, context: Context): string[] {
   const { method, path, summary, details, query, body, answer, text, status } = operation
   const parts = [`### ${summary}`, `\`${method} ${API_PATH}${path}\``]
   if (details !== undefined) parts.push(details)
-  if (query !== undefined) parts.push(...fields('parameter', toOpenApiSchema(query, 'input', components), shared))
+  if (query !== undefined) parts.push(...fields('parameter', toOpenApiSchema(query, 'input', components), context))
   if (body !== undefined) {
     const schema = toOpenApiSchema(body, 'input', components)
-    parts.push(...(inputsOf(schema).length > 0 ? fields('field', schema, shared) : ['The request body is `{}`.']))
+    parts.push(...(inputsOf(schema).length > 0 ? fields('field', schema, context) : ['The request body is `{}`.']))
   }
   if (answer !== undefined) {
     const schema = toOpenApiSchema(answer, 'output', components)
@@ -157,9 +171,8 @@ function section(operation: Operation, components: Components, shared: SharedInp
   } else {
     parts.push('Returns status 204.')
   }
-  if (operation.errors !== undefined) {
-    parts.push(`Errors: ${operation.errors.map((code) => `\`${code}\``).join(', ')}.`)
-  }
+  const errors = (operation.errors ?? []).filter((code) => !COMMON_ERRORS.has(code))
+  if (errors.length > 0) parts.push(`Errors: ${errors.map((code) => `\`${code}\``).join(', ')}.`)
   return parts
 }
 
@@ -190,15 +203,25 @@ function inputsText(head: 'parameter' | 'field', inputs: readonly Input[]): stri
   return `${head === 'field' ? 'Field' : 'Parameter'} ${name} (${type})${description === '' ? '.' : `: ${description}`}`
 }
 
-function fields(head: 'parameter' | 'field', schema: JsonSchema, shared: SharedInputs): string[] {
+/** An operation refers to an earlier one if that saves describing this many inputs again. */
+const REPEATED_INPUTS_MIN = 3
+
+const namesOf = (inputs: readonly Input[]): string => inputs.map(({ name }) => `\`${name}\``).join(', ')
+
+/** Describes the inputs that the page has not described yet, and adds them to `described`. */
+function fields(head: 'parameter' | 'field', schema: JsonSchema, { summary, shared, described }: Context): string[] {
   const inputs = inputsOf(schema)
-  const isShared = (input: Input): boolean => isDeepStrictEqual(shared.get(input.name), input)
-  const own = inputs.filter((input) => !isShared(input))
-  const names = inputs.filter(isShared).map(({ name }) => `\`${name}\``)
-  return [
-    ...(own.length > 0 ? [inputsText(head, own)] : []),
-    ...(names.length > 0 ? [`[Shared ${head}s](#shared-inputs): ${names.join(', ')}.`] : []),
-  ]
+  const common = inputs.filter((input) => isDeepStrictEqual(shared.get(input.name), input))
+  let own = inputs.filter((input) => !common.includes(input))
+  const references = common.length > 0 ? [`[Shared ${head}s](#shared-inputs): ${namesOf(common)}.`] : []
+  for (const [title, earlier] of described) {
+    const repeated = own.filter((input) => earlier.some((other) => isDeepStrictEqual(other, input)))
+    if (repeated.length < REPEATED_INPUTS_MIN) continue
+    own = own.filter((input) => !repeated.includes(input))
+    references.push(`As in [${title}](#${anchorOf(title)}): ${namesOf(repeated)}.`)
+  }
+  described.set(summary, own)
+  return [...(own.length > 0 ? [inputsText(head, own)] : []), ...references]
 }
 
 /** Renders a schema as a JSON outline, with each field's description next to it. */
@@ -218,6 +241,9 @@ function withoutRepeatedComments(outline: readonly string[]): string[] {
 const NEXT_PAGE = 'Pass this value as the `after` parameter to get the next page; null on the last page.'
 /** The introduction also says when an optional field is absent. */
 const ABSENT_IF_NONE = /(; a|\. A)bsent if there (are none|is nothing)\.$/
+/** And that a partition's figures are null without its leader. */
+const NULL_WITHOUT_LEADER =
+  /(; n|\. N|\. The \w+ is n)ull if (the|a)( partition)? leader did not respond\.$|^Null if the leader did not respond\.$/
 const BASE_FIELDS_MIN = 4
 
 /** Finds the largest other named type whose fields the schema repeats exactly. */
@@ -245,6 +271,12 @@ function typeNameOf(schema: JsonSchema, components: Components): string | undefi
   return base?.fields.length === Object.keys(schema.properties ?? {}).length ? base.name : undefined
 }
 
+/** Returns a field's description as a comment, without what the introduction says. */
+function commentOf({ description = '' }: JsonSchema): string {
+  const text = description.replace(ABSENT_IF_NONE, '.').replace(NULL_WITHOUT_LEADER, '.')
+  return ['', '.', NEXT_PAGE].includes(text) ? '' : `  // ${text}`
+}
+
 function lines(schema: JsonSchema, indent: string, components: Components): string[] {
   const { properties } = schema
   if (properties === undefined) return [`${indent}${brief(schema)}`]
@@ -255,10 +287,7 @@ function lines(schema: JsonSchema, indent: string, components: Components): stri
     ...(base === undefined ? [] : [`${indent}  ...${base.name}`]),
     ...own.flatMap(([name, field]) => {
       const optional = schema.required?.includes(name) === true ? '' : '?'
-      const comment =
-        field.description === undefined || field.description === NEXT_PAGE
-          ? ''
-          : `  // ${field.description.replace(ABSENT_IF_NONE, '.')}`
+      const comment = commentOf(field)
       const inner = innerOf(field)
       if (inner === undefined) return [`${indent}  ${name}${optional}: ${brief(field)}${comment}`]
       const type = typeNameOf(inner.schema, components)

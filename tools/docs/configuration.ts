@@ -38,11 +38,11 @@ export function configurationPage(): string {
     '## Groups',
     groupsIntro,
     groupsTable(),
-    'These broker configs set the defaults and the bounds:',
+    'The table shows the built-in values of the broker configs for the defaults and the bounds. They accept these values:',
     groupBoundsTable(broker.filter(({ key }) => GROUP_BOUND_NAMES.has(key))),
     "## Kafka's other settings",
     otherIntro,
-    otherTable(),
+    otherSettings(),
   ].join('\n\n')}\n`
 }
 
@@ -79,23 +79,26 @@ const groupsIntro = [
 ].join('\n')
 
 const otherIntro = [
-  'Kafka 4.4 has the settings in the following table, but Chronik does not. In a Kafka properties file, a setting that Chronik lacks is',
-  'ignored, and the node lists it with the reason at startup. If the table gives accepted values for a setting, any other value would',
-  'promise something that Chronik does not do, so the node refuses to start. Outside a Kafka properties file, a setting that Chronik',
-  'lacks is rejected with the reason.',
+  'Kafka 4.4 has the following settings, but Chronik does not. In a Kafka properties file, such a setting is ignored, and the node',
+  'lists it with the reason at startup. Anywhere else, it is rejected with the reason. For those in the table, any but the accepted',
+  'values would promise something that Chronik does not do, so the node refuses to start.',
 ].join('\n')
 
-function otherTable(): string {
-  return markdownTable(
-    ['name', 'why Chronik does not have it'],
-    kafkaOnlyConfigs.map(({ names, why, only, harmless }) => {
-      const accepted = only === undefined ? harmless?.values : only === '' ? 'none' : `\`${only}\``
-      return [
-        names.map((name) => `\`${name}${name.endsWith('.') ? '*' : ''}\``).join(', '),
-        accepted === undefined ? why : `${why}. *Accepted values: ${accepted}.*`,
-      ]
-    }),
-  )
+const kafkaNamesOf = ({ names }: { readonly names: readonly string[] }): string =>
+  names.map((name) => `\`${name}${name.endsWith('.') ? '*' : ''}\``).join(', ')
+
+/** Explains the settings that can prevent a start. For the others, the node's own message gives the reason. */
+function otherSettings(): string {
+  const rows = kafkaOnlyConfigs.flatMap((config) => {
+    const { why, only, harmless } = config
+    const accepted = only === undefined ? harmless?.values : only === '' ? 'none' : `\`${only}\``
+    return accepted === undefined ? [] : [[kafkaNamesOf(config), `${why}. *Accepted values: ${accepted}.*`]]
+  })
+  const ignored = kafkaOnlyConfigs.filter(({ only, harmless }) => only === undefined && harmless === undefined)
+  return [
+    markdownTable(['name', 'why Chronik does not have it'], rows),
+    `These are ignored with any value: ${ignored.map(kafkaNamesOf).join(', ')}.`,
+  ].join('\n\n')
 }
 
 /** The variable that the page's introduction derives from a setting's name. */
@@ -151,12 +154,11 @@ function groupsTable(): string {
 
 function groupBoundsTable(rows: readonly Setting[]): string {
   return markdownTable(
-    ['name', 'default', 'values'],
-    rows.map(({ key, definition }) => [
-      `\`${key}\``,
-      defaultOf(definition),
-      valuesOf(definition) + whenChanged(definition),
-    ]),
+    ['name', 'values'],
+    Array.from(
+      Map.groupBy(rows, ({ definition }) => valuesOf(definition) + whenChanged(definition)),
+      ([values, alike]) => [alike.map(({ key }) => `\`${key}\``).join(', '), values],
+    ),
   )
 }
 
