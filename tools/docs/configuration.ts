@@ -79,8 +79,8 @@ const groupsIntro = [
 ].join('\n')
 
 const otherIntro = [
-  'Kafka 4.4 has the following settings, but Chronik does not. In a Kafka properties file, such a setting is ignored, and the node',
-  'lists it with the reason at startup. Anywhere else, it is rejected with the reason. For those in the table, any but the accepted',
+  'Kafka 4.4 has the following settings, but Chronik does not. In a Kafka properties file, such a setting is translated or ignored,',
+  'and the node gives the reason at startup. Anywhere else, it is rejected with the reason. For those in the table, any but the accepted',
   'values would promise something that Chronik does not do, so the node refuses to start.',
 ].join('\n')
 
@@ -94,10 +94,10 @@ function otherSettings(): string {
     const accepted = only === undefined ? harmless?.values : only === '' ? 'none' : `\`${only}\``
     return accepted === undefined ? [] : [[kafkaNamesOf(config), `${why}. *Accepted values: ${accepted}.*`]]
   })
-  const ignored = kafkaOnlyConfigs.filter(({ only, harmless }) => only === undefined && harmless === undefined)
+  const others = kafkaOnlyConfigs.filter(({ only, harmless }) => only === undefined && harmless === undefined)
   return [
     markdownTable(['name', 'why Chronik does not have it'], rows),
-    `These are ignored with any value: ${ignored.map(kafkaNamesOf).join(', ')}.`,
+    `Chronik also lacks these, where \`*\` stands for the settings that this page does not list: ${others.map(kafkaNamesOf).join(', ')}.`,
   ].join('\n\n')
 }
 
