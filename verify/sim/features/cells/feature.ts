@@ -45,7 +45,7 @@ export const cells: Feature = {
         world.count(`cells: ${name}`)
       }
       await fleet.audit()
-      await fleet.outwaitDemotions()
+      await fleet.outwaitFindings()
       await requireQuiet(world)
     },
   }),

@@ -32,6 +32,8 @@ const WRITE_INTERVAL_MS = 100
 const POLL_MS = 100
 const STALL_MEMORY_MS = 61_000
 const PATIENT_MS = 18_000
+/** A node finds within this time that it is flapping. */
+const FINDING_MS = 5_000
 const STEP_MS_MAX = 90_000
 
 export class Fleet {
@@ -167,6 +169,17 @@ export class Fleet {
   async outwaitDemotions(): Promise<void> {
     const isWell = (id: number): boolean => this.viewOf(id, id)?.health?.isDemoted !== true
     await this.untilEach('no node is demoted', this.machines.ids, isWell, BACK_OFF.maxMs + STEP_MS_MAX)
+  }
+
+  /** Waits until all nodes are healthy at once. The last incident may demote a node only seconds after it has ended. */
+  async outwaitFindings(): Promise<void> {
+    await this.cluster.pass(FINDING_MS)
+    const isHealthy = (id: number): boolean => {
+      const health = this.viewOf(id, id)?.health
+      return health === undefined || (!health.isDemoted && health.causes.length === 0)
+    }
+    const { ids } = this.machines
+    await this.untilEach('all nodes are healthy', ids.slice(0, 1), () => ids.every(isHealthy), BACK_OFF.maxMs + STEP_MS_MAX)
   }
 
   /** Checks that each acknowledged record is at its offset, and that the logs have no other. */
