@@ -20,6 +20,8 @@ export const benchMetricDefinitions = {
   meanMs: { title: 'mean latency', unit: 'ms', better: 'less', digits: 2 },
   p50Ms: ms('p50 latency'),
   p99Ms: ms('p99 latency'),
+  bareP50Ms: ms('p50 latency of a bare durable writer in the same rounds'),
+  bareP99Ms: ms('p99 latency of a bare durable writer in the same rounds'),
   p999Ms: ms('p99.9 latency'),
   maxMs: ms('longest latency'),
   firstResponseP50Ms: ms('median wait for the first response'),

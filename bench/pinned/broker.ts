@@ -158,6 +158,7 @@ export class PinnedBroker {
     const figures = await load.run(async () =>
       workload.run({
         load,
+        directory: this.#options.directory,
         endOffsets: await probePartitions(load),
         isWarmUp: options.isWarmUp,
         withCluster: (use) => this.#withCluster(use),
@@ -199,7 +200,7 @@ export class PinnedBroker {
     if (completed === 0) throw new Error(`${this.system} completed nothing in ${elapsed.toFixed(1)} s`)
     const lateness = load.lateness.dueBetween(fromMs, toMs)
     return {
-      measurement: { seconds: elapsed, completed, cpuSeconds, latenciesMs: load.latencies.dueBetween(fromMs, toMs) },
+      measurement: { fromMs, seconds: elapsed, completed, cpuSeconds, latenciesMs: load.latencies.dueBetween(fromMs, toMs) },
       conditions: {
         brokerShare: cpuSeconds / elapsed,
         compilerShare: compilerSeconds / elapsed,

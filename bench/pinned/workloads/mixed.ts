@@ -4,6 +4,7 @@ import { listReassignments, reassignPartitions } from '#clients/client/admin/rea
 import type { Cluster } from '#clients/client/cluster.ts'
 import { waitFor } from '../../../harness/wait.ts'
 import type { BenchMetricValues } from '../../figures.ts'
+import { startBareWriter } from '../generator/bare-writer.ts'
 import { eventBatch } from '../generator/events.ts'
 import { type Load, percentile } from '../generator/load.ts'
 import { checkAcknowledged, encodeProduce, produceInClosedLoop } from '../generator/producer.ts'
@@ -44,7 +45,7 @@ function besideBatches(codec: 'gzip' | 'none', name: string, title: string): Pin
     name,
     title,
     partitions: 1 + TENANT.connections,
-    ...(codec === 'none' ? { isDiskBound: true } : {}),
+    ...(codec === 'none' ? { isDiskBound: true, headlines: [...COMMON.headlines, 'bareP50Ms', 'bareP99Ms'] } : {}),
     async run(pass) {
       const { load } = pass
       const plain = eventBatch(0, TENANT.eventsPerBatch)
@@ -57,7 +58,11 @@ function besideBatches(codec: 'gzip' | 'none', name: string, title: string): Pin
         })
       }
       startLightProducer(load)
-      return figuresOf(await pass.measure())
+      if (codec !== 'none') return figuresOf(await pass.measure())
+      const bare = await startBareWriter(load, pass.directory, LIGHT_PER_SECOND)
+      const measured = await pass.measure()
+      const bareMs = bare.dueBetween(measured.fromMs, measured.fromMs + measured.seconds * 1000)
+      return { ...figuresOf(measured), bareP50Ms: percentile(bareMs, 0.5), bareP99Ms: percentile(bareMs, 0.99) }
     },
   }
 }

@@ -9,6 +9,8 @@ export const REPLICAS = 3
 
 /** What happened during the measured part of a pass. */
 export interface Measurement {
+  /** When it began, by `performance.now()`. */
+  readonly fromMs: number
   readonly seconds: number
   /** The increase of `Load.completed`. */
   readonly completed: number
@@ -21,6 +23,8 @@ export interface Measurement {
 /** A warm-up pass or a measured round. */
 export interface Pass {
   readonly load: Load
+  /** A folder on the brokers' disk. */
+  readonly directory: string
   /** The log end offset of each partition before the pass. */
   readonly endOffsets: readonly number[]
   /** A workload with a low fixed rate raises it during the warm-up, because JIT compilers count calls. */
