@@ -200,7 +200,13 @@ export class PinnedBroker {
     if (completed === 0) throw new Error(`${this.system} completed nothing in ${elapsed.toFixed(1)} s`)
     const lateness = load.lateness.dueBetween(fromMs, toMs)
     return {
-      measurement: { fromMs, seconds: elapsed, completed, cpuSeconds, latenciesMs: load.latencies.dueBetween(fromMs, toMs) },
+      measurement: {
+        fromMs,
+        seconds: elapsed,
+        completed,
+        cpuSeconds,
+        latenciesMs: load.latencies.dueBetween(fromMs, toMs),
+      },
       conditions: {
         brokerShare: cpuSeconds / elapsed,
         compilerShare: compilerSeconds / elapsed,

@@ -424,6 +424,7 @@ export class LocalStore implements Store {
       hooks: {
         writeDirect: (log, appends) => this.#logFiles.writeDirect(log, appends),
         resolveTruncation: (log, op) => this.#logFiles.resolveTruncation(log, op),
+        queuedBytes: () => this.#space.queuedBytes,
         unqueued: (bytes) => this.#space.unqueued(bytes),
         journalFull: (bytes) => this.#maintenance.ensureSpace(bytes),
         filesMayFollow: (log) => {

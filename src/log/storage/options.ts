@@ -22,7 +22,8 @@ export interface StoreOptions {
   readonly journalBytesMax: number
   /**
    * A log with at least this many new bytes in one group commit bypasses the journal and writes them directly to its
-   * segment. Below this size, the segment's extra fsync would take longer than writing the bytes twice.
+   * segment. Below this size, the segment's extra fsync would take longer than writing the bytes twice. Where fsyncs
+   * are slow, the journal may take up to 16 times as much (`direct-threshold.ts`).
    */
   readonly directBytesMin: number
   /** A commit group takes no further appends once it holds this many bytes. */

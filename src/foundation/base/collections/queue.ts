@@ -6,6 +6,10 @@ export class Queue<T> {
   #items: (T | undefined)[] = []
   #first = 0
 
+  get first(): T | undefined {
+    return this.#items[this.#first]
+  }
+
   push(item: T): void {
     this.#items.push(item)
   }

@@ -134,6 +134,10 @@ export class DiskSpaceManager {
     return Math.max(0, this.#measured.freeBytes - this.#writtenBytes)
   }
 
+  get queuedBytes(): number {
+    return this.#queuedBytes
+  }
+
   /** The memory used by batches that are in the journal but not yet in a segment. */
   get dirtyBytes(): number {
     return this.#deps.cache.heldBytes - this.#queuedBytes

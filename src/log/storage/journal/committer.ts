@@ -17,6 +17,7 @@ import { crc32c } from '#foundation/base/crc32c.ts'
 import type { Env } from '#foundation/env/env.ts'
 import { RoundBatch } from '#foundation/env/scheduler/round-batch.ts'
 import { CommitGroup } from './commit-group.ts'
+import { DirectThreshold } from './direct-threshold.ts'
 import type { JournalWriter } from './journal-writer.ts'
 import { JOURNAL_RECORD_BYTES_MAX } from './journal-record.ts'
 import { truncationFrameBytes, OP_CHANGES_FILES, areReplacedSegmentsUnchanged, journalBytesOfOp } from './op-rules.ts'
@@ -36,6 +37,8 @@ export interface JournalCommitterHooks {
   writeDirect(log: Log, appends: readonly AppendOp[]): void
   /** Reads the segment file to find the truncation's byte position (`keptBytes`), then reschedules the log. */
   resolveTruncation(log: Log, op: TruncateOp): void
+  /** The bytes of all accepted appends that are neither in a frame nor in a segment yet. */
+  queuedBytes(): number
   /** Called when bytes leave the queue of accepted appends. */
   unqueued(bytes: number): void
   /** Called when a frame of `bytes` does not fit in the journal. */
@@ -61,7 +64,7 @@ export class JournalCommitter {
   readonly #state: JournaledNodeState
   readonly #hooks: JournalCommitterHooks
   readonly #groupBytesMax: number
-  readonly #directBytesMin: number
+  readonly #directThreshold: DirectThreshold
   #ready: Log[] = []
   /**
    * Logs with appends of high-traffic clients. They wait for the other queued requests, so that all share one write.
@@ -94,7 +97,7 @@ export class JournalCommitter {
     this.#state = deps.state
     this.#hooks = deps.hooks
     this.#groupBytesMax = deps.groupBytesMax
-    this.#directBytesMin = deps.directBytesMin
+    this.#directThreshold = new DirectThreshold(deps.directBytesMin)
     this.#onError = deps.onError
   }
 
@@ -184,7 +187,7 @@ export class JournalCommitter {
    */
   #takeAppends(group: CommitGroup, log: Log, isHeldBack: boolean): boolean {
     const { queue } = log
-    if (this.#goesDirect(log)) {
+    if (this.#goesDirect(group, log)) {
       if (!log.files.isBusy) this.#hooks.writeDirect(log, queue.takeAppends())
       return false
     }
@@ -371,9 +374,11 @@ export class JournalCommitter {
   }
 
   /** Whether the queued appends are large enough to bypass the journal, and nothing prevents writing to the segment. */
-  #goesDirect(log: Log): boolean {
+  #goesDirect(group: CommitGroup, log: Log): boolean {
     if (log.files.isJournalOnly || log.files.barrierLsn > this.#writer.durableLsn) return false
-    return log.queue.startsWithAppends(this.#directBytesMin)
+    return log.queue.startsWithAppends(
+      this.#directThreshold.bytesWhile(this.#hooks.queuedBytes() + group.frame.dataBytes),
+    )
   }
 
   /**
@@ -412,6 +417,8 @@ export class JournalCommitter {
 
   #settle(group: CommitGroup): void {
     const nowMs = this.#clock.monotonicMs()
+    const { records, dataBytes } = group.frame
+    if (records > 0) this.#directThreshold.onFrame(dataBytes, nowMs - group.beganMs, this.#hooks.queuedBytes())
     for (const commit of group.commits) {
       commit.log.durableState.endCommit(commit, nowMs)
       if (commit.changesFiles) this.#hooks.filesMayFollow(commit.log)

@@ -31,9 +31,20 @@ test('segment writes are bounded only while the journal takes small appends', as
   bulk.onJournaled([{ data: new Uint8Array(100_000) }], 0.1)
   assert.equal(await peakOf(bulk), 4 * WHOLE.length)
   bulk.onJournaled([{ data: new Uint8Array(100) }], 5)
-  assert.equal(await peakOf(bulk), BULK_WRITES.atOnce * WHOLE.length, 'a slow fsync is spread over more bytes')
+  assert.equal(await peakOf(bulk), 3 * WHOLE.length, 'a slow fsync is spread over more bytes')
   bulk.onJournaled([{ data: new Uint8Array(100) }], 0.1)
-  assert.ok((await peakOf(bulk)) <= BULK_WRITES.atOnce * BULK_WRITES.bytesMax)
+  assert.ok((await peakOf(bulk)) <= BULK_WRITES.bytesAtOnce)
   time.stall(2_000)
   assert.equal(await peakOf(bulk), 4 * WHOLE.length)
+})
+
+test('a failed write frees its part of the limit, and a part above a lowered limit still starts', async () => {
+  const bulk = new BulkWrites(new FakeClock())
+  bulk.onJournaled([{ data: new Uint8Array(100) }], 5)
+  const full = { writeDurably: () => Promise.reject(new Error('ENOSPC')) }
+  const failed = Promise.allSettled([1, 2, 3, 4, 5].map(() => bulk.write(full, CHUNKS, 0)))
+  const peak = peakOf(bulk)
+  bulk.onJournaled([{ data: new Uint8Array(100) }], 0.1)
+  assert.ok((await failed).every(({ status }) => status === 'rejected'))
+  assert.equal(await peak, WHOLE.length)
 })

@@ -2,11 +2,12 @@
 // queues behind them at the disk. The limit costs more fsyncs, so it applies only while the journal takes small
 // appends.
 
+import { Queue } from '#foundation/base/collections/queue.ts'
 import type { DiskFile } from '#foundation/env/disk.ts'
 import type { Clock } from '#foundation/env/env.ts'
-import { Limiter } from '#foundation/env/limiter.ts'
 
-export const BULK_WRITES = { atOnce: 3, bytesMax: 2 * 1024 * 1024, bytesMin: 256 * 1024 }
+/** Writes of at least `bytesMin` are split into parts of at most half of `bytesAtOnce`. */
+export const BULK_WRITES = { bytesAtOnce: 1024 * 1024, bytesMin: 256 * 1024 }
 const SMALL_APPEND_BYTES_MAX = 16 * 1024
 /**
  * Where even the fastest fsync takes longer, the writes grow in proportion, or its latency would cap the disk's
@@ -17,7 +18,8 @@ const BOUNDED_MS = 2_000
 
 export class BulkWrites {
   readonly #clock: Clock
-  readonly #limiter = new Limiter(BULK_WRITES.atOnce)
+  readonly #waiting = new Queue<{ readonly bytes: number; readonly start: () => void }>()
+  #writingBytes = 0
   #boundedUntilMs = -Infinity
   #fastestSyncMs = Infinity
 
@@ -37,10 +39,32 @@ export class BulkWrites {
     const bytes = chunks.reduce((sum, chunk) => sum + chunk.length, 0)
     const isBounded = bytes >= BULK_WRITES.bytesMin && this.#clock.monotonicMs() < this.#boundedUntilMs
     if (!isBounded) return file.writeDurably(chunks, position)
-    const bytesMax = BULK_WRITES.bytesMax * Math.max(1, this.#fastestSyncMs / FAST_SYNC_MS)
-    const partBytes = Math.ceil(bytes / Math.ceil(bytes / bytesMax))
+    const partBytes = Math.ceil(bytes / Math.ceil((2 * bytes) / this.#bytesAtOnce))
     for (let from = 0; from < bytes; from += partBytes) {
-      await this.#limiter.within(() => file.writeDurably(rangeOf(chunks, from, from + partBytes), position + from))
+      await new Promise<void>((start) => {
+        this.#waiting.push({ bytes: partBytes, start })
+        this.#startWaiting()
+      })
+      try {
+        await file.writeDurably(rangeOf(chunks, from, from + partBytes), position + from)
+      } finally {
+        this.#writingBytes -= partBytes
+        this.#startWaiting()
+      }
+    }
+  }
+
+  get #bytesAtOnce(): number {
+    return BULK_WRITES.bytesAtOnce * Math.max(1, this.#fastestSyncMs / FAST_SYNC_MS)
+  }
+
+  #startWaiting(): void {
+    for (let next = this.#waiting.first; next !== undefined; next = this.#waiting.first) {
+      // The limit may have fallen below the size of a waiting part.
+      if (this.#writingBytes > 0 && this.#writingBytes + next.bytes > this.#bytesAtOnce) return
+      this.#waiting.shift()
+      this.#writingBytes += next.bytes
+      next.start()
     }
   }
 }

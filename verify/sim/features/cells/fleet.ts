@@ -179,7 +179,12 @@ export class Fleet {
       return health === undefined || (!health.isDemoted && health.causes.length === 0)
     }
     const { ids } = this.machines
-    await this.untilEach('all nodes are healthy', ids.slice(0, 1), () => ids.every(isHealthy), BACK_OFF.maxMs + STEP_MS_MAX)
+    await this.untilEach(
+      'all nodes are healthy',
+      ids.slice(0, 1),
+      () => ids.every(isHealthy),
+      BACK_OFF.maxMs + STEP_MS_MAX,
+    )
   }
 
   /** Checks that each acknowledged record is at its offset, and that the logs have no other. */
