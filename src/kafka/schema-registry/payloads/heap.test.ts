@@ -1,21 +1,33 @@
-// The heap limit of a real payload thread.
+// The heap limit of a real payload thread. The test has a process of its own, because the size of the young generation
+// applies to all threads, and that of the test runner alone would exceed the limit.
 
 import assert from 'node:assert/strict'
+import { execFile } from 'node:child_process'
 import { test } from 'node:test'
-import { NodeWorkers } from '#foundation/env/node/processes/node-workers.ts'
-import { buildBatch } from '#foundation/records/build.ts'
-import { NO_ID } from './jobs.ts'
-import * as program from './program.ts'
+import { promisify } from 'node:util'
 
-test('the garbage of earlier records does not count against a batch', async (t) => {
+const from = (module: string): string => JSON.stringify(import.meta.resolve(module))
+const PROGRAM = `
+  import { NodeWorkers } from ${from('#foundation/env/node/processes/node-workers.ts')}
+  import { buildBatch } from ${from('#foundation/records/build.ts')}
+  import { NO_ID } from ${from('./jobs.ts')}
+  import * as program from ${from('./program.ts')}
+
   const thread = new NodeWorkers().start(program, { heapMegabytesMax: 64 })
-  t.after(() => thread.stop())
-  const schema = { type: 'JSON', text: '{"uniqueItems":true}', references: [] } as const
+  const schema = { type: 'JSON', text: '{"uniqueItems":true}', references: [] }
   await thread.run({ job: 'compile', key: 'k', schema, keep: new Set() })
-  const value = Buffer.from(JSON.stringify(Array.from({ length: 40_000 }, (_, i) => ({ a: i, b: `x${i}` }))))
+  const value = Buffer.from(JSON.stringify(Array.from({ length: 40_000 }, (_, i) => ({ a: i, b: 'x' + i }))))
   const bytes = buildBatch(Array.from({ length: 12 }, () => ({ key: null, value, timestampMs: 0 })))
-  const parts = [{ part: 'value', bindings: new Map([[NO_ID, { keys: ['k'] }]]) } as const]
+  const parts = [{ part: 'value', bindings: new Map([[NO_ID, { keys: ['k'] }]]) }]
   const outcome = await thread.run({ job: 'check', batches: [{ bytes, uncompressedBytesMax: bytes.length, parts }] })
-  assert.ok(outcome.kind === 'done' && outcome.response.kind === 'results', outcome.kind)
-  assert.partialDeepStrictEqual(outcome.response.results, [{ kind: 'checked', records: 12, invalid: 0 }])
+  console.log(JSON.stringify(outcome))
+  await thread.stop()`
+
+test('the garbage of earlier records does not count against a batch', async () => {
+  const flags = ['--max-semi-space-size=8', '--input-type=module']
+  const { stdout } = await promisify(execFile)(process.execPath, [...flags, '--eval', PROGRAM])
+  assert.partialDeepStrictEqual(JSON.parse(stdout), {
+    kind: 'done',
+    response: { results: [{ kind: 'checked', records: 12, invalid: 0 }] },
+  })
 })
