@@ -26,8 +26,9 @@ export const problemMeanings = {
   'bucket-false-alarm': 'A node reported missing objects although the bucket had all that it needed.',
   'bucket-untidy': 'Orphaned objects stayed in the bucket after the faults had ended.',
   'rollback-unreported': 'A peer had seen a rolled-back node in a later state, yet the status did not report it.',
-  'record-skipped': 'After a log was cut, a group did not receive a record that was acknowledged afterwards.',
-  'wrong-position': 'After a log was cut, the position or the lag of a stopped group was not that of the cut.',
+  'record-skipped': 'After a log lost records, a group did not receive a record that was acknowledged afterwards.',
+  'wrong-position':
+    'After a log lost records, the position or the lag of a stopped group was not that of the loss offset.',
   'record-repeated': 'A reader got a record again that it had finished, and no loss explains it.',
   'gap-unreported':
     'A reader went on without reporting records that were trimmed unread, or lost after it had read them.',

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { summarizeBatches } from '#foundation/records/batch-header.ts'
-import { openStore } from '../open-store.ts'
+import { openStore, type OpenStoreOptions } from '../open-store.ts'
+import type { StoredLog } from '../store.ts'
 import { testBatch } from '../testing/batches.ts'
 import { createTestLog, DIRECTORY, StoreTestMachine } from '../testing/world.ts'
 import { DirectThreshold } from './direct-threshold.ts'
@@ -10,11 +11,13 @@ const KIB = 1024
 const LOG_CONFIG = { segmentBytes: 1 << 30, segmentMs: 1e12, indexIntervalBytes: 4096 }
 const LOAD = { logs: 8, inFlight: 5, batchBytes: 64 * KIB, warmUpRounds: 24, rounds: 24 }
 
+type DiskSpeed = { syncMs: number; bytesPerMs: number }
+
 /**
  * A store whose durable writes share the bandwidth, and then take `syncMs`, or twice that if the file system must also
  * record a segment's new size. The bytes are not kept.
  */
-async function storeOn({ syncMs, bytesPerMs }, options) {
+async function storeOn({ syncMs, bytesPerMs }: DiskSpeed, options: Partial<OpenStoreOptions>) {
   const world = new StoreTestMachine()
   const { env } = world
   const open = env.disk.open.bind(env.disk)
@@ -42,12 +45,12 @@ async function storeOn({ syncMs, bytesPerMs }, options) {
 }
 
 /** The simulated time in which producers with five batches in flight have sent a fixed amount. */
-async function durationMs(disk, options = {}) {
+async function durationMs(disk: DiskSpeed, options: Partial<OpenStoreOptions> = {}) {
   const { world, store } = await storeOn(disk, options)
   const logs = Array.from({ length: LOAD.logs }, (_, i) => createTestLog(store, `log${i}`, LOG_CONFIG))
   await world.do(store.flush())
   const template = testBatch({ baseOffset: 0, epoch: 1, payloadBytes: LOAD.batchBytes })
-  const produce = async (log, rounds) => {
+  const produce = async (log: StoredLog, rounds: number) => {
     for (let round = 0; round < rounds; round++) {
       for (let i = 0; i < LOAD.inFlight; i++) {
         new DataView(template.buffer, template.byteOffset).setBigInt64(0, BigInt(log.end.offset))
