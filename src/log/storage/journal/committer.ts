@@ -64,6 +64,7 @@ export class JournalCommitter {
   readonly #state: JournaledNodeState
   readonly #hooks: JournalCommitterHooks
   readonly #groupBytesMax: number
+  readonly #directBytesMin: number
   readonly #directThreshold: DirectThreshold
   #ready: Log[] = []
   /**
@@ -97,6 +98,7 @@ export class JournalCommitter {
     this.#state = deps.state
     this.#hooks = deps.hooks
     this.#groupBytesMax = deps.groupBytesMax
+    this.#directBytesMin = deps.directBytesMin
     this.#directThreshold = new DirectThreshold(deps.directBytesMin)
     this.#onError = deps.onError
   }
@@ -187,7 +189,7 @@ export class JournalCommitter {
    */
   #takeAppends(group: CommitGroup, log: Log, isHeldBack: boolean): boolean {
     const { queue } = log
-    if (this.#goesDirect(group, log)) {
+    if (this.#goesDirect(group, log, isHeldBack)) {
       if (!log.files.isBusy) this.#hooks.writeDirect(log, queue.takeAppends())
       return false
     }
@@ -374,11 +376,13 @@ export class JournalCommitter {
   }
 
   /** Whether the queued appends are large enough to bypass the journal, and nothing prevents writing to the segment. */
-  #goesDirect(group: CommitGroup, log: Log): boolean {
+  #goesDirect(group: CommitGroup, log: Log, isHeldBack: boolean): boolean {
     if (log.files.isJournalOnly || log.files.barrierLsn > this.#writer.durableLsn) return false
-    return log.queue.startsWithAppends(
-      this.#directThreshold.bytesWhile(this.#hooks.queuedBytes() + group.frame.dataBytes),
-    )
+    if (!log.queue.startsWithAppends(this.#directBytesMin)) return false
+    const queuedBytes = this.#hooks.queuedBytes()
+    // A direct write need not wait for memory or journal space, which another log's hung segment may hold for long.
+    if (isHeldBack || !this.#slots.fits(group.frame.bytesWith(JOURNAL_RECORD_BYTES_MAX, queuedBytes), false)) return true
+    return log.queue.startsWithAppends(this.#directThreshold.bytesWhile(queuedBytes + group.frame.dataBytes))
   }
 
   /**

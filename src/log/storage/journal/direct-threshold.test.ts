@@ -15,7 +15,7 @@ type DiskSpeed = { syncMs: number; bytesPerMs: number }
 
 /**
  * A store whose durable writes share the bandwidth, and then take `syncMs`, or twice that if the file system must also
- * record a segment's new size. The bytes are not kept.
+ * record a segment's new size. The bytes are not kept. The segment writes of the log `hung` never return.
  */
 async function storeOn({ syncMs, bytesPerMs }: DiskSpeed, options: Partial<OpenStoreOptions>) {
   const world = new StoreTestMachine()
@@ -25,6 +25,7 @@ async function storeOn({ syncMs, bytesPerMs }: DiskSpeed, options: Partial<OpenS
   env.disk.open = async (path, ...args) => ({
     ...(await open(path, ...args)),
     writeDurably(chunks) {
+      if (path.includes('hung') && path.endsWith('.log')) return new Promise(() => {})
       const nowMs = env.clock.monotonicMs()
       busyUntilMs = Math.max(busyUntilMs, nowMs) + chunks.reduce((sum, { length }) => sum + length, 0) / bytesPerMs
       return new Promise((resolve) =>
@@ -75,6 +76,30 @@ for (const syncMs of [0.1, 1, 10]) {
       assert.ok(measured <= 1.15 * Math.min(direct, journaled), JSON.stringify({ measured, direct, journaled }))
     })
   }
+}
+
+const SLOW_DISK = { syncMs: 10, bytesPerMs: 2_000_000 }
+
+/** Returns whether the append was durable within a second. */
+async function appendTo(world, log, payloadBytes) {
+  const batch = testBatch({ baseOffset: log.end.offset, epoch: 1, payloadBytes })
+  log.append(batch, summarizeBatches(batch))
+  const second = new Promise((resolve) => world.env.timers.after(1_000, () => resolve(false)))
+  return world.do(Promise.race([log.settled().then(() => true), second]))
+}
+
+for (const [what, options] of [
+  ['memory', { dirtyBytesMax: 512 * KIB }],
+  ['the journal', { journalFileBytes: 512 * KIB, journalBytesMax: 2048 * KIB, copyForwardBytesMax: 0 }],
+] as const) {
+  test(`large appends bypass the journal of a slow disk while a hung segment fills ${what}`, async () => {
+    const { world, store } = await storeOn(SLOW_DISK, options)
+    const [hung, healthy] = ['hung', 'healthy'].map((name) => createTestLog(store, name, LOG_CONFIG))
+    await world.do(store.flush())
+    let appends = 0
+    while (await appendTo(world, hung, 100 * KIB)) assert.ok(++appends < 100, 'small appends never had to wait')
+    assert.equal(await appendTo(world, healthy, 300 * KIB), true)
+  })
 }
 
 test('the threshold returns after the disk has been slow', () => {

@@ -46,5 +46,17 @@ test('a failed write frees its part of the limit, and a part above a lowered lim
   const peak = peakOf(bulk)
   bulk.onJournaled([{ data: new Uint8Array(100) }], 0.1)
   assert.ok((await failed).every(({ status }) => status === 'rejected'))
-  assert.equal(await peak, WHOLE.length)
+  assert.equal(await peak, 2 * WHOLE.length)
+})
+
+test('one hung write does not stop the others, even if it exceeds a lowered limit', async () => {
+  const time = new FakeClock()
+  const bulk = new BulkWrites(time)
+  bulk.onJournaled([{ data: new Uint8Array(100) }], 5)
+  void bulk.write({ writeDurably: () => new Promise(() => {}) }, CHUNKS, 0)
+  bulk.onJournaled([{ data: new Uint8Array(100) }], 0.1)
+  let isWritten = false
+  void bulk.write({ writeDurably: () => Promise.resolve() }, CHUNKS, 0).then(() => (isWritten = true))
+  await time.advance(1_000)
+  assert.ok(isWritten)
 })

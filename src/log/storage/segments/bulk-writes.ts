@@ -20,6 +20,7 @@ export class BulkWrites {
   readonly #clock: Clock
   readonly #waiting = new Queue<{ readonly bytes: number; readonly start: () => void }>()
   #writingBytes = 0
+  #writingParts = 0
   #boundedUntilMs = -Infinity
   #fastestSyncMs = Infinity
 
@@ -49,6 +50,7 @@ export class BulkWrites {
         await file.writeDurably(rangeOf(chunks, from, from + partBytes), position + from)
       } finally {
         this.#writingBytes -= partBytes
+        this.#writingParts--
         this.#startWaiting()
       }
     }
@@ -60,10 +62,11 @@ export class BulkWrites {
 
   #startWaiting(): void {
     for (let next = this.#waiting.first; next !== undefined; next = this.#waiting.first) {
-      // The limit may have fallen below the size of a waiting part.
-      if (this.#writingBytes > 0 && this.#writingBytes + next.bytes > this.#bytesAtOnce) return
+      // Two parts may always proceed, even if the limit has fallen since they were sized. One may be a hung write.
+      if (this.#writingParts >= 2 && this.#writingBytes + next.bytes > this.#bytesAtOnce) return
       this.#waiting.shift()
       this.#writingBytes += next.bytes
+      this.#writingParts++
       next.start()
     }
   }
