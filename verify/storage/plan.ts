@@ -58,6 +58,8 @@ export interface Plan {
   readonly operations: number
   readonly features: ReadonlySet<Feature>
   readonly logs: number
+  /** The factor on the time of an fsync. With slow ones, large appends enter the journal too (decision 0229). */
+  readonly syncSlowness: number
   readonly store: Partial<StoreOptions>
   readonly valueBytesSmall: number
   readonly valueBytesLarge: number
@@ -73,6 +75,7 @@ export function makePlan(chance: Prng, options: FuzzOptions): Plan {
   const journalFileBytes = chance.pick([8, 16, 32]) * 1024
   const plan = {
     logs: chance.pick([1, 1, 2, 3, 5]),
+    syncSlowness: options.seed % 11 < 3 ? 16 : 1,
     valueBytesSmall: chance.pick([20, 100, 400]),
     valueBytesLarge: chance.pick([1_500, 3_000, 6_000]),
     store: {

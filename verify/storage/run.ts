@@ -71,6 +71,7 @@ class FuzzRun {
     this.#simulation = new Simulation(options.seed, { log })
     this.#plan = makePlan(this.#simulation.chance, options)
     this.#host = this.#simulation.host('node')
+    this.#host.faults.syncSlowness = this.#plan.syncSlowness
     this.#crashAt = options.crashAt
     this.#host.onDiskStep = (operation) => this.#step(operation)
   }
