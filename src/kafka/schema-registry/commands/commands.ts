@@ -77,11 +77,14 @@ export type SchemaIdValidationRequest = json.ObjectOf<typeof schemaIdQuestion>
 
 const payloadScope = { ...subjectRule, plainSubject: string }
 
+/** As in a version. After a permanent deletion, an import may give the GUID to content with another fingerprint. */
+const payloadText = { guid: string, fingerprint: optional(string) }
+
 /** The references are in dependency order. */
 const payloadSchemaRef = object({
   type: oneOf(...SCHEMA_TYPES),
-  guid: string,
-  references: array(object({ name: string, guid: string })),
+  ...payloadText,
+  references: array(object({ name: string, ...payloadText })),
 })
 export type PayloadSchemaRef = json.Infer<typeof payloadSchemaRef>
 

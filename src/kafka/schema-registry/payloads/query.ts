@@ -1,5 +1,5 @@
-// The registry leader's answer to "which schemas may this payload match?". It names schemas by GUID, whose text never
-// changes, so that repeating the question costs little.
+// The registry leader's answer to "which schemas may this payload match?". It names schemas by GUID and
+// fingerprint, without their texts, so that repeating the question costs little.
 
 import { PLAIN_JSON_SUBJECT_CONFIG } from '#foundation/base/config/broker/schema-registry-configs.ts'
 import type { PayloadScope } from '#foundation/base/features/payload-rules.ts'
@@ -44,7 +44,7 @@ const refusal = (problem: string): Answer => ({ schemas: [], problem })
 
 /** A missing reference, which an import can leave, is omitted. The schema then fails to compile, with its own reason. */
 function schemaRefOf(table: RegistryTable, root: SubjectVersion): PayloadSchemaRef {
-  const references: { name: string; guid: string }[] = []
+  const references: PayloadSchemaRef['references'][number][] = []
   const names = new Set<string>()
   const visit = (referrer: SubjectVersion): void => {
     for (const reference of referrer.references) {
@@ -52,11 +52,11 @@ function schemaRefOf(table: RegistryTable, root: SubjectVersion): PayloadSchemaR
       if (target === undefined || names.has(reference.name)) continue
       names.add(reference.name)
       visit(target)
-      references.push({ name: reference.name, guid: target.guid })
+      references.push({ name: reference.name, guid: target.guid, fingerprint: target.fingerprint })
     }
   }
   visit(root)
-  return { type: root.schemaType, guid: root.guid, references }
+  return { type: root.schemaType, guid: root.guid, fingerprint: root.fingerprint, references }
 }
 
 /** The broker has no keys, so it can't check what a serializer has encrypted. */

@@ -21,12 +21,17 @@ const LOOKUPS_IN_FLIGHT_MAX = 2000
 /** Each topic may always have this many, so that the unknown ids of another can't keep it from being checked. */
 const LOOKUPS_OF_TOPIC_MIN = 8
 
+type TextRef = Pick<PayloadSchemaRef, 'guid' | 'fingerprint'>
+
+/** Identifies a text. A GUID does not, because it can be imported again after a permanent deletion. */
+const fingerprintOf = ({ guid, fingerprint }: TextRef): string => fingerprint ?? guid
+
 export interface SchemaAnswer {
   readonly binding: SchemaBinding
   /** By the binding's keys. */
   readonly schemas: ReadonlyMap<string, SchemaWithReferences>
-  /** The GUIDs of the schemas and their references. */
-  readonly guids: readonly string[]
+  /** The fingerprints of the schemas and their references. */
+  readonly fingerprints: readonly string[]
   /** The lookup's number. The answer reflects every registration that had returned when `lookups` was lower. */
   readonly lookup: number
   readonly askedMs: number
@@ -38,7 +43,7 @@ export class PayloadSchemaCache {
   readonly #requester: Requester
   /** By scope. */
   readonly #answers = new Map<string, Map<SchemaRef, SchemaAnswer>>()
-  /** By GUID, so that the schemas that share a reference share its text. */
+  /** By fingerprint, so that the schemas that share a reference share its text. */
   readonly #texts = new Map<string, string>()
   readonly #inFlight = new Map<string, { readonly lookup: number; readonly answer: Promise<SchemaAnswer> }>()
   readonly #inFlightOfTopic = new Map<string, number>()
@@ -104,9 +109,9 @@ export class PayloadSchemaCache {
     const found = await this.#registry.run({ kind: 'payloadSchemas', ...scope, schema }, this.#requester)
     const schemas = new Map<string, SchemaWithReferences>()
     for (const each of found.schemas) schemas.set(textDigest(JSON.stringify(each)), await this.#fetch(each))
-    const guids = found.schemas.flatMap(({ guid, references }) => [guid, ...references.map((each) => each.guid)])
+    const fingerprints = found.schemas.flatMap((each) => [each, ...each.references]).map(fingerprintOf)
     const binding = found.problem === null ? { keys: [...schemas.keys()] } : { problem: found.problem }
-    const answer = { binding, schemas, guids, lookup, askedMs }
+    const answer = { binding, schemas, fingerprints, lookup, askedMs }
     const scopeKey = JSON.stringify(scope)
     if (found.problem === null) getOrInsert(this.#answers, scopeKey, () => new Map()).set(ref, answer)
     else this.#answers.get(scopeKey)?.delete(ref)
@@ -114,17 +119,25 @@ export class PayloadSchemaCache {
     return answer
   }
 
-  async #fetch({ type, guid, references }: PayloadSchemaRef): Promise<SchemaWithReferences> {
-    const texts = references.map(async (each) => ({ name: each.name, text: await this.#textOf(each.guid) }))
-    const [text, ofReferences] = await Promise.all([this.#textOf(guid), Promise.all(texts)])
+  async #fetch(root: PayloadSchemaRef): Promise<SchemaWithReferences> {
+    const { type, references } = root
+    const texts = references.map(async (each) => ({ name: each.name, text: await this.#textOf(each) }))
+    const [text, ofReferences] = await Promise.all([this.#textOf(root), Promise.all(texts)])
     return { type, text, references: ofReferences }
   }
 
-  async #textOf(guid: string): Promise<string> {
-    const text = this.#texts.get(guid) ?? (await this.#registry.run({ kind: 'byGuid', guid }, this.#requester)).schema
-    this.#texts.set(guid, text)
+  async #textOf(ref: TextRef): Promise<string> {
+    const fingerprint = fingerprintOf(ref)
+    const cached = this.#texts.get(fingerprint)
+    if (cached !== undefined) return cached
+    const found = await this.#registry.run({ kind: 'byGuid', guid: ref.guid }, this.#requester)
+    // The local replica may answer, and may lag behind the leader.
+    if (fingerprintOf(found) !== fingerprint) {
+      throw new RegistryError('unavailable', `the schema with the GUID ${ref.guid} has just changed`)
+    }
+    this.#texts.set(fingerprint, found.schema)
     this.#sweepLater()
-    return text
+    return found.schema
   }
 
   /** Drops the answers that have expired, and the texts that no answer needs. */
@@ -135,13 +148,13 @@ export class PayloadSchemaCache {
       const oldestMs = this.#env.clock.monotonicMs() - EXPIRY_MS
       const needed = new Set<string>()
       for (const [scope, answers] of this.#answers) {
-        for (const [ref, { askedMs, guids }] of answers) {
+        for (const [ref, { askedMs, fingerprints }] of answers) {
           if (askedMs < oldestMs) answers.delete(ref)
-          else for (const guid of guids) needed.add(guid)
+          else for (const each of fingerprints) needed.add(each)
         }
         if (answers.size === 0) this.#answers.delete(scope)
       }
-      for (const guid of this.#texts.keys()) if (!needed.has(guid)) this.#texts.delete(guid)
+      for (const each of this.#texts.keys()) if (!needed.has(each)) this.#texts.delete(each)
       if (this.#answers.size > 0) this.#sweepLater()
     })
   }
