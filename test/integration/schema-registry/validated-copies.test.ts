@@ -10,12 +10,14 @@ import { BackedUpCluster } from '#node/server/testing/backed-up.ts'
 import { LinkedClusters, linkOptions, writeBatch } from '#node/server/testing/linked.ts'
 import { copyBackupStore, newClient, newRestoreRun } from '#node/server/testing/restored.ts'
 import { SimCluster } from '#node/server/testing/sim-cluster.ts'
+import { LinkCheck } from '#side-processes/link/inspect/check.ts'
 import { RunningClusterLink } from '#side-processes/link/link-run.ts'
 import { readLinkStates } from '#side-processes/link/link-state.ts'
 import { TopicPlanner } from '#side-processes/link/metadata/topic-planner.ts'
 import { promote } from '#side-processes/link/promotion.ts'
 import type { RestoreOptions } from '#side-processes/restore/restore-run.ts'
 import { alterConfig } from '#clients/client/admin/configs.ts'
+import { RegistryClient } from '#node/server/testing/registry-client.ts'
 import { BAD, configure, GOOD, MODE, probe, registerOrder, REJECT, VALIDATES, valuesOf } from './validated-topics.ts'
 
 /** The topic `orders` gets an invalid record, then `reject`, and then a valid record. */
@@ -45,6 +47,23 @@ test('a link copies invalid records without the registry, and the promoted topic
   assert.match((await probe(destination, 'orders'))[0]!, /the subject order .* has no version/)
   await registerOrder(destination)
   assert.deepEqual(await probe(destination, 'orders'), VALIDATES)
+})
+
+test('link check only warns of a schema that the destination cannot check, because the link works', async () => {
+  const pair = await LinkedClusters.start()
+  const { source, destination } = pair
+  await seed(source)
+  await new RegistryClient(destination).register('order', { schemaType: 'JSON', schema: '{"pattern":"("}' })
+  const sourceClusterId = (await pair.settle(pair.from.refresh([]))).clusterId!
+  const check = new LinkCheck({ ...pair.process(), sourceClusterId, includesTopic: (name) => name === 'orders' })
+  await pair.settle(check.topics())
+  pair.link(planned(pair.process()))
+  await source.pass(3000)
+  assert.deepEqual(await valuesOf(destination, 'orders'), [BAD, GOOD])
+  assert.match(
+    check.findings.map(({ severity, message }) => `${severity} ${message}`).join('\n'),
+    /^warning .*subject order cannot be checked.*$/,
+  )
 })
 
 test('a link into a cluster below the level copies the records, warns, and sets the configs after the upgrade', async () => {

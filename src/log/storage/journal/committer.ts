@@ -381,7 +381,8 @@ export class JournalCommitter {
     if (!log.queue.startsWithAppends(this.#directBytesMin)) return false
     const queuedBytes = this.#hooks.queuedBytes()
     // A direct write need not wait for memory or journal space, which another log's hung segment may hold for long.
-    if (isHeldBack || !this.#slots.fits(group.frame.bytesWith(JOURNAL_RECORD_BYTES_MAX, queuedBytes), false)) return true
+    if (isHeldBack || !this.#slots.fits(group.frame.bytesWith(JOURNAL_RECORD_BYTES_MAX, queuedBytes), false))
+      return true
     return log.queue.startsWithAppends(this.#directThreshold.bytesWhile(queuedBytes + group.frame.dataBytes))
   }
 

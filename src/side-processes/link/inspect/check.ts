@@ -1,6 +1,7 @@
 // `chronik link check`, a dry run of a cluster link: reports what it would copy and what would not work in the
 // destination. It writes to neither cluster.
 
+import { payloadValidationConfigOf } from '#foundation/base/config/broker/schema-registry-configs.ts'
 import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { isLinked, isLinkStoppedPermanently } from '#foundation/base/features/topic-link.ts'
 import { readAcls } from '#clients/client/admin/acls.ts'
@@ -112,11 +113,7 @@ export class LinkCheck {
       const available = availablePartitions(info)
       if (available.length < partitions.length) fail('some partitions have no leader in the source')
       if (!existing.has(topic) && partitions.length > 0) {
-        const trial = createTopic(
-          destination,
-          { name: topic, partitions: partitions.length, configs },
-          { validateOnly: true },
-        )
+        const trial = this.#tryCreating(topic, partitions.length, configs)
         await refusalOr(trial, (why) => fail(`this cluster refuses it: ${why}`))
       }
       const records = await this.#countRecords(topic, available)
@@ -206,6 +203,25 @@ export class LinkCheck {
 
   warn(message: string, topic: string | null = null): void {
     this.findings.push({ severity: 'warning', topic, message })
+  }
+
+  /** CreateTopics refuses `reject` for a schema that can't be checked. A link does not, so that is only a warning. */
+  async #tryCreating(name: string, partitions: number, configs: DestinationTopicSettings['configs']): Promise<void> {
+    const tryWith = (changed: typeof configs) =>
+      createTopic(
+        this.#scope.destination,
+        { name, partitions, configs: { ...configs, ...changed } },
+        { validateOnly: true },
+      )
+    try {
+      await tryWith({})
+    } catch (error) {
+      const modes = (['key', 'value'] as const).map(payloadValidationConfigOf)
+      const rejecting = modes.filter((mode) => configs[mode]?.toLowerCase() === 'reject')
+      if (!(error instanceof KafkaError) || error.error !== 'INVALID_CONFIG' || rejecting.length === 0) throw error
+      await tryWith(Object.fromEntries(rejecting.map((mode) => [mode, 'warn'])))
+      this.warn(`it is copied, but producers may be refused after its promotion: ${error.message}`, name)
+    }
   }
 
   async #permissions(topics: readonly TopicInfo[]): Promise<void> {
