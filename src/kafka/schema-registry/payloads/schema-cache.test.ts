@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { FakeClock } from '#foundation/env/testing/fake-clock.ts'
 import type { RegistryOptions } from '../cluster.ts'
+import type { RegistryCommand } from '../commands/commands.ts'
 import { contentFingerprint } from '../content.ts'
 import type { SubjectVersion } from '../model.ts'
 import type { SchemaRegistry } from '../registry.ts'
@@ -24,7 +25,7 @@ test('a GUID that is imported again after a permanent deletion gets its new sche
   const stored = { leader: imported(1, OLD), replica: imported(1, OLD) }
   const table = { versions: () => [stored.leader], configs: new Map(), config: () => undefined }
   let fetches = 0
-  const run = (command) => {
+  const run = (command: RegistryCommand<'byGuid'> | RegistryCommand<'payloadSchemas'>) => {
     if (command.kind !== 'byGuid') return Promise.resolve(payloadSchemasOf(table as unknown as RegistryTable, command))
     fetches++
     return Promise.resolve(stored.replica)

@@ -81,10 +81,10 @@ for (const syncMs of [0.1, 1, 10]) {
 const SLOW_DISK = { syncMs: 10, bytesPerMs: 2_000_000 }
 
 /** Returns whether the append was durable within a second. */
-async function appendTo(world, log, payloadBytes) {
+async function appendTo(world: StoreTestMachine, log: ReturnType<typeof createTestLog>, payloadBytes: number) {
   const batch = testBatch({ baseOffset: log.end.offset, epoch: 1, payloadBytes })
   log.append(batch, summarizeBatches(batch))
-  const second = new Promise((resolve) => world.env.timers.after(1_000, () => resolve(false)))
+  const second = new Promise<boolean>((resolve) => world.env.timers.after(1_000, () => resolve(false)))
   return world.do(Promise.race([log.settled().then(() => true), second]))
 }
 
@@ -94,7 +94,8 @@ for (const [what, options] of [
 ] as const) {
   test(`large appends bypass the journal of a slow disk while a hung segment fills ${what}`, async () => {
     const { world, store } = await storeOn(SLOW_DISK, options)
-    const [hung, healthy] = ['hung', 'healthy'].map((name) => createTestLog(store, name, LOG_CONFIG))
+    const hung = createTestLog(store, 'hung', LOG_CONFIG)
+    const healthy = createTestLog(store, 'healthy', LOG_CONFIG)
     await world.do(store.flush())
     let appends = 0
     while (await appendTo(world, hung, 100 * KIB)) assert.ok(++appends < 100, 'small appends never had to wait')
