@@ -128,7 +128,6 @@ async function forEachDeadJob(
   }
 }
 
-/** Whether the topic has a dead letter of the job, redriven or not. */
 async function hasDeadLetter(
   cluster: Cluster,
   topic: string,

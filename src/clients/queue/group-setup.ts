@@ -356,7 +356,6 @@ class GroupSetup {
     for (const [name, value] of Object.entries(changes)) this.#configs.set(name, { value, isDefault: false })
   }
 
-  /** The topics in which the group has a start offset. */
   async #startedTopics(): Promise<Set<string>> {
     const { group } = this.#settings
     try {

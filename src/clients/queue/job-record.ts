@@ -82,7 +82,6 @@ export function jobRecordBytes({
 export const holdsUniqueId = (features: readonly JobFeature[]): boolean =>
   features.includes('a unique jobId') || features.includes('deduplication without a ttl')
 
-/** The id of a job that was not scheduled. */
 export const jobIdAt = (at: { readonly partition: number; readonly offset: number }): string =>
   `${at.partition}:${at.offset}`
 

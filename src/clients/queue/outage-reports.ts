@@ -22,7 +22,6 @@ export class OutageReports {
     this.#clock = clock
   }
 
-  /** Notes a failure, and returns whether to report it. */
   isReportDue(error: unknown): boolean {
     const nowMs = this.#clock.monotonicMs()
     if (nowMs - this.#latestMs > GAP_MS) this.#sinceMs = nowMs

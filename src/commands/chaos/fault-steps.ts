@@ -60,7 +60,6 @@ export async function killMajority(stage: ScenarioContext, recovery: Recovery): 
 
 const pastTense = { kill: 'killed', stop: 'stopped' } as const
 
-/** Kills or stops all nodes at once, and recovers immediately. */
 export function takeAllDown(stage: ScenarioContext, how: 'kill' | 'stop', recovery: Recovery): Promise<void> {
   // A controlled shutdown may wait for nodes that have already gone, so its stall has no bound.
   const expected = how === 'kill' ? writesContinue : everythingAcknowledged
@@ -74,7 +73,6 @@ export function takeAllDown(stage: ScenarioContext, how: 'kill' | 'stop', recove
 
 const AWAY_MS = 700
 
-/** Kills or stops each node in turn, and restarts it. */
 export function restartEachInTurn(stage: ScenarioContext, how: 'kill' | 'stop'): Promise<void> {
   return stage.phase(`each ${pastTense[how]} in turn`, writesContinue, async () => {
     for (const node of stage.shuffled()) {

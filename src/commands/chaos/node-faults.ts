@@ -30,7 +30,6 @@ const table = {
   mute: { kind: 'partition', text: 'isolated (outbound blocked)', mend: 'heal', down: 'cut off', deposed: true },
   /** Blocks traffic from its peers to the node. */
   deafen: { kind: 'partition', text: 'isolated (inbound blocked)', mend: 'heal', down: 'cut off', deposed: true },
-  /** Fills the node's disk. */
   'fill-disk': { kind: 'disk-full', text: 'has a full disk', mend: 'free-disk', down: null },
   /** SIGKILL, then corrupts bytes of the node's files before it restarts. */
   corrupt: { kind: 'corruption', text: 'killed, files corrupted', mend: 'restart', down: 'killed' },

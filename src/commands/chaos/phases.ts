@@ -64,7 +64,6 @@ function sentIn(deliveries: readonly ProduceAttempt[], { fromMs, toMs }: PhaseSp
   return deliveries.slice(firstSentAt(deliveries, fromMs), firstSentAt(deliveries, toMs))
 }
 
-/** The index of the first delivery that was sent at or after `atMs`. */
 function firstSentAt(deliveries: readonly ProduceAttempt[], atMs: number): number {
   return binarySearchBoundary(deliveries.length, (i) => deliveries[i]!.sentMs < atMs)
 }

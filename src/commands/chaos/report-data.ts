@@ -103,7 +103,6 @@ export interface SicknessResult {
 }
 
 export interface PipelineStats {
-  /** The output topic. */
   readonly topic: string
   /** The number of committed transactions, as reported by the workers. */
   readonly committed: number
@@ -115,7 +114,6 @@ export interface PipelineStats {
   readonly checked: { readonly inputs: number; readonly outputs: number } | null
 }
 
-/** A report without its verdict, which `chaosVerdict` derives from these findings. */
 export type ChaosFindings = Omit<ChaosReport, 'verdict'>
 
 export interface Machine {
@@ -307,7 +305,6 @@ export interface MetricSample {
   readonly values: Readonly<Record<string, number>>
 }
 
-/** Receives the progress of a run for display. */
 export interface LiveView {
   phase(name: string): void
   progress(now: RunProgress): void

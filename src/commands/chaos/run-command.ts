@@ -56,7 +56,6 @@ export async function runChaosCommand(asked: ParsedChaosOptions, args: ChaosArgu
   if (!ok) throw new Failure(headline)
 }
 
-/** Creates the temporary directory for the nodes' data and logs. */
 export function createWorkDirectory(temporary: string): string {
   try {
     return mkdtempSync(path.join(temporary, 'chronik-chaos-'))

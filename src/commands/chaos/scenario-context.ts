@@ -102,7 +102,6 @@ export class ScenarioContext {
     return this.#parts.monitor
   }
 
-  /** The load driver of the first client. */
   get driver(): LoadDriver {
     return this.#parts.driver
   }
@@ -118,7 +117,6 @@ export class ScenarioContext {
     return subject
   }
 
-  /** The number of completed rounds. */
   get rounds(): number {
     return this.#rounds
   }
@@ -233,7 +231,6 @@ export class ScenarioContext {
     return this.ids.toSorted((a, b) => led(b) - led(a))[0] ?? 1
   }
 
-  /** The nodes with an active fault. */
   get broken(): number[] {
     return [...new Set(this.#parts.journal.open.map(({ node }) => node))]
   }

@@ -18,7 +18,6 @@ export interface CliContext {
   readonly input: AsyncIterable<Uint8Array>
   /** The input as a file that can be read more than once. Undefined if standard input is not a file. */
   readonly inputFile: InputFile | undefined
-  /** Ends the input early. */
   readonly stopInput: () => void
   /** Whether the input is typed at a terminal. */
   readonly inputIsTerminal: boolean

@@ -65,7 +65,6 @@ export async function readSecret(file: string, kind: SecretKind, context: Secret
   throw new Failure(`the ${kind.name} file ${path} is empty; make one with: ${making(path, kind)}`)
 }
 
-/** Returns the whole input, trimmed. */
 export async function secretFromInput(input: AsyncIterable<Uint8Array>): Promise<string> {
   const chunks: Uint8Array[] = []
   for await (const chunk of input) chunks.push(chunk)

@@ -63,7 +63,6 @@ export class TextConverter {
   }
 }
 
-/** Streams `input` through the converter. */
 export async function* convertToUtf8(
   input: AsyncIterable<Uint8Array>,
   converter: TextConverter,
@@ -99,7 +98,6 @@ export function textOfFile(bytes: Uint8Array, path: string): string {
 const savedAsUtf8 = (bytes: Uint8Array, converter: TextConverter): Buffer =>
   Buffer.concat([converter.push(bytes), converter.end()])
 
-/** Returns the error message, with advice, for `bytes` that `decodeValidUtf8` could not decode. */
 export function invalidTextMessage(bytes: Uint8Array, encoding: string): string {
   if (encoding !== 'UTF-8') return `this is not ${encoding}, the encoding that the input appears to use`
   const guess = new TextDecoder('windows-1252').decode(bytes)

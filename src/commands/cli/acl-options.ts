@@ -38,7 +38,6 @@ export function resourcePatternsOfOneType(options: AclResourceOptions): readonly
   return patterns
 }
 
-/** Returns one pattern for each resource that the options name. */
 export function resourcePatternsOf(options: AclResourceOptions): readonly Pattern[] {
   const named = [
     { resourceType: AclResource.topic, names: options.topic },

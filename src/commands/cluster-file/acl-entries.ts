@@ -85,7 +85,6 @@ function patternOf(key: ResourceKey, name: string, isPrefix: boolean) {
   }
 }
 
-/** The key and the name by which a file names the ACL's resource. */
 export function aclResourceOf({ resourceType, resourceName }: AclBinding): readonly [ResourceKey, string] {
   const subject = resourceName.slice(SUBJECT_RESOURCE_PREFIX.length)
   const isSubject = resourceType === AclResource.topic && resourceName.startsWith(SUBJECT_RESOURCE_PREFIX)

@@ -100,7 +100,6 @@ export class CallerAccess {
     ]
   }
 
-  /** Whether the ACL's principal may be the caller. */
   isNamedBy({ principal }: AclBinding): boolean {
     return this.#callers.some(({ principals }) => principal === EVERY_USER || principals.includes(principal))
   }

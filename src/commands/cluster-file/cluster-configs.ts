@@ -20,7 +20,6 @@ export const clusterConfigs: ConfigTable = Object.fromEntries(
   Object.entries(allBrokerConfigs).filter(([name, { dynamic }]) => dynamic === 'cluster-wide' && !THROTTLE.test(name)),
 )
 
-/** The topic config that inherits each broker config. */
 export const INHERITING_CONFIGS: ReadonlyMap<string, TopicConfigName> = new Map(
   Object.entries(topicConfigs).flatMap(([name, { synonyms }]) =>
     synonyms.map((synonym) => [synonym.name, name as TopicConfigName] as const),

@@ -13,7 +13,6 @@ import type { DeclaredConfigs, DeclaredTopic } from './spec.ts'
 
 type Overrides = ReadonlyMap<string, string | null>
 
-/** The dead-letter topics of the queues among these topics. */
 export function queueDeadLetterTopics(
   topics: Iterable<readonly [string, { readonly configs: Overrides | undefined }]>,
   prefix: string | undefined,

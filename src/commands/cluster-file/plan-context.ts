@@ -19,7 +19,6 @@ export interface ApplyRequest {
   readonly spec: ClusterSpec
   /** Where resources that no file declares are deleted (`--prune`). */
   readonly prune: PruneScopes
-  /** The consents that the user has given. */
   readonly consents?: readonly ApplyConsent[]
   /** The configs of the section `cluster` that stay as they are. `prepareApply` chooses them. */
   readonly skippedDefaults?: readonly string[]
@@ -95,7 +94,6 @@ export function requireWithinBrokerLimit(context: PlanContext, limit: string, co
 
 const READS_AT_ONCE = 8
 
-/** Maps the items in order, with a few requests in flight. */
 export async function mapFewAtOnce<Item, Result>(
   items: readonly Item[],
   read: (item: Item) => Promise<Result>,

@@ -47,7 +47,6 @@ export const subjectUrlPath = (subject: string): string => `/subjects/${urlEncod
 export const subjectOfReference = (referrer: string, { subject }: { readonly subject: string }): string =>
   qualifySubject(subject, contextOfSubject(referrer))
 
-/** Returns why the schema is invalid, if it is. */
 export async function schemaSyntaxProblem(source: SchemaWithReferences): Promise<string | undefined> {
   const parsed = await asSchemaResult(async () => canonicalSchema(await loadSchemaFormat(source.type), source, {}))
   return parsed.ok ? undefined : `invalid schema: ${parsed.problem.message}`

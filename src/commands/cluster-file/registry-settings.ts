@@ -51,7 +51,6 @@ export function readRegistrySettings(
   }
 }
 
-/** Reads the section `registry`, and returns its settings by scope. */
 export function readRegistrySection(section: YamlValue): [scope: string, DeclaredRegistrySettings][] {
   const { contexts, ...own } = section.fields([...REGISTRY_SETTING_KEYS, 'contexts'])
   const scopes = Array.from(contexts?.entries() ?? [], ([name, entry]): [string, DeclaredRegistrySettings] => {

@@ -113,7 +113,6 @@ export function valuesHeldByProtection(
   return new Map(held.filter(([name]) => isStatic(name)))
 }
 
-/** Warns of the records that the plan deletes, for each topic that has any. */
 export async function warnOfDeletedRecords(
   { cluster, plan }: Pick<PlanContext, 'cluster' | 'plan'>,
   deleted: readonly string[],

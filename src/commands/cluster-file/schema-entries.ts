@@ -10,7 +10,6 @@ import type { YamlValue } from './yaml-value.ts'
 
 export const SCHEMA_ENTRY_KEYS = ['version', 'type', 'file', 'schema', 'references', 'metadata', 'ruleSet'] as const
 
-/** Reads the file that a value names. */
 type NamedFileReader = (path: YamlValue) => Promise<string>
 
 export async function readSubjectEntry(
@@ -68,7 +67,6 @@ function readReference(entry: YamlValue): DeclaredReference {
   return { at: entry.at, name: name.text(), subject: subject.text(), version: version?.count() }
 }
 
-/** The subjects with their live versions, by name. */
 export function subjectEntriesOf({ versions, configs }: RegistryContents): Map<string, object> {
   const live = versions.filter(({ deleted }) => deleted !== true).toSorted((a, b) => a.version - b.version)
   const bySubject = Map.groupBy(live, ({ subject }) => subject)

@@ -21,7 +21,6 @@ export const repeatedAlias = (flags: string, attribute: string): Option =>
 
 const flagOf = (attribute: string): string => `--${attribute.replaceAll(/[A-Z]/g, '-$&').toLowerCase()}`
 
-/** Returns the one of `choices` that is given. */
 export function exactlyOneOf<Choice extends string>(
   options: Partial<Record<Choice, unknown>>,
   choices: readonly Choice[],

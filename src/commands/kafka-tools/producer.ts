@@ -22,7 +22,6 @@ import { linePropertiesOf } from './line-properties.ts'
 import { javaLinesOf, LineReader, READER_PROPERTIES } from './line-reader.ts'
 import { repeatedAlias, toolWithoutOperands } from './options.ts'
 
-/** The options that set a client property. */
 const PROPERTY_OPTIONS = {
   'compression.type': '--compression-codec [codec]',
   acks: '--request-required-acks <acks>',

@@ -65,7 +65,6 @@ export const toolTable = (context: CliContext): CommandEntry[] =>
     load: async () => ({ command: () => command(context) }),
   }))
 
-/** Rewrites a tool's name and arguments for the parser. */
 export function toolArguments(args: readonly string[]): string[] {
   const className =
     args[0] === 'kafka-run-class' && /^(?:org\.apache\.)?kafka\.[a-z.]+\.(\w+)$/.exec(args[1] ?? '')?.[1]

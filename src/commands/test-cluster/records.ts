@@ -124,7 +124,6 @@ async function hasOpenTransaction(cluster: Cluster, topic: string, partitions: r
   return stable.some(({ offset }, i) => offset < written[i]!.offset)
 }
 
-/** Undefined if the topic does not exist. */
 async function partitionsOf(cluster: Cluster, { topic, partition }: WireRecordsQuery): Promise<number[] | undefined> {
   try {
     const all = (await describeTopics(cluster, [topic]))[0]!.partitions.map((partition) => partition.partition)

@@ -87,7 +87,6 @@ async function removeMembers(connection: BrokerConnection, { groupId, type, memb
   }
 }
 
-/** Deletes the quotas, the ACLs, the users, and the dynamic configs of brokers and groups. */
 export async function deleteAllSettings(cluster: Cluster): Promise<void> {
   const [quotas, users, acls] = await Promise.all([
     listQuotas(cluster),
@@ -123,7 +122,6 @@ async function deleteDynamicConfigs(connection: BrokerConnection): Promise<void>
   for (const { errorCode, errorMessage } of responses) throwIfError(errorCode, 'delete configs', errorMessage)
 }
 
-/** Deletes all topics but the internal ones. */
 export async function deleteAllTopics(cluster: Cluster): Promise<void> {
   const topics = (await listTopics(cluster)).filter(({ internal }) => !internal)
   // A topic's companions, such as its dead-letter topic, share its deletion protection, so they can be deleted only

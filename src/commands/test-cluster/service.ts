@@ -317,7 +317,6 @@ export class TestClusterService implements Omit<SupervisorCalls, 'start' | 'atta
     }
   }
 
-  /** Waits until a working node leads the partition. */
   async #whenLed(cluster: Cluster, { topic, partition }: Argument<'leader'>): Promise<PartitionInfo> {
     const isLed = ({ leader }: PartitionInfo): boolean => this.#nodes.working.includes(leader)
     const policy = { delay: 20, timeoutMs: cluster.requestTimeoutMs, until: isLed }

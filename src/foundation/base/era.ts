@@ -94,7 +94,6 @@ export interface EraStart extends Era {
   readonly previousEpoch?: number | undefined
 }
 
-/** Returns the eras of an epoch table, ascending. */
 export function eraStartsOf(entries: readonly { readonly epoch: LeaderEpoch; readonly start: number }[]): EraStart[] {
   return entries.flatMap(({ epoch, start }, i) => {
     const previousEpoch = entries[i - 1]?.epoch

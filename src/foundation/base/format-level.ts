@@ -207,7 +207,6 @@ export const isLevelInRange = ({ min, max }: FeatureLevelRange, level: number): 
 export const formatLevelRange = ({ min, max }: FeatureLevelRange): string =>
   min === max ? `only level ${min}` : `levels ${min} to ${max}`
 
-/** Returns the highest feature level that is in all ranges, or undefined if there is none. */
 export function highestCommonLevel(ranges: readonly FeatureLevelRange[]): number | undefined {
   const level = Math.min(...ranges.map(({ max }) => max))
   return ranges.every((range) => isLevelInRange(range, level)) ? level : undefined

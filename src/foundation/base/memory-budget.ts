@@ -108,7 +108,6 @@ interface ShareRule {
 }
 
 const RULES = {
-  /** Open client connections. */
   connections: { percent: 8, isOnHeap: true, pool: 'lends' },
   /** What connections have read before `requests` admits it. */
   socketInput: { percent: 5 },
@@ -135,11 +134,9 @@ const RULES = {
   producerState: { percent: 13, isOnHeap: true, pool: 'lends' },
   /** The members of groups, with their subscriptions and assignments. */
   groupMembers: { percent: 3, isOnHeap: true },
-  /** Committed offsets. */
   groupState: { percent: 6, isOnHeap: true, pool: 'borrows' },
   /** The share coordinator's share partitions. */
   shareState: { percent: 1, isOnHeap: true, pool: 'borrows' },
-  /** The schema registry. */
   schemas: { percent: 1, isOnHeap: true, pool: 'borrows' },
   /** The transaction coordinator's transactional ids. */
   transactionState: { percent: 3, isOnHeap: true, pool: 'borrows' },
@@ -239,7 +236,6 @@ export class MemoryBudget {
     this.#users.set(share, [...(this.#users.get(share) ?? []), usedBytes])
   }
 
-  /** The bytes in use, for each share that has a user. */
   usage(): ReadonlyMap<MemoryShare, number> {
     return new Map(Array.from(this.#users.keys(), (share) => [share, this.#usedBytes(share)]))
   }

@@ -8,21 +8,18 @@ export interface Address {
   readonly port: number
 }
 
-/** Parses a number greater than 0. */
 export function parsePositiveNumber(text: string, place: string): number {
   const value = Number(text)
   if (!Number.isFinite(value) || value <= 0) throw usageError(`${place}: ${text} is not a number above 0`)
   return value
 }
 
-/** Parses an integer of at least `min`. */
 export function parseWholeNumber(text: string, place: string, min = 0): number {
   const value = Number(text)
   if (/^\d+$/.test(text) && Number.isSafeInteger(value) && value >= min) return value
   throw usageError(`${place}: ${text} is not an integer of at least ${min}`)
 }
 
-/** Parses `host:port`. */
 export function parseAddress(text: string, place: string): Address {
   if (text.trim() === '') throw usageError(`${place}: is empty; give host:port`)
   const { host, port } = splitAddress(text, place)

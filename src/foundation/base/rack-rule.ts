@@ -14,7 +14,6 @@ export interface NodeLocation {
 export const rackOf = ({ rack, nodeId }: NodeLocation): string | number => rack ?? nodeId
 export const machineOf = ({ machine, nodeId }: NodeLocation): string | number => machine ?? nodeId
 
-/** How many of `replicas` are in the rack of `node`. */
 export const countInRack = (replicas: readonly NodeLocation[], node: NodeLocation): number =>
   replicas.reduce((count, other) => count + Number(rackOf(other) === rackOf(node)), 0)
 

@@ -24,13 +24,11 @@ export interface StoredPosition {
   readonly ancestry?: Ancestry | undefined
 }
 
-/** Whether the position was taken before this era began. */
 export function predatesEra({ leaderEpoch, checkedEra = 0 }: StoredPosition, { era, isTracked }: Era): boolean {
   // A position without an epoch may have been stored after an untracked era began, so nothing is proved against it.
   return leaderEpoch >= 0 ? epochEraOf(asLeaderEpoch(leaderEpoch)) < era : isTracked && checkedEra < era
 }
 
-/** Whether the position has yet to store where this era began. */
 export function lacksAncestry({ ancestry }: Pick<StoredPosition, 'ancestry'>, { era }: Era): boolean {
   return (ancestry?.at(-1)?.era ?? 0) < era
 }

@@ -5,7 +5,6 @@ import { assert } from './assert.ts'
 import type { NodeId } from './brand.ts'
 import type { Voter } from './voter.ts'
 
-/** The maximum number of voters in one set. */
 export const VOTERS_MAX = 255
 
 /** The smallest majority of a set with that many voters. */
@@ -19,7 +18,6 @@ export class VoterSet {
   readonly next: readonly Voter[] | undefined
   /** The voters of both sets, each once, those of the incoming set first. */
   readonly members: readonly Voter[]
-  /** The node ids of `members`. */
   readonly nodes: readonly NodeId[]
   /** The node ids of each set: `current`, then `next` if there is one. */
   readonly sets: readonly (readonly NodeId[])[]
@@ -47,7 +45,6 @@ export class VoterSet {
     return this.next === undefined ? this : (this.#final ??= new VoterSet(this.next))
   }
 
-  /** Whether the node is in either set. */
   has(node: NodeId): boolean {
     return this.nodes.includes(node)
   }

@@ -114,7 +114,6 @@ export interface HttpResponse {
   readonly cookies?: readonly string[]
 }
 
-/** A response with a short text body. */
 export interface TextResponse extends HttpResponse {
   readonly body: string
 }

@@ -198,7 +198,6 @@ class InnerConnection implements Connection {
     this.#pendingBytes = 0
   }
 
-  /** Closes both sides. */
   #end(): void {
     for (const side of [this.#other, this]) {
       if (side.#closed) continue

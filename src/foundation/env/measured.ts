@@ -17,7 +17,6 @@ export class Measured<Value> {
     this.#measure = measure
   }
 
-  /** The latest value, or undefined if it is unknown. */
   get value(): Value | undefined {
     return this.#value
   }

@@ -11,7 +11,6 @@ export const STEPS_PER_TURN = 100
 /** The number of bytes of text or records that can be read or written in one step. */
 export const STEP_BYTES = 512
 
-/** Resolves in the next event loop turn. */
 export function nextTurn(timers: Pick<Timers, 'soon'>): Promise<void> {
   return new Promise((resolve) => void timers.soon(resolve))
 }

@@ -37,7 +37,6 @@ export function crc32cText(crc: number): string {
   return bytes.toString('base64')
 }
 
-/** Yields the range in chunks, reading at most `BODY_READ_BYTES_MAX` into memory at a time. */
 export async function* chunksOf(body: ObjectBody, range: ByteRange): AsyncIterable<Uint8Array> {
   for (let from = range.from; from < range.to; from += BODY_READ_BYTES_MAX) {
     yield* await readBodyRange(body, { from, to: Math.min(from + BODY_READ_BYTES_MAX, range.to) })

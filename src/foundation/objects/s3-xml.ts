@@ -16,7 +16,6 @@ export interface S3Part {
   readonly crc32c?: string | undefined
 }
 
-/** Returns the text of the first element with this name, at any depth. */
 export function xmlElementText(xml: string, name: string): string | undefined {
   const found = new RegExp(`<${name}>([^<]*)</${name}>`).exec(xml)?.[1]
   return found === undefined ? undefined : unescaped(found)

@@ -19,7 +19,6 @@ export interface SelfTestingObjectStoreOptions {
   readonly abortAbandonedUploads?: (folder: string) => Promise<number>
 }
 
-/** The default of `probePrefix`. */
 export const PROBE_FOLDER = 'store-check/'
 const PROBE_ID = /^[0-9a-f]{32}$/
 const PROBE_BYTES = 1000

@@ -14,7 +14,6 @@ export interface ObjectHead {
   readonly crc32c: string | undefined
 }
 
-/** Implements `ObjectStore.get`. */
 export async function getObject(client: StoreClient, name: string, range?: ByteRange): Promise<Uint8Array> {
   checkObjectName(name)
   if (range === undefined) return getWhole(client, name)
@@ -39,7 +38,6 @@ export async function defectOfStored(
   return isOther ? 'the stored object has another checksum' : undefined
 }
 
-/** Undefined if there is no such object. */
 export async function headObject(client: StoreClient, name: string, doing: string): Promise<ObjectHead | undefined> {
   const outcome = await client.trySend({
     doing,

@@ -171,7 +171,6 @@ export const KAFKA_ERRORS = {
 
 export type ErrorName = keyof typeof KAFKA_ERRORS
 
-/** `ErrorCode.NONE === 0`, and so on. */
 export const ErrorCode = Object.freeze(
   Object.fromEntries(Object.entries(KAFKA_ERRORS).map(([name, error]) => [name, error.code])),
 ) as { readonly [Name in ErrorName]: (typeof KAFKA_ERRORS)[Name]['code'] }

@@ -13,7 +13,6 @@ export function compileErrorCodeFinder(node: StructNode): ErrorCodeFinder {
   return finderOf(node) ?? (() => {})
 }
 
-/** Returns undefined if the type contains no error code field. */
 function finderOf(node: TypeNode): ErrorCodeFinder | undefined {
   switch (node.kind) {
     case 'struct':

@@ -17,7 +17,6 @@ export interface StructLayoutField {
 }
 
 export interface StructLayout {
-  /** The untagged fields of this version. */
   readonly fields: readonly StructLayoutField[]
   /**
    * The defaults of all fields. A decoded value has these keys in this order, so all values of a type share one V8

@@ -53,7 +53,6 @@ export class FrameSplitter {
     this.#frameBytesMax = options.frameBytesMax
   }
 
-  /** The number of bytes received of the incomplete frame. */
   get bufferedBytes(): number {
     return this.#sizeFilled + this.#frameFilled
   }

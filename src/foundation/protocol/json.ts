@@ -164,7 +164,6 @@ export const json = {
 export declare namespace json {
   export type Type<Value = unknown> = JsonType<Value>
   export type Infer<T> = T extends JsonType<infer Value> ? Value : never
-  /** The type of `json.object(fields)`'s values. */
   export type ObjectOf<F> = FieldsOf<F>
 }
 

@@ -16,7 +16,6 @@ export interface ValueCodec {
   encode(writer: Writer, value: unknown): void
 }
 
-/** The message version that a codec is compiled for. */
 export interface MessageVersion {
   readonly number: number
   /** Whether this version of the message uses compact lengths and tagged fields (KIP-482). */

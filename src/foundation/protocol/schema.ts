@@ -47,7 +47,6 @@ declare const shape: unique symbol
 export interface PhantomValueTypes<Out, In> {
   readonly [shape]?: readonly [Out, In]
 }
-/** A node that reads values of type `Out` and writes values of type `In`. */
 export type WireType<Out, In = Out> = TypeNode & PhantomValueTypes<Out, In>
 export type DecodedValue<T> = T extends { readonly [shape]?: readonly [infer O, unknown] } ? O : never
 export type EncodableValue<T> = T extends { readonly [shape]?: readonly [unknown, infer I] } ? I : never

@@ -48,7 +48,6 @@ export const UNSET_START_OFFSET = -1
  */
 const GROUP_ID_BYTES_MAX = 1_000
 
-/** Returns an error message if the id is not valid for a share group. */
 export function shareGroupIdProblem(groupId: string): string | undefined {
   if (Buffer.byteLength(groupId) <= GROUP_ID_BYTES_MAX) return undefined
   return `The id of a share group can have at most ${GROUP_ID_BYTES_MAX} bytes.`

@@ -39,7 +39,6 @@ class UuidCache {
 
 const uuidCache = new UuidCache()
 
-/** Returns the text form of the 16-byte UUID at offset `at`. */
 export function uuidText(bytes: Buffer, at: number): string {
   return uuidCache.text(bytes, at)
 }

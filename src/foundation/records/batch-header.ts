@@ -120,7 +120,6 @@ export const lastOffsetDeltaAt = (bytes: Uint8Array, at: number): number =>
 export const lastOffsetAt = (bytes: Uint8Array, at: number): Offset =>
   asOffset(baseOffsetAt(bytes, at) + lastOffsetDeltaAt(bytes, at))
 
-/** The offset after the batch. */
 export const nextOffsetAt = (bytes: Uint8Array, at: number): Offset => asOffset(lastOffsetAt(bytes, at) + 1)
 
 /**

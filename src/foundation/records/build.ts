@@ -36,7 +36,6 @@ export interface ProducerHeaderFields {
 
 const FIRST_CAPACITY_BYTES = 1024
 
-/** Collects the records of one batch. */
 export class BatchBuilder {
   #bytes = new Uint8Array(FIRST_CAPACITY_BYTES)
   #end = header.BATCH_HEADER_BYTES
@@ -131,7 +130,6 @@ export function buildBatch(records: readonly RecordToAppend[], options: BatchOpt
   return builder.build(options)
 }
 
-/** Concatenates a header and a payload into a new batch, and sets its length and CRC. */
 export function assembleBatchWithCrc(head: Uint8Array, payload: Uint8Array): Uint8Array {
   const batch = new Uint8Array(header.BATCH_HEADER_BYTES + payload.length)
   batch.set(head)

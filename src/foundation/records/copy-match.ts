@@ -26,7 +26,6 @@ export function copyLiteral(source: Uint8Array, from: number, out: Uint8Array, t
   for (const end = from + length; from < end; from++, to++) out[to] = source[from]!
 }
 
-/** Whether the four bytes at `a` and at `b` are the same. */
 export function fourBytesEqual(bytes: Uint8Array, a: number, b: number): boolean {
   return (
     bytes[a] === bytes[b] &&
@@ -36,7 +35,6 @@ export function fourBytesEqual(bytes: Uint8Array, a: number, b: number): boolean
   )
 }
 
-/** A hash of the four bytes at `at`, in `bits` bits. */
 export function hashFourBytes(bytes: Uint8Array, at: number, bits: number): number {
   const word = bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)
   return Math.imul(word, 0x9e3779b1) >>> (32 - bits)

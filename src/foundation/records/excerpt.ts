@@ -5,7 +5,6 @@ import * as header from './batch-header.ts'
 import { RecordCursor } from './record-cursor.ts'
 import { updateBatchCrc } from './rewrite.ts'
 
-/** The place of a record in its batch. */
 export interface BatchPosition {
   readonly index: number
   /** The record's first byte, counted from the start of the batch. */

@@ -38,7 +38,6 @@ import {
   setBatchOffsetAndEpoch,
 } from './batch-header.ts'
 
-/** The maximum number of offsets that one filler batch can cover. */
 export const FILLER_BATCH_OFFSET_SPAN_MAX = 0x7fff_ffff
 const EXPIRY_PRODUCER_EPOCH = -2
 
@@ -59,7 +58,6 @@ export function fillerBatch(base: Offset, last: Offset, epoch: LeaderEpoch, isEx
   return bytes
 }
 
-/** Whether the batch at `at` is a filler, with no records and no producer. */
 export function isFillerAt(bytes: Uint8Array, at: number): boolean {
   return recordCountAt(bytes, at) === 0 && producerIdAt(bytes, at) === NO_PRODUCER_ID
 }

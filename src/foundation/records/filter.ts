@@ -137,7 +137,6 @@ export function checkAllRecordsRead(cursor: RecordCursor, records: number, bytes
   throw new BadBatchError(`batch at offset ${header.baseOffsetAt(bytes, at)}: ${fault}`)
 }
 
-/** Returns a copy of the transaction marker at `at` with a delete horizon. */
 export function markerWithDeleteHorizon(bytes: Uint8Array, at: number, horizonMs: number): Uint8Array {
   const head = headOf(bytes, at)
   const record = bytes.subarray(at + head.length, at + header.batchBytesAt(bytes, at))

@@ -43,7 +43,6 @@ const storedStamp = defineVersionedRecord({ name: 'Stamp', versions: [0, 0], fle
 export interface EndTransactionMarker {
   readonly producerId: number
   readonly producerEpoch: number
-  /** True for a commit marker, false for an abort marker. */
   readonly committed: boolean
   readonly coordinatorEpoch: number
 }
@@ -132,7 +131,6 @@ export function hasTransactionalBatch(batches: Uint8Array): boolean {
   return false
 }
 
-/** Whether all of the concatenated batches are control batches. */
 export function areControlBatches(batches: Uint8Array): boolean {
   for (let at = 0; at < batches.length; at += header.batchBytesAt(batches, at)) {
     if (!header.isControlAt(batches, at)) return false

@@ -8,7 +8,6 @@ import type { DecompressionStrictness } from './codec-fault.ts'
 const SHORT_BYTES_MAX = 12
 
 export class RecordCursor {
-  /** The offset delta of the current record. */
   offsetDelta = 0
   /** The current record's timestamp delta, rounded if it is not a safe integer (see `exactTimestampDelta`). */
   timestampDelta = 0

@@ -41,7 +41,6 @@ export function putVarlong(bytes: Uint8Array, at: number, value: number): number
   return at
 }
 
-/** Encodes any int64 as a varlong. */
 export function encodeBigIntVarlong(value: bigint): Uint8Array {
   const bytes: number[] = []
   let zigzag = BigInt.asUintN(64, (value << 1n) ^ (value >> 63n))

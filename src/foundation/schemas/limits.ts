@@ -9,7 +9,6 @@ export const SCHEMA_LIMITS = {
   closureBytesMax: 8 * 1024 * 1024,
   /** The maximum nesting depth of JSON objects and arrays, or of Protobuf braces. */
   depthMax: 200,
-  /** The maximum number of differences that one check reports. */
   differencesMax: 50,
   /**
    * The maximum number of steps to compare one pair of schemas. Unlike the timeout, it gives the same result on every

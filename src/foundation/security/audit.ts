@@ -111,7 +111,6 @@ export function auditChange(log: Logger, actor: AuditActor, change: AuditedChang
   }
 }
 
-/** Whether a log line with these fields belongs to the audit log. */
 export const isAuditRecord = (fields: LogFields): boolean => fields['event'] === 'access'
 
 function* splitIntoRecords(items: readonly string[]): Iterable<readonly string[]> {

@@ -32,7 +32,6 @@ const NAME_LENGTH_MAX = 1000
 export const isQuotaEntityType = (type: string): type is QuotaEntityType =>
   type === 'user' || type === 'client-id' || type === 'ip'
 
-/** Returns an error message if the parts are not a valid quota entity. */
 export function quotaEntityProblem(
   parts: readonly { readonly entityType: string; readonly entityName: string | null }[],
 ): string | undefined {
@@ -51,7 +50,6 @@ export function quotaEntityProblem(
   return undefined
 }
 
-/** Returns an error message if the quota name or value is invalid for the entity. */
 export function quotaValueProblem(entity: QuotaEntity, name: string, value: number): string | undefined {
   const isClient = entity.ip === undefined
   const known: Readonly<Record<string, { readonly wholeMax?: number }>> = isClient ? CLIENT_QUOTAS : CONNECTION_QUOTAS
@@ -67,7 +65,6 @@ export function quotaValueProblem(entity: QuotaEntity, name: string, value: numb
   return value % 1 > FRACTION_MAX ? `${name} must be a whole number` : undefined
 }
 
-/** Returns a unique string for the entity, for use as a map key. */
 export const quotaEntityKey = (entity: QuotaEntity): string =>
   JSON.stringify({ user: entity.user, client: entity['client-id'], ip: entity.ip })
 

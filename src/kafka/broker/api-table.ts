@@ -100,7 +100,6 @@ export function servedApis(services: Services): readonly ServedApi[] {
   return byKey(table)
 }
 
-/** The APIs that producers and consumers use. */
 function recordApis(services: Services) {
   return {
     Produce: defineServedApi(
@@ -168,7 +167,6 @@ function groupApis(services: Services) {
   } satisfies Partial<ApiTable>
 }
 
-/** Topic administration and configs. */
 function topicApis(services: Services) {
   return {
     CreateTopics: defineServedApi(APIS.CreateTopics, 'keep-repeats', new CreateTopicsHandler(services), {

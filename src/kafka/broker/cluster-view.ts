@@ -146,7 +146,6 @@ export class ClusterView {
     return this.#host.isLeaderEligible(nodeId) && !this.#host.isDemoted(nodeId)
   }
 
-  /** Returns those of `nodes` that are in-sync voters of the partition. */
   inSyncAmong({ log }: Partition, nodes: readonly NodeId[]): readonly NodeId[] {
     const voters = nodes.filter((nodeId) => log.voters.includes(nodeId))
     return voters.length === 0 ? voters : this.#host.inSync(log.id, voters)

@@ -56,7 +56,6 @@ export class RequestDeadlineTimer {
     for (const deadline of this.#all.slice()) this.#call(deadline)
   }
 
-  /** Cancels everything. */
   close(): void {
     for (const deadline of this.#all) deadline.callback = undefined
     this.#all = []

@@ -54,7 +54,6 @@ export interface HandlerResult {
 }
 
 export interface DispatchResult extends HandlerResult {
-  /** The number of array elements in the request. */
   readonly elements: number
   /** Undefined if metrics are disabled. */
   readonly counted: RequestMetricsRecorder | undefined
@@ -75,7 +74,6 @@ interface DispatchHooks {
   readonly log: Logger
   readonly respond: (answer: ConnectionReply) => void
   readonly onAccepted?: (() => void) | undefined
-  /** Called for each error code in the response. */
   readonly onError: ((code: number) => void) | undefined
 }
 

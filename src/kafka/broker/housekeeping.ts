@@ -58,7 +58,6 @@ interface HousekeepingServices {
   readonly host: Pick<ReplicatedLogHost, 'storageFull' | 'peerStorageFull' | 'isShortOfDisk'>
 }
 
-/** A periodic task. */
 interface PeriodicTask {
   readonly intervalMs: () => number
   readonly run: () => Promise<void>

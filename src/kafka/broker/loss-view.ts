@@ -25,7 +25,6 @@ export function createLossView(
     get hasLosses() {
       return !eras.isEmpty
     },
-    /** The highest era that the controller has reserved for any partition. */
     get clusterEra() {
       return controller.image.reservedEra
     },

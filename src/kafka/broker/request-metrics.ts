@@ -119,7 +119,6 @@ interface Families {
   readonly errors: LabelledMetric<Counter>
 }
 
-/** The instruments of one API. */
 export class ApiMetrics {
   readonly name: string
   /** Undefined unless the API is latency-critical. */
@@ -144,7 +143,6 @@ export class ApiMetrics {
   }
 }
 
-/** Tracks the metrics of one in-flight request. */
 export class RequestMetricsRecorder {
   readonly #api: ApiMetrics
   readonly #bytes: number
@@ -186,7 +184,6 @@ export class RequestMetricsRecorder {
   }
 }
 
-/** The stages of one produce request. */
 class StageTimes {
   readonly #stages: Stages
   readonly #clock: Clock

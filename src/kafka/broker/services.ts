@@ -37,7 +37,6 @@ export interface Services {
   readonly cluster: ClusterView
   readonly loggers: BrokerLoggers
   readonly partitions: Partitions
-  /** The timeouts of in-flight requests. */
   readonly deadlines: RequestDeadlineTimer
   /** The timeouts of fetches that wait for data, after which they return what they have. */
   readonly longPolls: RequestDeadlineTimer

@@ -36,7 +36,6 @@ export class TokenSecrets {
     return this.#of(id).secret
   }
 
-  /** The id of the token with this secret, or undefined if there is none. */
   idOf(secret: Uint8Array): string | undefined {
     const { delegationTokens: tokens } = this.#metadata.image
     if (this.#ids?.of !== tokens) {
@@ -47,7 +46,6 @@ export class TokenSecrets {
     return this.#ids.bySecret.get(inBase64(secret))
   }
 
-  /** The SCRAM credential for authenticating with the token, or undefined if there is no such token. */
   credentialOf(mechanism: ScramMechanism, id: string): ScramCredential | undefined {
     const { delegationTokens: tokens } = this.#metadata.image
     if (!this.areEnabled || !tokens.has(id)) return undefined

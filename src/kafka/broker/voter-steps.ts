@@ -189,7 +189,6 @@ export class VoterChangeDriver {
   }
 }
 
-/** Removes a batch from the set. */
 function take(ids: Set<LogId>): LogId[] {
   const taken: LogId[] = []
   for (const id of ids) {

@@ -110,7 +110,6 @@ const tokensOf = (state: MetadataState, user: string): DelegationToken[] =>
 const TOO_EARLY =
   'The feature level of the cluster is too low for users. Install this version on all nodes and run "chronik cluster upgrade".'
 
-/** Encodes a credential for use in a command. */
 export function encodeCredentialText(credential: ScramCredential): CredentialText {
   const base64 = (bytes: Uint8Array): string => Buffer.from(bytes).toString('base64')
   const { iterations, salt, storedKey, serverKey } = credential

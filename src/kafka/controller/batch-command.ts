@@ -47,7 +47,6 @@ interface Batch<Args extends BatchArgs, Result> extends Pick<
   Command<Args, Result>,
   'since' | 'args' | 'waitsForAllNodes'
 > {
-  /** The result for one item. */
   readonly result: json.Type<Result>
   readonly refuse: (error: CommandResult, item: ItemOf<Args>) => NoInfer<Result>
   /** The item's weight, relative to `CHUNK_WEIGHT_MAX`. Defaults to 1. */

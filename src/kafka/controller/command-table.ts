@@ -65,7 +65,6 @@ export type ControllerCommandRunner = <Name extends CommandName>(
   args: CommandArgsOf<Name>,
 ) => Promise<CommandResultOf<Name>>
 
-/** A base class with the methods of `ControllerCommands`, each of which calls `run`. */
 export const CommandMethods = class {
   constructor(run: ControllerCommandRunner) {
     for (const name of Object.keys(COMMANDS) as CommandName[]) {

@@ -75,7 +75,6 @@ export interface CommandContext {
   readonly tiering: TieringRules
   /** Logs that a limit has caused a refusal. */
   readonly bounds: Pick<BoundLog, 'refused'>
-  /** Returns a random UUID. */
   readonly newId: () => string
   readonly randomBytes: (count: number) => Uint8Array
   readonly nowMs: number

@@ -86,7 +86,6 @@ const SPECS: ReadonlyMap<string, InternalTopicSpec> = new Map<string, InternalTo
   ],
 ])
 
-/** Undefined unless the name is reserved for an internal topic. */
 export function internalTopicSpec(name: string): InternalTopicSpec | undefined {
   return SPECS.get(name)
 }
@@ -112,7 +111,6 @@ export function internalTopicsIn(image: Pick<MetadataImage, 'topics'>): TopicIma
   return [...SPECS.keys()].flatMap((name) => findInternalTopic(image, name) ?? [])
 }
 
-/** Returns the reason why this config of the topic cannot be changed, or undefined if it can. */
 export function whyTopicConfigIsImmutable(
   topic: Pick<TopicImage, 'name' | 'isInternal'>,
   config: string,

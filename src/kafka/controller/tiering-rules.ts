@@ -12,7 +12,6 @@ import { FeatureLevel, CHRONIK_FEATURE_NAME } from '#foundation/base/format-leve
 import { activeFeatureLevelOf, type MetadataImage } from './metadata/metadata-image.ts'
 
 export interface TieringRules {
-  /** Whether an object store is configured. */
   readonly hasObjectStore: boolean
   /** Resolves the effective configs of a topic with the overrides `own`. */
   readonly inForce: (own: RawConfigValues) => TopicConfigs
@@ -31,7 +30,6 @@ export interface ConfigsChange {
   readonly after: ReadonlyMap<string, string | null>
 }
 
-/** Returns why the config change is not allowed, or undefined if it is. */
 export function tieringProblem(
   state: Pick<MetadataImage, 'features'>,
   { isInternal, before, after }: ConfigsChange,

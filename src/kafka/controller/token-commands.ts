@@ -72,7 +72,6 @@ const kept = (token: DelegationToken): TokenDecision => {
   return { changes: [{ type: 'delegationToken', id, token: fields }], response: { ...COMMAND_OK, token } }
 }
 
-/** Returns the records that delete these tokens. */
 export const tokenDeletionRecords = (tokens: Iterable<DelegationToken>): MetadataRecord[] =>
   Array.from(tokens, ({ id }) => ({ type: 'delegationToken', id, token: null }))
 

@@ -41,7 +41,6 @@ export class GroupOffsetStore {
     this.#transactional.clear()
   }
 
-  /** The groups that have committed or transactional offsets in the log. */
   groups(): Set<string> {
     return new Set([...this.committed.groups(), ...this.#transactional.groups()])
   }

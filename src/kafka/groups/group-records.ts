@@ -60,7 +60,6 @@ export interface GroupMetadataRecord {
 
 export type GroupRecord = OffsetRecord | GroupMetadataRecord
 
-/** Returns the offset's topic id, or undefined if it is unknown. */
 export function topicIdOf(entry: OffsetEntry | undefined): string | undefined {
   return entry === undefined || entry.topicId === ZERO_UUID ? undefined : entry.topicId
 }

@@ -103,7 +103,6 @@ export interface LeaveResult {
   readonly members: readonly MemberLeaveResult[]
 }
 
-/** The handlers for JoinGroup, SyncGroup, Heartbeat and LeaveGroup. */
 export interface ClassicProtocolHandlers {
   join(request: JoinGroupRequest, context: GroupRequestContext): Promise<JoinGroupResponse>
   sync(request: SyncGroupRequest): Promise<SyncGroupResponse>

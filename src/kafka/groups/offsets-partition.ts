@@ -142,7 +142,6 @@ export class OffsetsPartition {
 
   // The API methods below may be called only while `unavailable` is NONE.
 
-  /** Returns the handler for the group's classic protocol requests. */
   classicProtocol(groupId: string): ClassicProtocolHandlers {
     return this.group(groupId)?.classicProtocol ?? this.host.classic
   }

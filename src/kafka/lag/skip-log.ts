@@ -39,7 +39,6 @@ export class FetcherRegistry {
   }
 }
 
-/** The skips in one replica. */
 export class SkipLog {
   /** Ranges of deleted offsets, oldest first. */
   #skips: readonly (readonly [from: number, to: number])[] = []

@@ -61,7 +61,6 @@ export class TopicTracker {
     return this.partitions.some(({ state }) => state.addedAtMs !== undefined)
   }
 
-  /** Adds trackers for new partitions. */
   grow(count: number, nowMs: number): void {
     const addedAtMs = this.partitions.length > 0 ? nowMs : undefined
     while (this.partitions.length < count) this.partitions.push(new PartitionTracker({ addedAtMs }))

@@ -23,7 +23,6 @@ export function rejectionErrorCode(rejection: AppendRejection): ErrorCode {
   }
 }
 
-/** The error code for the outcome of an accepted append. */
 export function commitErrorCode(outcome: CommitOutcome): ErrorCode {
   if (outcome.kind === 'committed') return ErrorCode.NONE
   switch (outcome.reason) {

@@ -69,7 +69,6 @@ export type ReadableLog = Pick<
 
 const NONE_OFFSET = asOffset(-1)
 
-/** The data sources of a fetch. */
 export interface PartitionFetchSources {
   readonly log: ReadableLog
   /** The part of the log that is in tiered storage. */

@@ -46,7 +46,6 @@ export interface ListOffsetResult {
 const SCAN_BYTES = 1024 * 1024
 const NO_OFFSET = asOffset(-1)
 
-/** The data sources of an offset lookup. */
 export interface OffsetLookupSources {
   readonly log: ReplicatedLog
   /** The part of the log that is in tiered storage. */

@@ -251,7 +251,6 @@ function rulesFor(
   }
 }
 
-/** Recompresses the batch if the topic's `compression.type` requires it. */
 function withTopicCompression(records: Uint8Array, valid: ValidBatch, config: TopicConfigs): Uint8Array {
   const type = config['compression.type']
   const codec = type === 'uncompressed' ? 'none' : type
@@ -363,7 +362,6 @@ function acceptDuplicate(target: ProduceTarget, batch: NewBatch, listed: Produce
   return { ...accepted, unproven: { batch: records, listed, rewriter: target.schedules } }
 }
 
-/** Gives the batch the timestamps with which it is stored. */
 function stamp({ records, valid }: NewBatch, logAppendTimeMs: number | undefined): void {
   if (logAppendTimeMs !== undefined) {
     setTimestamps(records, 0, { type: 'LogAppendTime', maxTimestampMs: logAppendTimeMs })

@@ -52,7 +52,6 @@ export class ConditionalAppender {
     this.#stopped = stopped
   }
 
-  /** When `expireWindows` is due. */
   get nextExpiryMs(): number {
     return this.#isExpiring ? Infinity : this.#options.windows.nextWakeMs + EXPIRY_DELAY_MS
   }

@@ -9,7 +9,6 @@ import type { AbortedRange } from '#log/replicated-log/remote-log.ts'
 import type { ReplicatedLog } from '#log/replicated-log/replicated-log.ts'
 import type { LogReadResult, ReadRequest } from '#log/storage/store.ts'
 
-/** A local replica of a schedule topic. */
 export interface ScheduleReplica {
   readonly topic: string
   readonly index: number

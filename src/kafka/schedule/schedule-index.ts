@@ -188,7 +188,6 @@ export class ScheduleIndex {
     return taken
   }
 
-  /** Whether the schedule is the newest record of its id. */
   isNewest({ digest, offset }: ScheduleRef): boolean {
     const row = this.#find(digest)
     return row !== NONE && this.#floats[row * FLOATS + NEWEST] === offset

@@ -62,7 +62,6 @@ const UNDECIDED: ScheduleRefusal = {
 export class ScheduledPartition {
   readonly replica: ScheduleReplica
   readonly index: ScheduleIndex
-  /** The deduplication windows. */
   readonly windows: ScheduleIndex
   /** Since this replica was opened. */
   readonly counts = { delivered: 0, failed: 0, duplicates: 0, skipped: 0 }

@@ -40,7 +40,6 @@ const schemaRuleSet = object({
 })
 export type SchemaRuleSet = json.Infer<typeof schemaRuleSet>
 
-/** The fields of the content that a schema id identifies. */
 export const schemaContentJsonFields = {
   schemaType: oneOf(...SCHEMA_TYPES),
   schema: string,

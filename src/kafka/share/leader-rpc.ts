@@ -81,7 +81,6 @@ type Described = CallRequest['describes'][number]
 type CallResponse = RpcResponseOf<typeof SHARE_PARTITION_RPC>
 export type ShareLeaderStats = CallResponse['described'][number]
 
-/** The share partitions of this node. */
 interface LedSharePartitions {
   /** Returns the share partition if it is in memory. */
   get(

@@ -48,7 +48,6 @@ export interface ShareMetricSources {
   readonly skippedFrom: (position: ShareStartAndIsolation) => number
 }
 
-/** Returns the function that counts acknowledgements. */
 export function declareAcknowledgementMetric(metrics: Metrics): (acknowledgements: readonly Acknowledgement[]) => void {
   const counters = metrics.counters({
     name: 'chronik_share_acknowledged_records_total',

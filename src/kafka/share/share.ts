@@ -57,7 +57,6 @@ const HELD_WARNING = 'retention keeps expired records of a queue, because they a
 
 export class ShareManager {
   readonly requests: ShareRequestHandler
-  /** The group coordinator's interface to share state. */
   readonly state: ShareStateAdmin
   readonly coordinator: ShareCoordinator
   /** Reaches the leaders' locks for this node's HTTP callers. */

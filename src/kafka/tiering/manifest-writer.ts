@@ -38,7 +38,6 @@ export interface CommittedManifest {
   readonly isGone: boolean
 }
 
-/** Records that are in the bucket but that the log has lost. */
 export interface TieredRecordsLostFromLog {
   /** The name of the manifest that lists them. */
   readonly manifest: string

@@ -54,7 +54,6 @@ export class TierObjectNamer {
     this.#random = random
   }
 
-  /** Names the two objects of a segment that starts at offset `from`. */
   segment(from: Offset): { readonly records: string; readonly extras: string } {
     const stem = this.#named(String(from).padStart(OFFSET_DIGITS, '0'))
     return { records: `${stem}.log`, extras: `${stem}.extras` }

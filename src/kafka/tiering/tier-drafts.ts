@@ -139,7 +139,6 @@ export async function withoutLostSegments(
   return { ...manifest, end, epochs, pages, segments, setAside }
 }
 
-/** Moves the oldest `count` segments to a new page called `name`. */
 export function withSegmentsMovedToPage(manifest: Manifest, name: string, count: number): Manifest {
   const paged = manifest.segments.slice(0, count)
   const page: ManifestPage = {

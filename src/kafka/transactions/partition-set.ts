@@ -7,7 +7,6 @@ import type { Brand } from '#foundation/base/brand.ts'
 
 export type PartitionSet = Brand<string, 'PartitionSet'>
 
-/** Topic names with their partition indexes. */
 type PartitionsByTopic = Iterable<readonly [topic: string, indexes: readonly number[]]>
 
 export const EMPTY_PARTITION_SET = '' as PartitionSet

@@ -46,7 +46,6 @@ export class TransactionTable {
     return this.#weight
   }
 
-  /** The offset of the last applied record. */
   get lastOffset(): number {
     return this.#lastOffset
   }

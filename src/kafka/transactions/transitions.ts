@@ -108,7 +108,6 @@ export function decideInitProducerId(
 
 export interface AddPartitionsCommand extends ProducerIdAndEpoch {
   readonly partitions: PartitionSet
-  /** The ids of the partitions' topics. */
   readonly topicIds: readonly string[]
   readonly clientVersion: 0 | 2
 }

@@ -64,7 +64,6 @@ export interface ClusterHandlers extends Pick<
 > {
   onPeerUp(peer: NodeId): void
   onPeerDown(peer: NodeId): void
-  /** The send backlog for the peer has drained. */
   onDrain(peer: NodeId): void
   /**
    * Handles a frame of a kind that `ClusterNode` does not handle. `reader` is past the kind byte. Returns false if the

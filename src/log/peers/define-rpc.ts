@@ -8,7 +8,6 @@ import type { RpcBody } from './rpc-bodies.ts'
 import { CallError, type RpcTransport } from './rpc.ts'
 
 export interface RpcDefinitionOptions<Request, Response> {
-  /** Selects the RPC's number. */
   readonly name: keyof typeof RpcMethodId
   /** Tells apart RPCs that share a number. It is sent as the first byte of the request. */
   readonly kind?: number
@@ -18,7 +17,6 @@ export interface RpcDefinitionOptions<Request, Response> {
   readonly response: RpcBody<Response, NoInfer<Request>>
 }
 
-/** What a peer has reported of its build. */
 export interface PeerBuild {
   readonly levels: FeatureLevelRange
   /** The highest RPC number that the build serves. */

@@ -147,7 +147,6 @@ export class ClusterFormation {
     return delay?.isOver === false || membership?.list !== undefined
   }
 
-  /** Sends this node's list of members, if it has one. */
   announceMembers(to: readonly NodeId[]): void {
     if (this.#formed === undefined || this.#options.membership?.list === undefined) return
     for (const node of to) this.#sendStatus(node)

@@ -138,7 +138,6 @@ export class Rpc implements RpcTransport {
     })
   }
 
-  /** Whether a call to the peer is pending. */
   awaits(peer: NodeId): boolean {
     return (this.#pendingCounts.get(peer) ?? 0) > 0
   }

@@ -128,12 +128,10 @@ export class ElectionTimer {
     this.#deadlineMs = nowMs + (ms + RETRY_ROUND_TRIPS * farthestMs) * (0.5 + this.#options.random()) + rankMs
   }
 
-  /** True in a new group, before this replica's first election attempt. */
   get #isFirstAttempt(): boolean {
     return this.#tries === 0 && this.#options.group.isNew
   }
 
-  /** This voter's election delay: `rankStepMs` for each voter that precedes it in preferred order. */
   get #rankMs(): number {
     return this.#precedingVoters().length * this.#options.timing.rankStepMs + this.#handicapMs + this.#headStartMs
   }

@@ -33,7 +33,6 @@ export interface LeaderOptions<B extends BatchOffsetRange> {
   readonly learners: readonly NodeId[]
   readonly up: ReadonlySet<NodeId>
   readonly timing: RaftTiming
-  /** Whether a voter, this one included, is eligible to lead. */
   readonly mayLead: (voter: NodeId) => boolean
   readonly nowMs: number
 }

@@ -68,7 +68,6 @@ export interface AppendRequest<B extends BatchOffsetRange> {
   readonly prev: Position
   readonly starts: readonly EpochStart[]
   readonly batches: readonly B[]
-  /** The leader's commit. */
   readonly commit: Position
   readonly logStart: Offset
   /** Requests a response even if nothing new became durable. */

@@ -14,7 +14,6 @@ import type { Replica } from './replica.ts'
 
 export class ProgressTracker<B extends BatchOffsetRange> {
   readonly epoch: LeaderEpoch
-  /** The configuration of this epoch. */
   readonly voters: VoterSet
   readonly #replica: Replica<B>
   readonly #up: ReadonlySet<NodeId>

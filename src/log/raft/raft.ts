@@ -78,7 +78,6 @@ export class Raft<B extends BatchOffsetRange = BatchOffsetRange> {
     return this.#replica.voters
   }
 
-  /** Whether this replica is a member of `voters`. */
   get isVoter(): boolean {
     return this.#replica.isVoter()
   }
@@ -207,7 +206,6 @@ export class Raft<B extends BatchOffsetRange = BatchOffsetRange> {
     follower.sent(upTo, { commit, logStart: log.logStart, round: tracker.round })
   }
 
-  /** The fields that every append request of this leader carries. */
   get appendFields(): { term: LeaderEpoch; commit: Position; logStart: Offset; round: number } {
     const tracker = this.#tracker
     assert(tracker !== undefined, 'only a leader appends')

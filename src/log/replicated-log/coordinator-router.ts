@@ -12,7 +12,6 @@ export interface RoutableCoordinatorPartition {
   close(): void
 }
 
-/** The serving coordinator partition for a key, or the error code if there is none. */
 export type CoordinatorRoute<Routed> =
   | { readonly coordinatorPartition: Routed; readonly errorCode: typeof ErrorCode.NONE }
   | { readonly coordinatorPartition: undefined; readonly errorCode: ErrorCode }
@@ -51,7 +50,6 @@ export class CoordinatorRouter<Routed extends RoutableCoordinatorPartition> {
     this.#options = options
   }
 
-  /** Registers a local replica of the partition. */
   add(partition: number, log: ReplicatedLog): void {
     if (this.#closed || this.#partitions.has(partition)) return
     this.#partitions.set(partition, this.#options.open(log))

@@ -28,7 +28,6 @@ export interface StateSnapshotterOptions {
   readonly appliedTo: () => Offset
   /** Resolves once everything below the offset is applied, or applying has stopped. */
   readonly whenApplied: (offset: Offset) => Promise<void>
-  /** Called on a fatal error. */
   readonly failed: (error: unknown) => void
 }
 

@@ -2,7 +2,6 @@
 
 import { DiskError, type Disk, type DiskFile } from '#foundation/env/disk.ts'
 
-/** Returns undefined if the file does not exist. */
 export async function readFileIfExists(disk: Disk, path: string): Promise<Uint8Array | undefined> {
   try {
     return await readWholeFile(disk, path)
@@ -63,7 +62,6 @@ export async function writeFileAtomically(
   await disk.syncDirectory(directory)
 }
 
-/** Opens an empty file, creating or truncating it as needed. */
 export async function openTruncated(disk: Disk, path: string): Promise<Awaited<ReturnType<Disk['open']>>> {
   try {
     return await disk.open(path, 'create')

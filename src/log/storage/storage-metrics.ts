@@ -61,12 +61,10 @@ export class JournalMetrics {
   }
 }
 
-/** Returns undefined if metrics are disabled. */
 export function journalMetrics({ metrics }: Pick<StoreOptions, 'metrics'>, clock: Clock): JournalMetrics | undefined {
   return metrics === undefined ? undefined : new JournalMetrics(metrics, clock)
 }
 
-/** `recoveryMs` is the duration of recovery at startup. */
 export function declareStoreMetrics(metrics: Metrics, store: Store, recoveryMs: number): void {
   const read = (name: string, help: string, value: () => number): void => metrics.read('gauge', { name, help }, value)
   read(

@@ -134,7 +134,6 @@ export interface AppendOptions {
   readonly replicated?: boolean
 }
 
-/** The maximum size of a log's descriptor. */
 export const LOG_DESCRIPTOR_BYTES_MAX = 64 * 1024
 
 export interface CreateLogOptions {

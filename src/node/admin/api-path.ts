@@ -17,7 +17,6 @@ export const IDENTITY_PATH = '/identity'
 export const EVENTS_ROUTE = '/topics/{name}/events'
 /** The base path of the schema registry. */
 export const REGISTRY_PATH = '/schema-registry'
-/** The base path of the Iceberg REST catalog. */
 export const ICEBERG_CATALOG_PATH = '/iceberg'
 /** The client id of HTTP callers, for client quotas. */
 export const HTTP_CLIENT_ID = 'chronik-http'

@@ -25,7 +25,6 @@ const BYTES_MAX = 64 * 1024 * 1024
 const LISTED_MAX = 200
 
 export class ChaosReports {
-  /** Undefined if no directory is configured. */
   readonly directory: string | undefined
   readonly #disk: Disk
   /** Summaries cached by name and size, because reports are large and immutable. */
@@ -76,7 +75,6 @@ export class ChaosReports {
   }
 }
 
-/** Returns undefined if the value is not a valid report. */
 function summaryOf(id: string, value: unknown): ReportSummary | undefined {
   const { scenario, startedMs, durationMs, verdict, anomalies, totals } = fieldsOf(value)
   const { ok, outcome, headline } = fieldsOf(verdict)

@@ -37,7 +37,6 @@ function securityOf(scheme: string, nodes: readonly string[]): Readonly<Record<s
   }
 }
 
-/** Returns undefined if the path is not a console file. */
 export function serveConsoleFile(
   { method, path, headers, encrypted }: HttpRequest,
   files: ConsoleFiles,

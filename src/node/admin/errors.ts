@@ -117,7 +117,6 @@ export class ApiError extends Error {
   }
 }
 
-/** `hint` is appended to the message. */
 export function errorResponse({ status, code, message, more, headers }: ApiError, hint = ''): HttpResponse {
   return { ...jsonErrorResponse(status, code, `${message}${hint}`, more), headers }
 }

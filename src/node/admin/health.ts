@@ -16,7 +16,6 @@ export interface ReadinessCriteria {
   readonly asVoter?: boolean
 }
 
-/** Returns undefined if the path is not a health endpoint. */
 export function serveHealthCheck(
   { method, path, query }: Pick<HttpRequest, 'method' | 'path' | 'query'>,
   readiness: (when: ReadinessCriteria) => Readiness,

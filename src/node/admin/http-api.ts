@@ -72,7 +72,6 @@ export interface HttpApiOptions {
   readonly registry?: () => Pick<RegistryService, 'answer'> | undefined
   /** Returns undefined while the node is not serving. */
   readonly catalog?: () => ServeCatalog | undefined
-  /** Handles requests for METRICS_PATH. */
   readonly metrics: (request: HttpRequest, shows?: SeriesFilter) => HttpResponse
   /** The web console's files, loaded on first request. Absent if there is no console. */
   readonly files?: () => Promise<ConsoleFiles>

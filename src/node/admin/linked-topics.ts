@@ -30,7 +30,6 @@ export class LinkedTopics {
     }
   }
 
-  /** Returns the problems that cluster links currently report. */
   problems(): LinkProblemWithSource[] {
     const { links, linkReports } = this.#metadata.image
     return currentLinkProblems(linkReports.values(), links.values(), this.#clock.nowMs())

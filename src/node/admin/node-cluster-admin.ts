@@ -94,7 +94,6 @@ export interface NodeClusterAdminOptions {
   readonly controllerEpoch: () => number
   readonly facts: (nodeId: NodeId) => PeerNodeStatus
   readonly moves: LeaderMover
-  /** Counts this node's suspect replicas. */
   readonly suspects: () => DamagedReplicaCounts | undefined
   readonly buildOf: NodeBuildLookup
   readonly metadataQuorum: () => MetadataQuorumView
@@ -326,7 +325,6 @@ export class NodeClusterAdmin implements ClusterAdmin {
   }
 }
 
-/** The LeaderMover for a single node or replica, which rejects every transfer and drain. */
 export const SINGLE_NODE_LEADER_MOVER: LeaderMover = {
   transfer: (topic, partition) =>
     failed(

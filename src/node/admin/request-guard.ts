@@ -32,7 +32,6 @@ export interface GuardRejection {
   readonly message: string
 }
 
-/** Returns the reason to reject the request, or undefined if it is allowed. */
 export function checkRequestGuard(request: HttpRequest, guard: RequestGuardOptions): GuardRejection | undefined {
   const { headers, method, encrypted = false } = request
   const refusal = checkCallerAddress(request, guard)
@@ -106,7 +105,6 @@ function forbidden(message: string): GuardRejection {
   return { status: 403, code: 'FORBIDDEN', message }
 }
 
-/** Returns the console's HTTPS URL, or undefined if the request has no valid Host header. */
 export function httpsConsoleUrl({ headers }: HttpRequest): string | undefined {
   const { host = '' } = headers
   return hostName(host) === undefined ? undefined : `https://${host}/`

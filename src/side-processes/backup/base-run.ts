@@ -66,7 +66,6 @@ export interface BackupBaseOptions {
   readonly env: ClientEnv & Pick<Env, 'log'>
   readonly cluster: Cluster
   readonly store: ObjectStore
-  /** The name of the backup. */
   readonly name: string
   readonly metadata: MetadataSource
   /** Encrypts the secrets. If absent, secrets are not backed up. */
@@ -114,7 +113,6 @@ export class BackupBaseRun {
    * authorized to read.
    */
   #hasStoredOwnOffsets = false
-  /** The coverage in the last chunk. */
   #storedCoverage: Coverage | null
   /**
    * When this run's last stored cut of all partitions was taken. Before it has one: when it first wrote to a complete

@@ -16,7 +16,6 @@ const DELETE_ROUND_NAMES = 50_000
 export const listBackupBases = (store: Pick<ObjectStore, 'list'>, backup: string): Promise<readonly string[]> =>
   listFolders(store, backupFolderOf(backup))
 
-/** The id by which commands name a base. */
 export const backupBaseIdOf = (folder: string): string => folder.split('/').at(-2)!
 
 /** Returns the cluster id of the newest readable base, or undefined if there is none. */

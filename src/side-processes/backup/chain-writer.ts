@@ -72,7 +72,6 @@ export class ChunkChainWriter {
   #state: ChunkLocations
   #topicDefaults: ChunkIndex['topicDefaults']
   #earlierPages: readonly string[]
-  /** Chunks that are not in a page yet. */
   #unpaged: EncodedChunk[]
   /** The id of an early chunk, checked periodically to detect that this backup copy has been deleted. */
   #witness: string | null

@@ -30,7 +30,6 @@ export interface ChainTail {
   readonly pages: readonly string[]
   readonly positions: BackupIndexPage['positions']
   readonly chunks: readonly EncodedChunk[]
-  /** The newest chunk of the chain. */
   readonly head: NamedChunk
 }
 
@@ -98,12 +97,10 @@ async function pageIdsUpTo(store: StoreReader, folder: string, word: string, pag
   return ids
 }
 
-/** Yields every chunk of the chain, from the first to the head. */
 export async function* allChunks(store: StoreReader, tail: ChainTail): AsyncGenerator<NamedChunk> {
   for (let number = 0; number <= tail.pages.length; number++) yield* await readSection(store, tail, number)
 }
 
-/** Returns the chunks of one section. */
 export async function readSection(
   store: StoreReader,
   { folder, pages, chunks }: ChainTail,

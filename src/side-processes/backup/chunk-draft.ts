@@ -58,7 +58,6 @@ interface CutUpdate extends Omit<NonNullable<ChunkIndex['cut']>, 'body'> {
 export interface SealedChunk {
   readonly body: ObjectBody
   readonly index: ChunkIndex
-  /** The index as it is stored in the chunk. */
   readonly encodedIndex: Uint8Array
 }
 

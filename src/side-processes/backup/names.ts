@@ -31,7 +31,6 @@ export const backupsFolder = FOLDER
 export const chunkFolder = (base: string): string => `${base}chunks/`
 export const indexPageFolder = (base: string): string => `${base}pages/`
 
-/** Returns the folder name for a new base, with a trailing slash. */
 export const newBaseFolder = (backup: string, nowMs: number, random: Random): string =>
   `${backupFolderOf(backup)}${digits(nowMs, TIME_DIGITS)}-${randomText(random)}/`
 

@@ -69,7 +69,6 @@ export function decodeBackupPart<Value>(format: MessageFormat<Value, never>, byt
   }
 }
 
-/** Whether the error means that a backup object is missing or corrupt, as opposed to a failure of the object store. */
 export const isDamagedBackupError = (error: unknown): error is ObjectStoreError =>
   error instanceof ObjectStoreError && (error.code === 'not-found' || error.code === 'corrupt')
 

@@ -125,7 +125,6 @@ export class PointInTimeBackupView {
     return undefined
   }
 
-  /** The id of the opened base. */
   get copy(): string {
     return backupBaseIdOf(this.#tail.folder)
   }

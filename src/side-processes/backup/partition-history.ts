@@ -11,7 +11,6 @@ export interface StoredRecordRange extends Pick<
   ChunkRecordRange,
   'from' | 'to' | 'at' | 'bytes' | 'crc' | 'maxTimestampMs'
 > {
-  /** The name of the object. */
   readonly object: string
 }
 

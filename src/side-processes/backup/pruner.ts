@@ -23,7 +23,6 @@ export interface PrunerOptions {
 }
 
 export interface PruneResult {
-  /** The ids of the deleted bases. */
   readonly deleted: readonly string[]
   readonly held: readonly { readonly copy: string; readonly reason: string }[]
 }

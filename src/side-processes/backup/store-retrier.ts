@@ -24,7 +24,6 @@ export class StoreRetrier {
     this.#onFailure = onFailure
   }
 
-  /** Sets a deadline: retries stop `withinMs` from now. */
   setDeadline(withinMs: number): void {
     this.#deadline = new Deadline(this.#env.clock, withinMs)
   }

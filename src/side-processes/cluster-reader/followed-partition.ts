@@ -127,7 +127,6 @@ export class FollowedPartition implements FollowedPartitionId {
     return this.failingMs
   }
 
-  /** Returns the position for the next Fetch request. */
   place(leaderEpoch: number): SessionFetchPosition {
     const { topicId, partition } = this
     const { next, lastEpoch } = this.#position

@@ -23,7 +23,6 @@ export const BACKED_UP_TOPIC_DEFAULTS = Object.entries(topicPolicies).flatMap(([
   'safer' in policy ? (name as BackedUpTopicDefaultName) : [],
 )
 
-/** The names of the broker configs that supply the defaults of `BACKED_UP_TOPIC_DEFAULTS`. */
 export const BACKED_UP_BROKER_CONFIGS: readonly string[] = BACKED_UP_TOPIC_DEFAULTS.flatMap((name) =>
   topicConfigs[name].synonyms.map((synonym) => synonym.name),
 )

@@ -14,7 +14,6 @@ export interface LinkedTopic extends TopicLink {
   readonly partitionCount: number
 }
 
-/** The settings that a source topic should have in the destination. */
 export interface DestinationTopicSettings {
   /** Used when the topic is created. -1 selects the destination's default. */
   readonly replicationFactor: number

@@ -17,7 +17,6 @@ export interface BufferedRecordRange {
   at: number
 }
 
-/** Consecutive batches that form one write. */
 export interface BatchesToWrite {
   /** The first offset of the write. */
   readonly from: number

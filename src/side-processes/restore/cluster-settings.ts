@@ -47,7 +47,6 @@ type Settings = Pick<
   | 'revocations'
 >
 
-/** Broker configs that are the defaults of topic configs. */
 const TOPIC_DEFAULTS: ReadonlySet<string> = new Set(
   Object.values(topicConfigs).flatMap(({ synonyms }) => synonyms.map(({ name }) => name)),
 )

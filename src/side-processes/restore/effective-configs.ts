@@ -79,7 +79,6 @@ export class EffectiveConfigs {
     return Object.fromEntries(pinned)
   }
 
-  /** Returns the value that the restored topic will have for this config. */
   valueOf(topic: Topic, name: 'cleanup.policy' | 'retention.ms' | 'retention.bytes'): string {
     return topic.configs[name] ?? this.#sourceOf(topic).get(name)!
   }

@@ -22,7 +22,6 @@ import type { TopicToRestore } from './chosen-topics.ts'
 import { TopicNotRestored } from './restore-failures.ts'
 import { forEachPipelined } from './pipelined.ts'
 
-/** One group's offsets in one topic. */
 interface TopicOffsets extends Pick<GroupOffsetsToRestore, 'group' | 'isShareGroup' | 'isAhead'> {
   /** The topic's name after the restore. */
   readonly topic: string

@@ -183,7 +183,6 @@ export async function* targetBatches(cluster: Cluster): AsyncGenerator<Uint8Arra
 
 interface Scanned {
   readonly backup: PointInTimeBackupView
-  /** The backup's registry. */
   readonly source: RegistryTable
   readonly topics: readonly TopicToRestore[]
 }

@@ -21,7 +21,6 @@ const PARTITIONS_AT_ONCE = 1_000
 const TOPIC = 2
 const DELETE = 1
 
-/** A topic's restore state, as recorded in its configs. */
 export interface TopicRestoreState extends RestoredFrom {
   readonly isRestoring: boolean
 }

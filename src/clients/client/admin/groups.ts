@@ -81,7 +81,6 @@ export async function describeGroup(
   })
 }
 
-/** Undefined if there is no such group. */
 export async function findGroup(
   cluster: Cluster,
   groupId: string,
@@ -175,7 +174,6 @@ export function partitionsWithoutCommit(
   })
 }
 
-/** The empty progress of a partition for which a share group has no state. */
 export function emptyShareProgress({ topic, partition }: TopicPartition): SharePartitionProgress {
   return {
     topic,
@@ -190,7 +188,6 @@ export function emptyShareProgress({ topic, partition }: TopicPartition): ShareP
   }
 }
 
-/** Filters out the partitions that no longer exist. */
 export async function filterExistingPartitions<T extends TopicPartition>(
   cluster: Cluster,
   partitions: readonly T[],

@@ -34,7 +34,6 @@ export async function reassignPartitions(
   })
 }
 
-/** The targets of the partitions that are being reassigned, by topic. */
 export function listReassignments(
   cluster: Cluster,
 ): Promise<ReadonlyMap<string, readonly PartitionReassignmentTarget[]>> {

@@ -10,7 +10,6 @@ import type { TopicPartition } from '../partition-offsets.ts'
 type StreamsGroup = ResponseOf<typeof streamsGroupDescribe>['groups'][number]
 type Tasks = StreamsGroup['members'][number]['assignment']['activeTasks']
 
-/** The input topics, by subtopology id. */
 function inputsOf({ topology }: StreamsGroup): Map<string, string[]> {
   return new Map(
     topology?.subtopologies?.map(({ subtopologyId, sourceTopics, repartitionSourceTopics }) => [
@@ -46,7 +45,6 @@ export async function fetchInputPartitionCounts(
   return new Map(topics.map(({ name, partitions }) => [name ?? '', partitions.length]))
 }
 
-/** Returns a function that lists the input partitions of some tasks of the group. */
 export function taskPartitionMapper(
   group: StreamsGroup,
   partitionCounts: ReadonlyMap<string, number>,

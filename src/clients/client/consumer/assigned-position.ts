@@ -57,7 +57,6 @@ export class AssignedPosition implements TopicPartition, LogIdentity {
     this.consumed = offset
   }
 
-  /** Whether the topic with this id has replaced the one that the position refers to. */
   isReplacedBy(topicId: string | undefined): boolean {
     return this.topicId !== undefined && topicId !== undefined && topicId !== ZERO_UUID && topicId !== this.topicId
   }

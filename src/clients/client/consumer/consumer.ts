@@ -23,7 +23,6 @@ export type { AssignedPartition }
 
 export interface ConsumedRecord extends FetchedRecord, TopicPartition {}
 
-/** What a fetch asked of a partition. */
 interface Asked extends TopicPartition {
   readonly progress: AssignedPosition
   readonly topicId: string
@@ -96,7 +95,6 @@ export class Consumer {
     return this.#partitions.get(clientPartitionKey(partition))?.consumed
   }
 
-  /** The log that `position` refers to. */
   logOf(partition: TopicPartition): LogIdentity {
     const progress = this.#partitions.get(clientPartitionKey(partition))
     return { topicId: progress?.topicId, history: progress?.history }
@@ -382,7 +380,6 @@ export class Consumer {
     }
   }
 
-  /** Resolves the partitions' `from` positions to offsets, in one batch. */
   #resolve(partitions: readonly AssignedPosition[]): void {
     if (this.#resolving) return
     this.#resolving = true

@@ -27,7 +27,6 @@ export interface SessionFetchPosition {
 }
 
 export interface SessionFetchResult {
-  /** The position that was requested. */
   readonly place: SessionFetchPosition
   readonly errorCode: number
   readonly highWatermark: number

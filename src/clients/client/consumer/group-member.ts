@@ -71,7 +71,6 @@ export class GroupMember implements Membership {
     return this.#memberId
   }
 
-  /** The identity to use for offset commits. */
   get committer(): OffsetCommitter {
     return {
       generationId: this.#generationId,

@@ -7,7 +7,6 @@ import { recordsOf } from '#foundation/records/read.ts'
 import { setProducer } from '#foundation/records/rewrite.ts'
 import type { PendingProducerRecord } from './record-partitioner.ts'
 
-/** The result of one acknowledged record. */
 export interface ProducedRecordMetadata {
   readonly topic: string
   readonly partition: number

@@ -94,7 +94,6 @@ export class ProduceQueue {
     return true
   }
 
-  /** Marks the batch that `next` returned as in flight. */
   markInFlight(batch: ProduceBatch): void {
     this.#ready.shift()
     batch.attempts++
@@ -142,7 +141,6 @@ export class ProduceQueue {
     return this.#inFlight.includes(batch)
   }
 
-  /** All batches that have not settled. */
   all(): ProduceBatch[] {
     return [...this.#inFlight, ...this.#waiting()]
   }

@@ -44,7 +44,6 @@ type PartitionAnswer = ResponseOf<typeof produce>['responses'][number]['partitio
 const TOPIC_IDS_SINCE = 13
 /** Added to the client's timeout, so that the broker's timeout fires first and yields a definite response. */
 const ANSWER_GRACE_MS = 2000
-/** The maximum bytes in flight to all nodes together. */
 const IN_FLIGHT_BYTES_MAX = 16 * 1024 * 1024
 
 export class ProduceSender {

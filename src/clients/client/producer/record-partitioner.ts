@@ -155,7 +155,6 @@ export class RecordPartitioner {
     )
   }
 
-  /** Rejects all records that are waiting for metadata. */
   abort(): void {
     for (const list of this.#waiting.values()) {
       for (const { reject } of list) reject(new ProduceError('refused', 'the producer was closed'))

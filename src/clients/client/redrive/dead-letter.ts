@@ -61,7 +61,6 @@ const TOPIC_NAME = /^[\w.-]{1,249}$/
 
 const nameOf = ({ key }: RecordHeader): string => Buffer.from(key).toString('latin1')
 
-/** Returns undefined if the record's headers do not name an original. */
 export function parseDeadLetter(record: LogRecord): DeadLetterOrigin | undefined {
   // A record that failed in several systems may have the headers of each. The last ones are the newest.
   const dialect = record.headers

@@ -66,7 +66,6 @@ export class PendingAcknowledgements {
     return this.#outcome.promise
   }
 
-  /** The number of acknowledged ranges. */
   get size(): number {
     return this.#ranges.size
   }

@@ -89,7 +89,6 @@ export class ClientShareSession {
   #connection: Promise<BrokerConnection> | undefined
   /** Once it is set, a request is written synchronously. */
   #connected: BrokerConnection | undefined
-  /** The epoch of the next request. */
   #epoch: number = ShareSessionEpoch.OPEN
   /** The partitions in the node's side of the session, keyed by `idOf`. */
   #partitions: ReadonlyMap<string, OwnedPartition> = new Map()

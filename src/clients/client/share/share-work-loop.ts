@@ -113,7 +113,6 @@ export class ShareWorkLoop {
     this.#consumer.renewIfDue()
   }
 
-  /** Resolves when all tasks have ended. */
   whenIdle(): Promise<void> {
     return this.#changed.until(() => this.#tasks === 0)
   }

@@ -42,7 +42,6 @@ export class FakePartition {
     return { errorCode: 0, baseOffset }
   }
 
-  /** The batches starting with the one that contains `offset`. */
   from(offset: number): Uint8Array[] {
     return this.#batches.filter((batch) => header.lastOffsetAt(batch, 0) >= offset)
   }

@@ -48,7 +48,6 @@ export class TestStreamsMember {
     })
   }
 
-  /** Sends heartbeats until the member has active tasks. */
   async awaitTasks(): Promise<void> {
     const hasTasks = (): boolean => this.#activeTasks.length > 0
     await poll(this.#cluster.env, { delay: 10, timeoutMs: TIMEOUT_MS, until: hasTasks }, () => this.heartbeat())

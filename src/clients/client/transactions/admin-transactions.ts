@@ -78,7 +78,6 @@ export function findTransactions(cluster: Cluster, states: readonly string[] = [
   })
 }
 
-/** Lists the transactions that one node coordinates. */
 export async function transactionsOfNode(
   connection: BrokerConnection,
   nodeId: number,

@@ -9,7 +9,6 @@ import type { ProducerIdentity } from '../producer/produce-batch.ts'
 import { retryKafkaRequest } from '../retrying.ts'
 import { findProducers, findTransaction, type TransactionDescription } from './admin-transactions.ts'
 
-/** One transaction in one partition. */
 export interface OpenPartitionTransaction extends TopicPartition, ProducerIdentity {
   readonly firstOffset: number
   readonly highWatermark: number

@@ -141,7 +141,6 @@ export class DisasterRecoveryDrill {
     await stage.waitForFullIsr()
   }
 
-  /** Waits for the restore to complete. */
   async #end(loss: ClusterLoss, restore: BackgroundCliProcess): Promise<void> {
     const { stopping } = this.#parts
     const timer = setTimeout(() => void this.#parts.errors.startTask(() => restore.kill()), RESTORE_MS_MAX)

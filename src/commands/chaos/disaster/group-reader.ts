@@ -19,7 +19,6 @@ const GROUP = 'readers'
 const POLL_MS = 500
 const REST_MS = 50
 
-/** A commit that was acknowledged. */
 export interface AcknowledgedCommit {
   /** The commit's invocation number in the history. */
   readonly invoked: number

@@ -107,7 +107,6 @@ export class Pipeline {
     await holds('no transaction had committed', () => workers.committed > before)
   }
 
-  /** Kills a worker with SIGKILL and starts its replacement immediately. */
   killWorker(index: number): void {
     this.#workers!.replace(index).child.signal('SIGKILL')
     this.#killed++

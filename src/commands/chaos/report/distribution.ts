@@ -8,7 +8,6 @@ export interface Distribution {
   readonly max: number
 }
 
-/** Returns undefined if `values` is empty. */
 export function distributionOf(values: readonly number[]): Distribution | undefined {
   const sorted = values.toSorted((a, b) => a - b)
   const at = (share: number): number => sorted[Math.ceil(sorted.length * share) - 1] ?? 0

@@ -18,7 +18,6 @@ const done: { readonly [K in NodeFault]: { readonly one: string; readonly many: 
   corruption: { one: 'had its files corrupted', many: 'had their files corrupted' },
 }
 
-/** Returns undefined if there were no faults. */
 export function describeInjectedFaults(faults: readonly Fault[]): string | undefined {
   const commands = faults.filter(({ kind }) => kind === 'command').length
   const clauses = [

@@ -29,7 +29,6 @@ export function timeToPlotX({ left, right, durationMs }: PlotArea, ms: number): 
   return left + (right - left) * share
 }
 
-/** Rounds a coordinate to a tenth of a pixel. */
 export const roundCoordinate = (value: number): number => Math.round(value * 10) / 10
 
 export function polyline(points: readonly (readonly [x: number, y: number])[]): string {

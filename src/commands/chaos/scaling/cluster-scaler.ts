@@ -91,7 +91,6 @@ export class ClusterScaler {
     return this.#withClient((client) => reassignPartitions(client, this.options.topic, moves))
   }
 
-  /** Prints the number of partitions that are being reassigned to the live view. */
   async noteMoves(): Promise<void> {
     const moving = (await this.#withClient(listReassignments)).get(this.options.topic) ?? []
     this.#parts.view.note(`${formatCountWithNoun(moving.length, 'partition')} moving`)

@@ -28,7 +28,6 @@ const FLAPPING = { reactionMs: 2 * FLAP_MS - 5_000, windowMs: FLAP_MS }
 const RECOVERY_MS_MAX = 600_000
 const POLL_MS = 500
 
-/** The approximate duration of an episode. */
 export const EPISODE_MS = 80_000
 
 type Observations = Omit<SicknessResult, 'sickness' | 'node' | 'demotedMs' | 'recoveredMs'>

@@ -15,7 +15,6 @@ import type { ScenarioContext } from '../scenario-context.ts'
 import { CLIENT_MS_MAX, type LatencyWindow } from './requirements.ts'
 import { measureMachineP99Ms } from './machine-noise.ts'
 
-/** Measures the latency of the records that the load sends in the next `durationMs`. */
 export async function measureLatency(stage: ScenarioContext, durationMs: number): Promise<LatencyWindow> {
   const { deliveries } = stage.driver
   const first = deliveries.length

@@ -57,7 +57,6 @@ export function observeOffline(stage: ScenarioContext): Promise<ReadonlySet<stri
   })
 }
 
-/** Returns undefined if the prediction was exact. */
 export function describeMisprediction(
   predicted: ReadonlySet<string>,
   offline: ReadonlySet<string>,

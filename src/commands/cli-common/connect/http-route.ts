@@ -17,7 +17,6 @@ export type HeaderSource = (
   call: Pick<HttpCall, 'tls' | 'timeoutMs'>,
 ) => Promise<Record<string, string>>
 
-/** The TLS settings and authentication headers for every HTTP request to the nodes. */
 export interface HttpRequestCredentials extends Pick<HttpCall, 'tls' | 'headers'> {
   /** Present if the credential is an OAuth token. */
   readonly oauthHeaders?: HeaderSource

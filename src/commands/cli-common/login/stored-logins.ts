@@ -56,7 +56,6 @@ export type LoginProvider = json.Infer<typeof provider>
 export type LoginTokens = json.Infer<typeof tokens>
 export type StoredLogin = json.Infer<typeof login>
 
-/** A login as commands use it. */
 export interface ClusterLogin {
   readonly target: LoginTarget
   readonly token: TokenSource

@@ -48,7 +48,6 @@ interface ClusterIdJson {
   readonly scope?: { readonly clusters?: { readonly 'kafka-cluster'?: string } }
 }
 
-/** An error response of the registry. */
 export class RegistryResponseError extends Failure {
   readonly status: number
   /** Confluent's `error_code`. */
@@ -116,7 +115,6 @@ const changedNothing = (error: NetError | RegistryResponseError): boolean =>
 const givenTimeoutMsOf = ({ timeout }: { readonly timeout?: string | undefined }): number | undefined =>
   timeout === undefined ? undefined : timeoutMsOf({ timeout })
 
-/** Encodes a subject as one URL path segment. */
 export const urlEncodeSubject = (subject: string): string => encodeURIComponent(subject)
 
 export class RegistryClient {

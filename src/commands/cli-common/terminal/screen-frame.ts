@@ -53,7 +53,6 @@ export class ScreenFrame {
     this.#shown = fitting.map((line) => plain(line))
   }
 
-  /** Erases the frame and shows the cursor again. */
   end(): void {
     if (!this.#hidden) return
     this.#terminal.write(`${this.#back()}${eraseBelow}${showCursor}`)

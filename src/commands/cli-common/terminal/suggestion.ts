@@ -14,7 +14,6 @@ import { quoteShellCommand } from '#foundation/base/text/shell-words.ts'
 
 type Context = Pick<CliContext, 'environment'>
 
-/** The options that select a cluster. */
 export interface ClusterSelection {
   readonly bootstrap?: string
   readonly http?: string

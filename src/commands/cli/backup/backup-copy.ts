@@ -33,7 +33,6 @@ export function addBackupCopyOptions(command: Command): Command {
 
 export const formatTimeToSecond = (ms: number): string => formatLocalTime(Math.floor(ms / 1000) * 1000)
 
-/** Says up to which time the backup has the records. */
 export function reachText({ recordsUpToMs, staleness }: PointInTimeBackupView): string {
   const stale = staleness.partitions.length
   return `everything up to ${formatTimeToSecond(recordsUpToMs)}${stale === 0 ? '' : `, except in ${plural(stale, 'stale partition')}`}`

@@ -256,7 +256,6 @@ function filtersOf(options: AclCommandOptions): AclBindingFilter[] {
   return filters
 }
 
-/** Merges each of `these` with each of `those`. */
 function combine<A extends object, B extends object>(these: readonly A[], those: readonly B[]): (A & B)[] {
   return these.flatMap((first) => those.map((other) => ({ ...first, ...other })))
 }

@@ -57,7 +57,6 @@ interface TopicDescription {
   readonly name: string
   readonly topicId: string
   readonly partitions: readonly PartitionDescription[]
-  /** The configs that the topic overrides. */
   readonly configs: Readonly<Record<string, string | null>>
   /** The partitions with an open transaction; null if that is not known. */
   readonly heldBack: readonly LsoBlockedPartition[] | null

@@ -220,7 +220,6 @@ export function topicMatcher(patterns: readonly string[]): (name: string) => boo
     tests.some(({ text, pattern }) => pattern.test(name) && (!name.startsWith('__') || text.startsWith('__')))
 }
 
-/** Returns the existing topics that match. */
 async function matching(cluster: Cluster, patterns: readonly string[], listCommand: string): Promise<TopicInfo[]> {
   const matches = topicMatcher(patterns)
   const found = (await listTopics(cluster)).filter(({ name }) => matches(name))

@@ -67,7 +67,6 @@ export class DevCluster {
     )
   }
 
-  /** Returns why the node is not ready, or null if it is ready. */
   async #notReady(http: NetAddress): Promise<string | null> {
     try {
       const call = { method: 'GET', path: '/readyz', timeoutMs: READY_MS_MAX } as const

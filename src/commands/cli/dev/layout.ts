@@ -145,7 +145,6 @@ export function nodeEnvironment(
   return Object.fromEntries(Object.entries(ours).filter(([name]) => !left.has(name) && name !== KAFKA_ENV_SWITCH))
 }
 
-/** The bootstrap servers for clients: every node's `host:port`, comma-separated. */
 export function devBootstrapServers(nodes: readonly NodeLayout[]): string {
   return nodes.map(({ kafka }) => hostPort(kafka)).join(',')
 }

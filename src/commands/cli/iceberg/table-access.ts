@@ -33,7 +33,6 @@ export type TableAccess = Pick<
   WriterOptions,
   'cluster' | 'converter' | 'registry' | 'openWarehouse' | 'externalCatalog'
 > & {
-  /** Undefined if `registry` is not the cluster's own. */
   readonly ownRegistry: RegistryClient | undefined
 }
 

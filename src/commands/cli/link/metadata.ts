@@ -37,7 +37,6 @@ export function metadataKindsToSync(options: LinkCommandOptions): LinkMetadataKi
 
 const OPERATING_ERRORS = [Failure, LinkError, KafkaError, RequestError, ClientError, ProduceError, BadBatchError]
 
-/** Returns the names of this source's topics in the destination cluster, split into linked and promoted. */
 export async function listTopicsByLinkPhase({
   destination,
   sourceClusterId,
@@ -61,7 +60,6 @@ export interface LinkRoundOptions extends Pick<LinkMetadataSyncOptions, 'newTopi
 interface PartOptions extends LinkRoundOptions, Pick<LinkMetadataSyncOptions, 'namesPending'> {
   readonly part: LinkMetadataKind
   readonly dryRun?: boolean
-  /** The completion state of a running link. */
   readonly completion?: LinkCompletionDetector
 }
 

@@ -169,7 +169,6 @@ function rollbackRows(nodes: readonly NodeStatus[]): [string, string][] {
   )
 }
 
-/** One row for each damaged range. */
 const damageRows = (nodes: readonly NodeStatus[]): [string, string][] =>
   nodes.flatMap(({ nodeId, damage }) => {
     if (damage === undefined) return []

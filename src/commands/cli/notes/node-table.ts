@@ -7,11 +7,9 @@ import { type TextTableCell, textTable } from '#commands/cli-common/terminal/tex
 
 const COMMON_HEAD = ['state', 'leads', 'replicas', 'rack', 'kafka', 'raft', 'http', 'version', 'metadata']
 
-/** The last column appears only if some node is a learner. */
 const columnsEnd = (nodes: readonly NodeStatus[]): number | undefined =>
   nodes.some(({ role }) => role === 'learner') ? undefined : -1
 
-/** The machine column appears only if there are shards. */
 export function nodeTable(nodes: readonly NodeStatus[]): string {
   const [from, to] = [hasShards(nodes) ? 0 : 1, columnsEnd(nodes)]
   const rows = groupByMachine(nodes)

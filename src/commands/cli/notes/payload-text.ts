@@ -27,7 +27,6 @@ export function clusterPayloadLines(report: PayloadReport, nowMs: number): strin
   ].map(escapeControlCharacters)
 }
 
-/** For a report of one topic. */
 export function topicPayloadLines(report: PayloadReport): string[] {
   const [found] = report.topics
   const { valid = 0, invalid = 0, skipped = 0, rejectedBatches = 0 } = found ?? {}

@@ -58,7 +58,6 @@ function why(message: string, line: string): string {
   return message
 }
 
-/** Reads a whole config file, which must not exceed `BYTES_MAX`. */
 export async function readConfigFileBytes(path: string, disk: Disk): Promise<Uint8Array> {
   try {
     const file = await disk.open(path, 'read')

@@ -77,13 +77,11 @@ export class InputSender {
     reading.ended = !reading.stopped
   }
 
-  /** Ends the input early. */
   stop(): void {
     this.#reading.stopped = true
     this.#context.stopInput()
   }
 
-  /** Removes the progress line. */
   finish(): void {
     this.#progress.end()
   }

@@ -21,7 +21,6 @@ export interface SubjectSchema extends SchemaWithReferences {
   readonly version: number
 }
 
-/** The number of versions that are requested at once. */
 const PARALLEL_REQUESTS_MAX = 8
 
 export const isRegistryDenial = (error: unknown): error is RegistryResponseError =>

@@ -17,7 +17,6 @@ export interface ClientConnectionSettings {
   readonly certificate?: string
 }
 
-/** A file's name and content. */
 export interface NamedFile {
   readonly name: string
   readonly text: string

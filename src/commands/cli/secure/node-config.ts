@@ -28,7 +28,6 @@ export interface SecureNodeConfig {
   readonly dataDir: string
 }
 
-/** The secrets that all nodes of a cluster share. */
 export interface SharedSecrets {
   readonly secret: string
   readonly adminPassword: string
@@ -45,7 +44,6 @@ export const INITIAL_USER_FILE_NAME = 'first-user'
 export const SECRET_FILE = 'secret'
 export const TOKEN_FILE = 'http-token'
 
-/** Returns the config and secret files that go next to a node's certificate. */
 export function nodeFiles(node: SecureNodeConfig, shared: SharedSecrets): readonly NamedFile[] {
   return [
     { name: CONFIG_FILE, text: configText(node) },

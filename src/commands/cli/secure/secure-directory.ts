@@ -40,13 +40,11 @@ export class SecureDirectory {
     return (await new NodeDisk().stat(`${this.path}/${name}`)) !== undefined
   }
 
-  /** The numbers of the nodes that have a directory. */
   async nodes(): Promise<readonly number[]> {
     const names = (await new NodeDisk().list(this.path)).map(({ name }) => NODE.exec(name)?.[1])
     return names.flatMap((id) => (id === undefined ? [] : [Number(id)])).toSorted((id, other) => id - other)
   }
 
-  /** The names of the clients that have a certificate. */
   async clients(): Promise<readonly string[]> {
     return (await new NodeDisk().list(this.path))
       .filter(({ name }) => name.endsWith('.pem') && name !== NODE_PEM_FILE_NAMES.authority)
@@ -73,7 +71,6 @@ export class SecureDirectory {
     }
   }
 
-  /** Returns undefined if the file does not exist. */
   readNodeFile(id: number, name: string): Promise<string | undefined> {
     return readPrivateFile(`${this.nodePath(id)}/${name}`)
   }

@@ -111,7 +111,6 @@ export function shardOptions(
   }
 }
 
-/** The address at which other nodes reach a shard. */
 export function shardRaftAddress({ nodeId, cluster }: ShardedMachineOptions, index: number): Address {
   const { host, port } = raftAddressOf(nodeId, cluster)
   return { host, port: port === 0 ? 0 : port + index }

@@ -118,7 +118,6 @@ export class ShardSupervisor {
     return this.#exited.promise
   }
 
-  /** The shards that should be serving. */
   get #expected(): readonly ShardProcess[] {
     return this.#shards.filter(
       ({ isRetired, nodeId }) => !isRetired && (this.#joins !== 'deferred' || nodeId !== undefined),

@@ -44,7 +44,6 @@ const TEXT_COLUMN = { kind: 'text', type: 'VARCHAR' } as const
 
 export const csvFormat: ResultFormat = (columns) => csvFormatter(columns, { marksText: true, escapesControls: true })
 
-/** Returns the format that the options choose, if they choose one. */
 export function formatOfOptions(options: ResultFormatOptions, isTerminal: boolean): ResultFormat | undefined {
   if (options.verbatim !== true)
     return options.json === true ? jsonLinesFormat : options.csv === true ? csvFormat : undefined

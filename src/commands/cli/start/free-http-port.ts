@@ -5,7 +5,6 @@ import { hostPort } from '#foundation/base/hosts.ts'
 import { NetError } from '#foundation/env/network.ts'
 import type { NodeOptions } from '../options/start.ts'
 
-/** Starts the node, with an HTTP port that the system chooses if the one in `options` is taken. */
 export async function startOnFreeHttpPort<Node>(
   options: NodeOptions,
   start: (options: NodeOptions) => Promise<Node>,

@@ -65,7 +65,6 @@ export interface CommandRunSetup {
 
 export type RunCommand = (args: string | readonly string[], setting?: CommandRunSetup) => Promise<CommandRunResult>
 
-/** Returns a function that runs CLI command lines against the node at `bootstrap`. */
 export function createCommandRunner(bootstrap: string): RunCommand {
   return (args, setting = {}) => run(bootstrap, args, setting)
 }

@@ -49,7 +49,6 @@ export interface SimProcess {
   readonly out: readonly string[]
   /** The messages so far. */
   readonly said: readonly string[]
-  /** Ends an input that `open` has kept open. */
   endInput(): void
   /** Simulates Ctrl-C. */
   stop(): void

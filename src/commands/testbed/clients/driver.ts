@@ -42,7 +42,6 @@ const encoder = new TextEncoder()
 export class LoadDriver {
   readonly name: string
   readonly deliveries: ProduceAttempt[] = []
-  /** The number of completed deliveries, by outcome. */
   readonly settled: Record<CallOutcome, number> = { ok: 0, fail: 0, indeterminate: 0 }
   /** Why the driver process exited unexpectedly, with its last output. */
   failure: Error | undefined

@@ -48,7 +48,6 @@ export function loadClientProgramPath(file: string): string {
   return path.join(import.meta.dirname, isBuilt ? '../load' : '.', file)
 }
 
-/** The command that starts a driver written for Node.js. */
 export function nodeJsLoadDriverCommand(name: string): readonly [string, string] {
   return [process.execPath, loadClientProgramPath(`${name}.${isBuilt ? 'js' : 'ts'}`)]
 }

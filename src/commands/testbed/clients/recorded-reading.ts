@@ -52,7 +52,6 @@ export async function recordFinalRead(
   return whole
 }
 
-/** Reads the topic with librdkafka up to the end offsets of `whole`, and records the result in the history. */
 export async function recordLibrdkafkaRead(
   recorder: HistoryRecorder,
   where: TopicReadTarget,

@@ -17,7 +17,6 @@ interface Extent {
   readonly last: number
 }
 
-/** The acknowledged offsets of an operation, by partition, in the order sent. */
 function offsets(op: ProduceHistoryOperation): Map<string, number[]> {
   const byPartition = new Map<string, number[]>()
   for (const record of op.records) {

@@ -64,7 +64,6 @@ export interface AssignOperation extends OperationSpan {
   })[]
 }
 
-/** A group's committed offsets were written. */
 export interface OffsetCommitOperation extends OperationSpan {
   readonly kind: 'commit'
   readonly group: string
@@ -119,7 +118,6 @@ export interface DeleteTopicOperation extends OperationSpan {
   readonly outcome: CallOutcome
 }
 
-/** The result of listing the topics. */
 export interface ListTopicsOperation extends OperationSpan {
   readonly kind: 'list'
   readonly topics: readonly string[]
@@ -127,7 +125,6 @@ export interface ListTopicsOperation extends OperationSpan {
   readonly stale?: boolean
 }
 
-/** A high watermark that a client received. */
 export interface HighWatermarkRead extends OperationSpan, TopicPartition {
   readonly kind: 'end'
   readonly highWatermark: number
@@ -144,7 +141,6 @@ export interface BatchBytesRead extends OperationSpan, TopicPartition {
   }[]
 }
 
-/** A producer id was assigned. */
 export interface ProducerIdAssigned extends OperationSpan {
   readonly kind: 'identity'
   readonly producerId: number

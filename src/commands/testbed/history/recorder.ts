@@ -4,7 +4,6 @@
 import type { History, HistoryOperation, OperationSpan } from './history.ts'
 
 type Without<T, K extends PropertyKey> = T extends unknown ? Omit<T, K> : never
-/** An operation without its process and timing. */
 export type OperationBody = Without<HistoryOperation, keyof OperationSpan>
 
 export interface OperationInvocation {
@@ -67,7 +66,6 @@ export class HistoryRecorder {
     this.#entries.push(entry)
   }
 
-  /** Records an instantaneous operation. */
   note(process: string, body: OperationBody): void {
     this.end(this.begin(process), body)
   }

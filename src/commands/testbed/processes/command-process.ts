@@ -12,7 +12,6 @@ export class BackgroundCliProcess {
   readonly #ended: Promise<void>
   #spawnError: Error | undefined
 
-  /** Starts the command and appends its output to `logFile`. */
   constructor(command: readonly string[], logFile: string) {
     const [program = '', ...args] = command
     const out = openSync(logFile, 'a')

@@ -8,7 +8,6 @@ const SAID_LENGTH_MAX = 2_000
 
 export interface LineProtocolProcessOptions {
   readonly name: string
-  /** The program and its arguments. */
   readonly command: readonly string[]
   /** Variables to add to this process's environment. */
   readonly environment?: Readonly<Record<string, string>>
@@ -60,7 +59,6 @@ export class LineProtocolProcess {
     return waitForProcessExit(this.#child)
   }
 
-  /** Kills the program immediately. */
   close(): Promise<void> {
     this.#closing = true
     this.#child.kill('SIGKILL')

@@ -50,7 +50,6 @@ export class RaftLinkProxies {
     }
   }
 
-  /** Blocks traffic from `from` to `to`. */
   cut(from: number, to: number): void {
     this.#cut.add(`${from} ${to}`)
     this.#apply()

@@ -102,7 +102,6 @@ export class ClusterProcesses {
     return this.#ids
   }
 
-  /** Allocates the next node id and its ports. */
   #add(): number {
     const { firstId = 1 } = this.#options
     if (this.#ids.length === NODES_MAX) throw new Error(`there are ports for ${NODES_MAX} nodes`)
@@ -192,7 +191,6 @@ export class ClusterProcesses {
     return this.ids.filter((id) => this.#servers.get(id)?.pid !== undefined)
   }
 
-  /** The nodes that are up and not paused. */
   get running(): number[] {
     return this.up.filter((id) => !this.#paused.has(id))
   }

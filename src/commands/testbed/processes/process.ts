@@ -86,7 +86,6 @@ export function sleep(ms: number): Promise<void> {
   return sleepFor(realClockAndTimers.timers, Math.max(0, ms))
 }
 
-/** Resolves when the process has exited, for any reason. */
 export function waitForProcessExit(child: ChildProcess): Promise<void> {
   if (child.exitCode !== null || child.signalCode !== null) return Promise.resolve()
   // A program that could not be started emits `close`, but no `exit`.

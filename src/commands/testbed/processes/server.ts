@@ -200,7 +200,6 @@ export class ChronikServer extends ProcessServer implements Server {
   }
 }
 
-/** Finds the first directory called `name` or `name.<number>`, at most `depth` levels below `root`. */
 export function findDirectory(root: string, name: string, depth: number): string | undefined {
   if (!existsSync(root)) return undefined
   const entries = readdirSync(root, { withFileTypes: true }).filter((entry) => entry.isDirectory())

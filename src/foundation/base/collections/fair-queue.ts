@@ -36,7 +36,6 @@ export class FairQueue<Item> {
     return item
   }
 
-  /** Removes the items for which `keeps` returns false. */
   filter(keeps: (item: Item) => boolean): void {
     for (const [caller, items] of this.#byCaller) {
       const kept = items.filter(keeps)

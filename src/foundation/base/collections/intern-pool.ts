@@ -15,7 +15,6 @@ export class InternPool<Value> {
     return value
   }
 
-  /** Like `get`, with the bytes as the key. */
   ofBytes(bytes: Uint8Array, create: () => Value): Value {
     return this.get(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1'), create)
   }

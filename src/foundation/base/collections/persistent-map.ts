@@ -35,7 +35,6 @@ export class PersistentMap<V, K extends string = string> implements ReadonlyMap<
     return this.#replaced(key, new Map(bucket).set(key, value), this.size + grown)
   }
 
-  /** A copy without the entry. */
   without(key: K): PersistentMap<V, K> {
     const bucket = this.#bucket(key)
     if (!bucket.has(key)) return this
@@ -88,7 +87,6 @@ function* inAll<V, K extends string, T>(
   for (const bucket of buckets) if (bucket.size > 0) yield* items(bucket)
 }
 
-/** Rehashes the entries into `count` buckets. */
 function rehash<V, K extends string>(buckets: readonly Bucket<V, K>[], count: number): Bucket<V, K>[] {
   const others = Array.from({ length: count }, () => new Map<K, V>())
   for (const bucket of buckets) {

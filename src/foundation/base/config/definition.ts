@@ -103,14 +103,12 @@ export function passwordConfig(options: Omit<Options<string>, 'default'>): Confi
   return { ...common({ default: '', ...options }), type: 'password', defaultText: '' }
 }
 
-/** A comma-separated list. */
 export function listConfig(
   options: Options<readonly string[]> & { readonly values?: readonly string[] },
 ): ConfigDefinition<readonly string[]> {
   return { ...common(options), values: options.values, type: 'list', defaultText: options.default.join(',') }
 }
 
-/** A string from a fixed set of values. */
 export function enumConfig<const T extends string>(
   options: Options<NoInfer<T>> & { readonly values: readonly T[] },
 ): ConfigDefinition<T> {

@@ -129,7 +129,6 @@ export function describeGroupConfigs(
   }))
 }
 
-/** Returns this broker's effective configs. */
 export function resolveBrokerConfigs(layers: ConfigLayers): BrokerConfigs {
   return valuesOf(brokerConfigs, (name, definition) => brokerChain(name, definition, layers)) as BrokerConfigs
 }

@@ -149,7 +149,6 @@ export class CompanionTopics {
     return sources.length === 0 ? NONE : sources.map((owner) => ({ topic, role: 'dead-letter', owner }))
   }
 
-  /** The existing topic from which Chronik would derive this name. */
   #ownerByName(topic: string, role: keyof typeof DERIVED_NAMES): string | undefined {
     const { suffix, of } = DERIVED_NAMES[role]
     if (!topic.endsWith(suffix)) return undefined

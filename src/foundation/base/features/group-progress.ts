@@ -150,7 +150,6 @@ function addSkipped(a: SkippedRecords | null, b: SkippedRecords | null): Skipped
   return { records: a.records + b.records, isUpperBound: a.isUpperBound || b.isUpperBound, by: a.by, fromOffset: null }
 }
 
-/** Adds its verdict to each row. */
 export function withVerdicts<Row extends { readonly topic: string; readonly partition: number }>(
   rows: readonly Row[],
   progress: GroupProgress | undefined,

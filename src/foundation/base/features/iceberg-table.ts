@@ -160,7 +160,6 @@ export interface IcebergWriterLease {
 export const isWriterLive = (lease: IcebergWriterLease | undefined, nowMs: number): boolean =>
   lease !== undefined && Math.abs(nowMs - lease.renewedAtMs) < lease.leaseMs
 
-/** The URL of the table's folder. */
 export const icebergLocationOf = ({ warehouse, folder }: Pick<IcebergTableRecord, 'warehouse' | 'folder'>): string =>
   `${warehouse}/${folder}`
 

@@ -63,7 +63,6 @@ const NAMES_LENGTH_MAX = 10_000
 const TEXT_LENGTH_MAX = 500
 const OTHER_REASONS = "other reasons, which the link's log gives"
 
-/** The display title of each kind of problem. */
 export const LINK_PROBLEM_KIND_TITLES: Readonly<Record<string, string>> = {
   topic: 'topics',
   config: 'topic configs',
@@ -151,7 +150,6 @@ export function distinctLinkProblems(reports: readonly LinkReport[]): LinkProble
   return [...distinct.values()].toSorted((a, b) => rank(a) - rank(b))
 }
 
-/** Returns the ids of the source clusters that have linked topics in `links` but no report in `reports`. */
 export function linkSourcesWithoutReport(
   links: readonly Pick<TopicLink, 'sourceClusterId'>[],
   reports: readonly LinkReport[],

@@ -37,7 +37,6 @@ export interface PayloadReport {
   readonly warnings: readonly string[]
 }
 
-/** The most topics in one report. */
 export const REPORTED_TOPICS_MAX = 1000
 
 /** A topic needs attention for this long after its latest invalid, skipped or rejected record. */

@@ -24,7 +24,6 @@ export interface PayloadRules {
   readonly key: string
 }
 
-/** The configs that `payloadRulesOf` reads. */
 export const PAYLOAD_CONFIGS = [
   'chronik.key.payload.validation',
   'chronik.value.payload.validation',

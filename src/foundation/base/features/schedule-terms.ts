@@ -94,7 +94,6 @@ export const SCHEDULE_DELAY_MAX_CONFIG = 'chronik.schedule.delay.max.ms'
 export const SCHEDULE_PENDING_MAX_CONFIG = 'chronik.schedule.pending.max'
 
 export const SCHEDULE_ID_BYTES_MAX = 1024
-/** The most schedules in one page of a list. */
 export const SCHEDULE_LIST_MAX = 1000
 
 /**

@@ -12,7 +12,6 @@ export type ScrubFindingKind = (typeof SCRUB_FINDING_KINDS)[number]
 export const REPAIR_STATES = ['repairing', 'waiting', 'unrepairable'] as const
 export type RepairState = (typeof REPAIR_STATES)[number]
 
-/** A damaged offset range of one replica. */
 export interface ReplicaDamage {
   /** Null if the topic is unknown, or if the caller may not describe it. */
   readonly topic: string | null

@@ -25,7 +25,6 @@ export type UnfinishedProgress = 'waiting' | 'active' | 'delayed'
 export const isJobUnfinished = (progress: string): progress is UnfinishedProgress =>
   progress === 'waiting' || progress === 'active' || progress === 'delayed'
 
-/** The job that has taken an id. */
 export interface IdHolder {
   /** The end of its deduplication window, which tells it apart from a later job with the id. */
   readonly untilMs: number

@@ -26,7 +26,6 @@ export interface LabelledMetricDefinition extends MetricDefinition {
 
 export type MetricType = 'counter' | 'gauge' | 'histogram'
 
-/** A metric family: all series with the same metric name. */
 export interface MetricFamily extends LabelledMetricDefinition {
   readonly type: MetricType
   readonly series: () => Iterable<MetricSeries | ScrapeYieldPoint>
@@ -36,7 +35,6 @@ export interface MetricFamily extends LabelledMetricDefinition {
 export type ScrapeYieldPoint = undefined
 
 export interface MetricSeries {
-  /** Values of the family's labels. */
   readonly labels: readonly string[]
   readonly value: number | HistogramSnapshot
 }
@@ -106,7 +104,6 @@ export class Metrics {
     await Promise.all(this.#refreshes.map((refresh) => refresh()))
   }
 
-  /** Returns all metric families, sorted by name. */
   families(): readonly MetricFamily[] {
     return [...this.#families.values()].toSorted((a, b) => (a.name < b.name ? -1 : 1))
   }

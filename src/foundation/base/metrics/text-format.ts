@@ -64,7 +64,6 @@ export function* metricFamilyLines(
   }
 }
 
-/** Applies a series filter to an already rendered line. */
 export function lineMatchesSeriesFilter(line: string, shows: SeriesFilter): boolean {
   return [...line.matchAll(/[{,](\w+)="((?:[^"\\]|\\.)*)"/g)].every(([, label = '', escaped = '']) => {
     const value = escaped.replaceAll(/\\(.)/g, (_, character: string) => (character === 'n' ? '\n' : character))

@@ -40,7 +40,6 @@ export function networkContract(name: string, withNetwork: WithNetwork, { usesRo
 
 type Check = (what: string, body: (subject: NetworkSubject) => Promise<void>) => void
 
-/** One end of a connection, with everything that it has received. */
 class End {
   readonly connection: Connection
   readonly chunks: Uint8Array[] = []

@@ -43,7 +43,6 @@ export class SchedulerRound {
     if (isNew) this.#items++
   }
 
-  /** Counts a request that has ended. */
   charge(ms: number, requestBytes: number): void {
     this.#spentMs += ms
     // One huge batch must not end the round for another tenant's small ones.

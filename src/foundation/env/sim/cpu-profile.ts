@@ -1,6 +1,5 @@
 // What a simulated CPU has spent its time on: in all, and in its longest event loop turn.
 
-/** Virtual CPU time, by cause. */
 export class CpuTime {
   ms = 0
   readonly #byCause = new Map<string, number>()

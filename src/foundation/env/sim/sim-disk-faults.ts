@@ -52,7 +52,6 @@ export class DiskFaults {
     this.#chance = chance
   }
 
-  /** Adds a fault and returns a function that removes it. */
   add(fault: DiskFault): () => void {
     const rule = { fault, left: fault.times ?? Number.POSITIVE_INFINITY }
     this.#rules.push(rule)

@@ -103,7 +103,6 @@ export class SimFileSystem {
     return this.#directory(path, operation, names, names.length)
   }
 
-  /** The directory at the first `depth` components of the path. */
   #directory(path: string, operation: string, names: readonly string[], depth: number): SimDirectory {
     let node: SimNode = this.#root
     for (let i = 0; i < depth; i++) {
@@ -223,7 +222,6 @@ export class SimFileSystem {
     this.#restore(this.#root, mode, chance)
   }
 
-  /** Every file with its path, sorted by path. */
   files(): { readonly path: string; readonly file: SimInode }[] {
     const found: { path: string; file: SimInode }[] = []
     const walk = (directory: SimDirectory, path: string): void => {

@@ -38,7 +38,6 @@ export interface LinkQuality {
 
 const LINK: LinkQuality = { latencyMs: 0.2, bytesPerMs: 1_000_000 }
 
-/** A host as the network sees it. */
 export interface NetHost {
   readonly name: string
   /** The host's current IP address. DNS may still return an older one. */
@@ -132,7 +131,6 @@ export class SimNetwork {
     return this.#dnsRecords.get(host) ?? (isIpAddress(host) ? host : undefined)
   }
 
-  /** The host that currently has this address. */
   hostAt(address: string): NetHost | undefined {
     for (const host of this.#hosts.values()) if (host.address === address) return host
     return undefined
@@ -280,7 +278,6 @@ export class SimNetwork {
   }
 }
 
-/** The `Network` implementation of one simulated process. */
 export class SimNetworkPort implements Network {
   readonly #network: SimNetwork
   readonly #host: NetHost

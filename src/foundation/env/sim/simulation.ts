@@ -7,7 +7,6 @@ import { SimHost } from './sim-host.ts'
 import { SimNetwork } from './sim-network.ts'
 
 export interface SimulationOptions {
-  /** Receives the log lines of all hosts. */
   readonly log?: (line: string) => void
 }
 

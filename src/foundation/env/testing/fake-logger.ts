@@ -32,7 +32,6 @@ export class FakeLogger implements Logger {
     return this.lines.map(({ message }) => message)
   }
 
-  /** Each line's message, followed by its fields as JSON. */
   get texts(): string[] {
     return this.lines.map(({ message, fields }) => `${message} ${JSON.stringify(fields)}`)
   }

@@ -18,7 +18,6 @@ interface Page {
   readonly marker: string
 }
 
-/** Implements `ObjectStore.list`. */
 export async function listBlobs(client: AzureClient, prefix: string, after: string): Promise<ObjectList> {
   const { prefix: own, pageObjects } = client.options
   const query = {

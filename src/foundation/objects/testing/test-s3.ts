@@ -237,7 +237,6 @@ export class TestS3 {
     if (!isRight) throw new TestS3Error(400, 'BadDigest')
   }
 
-  /** Recomputes the request's signature with the server's keys, and compares the two. */
   #checkSignature({ method, url, headers, body }: TestS3Request): void {
     const { keys, region, nowMs } = this.options
     const told = headers['authorization'] ?? ''

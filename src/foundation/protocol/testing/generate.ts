@@ -40,7 +40,6 @@ export function hasField(field: Field, version: number): boolean {
   return version >= (field.options.since ?? 0) && version <= (field.options.until ?? Infinity)
 }
 
-/** Whether a field may be null in a version. */
 export function mayBeNull(field: Field, version: number): boolean {
   const { nullableSince = 0, nullableUntil = Infinity } = field.options
   return field.type.kind === 'nullable' && version >= nullableSince && version <= nullableUntil

@@ -139,7 +139,6 @@ function scalarWriter(usualKind: JsonKind, frameOf: (kind: JsonKind) => Frame): 
   }
 }
 
-/** Returns a function that prints what `AvroSink.number` receives. */
 export function avroNumberPrinter(type: AvroType): (value: number | bigint) => string {
   if (type.kind === 'boolean') return (value) => (value === 1 ? 'true' : 'false')
   if (type.kind === 'float') return (value) => printFloat(shortestFloat(value as number))

@@ -44,7 +44,6 @@ export function avroLogicalName(type: AvroType): string {
   return typeof name === 'string' ? name : (CONNECT_INTEGER_TIMES.get(avroConnectName(type)) ?? '')
 }
 
-/** Whether the type is Debezium's record for a decimal that carries its own scale. */
 export function isVariableScaleDecimal(type: AvroType): boolean {
   if (type.kind !== 'record' || type.fullName !== VARIABLE_SCALE_DECIMAL) return false
   return type.fields.map((field) => `${field.name} ${field.type.kind}`).join() === 'scale int,value bytes'
@@ -84,7 +83,6 @@ export function bytesLogicalType(type: AvroType): AvroLogicalType<Buffer> | unde
   return digits && decimal(digits.precision, digits.scale, size)
 }
 
-/** Returns undefined unless the type is a valid decimal. */
 export function avroDecimalDigits(type: AvroType): AvroDecimal | undefined {
   if (type.kind !== 'bytes' && type.kind !== 'fixed') return undefined
   if (type.kind === 'fixed' && type.size > DECIMAL_SIZE_MAX) return undefined

@@ -9,7 +9,6 @@ import type { AvroType } from './types.ts'
 const SPREADSHEET_1970 = 25_569n
 const SPREADSHEET_2100 = 73_051n
 
-/** Returns a warning, or undefined if the number is plausible or the type is not one of time. */
 export function unlikelyTimeWarning(type: AvroType, raw: bigint): string | undefined {
   const logical = integerLogicalType(type)
   if (logical === undefined || raw <= 0n) return undefined

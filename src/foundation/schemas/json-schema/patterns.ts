@@ -25,7 +25,6 @@ const CONTROL_ESCAPES: Readonly<Record<string, number>> = { t: 9, n: 10, v: 11, 
 const ANYTHING = '\\x{0}-\\x{10ffff}'
 const ASSERTIONS: Readonly<Record<string, string>> = { '\\A': '^', '\\z': '$', '\\Z': '$' }
 
-/** Compiles and keeps the patterns of one schema. */
 export class PatternCompiler {
   readonly #patterns = new Map<string, Pattern>()
   readonly #membersByEscape = new Map<string, string>()

@@ -35,7 +35,6 @@ export function placeholderMessagesOf(file: ProtoFile, siblings: Messages): Map<
   return placeholders
 }
 
-/** Returns the sibling messages in message-index order, with placeholders resolved. */
 export function messagesInIndexOrder(file: ProtoFile, siblings: Messages): DescriptorProto[] {
   const placeholders = placeholderMessagesOf(file, siblings)
   return siblings
@@ -43,7 +42,6 @@ export function messagesInIndexOrder(file: ProtoFile, siblings: Messages): Descr
     .map((message) => placeholders.get(message) ?? message)
 }
 
-/** Returns the file's descriptor with the placeholders removed and the messages sorted by message index. */
 export function descriptorInIndexOrder(file: ProtoFile): FileDescriptorProto {
   const ordered = (siblings: Messages): DescriptorProto[] => {
     const implicit = siblings.filter((sibling) => file.implicitMessages.has(sibling))

@@ -161,7 +161,6 @@ class ProtoPrinter {
     return new Siblings(scope, messages, fields, { file: this.#file, layout: this.#layout })
   }
 
-  /** Prints messages and enums, then extensions. */
   #declarations(siblings: Siblings, { enumType, extension }: pb.DescriptorProto | pb.FileDescriptorProto): string[][] {
     const types = [
       ...this.#messages(siblings, siblings.take(false)),

@@ -41,7 +41,6 @@ export class ProtoTokens {
     return taken
   }
 
-  /** The token after the current one. */
   get following(): string {
     return this.#tokenAt(this.#skip(this.#end))
   }

@@ -6,7 +6,6 @@ import { isWrapperDesc } from '@bufbuild/protobuf/wkt'
 const named = (...names: string[]): ReadonlySet<string> => new Set(names.map((name) => `google.protobuf.${name}`))
 
 export const ANY = 'google.protobuf.Any'
-/** The types that are written as a string. */
 export const TEXT_TYPES = named('Timestamp', 'Duration', 'FieldMask')
 /** The types that hold any JSON. */
 export const JSON_TYPES = named('Struct', 'Value', 'ListValue')

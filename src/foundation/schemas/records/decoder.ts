@@ -102,7 +102,6 @@ export class RecordDecoder<Schema extends RecordSchema = RecordSchema> {
     return results.slice(0, end)
   }
 
-  /** Builds a result that reports `error` for each part of the record that has a schema id. */
   failed(record: UndecodedRecord, error: string): DecodedKeyAndValue<Schema> {
     const result: DecodedKeyAndValue<Schema> = {}
     for (const part of this.#options.parts) {

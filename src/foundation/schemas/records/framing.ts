@@ -68,7 +68,6 @@ export function frameOf(
   return { schemaId, payload: payloadAfterSchemaId(bytes, header) }
 }
 
-/** Prepends the magic byte and schema id to an encoded payload. */
 export function frameWithSchemaId(id: number, payload: Uint8Array): Uint8Array {
   const framed = new Uint8Array(ID_FRAME_BYTES + payload.length)
   new DataView(framed.buffer).setInt32(1, id)

@@ -87,7 +87,6 @@ export function aclBindingProblem(rule: AclBinding): string | undefined {
 
 export const ACL_NAME_LENGTH_MAX = 1000
 
-/** Returns an error message if the ACL's resource name, principal or host is too long. */
 export function aclLengthProblem({ resourceName, principal, host }: AclBinding): string | undefined {
   const isTooLong = [resourceName, principal, host].some(({ length }) => length > ACL_NAME_LENGTH_MAX)
   return isTooLong
@@ -106,7 +105,6 @@ export function aclFilterProblem(filter: AclBindingFilter): string | undefined {
   return isKnown ? undefined : 'the filter has an unknown resource type, pattern type, operation or permission type'
 }
 
-/** Whether the filter matches ACLs with this resource pattern. */
 export function aclFilterMatchesPattern(
   filter: Pick<AclBindingFilter, 'resourceName' | 'patternType'>,
   patternType: number,

@@ -42,7 +42,6 @@ interface HostRules {
   readonly subnets: readonly { readonly host: string; readonly subnet: Subnet; readonly operations: AclOperationSets }[]
 }
 
-/** The ACLs of one resource type. */
 interface TypeRules {
   readonly principals: PersistentMap<Patterns<HostRules>>
   /** The number of principals that have ACLs for each pattern. */
@@ -235,7 +234,6 @@ export class AclIndex {
     return this.#subjectSamples
   }
 
-  /** Whether the resource has any ACL, for any principal. */
   hasAclsFor(resourceType: number, name: string): boolean {
     const type = this.#types.get(resourceType)
     let isRuled = false
@@ -351,7 +349,6 @@ function changedHostRules(before: HostRules, rule: AclBinding, isThere: boolean)
   return { byHost, subnets: operations === undefined ? subnets : [...subnets, { host, subnet, operations }] }
 }
 
-/** Calls `callback` for each literal, wildcard or prefixed pattern that matches the resource name. */
 function forEachMatchingPattern<V>(
   { literal, prefixed }: Patterns<V>,
   name: string,

@@ -20,7 +20,6 @@ export type AclOperation = (typeof AclOperation)[keyof typeof AclOperation]
 export const AclResource = { topic: 2, group: 3, cluster: 4, transactionalId: 5, delegationToken: 6, user: 7 } as const
 export type AclResource = (typeof AclResource)[keyof typeof AclResource]
 
-/** The name of the single `cluster` resource in ACLs. */
 export const CLUSTER_RESOURCE_NAME = 'kafka-cluster'
 
 /**
@@ -32,7 +31,6 @@ export const SUBJECT_RESOURCE_PREFIX = '/subjects/'
 const { read, write, create, alter, describe, clusterAction } = AclOperation
 const { delete: remove, describeConfigs, alterConfigs, idempotentWrite } = AclOperation
 
-/** The operations that apply to each resource type. */
 export const ACL_OPERATIONS_BY_RESOURCE: { readonly [Type in AclResource]: readonly AclOperation[] } = {
   [AclResource.topic]: [read, write, create, remove, alter, describe, describeConfigs, alterConfigs],
   [AclResource.group]: [read, remove, describe, describeConfigs, alterConfigs],

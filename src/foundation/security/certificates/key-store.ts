@@ -199,7 +199,6 @@ function pemOf(certificates: readonly X509Certificate[]): Uint8Array {
   return Buffer.from(certificates.map(String).join(''))
 }
 
-/** Returns a function that checks whether the certificate is valid for a host name. */
 export function certificateHostChecker({ certificates }: TlsIdentity): (host: string) => boolean {
   const certificate = new X509Certificate(certificates)
   // Reject a leading dot, which OpenSSL would treat as matching any subdomain.

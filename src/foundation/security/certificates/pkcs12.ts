@@ -20,7 +20,6 @@ export interface KeyStoreContents {
   readonly keys: readonly Uint8Array[]
 }
 
-/** The keystore password is wrong. */
 export class WrongPassword extends Error {
   override readonly name = 'WrongPassword'
 }
@@ -128,14 +127,12 @@ function takeBag(
   }
 }
 
-/** Returns the content of an unencrypted ContentInfo. */
 function dataOf(info: DerValue | undefined): Uint8Array {
   const [type, held] = derChildren(info)
   if (derObjectId(type) !== Id.data) throw new SyntaxError('it is signed with a key, not a password')
   return derContent(derChildren(held, derContextTag(0))[0], DerTag.octets)
 }
 
-/** Decrypts the content of an encrypted ContentInfo. */
 function decryptedContentOf(info: DerValue, password: string): Uint8Array {
   const [type, held] = derChildren(info)
   if (derObjectId(type) !== Id.encryptedData) {

@@ -24,7 +24,6 @@ export class WrongKey extends Error {
   override readonly name = 'WrongKey'
 }
 
-/** Encrypts and decrypts secrets with one passphrase. */
 export class SecretSealer {
   readonly #passphrase: string
   /** The salt that this instance uses for everything that it seals. */

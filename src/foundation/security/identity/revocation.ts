@@ -20,7 +20,6 @@ export interface NamedRevocation extends Revocation {
 export interface RevocationReport {
   readonly revocation: NamedRevocation
   readonly hadPassword: boolean
-  /** The number of deleted tokens. */
   readonly delegationTokens: number
   /** The number of ACLs that still name the user. */
   readonly acls: number

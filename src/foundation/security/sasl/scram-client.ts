@@ -42,7 +42,6 @@ export class ScramClient {
     this.#first = buildScramClientFirst(options.user, options.nonce, options.isToken)
   }
 
-  /** Returns the client-first message. */
   begin(): string {
     return this.#first.gs2Header + this.#first.bare
   }

@@ -15,7 +15,6 @@ export interface ClaimRules extends GroupsClaimShape {
   readonly clientIds?: readonly string[]
   /** Each as NAME=VALUE. */
   readonly requiredClaims?: readonly string[]
-  /** The claim that holds the user name. */
   readonly nameClaim: string
   /** Refuses a name from the claim `email` if the provider says that it has not verified the address. */
   readonly refusesUnverifiedEmail?: boolean

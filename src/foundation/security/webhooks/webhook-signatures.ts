@@ -37,7 +37,6 @@ const SECONDS = /^\d{1,12}$/
  */
 const TIME_IN_ID = /\.\d{10,12}(?:\.|$)/
 
-/** The scheme whose signature header the request has, if any. */
 export const webhookSchemeOf = (headers: Headers): WebhookScheme | undefined =>
   WEBHOOK_SCHEMES.find((scheme) => WEBHOOK_SIGNATURE_HEADERS[scheme].some((name) => headers[name] !== undefined))
 

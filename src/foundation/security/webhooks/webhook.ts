@@ -26,7 +26,6 @@ export const WEBHOOK_OVERLAP_MS = { default: 24 * 3_600_000, max: 30 * 24 * 3_60
 export const WEBHOOK_SECRET_PREFIX = 'whsec_'
 const STANDARD_KEY_BYTES_MIN = 16
 
-/** The previous secret, unless it has expired. */
 export const livePreviousSecretOf = ({ previous }: Webhook, nowMs: number): Webhook['previous'] =>
   previous !== null && nowMs < previous.expiresMs ? previous : null
 

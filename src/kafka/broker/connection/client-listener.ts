@@ -121,7 +121,6 @@ export class ClientListener {
     return this.#refused
   }
 
-  /** Failed TLS handshakes. */
   get handshakesFailed(): number {
     return this.#handshakesFailed
   }

@@ -46,7 +46,6 @@ type Options = Pick<ClientConnectionOptions, 'validationThread' | 'scheduler' | 
 export class EarlyValidation implements BatchSummaries {
   readonly #options: Options
   readonly #resume: () => void
-  /** The run that the tasks belong to. */
   #run: ThreadRun | undefined
   /** The tasks of the requests that have been looked at, by frame. Created on first use. */
   #tasks: Map<Uint8Array, Task[]> | undefined

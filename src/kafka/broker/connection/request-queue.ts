@@ -54,7 +54,6 @@ export class RequestQueue {
     this.#splitter = new FrameSplitter({ frameBytesMax: limits.requestBytesMax, bufferFor: this.#borrow })
   }
 
-  /** The frame that starts next. */
   get next(): Uint8Array | undefined {
     return this.#head < this.#frames.length ? this.#frames[this.#head] : undefined
   }

@@ -102,7 +102,6 @@ export class ResponseMemory {
     this.#waiting.delete(resume)
   }
 
-  /** For `ResponseAccount`, after its bytes have changed by `bytes`. */
   onChanged(bytes: number): void {
     this.#bytes += bytes
     assert(this.#bytes >= 0, 'response memory was released twice')
@@ -110,7 +109,6 @@ export class ResponseMemory {
     else if (this.#waiting.size > 0) this.#wakeSoon()
   }
 
-  /** For `ResponseAccount`, after its `heldBytes` have changed. */
   onHeldChanged(account: ResponseAccount): void {
     if (account.heldBytes > 0) this.#holders.add(account)
     else this.#holders.delete(account)
@@ -215,7 +213,6 @@ export class ResponseAccount {
     this.#lastWrittenMs = nowMs
   }
 
-  /** For `ResponseReservation`. */
   addReserved(bytes: number): void {
     this.#reservedBytes += bytes
     this.memory.onChanged(bytes)

@@ -98,7 +98,6 @@ export class FetchPartitionSet {
     this.#pending = this.#pending.filter(isPending)
   }
 
-  /** Frees the forgotten entries. */
   prune(): void {
     if (this.#forgottenCount === 0) return
     for (const entry of this.#entries) {

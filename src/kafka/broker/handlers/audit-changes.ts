@@ -38,7 +38,6 @@ const CHANGES = {
   featuresUpdated: ['feature.upgrade', 'features changed', 'features'],
 } as const satisfies Record<string, readonly [AuditAction, message: string, list: string]>
 
-/** One item of a request, and the error code in its response. */
 export type AuditedItem = readonly [text: string, errorCode: number | undefined]
 
 /**

@@ -15,6 +15,5 @@ export abstract class BrokerHandler<Request, Response> implements ApiHandler<Req
   }
 
   abstract handle(context: RequestContext, request: Request): SyncOrAsyncHandlerOutcome<Response>
-  /** Builds the error response for a request that failed as a whole. */
   abstract failed(request: Request, error: ErrorCode, context: RequestContext): Response
 }

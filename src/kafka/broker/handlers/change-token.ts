@@ -24,7 +24,6 @@ export const tokenErrorResponse = (errorCode: ErrorCode): RenewOrExpireTokenResp
   throttleTimeMs: 0,
 })
 
-/** Renews or expires the token whose HMAC is `secret`. */
 export async function renewOrExpireToken(
   services: DelegationTokenServices,
   context: RequestContext,

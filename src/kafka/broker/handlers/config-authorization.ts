@@ -17,7 +17,6 @@ const BROKER = 4
 const CLIENT_METRICS = 16
 const GROUP = 32
 
-/** Returns the authorization error, or undefined if the operation is allowed. */
 export function configAuthorizationError(
   authorizer: Authorizer,
   requester: Requester,

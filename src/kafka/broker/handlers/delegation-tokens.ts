@@ -20,7 +20,6 @@ export function tokenRequestError({ principal }: RequestContext): ErrorCode | un
   return isKnown ? undefined : ErrorCode.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED
 }
 
-/** Reduces a principal to the type and name that a token stores. */
 export const plainPrincipal = ({ type, name }: Principal): Principal => ({ type, name })
 
 const CHANGES = {

@@ -54,7 +54,6 @@ export class FindCoordinatorHandler extends BrokerHandler<Request, Response> {
     )
   }
 
-  /** Returns the authorization error, or undefined if the client may describe the group or transactional id. */
   #refusalOf(context: RequestContext, keyType: number, key: string): ErrorCode | undefined {
     const { authorizer } = this.services
     const mayKnow = (resource: AclResource): boolean => authorizer.allows(context, AclOperation.describe, resource, key)

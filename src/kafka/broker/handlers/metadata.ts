@@ -111,7 +111,6 @@ export class MetadataHandler extends BrokerHandler<Request, Response> {
     return authorizer.allows(context, AclOperation.describe, AclResource.topic, topic)
   }
 
-  /** The missing topics that the client is authorized to create. */
   #creatable(context: RequestContext, missing: readonly string[]): readonly string[] {
     const { authorizer } = this.services
     const { create } = AclOperation

@@ -60,7 +60,6 @@ const dutiesKeyOf = (duties: readonly Duty[]): string => duties.map(({ rules }) 
 const uncompressedBytesMaxOf = ({ config }: Partition): number =>
   Math.max(UNCOMPRESSED_BYTES_MAX, config['max.message.bytes'])
 
-/** The checks of one Produce request. */
 export class PayloadChecks {
   readonly #services: PayloadServices
   readonly #wait: RequestWait

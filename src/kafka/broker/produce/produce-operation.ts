@@ -55,7 +55,6 @@ export interface ProduceServices {
   readonly respondSoon: (operation: ProduceOperation) => void
 }
 
-/** The results of the transaction coordinator calls and schema id checks that precede the append. */
 export interface PreAppendCheckResults {
   readonly joins?: ProduceTransactionVerifier | undefined
   readonly checks?: SchemaIdChecks | undefined

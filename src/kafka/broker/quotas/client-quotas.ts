@@ -54,7 +54,6 @@ export class ClientQuotas {
     this.changed()
   }
 
-  /** The number of tracked usage entries. */
   get size(): number {
     return this.#usages.size
   }
@@ -73,7 +72,6 @@ export class ClientQuotas {
     this.#hasQuotas = this.#options.image().clientQuotas.size > 0
   }
 
-  /** Creates the quota lookup for one connection of this principal. */
   of({ name }: Principal): ConnectionQuotas {
     return new ConnectionQuotas(this, name)
   }

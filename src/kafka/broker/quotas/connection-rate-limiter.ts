@@ -30,7 +30,6 @@ const ADDRESSES_MAX = 10_000
 /** Connections per second by address. The key undefined holds the default. */
 type AddressQuotas = ReadonlyMap<string | undefined, number>
 
-/** A new connection that is waiting to be served. */
 interface PendingConnection {
   serve(): void
 }
@@ -96,7 +95,6 @@ export class ConnectionRateLimiter {
     return false
   }
 
-  /** Serves the connection at once, or queues it if the node-wide rate is exceeded. */
   serveOrQueue(arrival: PendingConnection): void {
     if (this.#waiting.size === 0 && this.#options.nodeRate() >= UNLIMITED) return arrival.serve()
     this.#waiting.add(arrival)

@@ -16,7 +16,6 @@ import type { RawClient } from './raw-client.ts'
 
 export const MECHANISMS = Object.keys(SCRAM_MECHANISMS) as ScramMechanism[]
 
-/** The changes that set the user's password for every SCRAM mechanism. */
 export function setPasswordChanges(user: string, password: string): ScramCredentialChange[] {
   const options = { salt: new TextEncoder().encode('salt'), iterations: 4096 }
   return MECHANISMS.map((mechanism) => {
@@ -26,13 +25,11 @@ export function setPasswordChanges(user: string, password: string): ScramCredent
   })
 }
 
-/** The changes that delete the user's credentials for every SCRAM mechanism. */
 export const deleteUserChanges = (user: string): ScramCredentialChange[] =>
   MECHANISMS.map((mechanism) => {
     return { user, mechanism: SCRAM_MECHANISMS[mechanism].number, credential: null }
   })
 
-/** Authenticates the client with SASL/PLAIN. */
 export async function authenticatePlain(client: RawClient, user: string, password: string): Promise<void> {
   await client.send(saslHandshake, 1, { mechanism: 'PLAIN' })
   const authBytes = encodeSaslPlainMessage({ user, password })
@@ -40,7 +37,6 @@ export async function authenticatePlain(client: RawClient, user: string, passwor
   assert.equal(errorCode, 0)
 }
 
-/** A user with a SCRAM-SHA-256 credential. */
 export function scramUserWithPassword(password: string): UserImage {
   const options = { salt: new TextEncoder().encode('salt'), iterations: 4096 }
   const mechanism = 'SCRAM-SHA-256'

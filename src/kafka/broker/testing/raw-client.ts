@@ -81,12 +81,10 @@ export class RawClient {
     return correlationId
   }
 
-  /** Sends raw bytes. */
   write(bytes: Uint8Array): void {
     this.#connection.write([bytes])
   }
 
-  /** Resolves with the next response frame, undecoded. */
   nextFrame(correlationId: number): Promise<Uint8Array> {
     return new Promise((resolve, reject) => {
       this.#waiting.push({ correlationId, resolve, reject })

@@ -14,7 +14,6 @@ export class SteppingReader {
     this.offset = offset
   }
 
-  /** Takes the response to a fetch at `offset`. */
   take({ responses }: ResponseOf<typeof APIS.Fetch>): void {
     const partition = responses[0]?.partitions[0]
     if (partition === undefined || partition.errorCode !== 0) return

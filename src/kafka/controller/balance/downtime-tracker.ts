@@ -36,7 +36,6 @@ export class DowntimeTracker {
     this.#last = observation
   }
 
-  /** Returns the nodes that had been down for at least `ms` at the last observation. */
   downFor(ms: number): NodeId[] {
     const nowMs = this.#last?.nowMs ?? 0
     return [...this.#sinceMs].filter(([, sinceMs]) => nowMs - sinceMs >= ms).map(([id]) => id)

@@ -175,7 +175,6 @@ class ReplicaChooser {
     return [load?.byTopic.get(topic) ?? 0, load?.replicas ?? 0]
   }
 
-  /** How many of the other replicas are in the node's rack, or on its machine. */
   #sharing(domain: 'rack' | 'machine', nodeId: NodeId, replicas: readonly NodeId[]): number {
     const nameOf = (id: NodeId): string | null => this.#loads.get(id)?.node[domain] ?? null
     const own = nameOf(nodeId)

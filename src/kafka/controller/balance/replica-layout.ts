@@ -180,7 +180,6 @@ export class ReplicaLayout {
   }
 }
 
-/** Returns the node indexes, sorted by ascending total. */
 export function nodesByAscendingTotal(totals: readonly number[]): number[] {
   return totals.map((_, node) => node).sort((a, b) => totals[a]! - totals[b]! || a - b)
 }

@@ -8,7 +8,6 @@ import { FeatureLevel } from '#foundation/base/format-level.ts'
 export const MEMBERS_MAX = 256
 /** The maximum below `FeatureLevel.QUIET_PEERS`, where every pair of nodes exchanges regular heartbeats. */
 export const WATCHED_MEMBERS_MAX = 64
-/** The most shards of one machine. */
 export const SHARDS_MAX = 64
 
 export const membersMaxAt = (level: number): number =>

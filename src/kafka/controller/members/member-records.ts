@@ -53,7 +53,6 @@ export const memberRemoved = defineRecord({
   changes: 'brokersChanged',
 })
 
-/** The members after a broker has registered. */
 export function withBrokerAsMember(
   members: MembersImage['members'],
   { nodeId: id, directoryId, raft }: BrokerImage,

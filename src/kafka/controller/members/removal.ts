@@ -12,7 +12,6 @@ import { isLeaving } from './member-image.ts'
 
 const TOPICS_NAMED_MAX = 5
 
-/** Nodes that leave together. */
 export interface LeavingNodes {
   /** One node, or the shards of a machine with its first shard last. */
   readonly nodes: readonly NodeId[]
@@ -20,7 +19,6 @@ export interface LeavingNodes {
   readonly mayName: (topic: string) => boolean
 }
 
-/** Returns the other shards of the machine whose first shard is this node. */
 export const otherShardsOf = ({ members }: MetadataImage, nodeId: NodeId): NodeId[] =>
   [...members.values()]
     .filter((member) => member.nodeId !== nodeId && member.machine === String(nodeId))
@@ -40,7 +38,6 @@ export function whyShardCannotLeave(image: MetadataImage, nodes: readonly NodeId
   )
 }
 
-/** Returns the reason why the nodes cannot start leaving, or undefined if they can. */
 export function whyNodesCannotLeave(
   image: MetadataImage,
   departure: LeavingNodes,

@@ -169,7 +169,6 @@ export interface MetadataChange {
 export const activeFeatureLevelOf = ({ features }: Pick<MetadataImage, 'features'>): number =>
   features.get(CHRONIK_FEATURE_NAME) ?? FeatureLevel.FIRST
 
-/** Names the replicated log of a partition. */
 export function logIdOf(topic: { readonly id: string }, partition: number): LogId {
   return asLogId(`${topic.id}-${partition}`)
 }
@@ -179,7 +178,6 @@ export function partitionDirectoryName(topic: TopicImage, partition: number): st
   return `${topic.name}-${partition}`
 }
 
-/** The log of the metadata itself. */
 export const METADATA_TOPIC = '__cluster_metadata'
 export const METADATA_LOG_ID = asLogId(`${METADATA_TOPIC}-0`)
 export const METADATA_LOG_DIRECTORY = `${METADATA_TOPIC}-0`

@@ -148,7 +148,6 @@ export function decodeMetadataRecord(
   return { type, ...fields } as MetadataRecord
 }
 
-/** The records of a new topic. */
 export function newTopicRecords(created: Extract<MetadataRecord, { type: 'topic' }>): MetadataRecord[] {
   const [first, ...rest] = splitPartitionsIntoRecords(created.assignments)
   const more = rest.map(({ piece }) => ({ topicId: created.id, assignments: piece }))

@@ -26,7 +26,6 @@ export class RackRepairPlanner {
   readonly #context: AutomaticReassignmentContext
   readonly #nodes: ReadonlyMap<NodeId, PlacementNode>
   readonly #groups: readonly { topic: TopicImage; partition: number; group: RaftGroupMembership }[]
-  /** The number of internal replicas on each node. */
   readonly #loads = new Map<NodeId, number>()
 
   constructor(image: MetadataImage, context: AutomaticReassignmentContext) {

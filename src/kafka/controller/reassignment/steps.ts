@@ -149,7 +149,6 @@ function proposedVoters(choice: StepChoice): readonly Voter[] | undefined {
 const neighbourOf = (image: Topology, added: Voter, removing: readonly Voter[]): Voter | undefined =>
   removing.find((voter) => machineNameOf(image, voter.nodeId) === machineNameOf(image, added.nodeId))
 
-/** Each voter alone, and then each pair. */
 const singlesAndPairs = (voters: readonly Voter[]): Voter[][] => [
   ...voters.map((voter) => [voter]),
   ...voters.flatMap((first, i) => voters.slice(i + 1).map((second) => [first, second])),

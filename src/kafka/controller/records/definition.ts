@@ -36,7 +36,6 @@ type ChangedPart = keyof {
   [K in keyof MetadataChange as MetadataChange[K] extends boolean ? K : never]: true
 }
 
-/** Encodes and decodes a record's fields, prefixed with their version. */
 export interface RecordFormat<Fields> {
   encode(fields: Fields): Uint8Array
   decode(bytes: Uint8Array): Fields

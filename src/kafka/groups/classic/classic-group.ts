@@ -224,7 +224,6 @@ export class ClassicGroup implements Group {
     this.transitionTo(this.members.size === 0 ? 'Empty' : 'CompletingRebalance', nowMs)
   }
 
-  /** The member list for the leader's JoinGroup response. */
   joinedMembers(): JoinGroupResponse['members'] {
     return [...this.members.values()].map((member) => ({
       memberId: member.memberId,

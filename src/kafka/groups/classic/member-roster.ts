@@ -24,7 +24,6 @@ const PENDING_ID_BYTES = 600
 export class MemberRoster {
   readonly memory = new ByteTally()
   leader: string | null = null
-  /** Members of this generation that have not sent SyncGroup yet. */
   readonly pendingSyncs = new Set<string>()
   readonly #groupId: string
   readonly #byId = new Map<string, ClassicMember>()
@@ -32,7 +31,6 @@ export class MemberRoster {
   readonly #staticIds = new Map<string, string>()
   /** Member ids that were issued (KIP-394) but not yet used in a JoinGroup, each with its expiry timer. */
   readonly #pendingIds = new Map<string, Timer>()
-  /** The number of members that support each protocol. */
   readonly #supporters = new Map<string, number>()
   #awaitingJoins = 0
 
@@ -107,7 +105,6 @@ export class MemberRoster {
     return this.#byId.has(memberId) ? ErrorCode.NONE : ErrorCode.UNKNOWN_MEMBER_ID
   }
 
-  /** Whether every member supports the protocol. */
   allSupport(protocolName: string): boolean {
     return (this.#supporters.get(protocolName) ?? 0) === this.size
   }

@@ -138,13 +138,11 @@ export class Rebalancer {
     this.prepare(group, 'members did not sync in time')
   }
 
-  /** Records that the member has sent SyncGroup. */
   synced(group: ClassicGroup, memberId: string): void {
     group.members.pendingSyncs.delete(memberId)
     if (group.members.pendingSyncs.size === 0) this.#stopSyncTimer(group)
   }
 
-  /** Makes the group stable and gives each member its committed assignment. */
   assign(group: ClassicGroup, assignments: ReadonlyMap<string, Uint8Array>): void {
     group.transitionTo('Stable', this.#context.clock.nowMs())
     for (const member of group.members.values()) {
@@ -167,7 +165,6 @@ export class Rebalancer {
     if (member.completeSync(response)) this.touch(group, member)
   }
 
-  /** Restarts the member's session timeout. */
   touch(group: ClassicGroup, member: ClassicMember): void {
     this.#context.inherited.forget(group.groupId, member.memberId)
     this.#expireAfter(group, member, member.sessionTimeoutMs)

@@ -57,7 +57,6 @@ export class ConsumerGroup extends ReconcilingGroup<ConsumerMember, CurrentAssig
     return this.#classicMemberCount
   }
 
-  /** Whether every classic member supports the protocol. */
   isCommonProtocol(name: string): boolean {
     return (this.#classicProtocols.get(name) ?? 0) === this.#classicMemberCount
   }
@@ -78,7 +77,6 @@ export class ConsumerGroup extends ReconcilingGroup<ConsumerMember, CurrentAssig
     return matched === undefined ? subscribedTopicNames : [...subscribedTopicNames, ...matched]
   }
 
-  /** Returns a key that is the same for members with identical subscriptions. */
   subscriptionKey(member: ConsumerMember): string {
     const key =
       this.#subscriptionKeys.get(member) ??

@@ -55,7 +55,6 @@ export function getOrCreateConsumerGroup(
   return group
 }
 
-/** Returns the members to convert, or the reason why the group can't be converted. */
 function convertibleMembers(host: CoordinatedGroups, classic: ClassicGroup): Converted[] | string {
   const configs = host.configs()
   const policy = configs['group.consumer.migration.policy']

@@ -26,7 +26,6 @@ export interface GroupKind {
   create(host: CoordinatedGroups, groupId: string): Group & { readonly table: GroupStateRecordTable }
 }
 
-/** A member's part of the target assignment. */
 export interface MemberTarget {
   readonly topicPartitions: Assignment
 }
@@ -116,7 +115,6 @@ export abstract class HeartbeatGroup<
     return this.table.get(this.types.epoch)?.epoch ?? INITIAL_EPOCH
   }
 
-  /** The group epoch that the target assignment was computed for. */
   get assignmentEpoch(): number {
     return this.table.get(this.types.targetEpoch)?.assignmentEpoch ?? INITIAL_EPOCH
   }
@@ -229,7 +227,6 @@ export abstract class HeartbeatGroup<
     })
   }
 
-  /** Removes members that left or timed out, and bumps the group epoch. */
   removeMembers(batch: GroupWriteBatch, memberIds: Iterable<string>): void {
     for (const memberId of memberIds) this.deleteMember(batch, memberId)
     this.bumpEpoch(batch)

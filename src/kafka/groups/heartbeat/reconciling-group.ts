@@ -41,7 +41,6 @@ export abstract class ReconcilingGroup<
   readonly #owners = new Map<string, Map<number, string>>()
   /** Member ids by instance id. */
   readonly #staticMembers = new Map<string, string>()
-  /** The number of members that are stable at each epoch. */
   readonly #stableMembers = new Map<number, number>()
   readonly #noAssignment: Current
 

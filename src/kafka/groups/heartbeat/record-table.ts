@@ -86,7 +86,6 @@ export class GroupStateRecordTable {
     return this.#values.get(type)?.get(subject) as Value | undefined
   }
 
-  /** Returns all values of a record type, by subject. */
   all<Value>(type: GroupStateRecordType<Value>): ReadonlyMap<string, Value> {
     return (this.#values.get(type) as Map<string, Value> | undefined) ?? NO_VALUES
   }

@@ -102,7 +102,6 @@ function invalid(detail: string): TopologyPlan {
   return { ...notReady(INCORRECTLY_PARTITIONED_TOPICS, detail), isInvalid: true }
 }
 
-/** The partition counts that the topology states for repartition topics. */
 function statedCountsOf(subtopologies: readonly Subtopology[]): Map<string, number> {
   const topics = subtopologies.flatMap(({ repartitionSourceTopics }) => repartitionSourceTopics)
   return new Map(topics.filter(({ partitions }) => partitions > 0).map(({ name, partitions }) => [name, partitions]))

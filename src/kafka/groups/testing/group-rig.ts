@@ -109,7 +109,6 @@ export class GroupRig {
     return Buffer.from(name.padEnd(16, '.').slice(0, 16)).toString('base64url')
   }
 
-  /** Deletes the topic and notifies the coordinator. */
   deleteTopic(name: string): void {
     this.topics.delete(name)
     this.topicsVersion++

@@ -8,7 +8,6 @@ import { FILLER_BATCH_OFFSET_SPAN_MAX, fillerBatch } from '#foundation/records/f
 const WRITE_BYTES = 256 * 1024
 export const NO_DELETE_HORIZON = -1
 
-/** The result of compacting one batch. */
 export interface CompactedBatch {
   readonly base: Offset
   /** Inclusive. */

@@ -15,7 +15,6 @@ import type { CompactableLog } from './pass.ts'
 import type { CompactionProducerState } from './producer-sequences.ts'
 import type { CompactionTransactionState } from '../transactions/cleaner.ts'
 
-/** The parts of a replica that the compactor uses. */
 type Replica = CompactableLog & Pick<ReplicatedLog, 'highWatermark' | 'roll' | 'tombstonesKeptFrom' | 'txnIndex'>
 
 /** The transaction and producer state that the compactor uses. */
@@ -243,7 +242,6 @@ export class Compactor {
     return this.#log.cleanerFiles.saveCheckpoint({ cleanedTo: this.#cleanedTo, deleteHorizonMs: this.#deleteHorizonMs })
   }
 
-  /** The segments to compact now, or none. */
   #dueSegments(config: CompactorConfig, allow: (due: Offset) => Offset): readonly SegmentInfo[] {
     const { cleanableEnd } = this.#transactions
     if (cleanableEnd === undefined) return []

@@ -96,7 +96,6 @@ export class OffsetMarks {
     }
   }
 
-  /** The index of the first range that ends above `offset`. */
   #indexOf(offset: number): number {
     return binarySearchBoundary(this.#ranges.length, (index) => this.#ranges[index]!.to <= offset)
   }

@@ -127,7 +127,6 @@ export function findEntry(page: EntryPage, producerId: number): ProducerEntry | 
   return isFound ? decode(page, at) : undefined
 }
 
-/** Removes the producer's entry and returns it. */
 export function takeEntry(page: EntryPage, producerId: number): ProducerEntry | undefined {
   const { at, isFound } = seek(page, producerId)
   if (!isFound) return undefined

@@ -21,7 +21,6 @@ const SEARCH_PAUSE_MS = 1_000
  */
 const SPARED_BYTES_MAX = 1024
 
-/** A user of the limited memory: the producer state of one partition. */
 export interface ProducerMemoryUser {
   readonly state: ProducerState
   /** Frees about `bytes` from the longest idle entries of this kind, and returns their number. */

@@ -22,7 +22,6 @@ export class PackedProducers {
     return this.#size
   }
 
-  /** The memory in use. */
   get bytes(): number {
     return this.#bytes
   }
@@ -45,7 +44,6 @@ export class PackedProducers {
     return page === undefined || producerId < page.firstId ? undefined : findEntry(page, producerId)
   }
 
-  /** Removes the producer's entry and returns it. */
   take(producerId: number): ProducerEntry | undefined {
     if (this.#size === 0) return undefined
     const index = this.#indexOf(producerId)

@@ -130,7 +130,6 @@ export class ProducerState {
     return this.#entries.get(producerId) ?? this.packed.get(producerId)
   }
 
-  /** Whether the producer's next sequence in this epoch is known. */
   knowsSequence(producerId: number, producerEpoch: number): boolean {
     const entry = this.get(producerId)
     return entry !== undefined && hasSequence(entry, producerEpoch)

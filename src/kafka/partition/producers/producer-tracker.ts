@@ -31,7 +31,6 @@ const SNAPSHOT_BATCHES = 10_000
  * bytes.
  */
 const SNAPSHOT_SIZE_FACTOR = 4
-/** The snapshot threshold for an idle partition. */
 const IDLE_SNAPSHOT_BYTES = 1024 * 1024
 /** On close, a snapshot is saved only if at least this many bytes were appended since the last one. */
 const CLOSE_SNAPSHOT_BYTES = 256 * 1024

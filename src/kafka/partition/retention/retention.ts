@@ -45,7 +45,6 @@ type RetentionConfigs = Pick<
   'chronik.queue.enable' | 'cleanup.policy' | 'retention.bytes' | 'retention.ms'
 >
 
-/** Whether both configs have the same retention settings. */
 export const isSameRetention = (a: RetentionConfigs, b: RetentionConfigs): boolean =>
   a['chronik.queue.enable'] === b['chronik.queue.enable'] &&
   a['retention.ms'] === b['retention.ms'] &&

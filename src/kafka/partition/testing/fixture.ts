@@ -73,7 +73,6 @@ export function batchOf(
   )
 }
 
-/** Wraps the records in an acks=all produce request. */
 export function acksAllProduceRequest(records: Uint8Array | null) {
   return { records, acks: -1, inSyncReplicas: 1, zstdAllowed: true }
 }

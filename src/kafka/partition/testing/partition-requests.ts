@@ -26,7 +26,6 @@ export function expectAccepted(
   return { ...result, baseOffset, completed: awaitCommitErrorCode(partition, result) }
 }
 
-/** Resolves with the error code of the batch's commit. */
 export function awaitCommitErrorCode(partition: Partition, accepted: ProduceAccepted): Promise<ErrorCode> {
   return new Promise((settle) => {
     onProduceCommitOutcome(partition.log, accepted, (outcome) => settle(commitErrorCode(outcome)))

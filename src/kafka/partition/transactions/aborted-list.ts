@@ -33,7 +33,6 @@ interface IndexFile extends TxnIndexSummary {
   buffer: Uint8Array | undefined
 }
 
-/** A snapshot of the list, to be saved later. */
 export interface AbortedTxnListSnapshot {
   readonly files: readonly TxnIndexSummary[]
   readonly changed: TxnIndexUpdate['changed']

@@ -144,7 +144,6 @@ export class TransactionIndex {
   }
 }
 
-/** The transaction index of a log that had no transaction below `end`. */
 export function emptyTransactionIndex(end: Offset): TransactionIndexSnapshot {
   return { open: [], ending: [], lastMarkerOffset: NO_MARKER, recordsEnd: end }
 }

@@ -8,7 +8,6 @@ import { schemaContentJsonFields, REGISTRY_MODES, registryConfig, subjectVersion
 
 const { array, boolean, nullable, number, object, oneOf, optional, string } = json
 
-/** The version number that stands for "latest". */
 export const LATEST_VERSION = -1
 
 /**

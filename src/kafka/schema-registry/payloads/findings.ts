@@ -54,7 +54,6 @@ export class PayloadFindings {
     return [...this.#byTopic.values()]
   }
 
-  /** Forgets the topics that are deleted, or no longer validated. */
   prune(): void {
     for (const topicId of this.#byTopic.keys()) if (!this.#isValidated(topicId)) this.#byTopic.delete(topicId)
   }

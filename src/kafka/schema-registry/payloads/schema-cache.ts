@@ -62,7 +62,6 @@ export class PayloadSchemaCache {
     return this.#lookups
   }
 
-  /** A copy of the scope's answers that are still trusted. */
   trusted(scope: PayloadScope): Map<SchemaRef, SchemaAnswer> {
     const oldestMs = this.#env.clock.monotonicMs() - EXPIRY_MS
     const answers = this.#answers.get(JSON.stringify(scope)) ?? []

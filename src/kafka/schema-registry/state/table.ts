@@ -85,7 +85,6 @@ export class RegistryTable {
     return this.#floors
   }
 
-  /** All contexts except the default one. */
   get contexts(): ReadonlySet<string> {
     return this.#contexts
   }

@@ -122,7 +122,6 @@ export class DeliveryRanges {
     })
   }
 
-  /** Counts the available records in the span that pass the test. */
   countAvailable({ firstOffset, lastOffset }: OffsetSpan, test: (delivery: RecordDelivery) => boolean): number {
     let count = 0
     for (let i = this.#indexOf(firstOffset); (this.#ranges[i]?.firstOffset ?? Infinity) <= lastOffset; i++) {
@@ -158,7 +157,6 @@ export class DeliveryRanges {
     ranges.splice(from, Math.min(ranges.length, i + 2) - from, ...pieces)
   }
 
-  /** Returns the index of the first range that ends at or above the offset. */
   #indexOf(offset: number): number {
     return binarySearchBoundary(this.#ranges.length - 1, (i) => this.#ranges[i]!.lastOffset < offset)
   }

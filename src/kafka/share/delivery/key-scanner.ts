@@ -108,7 +108,6 @@ export class KeyScanner {
     else this.#stop = 'full'
   }
 
-  /** The key by which a record of this batch is ordered. */
   keysOf(batch: CachedBatch): (offset: number) => string | null {
     const index = this.indexOf(batch)
     return index === undefined ? () => UNKNOWN_KEY : (offset) => index.keyAt(offset)

@@ -11,7 +11,6 @@ import type { ShareStateLoadOptions } from './load-state.ts'
 import type { ShareStateWriter } from './state-writer.ts'
 import type { SharePartition } from './share-partition.ts'
 
-/** The dependencies shared by all share partitions of a node. */
 export interface SharePartitionContext extends DeliverableRecordsContext, Pick<ShareStateLoadOptions, 'awaitHandOver'> {
   readonly cluster: Pick<ShareCluster, 'shareConfigs' | 'hasQueueFormats' | 'hasFailureHistory' | 'source'>
   readonly client: Pick<ShareStateClient, 'send'>

@@ -30,7 +30,6 @@ import { isLastAttemptNext, type LastAttemptPartition, type LastAttemptIsolation
 import type { SessionPartitionLink, ShareSession } from './share-sessions.ts'
 import type { WaitingShareFetch } from '../delivery/share-partition-types.ts'
 
-/** The client connection that a request arrived on. */
 export interface ShareClientConnection {
   /** In the format of `principalText`. */
   readonly principal: string
@@ -69,7 +68,6 @@ export interface ShareFetchOperationOptions {
   readonly acknowledged: ReadonlyMap<string, Promise<ShareErrorStatus>>
 }
 
-/** The fetch result for a partition that has records or an error. */
 export interface ShareFetchPartitionResult extends ShareTopicPartition {
   readonly outcome: ShareErrorStatus
   readonly acquired: readonly AcquiredOffsets[]

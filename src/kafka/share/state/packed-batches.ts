@@ -96,7 +96,6 @@ export class PackedBatches {
     return chunk !== undefined && decodeChunk(chunk.data).some(covers)
   }
 
-  /** The batches that overlap the span. */
   within({ firstOffset, lastOffset }: OffsetSpan): StateBatch[] {
     const overlaps = (span: OffsetSpan): boolean => span.firstOffset <= lastOffset && span.lastOffset >= firstOffset
     return this.#chunks.filter(overlaps).flatMap(({ data }) => decodeChunk(data).filter(overlaps))

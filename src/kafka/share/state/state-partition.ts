@@ -159,7 +159,6 @@ export class ShareStatePartition {
     return errorCode === ErrorCode.NONE ? results : commands.map(() => emptyStateResult(errorCode))
   }
 
-  /** Removes the state of topics that no longer exist. */
   async removeDeletedTopics(): Promise<void> {
     const { cluster } = this.#options
     const isUnknown = ({ id }: StoredShareState): boolean => cluster.topicById(id.topicId) === undefined

@@ -13,7 +13,6 @@ export interface StoredShareState {
   readonly updateCount: number
 }
 
-/** Returns a share partition's state after applying the record at `offset`. */
 export function applyShareStateRecord(
   stored: StoredShareState | undefined,
   record: ShareStateRecord,

@@ -37,7 +37,6 @@ export interface DelayedObjectDeleterOptions {
   readonly lists: Pick<ManifestCache, 'open'>
   readonly register: Pick<TierStateStore, 'stateOf'>
   readonly pace: Pick<TierIntervals, 'deletionMs'>
-  /** Called with the number of objects deleted. */
   readonly onDeleted: (objects: number) => void
   /** Called with errors that do not come from the store. The deletion is still retried. */
   readonly onFailed: (error: unknown) => void

@@ -21,7 +21,6 @@ export function parseTierObjectName(name: string): ParsedTierObjectName | undefi
   return { topicId, epoch: asLeaderEpoch(Number(epoch)) }
 }
 
-/** Returns the id of the topic whose folder contains the object, or undefined if there is none. */
 export function topicIdOfObject(name: string): string | undefined {
   const rest = name.startsWith(TOPICS_FOLDER) ? name.slice(TOPICS_FOLDER.length) : ''
   const end = rest.indexOf('/')

@@ -59,7 +59,6 @@ export interface TierUploaderOptions {
   readonly pace?: TierIntervals
 }
 
-/** A partition that this node leads. */
 interface LedPartition {
   readonly writer: TierWriter
   copies: boolean

@@ -47,7 +47,6 @@ export class CopyingOver extends Error {
   override readonly name = 'CopyingOver'
 }
 
-/** The parts of a replica's log that uploading needs. */
 export type UploadableLog = Pick<
   ReplicatedLog,
   | 'advanceLogStart'
@@ -225,7 +224,6 @@ export class TierWriter {
     this.#doubted = this.#state()?.manifest
   }
 
-  /** The partition's name for log messages. */
   get name(): string {
     return `${this.#options.topic}-${tieredPartitionOf(this.#options.log.id).partition}`
   }
@@ -308,7 +306,6 @@ export class TierWriter {
     return this.#options.env.clock.monotonicMs() - this.#manifests.changedMs > this.#options.times.startMs
   }
 
-  /** The fields that identify this partition in a manifest. */
   get #names(): Parameters<typeof emptyManifest>[0] {
     const { clusterId, topic, log } = this.#options
     return { clusterId, topic, ...tieredPartitionOf(log.id) }

@@ -84,7 +84,6 @@ export class ObjectCache {
     })
   }
 
-  /** Whether the part is in memory. */
   isInMemory(part: ObjectPart): boolean {
     const key = keyOf(part)
     return this.#kept.has(key) || this.#spent.has(key)

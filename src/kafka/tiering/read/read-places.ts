@@ -46,7 +46,6 @@ export class TierReadPositions {
     return this.#epoch === state.epoch ? this.#places.get(offset) : undefined
   }
 
-  /** Creates the position of a new reader. */
   begin(segment: TieredSegment, start: SegmentScanStart): TierReadPosition {
     return { segment, start, ahead: 0, reader: `${this.#log}/${this.#readers++}`, before: undefined }
   }

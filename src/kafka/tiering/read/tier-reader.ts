@@ -29,7 +29,6 @@ import type { TieredSegmentList } from '../tiered-segment-list.ts'
 import { TieredObjectReader } from './tiered-object.ts'
 import { verifyTieredRange } from '../verify-range.ts'
 
-/** The resources that the tiered readers of a node share. */
 export interface TierReaderResources {
   /** The object store, accessed without the cache. */
   readonly store: Pick<ObjectStore, 'get'>

@@ -27,7 +27,6 @@ export interface TierReadServiceOptions {
   readonly isFenced: () => boolean
   /** The node's data directory, open and locked. */
   readonly directory: string
-  /** Returns the current broker configs. */
   readonly config: () => Pick<
     BrokerConfigs,
     'remote.log.reader.threads' | 'chronik.object.cache.bytes' | 'chronik.object.cache.memory.bytes'

@@ -48,7 +48,6 @@ export class TieredObjectReader implements Pick<DiskFile, 'read'> {
     return end - position
   }
 
-  /** Tells the cache that the parts below `position` have been fully read. */
   markConsumedTo(position: number): void {
     const { cache, share } = this.#options
     for (const part of this.#read) {

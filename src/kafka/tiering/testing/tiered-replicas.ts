@@ -160,7 +160,6 @@ export class TieredReplicas {
     return found
   }
 
-  /** Returns all batches from offset `from` up to `to`. */
   bytes(from: Offset, to: Offset): Buffer {
     const batches = this.#entries.flatMap((entry) => ('batch' in entry ? [entry.batch] : []))
     return Buffer.concat(batches.filter((batch) => baseOffsetAt(batch, 0) >= from && baseOffsetAt(batch, 0) < to))

@@ -51,7 +51,6 @@ export interface LivenessHandlers {
 export interface QuietPolicy {
   /** Whether this node can do without the peer's regular heartbeats. */
   mayBeQuiet(peer: NodeId): boolean
-  /** Whether a call to the peer is pending. */
   isAwaited(peer: NodeId): boolean
   /** Called for each heartbeat that offers to be quiet. */
   onOffered(): void

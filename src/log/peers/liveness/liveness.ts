@@ -69,7 +69,6 @@ export class Liveness {
     })
   }
 
-  /** Starts sending heartbeats. */
   start(): void {
     assert(this.#tick === undefined && !this.#closed, 'started once')
     // Add jitter, so that nodes that start together do not send at the same moments.

@@ -82,6 +82,5 @@ export function hasTimedOut(peer: PeerHeartbeatState, timeouts: PeerTimeouts, cl
   return nowMs - peer.overdueSinceMs >= (overdueMsOf?.(peer.nodeId) ?? 0)
 }
 
-/** Whether a doubt about the peer calls for a probe now. */
 export const needsProbe = (peer: PeerHeartbeatState, nowMs: number): boolean =>
   peer.isQuiet && !peer.awaitsReply && nowMs - peer.answeredMs >= FRESH_MS

@@ -46,7 +46,6 @@ export class ReadIndexBatcher {
     this.#options = options
   }
 
-  /** The latest round that has begun. */
   get round(): number {
     return this.#round
   }

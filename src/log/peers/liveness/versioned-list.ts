@@ -18,7 +18,6 @@ export class VersionedList<K, V> {
   #changes: VersionedEntry<K, V>[] = []
   readonly #removals: VersionedEntry<K, V>[] = []
 
-  /** The version of the latest change. */
   get version(): number {
     return this.#version
   }
@@ -109,7 +108,6 @@ export class VersionedList<K, V> {
     return this.#entries.get(change.key) === change
   }
 
-  /** The index of the first change above the version. */
   #firstAfter(version: number): number {
     let low = 0
     let high = this.#changes.length

@@ -10,7 +10,6 @@ const HEAD = new TextEncoder().encode('from')
 const MARK_BYTES = 8
 const HEAD_AND_MARK_BYTES = HEAD.length + MARK_BYTES
 
-/** Returns the nonce with the cluster's mark, or unchanged if `clusterId` is undefined. */
 export function withClusterMark(nonce: Uint8Array, clusterId: string | undefined): Uint8Array {
   if (clusterId === undefined) return nonce
   const said = nonce.slice()
@@ -19,7 +18,6 @@ export function withClusterMark(nonce: Uint8Array, clusterId: string | undefined
   return said
 }
 
-/** Returns the nonce with its cluster mark erased. */
 export function withoutClusterMark(nonce: Uint8Array): Uint8Array {
   return nonce.slice().fill(0, 0, HEAD_AND_MARK_BYTES)
 }

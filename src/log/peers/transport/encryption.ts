@@ -50,7 +50,6 @@ export function readEncryptionOffer(nonce: Uint8Array): EncryptionOffer | undefi
   return Buffer.compare(ending, ENDINGS.insists) === 0 ? 'insists' : undefined
 }
 
-/** Returns the connection options that enable encryption, if it is wanted and possible. */
 export function encryptedConnectionOptions(
   encryption: TransportEncryption | undefined,
   encrypts: boolean,

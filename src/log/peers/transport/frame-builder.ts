@@ -9,7 +9,6 @@ import { FRAME_HEADER_BYTES, putFrameHeader } from './frames.ts'
 const FIRST_SLAB_BYTES = 4 << 10
 const SLAB_BYTES = 256 << 10
 const FREE_SLABS_MAX = 4
-/** The size of the frame header plus the kind byte. */
 const HEAD_BYTES = FRAME_HEADER_BYTES + 1
 
 export const ENTRY_BYTES_MAX = SLAB_BYTES / 2
@@ -56,7 +55,6 @@ export class FrameBuilder implements FrameEntrySlot {
     this.#end += entryBytes
   }
 
-  /** Ends the open frame, and returns it with its header. */
   seal(): Uint8Array {
     const frame = Buffer.from(this.#slab.buffer, this.#start, this.openBytes)
     putFrameHeader(this.#slab, this.#start, this.#end)

@@ -23,7 +23,6 @@ export function payloadCrc(payload: readonly Uint8Array[]): number {
   return crc
 }
 
-/** The header of the frame whose payload is these chunks. */
 export function frameHeader(payload: readonly Uint8Array[], crc = payloadCrc(payload)): Uint8Array {
   let length = 0
   for (const chunk of payload) length += chunk.byteLength
@@ -33,7 +32,6 @@ export function frameHeader(payload: readonly Uint8Array[], crc = payloadCrc(pay
   return header
 }
 
-/** Fills in the header of a frame that was built in place, from `start` to `end`. */
 export function putFrameHeader(bytes: Uint8Array, start: number, end: number): void {
   const payload = bytes.subarray(start + FRAME_HEADER_BYTES, end)
   writeU32(bytes, start, payload.length)

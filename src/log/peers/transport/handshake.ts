@@ -53,7 +53,6 @@ interface More {
 
 const MORE: More = { kind: 'more' }
 
-/** Reassembles one message from chunks. */
 class MessageBuffer {
   #bytes = new Uint8Array(0)
 

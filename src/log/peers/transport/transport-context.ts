@@ -20,11 +20,9 @@ export interface TransportContext {
   patienceMs(): number | undefined
   isPartner(peer: NodeId): boolean
   isQuiet(peer: NodeId): boolean
-  /** The limit on `clients`. */
   clientsMax(): number
   readonly handlers: TransportHandlers
   readonly quietLog: QuietLog
-  /** Returns a fresh nonce for one handshake. */
   nonce(): Uint8Array
   readonly counters: { -readonly [K in keyof TransportCounters]: TransportCounters[K] }
   /**

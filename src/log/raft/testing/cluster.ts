@@ -28,7 +28,6 @@ export interface ClusterOptions {
   readonly spares?: number
   readonly random?: () => number
   readonly variant?: PlantedRaftBug
-  /** Whether to record a trace. */
   readonly traced?: boolean
   readonly timing?: Partial<RaftTiming>
 }

@@ -47,7 +47,6 @@ export class Invariants {
   readonly #configurations = new Map<LeaderEpoch, VoterSet>()
   /** The highest log start offset that any leader has seen stored on a majority, with that leader's epoch. */
   #deletionAnswered = { offset: 0 as Offset, epoch: NO_EPOCH }
-  /** The number of completed changes of voters. */
   voterChanges = 0
   /** The number of losses that were accepted while a log ended in a joint epoch. */
   jointLosses = 0
@@ -248,7 +247,6 @@ export class Invariants {
     }
   }
 
-  /** Checks a replica's new commit position. */
   commitKnown(node: ObservedReplica, commit: Position, asLeader: boolean): void {
     const { id } = node
     const known = this.#commits.get(id) ?? EMPTY_LOG_POSITION
@@ -364,7 +362,6 @@ function isBelow(position: Position, { begin, epochs }: LogResetPoint): boolean 
   return position.offset <= begin && comparePositions(position, start) <= 0
 }
 
-/** Whether the log holds the position, or held it before its log start offset moved past it. */
 export function holdsOrOnceHeldPosition(log: StoredReplica, position: Position): boolean {
   if (comparePositions(position, EMPTY_LOG_POSITION) === 0) return true
   if (position.offset <= log.logStart) {

@@ -24,7 +24,6 @@ export class RandomVoterChanges {
     this.allowsDamage = cluster.initialVoters.nodes.length === 3 && random() < 0.5
   }
 
-  /** The recorded configuration with the highest epoch. */
   get recorded(): VotersKnownToMetadata['recorded'] {
     const last = this.#records.toSorted((a, b) => a.epoch - b.epoch).at(-1)
     return last && { epoch: last.epoch, voters: last.voters.current }

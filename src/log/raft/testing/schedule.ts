@@ -272,7 +272,6 @@ class Schedule {
     return true
   }
 
-  /** Splits the nodes into two random sides of a network partition. */
   #partition(): boolean {
     const { nodes, network } = this.cluster
     const side = new Set(nodes.filter(() => this.#chance(0.5)))

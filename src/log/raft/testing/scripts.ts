@@ -4,7 +4,6 @@
 import type { Cluster } from './cluster.ts'
 import type { TestNode } from './test-node.ts'
 
-/** Ticks the node and settles the group until the node is leader. */
 export function tickUntilLeader(cluster: Cluster, id: number, except: readonly number[] = []): void {
   for (let tries = 0; tries < 10 && cluster.core(id).role !== 'leader'; tries++) {
     cluster.tick(id)

@@ -12,5 +12,4 @@ export const votersOf = (nodes: readonly number[]): Voter[] =>
 export const voterSetOf = (current: readonly number[], next?: readonly number[]): VoterSet =>
   new VoterSet(votersOf(current), next === undefined ? undefined : votersOf(next))
 
-/** The nodes 1 to `count`. */
 export const voterSetOfSize = (count: number): VoterSet => voterSetOf(Array.from({ length: count }, (_, i) => i + 1))

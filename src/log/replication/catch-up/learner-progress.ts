@@ -16,7 +16,6 @@ const RATE_INTERVAL_MS = 2_000
 const catchUp = json.object({
   log: json.logId,
   leader: json.nodeId,
-  /** The learner. */
   nodeId: json.nodeId,
   /** The bytes that the learner has, including those it skipped because they are in tiered storage. */
   bytesDone: json.number,

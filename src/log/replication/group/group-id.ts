@@ -12,7 +12,6 @@ const utf8 = new TextDecoder()
 
 export const decodeGroupId = (key: Uint8Array): LogId => asLogId(utf8.decode(key))
 
-/** The id in UTF-8. */
 export function encodeGroupId(id: LogId): Uint8Array {
   const key = Uint8Array.from(Buffer.from(id))
   assert(key.length <= GROUP_ID_BYTES_MAX, 'a group id is too long')

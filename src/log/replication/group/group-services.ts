@@ -32,7 +32,6 @@ export interface RaftGroupServices {
   readonly timing: RaftTiming
   /** The round-trip time to each peer, which extends timeouts and the limits on bytes in flight. */
   readonly distances: PeerDistances
-  /** Schedules the catch-up reads that cannot be served from memory. */
   readonly diskReads: CatchUpReadScheduler
   /** Counts by how many bytes each peer has reduced its lag, for the health monitor. */
   readonly gains: FollowerGains

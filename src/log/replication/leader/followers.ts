@@ -84,7 +84,6 @@ export class FollowerTracker {
     return this.#now() - (this.#askedForRepairMs?.get(node) ?? -Infinity) < REPAIRING_MS
   }
 
-  /** Followers that are reachable and not in sync. */
   lagging(lagMsMax: number): NodeId[] {
     const lagging: NodeId[] = []
     for (const [node, { match, suspect }] of this.#raft.followers) {

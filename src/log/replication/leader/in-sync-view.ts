@@ -37,7 +37,6 @@ export class InSyncView {
   readonly #tracked = new Set<RaftGroup>()
   /** True if `#lagging` has changed since it was last sent. */
   #hasChanged = false
-  /** The number of checks that are running. */
   #checks = 0
   /** For each peer that has come up, how many of its returns the lag reports do not reflect yet. */
   readonly #unreported = new Map<NodeId, number>()

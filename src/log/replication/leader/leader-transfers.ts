@@ -51,7 +51,6 @@ export interface LeaderTransferContext {
   readonly clock: Clock
   readonly timers: Timers
   readonly calls: RpcTransport
-  /** The timeout of a transfer. */
   readonly timing: Pick<RaftTiming, 'transferMs'>
   get(id: LogId): RaftGroup | undefined
   /** Includes every group that this node leads. */

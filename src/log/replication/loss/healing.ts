@@ -177,7 +177,6 @@ export class ReplicaRepairer {
     return this.#damaged.get(group)?.state ?? (canRecover(group) ? 'waiting' : 'unrepairable')
   }
 
-  /** The replicas that have damage now. */
   *damaged(): Iterable<DamagedReplica> {
     for (const group of [...this.#soleVoters, ...this.#damaged.keys()]) {
       const { id, stored } = group
@@ -283,7 +282,6 @@ export class ReplicaRepairer {
     return hasProgressed
   }
 
-  /** Returns true if the range was repaired. */
   async #fetchRange(attempt: RepairAttempt, range: DamagedRange): Promise<boolean> {
     const { stored } = attempt.group
     // Skip damage below the local start. The leader may no longer have those records, and the damage disappears when

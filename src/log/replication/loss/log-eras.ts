@@ -65,7 +65,6 @@ export class KnownEras {
     return this.#eras.get(id)
   }
 
-  /** Notes that the log has had a leader in this epoch. */
   notice(id: LogId, epoch: LeaderEpoch): void {
     const era = epochEraOf(epoch)
     if (era === 0 || era <= (this.#eras.get(id)?.era ?? 0)) return
@@ -94,7 +93,6 @@ export interface LogEraReaderOptions {
 export class LogEraReader {
   readonly #options: LogEraReaderOptions
 
-  /** Starts serving `LOG_ERAS_RPC`. */
   constructor(options: LogEraReaderOptions) {
     this.#options = options
     LOG_ERAS_RPC.serve(options.calls, (ids) => Promise.all(ids.map(options.readLocal)))

@@ -16,7 +16,6 @@ const ANSWER_MS_MAX = 1_000
 
 const logIds = jsonBody(json.array(json.logId))
 
-/** Asks a node which of its replicas of the listed groups are suspect. */
 export const LIST_SUSPECT_REPLICAS_RPC = defineRpc({
   name: 'SUSPECTS',
   since: FeatureLevel.FIRST,
@@ -33,7 +32,6 @@ export interface QuorumLossDetectorOptions {
 export class QuorumLossDetector {
   readonly #options: QuorumLossDetectorOptions
 
-  /** Starts serving `LIST_SUSPECT_REPLICAS_RPC`. */
   constructor(options: QuorumLossDetectorOptions) {
     this.#options = options
     LIST_SUSPECT_REPLICAS_RPC.serve(options.calls, (ids) =>

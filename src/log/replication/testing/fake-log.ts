@@ -24,7 +24,6 @@ export const at = (epoch: number, offset: number): Position => ({
 
 export const formatLogPosition = ({ epoch, offset }: Position): string => `(${epoch}, ${offset})`
 
-/** A batch of one record with the given epoch and base offset. */
 export const buildSingleRecordBatch = (epoch: number, offset: number, payloadBytes = 20): Uint8Array =>
   testBatch({ epoch, baseOffset: offset, payloadBytes, seed: offset })
 

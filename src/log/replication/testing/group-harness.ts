@@ -205,7 +205,6 @@ export class RaftGroupHarness {
     return this
   }
 
-  /** Appends one batch of one record as leader. */
   write(payloadBytes = 20): ReturnType<RaftGroup['append']> {
     return this.group.append(buildSingleRecordBatch(-1, 0, payloadBytes), undefined)
   }

@@ -90,7 +90,6 @@ export class Ward {
     return DISCARD_PERMIT_RPC.response.encode(await this.permit!())
   }
 
-  /** Advances time to the next retry, `count` times. */
   async retry(count = 1): Promise<void> {
     for (let i = 0; i < count; i++) {
       this.time.fireNext()

@@ -73,7 +73,6 @@ export class ScriptedCluster {
     return this.simulation.settle(this.opening(id, voters))
   }
 
-  /** Opens the group and waits until node 1 is its established leader. */
   async leading(): Promise<RaftGroup> {
     const group = await this.open()
     await this.until(() => group.raft.established)
@@ -89,7 +88,6 @@ export class ScriptedCluster {
     return this.simulation.run({ untilMs: this.simulation.nowMs + ms })
   }
 
-  /** Starts cluster formation on node 1. */
   form(options: Pick<ClusterFormationOptions, 'adopt'> & Partial<ClusterFormationOptions>): Promise<unknown> {
     const { env, node, store } = this
     const ids = [1, ...this.peers.map(({ nodeId }) => nodeId)].map(asNodeId)

@@ -45,7 +45,6 @@ export class ScriptedPeer {
     return this.#liveness
   }
 
-  /** Starts a new process for this node. */
   async start(directoryId = `d${this.nodeId}`): Promise<void> {
     const env = this.host.boot()
     const self = { nodeId: asNodeId(this.nodeId), bootId: `b${this.nodeId}.${++this.#boots}` }

@@ -181,7 +181,6 @@ export class SimGroup {
     return this.members.filter(({ leads }) => leads).reduce((a, b) => (a.raft.term > b.raft.term ? a : b))
   }
 
-  /** Appends on the current leader, and waits for the commit. */
   async commit(text: string, bytes?: number): Promise<void> {
     const leader = await this.leader()
     const end = leader.append(text, bytes)

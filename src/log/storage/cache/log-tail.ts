@@ -97,7 +97,6 @@ export class LogTail {
     this.#cache.appended(chunk)
   }
 
-  /** The last chunk, if it can take `data`. */
   #openChunkFor(data: Uint8Array): TailChunk | undefined {
     const last = this.#chunks.at(-1)
     const isOpen = last?.state === 'held' && last.isPooled

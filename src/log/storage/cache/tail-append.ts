@@ -4,7 +4,6 @@
 import type { Offset } from '#foundation/base/brand.ts'
 import { maxTimestampAt } from '#foundation/records/batch-header.ts'
 
-/** The location of a blob in the journal. */
 export interface JournalLocation {
   readonly sequence: number
   readonly position: number

@@ -74,7 +74,6 @@ export class TailCache {
   #cleanFrom = 0
   #cleanBytes = 0
   #heldBytes = 0
-  /** The part of `#heldBytes` that is the memory of large chunks. */
   #heldLargeBytes = 0
 
   constructor(host: PoolHost, bytesMax: number, poolScale = 1) {
@@ -101,7 +100,6 @@ export class TailCache {
     this.#evict()
   }
 
-  /** Accounts for the overhead of one more append to a held chunk. */
   appended(chunk: TailChunk): void {
     chunk.costBytes += APPEND_OVERHEAD_BYTES
     this.#heldBytes += APPEND_OVERHEAD_BYTES

@@ -31,7 +31,6 @@ export interface IndexedSegment {
 }
 
 interface CachedIndex {
-  /** The path of the segment file. */
   readonly path: string
   readonly directory: string
   /**

@@ -426,7 +426,6 @@ function checkEpochs(log: Log, result: SegmentReadResult): void {
   throw new StoreError('corrupt', `the batch at offset ${offset} of ${log.id} has a wrong leader epoch`)
 }
 
-/** Limits a request to the offsets that are not in memory. */
 function partInFiles(log: Log, { from, below, maxBytes }: ReadRequest): ReadRequest {
   const { memoryStart } = log
   return { from, below: below < memoryStart ? below : memoryStart, maxBytes }

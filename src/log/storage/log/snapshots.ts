@@ -282,7 +282,6 @@ function parseName(name: string): Position | undefined {
   return { offset: asOffset(Number(match[1])), epoch: asLeaderEpoch(Number(match[2])) }
 }
 
-/** Parses a name that is known to be a valid snapshot name. */
 function positionOf(name: string): Position {
   const at = parseName(name)
   assert(at !== undefined, () => `a snapshot called ${name}`)

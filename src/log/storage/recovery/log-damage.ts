@@ -41,7 +41,6 @@ export class LogDamage {
     return [...this.#bySegment.values()].filter(({ to }) => to > localStart)
   }
 
-  /** The live ranges in which a read has failed. */
   get unreadable(): SegmentDamage[] {
     return this.live.filter(({ failedRead }) => failedRead !== undefined)
   }
@@ -50,7 +49,6 @@ export class LogDamage {
     return this.#bySegment.get(base)
   }
 
-  /** Returns the damaged range that contains the offset. */
   at(offset: Offset): SegmentDamage | undefined {
     for (const damage of this.#bySegment.values()) {
       if (offset >= damage.from && offset < damage.to) return damage

@@ -43,7 +43,6 @@ const READS_PER_FILE = 16
 export interface RecoveryResult extends ReconciledFiles {
   readonly state: JournaledNodeState
   readonly generation: JournalGeneration
-  /** The generation of the previous run. */
   readonly previous: JournalGeneration
   /** The number of the latest generation that has a journal file. A run that journals nothing has none. */
   readonly lastJournaledGeneration: number

@@ -117,7 +117,6 @@ export class MemoryLog {
     this.end = { epoch: this.epochs.last, offset: begin }
   }
 
-  /** Returns an independent copy of the log. */
   copy(): MemoryLog {
     const copy = new MemoryLog()
     for (const entry of this.epochs.entries) copy.epochs.add(entry)

@@ -183,7 +183,6 @@ export class StoreTestMachine {
     return (await this.do(this.env.disk.stat(path)))?.bytes
   }
 
-  /** Reads the whole log. */
   async read(log: StoredLog, start = log.logStart): Promise<Buffer> {
     const parts: Uint8Array[] = []
     for (let from = start; from < log.end.offset;) {

@@ -53,7 +53,6 @@ export interface ApiContext {
   readonly iceberg: IcebergTables
   /** Collects statistics and events from all nodes. */
   readonly watch: ClusterMonitor
-  /** The cluster's stream of server-sent events. */
   readonly feed: ClusterEventStream
   readonly traffic: Pick<ClusterTraffic, 'rank' | 'ofCaller'>
   /** The stored reports of `chronik chaos`, the fault injection test. */

@@ -7,7 +7,6 @@ export interface Decimal {
   readonly exponent: number
 }
 
-/** Returns undefined if the text is not a number. */
 export function decimalOf(text: string): Decimal | undefined {
   const parts = /^([+-]?)(?=\.?\d)(\d*)(?:\.(\d+))?(?:e([+-]?\d+))?$/i.exec(text.trim())
   if (parts === null) return undefined

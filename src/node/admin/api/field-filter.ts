@@ -160,7 +160,6 @@ function withQuotedNumbers(json: string): string {
   })
 }
 
-/** Returns undefined if the text is not JSON. */
 function parsed(text: string): unknown {
   try {
     return JSON.parse(text)

@@ -24,7 +24,6 @@ export const integerField = (min = 0, max: number = Number.MAX_SAFE_INTEGER): z.
 export const textField = (charactersMax = 249): z.ZodMiniString =>
   z.string().check(z.minLength(1), z.maxLength(charactersMax))
 
-/** The schema of a node id or partition index. */
 export const nodeIdOrPartitionField = (): z.ZodMiniNumber => integerField(0, INT32_MAX)
 
 /** The pagination parameters of a list request. */
@@ -45,7 +44,6 @@ export const nextPageField = () =>
     z.nullable(z.string()),
   )
 
-/** The JSON representation of bytes. */
 export const jsonBytesSchema = namedSchema(
   'Bytes',
   withDescription(

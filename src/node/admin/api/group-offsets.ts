@@ -75,7 +75,6 @@ async function consumerRows(
   }))
 }
 
-/** Returns the remaining partitions of the topics in `listed`. */
 function otherPartitions({ admin }: ApiContext, listed: readonly TopicPartition[]): TopicPartition[] {
   return partitionsWithoutCommit(listed, [], (topic) => admin.partitionCount(topic))
 }

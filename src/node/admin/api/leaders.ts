@@ -239,7 +239,6 @@ export async function askLeaders<T, Asked extends TopicPartition>(
   return found
 }
 
-/** Groups partitions by leader, omitting leaderless partitions. */
 async function byLeader<Asked extends TopicPartition>(
   { admin, timers }: ApiContext,
   partitions: readonly Asked[],

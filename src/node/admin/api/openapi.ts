@@ -7,7 +7,6 @@ import type { JsonSchema } from './accepted-values.ts'
 
 export type OperationTable = Readonly<Record<string, Operation>>
 
-/** Named schemas, keyed by name. */
 type Components = Record<string, JsonSchema>
 
 const DESCRIPTION = [

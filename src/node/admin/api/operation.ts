@@ -139,7 +139,6 @@ export type ApiDocsSection =
   | 'Chaos reports'
   | 'The API itself'
 
-/** The `{name}` parameters of a path. */
 export type ParamsOf<Path extends string> = Path extends `${string}{${infer Name}}${infer Rest}`
   ? { readonly [K in Name]: string } & ParamsOf<Rest>
   : unknown

@@ -114,7 +114,6 @@ export class RecordBrowserDecoder {
     })
   }
 
-  /** Returns the `keyDecoded` and `valueDecoded` fields for each record of the response. */
   async forResponse(records: readonly LogRecord[]): Promise<DecodedFields[]> {
     const untilMs = this.#clock.monotonicMs() + SCAN_MS_MAX
     const results = await this.#decoder.decode(this.#topic, records, untilMs)

@@ -2,7 +2,6 @@
 // schemas.
 
 export const PRODUCE_RECORDS_MAX = 1_000
-/** The events in one NDJSON body. */
 export const EVENT_LINES_MAX = 10_000
 /** The size of a produce request's body. It holds a record of 12 MB in base64. */
 export const PRODUCE_BODY_BYTES_MAX = 16 * 1024 * 1024

@@ -89,7 +89,6 @@ const PARTITIONS_PER_FETCH = 100
 const PAUSE_MS = 100
 const DECODED_AT_ONCE = 1000
 
-/** The scan state of one partition. */
 interface Progress {
   readonly partition: number
   readonly to: number

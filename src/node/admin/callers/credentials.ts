@@ -17,7 +17,6 @@ export interface BasicCredentials {
   readonly password: string
 }
 
-/** Returns the token of `Authorization: Bearer …`. */
 export function bearerTokenOf({ headers }: Pick<HttpRequest, 'headers'>): string | undefined {
   return /^Bearer +(\S+)$/i.exec(headers['authorization'] ?? '')?.[1]
 }
@@ -31,7 +30,6 @@ export function basicCredentialsOf({ headers }: Pick<HttpRequest, 'headers'>): B
   return at <= 0 ? null : { user: text.slice(0, at), password: text.slice(at + 1) }
 }
 
-/** Returns undefined if the cookie was not sent. */
 export function readRequestCookie({ headers }: Pick<HttpRequest, 'headers'>, name: string): string | undefined {
   const pairs = (headers['cookie'] ?? '').split(';').map((pair) => pair.trim())
   return pairs.find((pair) => pair.startsWith(`${name}=`))?.slice(name.length + 1)

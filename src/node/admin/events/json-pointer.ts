@@ -7,7 +7,6 @@ export type JsonAtPointer =
   /** Null counts as missing. */
   | { readonly kind: 'missing' | 'container' | 'malformed' }
 
-/** Returns the pointer's steps, or undefined if it is invalid. */
 export function stepsOfJsonPointer(pointer: string): string[] | undefined {
   if (!pointer.startsWith('/') || /~(?![01])/.test(pointer)) return undefined
   return pointer

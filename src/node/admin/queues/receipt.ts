@@ -37,7 +37,6 @@ export function encodeReceipt({ topicId, partition, offset, leaderEpoch, holder 
   return bytes.toString('base64url')
 }
 
-/** Returns undefined if the text is not a receipt. */
 export function decodeReceipt(text: string): Receipt | undefined {
   const bytes = Buffer.from(text, 'base64url')
   if (bytes.length !== RECEIPT_BYTES || bytes[0] !== VERSION || bytes.toString('base64url') !== text) return undefined

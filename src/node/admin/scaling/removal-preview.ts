@@ -71,7 +71,6 @@ export function explainStalledNodeRemoval(parts: Parts, departure: LeavingNodes)
   return obstaclesOf(planOf(parts, departure), departure).concat(shards ?? [])
 }
 
-/** Plans the moves off the leaving nodes. */
 function planOf({ controller, probe }: Parts, { nodes }: LeavingNodes): EvacuationPlan {
   return planEvacuation(
     controller,

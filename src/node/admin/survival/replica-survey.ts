@@ -27,7 +27,6 @@ export class ReplicaSurveyor {
   readonly #parts: ReportingNode
   #running: Promise<ReplicaSurvey> | undefined
 
-  /** Starts serving this node's report. */
   constructor(parts: ReportingNode) {
     this.#parts = parts
     REPLICA_REPORT_RPC.serve(parts.node.cluster.calls, () => reportReplicas(parts))

@@ -103,7 +103,6 @@ export class Feeds {
     this.cache.makeRoom('live')
   }
 
-  /** Ends all fetching. */
   clear(): void {
     for (const topic of this.#topics.values()) {
       for (const feed of topic.feeds.values()) stop(feed)

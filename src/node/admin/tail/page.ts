@@ -58,7 +58,6 @@ const RECORD_JSON_BYTES = 160
 const HEADER_JSON_BYTES = 40
 const sizeInPage = (bytes: number, headers: number): number => bytes + RECORD_JSON_BYTES + headers * HEADER_JSON_BYTES
 
-/** Collects the records of one page. */
 export class PageDraft {
   readonly #view: TailView
   readonly #from: TailPosition

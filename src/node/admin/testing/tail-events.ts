@@ -16,7 +16,6 @@ export class TailEventParser {
   readonly #decoder = new TextDecoder()
   #rest = ''
 
-  /** Returns the events that are complete. */
   push(bytes: Uint8Array): TailEvent[] {
     const blocks = (this.#rest + this.#decoder.decode(bytes, { stream: true })).split('\n\n')
     this.#rest = blocks.pop()!

@@ -56,7 +56,6 @@ export class ClusterEventStream {
     return { [Symbol.asyncIterator]: () => this.#join(newFilter, visible) }
   }
 
-  /** Ends all streams. */
   close(): void {
     this.#timer?.cancel()
     for (const reader of this.#readers) reader.end()

@@ -21,7 +21,6 @@ export class NodeEventLogger {
   readonly #options: NodeEventLoggerOptions
   readonly #elections = new Map<string, number>()
   #isController = false
-  /** The number of consecutive checks without a controller. */
   #checksWithoutController = 0
   #stalled = false
 

@@ -57,7 +57,6 @@ const question = json.variants({
 const ANSWERS = { stats, history: json.array(stats), events: json.array(event) }
 
 export type MonitoringQuery = json.Infer<typeof question>
-/** The response type for each kind of query. */
 export type MonitoringResponses = json.ObjectOf<typeof ANSWERS>
 
 export const MONITORING_RPC = defineRpc({

@@ -327,7 +327,6 @@ interface HttpParts {
   readonly env: Env
   readonly metrics: Metrics
   readonly memory: MemoryBudget
-  /** The static configs. */
   readonly staticConfigs: RawConfigValues
   readonly authorizer: Authorizer
   /** Returns undefined until the node has read its metadata. */

@@ -16,7 +16,6 @@ const LOG_INTERVAL_MS = 3_600_000
 
 type Metadata = Pick<MetadataView, 'image' | 'onChange' | 'catchUp'>
 
-/** Returns a function that tells whether the data directory is a copy. */
 export function openWarehouseCopyMark(
   env: Pick<Env, 'clock' | 'disk' | 'log'>,
   parts: { readonly dataDir: string; readonly controller: Metadata; readonly closing: Pick<CleanupStack, 'add'> },

@@ -246,7 +246,6 @@ export function clusterWarnings({ peers = [], join, secret }: ClusterOptions, is
   ].filter((warning) => warning !== undefined)
 }
 
-/** Formats peers in the syntax of `--peers`. */
 export function peersText(peers: readonly ClusterPeer[]): string {
   return peers.map((peer) => `${peer.nodeId}@${hostPort(peer)}`).join(',')
 }

@@ -15,7 +15,6 @@ import { type ChronikOptions, type ListenerOptions, OptionsError } from '../opti
 const HTTP = 'http'
 
 export interface NodeCertificates {
-  /** The certificates of all TLS listeners. */
   readonly listeners: readonly ListenerCertificates[]
   /** Undefined if HTTP is off or has no certificate. */
   readonly http: ListenerCertificates | undefined
@@ -25,7 +24,6 @@ export async function loadNodeCertificates(node: {
   readonly env: CertificatesEnv
   readonly listeners: readonly ListenerOptions[]
   readonly http: Pick<ChronikOptions, 'http' | 'httpEncryption'>
-  /** The static configs. */
   readonly staticConfigs: RawConfigValues
   readonly metrics: Metrics
   readonly closing: CleanupStack

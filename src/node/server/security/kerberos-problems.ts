@@ -14,7 +14,6 @@ interface NamedListener {
   readonly securityProtocol?: SecurityProtocol
 }
 
-/** Returns the names of the listeners that offer GSSAPI. */
 export function gssapiListeners(listeners: readonly NamedListener[], texts: RawConfigValues): string[] {
   return listeners
     .filter(({ securityProtocol }) => protocolUsesSasl(securityProtocol))

@@ -54,7 +54,6 @@ export interface ControlledShutdownOptions {
   readonly machine?: ShardShutdownCoordinator | undefined
 }
 
-/** The result of one check of the cluster. */
 interface ShutdownCheck {
   /** How long this result must hold before the node may stop. Undefined if the cluster still needs the node. */
   readonly goesAfterMs: number | undefined

@@ -95,7 +95,6 @@ export class DiskFullDrill {
     return tookMs
   }
 
-  /** Deletes the topics that `fill` has made. */
   async deleteFilled(): Promise<void> {
     const { client } = this.#options
     for (const { name } of await listTopics(client)) {

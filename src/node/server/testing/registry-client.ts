@@ -43,7 +43,6 @@ export class RegistryClient {
     return (await this.#cluster.settle(this.begin(line, body), 20_000)).json['error_code']
   }
 
-  /** Registers a schema and resolves with its id. */
   async register(subject: string, body: unknown): Promise<number> {
     return (await this.ok(`POST /subjects/${subject}/versions`, body))['id'] as number
   }

@@ -17,7 +17,6 @@ import type { ChronikOptions, ListenerOptions } from '../options.ts'
 
 const KAFKA_PORT = 9092
 const RAFT_PORT = 9192
-/** The port of the SASL listener. */
 export const SIM_SASL_PORT = 9093
 
 const LOGIN_LISTENER: Omit<ListenerOptions, 'host'> = {
@@ -65,7 +64,6 @@ export class SimCluster {
   readonly lostDirectories = new Map<number, string>()
   /** Per-node configs, which apply from the node's next start. */
   readonly configs = new Map<number, Readonly<Record<string, string>>>()
-  /** Racks, by node. */
   readonly racks = new Map<number, string>()
   /** The feature levels that each node supports. Defaults to this build's. */
   readonly levels = new Map<number, FeatureLevelRange>()
@@ -235,7 +233,6 @@ export class SimCluster {
     return this.simulation.settle(promise, { withinMs })
   }
 
-  /** Advances the simulated time. */
   async pass(ms: number): Promise<void> {
     await this.simulation.run({ untilMs: this.simulation.nowMs + ms })
   }
@@ -260,7 +257,6 @@ export class SimCluster {
     return new Cluster(env, { bootstrap, ...options })
   }
 
-  /** A raw client connected to one node. */
   connect(id: number, clientId = 'test'): Promise<RawClient> {
     const at = { host: this.#nameOf(id), clientId }
     return this.settle(RawClient.connect(this.#network, KAFKA_PORT, at))
@@ -308,7 +304,6 @@ export class SimCluster {
     )
   }
 
-  /** The partition as node `id` sees it. */
   partition(id: number, topic: string, index = 0): PartitionView {
     const view = this.node(id).admin.partitionsOf(topic)[index]
     assert.ok(view !== undefined, `node ${id} knows no ${topic}-${index}`)

@@ -110,7 +110,6 @@ export async function findExpiredObjects(table: IcebergTable, expired: readonly 
   return urls.flatMap((url) => manifestStore.ownNameOf(url) ?? [])
 }
 
-/** Returns the distinct manifests of the snapshots, by URL. */
 export async function manifestsIn(
   { manifestStore }: IcebergTable,
   snapshots: readonly IcebergSnapshot[],

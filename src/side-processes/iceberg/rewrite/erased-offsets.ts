@@ -29,7 +29,6 @@ export function storeErasedOffsets({ context, manifestStore }: IcebergTable, row
   )
 }
 
-/** Returns a function that tells whether a row was erased. */
 export async function loadErasedOffsets({ context, manifestStore }: IcebergTable): Promise<(row: Position) => boolean> {
   const { store } = context.warehouse
   const sets = new Map<string, Set<number>>()

@@ -115,7 +115,6 @@ export class SharedTable {
     )
   }
 
-  /** Whether a writer maintains the table now. */
   async hasWriter(): Promise<boolean> {
     const { cluster, state } = this.options
     const { tables, topics, writers } = await describeIceberg(cluster, { topicId: state.topicId })

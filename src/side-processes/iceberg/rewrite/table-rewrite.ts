@@ -57,7 +57,6 @@ interface Replacement {
   readonly addedErrors: number
 }
 
-/** The replacements of one commit. */
 export interface RewriteBatch {
   /** The schema of the version on which the batch began, and the one that its files need. */
   readonly baseSchema: IcebergSchema

@@ -124,7 +124,6 @@ export function snapshotAncestryOf(metadata: IcebergMetadata, head: bigint | und
   return ancestry.reverse()
 }
 
-/** The partition spec of a new table. */
 export function dayPartitionSpecOf(columns: readonly IcebergField[]): IcebergPartitionSpec {
   const source = columns.find(({ name }) => name === PARTITION_SOURCE_COLUMN)
   if (source === undefined) {

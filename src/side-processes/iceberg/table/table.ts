@@ -211,7 +211,6 @@ export class IcebergTable {
     return this.manifestStore.layout.newDataName(day, this.commitCount + 1)
   }
 
-  /** The current snapshot's manifests. */
   async manifests(): Promise<readonly ManifestFile[]> {
     const current = this.ancestry.at(-1)
     this.#manifests ??= current === undefined ? [] : await this.manifestStore.readList(current)

@@ -52,7 +52,6 @@ export class MaintainedTable extends MemoryTable {
     return current
   }
 
-  /** The names of all objects that the table's version needs, sorted. */
   async neededNames(table: IcebergTable): Promise<string[]> {
     const names = new Set([this.warehouse.nameOf(table.version.metadataUrl)])
     for (const snapshot of table.ancestry) {

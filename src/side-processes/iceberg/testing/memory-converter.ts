@@ -57,7 +57,6 @@ export function memoryRowsOf(fileBytes: Uint8Array): MemoryRow[] {
 }
 
 export class MemoryConverter implements Converter {
-  /** The number of files that have not been removed. */
   liveFiles = 0
   readonly #bytesMax: number | undefined
 

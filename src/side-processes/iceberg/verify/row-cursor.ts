@@ -39,7 +39,6 @@ export class RowCursor {
     return undefined
   }
 
-  /** Takes the next row if it is of this partition, and below this offset. */
   async takeBefore(partition: number, offset: number): Promise<RowDigest | undefined> {
     const row = await this.peek()
     if (row?.partition !== partition || row.offset >= offset) return undefined

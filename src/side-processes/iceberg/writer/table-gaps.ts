@@ -64,7 +64,6 @@ export function reportedGapsOf(properties: Readonly<Record<string, string>>): Ta
   return { ...tableGaps, gaps: [...starts, ...tableGaps.gaps] }
 }
 
-/** The properties of a new table that begins at these positions. */
 export function lateStartProperties(partitions: ReadonlyMap<number, TablePosition>): Record<string, string> {
   const late = [...partitions].filter(([, { nextOffset }]) => nextOffset > 0).toSorted(([a], [b]) => a - b)
   const listed = late.slice(0, ICEBERG_GAPS_MAX).map(([partition, { nextOffset }]) => `${partition}:${nextOffset}`)

@@ -149,7 +149,6 @@ export class PartitionCopyState implements FetchablePartition, SendablePartition
     this.#stopped ??= `${reason}. ${STOPPED_PARTITION_ADVICE}`
   }
 
-  /** Returns the position for the next fetch from the source. */
   place(leaderEpoch: number): SessionFetchPosition {
     const { topic, topicId, partition } = this
     const { offset, lastEpoch } = this.cursor.position

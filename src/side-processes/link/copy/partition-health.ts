@@ -11,7 +11,6 @@ const SILENT_MS = 60_000
 
 interface ReadState {
   readonly nowMs: number
-  /** False if the link is not fetching the partition. */
   readonly isFetched: boolean
   /** True while the rate limit or full queues delay all fetches. */
   readonly isThrottled: boolean

@@ -66,7 +66,6 @@ const queuedBytesOf = (partitions: readonly PartitionCopyState[]): number =>
   partitions.reduce((sum, { queue }) => sum + queue.bytes, 0)
 
 export class RecordCopier {
-  /** The topics being copied, by name. */
   readonly topics = new Map<string, TopicCopyState>()
   readonly copied = { bytes: 0, records: 0 }
   /** Whether the commit gate of a newly opened partition is closed. */
@@ -207,7 +206,6 @@ export class RecordCopier {
     }
   }
 
-  /** Starts to copy the topic, or its new partitions. */
   copy(topic: TopicCopyState, partitionCount: number): void {
     if (topic.isDropped || this.#isClosed) return
     assert((this.topics.get(topic.link.name) ?? topic) === topic, 'a link copies a topic under two generations')

@@ -22,7 +22,6 @@ export class TopicCopyState {
   /** The monotonic time since which source records may have been waiting to be copied. */
   readonly behindSinceMs: number
   readonly partitions: PartitionCopyState[] = []
-  /** The topic settings that the destination last accepted. */
   plan: DestinationTopicSettings | undefined
   /** True if the source has partitions that the destination lacks. */
   lacksPartitions = false

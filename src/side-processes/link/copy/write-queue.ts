@@ -25,7 +25,6 @@ interface Queued extends BufferedRecordRange, Pick<SameEpochBatches, 'records' |
   readonly epoch: SourceEpoch
 }
 
-/** The batch at position `at` of `bytes`. */
 export interface QueuedBatch {
   readonly bytes: Uint8Array
   readonly at: number
@@ -107,7 +106,6 @@ export class WriteQueue {
     return offset <= this.#end || this.#epochs.every((epoch) => epoch.startOffset >= offset || this.isStored(epoch))
   }
 
-  /** Yields the queued batches that end after `offset`. */
   *batchesFrom(offset: number): Generator<QueuedBatch, undefined> {
     for (const { bytes } of this.#runsFrom(offset)) {
       for (const at of batchPositionsIn(bytes)) {

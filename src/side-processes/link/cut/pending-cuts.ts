@@ -73,7 +73,6 @@ export class PendingCuts {
     this.#cuts.push(new PendingCut(closed))
   }
 
-  /** Drops the cuts that were called before this time. */
   dropBefore(calledMs: number): void {
     this.#cuts = this.#cuts.filter(({ closed }) => closed.calledMs >= calledMs)
   }

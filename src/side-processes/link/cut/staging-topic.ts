@@ -177,7 +177,6 @@ export class StagingTopic {
     }
   }
 
-  /** Returns the batches of each of the cut's partitions. */
   async batchesOf(staged: StagedCut): Promise<Map<StagedPartition, Uint8Array>> {
     const partitions = staged.topics.flatMap((topic) => topic.partitions)
     const all = new Uint8Array(partitions.reduce((sum, { bytes }) => sum + bytes, 0))

@@ -105,7 +105,6 @@ function readFirstLinkState(
   })
 }
 
-/** Whether the cluster has topics that are neither in `moved` nor copies. */
 async function hasOwnTopics(cluster: Cluster, moved: ReadonlySet<string>): Promise<boolean> {
   const links = await describeLinks(cluster, { includePartitions: false })
   const copies = new Set(links.filter((link) => isLinked(link)).map(({ name }) => name))

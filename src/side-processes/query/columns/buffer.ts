@@ -5,11 +5,9 @@ import { isUtf8 } from 'node:buffer'
 import { assert } from '#foundation/base/assert.ts'
 import { COLUMN_LIMITS, type ColumnType } from './types.ts'
 
-/** The state that all buffers of a scan share. */
 export interface ScanState {
   /** The approximate size of the chunk's strings and list elements. */
   bytes: number
-  /** The value of `bytes` before the current row. */
   bytesBeforeRow: number
   /** Called for a field of a record that its struct lacks. */
   onUnknownField(parent: ColumnBuffer, name: string): void
@@ -135,7 +133,6 @@ export class ColumnBuffer {
       type.kind === 'STRUCT' ? this.children.reduce((sum, child) => sum + child.#rowBytes, 1) : this.width + 1
   }
 
-  /** Returns a struct's fields. */
   fields(): FieldBuffers {
     assert(this.type.kind === 'STRUCT', 'only a struct has fields')
     return {
@@ -170,7 +167,6 @@ export class ColumnBuffer {
     this.#state.onLoss?.()
   }
 
-  /** Makes room for `rows` rows. */
   reserve(rows: number): void {
     if (rows <= this.valid.length) return
     const { valid, data } = this

@@ -58,7 +58,6 @@ export class KeySample {
   }
 }
 
-/** Fills the column's buffer. */
 export class KeyFieldsWriter {
   readonly #buffer: ColumnBuffer
   readonly #readers = new WeakMap<ValueFormat, RowReader>()

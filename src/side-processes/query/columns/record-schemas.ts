@@ -33,7 +33,6 @@ export interface SchemaLookUps {
   readonly unframed?: { readonly [Part in RecordPart]?: RecordSchema } | undefined
 }
 
-/** A key or value that has a schema. */
 export interface SchemaPayload {
   /** Or the reason why the payload is undecodable. */
   readonly format: ValueFormat | string

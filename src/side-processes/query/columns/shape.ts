@@ -84,7 +84,6 @@ export class Shape {
     this.#kinds.add('STRUCT')
   }
 
-  /** Returns the shape of one of the struct's fields. */
   field(name: string, protoField?: ProtoFieldId): Shape | undefined {
     this.addStruct()
     let field = this.#fields.get(name)
@@ -98,7 +97,6 @@ export class Shape {
     return field
   }
 
-  /** Returns the shape of a list's elements or a map's values. */
   element(kind: 'LIST' | 'MAP'): Shape | undefined {
     this.#kinds.add(kind)
     return (this.#element ??= this.#child(true))

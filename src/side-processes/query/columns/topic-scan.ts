@@ -176,7 +176,6 @@ export class TopicScan {
     }
   }
 
-  /** Empties the chunk. */
   reset(): void {
     this.#noteOverrides()
     for (const buffer of this.#distinctBuffers) buffer.reset(this.rowCount)

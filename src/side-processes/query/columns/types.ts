@@ -89,7 +89,6 @@ export interface FieldTraits {
   readonly unit?: string
 }
 
-/** A column, or a field of a struct. */
 export interface Column {
   readonly name: string
   /** The field's name in the records. It differs from `name` if SQL could not tell it from another column. */

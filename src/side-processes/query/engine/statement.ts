@@ -25,7 +25,6 @@ export interface SqlStatement {
   readonly topics: readonly string[]
   /** The topics on which it calls `latest`. */
   readonly latestTopics: readonly string[]
-  /** True for `SHOW TABLES`. */
   readonly listsTopics: boolean
 }
 

@@ -74,7 +74,6 @@ export class TopicUse {
     return this.showsField(path) || [...this.namedFields].some((field) => `${field.path}.`.startsWith(`${path}.`))
   }
 
-  /** Whether the result would show a field at this dotted path. */
   showsField(path: string): boolean {
     return this.isWhole || [...this.wholePaths].some((whole) => path.startsWith(`${whole}.`))
   }

@@ -44,7 +44,6 @@ export class OffsetSet {
     return crc
   }
 
-  /** The number of offsets from `from` up to `to`, exclusive. */
   countIn(from: number, to: number): number {
     let count = 0
     for (let base = from - (from % BLOCK_OFFSETS); base < to; base += BLOCK_OFFSETS) {

@@ -8,7 +8,6 @@ import type { ProblemSink } from '../setting-problems.ts'
 import type { KafkaVariable, ProcessEnvironment } from './variables.ts'
 
 export interface KafkaEnvContext {
-  /** The name of this machine or container. */
   readonly hostName: string
   /** Its IP address in its network, if it has one. */
   readonly hostAddress: () => string | undefined
@@ -73,7 +72,6 @@ export class PropertiesDraft {
     if (this.effective(key) === undefined) this.set(key, text, variable)
   }
 
-  /** Removes a property, and notes why. */
   ignore(key: string, why: string): void {
     if (this.properties.has(key)) this.ignored.add(this.placeOf(key), why)
     this.properties.delete(key)
@@ -92,7 +90,6 @@ export class PropertiesDraft {
     }
   }
 
-  /** Returns the first of the files that exists. */
   async firstExisting(paths: readonly string[]): Promise<string | undefined> {
     for (const path of paths) {
       // A file that cannot be read counts, so that its reader reports it.

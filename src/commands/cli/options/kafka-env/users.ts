@@ -35,7 +35,6 @@ const JAVA_OPTIONS = [
 const BITNAMI_JAAS_FILES = ['/opt/bitnami/kafka/config/kafka_jaas.conf', '/bitnami/kafka/config/kafka_jaas.conf']
 
 export interface SaslUsers {
-  /** The users of SASL/PLAIN, by listener. */
   readonly plainUsers: ReadonlyMap<string, readonly PlainLogin[]>
   readonly scramUsers: readonly InitialUser[]
   /** The password with which Kafka's brokers would authenticate to each other. */

@@ -59,7 +59,6 @@ function acknowledged(
   return pick(chance, candidates)
 }
 
-/** Removes the value from all reads. */
 function unread(history: History, value: string): History {
   return history.map((op) =>
     op.kind === 'poll' || op.kind === 'final'

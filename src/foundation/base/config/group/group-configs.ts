@@ -17,7 +17,6 @@ import { refuseRepeatedTags } from './streams-group-configs.ts'
 
 const DAY_MS = 24 * 60 * 60 * 1000
 
-/** Defines a group config whose default and bounds come from broker configs. */
 const bounded = (synonym: GroupDefaultConfigName, min: number, documentation: string) =>
   intConfig({ default: groupDefaultConfigs[synonym].default, synonyms: [synonym], min, documentation })
 

@@ -80,7 +80,6 @@ export const groupDefaultConfigs = {
 
 export type GroupDefaultConfigName = keyof typeof groupDefaultConfigs
 
-/** The names of the broker configs for one group config. */
 export interface GroupConfigBounds {
   readonly default: GroupDefaultConfigName
   readonly min: GroupDefaultConfigName | undefined
@@ -89,7 +88,6 @@ export interface GroupConfigBounds {
 
 const isDefined = (name: string): name is GroupDefaultConfigName => Object.hasOwn(groupDefaultConfigs, name)
 
-/** The broker configs that hold each group config's default and bounds, keyed by group config name. */
 export const GROUP_CONFIG_BOUNDS: ReadonlyMap<string, GroupConfigBounds> = new Map(
   Object.keys(groupDefaultConfigs)
     .filter(isDefined)

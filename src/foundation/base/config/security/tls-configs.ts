@@ -3,7 +3,6 @@
 
 import { enumConfig, listConfig, passwordConfig, stringConfig } from '../definition.ts'
 
-/** The TLS configs whose values are file paths. */
 export const TLS_FILE_CONFIGS = [
   'ssl.keystore.location',
   'chronik.ssl.key.location',

@@ -21,12 +21,10 @@ export const DELETION_RULES: ReadonlyMap<TopicConfigName, DeletionRule> = new Ma
   ),
 )
 
-/** The configs of `DELETION_RULES` that have a broker default. */
 export const INHERITED_DELETION_CONFIGS: readonly TopicConfigName[] = [...DELETION_RULES.keys()].filter(
   (name) => topicConfigs[name].synonyms.length > 0,
 )
 
-/** The broker configs from which a topic inherits a config of `DELETION_RULES`. */
 export const DELETION_DEFAULTS: ReadonlySet<string> = new Set(
   INHERITED_DELETION_CONFIGS.flatMap((name) => topicConfigs[name].synonyms.map((synonym) => synonym.name)),
 )

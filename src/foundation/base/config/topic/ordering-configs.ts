@@ -14,6 +14,5 @@ export const orderingTopicConfigs = {
   }),
 }
 
-/** Whether a topic with these overrides is ordered by key. */
 export const isOrderedByKey = (overrides: ReadonlyMap<string, string | null>): boolean =>
   overrides.get(SHARE_ORDERING_CONFIG)?.trim().toLowerCase() === 'key'

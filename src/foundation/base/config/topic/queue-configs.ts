@@ -68,7 +68,6 @@ export interface ShareConfigs extends GroupConfigs {
   readonly isOrdered: boolean
 }
 
-/** Returns undefined unless the topic is a queue. */
 export function queueTopicSettingsOf(
   topic: string,
   config: ConfigValues<typeof queueTopicConfigs>,
@@ -113,7 +112,6 @@ export function shareConfigsOf(
   }
 }
 
-/** The dead-letter topics that the entries of a request name, for a topic or a group. */
 export function deadLetterTopicsIn(
   configs: readonly { readonly name: string; readonly value: string | null }[],
 ): string[] {

@@ -45,7 +45,6 @@ export function withoutUnsafeCompaction(config: TopicConfigs): TopicConfigs {
   return { ...config, 'cleanup.policy': policy.filter((name) => name !== 'compact') }
 }
 
-/** Returns an error message if a topic with these effective configs cannot be tiered. */
 export function enableTieringProblem(config: TopicConfigs): string | undefined {
   if (config['cleanup.policy'].includes('compact')) {
     return 'remote.storage.enable: compacted topics cannot be tiered, so cleanup.policy must be delete or empty'

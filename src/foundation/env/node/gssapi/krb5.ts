@@ -81,7 +81,6 @@ export class Krb5Context {
     this.#context = context[0]
   }
 
-  /** The `default_realm` of krb5.conf. */
   defaultRealm(): string | undefined {
     const realm: Handle = [null]
     if (this.#krb5.defaultRealm(this.#context, realm) !== 0) return undefined

@@ -263,7 +263,6 @@ function plaintextDescriptorOf(socket: Socket): number | undefined {
   return typeof handle?.fd === 'number' && handle.fd >= 0 ? handle.fd : undefined
 }
 
-/** Concatenates adjacent small chunks. */
 function withSmallJoined(chunks: Uint8Array[]): Uint8Array[] {
   if (chunks.length < 2) return chunks
   const joined: Uint8Array[] = []

@@ -44,7 +44,6 @@ parentPort.on('message', (request) => {
 const HEAP_CHECK_MS = 20
 const V8_MARGIN_MEGABYTES = 2048
 
-/** Starts a thread that runs the code in `bootstrap`. */
 export function startWorker(bootstrap: string, workerData: unknown, resourceLimits: ResourceLimits): Worker {
   exemptWorkersFromHeapLimit()
   const threads = process.getBuiltinModule('node:worker_threads')

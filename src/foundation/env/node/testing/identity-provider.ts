@@ -14,7 +14,6 @@ export class IdentityProvider {
     this.#keys = [{ id, ...generateKeyPairSync('ec', { namedCurve: 'P-256' }) }]
   }
 
-  /** The published JSON Web Key Set. */
   get published(): Uint8Array {
     const keys = this.#keys.map(({ id, publicKey }) => ({ ...publicKey.export({ format: 'jwk' }), kid: id }))
     return new TextEncoder().encode(JSON.stringify({ keys }))

@@ -210,7 +210,6 @@ function pemOfKey(key: KeyObject): string {
   return key.export({ type: 'pkcs8', format: 'pem' }).toString()
 }
 
-/** The binary form of an IPv4 or IPv6 address. */
 function addressBytes(address: string): Buffer {
   if (isIP(address) === 4) return Buffer.from(address.split('.').map(Number))
   // URL parsing normalizes a trailing dotted IPv4 part to hex groups.

@@ -47,7 +47,6 @@ export async function refreshMetadataIfTopicUnknown(
   if (names.some((name) => !controller.image.topics.has(name))) await metadataBarrier()
 }
 
-/** The error fields of a response. */
 export function errorFieldsOf(error: GroupError | undefined): {
   readonly errorCode: ErrorCode
   readonly errorMessage: string | null

@@ -8,7 +8,6 @@ export function mayUseTransactionalId(authorizer: Authorizer, requester: Request
   return authorizer.allows(requester, AclOperation.write, AclResource.transactionalId, id)
 }
 
-/** Maps PRODUCER_FENCED to INVALID_PRODUCER_EPOCH for API versions before `fencedSince`. */
 export function fencedErrorForVersion(error: ErrorCode, version: number, fencedSince: number): ErrorCode {
   const isUnknown = error === ErrorCode.PRODUCER_FENCED && version < fencedSince
   return isUnknown ? ErrorCode.INVALID_PRODUCER_EPOCH : error

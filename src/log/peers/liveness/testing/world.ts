@@ -9,7 +9,6 @@ import { Simulation } from '#foundation/env/sim/simulation.ts'
 import type { LivenessOptions, QuietPolicy } from '../liveness-options.ts'
 import { Liveness } from '../liveness.ts'
 
-/** The default group for tests. */
 export const GROUP = asLogId('orders-0')
 
 /** A one-way link between two nodes. */
@@ -324,7 +323,6 @@ export async function startLivenessCluster(options: LivenessTestClusterOptions =
   return cluster
 }
 
-/** Sets the group's epoch on every node, and makes node 1 its leader. */
 export function makeFirstNodeLeader(cluster: LivenessTestCluster, at: number, logId: LogId = GROUP): void {
   for (const node of cluster.nodes) node.setEpoch(logId, asLeaderEpoch(at))
   cluster.node(1).liveness.claim(logId, asLeaderEpoch(at))

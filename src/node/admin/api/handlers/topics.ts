@@ -184,14 +184,12 @@ function* userTopics(names: Iterable<string>): Iterable<string> {
   for (const name of names) if (internalTopicSpec(name) === undefined) yield name
 }
 
-/** Yields the topics that the caller may describe. */
 function* describableTopics(topics: Iterable<string>, may: IsAuthorized): Iterable<string> {
   for (const name of topics) {
     if (may(AclOperation.describe, AclResource.topic, name)) yield name
   }
 }
 
-/** Offsets and sizes that the leaders report for all partitions of some topics. */
 interface LeaderReports {
   readonly extents: ByPartition<PartitionOffsetBounds>
   readonly bytes: ByPartition<number>

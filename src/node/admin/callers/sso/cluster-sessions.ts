@@ -83,7 +83,6 @@ export class ClusterSessions {
     return this.#issue(request, { id: this.#newId(), user, credentials: this.#digestOf(credentials) })
   }
 
-  /** Returns undefined if the request has no valid session. */
   async identify(request: Pick<HttpRequest, 'headers'>): Promise<IdentifiedCaller | undefined> {
     const cookie = await this.#cookie.read(request)
     const session = cookie && (await this.#withGroups(cookie.value))

@@ -17,7 +17,6 @@ export interface RestCatalogOptions {
   readonly topic: string
 }
 
-/** Separates the levels of a namespace in a path. */
 const LEVEL_SEPARATOR = '%1F'
 
 export class RestCatalog implements TableCatalog {

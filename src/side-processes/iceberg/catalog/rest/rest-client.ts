@@ -56,7 +56,6 @@ export class RestCatalogClient {
     return this.#settings.url
   }
 
-  /** The levels of the tables' namespace. */
   get namespace(): readonly string[] {
     return this.#settings.namespace
   }

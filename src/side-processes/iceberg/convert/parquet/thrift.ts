@@ -44,7 +44,6 @@ export class ThriftStruct {
     return this
   }
 
-  /** Adds to an integer field, if the struct has it. */
   add(id: number, amount: number): void {
     const field = this.fields.get(id)
     if (field !== undefined) this.set(id, field.type, (field.value as bigint) + BigInt(amount))

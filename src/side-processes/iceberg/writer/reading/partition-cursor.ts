@@ -82,7 +82,6 @@ export class PartitionCursor implements FetchablePartition {
     return this.offset >= this.#goal
   }
 
-  /** Returns the position for the next fetch. */
   place(leaderEpoch: number): SessionFetchPosition {
     return this.#followed.place(leaderEpoch)
   }

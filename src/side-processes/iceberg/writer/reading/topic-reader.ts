@@ -56,7 +56,6 @@ export class TopicReader {
     })
   }
 
-  /** Runs `use` with a read of the topic, and ends the read afterwards. */
   async read<T>(options: Omit<TopicReadOptions, 'chunkBytes'>, use: (read: TopicRead) => Promise<T>): Promise<T> {
     assert(this.#read === undefined, 'a reader serves one topic at a time')
     const unfollow = (cursor: PartitionCursor): void => this.#follower.remove(cursor)

@@ -47,7 +47,6 @@ const SCALE_AND_VALUE: ColumnType = {
   ],
 }
 
-/** A date or time that is stored as an integer. */
 export interface IntegerTime {
   readonly kind: ScalarColumnKind
   /** The decimal places of the unit: 3 for milliseconds, and 0 for days. */

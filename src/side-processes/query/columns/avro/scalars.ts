@@ -21,7 +21,6 @@ const INFINITIES: ReadonlyMap<unknown, 1 | -1> = new Map<unknown, 1 | -1>([
   ['infinity', 1],
   ['-infinity', -1],
 ])
-/** The bytes of the widest DECIMAL. */
 const DECIMAL_BYTES_MAX = 16
 
 const isTimestamp = (kind: ColumnType['kind']): boolean => kind.startsWith('TIMESTAMP')

@@ -30,7 +30,6 @@ const BASE64_TEXT: ColumnType = { kind: 'VARCHAR' }
 const BASE64 = /^[A-Za-z0-9+/]*={0,2}$/
 const INT_TIMES: readonly unknown[] = ['date', 'time-millis']
 
-/** Returns the logical type that a JSON Schema names in its title. */
 export function logicalValueOf(schema: ExactJsonObject): LogicalValue | undefined {
   const name = schema.get('title') ?? null
   if (name === VARIABLE_SCALE_DECIMAL) return VARIABLE_DECIMAL

@@ -41,7 +41,6 @@ interface Member {
 
 const POWERS_OF_TEN: readonly number[] = Array.from({ length: 16 }, (_, i) => Number(`1e${i}`))
 
-/** Returns a reader of the object at the cursor. */
 export function jsonObjectReader(fields: FieldBuffers, isFromSchema = false, logical?: LogicalFields): JsonRead {
   const members = new Map<string, Member>()
   for (const [name, buffer] of fields.byName) {

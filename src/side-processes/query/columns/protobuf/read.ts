@@ -38,7 +38,6 @@ const MERGES_MAX = 100
 /** Read as any scalar or sized message, these bytes give its default. */
 const ZEROS = new Uint8Array(8)
 
-/** The readers of one schema. */
 export class ProtoReaders {
   readonly #printer: ProtobufJsonPrinter
   readonly #skips = new Map<DescMessage, ProtoRead>()

@@ -90,7 +90,6 @@ export class TestTable {
     }
   }
 
-  /** Returns the values of one expression. */
   async column(expression: string): Promise<(string | null)[]> {
     return (await this.rows(`SELECT ${expression} FROM t`)).map(([cell]) => cell ?? null)
   }
