@@ -269,7 +269,7 @@ export class Cluster {
     )
   }
 
-  /** Allocates a lane (a dedicated set of connections) for the caller. Release it with `closeLane`. */
+  /** Allocates a lane for the caller. Release it with `closeLane`. */
   openLane(): ConnectionPoolKey {
     return `lane-${this.#nextLane++}` as ConnectionPoolKey
   }

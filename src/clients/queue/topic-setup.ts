@@ -49,7 +49,7 @@ export interface JobTopic {
   readonly level: number
   /** Whether the topic has the queue property. Undefined if this client may not know. */
   readonly isQueue: boolean | undefined
-  /** Whether the topic is known to have deletion protection, a config that makes the brokers refuse to delete it. */
+  /** Whether the topic is known to have deletion protection. */
   readonly isProtected?: boolean
   /** The topic's `max.message.bytes`, as far as this client knows. */
   readonly jobBytesMax: number | undefined

@@ -108,7 +108,7 @@ async function checkAdditions(
   { cluster, requester, plan }: PlanContext,
   additions: readonly DeclaredAcl[],
 ): Promise<void> {
-  // Some kinds of ACL need a recent feature level, the format version that all nodes support.
+  // Some kinds of ACL need a recent feature level.
   const level = requester.isChronik ? await fetchClusterFeatureLevel(cluster) : Infinity
   for (const { at, acl } of additions) {
     plan.problems.push(...declaredAclProblems({ at, acl }))

@@ -3,8 +3,7 @@
 // sees enough brokers stores the list, and all use that one. Apart from that, ZooKeeper only tells tools where the
 // brokers are.
 //
-// A wrong list cannot split a cluster, because the founders (its initial nodes) must all agree on it (law R6 in
-// docs/laws.md).
+// A wrong list cannot split a cluster, because the founders must all agree on it (law R6 in docs/laws.md).
 
 import { Command } from 'commander'
 import { Failure } from '#foundation/base/failure.ts'

@@ -1,6 +1,6 @@
 // Kafka's own features (KIP-584), which clients and tools look for. They are derived from Chronik's single feature
-// level (like Kafka's `metadata.version`) and never stored, because older builds advertise every stored feature as
-// supported, which would make a Java producer switch to a protocol that they lack.
+// level and never stored, because older builds advertise every stored feature as supported, which would make a Java
+// producer switch to a protocol that they lack.
 
 import { FeatureLevel } from './format-level.ts'
 

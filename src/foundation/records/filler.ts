@@ -1,7 +1,6 @@
-// A filler is an empty batch that covers offsets whose records were compacted away or lie below the log start offset.
-// Kafka's cleaner also leaves empty batches, to keep a producer's last sequence
-// (`DefaultRecordBatch.writeEmptyHeader`), so every client skips them. In Chronik they also keep a log free of gaps:
-// each offset lies in exactly one batch.
+// Fillers replace records that were compacted away or lie below the log start offset. Kafka's cleaner also leaves empty
+// batches, to keep a producer's last sequence (`DefaultRecordBatch.writeEmptyHeader`), so every client skips them. In
+// Chronik they also keep a log free of gaps: each offset lies in exactly one batch.
 //
 // An expiry filler ends at or before a removed batch of an expired producer. It proves that everything up to its end
 // was written longer ago than `producer.id.expiration.ms` (law R12 in docs/laws.md). From `FeatureLevel.EARLY_EXPIRY`

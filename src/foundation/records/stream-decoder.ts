@@ -5,9 +5,9 @@
 import { outputTooLargeFault } from './codec-fault.ts'
 import { type ZlibEngine, zlibEngineOf, type ZlibStream } from './zlib-engine.ts'
 
-/** The output of one compressed stream, and the number of input bytes that it consumed. */
 export interface DecodedStream {
   readonly buffer: Uint8Array
+  /** In bytes of input. */
   readonly consumed: number
 }
 
@@ -43,7 +43,6 @@ export class ConcatenatedStreamDecoder {
     return this.#length
   }
 
-  /** Returns the decoded bytes from position `from` on. */
   output(from = 0): Uint8Array {
     return this.#output.subarray(from, this.#length)
   }
@@ -59,6 +58,7 @@ export class ConcatenatedStreamDecoder {
       const room = output.length - this.#length
       handle.writeSync(finish, input, at, input.length - at, output, this.#length, room)
       if (this.#stream.errored !== null) throw this.#stream.errored
+      // `state[0]` counts the unused output bytes (zlib's `avail_out`), and `state[1]` the unread input (`avail_in`).
       this.#length = output.length - state[0]!
       at = input.length - state[1]!
       if (this.#length > this.#bytesMax) throw outputTooLargeFault(this.#bytesMax)

@@ -64,7 +64,7 @@ function registryCluster({ env, host, controller }: Parts): RegistryNodeServices
     caughtUp: createMetadataBarrier({ env, controller }),
     createTopic: async () => {
       const { image } = controller
-      // The feature level is like Kafka's `metadata.version`. This one introduces the registry's internal topic.
+      // This level introduces the registry's internal topic.
       if (activeFeatureLevelOf(image) < FeatureLevel.SCHEMA_REGISTRY) {
         return `The schema registry needs ${CHRONIK_FEATURE_NAME} ${FeatureLevel.SCHEMA_REGISTRY}: run "chronik cluster upgrade".`
       }

@@ -51,7 +51,7 @@ export interface ControllerOptions {
   readonly isUp?: (node: NodeId) => boolean
   /** Whether a node avoids leadership because of bad health. */
   readonly isDemoted?: (node: NodeId) => boolean
-  /** The feature levels (like Kafka's `metadata.version`) that this build supports. Tests override it. */
+  /** The feature levels that this build supports. Tests override it. */
   readonly levels?: FeatureLevelRange
   /** Looks up a node's version and feature levels. By default, every node is assumed to run this build. */
   readonly buildOf?: NodeBuildLookup

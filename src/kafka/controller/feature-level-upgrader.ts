@@ -1,6 +1,6 @@
-// Raises the feature level (like Kafka's `metadata.version`) automatically once all nodes have supported a higher one
-// for a delay, during which any node can still be downgraded. Each node tracks that time itself, across restarts
-// (`storage/directory/level-age.ts`). The controller raises the level.
+// Raises the feature level automatically once all nodes have supported a higher one for a delay, during which any node
+// can still be downgraded. Each node tracks that time itself, across restarts (`storage/directory/level-age.ts`). The
+// controller raises the level.
 
 import type { NodeId } from '#foundation/base/brand.ts'
 import { CHRONIK_FEATURE_NAME, FeatureLevel, type FeatureLevelRange } from '#foundation/base/format-level.ts'

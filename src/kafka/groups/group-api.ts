@@ -135,7 +135,7 @@ export interface GroupMetadataPort {
   topicNames(): Iterable<string>
   /** A counter that increases whenever topics or ACLs change. */
   topicsVersion(): number
-  /** The cluster's active feature level, like Kafka's `metadata.version`. */
+  /** The cluster's active feature level. */
   level(): number
   groupConfigs(groupId: string): GroupConfigs
 }

@@ -19,7 +19,7 @@ import type { ProduceResult, ProduceTarget } from './produce.ts'
 import { TRANSACTIONS_LEVEL_MESSAGE } from './transactions/participant.ts'
 
 export interface CopiedBatchTarget extends Pick<ProduceTarget, 'log' | 'traffic'> {
-  /** The feature level (like Kafka's `metadata.version`) whose formats may be written. */
+  /** The feature level whose formats may be written. */
   readonly formatLevel: () => number
 }
 

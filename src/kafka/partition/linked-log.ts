@@ -192,9 +192,9 @@ export class LinkedLog {
   }
 
   /**
-   * If `records` begins with a filler (an empty batch) for offsets that the source has deleted, puts abort markers for
-   * the open transactions into that gap. Their real markers may have been deleted, and without any the last stable
-   * offset would never advance.
+   * If `records` begins with a filler for offsets that the source has deleted, puts abort markers for the open
+   * transactions into that gap. Their real markers may have been deleted, and without any the last stable offset would
+   * never advance.
    */
   #withMissedMarkers(records: Uint8Array, logStart: number): Uint8Array {
     const { logEnd, role } = this.#options.log

@@ -67,7 +67,7 @@ export interface PartitionOptions {
   /** Limits concurrent producer state rebuilds across a node's partitions. */
   readonly rebuilds: Limiter
   readonly producerMemory: ProducerMemory
-  /** The feature level (like Kafka's `metadata.version`) whose formats this node's data directory may hold. */
+  /** The feature level whose formats this node's data directory may hold. */
   readonly formatLevel: () => number
   /** The part of the log in tiered storage. Absent if this node has no object store. */
   readonly older?: RemoteLog

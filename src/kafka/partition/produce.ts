@@ -52,7 +52,7 @@ export interface ProduceRequest {
   readonly inSyncReplicas: number
   /** zstd needs Produce v7 (KIP-110). */
   readonly zstdAllowed: boolean
-  /** The cluster's feature level (like Kafka's `metadata.version`) allows timestamps beyond ±2^53. */
+  /** The cluster's feature level allows timestamps beyond ±2^53. */
   readonly wideTimestampsAllowed?: boolean
   readonly summaries?: BatchSummaries | undefined
   /** Undefined if the coordinator was not called. */

@@ -1,8 +1,8 @@
 // Tells whether a batch with known producer sequences is a true retry, in a schedule topic (law R12.10 in
 // docs/laws.md). That topic holds records for later delivery, and its leader rewrites some, so the bytes can't be
-// compared. It adds the first due time to a repeat rule, and the end of the deduplication window (the period for which
-// the id is taken) to a deduplication id. It replaces a duplicate with a tombstone. It also changes the headers of a
-// redelivery, which is a record that a restore or a failover writes again.
+// compared. It adds the first due time to a repeat rule, and the end of the deduplication window to a deduplication id.
+// It replaces a duplicate with a tombstone. It also changes the headers of a redelivery, which is a record that a
+// restore or a failover writes again.
 //
 // A rewritten record has a digest of what was sent, which settles the question (`sent-digest.ts`). A record from before
 // that feature level has none. It matches if a leader could have derived it from the sent record at the stored time.

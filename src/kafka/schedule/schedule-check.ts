@@ -106,7 +106,7 @@ export function checkSchedules(batch: Uint8Array, rules: ScheduleRules): Checked
   const resolver = new ScheduleResolver(rules, isTransactionalAt(batch, 0))
   const resolved = new Map<number, ScheduleRecord>()
   // A resolved record keeps a hash of what was sent, by which any leader recognizes the producer's retry. It does so
-  // once the cluster's feature level (its format version) allows that.
+  // once the cluster's feature level allows that.
   const storesDigests = rules.featureLevel >= FeatureLevel.SENT_DIGESTS
   const recordErrors: RecordError[] = []
   let first: RecordProblem | undefined

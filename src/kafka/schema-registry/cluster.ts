@@ -18,7 +18,6 @@ export interface RegistryTopic {
 export interface RegistryNodeServices {
   readonly nodeId: NodeId
   clusterId(): string
-  /** The active feature level, which says what all nodes support, like Kafka's `metadata.version`. */
   level(): number
   /** The registry's topic, or undefined until the first write creates it. */
   topic(): RegistryTopic | undefined

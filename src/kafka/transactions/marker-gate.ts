@@ -69,7 +69,7 @@ export class MarkerGate {
 
   /**
    * Resolves with the stamp once the commit markers of the decision at `offset` may be sent. Resolves with null if the
-   * cluster's feature level (like Kafka's `metadata.version`) does not support cuts yet.
+   * cluster's feature level does not support cuts yet.
    */
   async admit(offset: number): Promise<CommitStamp | null> {
     const { log, cluster } = this.#options

@@ -24,7 +24,7 @@ export interface TransactionCluster {
   /** The name of the topic in which groups keep their offsets. */
   readonly offsetsTopic: string
   nodes(): readonly NodeId[]
-  /** Whether the active feature level (like Kafka's `metadata.version`) supports transactions. */
+  /** Whether the active feature level supports transactions. */
   isEnabled(): boolean
   /**
    * Whether the active feature level supports cuts: the consistent sets of commits that a restore keeps (law R13 in

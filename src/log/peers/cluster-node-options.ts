@@ -31,7 +31,7 @@ export interface ClusterNodeOptions {
   >
   /** The other nodes. Empty on a standalone node, which has no listener. */
   readonly peers: readonly NodeId[]
-  /** The feature levels (versions of the stored and wire formats) that this node supports. */
+  /** The feature levels that this node supports. */
   readonly levels: FeatureLevelRange
   /** The number of replicas beyond which this node should get no new partitions. */
   readonly replicasMax?: number | undefined

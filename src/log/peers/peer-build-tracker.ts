@@ -24,8 +24,8 @@ export interface NodeBuildInfo {
   /** The number of replicas beyond which the node should get no new partitions. 0 if it reports no limit. */
   readonly replicasMax: number
   /**
-   * The number of founders (initial nodes) with which the node would found a new cluster on an empty directory. 0 if it
-   * would not, or does not say.
+   * The number of founders with which the node would found a new cluster on an empty directory. 0 if it would not, or
+   * does not say.
    */
   readonly founders: number
   /**

@@ -56,9 +56,8 @@ const recopy = struct([
   /** Where the pieces end that the recopy will replace. */
   field('replacedEnd', int64),
   /**
-   * `digest` is a checksum of this attempt's batches so far. `digestAtHole` is its value at the last hole (offsets
-   * whose records compaction had removed), or 0 without a hole. `previousDigest` is the previous attempt's
-   * `digestAtHole`.
+   * `digest` is a checksum of this attempt's batches so far. `digestAtHole` is its value at the last hole, or 0 without
+   * a hole. `previousDigest` is the previous attempt's `digestAtHole`.
    */
   field('digest', uint32),
   field('digestAtHole', uint32),
@@ -193,7 +192,7 @@ export const chunkIndex = defineVersionedRecord({
     field('cutOffsets', nullable(place), { tag: 6, default: null }),
     /**
      * True if the writer knew that the cluster supports cuts. The backed-up metadata does not show that, because it is
-     * stored with the lowest feature level (format version) that can hold it.
+     * stored with the lowest feature level that can hold it.
      */
     field('expectsCuts', bool, { tag: 7, default: false }),
   ],

@@ -142,7 +142,7 @@ class ChunkCheck {
       const [base, next] = [baseOffsetAt(bytes, at), nextOffsetAt(bytes, at)]
       if (base >= to) break
       if (next <= log.end) continue
-      // Only a filler, an empty batch that covers removed offsets, may begin below the end.
+      // Only a filler may begin below the end.
       if (base < log.end && !isFillerAt(bytes, at)) return `offset ${log.end} lies inside a batch`
       const batch = bytes.subarray(at, at + length)
       const problem = copiedBatchesProblem(batch, base)

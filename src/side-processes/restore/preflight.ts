@@ -62,8 +62,7 @@ export async function findTopicsWithMissingObjects(
 ): Promise<readonly RestoreFailure[]> {
   const partitions = await backup.partitions(new Set(topics.map(({ formerId }) => formerId)))
   const problems = new Map<string, string>()
-  // Merge two streams that are both sorted by object name: the store's listing, and the pieces (ranges of batches) in
-  // the backup's index.
+  // Merge two streams that are both sorted by object name: the store's listing, and the pieces in the backup's index.
   const listing = listAllObjects(store, backup.chunkFolder)
   let listed = await listing.next()
   for await (const pieces of backup.restoredPieces(partitions.values())) {

@@ -7,6 +7,7 @@ import type { LogHistory } from './log-history.ts'
 /** The log that an offset refers to. Each part is undefined while it is unknown. */
 export interface LogIdentity {
   readonly topicId: string | undefined
+  /** The eras that the reader has seen in this log. After a loss, they show where the new log diverges (law R17). */
   readonly history?: LogHistory | undefined
 }
 
@@ -32,9 +33,16 @@ export class AssignedPosition implements TopicPartition, LogIdentity {
   lastStableOffset = -1
   topicId: string | undefined
   history: LogHistory | undefined
-  /** Partition 0's leader epoch at the last check, and whether this log was in era 0 then (`readded-partition.ts`). */
+  /**
+   * Partition 0's leader epoch at the last check, and whether this log was in era 0 then. A partition that was lost and
+   * added again keeps its topic id and restarts in era 0, so only a new era of partition 0 reveals that the position
+   * refers to another log (`readded-partition.ts`).
+   */
   witness: { readonly epoch: number; readonly wasIntact: boolean; notBeforeMs?: number } | undefined
-  /** The position that was given up, while its replacement is looked up. */
+  /**
+   * The position that was given up, while its replacement is looked up. The offsets between the two are reported as
+   * skipped. It is 0 for a new partition or log, because the reader should have seen all of its records.
+   */
   leftAt: number | undefined
   /** Whether the consumer has reported that the topic no longer has this partition. */
   isRemoved = false
@@ -61,7 +69,6 @@ export class AssignedPosition implements TopicPartition, LogIdentity {
     return this.topicId !== undefined && topicId !== undefined && topicId !== ZERO_UUID && topicId !== this.topicId
   }
 
-  /** Starts over at the beginning of another log. */
   restartIn(topicId: string | undefined): void {
     this.topicId = topicId
     this.history = this.witness = undefined

@@ -334,8 +334,8 @@ export class Producer {
     batch: ProduceBatch,
     { message, error, recordErrors }: SendOutcome & { kind: 'fail' },
   ): void {
-    // A schedule topic (for delayed delivery) that is full names no record in its error. It never refuses a
-    // cancellation, so only the other records fail.
+    // A schedule topic that is full names no record in its error. It never refuses a cancellation, so only the other
+    // records fail.
     const problemOf = (index: number, isTombstone: boolean): string | undefined =>
       error === 'POLICY_VIOLATION' && !isTombstone ? message : recordErrors?.get(index)
     const rest = this.#options.isolatesRefusals ? batch.without(problemOf, error) : batch

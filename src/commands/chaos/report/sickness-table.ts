@@ -1,6 +1,6 @@
 // The result table of `chronik chaos sick-node`, with one row for each sickness: an injected gray failure, such as a
 // hung disk or slow links. The text report and `report.html` both show it. Its times say how long it took until the
-// node was demoted (gave up its leaderships), a new client was served, and the oldest records (the backlog) were read.
+// node was demoted, a new client was served, and the oldest records (the backlog) were read.
 
 import type { SicknessResult } from '../report-data.ts'
 import { formatPreciseDuration } from './words.ts'

@@ -1,6 +1,6 @@
 // Decides whether a cluster coped with one sickness: a gray failure of one node, such as a hung disk. The node must be
-// demoted (give up its leaderships) with the right cause, and clients must still be served promptly. A flapping node
-// freezes repeatedly. The backlog is the oldest records of each partition.
+// demoted with the right cause, and clients must still be served promptly. A flapping node freezes repeatedly. The
+// backlog is the oldest records of each partition.
 
 import { DUTY_CYCLES, SICKNESS_CAUSES } from '#foundation/env/sickness.ts'
 import type { SicknessResult } from '../report-data.ts'

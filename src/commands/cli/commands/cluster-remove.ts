@@ -1,5 +1,5 @@
 // `chronik cluster remove`: moves everything off a node and takes it out of the cluster. The controller does the work;
-// the command starts it and watches. Shards are nodes that run as separate processes on one machine, to use its cores.
+// the command starts it and watches.
 
 import { Command } from 'commander'
 import type { ClusterStatus } from '#node/admin/cluster-status.ts'

@@ -1,6 +1,6 @@
 // `chronik cluster`: inspects a cluster, moves partitions and their leadership, and removes nodes, over the HTTP API.
 // Draining a node moves all leaderships off it. A suspect replica may have forgotten a vote or records, so it does not
-// count towards a majority. A scrub rereads a node's files to find corruption. Shards are nodes that share one machine.
+// count towards a majority.
 
 import { Command } from 'commander'
 import type { ClusterStatus, PartitionRow } from '#node/admin/cluster-status.ts'

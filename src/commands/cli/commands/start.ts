@@ -1,5 +1,4 @@
-// `chronik start`: runs a node until it receives a stop signal. Shards are nodes that run as separate processes on one
-// machine, to use its cores.
+// `chronik start`: runs a node until it receives a stop signal.
 
 import { Command, Option } from 'commander'
 import { hostPort, isLoopback } from '#foundation/base/hosts.ts'
@@ -53,7 +52,7 @@ export interface RunningNode extends Pick<BannerInfo, 'shards' | 'registryAddres
   readonly nodeId: number
   /** Resolves when the node has been removed from its cluster. */
   readonly removed?: Promise<void>
-  /** Resolves once a topic needs an Iceberg writer, the separate process that copies topics into Iceberg tables. */
+  /** Resolves once a topic needs an Iceberg writer. */
   whenIcebergWriterNeeded?(): Promise<void>
   /** The advertised listeners, with the ports that were actually bound. */
   readonly listeners: BannerInfo['listeners']

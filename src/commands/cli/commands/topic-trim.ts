@@ -94,8 +94,7 @@ export function topicTrimCommand(getContext: () => CliContext): Command {
           await confirm(context, { question: `Delete the oldest ${amount} of ${topic}${when}?`, command: self })
         }
         await deleteRecordsBefore(cluster, trimmed).catch(async (error: unknown) => {
-          // A DeleteRecords response does not say which policy refused it. A linked topic is a read-only copy of a
-          // topic in another cluster.
+          // A DeleteRecords response does not say which policy refused it.
           if (!(error instanceof KafkaError) || error.error !== 'POLICY_VIOLATION') throw error
           if (await isLinkedTopic(cluster, topic))
             throw new Failure(`${error.error}: ${linkedTopicReadOnlyMessage(topic)}`)

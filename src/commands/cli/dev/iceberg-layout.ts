@@ -1,5 +1,5 @@
-// Where a development cluster keeps its Iceberg tables, and how it starts the writer, the process that copies topics
-// into them. `sets` are the user's `--set NAME=VALUE` options for the nodes.
+// Where a development cluster keeps its Iceberg tables, and how it starts their writer. `sets` are the user's
+// `--set NAME=VALUE` options for the nodes.
 
 import { warehouseProblem, warehouseUrlOf } from '#foundation/base/config/topic/iceberg-configs.ts'
 import { hostPort } from '#foundation/base/hosts.ts'

@@ -1,6 +1,6 @@
 // The report of `chronik iceberg rewrite`, which decodes a table's rows again or erases the rows of some keys. Erased
-// rows stay in older snapshots until the writer (the process that maintains the table) expires those, or `--purge`
-// deletes them at once. So the report says where the rows can still be found.
+// rows stay in older snapshots until the writer expires those, or `--purge` deletes them at once. So the report says
+// where the rows can still be found.
 
 import type { IcebergTopic } from '#clients/client/admin/iceberg.ts'
 import { type Erasure, erasureOf } from '#side-processes/iceberg/maintenance/erasure.ts'

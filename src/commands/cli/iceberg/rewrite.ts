@@ -1,7 +1,6 @@
 // `chronik iceberg rewrite`: replaces the data files of a topic's Iceberg table. It either decodes the raw values in
 // `_kafka_value` again, as after a schema was fixed, or erases the rows of some keys. `--purge` also deletes the older
-// snapshots and files that still have the erased rows. The table is shared: its writer, the process that copies the
-// topic into it, may keep appending meanwhile.
+// snapshots and files that still have the erased rows. The table is shared: its writer may keep appending meanwhile.
 
 import type { Command } from 'commander'
 import { Failure, usageError } from '#foundation/base/failure.ts'

@@ -1,5 +1,5 @@
 // `chronik iceberg status`: a row for each table, then every problem with its remedy.
-// A gap is a range of offsets that were deleted before the writer, the process that fills the table, read them.
+// A gap is a range of offsets that were deleted before the table's writer read them.
 
 import { Failure, usageError } from '#foundation/base/failure.ts'
 import { parsePositiveNumber } from '#foundation/base/parse-options.ts'

@@ -32,9 +32,7 @@ export interface TableAccessOptions
 export type TableAccess = Pick<
   WriterOptions,
   'cluster' | 'converter' | 'registry' | 'openWarehouse' | 'externalCatalog'
-> & {
-  readonly ownRegistry: RegistryClient | undefined
-}
+> & { readonly ownRegistry: RegistryClient | undefined }
 
 /**
  * Checks the options and the installation before it connects, so that a usage error is not hidden by a cluster that is

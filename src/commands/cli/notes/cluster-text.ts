@@ -1,7 +1,6 @@
-// Formats the cluster status as text. Shards are nodes that run as separate processes on one machine, to use its cores.
-// The founders are the nodes that formed the cluster. The number of spare nodes is how many can fail while every
-// partition stays writable. A demoted node has given up its leaderships because it is unhealthy, and a drained one
-// because an operator asked.
+// Formats the cluster status as text. The number of spare nodes is how many can fail while every partition stays
+// writable. A demoted node has given up its leaderships because it is unhealthy, and a drained one because an operator
+// asked.
 
 import type { ClusterStatus, NodeStatus, PartitionRow } from '#node/admin/cluster-status.ts'
 import {

@@ -1,5 +1,5 @@
-// Converts the merged settings into the options that a node starts with. Shards are nodes that run as separate
-// processes on one machine, to use its cores. A setting's `place` says where it was set, for error messages.
+// Converts the merged settings into the options that a node starts with. A setting's `place` says where it was set, for
+// error messages.
 
 import { isKerberosConfig } from '#foundation/base/config/security/kerberos-configs.ts'
 import { staticConfigDefinition } from '#foundation/base/config/security/listener-configs.ts'

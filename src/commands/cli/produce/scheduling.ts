@@ -109,7 +109,7 @@ export class InputScheduler {
   /** Finds the schedule topic, and creates it if necessary. The named topic may itself be one. */
   async open(cluster: Cluster): Promise<void> {
     const known = await listScheduleTopics(cluster)
-    // Repetition and deduplication need a recent feature level, the format version that all nodes support.
+    // Repetition and deduplication need a recent feature level.
     const problem = timingLevelProblem(this.#timingOf(new Uint8Array(0)), await fetchClusterFeatureLevel(cluster))
     if (problem !== undefined) throw new Failure(problem)
     const isScheduleTopic = known.some(({ topic }) => topic === this.#target)

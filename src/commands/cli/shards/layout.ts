@@ -1,6 +1,5 @@
-// Derives each shard's options, and checks their ports. The given options are those of shard 0.
-// Shards are nodes that run as separate processes on one machine, to use its cores. The founders are the nodes in
-// `--peers`, which form the cluster.
+// Derives each shard's options, and checks their ports. The given options are those of shard 0. The founders are the
+// nodes in `--peers`, which form the cluster.
 
 import { usageError } from '#foundation/base/failure.ts'
 import type { Address } from '#foundation/base/parse-options.ts'

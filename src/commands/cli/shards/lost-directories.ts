@@ -1,5 +1,6 @@
 // Names all data directories of a machine that has lost its disk, in one error. Each shard has its own directory, and
-// `--lost-directory` must list them all. The other shards don't start once shard 0 is refused, so it asks for them.
+// `--lost-directory` must list them all. The other shards don't start once shard 0 is refused, so shard 0 asks the
+// cluster for the ids of their old directories.
 //
 // The cluster refuses a known node that returns with an empty directory, until the operator confirms the loss by
 // passing the old directory's id to `--lost-directory`.
@@ -25,6 +26,8 @@ export async function withRefusalsOfEmptyShards(failure: Failure, spec: ShardSpe
   const configs = resolveBrokerConfigs({ staticBroker: new Map(Object.entries(config)) })
   const encryption = resolveInterNodeEncryption(configs['chronik.cluster.encryption'], listeners)
   const lines = spec.emptyShards.map(async ({ index, ...address }) => {
+    // Shard 0's id at another shard's address is always refused, so the request can't admit a node by accident. The
+    // refusal names the directory of the member at that address.
     const refusal = await fetchJoinRefusal(cluster, { address, takenId }, { env, encryption })
     if (refusal === undefined) return `\nshard ${index}: its directory is unknown, because no other machine responded`
     // A refusal that is only about the id means that no member has this address.

@@ -1,7 +1,6 @@
 // Coordinates the controlled shutdown of a machine's shards. They take one shared position in the cluster's shutdown
-// order, and no shard transfers leadership until all of them can stop safely. Shards are nodes that run as separate
-// processes on one machine, to use its cores. That position is the machine's turn. A shard's stage goes from NEEDED
-// (the cluster can't yet do without it) to DONE.
+// order, and no shard transfers leadership until all of them can stop safely. That position is the machine's turn. A
+// shard's stage goes from NEEDED (the cluster can't yet do without it) to DONE.
 
 import { machineShutdownPosition } from '#log/peers/stop-order.ts'
 import { ShutdownStage } from '#node/server/host/shard.ts'

@@ -1,5 +1,5 @@
 // The messages between a supervisor and its shards. Both sides send their full state, so no message depends on an
-// earlier one. Shards are nodes that share one machine to use its cores, and the supervisor is their parent process.
+// earlier one.
 
 import type { Readiness } from '#node/admin/cluster-admin.ts'
 import type { ShardHealth, ShardMetricsPage } from '#node/admin/metrics/shard-metrics.ts'

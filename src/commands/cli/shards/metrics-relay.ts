@@ -1,6 +1,5 @@
-// Collects the metrics of a machine's other shards for shard 0, which alone serves HTTP. Shards are nodes that run as
-// separate processes on one machine, to use its cores. One collection round runs at a time. A page is one shard's
-// rendered metrics.
+// Collects the metrics of a machine's other shards for shard 0, which alone serves HTTP. One collection round runs at a
+// time. A page is one shard's rendered metrics.
 
 import type { ShardMetricsPage } from '#node/admin/metrics/shard-metrics.ts'
 import type { Timer, Timers } from '#foundation/env/env.ts'

@@ -1,5 +1,4 @@
-// The process of one shard, which the supervisor starts as `chronik start --as-shard INDEX`. Shards are nodes that
-// share one machine to use its cores, and the supervisor is their parent process.
+// The process of one shard, which the supervisor starts as `chronik start --as-shard INDEX`.
 
 import { usageError } from '#foundation/base/failure.ts'
 import { tuneWhenHeapIsLarge } from '#foundation/env/node/host/garbage-collector.ts'

@@ -1,5 +1,4 @@
-// One shard as its supervisor sees it: its process, its last status, and when it may be restarted. Shards are nodes
-// that share one machine to use its cores, and the supervisor is their parent process.
+// One shard as its supervisor sees it: its process, its last status, and when it may be restarted.
 
 import type { Env, Logger, Timer } from '#foundation/env/env.ts'
 import type { ChildExit } from '#foundation/env/node/processes/child-process.ts'

@@ -1,5 +1,4 @@
-// `chronik start --shards`: decides how many shards run, and starts their supervisor. Shards are nodes that share one
-// machine to use its cores, and the supervisor is their parent process.
+// `chronik start --shards`: decides how many shards run, and starts their supervisor.
 
 import type { Env } from '#foundation/env/env.ts'
 import { startLinked } from '#foundation/env/node/processes/linked-process.ts'

@@ -1,5 +1,4 @@
-// The banner that a node prints once it serves clients. Shards are nodes that run as separate processes on one machine,
-// to use its cores.
+// The banner that a node prints once it serves clients.
 
 import { REGISTRY_PATH } from '#node/admin/api-path.ts'
 import { hostPort } from '#foundation/base/hosts.ts'

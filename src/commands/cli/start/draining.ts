@@ -1,5 +1,4 @@
-// Waits until a drained node or machine has transferred all the partition leadership that it can. Shards are nodes that
-// run as separate processes on one machine, to use its cores.
+// Waits until a drained node or machine has transferred all the partition leadership that it can.
 
 import type { ClusterStatus, PartitionRow } from '#node/admin/cluster-status.ts'
 import type { AdminClient, AdminCliContext } from '#commands/cli-common/connect/admin-client.ts'

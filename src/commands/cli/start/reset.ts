@@ -1,5 +1,5 @@
 // `--reset`: deletes a node's data after confirmation. It refuses a directory that contains anything that a node would
-// not create. Shards are nodes that share one machine, and their data is deleted together.
+// not create. The data of a machine's shards is deleted together.
 
 import { DiskError, type Disk } from '#foundation/env/disk.ts'
 import { Failure } from '#foundation/base/failure.ts'

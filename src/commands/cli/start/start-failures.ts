@@ -1,5 +1,5 @@
 // Turns a node's startup errors into messages that tell the user what to do. A FormationError means that the node can't
-// form or join its cluster. Shards are nodes that share one machine.
+// form or join its cluster.
 
 import { hostPort } from '#foundation/base/hosts.ts'
 import { DiskError } from '#foundation/env/disk.ts'

@@ -1,7 +1,5 @@
-// Checks a history (the recorded client operations of a test run) for a group that commits past unread records, a high
-// watermark that moves back, batch bytes that change, a deleted topic that reappears, and a producer id that is
-// assigned twice. `invoked` and `completed` are positions in the order of all events. `final` is the read of the whole
-// log that ends a run.
+// Checks a test run's history for anomalies in the cluster's own state. `invoked` and `completed` are positions in the
+// order of all events. `final` is the read of the whole log that ends a run.
 
 import { operationText, type Anomaly } from './anomaly.ts'
 import type { IndexedHistory } from './indexed-history.ts'
@@ -55,7 +53,7 @@ function groupSkips(facts: IndexedHistory): Anomaly[] {
   return found
 }
 
-/** The sort key of an operation: the completion time of a poll, or the invocation time of a commit. */
+/** A poll justifies a commit only if it completed before the commit was invoked. */
 function momentOf(op: { readonly kind: string; readonly invoked: number; readonly completed: number }): number {
   return op.kind === 'poll' ? op.completed : op.invoked
 }

@@ -54,7 +54,6 @@ interface Status {
   readonly spareNodes: number
   readonly controller: { readonly leader: number | null }
   readonly survival?: Survival | undefined
-  /** The active feature level, which says what all nodes support, like Kafka's `metadata.version`. */
   readonly level?: { readonly inForce: number } | undefined
   readonly partitions: {
     readonly offline: number

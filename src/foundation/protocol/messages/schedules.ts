@@ -46,10 +46,7 @@ export const describeSchedulesApi = defineApi({
     THROTTLE,
     field('errorCode', int16),
     field('errorMessage', nullable(string)),
-    /**
-     * `active`, or why nothing is delivered: `paused`, `linked` (a read-only copy from another cluster), `restoring` or
-     * `clock-skew`.
-     */
+    /** `active`, or why nothing is delivered: `paused`, `linked`, `restoring` or `clock-skew`. */
     field('state', string),
     field('pending', int32),
     field('overdue', int32),

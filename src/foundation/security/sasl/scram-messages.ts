@@ -23,7 +23,7 @@ export interface ScramClientFinalMessage {
   readonly channelBinding: string
   readonly nonce: string
   readonly proof: Uint8Array
-  /** The message without its proof. It is the last part of the AuthMessage that both sides sign. */
+  /** The last part of the AuthMessage that both sides sign. */
   readonly withoutProof: string
 }
 
@@ -46,7 +46,7 @@ const unescaped = (name: string): string => name.replaceAll('=2C', ',').replaceA
 const bytesOf = (base64: string): Uint8Array => new Uint8Array(Buffer.from(base64, 'base64'))
 export const toBase64 = (bytes: Uint8Array | string): string => Buffer.from(bytes).toString('base64')
 
-/** Parses the client-first message. Like the other parsers here, returns undefined if it is malformed. */
+/** Like the other parsers here, returns undefined if the message is malformed. */
 export function readClientFirst(text: string): ScramClientFirstMessage | undefined {
   const match = clientFirstForm.exec(text)
   if (match === null) return undefined

@@ -1,5 +1,5 @@
 // Defines a controller command for Iceberg tables. Each takes one argument, and is refused until the cluster's feature
-// level (like Kafka's `metadata.version`) shows that every node supports Iceberg.
+// level shows that every node supports Iceberg.
 
 import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { json } from '#foundation/protocol/json.ts'

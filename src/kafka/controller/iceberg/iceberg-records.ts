@@ -1,6 +1,6 @@
-// The metadata records of Iceberg tables and of their writers, the processes that fill them. A table's generation
-// fences its earlier writers. The warehouse lease, which has generations of its own, fences clones of the cluster. A
-// table outlives its topic, so no record refers to a topic's state.
+// The metadata records of Iceberg tables and of their writers. A table's generation fences its earlier writers. The
+// warehouse lease, which has generations of its own, fences clones of the cluster. A table outlives its topic, so no
+// record refers to a topic's state.
 
 import { assert } from '#foundation/base/assert.ts'
 import {

@@ -77,10 +77,7 @@ const TOO_MANY = refused(
   `A cluster has at most ${ICEBERG_TABLES_MAX} Iceberg tables: remove those of deleted topics with "chronik iceberg drop".`,
 )
 
-/**
- * Whether the feature level (like Kafka's `metadata.version`) allows stored warnings, the names of dropped tables, and
- * commits without a claim.
- */
+/** Whether the feature level allows stored warnings, the names of dropped tables, and commits without a claim. */
 const hasWarningsLevel = (state: MetadataState): boolean => activeFeatureLevelOf(state) >= FeatureLevel.ICEBERG_WARNINGS
 
 export const icebergTableCommands = {

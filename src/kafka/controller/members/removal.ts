@@ -1,6 +1,4 @@
 // The conditions under which a node may start leaving, and may then be removed.
-//
-// The shards of a machine count as one failure domain, named after the first shard.
 
 import type { NodeId } from '#foundation/base/brand.ts'
 import type { BrokerConfigs } from '#foundation/base/config/broker/broker-configs.ts'
@@ -74,10 +72,7 @@ function capacityObstacle(
   )
 }
 
-/**
- * Returns what still depends on a leaving node, or undefined if nothing does. `founders` are the metadata voters until
- * their first change.
- */
+/** `founders` are the metadata voters until their first change. */
 export function whyNodeCannotBeRemoved(
   image: MetadataImage,
   nodeId: NodeId,

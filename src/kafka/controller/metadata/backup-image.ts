@@ -25,8 +25,7 @@ const LOCAL_CONFIGS: ReadonlySet<string> = new Set<TopicConfigName>([
 ])
 
 /**
- * `ACL_REACH`, which decides what a Deny ACL covers beyond what it names, is sent as a feature instead. An earlier
- * version would restore the config into a cluster in use.
+ * `ACL_REACH` is sent as a feature instead, because an earlier version would restore the config into a cluster in use.
  */
 const withoutLocalConfigs = (configs: ReadonlyMap<string, string>): ReadonlyMap<string, string> =>
   new Map([...configs].filter(([name]) => !LOCAL_CONFIGS.has(name) && name !== ACL_REACH))
@@ -50,15 +49,13 @@ export function metadataImageForBackup(image: MetadataImage, aclReach = aclReach
     members: new Map(),
     removedMembers: new Map(),
     bucketLease: undefined,
-    // The ranges of leader epochs that this cluster has used after data losses.
     reservedEra: 0,
     // See `revocationsForBackup`.
     revocations: new Map(),
     // Another cluster accepts none of these sessions, and learns groups from the tokens that it sees.
     logouts: new Map(),
     deniedGroups: new Map(),
-    // Omit the cluster links, so that a linked topic (a read-only copy from another cluster) is restored as an ordinary
-    // topic.
+    // A linked topic is restored as an ordinary topic.
     links: new Map(),
     linkReports: new Map(),
     // A restored topic has another id, and may reuse offsets, so it continues the table only if an operator asks for

@@ -68,8 +68,8 @@ export interface MetadataImage extends MembersImage {
   /** The tiered storage state of each log. Includes deleted topics whose objects still have to be deleted. */
   readonly tiers: ReadonlyMap<LogId, TierState>
   /**
-   * The last manifest (list of uploaded segments) of each log that has nothing left in tiered storage. Used to reject
-   * delayed changes that would re-create its tiered state.
+   * The last manifest of each log that has nothing left in tiered storage. Used to reject delayed changes that would
+   * re-create its tiered state.
    */
   readonly formerManifests: ReadonlyMap<LogId, string>
   /** Keeps a clone of this cluster from changing its objects. Undefined until the cluster first uses tiered storage. */

@@ -1,5 +1,5 @@
-// Rewrites config values that builds below a certain feature level (like Kafka's `metadata.version`) cannot parse.
-// Those builds would still load them from the metadata, and then fail every request that reads them.
+// Rewrites config values that builds below a certain feature level cannot parse. Those builds would still load them
+// from the metadata, and then fail every request that reads them.
 
 import { FeatureLevel } from '#foundation/base/format-level.ts'
 import type { MetadataRecord } from './metadata-records.ts'

@@ -69,8 +69,8 @@ export function planEvacuation(
   const nodes = nodesEligibleForReplicas(image, isUp, isDemoted).filter(({ nodeId }) => !leaves(nodeId))
   const planner = new TargetPlanner(
     image,
-    // Only the controller knows the founders, the nodes that formed the cluster. They matter only to an internal
-    // partition that would survive neither the loss of a rack nor that of two machines.
+    // Only the controller knows the founders. They matter only to an internal partition that would survive neither the
+    // loss of a rack nor that of two machines.
     { ...configs, nodes, founders: [], isGone: () => false },
     nodes.filter(({ up }) => up),
   )

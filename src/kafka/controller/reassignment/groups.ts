@@ -51,7 +51,7 @@ export function votersForNodes(
   })
 }
 
-/** Returns an error unless the cluster's feature level (like Kafka's `metadata.version`) allows voters to change. */
+/** Returns an error unless the cluster's feature level allows voters to change. */
 export function reassignmentLevelError(image: MetadataImage): CommandResult | undefined {
   if (activeFeatureLevelOf(image) >= FeatureLevel.MEMBERSHIP) return undefined
   return commandError(

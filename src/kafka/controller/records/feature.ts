@@ -1,5 +1,5 @@
-// The metadata record that sets a feature's level. The cluster's feature level (`CHRONIK_FEATURE_NAME`) is like Kafka's
-// `metadata.version`. From level 2 on, it has its own record (`level.ts`).
+// The metadata record that sets a feature's level. From level 2 on, the cluster's feature level
+// (`CHRONIK_FEATURE_NAME`) has its own record (`level.ts`).
 
 import { CHRONIK_FEATURE_NAME } from '#foundation/base/format-level.ts'
 import { field, int16, string } from '#foundation/protocol/schema.ts'

@@ -1,6 +1,5 @@
-// The metadata record that activates a feature level, Chronik's counterpart of `metadata.version`
-// (`base/format-level.ts`). It is a separate record type so that builds without feature levels stop here, instead of
-// replaying on into formats that they cannot read.
+// The metadata record that activates a feature level (`base/format-level.ts`). It is a separate record type so that
+// builds without feature levels stop here, instead of replaying on into formats that they cannot read.
 
 import { assert } from '#foundation/base/assert.ts'
 import { FeatureLevel, CHRONIK_FEATURE_NAME, unsupportedLevelProblem } from '#foundation/base/format-level.ts'

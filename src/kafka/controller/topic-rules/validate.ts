@@ -68,8 +68,8 @@ export function featureLevelProblem(
 }
 
 /**
- * The feature level (like Kafka's `metadata.version`) from which all nodes understand this value of the config. Some
- * configs need a higher level, `nonDefaultLevel`, for every value but their default.
+ * The feature level from which all nodes understand this value of the config. Some configs need a higher level,
+ * `nonDefaultLevel`, for every value but their default.
  */
 function requiredLevelOf(name: string, text: string | null): number {
   const { level = FeatureLevel.FIRST, nonDefaultLevel } = topicPolicyOf(name) ?? {}

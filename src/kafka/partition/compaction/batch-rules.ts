@@ -2,9 +2,9 @@
 // (`offset-marks.ts`). `../transactions/cleaner.ts` has the rules for aborted records and transaction markers, and
 // `producer-sequences.ts` decides whether a batch that has lost all its records keeps its header.
 //
-// A removed batch is replaced by a filler: an empty batch that only covers its offsets. With `isExpiry`, the filler
-// also records that the batch's producer had expired. `hasSkipped` means that the pass has left an earlier segment
-// uncompacted, so tombstones and transaction markers must stay.
+// A removed batch is replaced by a filler. With `isExpiry`, the filler also records that the batch's producer had
+// expired. `hasSkipped` means that the pass has left an earlier segment uncompacted, so tombstones and transaction
+// markers must stay.
 
 import { asOffset } from '#foundation/base/brand.ts'
 import * as header from '#foundation/records/batch-header.ts'

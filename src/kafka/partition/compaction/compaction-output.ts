@@ -1,6 +1,6 @@
 // Writes the segment that a compaction pass produces. Chronik's logs have no gaps in their offsets, so each run of
-// removed batches is replaced by a filler: an empty batch that covers their offsets. An expiry filler also tells a
-// later rebuild of producer state that it may stand for batches of expired producers (`records/filler.ts`).
+// removed batches is replaced by a filler. An expiry filler also tells a later rebuild of producer state that it may
+// stand for batches of expired producers (`records/filler.ts`).
 
 import { asOffset, type LeaderEpoch, type Offset } from '#foundation/base/brand.ts'
 import { FILLER_BATCH_OFFSET_SPAN_MAX, fillerBatch } from '#foundation/records/filler.ts'

@@ -84,7 +84,7 @@ export class Compactor {
   /** The local start offset when the checkpoint was last loaded or saved. Undefined before it is loaded. */
   #checkpointStart: LocalLogStartOffset | undefined
 
-  /** `formatLevel` returns the feature level (like Kafka's `metadata.version`) whose formats the log may hold. */
+  /** `formatLevel` returns the feature level whose formats the log may hold. */
   constructor(
     log: Replica,
     env: Pick<Env, 'clock' | 'log'>,

@@ -1,7 +1,6 @@
 // Decides which batches keep their header, and so their producer's sequence, when compaction removes all their records.
 // Any replica may rebuild its producer state from this log. It must then find either a producer's true next sequence,
-// or an expiry filler: an empty batch which says that batches of expired producers were removed (law R12 in
-// docs/laws.md).
+// or an expiry filler, which says that batches of expired producers were removed (law R12 in docs/laws.md).
 
 import type { Offset } from '#foundation/base/brand.ts'
 import { BATCHES_PER_PRODUCER } from '../producers/producer-entry.ts'

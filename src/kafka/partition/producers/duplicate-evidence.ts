@@ -30,8 +30,8 @@ export interface PresumedDuplicate {
 }
 
 /**
- * Lets the comparison recognize a batch that the leader changed before storing it. That happens in a schedule topic (a
- * topic of delayed messages), whose leader changes the headers of some records, and replaces others with tombstones.
+ * Lets the comparison recognize a batch that the leader changed before storing it. That happens in a schedule topic,
+ * whose leader changes the headers of some records, and replaces others with tombstones.
  */
 export interface BatchRewriter {
   /** Undefined if a leader stores this batch as it was sent. Throws BadBatchError. */

@@ -42,7 +42,7 @@ export interface ProducerSnapshotContents {
   readonly transactionIndex: TransactionIndexSnapshot | undefined
 }
 
-/** `level` is the feature level (like Kafka's `metadata.version`), which decides the snapshot version. */
+/** `level` is the feature level, which decides the snapshot version. */
 export function encodeProducerSnapshot(state: ProducerState, level: number): Uint8Array {
   const { packed, evicted, transactionIndex } = state
   const mayPack = level >= FeatureLevel.PACKED_PRODUCERS

@@ -64,8 +64,7 @@ export class ProducerSnapshots {
    */
   restore(target: BudgetedProducerState, image: ProducerSnapshotContents, offset: Offset, nowMs: number): void {
     const { state } = target
-    // Restore the transaction index (the open transactions) first, so that their producers are not evicted if memory
-    // runs short.
+    // Restore the transaction index first, so that a memory shortage evicts no producer with an open transaction.
     const transactionIndex = image.transactionIndex ?? emptyTransactionIndex(offset)
     const open = transactionIndex.open.map((transaction) => ({
       ...transaction,

@@ -192,8 +192,7 @@ export class SegmentRetention {
     this.#untimedTiered.track(seen)
     const [oldest] = seen
     this.#first = oldest === undefined ? undefined : { start, segment: oldest }
-    // Discard the result if the manifest (the list of tiered segments) changed, because its size and its segments would
-    // not match.
+    // Discard the result if the manifest changed, because its size and its segments would not match.
     return this.#remoteLog?.state?.manifest === manifest ? walk : undefined
   }
 

@@ -1,5 +1,5 @@
-// Rejects newer schema registry options until the cluster's feature level (like Kafka's `metadata.version`) shows that
-// every node supports them. During a rolling upgrade, an older leader would ignore them and report success.
+// Rejects newer schema registry options until the cluster's feature level shows that every node supports them. During a
+// rolling upgrade, an older leader would ignore them and report success.
 //
 // `checkImport` (a dry run of an import) and `reserveIds` (which keeps ids from being assigned) are Chronik's
 // extensions. A reservation in the global context applies to all contexts.

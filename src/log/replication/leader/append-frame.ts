@@ -77,7 +77,7 @@ export class AppendFrame {
     return !this.#batches.some(hasTransactionalBatch)
   }
 
-  /** Returns false if the lane (the control or data connection to the follower) refused the frame. */
+  /** Returns false if the lane refused the frame. */
   sendTo(follower: NodeId, lane: Lane): boolean {
     const onTaken = this.#release && this.close
     const isQueued = this.#node.send(follower, lane, this.#chunks, { crc: this.#crc, onTaken })

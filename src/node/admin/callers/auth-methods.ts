@@ -1,4 +1,4 @@
-// The HTTP authentication methods, and the maximum lifetime of a browser session.
+// How HTTP callers authenticate.
 
 /** `nothing` means no credentials, `token` the node's bearer token or a webhook secret, and `session` a console login. */
 export const HTTP_AUTH_METHODS = [

@@ -45,7 +45,6 @@ export class FlightRecorder {
   readonly #readings: Reading[] = []
   readonly #lastEndMs: Record<StallKind, number> = { event_loop: -Infinity, fsync: -Infinity, request: -Infinity }
 
-  /** Starts to listen to the reports in `metrics.stalls`. */
   constructor(metrics: Metrics, env: Pick<Env, 'clock' | 'host' | 'log'>, thresholdMs: number) {
     this.#env = env
     this.#log = new QuietLog({ clock: env.clock, log: env.log, intervalMs: LOG_INTERVAL_MS })
@@ -71,7 +70,7 @@ export class FlightRecorder {
     })
   }
 
-  /** Takes a reading. Call it twenty times per second. */
+  /** Call it twenty times per second. */
   async sample(): Promise<void> {
     const atMs = this.#env.clock.monotonicMs()
     const activity = await this.#env.host.activity()

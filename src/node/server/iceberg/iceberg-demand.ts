@@ -1,5 +1,5 @@
-// Tells the process that supervises the nodes when a topic first needs an Iceberg table. It starts the writer, the
-// process that fills the tables, only then.
+// Tells the process that supervises the nodes when a topic first needs an Iceberg table. It starts the writer only
+// then.
 
 import type { TopicImage } from '#kafka/controller/metadata/metadata-image.ts'
 import type { MetadataView } from '#kafka/controller/metadata/metadata-view.ts'

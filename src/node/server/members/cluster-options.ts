@@ -1,5 +1,5 @@
-// The options for creating or joining a cluster, and their validation. A cluster forms only when all its founders (the
-// initial nodes) have empty data directories and the same `peers` list (law R6 in docs/laws.md).
+// The options for creating or joining a cluster, and their validation. A cluster forms only when all its founders have
+// empty data directories and the same `peers` list (law R6 in docs/laws.md).
 
 import { asNodeId } from '#foundation/base/brand.ts'
 import { hostPort, isLoopback, isWildcardAddress } from '#foundation/base/hosts.ts'

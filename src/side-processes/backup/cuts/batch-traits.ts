@@ -16,8 +16,8 @@ export interface BatchTraits {
 }
 
 /**
- * The batches were fetched for the offsets `from` up to `to`. A fetch may leave out fillers, the empty batches that
- * cover removed offsets, so compaction may show only as a gap.
+ * The batches were fetched for the offsets `from` up to `to`. A fetch may leave out fillers, so compaction may show
+ * only as a gap.
  */
 export function traitsOfBatches(
   batches: Uint8Array,

@@ -128,8 +128,7 @@ export class CutKeeper {
   async take(): Promise<void> {
     const { copier, level, discovery } = this.#parts
     try {
-      // `CUTS` is the feature level (a version of the cluster's formats) that the destination needs to take part in
-      // cuts.
+      // `CUTS` is the feature level that the destination needs to take part in cuts.
       if (!level.has(FeatureLevel.CUTS)) {
         const reason = `this cluster is below ${CHRONIK_FEATURE_NAME} ${FeatureLevel.CUTS}; run "chronik cluster upgrade"`
         return await this.#giveUp('warning', reason)

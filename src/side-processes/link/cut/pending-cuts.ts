@@ -46,8 +46,8 @@ export class PendingCut {
   }
 
   /**
-   * Whether the partition can never use this cut, because it has a hole (removed records) that was fetched after the
-   * call. A transaction outside the cut may have caused the removal (law R13.8 in docs/laws.md).
+   * Whether the partition can never use this cut, because it has a hole that was fetched after the call. A transaction
+   * outside the cut may have caused the hole (law R13.8 in docs/laws.md).
    */
   isVoidFor(partition: PartitionCopyState): boolean {
     return partition.gate.firstHoleSince(this.closed.calledMs) < (this.goals.get(partition) ?? -1)

@@ -209,7 +209,7 @@ export class PartitionScan {
     if (keptBytes === 0) return
     if (marker !== undefined) this.keepMarker(marker)
     const { BATCH_HEADER_BYTES } = header
-    // A gap between two kept batches takes a filler, an empty batch that covers its offsets.
+    // A gap between two kept batches takes a filler.
     const fillerBytes = header.nextOffsetAt(batch, 0) < this.#lowestKeptBatch ? BATCH_HEADER_BYTES : 0
     this.#lowestKeptBatch = header.baseOffsetAt(batch, 0)
     head.bytes +=

@@ -74,7 +74,7 @@ export class BackupCompactor {
     const unreadFrom = await lowestGroupOffsets(backup, expiring)
     const rules = new Map<PartitionSummary, ScanRules>()
     for (const [topic, choice] of choices) {
-      // For a topic of delayed records: a delivered one must survive if the backup of its target topic lacks it.
+      // In a schedule topic, a delivered schedule must survive if the backup of its target topic lacks it.
       const copiedEndOf = await copiedEndsOfTarget(backup, metadata, topic.formerId)
       const own = { ...this.#rulesOf(backup, topic, choice), copiedEndOf }
       for (const log of logs.get(topic.formerId) ?? []) {

@@ -1,7 +1,7 @@
-// AlterIceberg, Chronik's own API for the writers, the processes that copy topics into Iceberg tables. A writer renews
-// its lease (a heartbeat), claims a table (becomes its only writer), commits, and reports the table's status.
-// Operators' commands use it to drop a table, or for a takeover, in which a restored or failed-over topic continues its
-// original's table. This handler checks the topic's ACLs, and the controller decides.
+// AlterIceberg, Chronik's own API for the writers. A writer renews its lease (a heartbeat), claims a table (becomes its
+// only writer), commits, and reports the table's status. Operators' commands use it to drop a table, or for a takeover,
+// in which a restored or failed-over topic continues its original's table. This handler checks the topic's ACLs, and
+// the controller decides.
 
 import { ICEBERG_UNCLAIMED } from '#foundation/base/features/iceberg-table.ts'
 import { type CommandResult, commandError } from '#kafka/controller/commands.ts'

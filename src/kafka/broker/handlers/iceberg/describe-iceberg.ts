@@ -1,6 +1,6 @@
 // DescribeIceberg, Chronik's own API: lists the topics that should have Iceberg tables, the tables, and the live
-// writers (the processes that fill them). The warehouse lease and `isCopy` let a writer notice that its cluster is a
-// clone, which must not touch the original's files.
+// writers. The warehouse lease and `isCopy` let a writer notice that its cluster is a clone, which must not touch the
+// original's files.
 
 import { warehouseUrlOf } from '#foundation/base/config/topic/iceberg-configs.ts'
 import { icebergOffsetsOf, liveWriterIds, withoutProblemMessage } from '#foundation/base/features/iceberg-table.ts'
