@@ -18,7 +18,6 @@ import { plural } from '#commands/cli-common/terminal/amounts.ts'
 interface WhatIfFlags extends Omit<AdminConnectionOptions, 'rack'> {
   readonly node?: readonly string[]
   readonly rack?: readonly string[]
-  /** Includes the node's fellow shards: the nodes that run as separate processes on the same machine. */
   readonly machine?: boolean
   readonly json?: boolean
 }
@@ -26,6 +25,8 @@ interface WhatIfFlags extends Omit<AdminConnectionOptions, 'rack'> {
 const helpEnd = `
 Changes nothing. Exits with 1 if a partition would be offline, if there would be no controller, or if that is not known.
 Replicas that are down, out of sync or damaged, or on a full or hung disk, do not count. See docs/operations/zones.md.`
+
+const SHARD_NOTE = 'note: --node names a single shard; add --machine to lose its whole machine'
 
 export function clusterWhatIfCommand(getContext: () => AdminCliContext): Command {
   return addAdminConnectionOptions(new Command('what-if'))
@@ -46,6 +47,7 @@ export function clusterWhatIfCommand(getContext: () => AdminCliContext): Command
       const report = await client.query('what-if', { nodes, racks, machine: options.machine })
       await context.output.write(`${options.json === true ? JSON.stringify(report) : linesOf(report).join('\n')}\n`)
       for (const warning of report.warnings) context.say(`warning: ${warning}`)
+      if (options.json !== true && splitsMachine(report)) context.say(SHARD_NOTE)
       if (report.staysOnline) return
       const verdict = isOutageCertain(report) ? 'the cluster does not survive' : 'the cluster is not known to survive'
       throw new Failure(`${verdict} the loss of ${nodeListText(report.nodes, nodesOnMachines(report))}`)
@@ -54,6 +56,9 @@ export function clusterWhatIfCommand(getContext: () => AdminCliContext): Command
 
 const nodesOnMachines = ({ machines = [] }: WhatIfReport): NodeOnMachine[] =>
   machines.flatMap(({ machine, nodes }) => nodes.map((nodeId) => ({ nodeId, machine })))
+
+const splitsMachine = ({ machines = [], nodes: lost }: WhatIfReport): boolean =>
+  machines.some(({ nodes }) => nodes.some((id) => lost.includes(id)) && !nodes.every((id) => lost.includes(id)))
 
 /** The consequences that include the partitions of another. Version 0.6 does not report those others. */
 const INCLUDED: Partial<Record<Consequence, Consequence>> = {
