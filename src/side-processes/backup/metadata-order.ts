@@ -7,7 +7,6 @@ export class MetadataOrder {
   /** Since when every response has been older, on the monotonic clock. */
   #olderSinceMs: number | undefined
 
-  /** Whether metadata at `offset` replaces that at `known`. */
   replaces({ offset, known }: { readonly offset: number; readonly known: number }, nowMs: number): boolean {
     const isCurrent = offset >= known || nowMs - (this.#olderSinceMs ??= nowMs) >= ROLLED_BACK_AFTER_MS
     if (isCurrent) this.#olderSinceMs = undefined

@@ -109,7 +109,6 @@ export class SecureDirectory {
     const renewed: string[] = []
     for (const [owner = '', path = ''] of all) {
       const before = (await readPrivateFile(path)) ?? ''
-      // Skip certificates that another CA signed.
       if (!this.#authority.hasSigned(before)) continue
       const { name, hosts } = issuedTo(before)
       await writePrivateFile(path, bundle(this.#authority.issue(name, { hosts, days })))

@@ -57,7 +57,6 @@ interface Listening {
   options: ListenOptions
 }
 
-/** The links between all hosts. */
 export class SimNetwork {
   /** One callback per outgoing HTTP request that will never get a response. Calling it resets the connection. */
   readonly unanswered = new Set<() => void>()
@@ -126,7 +125,6 @@ export class SimNetwork {
     else this.#dnsRecords.set(name, address)
   }
 
-  /** Resolves a name, or returns undefined if it is unknown. An IP address resolves to itself. */
   addressOf(host: string): string | undefined {
     return this.#dnsRecords.get(host) ?? (isIpAddress(host) ? host : undefined)
   }

@@ -63,7 +63,6 @@ export class ProtoTokens {
     return /^[A-Za-z_]/.test(this.current) ? this.next() : this.expected(what)
   }
 
-  /** Identifiers joined by dots, perhaps with a leading dot. */
   dottedName(what: string): string {
     let name = (this.accept('.') ? '.' : '') + this.identifier(what)
     for (let parts = 1; this.accept('.'); parts++) {
@@ -95,7 +94,6 @@ export class ProtoTokens {
     return Buffer.concat(parts)
   }
 
-  /** Parses a delimited block, calling `item` until the closing token. */
   block(open: string, close: string, item: () => void): void {
     if (++this.#depth > SCHEMA_LIMITS.depthMax) {
       this.fail(`nested more than ${SCHEMA_LIMITS.depthMax} levels deep`)
