@@ -21,8 +21,8 @@ const { values: options } = parseProgramArguments(import.meta.filename, {
     topics: { type: 'string', default: '1000,100,10,1' },
     tails: { type: 'string', default: '1000' },
     rate: { type: 'string', default: '2000' },
-    seconds: { type: 'string', default: '20' },
-    warmup: { type: 'string', default: '10' },
+    seconds: { type: 'string', default: '10' },
+    warmup: { type: 'string', default: '15' },
     batch: { type: 'boolean', default: false },
     port: { type: 'string', default: '19800' },
   },
@@ -79,11 +79,12 @@ class Run {
     })
   }
 
-  async postAll(topics: number): Promise<void> {
+  /** Posts the events from `from` up to `to`, of which the first is due now. */
+  async postAll(topics: number, from: number, to: number): Promise<void> {
     const posts: Promise<unknown>[] = []
-    this.startMs = performance.now()
-    for (let event = 0; event < total; await sleep(1)) {
-      for (; event < total && this.dueMs(event) <= performance.now(); event++) {
+    this.startMs = performance.now() - (from * 1000) / rate
+    for (let event = from; event < to; await sleep(1)) {
+      for (; event < to && this.dueMs(event) <= performance.now(); event++) {
         const body = `${`{"n":"@${String(event).padStart(DIGITS, '0')}","text":"`.padEnd(EVENT_BYTES - 2, 'x')}"}`
         posts.push(this.post(`/topics/t${event % topics}/events`, body).catch((error: unknown) => error))
       }
@@ -144,8 +145,11 @@ async function measure(cluster: ClusterProcesses, topics: number): Promise<strin
     for (let i = 0; i < Number(options.tails); i++)
       await readers[readers.push(new TailReader(run, i % topics)) - 1]!.ready.promise
     const pid = cluster.pidOf(1)!
-    const warm = sleep(Number(options.warmup) * 1000).then(() => sampleProcess(pid))
-    await run.postAll(topics)
+    // A cold node falls behind, so let it catch up before the measurement.
+    await run.postAll(topics, 0, firstMeasured)
+    await sleep(1000)
+    const warm = sampleProcess(pid)
+    await run.postAll(topics, firstMeasured, total)
     for (const [i, reader] of readers.entries()) {
       const count = Math.ceil((total - (i % topics)) / topics)
       await waitFor(`the events of tail ${i}`, WAIT_MS_MAX, () => reader.count >= count)
@@ -153,7 +157,7 @@ async function measure(cluster: ClusterProcesses, topics: number): Promise<strin
     }
     const { cpuSeconds, peakMegabytes } = sampleProcess(pid)
     if (peakMegabytes * 1024_000 > BUDGET_BYTES) process.exitCode = 1
-    const cores = (cpuSeconds - (await warm).cpuSeconds) / ((performance.now() - run.dueMs(firstMeasured)) / 1000)
+    const cores = (cpuSeconds - warm.cpuSeconds) / ((performance.now() - run.dueMs(firstMeasured)) / 1000)
     const deliveries = (rate * readers.length) / topics
     const figures = [
       `${run.percentile(0.5)} ms`,
