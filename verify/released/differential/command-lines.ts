@@ -226,11 +226,14 @@ export function drawBackupScript({ random, release }: Comparison): Script {
         line.startsWith(`schema register ${topic}-`) ||
         (line.startsWith(`produce ${topic} `) && files?.['-']?.includes(AVRO_RECORD)),
     )
+  // `AVRO_RECORD` names the first schema. Unless that is a string, the record only begins like a schema id.
+  const firstSchema = production.find(({ line }) => line.startsWith('schema register '))?.files?.['schema.avsc']
+  const note = firstSchema === '"string"' ? 'topics with schemas' : 'topics with schemas, but no valid record'
   const restore = (cluster: 'production' | 'staging', topics: readonly string[], selection: string): Step => {
     const options = ['--dry-run', '--latest-offsets', '--topic-config retention.ms=-1', '--transactions latest']
     if (release.level >= RELEASE_0_6.level) options.push('--with-companions', '--strict', '--skip-schema-check')
     const line = `restore ${store} ${selection} ${subsetOf(random, options, 0.15).join(' ')} ${optional(random, '--json')}`
-    return withCaller(random, { line, cluster, ...(topics.some(usesSchemas) && { note: 'topics with schemas' }) })
+    return withCaller(random, { line, cluster, ...(topics.some(usesSchemas) && { note }) })
   }
   const restoreTopic = (topic: string): Step => {
     const rename = `--rename ${topic}=${topic}.copy`

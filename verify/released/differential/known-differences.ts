@@ -89,7 +89,7 @@ const EXCEPTED_DIFFERENCES: Readonly<Record<string, Pattern>> = {
     symptom: { test: isHarmlessPrune },
   },
   'a restore does not take integers for schema ids': {
-    subject: /^restore .*\[staging(?!.*topics with schemas)/,
+    subject: /^restore .*\[staging(?!.*topics with schemas(?!, but no valid))/,
     symptom: /^exits with 0, where the release exits with 1: [^]*have schema id/,
   },
   "a declared dead-letter topic gets the broker's configs": {
