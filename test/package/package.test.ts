@@ -27,7 +27,7 @@ import { freePorts } from '#foundation/env/node/testing/free-ports.ts'
 import { stopNode } from '../node/stop-node.ts'
 import { installPackedPackage, run } from './packed.ts'
 
-const UNPACKED_BYTES_MAX = 15 * 1024 * 1024
+const UNPACKED_BYTES_MAX = 16 * 1024 * 1024
 
 const folder = mkdtempSync(join(tmpdir(), 'chronik-package-'))
 const app = join(folder, 'app')

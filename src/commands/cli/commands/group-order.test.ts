@@ -9,7 +9,7 @@ import { SimCluster } from '#node/server/testing/sim-cluster.ts'
 import { SMALL_INTERNAL_TOPICS } from '#node/server/testing/transaction-script.ts'
 import { SimulatedCliRunner } from '../testing/sim-commands.ts'
 
-test('a blocked key is named, makes the group stuck only if it stops the partition, and can be released', async (t) => {
+test('a blocked key is named, makes the group stuck while nothing finishes, and can be released', async (t) => {
   t.mock.method(KeyScanner.prototype, 'blockedMax', () => 5)
   const cluster = await SimCluster.start({ nodes: 1, config: SMALL_INTERNAL_TOPICS })
   const chronik = new SimulatedCliRunner(cluster)
@@ -42,7 +42,7 @@ test('a blocked key is named, makes the group stuck only if it stops the partiti
   await work(120_000)
   const orderBlock = { offset: 1, reason: 'retrying', behind: 2, total: 2, stopsPartition: false }
   assert.partialDeepStrictEqual(await described(), {
-    status: 'ok',
+    status: 'stuck',
     cause: { kind: 'key-order' },
     progress: [{ orderBlock }],
   })

@@ -54,6 +54,10 @@ const HTTP_ONLY: Readonly<Record<string, readonly [string, RegExp]>> = {
   'tier check': ['', /store/],
   top: ['--once --json', /^0 [^]*"producers"/],
   'tier claim': ['--yes', /store/],
+  'webhook list': ['--json', /^0 /],
+  'webhook set': ['missing --scheme standard --generate', /missing/],
+  'webhook rotate': ['missing --generate', /missing/],
+  'webhook remove': ['missing', /missing/],
   'iceberg status': ['--json', /^0 /],
   'iceberg drop': ['missing --yes', /missing/],
 }
