@@ -6,7 +6,7 @@ import type { Difference } from './comparison.ts'
 
 interface Pattern {
   readonly subject: RegExp
-  readonly symptom: Pick<RegExp, 'test'>
+  readonly symptom: { test(symptom: string, subject: string): boolean }
 }
 
 /** A config that came with an export's defaults. It must not shorten the retention of staging's own topic. */
@@ -28,6 +28,14 @@ const DOUBTS: Readonly<Record<string, RegExp>> = {
 function isHarmlessPrune(symptom: string): boolean {
   const [, consents] = /^exits with 0, where the release exits with 2: [^]*add --allow (\S+)\nnow: /.exec(symptom) ?? []
   return consents?.split(',').every((consent) => DOUBTS[consent]?.test(symptom)) === true
+}
+
+/** The release has refused records that have no schema. If others in the same restore do, it may name only the topic of integers. */
+function isMistakenSchemaId(symptom: string, subject: string): boolean {
+  const [, refusal = ''] = /^exits with 0, where the release exits with 1: ([^]*)\nnow: /.exec(symptom) ?? []
+  const topics = Array.from(refusal.matchAll(/topic (\S+): its records have schema id/g), ([, topic]) => topic)
+  const hasSchemas = /topics with schemas(?!, but no valid)/.test(subject)
+  return topics.length > 0 && (!hasSchemas || topics.every((topic) => topic === 'int64'))
 }
 
 /** An unset config that shows its synonym's value. No later command depends on it, so a script continues after it. */
@@ -89,8 +97,8 @@ const EXCEPTED_DIFFERENCES: Readonly<Record<string, Pattern>> = {
     symptom: { test: isHarmlessPrune },
   },
   'a restore does not take integers for schema ids': {
-    subject: /^restore .*\[staging(?!.*topics with schemas(?!, but no valid))/,
-    symptom: /^exits with 0, where the release exits with 1: [^]*have schema id/,
+    subject: /^restore .*\[staging/,
+    symptom: { test: isMistakenSchemaId },
   },
   "a declared dead-letter topic gets the broker's configs": {
     subject: /^apply /,
@@ -178,5 +186,7 @@ export function nameOf(
   { subject, symptom }: Difference,
   patterns: Readonly<Record<string, Pattern>>,
 ): string | undefined {
-  return Object.entries(patterns).find(([, known]) => known.subject.test(subject) && known.symptom.test(symptom))?.[0]
+  return Object.entries(patterns).find(
+    ([, known]) => known.subject.test(subject) && known.symptom.test(symptom, subject),
+  )?.[0]
 }
