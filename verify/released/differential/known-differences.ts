@@ -81,7 +81,11 @@ const EXCEPTED_DIFFERENCES: Readonly<Record<string, Pattern>> = {
   },
   "an export's settings are compared and applied": {
     subject: /^apply export\.yaml .*the release keeps settings/,
-    symptom: /^exits with [12]: |^(cluster|registry|topic \S+|subject .*): /,
+    symptom: {
+      test: (symptom) =>
+        /^exits with [12]: |^(cluster|registry|topic \S+|subject .*): /.test(symptom) ||
+        /^exits with 0, where [^]* is not \w+ compatible[^]*so it keeps its settings[^]*\nnow: /.test(symptom),
+    },
   },
   'a protection does not stop a plan halfway': {
     subject: /^apply .*a protection stops the release halfway/,
