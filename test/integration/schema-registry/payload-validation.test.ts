@@ -53,6 +53,7 @@ async function start(configs: Record<string, string>, options: SimClusterOptions
   return {
     cluster,
     leader,
+    admin,
     api: new RegistryClient(cluster, (leader % (options.nodes ?? 1)) + 1),
     begin,
     request: (batch: Uint8Array) => cluster.settle(request(batch)),
@@ -287,4 +288,19 @@ test('the status and topic describe add up the nodes, and name those that are mi
   const degraded = await status()
   assert.match(degraded, new RegExp(`orders: node ${other} stored 1 record unchecked; .*registry has no leader`))
   assert.match(degraded, new RegExp(`The payload findings of node ${down} are missing: it is down`))
+})
+
+test('a report warns of a subject without a version, and names a topic whose subject it has not checked', async () => {
+  const { cluster, admin, api } = await start(plainJson('reject'))
+  const warningsOf = async (topic: string | null) =>
+    (await cluster.settle(fetchPayloadReport(admin, { topic, expectedNodes: [] }))).warnings.join('\n')
+  assert.match(await warningsOf(null), /^Every plain JSON value of topic orders is invalid: .*has no version/)
+  await api.register('order', ORDER)
+  for (let i = 2; i <= 201; i++) {
+    if (i === 201) assert.equal(await warningsOf(null), '')
+    await api.register(`s${i}`, ORDER)
+    await cluster.create(`t${i}`, { configs: { ...plainJson('warn'), 'chronik.value.schema.subject': `s${i}` } })
+  }
+  assert.match(await warningsOf(null), /^The subject s\d+ of topic t\d+ was not checked, .* only 200 subjects[^\n]*$/)
+  assert.equal(await warningsOf('t201'), '')
 })

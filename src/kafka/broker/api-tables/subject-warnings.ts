@@ -26,16 +26,17 @@ export async function subjectWarningsOf(
   const warningOf = async (scope: PayloadScope) => {
     const { topic, context, plainSubject } = scope
     const key = JSON.stringify([context, plainSubject])
-    if (!asked.has(key) && asked.size === SUBJECTS_MAX) return []
+    const unchecked = (reason: string) => [
+      { topic, message: `The subject ${plainSubject} of topic ${topic} was not checked, because ${reason}` },
+    ]
+    if (!asked.has(key) && asked.size === SUBJECTS_MAX)
+      return unchecked(`a report checks only ${SUBJECTS_MAX} subjects; describe this topic alone`)
     const problem = await getOrInsert(asked, key, () =>
       raceTimeout(env.timers, registry.plainJsonProblem(scope, waitMs), waitMs),
     )
     if (problem === null) return []
-    const message =
-      problem === undefined
-        ? `The subject ${plainSubject} of topic ${topic} was not checked, because the schema registry did not respond`
-        : `Every plain JSON value of topic ${topic} is invalid: ${problem}`
-    return [{ topic, message }]
+    if (problem === undefined) return unchecked('the schema registry did not respond')
+    return [{ topic, message: `Every plain JSON value of topic ${topic} is invalid: ${problem}` }]
   }
   return (await Promise.all(scopes.map(warningOf))).flat()
 }
