@@ -383,7 +383,7 @@ export class JournalCommitter {
     // A direct write need not wait for memory or journal space, which another log's hung segment may hold for long.
     if (isHeldBack || !this.#slots.fits(group.frame.bytesWith(JOURNAL_RECORD_BYTES_MAX, queuedBytes), false))
       return true
-    return log.queue.startsWithAppends(this.#directThreshold.bytesWhile(queuedBytes + group.frame.dataBytes))
+    return this.#directThreshold.isExceeded(queuedBytes + group.frame.dataBytes)
   }
 
   /**

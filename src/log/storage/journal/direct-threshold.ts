@@ -1,11 +1,11 @@
-// Decides from which size appends bypass the journal, by the measured disk (decision 0229).
+// Decides whether large appends bypass the journal, by the measured disk (decision 0229).
 //
 // A direct write waits for two fsyncs in a row, and an append in the journal is written twice. So the journal is the
 // faster way while the disk can write all waiting bytes in the time of one fsync. It then takes appends of any size.
 // Otherwise it takes no large ones at all, because a mixture of both ways is slower than either.
 
-/** Below this, a second fsync costs less than the CPU time of a second write. */
-const FAST_SYNC_MS = 0.5
+import { FAST_SYNC_MS } from '../segments/bulk-writes.ts'
+
 /** A frame of this size measures the bandwidth, and a smaller one the fsync time. */
 const LARGE_FRAME_BYTES = 256 * 1024
 const ASSUMED_MS_PER_BYTE = 1 / (1024 * 1024)
@@ -39,11 +39,12 @@ export class DirectThreshold {
     }
   }
 
-  /** The size from which a log's appends bypass the journal, while all logs together have `queuedBytes` waiting. */
-  bytesWhile(queuedBytes: number): number {
+  /** Whether the journal is the slower way for large appends, while all logs together have `queuedBytes` waiting. */
+  isExceeded(queuedBytes: number): boolean {
     const syncMs = this.#fastestSyncMs ?? 0
-    if (syncMs <= FAST_SYNC_MS) return this.#bytesMin
+    // A second fast fsync costs less than the CPU time of a second write.
+    if (syncMs <= FAST_SYNC_MS) return true
     const factor = Math.min(syncMs / this.#msPerByte / LARGE_FRAME_BYTES, FACTOR_MAX)
-    return Math.max(queuedBytes, this.#peakBytes) < factor * this.#bytesMin ? Infinity : this.#bytesMin
+    return Math.max(queuedBytes, this.#peakBytes) >= factor * this.#bytesMin
   }
 }

@@ -9,11 +9,8 @@ import type { Clock } from '#foundation/env/env.ts'
 /** Writes of at least `bytesMin` are split into parts of at most half of `bytesAtOnce`. */
 export const BULK_WRITES = { bytesAtOnce: 1024 * 1024, bytesMin: 256 * 1024 }
 const SMALL_APPEND_BYTES_MAX = 16 * 1024
-/**
- * Where even the fastest fsync takes longer, the writes grow in proportion, or its latency would cap the disk's
- * throughput.
- */
-const FAST_SYNC_MS = 0.5
+/** A disk is slow if even its fastest fsync takes longer. */
+export const FAST_SYNC_MS = 0.5
 const BOUNDED_MS = 2_000
 
 export class BulkWrites {
@@ -56,6 +53,7 @@ export class BulkWrites {
     }
   }
 
+  /** On a slow disk the writes grow in proportion, or the latency of fsync would cap its throughput. */
   get #bytesAtOnce(): number {
     return BULK_WRITES.bytesAtOnce * Math.max(1, this.#fastestSyncMs / FAST_SYNC_MS)
   }
