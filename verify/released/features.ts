@@ -36,6 +36,8 @@ export interface FixtureEndpoints {
 export const TRANSACTIONAL_TOPIC = `${FEATURE_PREFIX}transactional`
 export const LINKED_TOPIC = `${FEATURE_PREFIX}linked`
 export const LINKED_VALUES = ['copied 1', 'copied 2']
+/** Its schema accepts any JSON string. */
+export const JSON_STRING_SUBJECT = 'json'
 const READERS = `${FEATURE_PREFIX}readers`
 const PIPELINE = `${FEATURE_PREFIX}pipeline`
 const WORKERS = { groupId: `${FEATURE_PREFIX}workers`, topics: [TRANSACTIONAL_TOPIC] }
@@ -62,7 +64,7 @@ const REFERRING = {
   references: [{ name: 'Order', subject: 'orders', version: 2 }],
 }
 /** The registered schemas. Their ids start at 2, because id 1 belongs to a deleted version. */
-const SCHEMAS = { orders: ORDER_2, protobuf: PROTOBUF, json: JSON_SCHEMA, invoices: REFERRING }
+const SCHEMAS = { orders: ORDER_2, protobuf: PROTOBUF, [JSON_STRING_SUBJECT]: JSON_SCHEMA, invoices: REFERRING }
 
 const registry = (nodes: FixtureEndpoints, line: string, body?: object): Promise<unknown> =>
   requestJson(nodes, line.replace(' ', ' /schema-registry'), body)

@@ -1,7 +1,7 @@
 // Data of released builds must always open. Current nodes start on the directories that released nodes left when they were stopped,
 // or killed under load, and must serve everything that was acknowledged. Then they write more, stop, and open the data again. If a
 // fixture has a bucket, its tiered records are read and its backup is restored. Its open transactions, groups, schemas and link must
-// continue to work (`features.ts`), and so must its schedules, its queues, its deletion protection and its streams group.
+// continue to work (`features.ts`), and so must each later feature that it has, such as schedules, queues and webhook secrets.
 // `CHRONIK_FIXTURES` names another directory of fixtures.
 
 import assert from 'node:assert/strict'
@@ -34,15 +34,19 @@ import {
   unpackFixtureDataDirs,
 } from './fixture.ts'
 import { checkJobRules, resumeJobRules, UNIQUE_QUEUE, unpauseJobRules } from './job-rules.ts'
+import { checkBlockedKey, ORDERED_QUEUE, resumeBlockedKey } from './key-order.ts'
 import { ProduceRecorder, sendRawBatch } from './notes.ts'
+import { checkValidatedTopic, VALIDATED_TOPIC } from './payloads.ts'
 import { checkProtectedTopic, checkRevocationAndFormerSource, PROTECTED_TOPIC } from './protection.ts'
 import { checkResumedQueue, QUEUE, resumeQueue } from './queues.ts'
 import { readAll } from './read-all.ts'
 import { RELEASES } from '../../harness/released/releases.ts'
 import { type FixtureLocation, FixtureCluster } from './reopened.ts'
+import { checkSavedProgress, SKIPPED_TOPIC } from './saved-progress.ts'
 import { checkRepeatingSchedules, checkSchedules, REPEATED_TARGET } from './schedules.ts'
 import { backupArguments, bucketPath, describeSecurity, storeConfigs, TIERED_TOPIC } from './stores.ts'
 import { checkStreamsGroup, STREAMS_INPUT } from './streams.ts'
+import { checkWebhook, WEBHOOK_TOPIC } from './webhooks.ts'
 
 const ANSWER_MS_MAX = 20_000
 const SESSION_MS_MIN = 6_000
@@ -85,6 +89,7 @@ async function open(directory: string, raftPort: number): Promise<void> {
       if (features !== undefined) await checkStateAfterSecondStart(nodes)
       if (hasTopic(fixture.state, QUEUE)) await checkResumedQueue(nodes.cluster)
       if (hasTopic(fixture.state, UNIQUE_QUEUE)) await resumeJobRules(nodes, 'disk')
+      if (hasTopic(fixture.state, ORDERED_QUEUE)) await resumeBlockedKey(nodes.cluster)
     })
     if (stores !== undefined) await checkBackup(place, fixture, stores)
   } finally {
@@ -107,7 +112,7 @@ async function started<T>(
   try {
     await check(nodes, fixture)
     done = await then(nodes)
-    await checkLaterFeatures(nodes.cluster, fixture.state, 'disk')
+    await checkLaterFeatures(nodes, fixture.state, 'disk')
   } finally {
     await nodes.stop()
   }
@@ -140,11 +145,15 @@ async function check(nodes: FixtureCluster, fixture: Fixture): Promise<void> {
 
 const hasTopic = ({ topics }: FixtureState, topic: string): boolean => topics.some(({ name }) => name === topic)
 
-async function checkLaterFeatures(cluster: Cluster, state: FixtureState, from: 'disk' | 'backup'): Promise<void> {
+async function checkLaterFeatures(nodes: FixtureCluster, state: FixtureState, from: 'disk' | 'backup'): Promise<void> {
+  const { cluster } = nodes
   await checkSchedules(cluster, state, from)
   if (hasTopic(state, REPEATED_TARGET)) await checkRepeatingSchedules(cluster, from)
   if (hasTopic(state, EXPIRED_TOPIC)) await checkExpiredProducers(cluster, from)
   if (hasTopic(state, STREAMS_INPUT)) await checkStreamsGroup(cluster, from)
+  if (hasTopic(state, SKIPPED_TOPIC)) await checkSavedProgress(cluster, from)
+  if (hasTopic(state, WEBHOOK_TOPIC)) await checkWebhook(nodes, from)
+  if (hasTopic(state, VALIDATED_TOPIC)) await checkValidatedTopic(cluster)
 }
 
 async function checkProtectionAndJobRules(nodes: FixtureCluster, state: FixtureState): Promise<void> {
@@ -152,6 +161,7 @@ async function checkProtectionAndJobRules(nodes: FixtureCluster, state: FixtureS
   if (revocations !== undefined) await checkRevocationAndFormerSource(nodes.cluster, revocations)
   if (hasTopic(state, PROTECTED_TOPIC)) await checkProtectedTopic(nodes.cluster)
   if (hasTopic(state, UNIQUE_QUEUE)) await checkJobRules(nodes)
+  if (hasTopic(state, ORDERED_QUEUE)) await checkBlockedKey(nodes.cluster)
 }
 
 /** Restores the fixture's backup into an empty node with an empty bucket. */
@@ -179,11 +189,12 @@ async function checkBackup(
     const read = await readAll(node.cluster, partitionsOf(state))
     assert.deepEqual(diffFixtureRecords({ state, records: backedUp }, read), { missing: [], strange: [] })
     if (state.features !== undefined) await checkRestoredFeatureState(node)
-    await checkLaterFeatures(node.cluster, state, 'backup')
+    await checkLaterFeatures(node, state, 'backup')
     if (hasTopic(state, QUEUE)) await resumeQueue(node.cluster)
     if (hasTopic(state, UNIQUE_QUEUE)) await unpauseJobRules(node.cluster)
     await checkProtectionAndJobRules(node, state)
     if (hasTopic(state, UNIQUE_QUEUE)) await resumeJobRules(node, 'backup')
+    if (hasTopic(state, ORDERED_QUEUE)) await resumeBlockedKey(node.cluster)
   } finally {
     await node.stop()
   }

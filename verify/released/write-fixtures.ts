@@ -36,8 +36,10 @@ import {
 } from './fixture.ts'
 import { appendIndexPages } from './index-pages.ts'
 import { writeJobRules } from './job-rules.ts'
+import { writeBlockedKey } from './key-order.ts'
 import { copyTopicWithReleasedLink } from './link-source.ts'
 import { ProduceRecorder } from './notes.ts'
+import { writeValidatedTopic } from './payloads.ts'
 import {
   describeRevocations,
   PROTECTED_DEFAULTS,
@@ -47,6 +49,7 @@ import {
 import { writeQueue } from './queues.ts'
 import { rackOf, writeAroundRollback } from './rollback.ts'
 import { findRelease } from '../../harness/released/releases.ts'
+import { writeSavedProgress } from './saved-progress.ts'
 import {
   leaveRepeatingSchedulePending,
   leaveSchedulePending,
@@ -63,6 +66,7 @@ import {
   TIERED_TOPIC,
 } from './stores.ts'
 import { writeStreamsGroup } from './streams.ts'
+import { writeWebhook } from './webhooks.ts'
 import {
   fillTopics,
   createFixtureGroups,
@@ -285,6 +289,10 @@ async function fill(
   if (level >= FeatureLevel.DELETION_PROTECTION) await writeProtectedTopic(cluster, ids.length)
   if (level >= FeatureLevel.FAILURE_HISTORY) await writeJobRules(nodes, ids.length)
   if (level >= FeatureLevel.STREAMS_GROUPS) await writeStreamsGroup(cluster, ids.length)
+  if (level >= FeatureLevel.SAVED_PROGRESS) await writeSavedProgress(cluster, ids.length)
+  if (level >= FeatureLevel.KEY_ORDER) await writeBlockedKey(cluster, ids.length)
+  if (level >= FeatureLevel.WEBHOOKS) await writeWebhook(nodes, ids.length)
+  if (level >= FeatureLevel.PAYLOAD_VALIDATION) await writeValidatedTopic(cluster, ids.length)
 }
 
 const programOf = (checkout: string): string => path.join(checkout, 'bin', 'chronik')
