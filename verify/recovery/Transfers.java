@@ -1,7 +1,9 @@
 // Applies transfers between accounts exactly once, through a repartition topic and a RocksDB store, until it is killed.
 // Reads "ID FROM TO AMOUNT" from `transfers`, and writes "ID ACCOUNT CHANGE BALANCE" to `ledger` for the debit and for the credit.
-// Arguments: bootstrap, state directory, group protocol.
+// The argument is a properties file with at least the bootstrap servers, the state directory and the group protocol.
 
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Properties;
 import org.apache.kafka.common.serialization.Serdes;
@@ -12,11 +14,11 @@ import org.apache.kafka.streams.StreamsBuilder;
 public class Transfers {
   public static void main(String[] args) throws Exception {
     var config = new Properties();
-    config.put("bootstrap.servers", args[0]);
+    try (var file = Files.newBufferedReader(Path.of(args[0]))) {
+      config.load(file);
+    }
     config.put("application.id", "bank");
     config.put("processing.guarantee", "exactly_once_v2");
-    config.put("state.dir", args[1]);
-    config.put("group.protocol", args[2]);
     config.put("default.key.serde", Serdes.StringSerde.class);
     config.put("default.value.serde", Serdes.StringSerde.class);
     // Without the cache every entry is written.

@@ -5,22 +5,19 @@
 //   --transactions latest   restores without the cut, which must fail
 
 import assert from 'node:assert/strict'
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { choiceOf, exitOnUsageError, parseProgramArguments, wholeNumberOf } from '../../harness/command-line.ts'
-import { jarsOf } from '../../harness/install/java-libraries.ts'
-import { install } from '../../harness/install/provide.ts'
 import { STREAMS_PROTOCOLS } from '../../harness/kafka/streams-protocols.ts'
-import { ROOT } from '../../harness/paths.ts'
-import { killAll, Program } from '../../harness/program.ts'
-import { runOrThrow } from '#commands/testbed/processes/process.ts'
+import { killAll, type Program } from '../../harness/program.ts'
 import { createTopic } from '#clients/client/admin/topics.ts'
 import { ProduceError } from '#clients/client/producer/produce-batch.ts'
 import { Producer } from '#clients/client/producer/producer.ts'
 import { Prng } from '#foundation/env/sim/prng.ts'
 import { describeLinks } from '#side-processes/link/link-state.ts'
+import { compileApplication, drawTransfer } from './application.ts'
 import { auditLedger } from './audit.ts'
 import { PARTITIONS, Site } from './site.ts'
 
@@ -41,7 +38,6 @@ const { mode, protocol, moments, nodes } = exitOnUsageError(() => ({
   nodes: wholeNumberOf('nodes', given.nodes),
 }))
 
-const ACCOUNTS = 20
 const TRANSFER_INTERVAL_MS = 10
 /** How long the transfers run before a disaster. The shortest time lets the first ones into a cut. */
 const LOAD_MS = { min: 10_000, max: 20_000 }
@@ -49,7 +45,6 @@ const CUT_AGE_MS_MAX = 15_000
 const CATCH_UP_MS_MAX = 120_000
 /** The input, the ledger, the repartition topic and the changelog. */
 const TOPICS = 4
-const JVM_FLAGS = ['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', '-Xms32m', '-Xmx512m']
 
 const random = new Prng(given.seed)
 const root = mkdtempSync(path.join(tmpdir(), 'chronik-recovery-'))
@@ -98,34 +93,13 @@ async function link(site: Site): Promise<Protection> {
   return { program, recover }
 }
 
-/** Returns a function that starts the application with an empty state directory. */
-async function compileApplication(): Promise<(site: Site) => Program> {
-  await install('java')
-  const classes = path.join(root, 'classes')
-  mkdirSync(classes)
-  const classPath = ['-cp', `${classes}:${path.join(await jarsOf('streams'), '*')}`]
-  const options = [...JVM_FLAGS.map((flag) => `-J${flag}`), '-proc:none', '-d', classes, ...classPath]
-  await runOrThrow('javac', [...options, path.join(import.meta.dirname, 'Transfers.java')], { timeoutMs: 300_000 })
-  const logging = `-Dlog4j2.configurationFile=${path.join(ROOT, 'test/compat/ecosystem/log4j2.properties')}`
-  const flags = [...JVM_FLAGS, `-Djava.io.tmpdir=${classes}`, logging, ...classPath]
-  return (site) =>
-    new Program('java', [
-      ...flags,
-      'Transfers',
-      site.nodes.bootstrap(),
-      mkdtempSync(path.join(root, 'state-')),
-      protocol,
-    ])
-}
-
 /** Sends transfers for `durationMs`. The caller must abort the returned producer, whose last records are still in flight. */
 async function sendTransfers(site: Site, moment: number, durationMs: number): Promise<Producer> {
   const producer = new Producer(site.client, { autoCreateTopics: false })
   const amounts = random.split(`transfers ${moment}`)
   const endMs = performance.now() + durationMs
   for (let i = 0; performance.now() < endMs; i++) {
-    const [from, to] = [amounts.below(ACCOUNTS), amounts.below(ACCOUNTS)]
-    const value = Buffer.from(`${moment}.${i} a${from} a${to} ${1 + amounts.below(1000)}`)
+    const value = Buffer.from(drawTransfer(`${moment}.${i}`, amounts))
     producer.send({ topic: 'transfers', partition: i % PARTITIONS, key: null, value }).catch((error: unknown) => {
       // The audit goes by the input that the recovered cluster has.
       if (!(error instanceof ProduceError)) throw error
@@ -153,7 +127,9 @@ async function audit(site: Site, application: Program): Promise<number> {
 }
 
 async function main(): Promise<void> {
-  const startApplication = await compileApplication()
+  const start = await compileApplication()
+  const startApplication = (site: Site): Program =>
+    start({ directory: root, bootstrap: site.nodes.bootstrap(), protocol })
   let site = await startSite()
   for (const name of ['transfers', 'ledger']) await createTopic(site.client, { name, partitions: PARTITIONS })
   let application = startApplication(site)

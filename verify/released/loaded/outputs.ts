@@ -19,6 +19,7 @@ const COMMANDS = [
   'group describe pipeline',
   'group describe readers --members',
   'group describe workers',
+  'group describe bank --members',
   'group reset-offsets idle --topic settings --to-earliest --dry-run',
   'group describe emails',
   'group redrive reports',
@@ -36,7 +37,7 @@ const ROUTES = `acls chaos cluster cluster/balance cluster/losses cluster/metada
   groups/readers groups/workers groups/workers/configs iceberg?topic=orders links quotas session sql stats stats/history topics
   topics/events topics/events/configs topics/settings/records?partition=0 topics/orders/transactions
   transactions transactions/pipeline users cluster/scrub groups/emails groups/reports/dead-letters schedule-topics
-  topics/reminders/schedules`
+  topics/reminders/schedules groups/bank`
 const QUEUE_ROUTES = 'queues groups/reports/jobs?topic=reports&state=retrying topics/digests/schedules'
 const OTHER_ROUTES = `/schema-registry/subjects/orders-value/versions/1 /schema-registry/config /iceberg/v1/config
   /iceberg/v1/namespaces/chronik/tables/orders`

@@ -8,7 +8,7 @@ import * as currentLibrary from '#clients/queue/library.ts'
 import { connectionTo, type QueueLibrary } from './jobs.ts'
 import { type Site, WAIT_MS } from './site.ts'
 
-const PROTECTED = 'ledger'
+const PROTECTED = 'contracts'
 const REVOKED = 'former'
 const QUEUE = 'indexes'
 const UNIQUE = { jobId: 'unique' }

@@ -24,6 +24,7 @@ import { s3Server } from '../../../harness/s3/server-commands.ts'
 import { waitFor } from '../../../harness/wait.ts'
 import { FeatureLevel, SUPPORTED_FEATURE_LEVELS } from '#foundation/base/format-level.ts'
 import { freePorts } from '#foundation/env/node/testing/free-ports.ts'
+import { Bank, BANK_SETUP } from './bank.ts'
 import { checkCompacted, COMPACTED_SETUP, waitUntilCompacted } from './compacted.ts'
 import { BusyQueue, finishParkedJobs, JOBS_SETUP, parkJobs, type QueueLibrary } from './jobs.ts'
 import { Load, type NumberedRecord, type Seen } from './load.ts'
@@ -43,12 +44,13 @@ const RELEASE = findRelease(exitOnUsageError(() => choiceOf('from', options.from
 const HAS_QUEUES = RELEASE.level >= FeatureLevel.QUEUES
 const HAS_RULES = RELEASE.level >= FeatureLevel.UNIQUE_JOBS
 const HAS_RECORD_LIMIT = RELEASE.level >= FeatureLevel.RECORD_SIZE_LIMIT
+const STREAMS_PROTOCOL = RELEASE.level >= FeatureLevel.STREAMS_GROUPS ? 'streams' : 'classic'
 
 const CHECKOUT = buildRelease(RELEASE)
 const RELEASED = path.join(CHECKOUT, 'bin/chronik')
 const releasedLibrary = (await import(pathToFileURL(path.join(CHECKOUT, 'dist/lib/queue.mjs')).href)) as QueueLibrary
 const TOPICS = ['events', 'orders']
-const GROUPS = ['pipeline', 'readers', 'workers', 'emails', 'reports']
+const GROUPS = ['pipeline', 'readers', 'workers', 'emails', 'reports', 'bank']
 const KEY = '--key-file ../backup.key'
 /** About two seconds of the load. */
 const SOME_RECORDS = 40
@@ -70,6 +72,7 @@ const SETUP = [
   'group alter workers --config share.auto.offset.reset=earliest',
   ...COMPACTED_SETUP,
   ...JOBS_SETUP,
+  ...BANK_SETUP,
 ]
 
 /** The commands whose output neither the load, nor the upgrade, nor a restore may change. */
@@ -255,15 +258,17 @@ const storesOf = ({ storeFlags }: Site) => ({
 
 interface Applications {
   readonly load: Load
+  readonly bank: Bank
   readonly jobs: BusyQueue
   readonly repeating: RepeatingJobs | undefined
 }
 
 /** Replaces the released build everywhere, and returns the new backup and writer. Every step must leave all applications running. */
-async function upgrade(site: Site, { load, jobs, repeating }: Applications, released: Program[]): Promise<Program[]> {
+async function upgrade(site: Site, applications: Applications, released: Program[]): Promise<Program[]> {
+  const { load, bank, jobs, repeating } = applications
   const { store, rollbackStore } = storesOf(site)
   const applicationsCatchUp = async (): Promise<void> => {
-    await load.catchUp(SOME_RECORDS)
+    await Promise.all([load.catchUp(SOME_RECORDS), bank.catchUp()])
     await jobs.catchUp()
     await repeating?.catchUp()
   }
@@ -315,13 +320,14 @@ async function main(directory: string): Promise<void> {
   const site = await startSite('cluster', 3, RELEASED)
   const { store, rollbackStore } = storesOf(site)
   await createData(site)
+  const bank = await Bank.start(site, STREAMS_PROTOCOL)
   const load = await Load.start(site)
   const jobs = new BusyQueue(site, releasedLibrary)
   await jobs.start()
   if (HAS_QUEUES) await jobs.assertIsQueue()
   const repeating = HAS_QUEUES ? await RepeatingJobs.start(site, releasedLibrary) : undefined
   const released = startServices(site, RELEASED, store)
-  await load.catchUp(SOME_RECORDS)
+  await Promise.all([load.catchUp(SOME_RECORDS), bank.catchUp()])
   const then = await load.ask('report')
   await waitForCut(site, store)
   const before = await servicesCatchUp(site, RELEASED, store)
@@ -331,7 +337,7 @@ async function main(directory: string): Promise<void> {
   const [commands, routes] = [await recordCommands(site, RELEASED, store), await recordRoutes(site, HAS_QUEUES)]
   say(`${RELEASE.version} runs the applications, tiering, compaction, a backup and an Iceberg writer`)
 
-  const services = await upgrade(site, { load, jobs, repeating }, released)
+  const services = await upgrade(site, { load, bank, jobs, repeating }, released)
   await check('the routes return the same keys and types', async () =>
     assert.deepEqual(breaksOfOutputs(routes, await recordRoutes(site, HAS_QUEUES)), []),
   )
@@ -352,6 +358,7 @@ async function main(directory: string): Promise<void> {
   if (repeating !== undefined) {
     await check('the schedulers are unchanged, and the deduplication window holds', () => repeating.finish())
   }
+  await bank.stopSending()
   await jobs.stop()
   await check(`each of ${jobs.count} jobs ran, none early, and only the hopeless ones are dead letters`, () =>
     jobs.check(),
@@ -369,6 +376,13 @@ async function main(directory: string): Promise<void> {
   )
   await check('the compacted topics have the last write of each key, and nothing aborted', () =>
     checkCompacted(site, RELEASED, end),
+  )
+  await check(
+    `Kafka Streams applied each of ${bank.count} transfers once, in a ${STREAMS_PROTOCOL} group`,
+    async () => {
+      await bank.stopApplication()
+      await bank.check(site, RELEASED)
+    },
   )
   await check('the same table has each committed record once', async () => {
     await site.run(CHRONIK, 'iceberg status orders --wait 200 --strict')
@@ -401,6 +415,7 @@ async function main(directory: string): Promise<void> {
     assert.deepEqual(await Promise.all(GROUPS.map((group) => offsetsOf(target, group))), offsets)
     assert.deepEqual(await stateOf(target, CHRONIK), state)
     await checkCompacted(target, CHRONIK, end)
+    await bank.check(target, CHRONIK)
   })
   await check('the restored waiting, dead and retrying jobs run', () => finishParkedJobs(target))
   if (repeating !== undefined) {
