@@ -44,6 +44,11 @@ export function readBarrierErrorCode(outcome: CommitOutcome): ErrorCode {
   return outcome.kind === 'committed' ? ErrorCode.NONE : ErrorCode.NOT_LEADER_OR_FOLLOWER
 }
 
+/** Whether a local read failed because of the log or its files, and not because of a bug. */
+export function isReadFailure(error: unknown): boolean {
+  return error instanceof StoreError || isDenied(error)
+}
+
 /** The error code for an exception from a log read. Other exceptions are rethrown. */
 export function storeErrorCode(error: unknown): ErrorCode {
   // Return a retriable error, because data that is out of reach must never be reported as nonexistent.

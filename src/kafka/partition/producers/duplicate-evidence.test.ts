@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asOffset } from '#foundation/base/brand.ts'
+import { DiskError } from '#foundation/env/disk.ts'
 import { ATTRIBUTES_FIELD_POS, incrementSequence, setBatchOffsetAndEpoch } from '#foundation/records/batch-header.ts'
 import { buildBatch } from '#foundation/records/build.ts'
 import { fillerBatch } from '#foundation/records/filler.ts'
@@ -150,10 +151,12 @@ test('a failed or empty read, or an undecodable batch, proves nothing', async ()
   const read = log.read.bind(log)
   log.read = (request) => read({ ...request, below: request.from })
   assert.equal(await verdictOn(sent(0, ['a'])), 'unknown')
-  log.read = () => {
-    throw new StoreError('corrupt', 'a flipped bit')
+  for (const error of [new StoreError('corrupt', 'a flipped bit'), new DiskError('EACCES', 'open', 'segment')]) {
+    log.read = () => {
+      throw error
+    }
+    assert.equal(await verdictOn(sent(0, ['a'])), 'unknown')
   }
-  assert.equal(await verdictOn(sent(0, ['a'])), 'unknown')
   log.read = () => {
     throw new TypeError('a bug')
   }

@@ -10,6 +10,7 @@ import { BadBatchError, type LogRecord, openRecordCursor, partAt } from '#founda
 import { recordTimestamp } from '#foundation/records/timestamps.ts'
 import type { ReplicatedLog } from '#log/replicated-log/replicated-log.ts'
 import { StoreError } from '#log/storage/store.ts'
+import { isReadFailure } from '../errors.ts'
 import { type ProducedBatch, sequenceDistance } from './producer-entry.ts'
 
 const READ_BYTES = 64 * 1024
@@ -54,7 +55,7 @@ export async function compareWithLog(log: Log, duplicate: PresumedDuplicate): Pr
     // a CRC, which must then differ. The CRC of a rewritten batch always differs, so it proves nothing.
     return listed.crc === undefined || rewrites !== undefined ? 'same' : 'unknown'
   } catch (error) {
-    if (error instanceof StoreError || error instanceof BadBatchError) return 'unknown'
+    if (isReadFailure(error) || error instanceof BadBatchError) return 'unknown'
     throw error
   }
 }

@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asNodeId, asOffset } from '#foundation/base/brand.ts'
 import { SUPPORTED_FEATURE_LEVELS } from '#foundation/base/format-level.ts'
+import { DiskError } from '#foundation/env/disk.ts'
 import { Limiter } from '#foundation/env/limiter.ts'
 import { nextTurns } from '#foundation/env/node/testing/event-loop.ts'
 import { assignBatchOffsetsAndEpoch } from '#foundation/records/batch-header.ts'
@@ -84,6 +85,32 @@ test('a snapshot of an earlier process permits a deletion only after it was made
     log.snapshots.save = () => Promise.resolve(isDurable)
     assert.equal(await producers.ensureSnapshotCovers(asOffset(1)), isDurable)
   }
+})
+
+test('if the committed records cannot be read, the log start waits for a snapshot at the log end', async () => {
+  for (const error of [new StoreError('corrupt', 'a flipped bit'), new DiskError('EACCES', 'open', 'segment')]) {
+    const { log } = createPartitionFixture()
+    log.autoCommit = false
+    for (const sequence of [0, 1]) log.append(batchAt(sequence))
+    log.commit(asOffset(1))
+    log.read = () => {
+      throw error
+    }
+    assert.equal(await mayMoveStart(log, 1), false)
+    log.commit()
+    assert.equal(await mayMoveStart(log, 1), true)
+  }
+})
+
+test('a bug in the replay for a snapshot is not taken for damage', async () => {
+  const { log, partition } = createPartitionFixture()
+  log.autoCommit = false
+  for (const sequence of [0, 1]) log.append(batchAt(sequence))
+  log.commit(asOffset(1))
+  log.read = () => {
+    throw new TypeError('a bug')
+  }
+  await assert.rejects(partition.producers.ensureSnapshotCovers(asOffset(1)), TypeError)
 })
 
 test('no snapshot is saved of a state that is being rebuilt, or that has stopped following the log', async () => {

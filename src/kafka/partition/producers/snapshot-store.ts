@@ -6,6 +6,7 @@ import type { Logger } from '#foundation/env/env.ts'
 import type { ReplicatedLog } from '#log/replicated-log/replicated-log.ts'
 import { StoreError, type LogReadResult } from '#log/storage/store.ts'
 import { eachBatch } from '../batches.ts'
+import { isReadFailure } from '../errors.ts'
 import { decodeProducerSnapshot, encodeProducerSnapshot, type ProducerSnapshotContents } from './producer-snapshot.ts'
 import type { BudgetedProducerState } from './budgeted-state.ts'
 import type { ProducerState } from './producer-state.ts'
@@ -145,8 +146,8 @@ export class ProducerSnapshots {
         next = read.next
       }
     } catch (error) {
-      // The log is damaged or closed.
-      if (error instanceof StoreError) return undefined
+      // The log is damaged or closed, or this user may not open its files.
+      if (isReadFailure(error)) return undefined
       throw error
     }
     // Start over if compaction removed tombstones or markers meanwhile, because the replay may have missed a marker.

@@ -5,7 +5,7 @@ import { asOffset, type Offset } from '#foundation/base/brand.ts'
 import { LAG_EXACT_OFFSETS_MAX } from '#foundation/protocol/messages/list-offsets.ts'
 import * as header from '#foundation/records/batch-header.ts'
 import type { ReplicatedLog } from '#log/replicated-log/replicated-log.ts'
-import { StoreError } from '#log/storage/store.ts'
+import { isReadFailure } from '../errors.ts'
 import type { ReadCommittedView } from './read-committed-view.ts'
 import { AbortedTransactionLookup } from './aborted-set.ts'
 import type { TransactionIndex } from './transaction-index.ts'
@@ -38,7 +38,7 @@ export async function countMarkerAndAbortedOffsets(
   } catch (error) {
     // If the read fails, count only the trailing offsets. The reported lag may then be too high, as it may for a large
     // range.
-    if (error instanceof StoreError) return trailing
+    if (isReadFailure(error)) return trailing
     throw error
   }
 }
