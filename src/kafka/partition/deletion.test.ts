@@ -7,6 +7,7 @@ import type { TopicConfigs } from '#foundation/base/config/topic/topic-configs.t
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { batchOf, createPartitionFixture } from './testing/fixture.ts'
 import { expectAccepted } from './testing/partition-requests.ts'
+import { dataBatch, markerBatch } from './testing/transactional.ts'
 
 const COMPACTED: Partial<TopicConfigs> = { 'cleanup.policy': ['compact'] }
 const PROTECTED = { 'chronik.deletion.protection': true }
@@ -50,6 +51,26 @@ test('the log start moves only after producer state is saved, which a request th
   partition.producers.ensureSnapshotCovers = () => Promise.resolve(false)
   assert.deepEqual([(await partition.deleteRecords(2)).error, log.logStart], [ErrorCode.KAFKA_STORAGE_ERROR, 1])
   assert.deepEqual(await partition.deleteRecords(1), { error: ErrorCode.NONE, logStart: 1 })
+})
+
+test('markers are deleted only after a snapshot is saved, even if no producer is remembered', async () => {
+  const { log, partition } = createPartitionFixture()
+  for (const batch of [dataBatch(1, 'aborted'), markerBatch(1, false)]) log.append(batch)
+  log.commit()
+  partition.producers.state.forgetBelow(log.logEnd.offset)
+  assert.equal(partition.producers.state.size, 0)
+  log.snapshots.save = () => Promise.resolve(false)
+  assert.deepEqual([(await partition.deleteRecords(2)).error, log.logStart], [ErrorCode.KAFKA_STORAGE_ERROR, 0])
+})
+
+test('the leader warns when records of an open transaction are deleted', async () => {
+  const { log, logger, partition } = createPartitionFixture()
+  for (const batch of [batchOf(['plain']), dataBatch(1, 'open')]) log.append(batch)
+  log.commit()
+  await partition.deleteRecords(1)
+  assert.equal(logger.messages.length, 0)
+  await partition.deleteRecords(2)
+  assert.match(logger.messages.join(), /records of an open transaction were deleted/)
 })
 
 test('R10: a repeated DeleteRecords does not succeed while only the leader has the log start offset', async () => {

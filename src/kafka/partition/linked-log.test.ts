@@ -154,6 +154,15 @@ test('open transactions are aborted only in offsets that the source has deleted'
   assert.deepEqual(await openAfter(gapOf(2), 8), [1, 5], 'a marker needs an offset')
 })
 
+test('a write ends before a deleted gap only if the gap would abort records that are not deleted yet', async () => {
+  const startAndEndAfter = async (first: Uint8Array): Promise<number[]> => {
+    const { logStart, end } = await linked().write([first, gapOf(3), batchOf(['b'])], { logStart: 4 })
+    return [logStart, end]
+  }
+  assert.deepEqual(await startAndEndAfter(dataBatch(1, 'open')), [1, 1])
+  assert.deepEqual(await startAndEndAfter(batchOf(['plain'])), [4, 5])
+})
+
 test('a batch that the log start offset divides is copied, and aborts no transaction', async () => {
   const { partition, write } = linked()
   await write([dataBatch(1, 'a')])

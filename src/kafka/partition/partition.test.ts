@@ -5,6 +5,7 @@ import { test } from 'node:test'
 import { asNodeId, asOffset } from '#foundation/base/brand.ts'
 import { ATTEMPTS_HEADER } from '#foundation/base/features/queue-terms.ts'
 import { DELIVER_AT_HEADER, REPEAT_HEADERS, scheduleTopicOf } from '#foundation/base/features/schedule-terms.ts'
+import { DiskError } from '#foundation/env/disk.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import * as header from '#foundation/records/batch-header.ts'
 import { buildBatch } from '#foundation/records/build.ts'
@@ -53,6 +54,15 @@ test('a fetch returns complete batches: at least one, and more only within the b
     '0:a',
     '1:b',
   ])
+})
+
+test('a fetch from files that the node may not open gets a retriable error', async () => {
+  const { log, partition } = createPartitionFixture()
+  await expectAccepted(partition, batchOf(['a'])).completed
+  log.read = () => {
+    throw new DiskError('EACCES', 'open', 'segment')
+  }
+  assert.equal(await errorOf(partition.fetch(fetchRequestAt(0))), ErrorCode.KAFKA_STORAGE_ERROR)
 })
 
 test('losing the majority or leadership gives an unknown outcome, never success or "not written"', async () => {

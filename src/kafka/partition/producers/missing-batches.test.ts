@@ -7,7 +7,7 @@ import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { assignBatchOffsetsAndEpoch } from '#foundation/records/batch-header.ts'
 import type { PeerCondition } from '#log/replicated-log/replicated-log.ts'
 import { expectAccepted, idempotentProducerFields, produceExpectingError } from '../testing/partition-requests.ts'
-import { batchOf, createPartitionFixture, NOW_MS, acksAllProduceRequest } from '../testing/fixture.ts'
+import { batchOf, configWith, createPartitionFixture, NOW_MS, acksAllProduceRequest } from '../testing/fixture.ts'
 import { MissingBatchTracker } from './missing-batches.ts'
 
 test('a producer without state may start at any sequence, but not skip a rejected or lost batch', async () => {
@@ -290,6 +290,25 @@ test('a missing batch holds back no batch of another producer epoch', () => {
   produceExpectingError(partition, batchAt(3), { inSyncReplicas: 0 })
   assert.equal(expectAccepted(partition, batchAt(4, 1)).baseOffset, 0)
 })
+
+const corrupted = (batch: Uint8Array): Uint8Array => batch.with(-1, batch.at(-1)! ^ 1)
+
+for (const [what, batch, error, successorError] of [
+  ['ends if its retry is invalid', batchAt(3), 'INVALID_RECORD', 'OUT_OF_ORDER_SEQUENCE_NUMBER'],
+  ['goes on if its retry is corrupted in transit', corrupted(batchAt(3)), 'CORRUPT_MESSAGE', 'NOT_ENOUGH_REPLICAS'],
+  ['goes on if a later batch is invalid', batchAt(5), 'INVALID_RECORD', 'NOT_ENOUGH_REPLICAS'],
+  ['goes on if a batch of another epoch is invalid', batchAt(3, 1), 'INVALID_RECORD', 'NOT_ENOUGH_REPLICAS'],
+] as const) {
+  test(`the wait for a rejected batch ${what}`, () => {
+    const { partition } = createPartitionFixture()
+    produceExpectingError(partition, batchAt(3), { inSyncReplicas: 0 })
+    // These records have no key, so they are invalid while the topic is compacted.
+    partition.config = configWith({ 'cleanup.policy': ['compact'] })
+    assert.equal(produceExpectingError(partition, batch), ErrorCode[error])
+    partition.config = configWith()
+    assert.equal(produceExpectingError(partition, batchAt(4)), ErrorCode[successorError])
+  })
+}
 
 test('a batch that was rejected before the partition was open is not skipped', () => {
   const { memory, partition } = createPartitionFixture()

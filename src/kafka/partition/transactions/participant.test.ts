@@ -35,6 +35,14 @@ test('only the first batch of a transaction needs a join, and only a committed m
   assert.equal(sendBatch(partition, dataBatch(1, 'late', 2)), NOT_ENOUGH_REPLICAS)
 })
 
+test('the coordinator is not asked again while the transaction is open in the same producer epoch', () => {
+  const { partition } = createPartitionFixture()
+  sendBatch(partition, dataBatch(1, 'a'), addToTransactionAt(partition, 10))
+  const asks = (producerEpoch: number): boolean =>
+    partition.transactions.beginJoin({ producerId: 1, producerEpoch }) !== undefined
+  assert.deepEqual([asks(0), asks(1)], [false, true])
+})
+
 test("a join is invalidated by its own marker or a leader change, but not by the previous transaction's marker", async () => {
   const { log, partition } = createPartitionFixture()
   const overtaken = addToTransactionAt(partition, 10)

@@ -122,6 +122,22 @@ test('the LSO is unknown while the producer state loads, even if the aborted ind
   assert.equal(partition.lastStableOffset, 7)
 })
 
+test('a log without transactions has an LSO without its aborted index', async () => {
+  const { log, partition } = createPartitionFixture()
+  log.append(batchOf(['plain']))
+  log.commit()
+  await log.txnIndex.discard()
+  assert.equal(partition.lastStableOffset, 1)
+})
+
+test('below the feature level of transactions, the LSO is known while the producer state loads', () => {
+  const log = new ReplicatedLogDouble()
+  log.append(batchOf(['plain']))
+  log.commit()
+  const { partition } = createPartitionFixture({ log, level: FeatureLevel.TRANSACTIONS - 1 })
+  assert.deepEqual([partition.producers.isLoaded, partition.lastStableOffset], [false, 1])
+})
+
 test("a follower's readers stop at the high watermark, although the first open transaction lies beyond it", () => {
   const { log, partition } = createPartitionFixture()
   log.autoCommit = false
