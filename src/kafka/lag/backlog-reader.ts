@@ -11,9 +11,9 @@ import { nextTurn } from '#foundation/env/turns.ts'
 import { ObjectStoreError } from '#foundation/objects/object-store.ts'
 import * as header from '#foundation/records/batch-header.ts'
 import { AbortedTransactionLookup } from '#kafka/partition/transactions/aborted-set.ts'
+import { isReadFailure } from '#kafka/partition/errors.ts'
 import type { Partition } from '#kafka/partition/partition.ts'
 import { trimToFirstRecord } from '#kafka/partition/records-ahead.ts'
-import { StoreError } from '#log/storage/store.ts'
 import type { PartitionActivity } from './partition-activity.ts'
 import type { ProbedBacklog, Probe } from './probe-rpc.ts'
 import { RetentionForecast } from './retention-forecast.ts'
@@ -161,8 +161,8 @@ async function searchRecord({ log, stable, lastStableOffset }: Partition, offset
     }
     return { next: stored.next, isRecord: false }
   } catch (error) {
-    // The range was deleted or moved to tiered storage meanwhile, or is damaged, which storage reports itself.
-    if (error instanceof StoreError || error instanceof ObjectStoreError) return { next: from, isRecord: false }
+    // The range was deleted or moved to tiered storage meanwhile, or can't be read, which storage reports itself.
+    if (isReadFailure(error) || error instanceof ObjectStoreError) return { next: from, isRecord: false }
     throw error
   } finally {
     release?.()

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { runClusterCommand } from '#commands/cli/testing/sim-cluster-command.ts'
+import { SimulatedCliRunner } from '#commands/cli/testing/sim-commands.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { fetch } from '#foundation/protocol/messages/fetch.ts'
 import { decodeRecordValues, fetchRequest } from '#kafka/broker/testing/requests.ts'
@@ -66,4 +67,26 @@ test('a running node that can not write a segment exits with the remedy', async 
   await cluster.writeEach('mine', ['b'])
   await cluster.pass(30_000)
   assert.match(cluster.host(1).fatals.join(), /^a segment file could not be written: .* chown -R/)
+})
+
+test("a denied segment of a compacted topic stops neither the node nor the measurement of a group's lag", async () => {
+  const cluster = await SimCluster.start({ nodes: 1, config: { 'offsets.topic.num.partitions': '1' } })
+  const chronik = new SimulatedCliRunner(cluster)
+  await cluster.create('mine', { configs: { 'cleanup.policy': 'compact', 'segment.ms': '1000' } })
+  for (const topic of ['mine', 'mine', 'other']) {
+    await chronik.out(`produce ${topic} --key k`, { input: 'x\n' })
+    await cluster.pass(2_000)
+  }
+  await cluster.stop(1)
+  await cluster.boot(1)
+  // This loads the producer state, without which the partition's lag is unknown.
+  await chronik.out('produce mine --key other', { input: 'x\n' })
+  cluster.host(1).faults.add({ operation: 'read', path: /mine-0.*\/0{20}\.log$/, code: 'EACCES' })
+  await chronik.out('group reset-offsets g --topic mine --topic other --to-earliest --execute')
+  await cluster.pass(300_000)
+  assert.deepEqual(cluster.host(1).fatals, [])
+  assert.partialDeepStrictEqual(JSON.parse(await chronik.out('group describe g --json')).progress, [
+    { topic: 'mine', status: 'stopped' },
+    { topic: 'other', status: 'stopped' },
+  ])
 })
