@@ -34,6 +34,17 @@ export const EQUIVALENT_REPLICATED_LOG_MUTANTS: Readonly<Record<string, string>>
 }
 
 export const EQUIVALENT_RAFT_MUTANTS: Readonly<Record<string, string>> = {
+  'accepted-loss.ts /buildDataLossAcceptEvents always: floor':
+    'the core treats an undefined `floor` like an absent one',
+  'liveness.ts /Liveness/remindOfContests never: pairing.contested.size === 0':
+    'only saves an iterator: the loop over an empty map does nothing',
+  'liveness.ts /Liveness/pruneClaims always: this.#claims.hasRemovals':
+    'only saves a loop over the peers: `prune` does nothing without removals',
+  'versioned-list.ts /VersionedList/hasRemovals always: this.#removals.length > 0':
+    'its one caller only skips `prune`, which does nothing without removals',
+  'pacing.ts /hasTimedOut never: silentMs < timeoutMs':
+    'only saves a clock read: the next limit is no lower, because the factor is at least 1 and no grace is negative',
+  'peer.ts /PeerHeartbeatState/compose always: quiet': '`quiet: false` is encoded and recorded like an absent field',
   'log-eras.ts /KnownEras/notice never: era === 0': 'only saves a lookup: the next comparison is always true for era 0',
   'cluster-node.ts /ClusterNode/directoryOf always: original':
     '`current` returns its argument if it knows no replacement for it, so it returns undefined for undefined',

@@ -138,6 +138,21 @@ test("a node's stop signal is forgotten when it restarts", async () => {
   assert.ok(!one.cluster.stopOrder.isStopRequested(TWO))
 })
 
+test('R8.20: a node announces the findings of its health report only where peers may be quiet', async (t) => {
+  const { one, two, pass } = await twoNodes()
+  const state = { isSelective: false, hasFindings: false }
+  t.mock.getter(two.cluster.partners, 'isSelective', () => state.isSelective)
+  two.cluster.setHealthPolicy({ isDemoted: () => false, onPeerDown: () => {}, hasFindings: () => state.hasFindings })
+  const isAnnounced = async (next: typeof state): Promise<boolean> => {
+    Object.assign(state, next)
+    await pass(500)
+    return one.cluster.hasFindings(TWO)
+  }
+  assert.equal(await isAnnounced({ isSelective: false, hasFindings: true }), false)
+  assert.equal(await isAnnounced({ isSelective: true, hasFindings: true }), true)
+  assert.equal(await isAnnounced({ isSelective: true, hasFindings: false }), false)
+})
+
 test('R8, R5: a node may lead if it is up, has disk space and is not suspect', async () => {
   const { simulation, one, two, pass } = await twoNodes()
   const good = [true, true, true]

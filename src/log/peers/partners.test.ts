@@ -21,6 +21,7 @@ function nodeIn(shardsByMachine: readonly number[], self: number, { knowsMembers
     level: FeatureLevel.QUIET_PEERS as number,
     peerLevel: FeatureLevel.QUIET_PEERS as number,
     groups: [] as NodeId[],
+    reviews: 0,
   }
   const clock = new FakeClock()
   const partners = new Partners({
@@ -30,10 +31,13 @@ function nodeIn(shardsByMachine: readonly number[], self: number, { knowsMembers
     peers: () => peers,
     level: () => state.level,
     levelMaxOf: () => state.peerLevel,
-    groupPeers: () => state.groups,
+    groupPeers: () => {
+      state.reviews++
+      return state.groups
+    },
   })
   if (knowsMembers) partners.setMembers(members)
-  return { partners, state, clock, peers, watched: () => peers.filter((peer) => !partners.mayBeQuiet(peer)) }
+  return { partners, state, clock, members, peers, watched: () => peers.filter((peer) => !partners.mayBeQuiet(peer)) }
 }
 
 test('every peer is a partner in a cluster without shards, and in one of 16 nodes', () => {
@@ -41,6 +45,7 @@ test('every peer is a partner in a cluster without shards, and in one of 16 node
     for (const knowsMembers of [true, false]) {
       const { watched, peers, partners } = nodeIn(shape, 100, { knowsMembers })
       assert.deepEqual(watched(), peers)
+      assert.deepEqual([partners.isLarge, partners.isSelective], [false, false])
       assert.deepEqual(
         partners.witnesses(() => true),
         { peers, needed: Math.floor((peers.length + 1) / 2) },
@@ -70,10 +75,29 @@ test('a peer of a group is a partner at once, and until a while after the group 
   const { watched, partners, state, clock } = nodeIn([6, 6, 6], 101)
   state.groups = [asNodeId(205)]
   partners.add(asNodeId(205))
+  assert.ok(partners.has(asNodeId(205)))
   const after = (ms: number) => clock.advance(ms).then(() => (partners.review(), watched().includes(asNodeId(205))))
   assert.deepEqual([await after(0), await after(30_000), await after(30_000)], [true, true, true])
   state.groups = []
   assert.deepEqual([await after(30_000), await after(30_000)], [true, false])
+})
+
+test('the groups are visited every 30 s, and only in a large cluster', () => {
+  const reviewsInAMinute = (shape: readonly number[]): number => {
+    const { partners, state, clock } = nodeIn(shape, 101)
+    for (let second = 0; second < 60; second++) {
+      partners.review()
+      clock.stall(1_000)
+    }
+    return state.reviews
+  }
+  assert.deepEqual([reviewsInAMinute([6, 6, 6]), reviewsInAMinute([4, 4, 4])], [2, 0])
+})
+
+test('a shard knows that its cluster has shards before the metadata lists two on one machine', () => {
+  const { partners, members } = nodeIn([6, 6, 6], 100)
+  partners.setMembers(members.filter(({ machine }) => machine === null))
+  assert.ok(partners.isLarge)
 })
 
 test('one shard of each machine is a witness, and a majority of the machines is needed', () => {
@@ -91,4 +115,15 @@ test('one shard of each machine is a witness, and a majority of the machines is 
   )
   const { peers, needed } = nodeIn([6, 6, 6], 101, { knowsMembers: false }).partners.witnesses(() => true)
   assert.deepEqual([peers.length, needed], [4, Infinity])
+})
+
+test('a node that does not know the machines asks the next four peers by id, and wraps around', () => {
+  const witnessesOf = (self: number, isUp: (peer: NodeId) => boolean = () => true) =>
+    nodeIn([6, 6, 6], self, { knowsMembers: false }).partners.witnesses(isUp).peers
+  assert.deepEqual(witnessesOf(303), [304, 305, 100, 101])
+  assert.deepEqual(witnessesOf(305), [100, 101, 102, 103])
+  assert.deepEqual(
+    witnessesOf(305, (peer) => peer < 102),
+    [100, 101],
+  )
 })

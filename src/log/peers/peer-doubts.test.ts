@@ -9,6 +9,7 @@ import { RpcMethodId } from './methods.ts'
 import { Partners } from './partners.ts'
 import { type DoubtedCluster, PeerDoubts } from './peer-doubts.ts'
 import { type RawRpcHandler, Rpc, type RpcTransport } from './rpc.ts'
+import { LIVE_PEERS_RPC } from './witness-rpc.ts'
 
 const partnersAmong = (peers: readonly NodeId[]): Partners =>
   new Partners({
@@ -133,4 +134,49 @@ test('a peer counts as lost only if it has been up, and only until it returns', 
   assert.deepEqual([doubts.lostForMs(lost), doubts.lostForMs(relay)], [300, undefined])
   doubts.peerUp(lost)
   assert.equal(doubts.lostForMs(lost), undefined)
+})
+
+/** A node that has lost a peer. Its one witness takes `replyMs` to say that it has lost the peer too. */
+function withWitness({ isLarge, needed, replyMs }: { isLarge: boolean; needed: number; replyMs: number }) {
+  const { time, start } = threeNodes()
+  const startMs = time.monotonicMs()
+  const askedAtMs: number[] = []
+  const doubts = start(self, new Set([relay]), {
+    partners: { isLarge, witnesses: () => ({ peers: [relay], needed }) },
+    calls: {
+      handle: () => {},
+      call: () => {
+        askedAtMs.push(time.monotonicMs() - startMs)
+        return new Promise((resolve) => time.after(replyMs, () => resolve(LIVE_PEERS_RPC.response.encode([]))))
+      },
+    },
+  })
+  const lose = (): void => doubts.peerDown(lost, new Map())
+  lose()
+  return { time, askedAtMs, lose }
+}
+
+test('a large cluster asks its witnesses less often, both during a doubt and after it', async () => {
+  const firstChecks = async (isLarge: boolean, needed: number): Promise<number[]> => {
+    const { time, askedAtMs } = withWitness({ isLarge, needed, replyMs: 0 })
+    await time.advance(6_000)
+    return askedAtMs.slice(0, 3)
+  }
+  assert.deepEqual(await firstChecks(false, 2), [0, 10, 30])
+  assert.deepEqual(await firstChecks(true, 2), [0, 50, 150])
+  assert.deepEqual(await firstChecks(false, 1), [0, 1_000, 2_000])
+  assert.deepEqual(await firstChecks(true, 1), [0, 3_000, 6_000])
+})
+
+test('after another loss, a slow witness is asked again at once, but in a large cluster only after its response', async () => {
+  for (const [isLarge, againAtMs] of [
+    [false, 100],
+    [true, 550],
+  ] as const) {
+    const { time, askedAtMs, lose } = withWitness({ isLarge, needed: 1, replyMs: 500 })
+    await time.advance(100)
+    lose()
+    await time.advance(450)
+    assert.deepEqual(askedAtMs.slice(0, 2), [0, againAtMs])
+  }
 })

@@ -7,6 +7,7 @@ import { asNodeId, asOffset } from '#foundation/base/brand.ts'
 import { firstEpochOfNextEra } from '#foundation/base/era.ts'
 import {
   buildDataLossAcceptEvents,
+  type LossOrder,
   lossStateOf,
   type ReplicaLossState,
   type LogDurabilityState,
@@ -107,6 +108,24 @@ test('R10: a suspect first discards a log that ends below its removed tombstones
   assert.deepEqual(lossStateOf(torso.raft, shape).end, at(1, 0))
   for (const event of buildDataLossAcceptEvents(torso.raft, shape, { term: term(2), ...HERE })) torso.step(event)
   assert.deepEqual([torso.raft.suspect, torso.raft.end, torso.raft.term], [true, at(1, 0), 2])
+})
+
+test('R5.12: an intact replica below its floor keeps its log if the order has a floor or voters, and else discards it', () => {
+  const after = (order: Omit<LossOrder, 'term'>) => {
+    const replica = new SingleReplicaHarness({ suspect: true, end: 6 })
+    const { raft } = replica
+    const obey = (next: LossOrder): void => {
+      for (const event of buildDataLossAcceptEvents(raft, stored(raft), { ...next, ...HERE })) replica.step(event)
+      replica.durable(raft.end)
+    }
+    obey({ term: term(2), floor: at(1, 9) })
+    assert.deepEqual(lossStateOf(raft, stored(raft)).floor, at(1, 9))
+    obey({ term: term(3), ...order })
+    return { suspect: raft.suspect, end: raft.end, floor: raft.floor }
+  }
+  assert.deepEqual(after({ floor: at(1, 7) }), { suspect: false, end: at(1, 6), floor: at(1, 7) })
+  assert.deepEqual(after({ voters: [] }), { suspect: false, end: at(3, 6), floor: undefined })
+  assert.deepEqual(after({}), { suspect: true, end: at(1, 0), floor: at(1, 9) })
 })
 
 test('the healthy replica becomes leader, keeps its whole log and heals the others', () => {

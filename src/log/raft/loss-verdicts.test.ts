@@ -50,15 +50,20 @@ const EMPTY = { suspect: true, end: at(-1, 0) }
 const ERA = asLeaderEpoch(1_000_000)
 const setsOf = (...sets: number[][]) => sets.map((set) => set.map(asNodeId))
 
-/** The orders for the nodes 1, 2 and so on of a group that began with `initial`, or the verdict if there are none. */
-function ordersFor(
+/** Judges the reports of the nodes 1, 2 and so on of a group that began with `initial`. */
+function judgementOf(
   { initial, recordedIn }: { initial: number[]; recordedIn?: number },
   ...reports: readonly Partial<ReplicaDataLossReport>[]
 ) {
   const healthy = { term: asLeaderEpoch(4), led: false, torso: false, suspect: false, end: at(3, 5) }
   const states = new Map(reports.map((report, i) => [asNodeId(i + 1), { ...healthy, ...report }]))
   const recorded = recordedIn === undefined ? undefined : { epoch: asLeaderEpoch(recordedIn), voters: VOTERS }
-  const judgement = judgeGroupLoss(states, { initial: initial.map(asNodeId), recorded, holders: [...states.keys()] })
+  return judgeGroupLoss(states, { initial: initial.map(asNodeId), recorded, holders: [...states.keys()] })
+}
+
+/** The order for each node, or the verdict if there are none. */
+function ordersFor(...group: Parameters<typeof judgementOf>) {
+  const judgement = judgementOf(...group)
   const { verdict } = judgement
   if (verdict.kind !== 'lost') return verdict.kind
   return Object.fromEntries(verdict.clear.map((node) => [node, lossOrderFor(node, judgement, verdict.term)]))
@@ -118,14 +123,29 @@ test('R16: logs that name different voters at one position get no order that wou
   assert.equal(ordersFor({ initial: [1, 2] }, one, other), 'electable')
 })
 
+function isPairLossless(
+  first: Partial<ReplicaDataLossReport>,
+  second: Partial<ReplicaDataLossReport> = EMPTY,
+): boolean {
+  const judgement = judgementOf({ initial: [1, 2] }, first, second)
+  assert.equal(judgement.verdict.kind, 'lost')
+  return losesNothing(judgement, NODES.slice(0, 2))
+}
+
 test('R17: one intact replica of two loses nothing, unless an earlier acceptance has only declared it intact', () => {
-  const initial = NODES.slice(0, 2)
-  const isLossless = (first: Partial<ReplicaDataLossReport>): boolean => {
-    const healthy = { term: asLeaderEpoch(4), led: false, torso: false, suspect: false, end: at(3, 5) }
-    const states = new Map(initial.map((node, i) => [node, { ...healthy, ...(i === 0 ? first : EMPTY) }]))
-    return losesNothing(judgeGroupLoss(states, { initial, recorded: undefined, holders: initial }), initial)
-  }
-  assert.deepEqual([{}, SUSPECT, { term: ERA }].map(isLossless), [true, false, false])
+  assert.deepEqual([isPairLossless({}), isPairLossless(SUSPECT), isPairLossless({ term: ERA })], [true, false, false])
+})
+
+test('R17.1: an acceptance is not lossless if the intact log is incomplete, or shorter than the damaged one', () => {
+  assert.equal(isPairLossless({ torso: true }), false)
+  assert.equal(isPairLossless({ torso: true, floor: at(3, 9) }), false)
+  assert.equal(isPairLossless({}, { ...SUSPECT, end: at(3, 6) }), false)
+  assert.equal(isPairLossless({}, { ...SUSPECT, end: at(3, 5) }), true)
+})
+
+test('R5.14: the replica that restores the voters is not among those that need a floor, so its build may be older', () => {
+  assert.deepEqual(judgementOf({ initial: [1], recordedIn: 9 }, EMPTY, EMPTY, {}).floored?.nodes, [1])
+  assert.equal(judgementOf({ initial: [1], recordedIn: 9 }, SUSPECT, {}, {}).floored, undefined)
 })
 
 test('R5.10: no election is expected of a replica below its floor, of a non-voter, or of one that a voter is ahead of', () => {

@@ -88,10 +88,10 @@ export function judgeGroupLoss(
 
 /**
  * Whether the intact replicas of a `lost` verdict's group hold every committed record, as when one of two replicas is
- * damaged (law R17.1).
+ * damaged (law R17.1). That verdict implies that every replica has responded.
  */
 export function losesNothing({ replicas, reconfigure }: LossJudgement, initial: readonly NodeId[]): boolean {
-  const heard = [...replicas].flatMap(([node, state]): Heard[] => (state ? [{ node, ...state }] : []))
+  const heard = [...replicas].map(([node, state]): Heard => ({ node, ...state! }))
   const intact = heard.filter(({ suspect, torso }) => !suspect && !torso)
   const longest = intact.toSorted(longestFirst)[0]
   if (longest === undefined || reconfigure !== undefined) return false
@@ -170,8 +170,9 @@ function canWin(candidate: Heard, heard: readonly Heard[], initial: readonly Nod
   return hasQuorum(sets, (voter) => voting.includes(voter))
 }
 
+/** A replica reports its floor only if that is above its log end. */
 const votesFor = ({ suspect, end, floor = end }: Heard, candidate: Position): boolean =>
-  !suspect && comparePositions(candidate, end) >= 0 && comparePositions(candidate, floor) >= 0
+  !suspect && comparePositions(candidate, floor) >= 0
 
 const hasQuorum = (sets: VoterSets, test: (node: NodeId) => boolean): boolean =>
   sets.every((set) => set.filter(test).length >= majorityOf(set.length))

@@ -43,3 +43,9 @@ test('a stall is repeated if a second one follows while it is remembered', () =>
   assert.equal(stallAfter(30_000, 3_500), 3_500, 'across two periods')
   assert.equal(stallAfter(60_000, 9_000), 0)
 })
+
+test('a repeated stall is not forgotten at the next punctual tick', () => {
+  const stalls = new OwnStalls(100)
+  for (const nowMs of [0, 2_100, 3_700, 3_800]) stalls.tick(nowMs)
+  assert.equal(stalls.repeatedMs, 1_500)
+})

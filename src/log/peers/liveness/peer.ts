@@ -179,10 +179,10 @@ export class PeerHeartbeatState {
     this.pairing = new Pairing()
   }
 
-  /** Whether neither side sends regular heartbeats. */
+  /** Whether neither side sends regular heartbeats. Implies `up`, because offers are made and applied only then. */
   get isQuiet(): boolean {
     const { quiet } = this.pairing
-    return quiet.sent && quiet.received && this.up
+    return quiet.sent && quiet.received
   }
 
   get awaitsReply(): boolean {

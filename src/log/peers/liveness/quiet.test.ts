@@ -6,6 +6,7 @@ import { asNodeId } from '#foundation/base/brand.ts'
 import { encodeLatePartner } from '../late-partners.ts'
 import { decodeHeartbeat, encodeHeartbeat } from './heartbeat.ts'
 import { QUIET_PROBE_MS } from './pacing.ts'
+import { PEER, ScriptedPeerHarness } from './testing/one-peer.ts'
 import { LivenessTestCluster } from './testing/world.ts'
 
 async function quietPair(delayMs = 0.5) {
@@ -77,6 +78,84 @@ test('a false report and a long call leave a peer up', async () => {
   one.probe(two)
   state.isAwaited = true
   for (let i = 0; i < 50; i++) assert.ok(await pass(100).then(isUp))
+})
+
+/** A node whose scripted peer is connected, and has not replied yet. */
+function withScriptedPeer({ isPartner }: { readonly isPartner: boolean }) {
+  const state = { offers: 0, lateAfter: [] as number[] }
+  const node: ScriptedPeerHarness = new ScriptedPeerHarness({
+    quiet: {
+      mayBeQuiet: () => !isPartner,
+      isAwaited: () => false,
+      onOffered: () => void state.offers++,
+      onLate: () => void state.lateAfter.push(node.sent.length),
+    },
+  })
+  node.liveness.transportUp(PEER)
+  const silenceMs = (): number => Math.round(node.liveness.longestSilenceMs)
+  return { node, state, silenceMs, isQuiet: () => node.liveness.isQuiet(PEER.nodeId) }
+}
+
+/** The same, but the two have been quiet for 5 s. */
+async function withQuietPeer() {
+  const scripted = withScriptedPeer({ isPartner: false })
+  scripted.node.tell()
+  scripted.node.tell({ quiet: true })
+  await scripted.node.pass(5_000)
+  assert.ok(scripted.isQuiet())
+  return scripted
+}
+
+test('a node offers to be quiet only to a peer that is up, and asks for a reply to the offer', () => {
+  const { node, isQuiet } = withScriptedPeer({ isPartner: false })
+  assert.equal(node.last().quiet, undefined)
+  node.tell()
+  assert.deepEqual([node.last().quiet, node.last().urgent, isQuiet()], [true, true, false])
+})
+
+test("a partner's offer is passed on, and does not make it quiet", () => {
+  const { node, state, isQuiet } = withScriptedPeer({ isPartner: true })
+  node.tell()
+  assert.equal(state.offers, 0)
+  node.tell({ quiet: true })
+  assert.deepEqual([state.offers, isQuiet()], [1, false])
+})
+
+test('a watched peer is late once, after six unanswered heartbeats of the ten that it may miss', async () => {
+  const { node, state } = withScriptedPeer({ isPartner: true })
+  node.tell()
+  node.tell()
+  const answered = node.sent.length
+  await node.pass(2_000)
+  assert.deepEqual(state.lateAfter, [answered + 6])
+})
+
+test('a quiet peer gets one probe for any number of reports, and is not reported as late in turn', async () => {
+  const { node, state } = await withQuietPeer()
+  const before = node.sent.length
+  for (let i = 0; i < 3; i++) node.liveness.probe(PEER.nodeId)
+  assert.equal(node.sent.length, before + 1)
+  await node.pass(1_200)
+  assert.deepEqual([node.takeEvents(), state.lateAfter], [['up', 'down silent'], []])
+})
+
+test("a quiet peer's silence counts from the probe, whatever frames pass that do not acknowledge it", async () => {
+  const { node, silenceMs } = await withQuietPeer()
+  const { seq } = node.last()
+  assert.equal(silenceMs(), 0)
+  node.liveness.probe(PEER.nodeId)
+  await node.pass(300)
+  node.tell({ quiet: true, urgent: true }, { seq })
+  assert.equal(silenceMs(), 300)
+})
+
+test('the silence of a peer that stops being quiet counts from then, until it acknowledges a heartbeat', async () => {
+  const { node, silenceMs } = await withQuietPeer()
+  const { seq } = node.last()
+  node.tell({}, { seq })
+  await node.pass(300)
+  node.tell({}, { seq })
+  assert.equal(silenceMs(), 300)
 })
 
 test('the frames of quiet peers keep their bytes', () => {

@@ -182,6 +182,15 @@ test('R7: a configuration is reported only once it is committed, and never in th
   assert.deepEqual(peers.committed, { epoch: 4, startOffset: 6, voters: voters(1, 2, 4) })
 })
 
+test('R8.17: the partners of a replica are its voters and the targets of its move, and a removed replica has none', () => {
+  const partnersOf = ({ group }: RaftGroupHarness) => new Set(group.peers.partners)
+  assert.deepEqual(partnersOf(withLearner()), new Set([1, 2, 3, 4]))
+  const lone = new RaftGroupHarness()
+  assert.deepEqual(partnersOf(lone), new Set([1, 2, 3]))
+  lone.append({ starts: [{ epoch: asLeaderEpoch(2), start: asOffset(6), voters: new VoterSet(voters(2, 3)) }] })
+  assert.deepEqual([String(lone.raft.voters), partnersOf(lone)], ['2,3', new Set()])
+})
+
 test('a step that only reorders the voters begins no change', () => {
   const lone = new RaftGroupHarness().established()
   lone.group.peers.setStep({ id: 1, voters: voters(3, 2, 1) })

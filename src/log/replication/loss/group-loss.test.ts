@@ -59,3 +59,28 @@ test('a directory that cannot store a floor or voters yet raises its level first
     assert.deepEqual([group.acceptLoss({ term: ERA, ...order }), group.raft.suspect], [false, true])
   }
 })
+
+test('a group whose voters have never changed accepts a loss at an older feature level, and does not raise it', () => {
+  const level = FeatureLevel.MEMBERSHIP - 1
+  const suspect = new RaftGroupHarness({ suspect: true, level })
+  assert.equal(suspect.group.acceptLoss({ term: ERA }), true)
+
+  // The leader resets this intact log, which gives it a floor, and is lost before it has refilled the log.
+  const reset = new RaftGroupHarness({ level })
+  const [start, begin] = [asOffset(0), asOffset(8)]
+  const log = { logStart: begin, begin, keep: at(1, 12), epochs: [{ epoch: asLeaderEpoch(1), start }] }
+  reset.receive(2, {
+    kind: 'install',
+    term: asLeaderEpoch(2),
+    ...log,
+    tombstonesRemovedBelow: start,
+    snapshot: undefined,
+  })
+  reset.sync()
+  reset.goesDown(2)
+  assert.deepEqual(reset.group.lossState.floor, at(1, 12))
+  assert.equal(reset.group.acceptLoss({ term: ERA, floor: at(1, 10) }), true)
+  assert.deepEqual(reset.group.lossState.floor, at(1, 10))
+
+  assert.ok(![...suspect.trace, ...reset.trace].some((call) => call.startsWith('raise level')))
+})

@@ -238,14 +238,23 @@ test('R5: every node is asked about a group whose voters may have changed, and a
   assert.deepEqual([...moved.reconfigured], [[1, []]])
 })
 
+const PAIR = IDS.slice(0, 2)
+const RECORDED = { epoch: asLeaderEpoch(3), voters: PAIR.map((nodeId) => ({ nodeId, directoryId: 'd' })) }
+/** A group whose voters have changed, so that node 2 needs a floor. */
+const MOVED_PAIR = new Map([[GROUP, { initial: PAIR, recorded: RECORDED, holders: PAIR }]])
+
+test('R5.12: a node gives its own replica a floor, although no peer has reported a build', async () => {
+  const nodes = new Nodes()
+  const verdicts = await nodes.acceptances.get(IDS[1]!)!.accept(MOVED_PAIR)
+  assert.equal(verdicts.get(GROUP)?.kind, 'lost')
+  assert.deepEqual([...nodes.floors], [[2, { epoch: 3, offset: 10 }]])
+})
+
 test('R5.12: an order with a floor goes only to a build that is known to take it', async () => {
   const nodes = new Nodes()
-  const pair = IDS.slice(0, 2)
-  const recorded = { epoch: asLeaderEpoch(3), voters: pair.map((nodeId) => ({ nodeId, directoryId: 'd' })) }
-  const moved = new Map([[GROUP, { initial: pair, recorded, holders: pair }]])
   const acceptWith = async (lastCall?: number) => {
     if (lastCall !== undefined) nodes.builds.set(IDS[1]!, { levels: SUPPORTED_FEATURE_LEVELS, lastCall })
-    return (await nodes.acceptances.get(IDS[0]!)!.accept(moved)).get(GROUP)
+    return (await nodes.acceptances.get(IDS[0]!)!.accept(MOVED_PAIR)).get(GROUP)
   }
   assert.deepEqual(await acceptWith(), { kind: 'unsure' })
   assert.deepEqual(await acceptWith(RpcMethodId.ACCEPT_LOSS_WITH_FLOORS - 1), { kind: 'older-build', nodes: [2] })

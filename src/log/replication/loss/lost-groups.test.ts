@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLogId, asNodeId, type LogId, type NodeId } from '#foundation/base/brand.ts'
+import { VoterSet } from '#foundation/base/voter-set.ts'
 import { CallError, type RawRpcHandler } from '#log/peers/rpc.ts'
 import { encodeRaftConfiguration } from '../group/descriptor.ts'
 import { QuorumLossDetector } from './lost-groups.ts'
@@ -79,4 +80,16 @@ test('a node that does not respond counts as intact, and an unexpected error is 
   const silent = new Map([[2, new CallError('no connection')]])
   assert.deepEqual((await lostIn(groups, silent)).lost, [])
   await assert.rejects(lostIn(groups, new Map([[3, new TypeError('a mistake')]])), TypeError)
+})
+
+test('a log without a Raft configuration is judged only if the metadata knows its voters', async () => {
+  const detector = new QuorumLossDetector({
+    nodeId: asNodeId(1),
+    store: { get: () => undefined },
+    calls: { handle: () => {}, call: () => assert.fail('no other node is a voter') },
+  })
+  const logs = [{ id: asLogId('g'), descriptor: new Uint8Array() }]
+  assert.deepEqual([...(await detector.among(logs))], [])
+  const alone = new VoterSet([{ nodeId: asNodeId(1), directoryId: 'd' }])
+  assert.deepEqual([...(await detector.among(logs, () => alone))], ['g'])
 })

@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import { asLeaderEpoch, asLogId, asNodeId, type LeaderEpoch, type LogId } from '#foundation/base/brand.ts'
 import { Simulation } from '#foundation/env/sim/simulation.ts'
 import { decodeHeartbeat, encodeHeartbeat, type Heartbeat } from '../heartbeat.ts'
+import type { LivenessOptions } from '../liveness-options.ts'
 import { Liveness } from '../liveness.ts'
 
 export const SELF = asNodeId(1)
@@ -22,12 +23,13 @@ export class ScriptedPeerHarness {
   #events: string[] = []
   #seq = 0
 
-  constructor() {
+  constructor(options: Pick<LivenessOptions, 'quiet'> = {}) {
     const tell = (event: string): void => {
       this.#events.push(event)
       this.onEvent(event)
     }
     this.liveness = new Liveness({
+      ...options,
       env: this.sim.host('self').boot(),
       self: { nodeId: SELF, bootId: 'ours' },
       peers: [PEER.nodeId],
