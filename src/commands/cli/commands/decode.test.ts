@@ -118,6 +118,18 @@ test('a condition on encoded records asks for --decode, and a group commits none
   assert.equal((await chronik('consume orders -e --group picky --format %o,')).out, '0,1,3,')
 })
 
+test('plain text gets no warning if the topic names a subject for plain JSON', async () => {
+  await chronik('schema register untagged-value - --type json', '{}')
+  await chronik('topic create untagged -c chronik.value.schema.subject=untagged-value')
+  assert.partialDeepStrictEqual(await chronik('produce untagged -q', '{}'), { code: 0, said: '' })
+  const answer = await fetch(`http://${hostPort(node.http!)}/api/v1/topics/untagged/records`, {
+    method: 'POST',
+    headers: { 'content-type': 'application/json' },
+    body: JSON.stringify({ value: '{}' }),
+  })
+  assert.doesNotMatch(await answer.text(), /warnings|error/)
+})
+
 test('plain text for a topic with a schema gets a warning, and the HTTP API encodes on request', async () => {
   await chronik('schema register typed-value -', ORDER.replace('Order', 'Typed'))
   await chronik('topic create typed --partitions 1')

@@ -1,9 +1,11 @@
 // Warns when `chronik produce` sends plain text to a topic that seems to hold encoded data, judging by its registry
-// subjects and its newest records. The check is best effort: if a lookup fails or times out, there is no warning.
+// subjects and its newest records. The check is best effort: a lookup that fails or times out is no evidence.
 
 import { plainTextOf } from '#node/admin/api/record-json.ts'
+import { PLAIN_JSON_SUBJECT_CONFIG } from '#foundation/base/config/broker/schema-registry-configs.ts'
 import { Failure } from '#foundation/base/failure.ts'
 import { formatsWithByteLength } from '#foundation/base/text/primitive-formats.ts'
+import { describeConfig } from '#clients/client/admin/configs.ts'
 import { ClientError, KafkaError, RequestError } from '#clients/client/client-error.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
 import { sampleNewestRecords } from '#clients/client/consumer/newest-sample.ts'
@@ -40,6 +42,11 @@ export async function createEncodingMismatchWarner(
   for (const part of parts) {
     const advice = adviceFor(topic, part, subjects, newest)
     if (advice !== undefined) pending.set(part, advice)
+  }
+  if (pending.has('value')) {
+    const configs = await inTime(describeConfig(cluster, { type: 'topic', name: topic }))
+    const takesPlainJson = configs.some(({ name, value }) => name === PLAIN_JSON_SUBJECT_CONFIG && (value ?? '') !== '')
+    if (takesPlainJson) pending.delete('value')
   }
   return (record) => {
     for (const [part, advice] of pending) {

@@ -3,6 +3,7 @@
 
 import { keepFieldWarning } from '#foundation/schemas/records/codec.ts'
 import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
+import { PLAIN_JSON_SUBJECT_CONFIG } from '#foundation/base/config/broker/schema-registry-configs.ts'
 import { encodePrimitive } from '#foundation/base/text/primitive-formats.ts'
 import { tryDecodeUtf8 } from '#foundation/base/try-parse.ts'
 import type { ProducerRecord } from '#clients/client/producer/record-partitioner.ts'
@@ -57,7 +58,7 @@ export class RecordEncoder {
   readonly #encoding: Encoding
   readonly #schemas = new Map<RecordPart, Promise<SubjectSchema>>()
   /** The parts that were written without a schema, and whether the topic has a subject for them. */
-  readonly #hasSubject = new Map<RecordPart, boolean>()
+  readonly #expectsSchema = new Map<RecordPart, boolean>()
   readonly #fieldWarnings = new Map<string, string>()
 
   /** Throws ApiError. */
@@ -79,7 +80,7 @@ export class RecordEncoder {
 
   /** The response's field, if the records so far deserve a warning. */
   get warnings(): { readonly warnings?: string[] } {
-    const warnings = RECORD_PARTS.filter((part) => this.#hasSubject.get(part) === true).map(
+    const warnings = RECORD_PARTS.filter((part) => this.#expectsSchema.get(part) === true).map(
       (part) =>
         `the ${part} was written without a schema, although the subject ${this.#topic}-${part} exists, so its consumers may fail on it; ` +
         `give ${part}Schema to encode it, or ${part}Format to write it as it is`,
@@ -110,8 +111,9 @@ export class RecordEncoder {
         const encoded = encodePrimitive(textOf(bytes, part), format)
         if (typeof encoded === 'string') throw bad(`the ${part} ${encoded}`)
         record[part] = encoded
-      } else if (format === undefined && !this.#hasSubject.has(part) && !hasSchemaIdFraming(record, part)) {
-        this.#hasSubject.set(part, await hasSubject(this.#context, this.#requester, `${topic}-${part}`))
+      } else if (format === undefined && !this.#expectsSchema.has(part) && !hasSchemaIdFraming(record, part)) {
+        const isMeant = part === 'value' && takesPlainJson(this.#context, topic)
+        this.#expectsSchema.set(part, !isMeant && (await hasSubject(this.#context, this.#requester, `${topic}-${part}`)))
       }
     }
     return { topic, ...(partition === undefined ? {} : { partition }), ...record }
@@ -188,4 +190,9 @@ async function hasSubject(context: ApiContext, requester: Requester | undefined,
     }
   }
   return (await raceTimeout(timers, list(), WARNING_MS_MAX))?.includes(subject) === true
+}
+
+function takesPlainJson({ controller }: ApiContext, topic: string): boolean {
+  const image = controller.image.topics.get(topic)
+  return image !== undefined && controller.topicConfigs(image)[PLAIN_JSON_SUBJECT_CONFIG] !== ''
 }
