@@ -35,7 +35,7 @@ export function topicPayloadLines(report: PayloadReport): string[] {
     ...(rejectedBatches > 0 ? [`${rejectedBatches} ${rejectedBatches === 1 ? 'batch' : 'batches'} rejected`] : []),
   ]
   return [
-    `${counts.join('; ') || 'nothing found'} (${countedSinceText(report, timeText)})`,
+    `${counts.join('; ') || 'no record counted yet'} (${countedSinceText(report, timeText)})`,
     ...(found === undefined ? [] : findingSentences(found, timeText)),
     ...report.warnings,
   ].map((line, i) => `${i === 0 ? 'payloads' : '        '}  ${escapeControlCharacters(line)}`)
