@@ -113,7 +113,10 @@ export class RecordEncoder {
         record[part] = encoded
       } else if (format === undefined && !this.#expectsSchema.has(part) && !hasSchemaIdFraming(record, part)) {
         const isMeant = part === 'value' && takesPlainJson(this.#context, topic)
-        this.#expectsSchema.set(part, !isMeant && (await hasSubject(this.#context, this.#requester, `${topic}-${part}`)))
+        this.#expectsSchema.set(
+          part,
+          !isMeant && (await hasSubject(this.#context, this.#requester, `${topic}-${part}`)),
+        )
       }
     }
     return { topic, ...(partition === undefined ? {} : { partition }), ...record }
