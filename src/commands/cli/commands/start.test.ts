@@ -29,6 +29,7 @@ class FakeWorld implements StartCliContext {
   environment: Record<string, string> = {}
   readonly workingDirectory = folder
   container: StartCliContext['container'] = undefined
+  isUnderSystemd = false
   readonly printed: string[] = []
   readonly said: string[] = []
   ask: StartCliContext['ask'] = undefined
@@ -113,7 +114,7 @@ describe('starting', () => {
 
   test('exits with 2 under systemd if it may not write, so that it is not restarted', async () => {
     const world = new FakeWorld()
-    world.environment = { NOTIFY_SOCKET: '/run/systemd/notify' }
+    world.isUnderSystemd = true
     world.failure = new DiskError('EACCES', 'makeDirectory', '/d', '')
     assert.equal((await run(world)).code, 2)
   })

@@ -71,6 +71,8 @@ export interface StartCliContext extends Pick<StartSettingsContext, 'hostName' |
   readonly workingDirectory: string
   /** The container that this process runs in. Undefined outside a container. */
   readonly container: Container | undefined
+  /** `environment` does not tell, because the notifier removes systemd's variables. */
+  readonly isUnderSystemd?: boolean | undefined
   readonly makeEnv: (log: StartOptions['log']) => Promise<Env>
   readonly readSecret: SecretReader
   /**
@@ -169,7 +171,7 @@ async function start(flags: Given, context: StartCliContext): Promise<void> {
   const env = await context.makeEnv(asked.log)
   const choice = { configured: asked.dataDir, ofImage: imageDataDir, willReset: flags.reset === true }
   const explain = (error: unknown): never => {
-    throw explainStartFailure(error, asked, context.container, context.environment)
+    throw explainStartFailure(error, asked, context.container, context.isUnderSystemd)
   }
   const options = { ...asked, dataDir: await chooseDataDirectory(choice, env.disk, context).catch(explain) }
   const kept = await prepare(flags, options, env, context).catch(explain)
@@ -191,7 +193,7 @@ async function start(flags: Given, context: StartCliContext): Promise<void> {
         await startFailureRootCause(error, options, env),
         options,
         context.container,
-        context.environment,
+        context.isUnderSystemd,
       )
     })
     const { dataDir, cluster } = options

@@ -20,6 +20,7 @@ export interface ShardSpec {
   /** For shard 0: how many other shards must be able to join after it. */
   readonly joinsWith: number
   readonly container: Container | undefined
+  readonly isUnderSystemd?: boolean | undefined
   /** The supervisor's version. A shard that restarts after an upgrade was installed may have another version. */
   readonly version: string
 }

@@ -74,7 +74,7 @@ export class ShardNode implements ShardContext {
    * exits.
    */
   async start(): Promise<Chronik | undefined> {
-    const { options, container, version } = this.#spec
+    const { options, container, isUnderSystemd, version } = this.#spec
     this.#poll()
     try {
       if (version !== VERSION) {
@@ -87,7 +87,8 @@ export class ShardNode implements ShardContext {
         onReadiness: (readiness) => (this.#readiness = readiness),
       })
     } catch (error) {
-      const failure = explainStartFailure(await startFailureRootCause(error, options, this.#env), options, container)
+      const cause = await startFailureRootCause(error, options, this.#env)
+      const failure = explainStartFailure(cause, options, container, isUnderSystemd)
       this.#report({ isRemoved: error instanceof NodeRemovedError })
       this.#fail(await this.#withOtherRefusals(failure), { isWrongCluster: error instanceof WrongClusterError })
       return undefined

@@ -17,7 +17,7 @@ const SECRET_BYTES = 32
 export async function planShardStartup(
   flags: NodeOptions,
   { disk, random }: Pick<Env, 'disk' | 'random'>,
-  { say, container }: Pick<StartCliContext, 'say' | 'container'>,
+  { say, container, isUnderSystemd }: Pick<StartCliContext, 'say' | 'container' | 'isUnderSystemd'>,
   resources: () => Resources = availableResources,
 ): Promise<ShardStartupPlan | undefined> {
   const { shards = 1, dataDir } = flags
@@ -38,6 +38,7 @@ export async function planShardStartup(
     membersMax: auto?.membersMax,
     nodeIds: stored.nodeIds,
     container,
+    isUnderSystemd,
   }
 }
 

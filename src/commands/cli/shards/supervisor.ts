@@ -31,6 +31,7 @@ export interface ShardStartupPlan {
   /** The node ids of the shards that are already cluster members, by shard index. */
   readonly nodeIds: ReadonlyMap<number, number | undefined>
   readonly container: Container | undefined
+  readonly isUnderSystemd?: boolean | undefined
 }
 
 /**
@@ -191,13 +192,22 @@ export class ShardSupervisor {
   }
 
   #start(shard: ShardProcess, options: NodeOptions): void {
-    const { count, container, isAuto } = this.#plan
+    const { count, container, isUnderSystemd, isAuto } = this.#plan
     // If shard 0 is refused for its empty directory, it also reports what these shards would be refused for.
     const emptyShards = this.#shards
       .filter(({ index, nodeId }) => shard === this.#first && index > 0 && nodeId === undefined)
       .map(({ index }) => ({ index, ...shardRaftAddress(this.#plan.options, index) }))
     const joinsWith = isAuto ? 0 : emptyShards.length
-    shard.start({ index: shard.index, count, options, emptyShards, joinsWith, container, version: VERSION })
+    shard.start({
+      index: shard.index,
+      count,
+      options,
+      emptyShards,
+      joinsWith,
+      container,
+      isUnderSystemd,
+      version: VERSION,
+    })
   }
 
   /** Decides whether new shards may join. Returns a `Failure` if the machine cannot start. */

@@ -60,8 +60,10 @@ export function scheduleV8Tuning({ timers, log }: Env, metrics: Metrics, stopWat
 export function realStartCliContext(): StartCliContext {
   // Ignore write errors, so that a closed output pipe does not bring down the node.
   for (const stream of [process.stdout, process.stderr]) stream.on('error', () => {})
+  const isUnderSystemd = process.env['NOTIFY_SOCKET'] !== undefined
   return {
     environment: process.env,
+    isUnderSystemd,
     workingDirectory: process.cwd(),
     container: detectContainer(process.pid, process.getuid?.()),
     makeEnv: async (log) => {
@@ -74,10 +76,9 @@ export function realStartCliContext(): StartCliContext {
     hostName: hostName(),
     hostAddress,
     // Readiness and watchdog notifications for systemd.
-    lifeSigns:
-      process.env['NOTIFY_SOCKET'] === undefined
-        ? undefined
-        : async (env) => (await import('./supervisor-notifications.ts')).createSystemdNotifier(process.env, env),
+    lifeSigns: isUnderSystemd
+      ? async (env) => (await import('./supervisor-notifications.ts')).createSystemdNotifier(process.env, env)
+      : undefined,
     startNode: async (options, env, signs): Promise<RunningNode> => {
       const { Chronik } = await import('#node/server/chronik.ts')
       const stopWatchingHeap = tuneWhenHeapIsLarge()

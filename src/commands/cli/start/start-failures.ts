@@ -20,13 +20,12 @@ export function explainStartFailure(
   error: unknown,
   options: NodeOptions,
   container?: Container,
-  environment: Readonly<Record<string, string | undefined>> = {},
+  isUnderSystemd = false,
 ): unknown {
   // A usage error has exit code 2, after which systemd does not restart the node.
   if (error instanceof NodeRemovedError || error instanceof WrongClusterError) return usageError(error.message)
   if (error instanceof OptionsError && /no room for \d+ shards/.test(error.message)) return usageError(error.message)
-  if (error instanceof DiskError)
-    return diskFailure(error, options.dataDir, container, environment['NOTIFY_SOCKET'] !== undefined)
+  if (error instanceof DiskError) return diskFailure(error, options.dataDir, container, isUnderSystemd)
   const message =
     error instanceof NetError
       ? explainNet(error, options)
