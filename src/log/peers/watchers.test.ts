@@ -9,7 +9,7 @@ import type { Liveness } from './liveness/liveness.ts'
 import { Partners, SMALL_CLUSTER_MEMBERS_MAX } from './partners.ts'
 import { watchPeers } from './watchers.ts'
 
-const [ONE, TWO] = [asNodeId(1), asNodeId(2)]
+const [NODE_1, NODE_2] = [asNodeId(1), asNodeId(2)]
 const IDS = Array.from({ length: SMALL_CLUSTER_MEMBERS_MAX + 1 }, (_, i) => asNodeId(i + 1))
 const TIMING = { heartbeatMs: 100, electionTimeoutMs: 1_000 }
 const ignore = (): void => {}
@@ -23,7 +23,7 @@ async function twoOfSeventeen({ isShard = true, isPartner = true } = {}) {
     const env = sim.host(`node-${nodeId}`).boot()
     const peers = IDS.filter((id) => id !== nodeId)
     const level = (): number => FeatureLevel.QUIET_PEERS
-    const groupPeers = (): NodeId[] => (nodeId === TWO || isPartner ? [other] : [])
+    const groupPeers = (): NodeId[] => (nodeId === NODE_2 || isPartner ? [other] : [])
     const partners = new Partners({
       nodeId,
       clock: env.clock,
@@ -35,7 +35,7 @@ async function twoOfSeventeen({ isShard = true, isPartner = true } = {}) {
     })
     const self = { nodeId, bootId: 'boot' }
     const send = (to: NodeId, _lane: 'control', [, ...frame]: readonly Uint8Array[]): boolean => {
-      if (!link.isCut) sim.after(1, () => (to === ONE ? one : two).receive(self, Buffer.concat(frame)))
+      if (!link.isCut) sim.after(1, () => (to === NODE_1 ? observer : observed).receive(self, Buffer.concat(frame)))
       return true
     }
     return watchPeers(env, { ...self, peers, partners, calls: { awaits: () => false }, send }, TIMING, {
@@ -50,25 +50,25 @@ async function twoOfSeventeen({ isShard = true, isPartner = true } = {}) {
       },
       replicaCount: () => 0,
       onInterval: ignore,
-      latePartners: { report: (peer) => void (nodeId === ONE && reported.push(peer)), tick: ignore },
+      latePartners: { report: (peer) => void (nodeId === NODE_1 && reported.push(peer)), tick: ignore },
     })
   }
-  const one: Liveness = start(ONE, TWO)
-  const two: Liveness = start(TWO, ONE)
+  const observer: Liveness = start(NODE_1, NODE_2)
+  const observed: Liveness = start(NODE_2, NODE_1)
   const pass = (ms: number) => sim.run({ untilMs: sim.nowMs + ms })
-  for (const node of [one, two]) node.start()
-  one.transportUp({ nodeId: TWO, bootId: 'boot' })
-  two.transportUp({ nodeId: ONE, bootId: 'boot' })
+  for (const node of [observer, observed]) node.start()
+  observer.transportUp({ nodeId: NODE_2, bootId: 'boot' })
+  observed.transportUp({ nodeId: NODE_1, bootId: 'boot' })
   await pass(1_000)
   /** Cuts the link, and returns after how long node 2 is down for node 1. */
   const cut = async (): Promise<number> => {
-    assert.ok(one.isUp(TWO))
+    assert.ok(observer.isUp(NODE_2))
     link.isCut = true
     let ms = 0
-    for (; one.isUp(TWO); ms += TIMING.heartbeatMs) await pass(TIMING.heartbeatMs)
+    for (; observer.isUp(NODE_2); ms += TIMING.heartbeatMs) await pass(TIMING.heartbeatMs)
     return ms
   }
-  return { two, pass, cut, reported }
+  return { observed, pass, cut, reported }
 }
 
 test('R8.19: a late peer is reported only if it is a partner in a large cluster', async () => {
@@ -77,15 +77,15 @@ test('R8.19: a late peer is reported only if it is a partner in a large cluster'
     await cut()
     return reported
   }
-  assert.deepEqual(await reportsOf({}), [TWO])
+  assert.deepEqual(await reportsOf({}), [NODE_2])
   assert.deepEqual(await reportsOf({ isPartner: false }), [])
   assert.deepEqual(await reportsOf({ isShard: false }), [])
 })
 
 test('a peer that leads many groups gets a longer timeout, even from a node without replicas', async () => {
   const downAfterMs = async (leaderships: number): Promise<number> => {
-    const { two, pass, cut } = await twoOfSeventeen()
-    for (let i = 0; i < leaderships; i++) two.claim(asLogId(`t-${i}`), asLeaderEpoch(1))
+    const { observed, pass, cut } = await twoOfSeventeen()
+    for (let i = 0; i < leaderships; i++) observed.claim(asLogId(`t-${i}`), asLeaderEpoch(1))
     await pass(1_000)
     return cut()
   }
