@@ -101,6 +101,9 @@ export function dumpLog(
         forgottenTopicsData: [],
       }
       const fetched = (await leader.request(fetch, () => request, BY_NAME)).responses[0]?.partitions[0]
+      // The log may be trimmed while it is read. This error is retriable, so the dump begins again at the new start.
+      if (fetched?.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE && (await offsetAt('beginning')) > next)
+        throw new KafkaError(ErrorCode.OFFSET_NOT_AVAILABLE, `offset ${next} of ${topic}-${partition} was trimmed`)
       throwIfError(fetched?.errorCode ?? ErrorCode.NONE, `dump of ${topic}-${partition}`)
       const bytes = fetched?.records ?? new Uint8Array(0)
       if (fetched === undefined || bytes.length === 0)
