@@ -15,6 +15,7 @@
 //                 racks (recovery with leader racks, and copies that read from a follower),
 //                 rollback (a node returns from a disk snapshot), no-rollback (the same faults without that),
 //                 positions (groups whose log is cut by rollbacks and accepted losses),
+//                 readers (everything that holds a position in a topic, through two events of the topic's life),
 //                 sick (nodes that hang, crawl or flap), distance (nodes that are far apart), scale (49,000 partitions on nodes with
 //                 a finite CPU), or combined (transactions, consumer and share groups, moves, tiered storage, registry, backup,
 //                 Iceberg and link in one cluster)
