@@ -54,6 +54,7 @@ const CAPPED: readonly (readonly [item: RegExp, limit: string])[] = [
   [/^AppendTimeline\.#spans/, "the logarithm of a replica's age, within a share of the memory budget"],
   [/^(ObjectCache|PartIndex|ManifestCache|TieredIndex(Cache)?)\./, 'the caches of tiered storage'],
   [/^(MemoryPool|FrameBuilder)\.#free/, 'buffer pools'],
+  [/^FrameBuilder\.#slab/, '256 KiB for each connection to a peer, once it has sent that much'],
   [/^(AbortedTxnList\.#growing|txnindex)/, '4,096 aborted transactions in the last file of a partition'],
 ]
 /** A small buffer may keep one slab of Node's pool alive, on each of the nodes. */
