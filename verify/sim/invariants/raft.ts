@@ -31,6 +31,8 @@ interface Seen {
 interface Promised {
   term: number
   votedFor: number | undefined
+  /** The node's last process that had them. */
+  incarnation: number
 }
 
 interface GroupFacts {
@@ -50,6 +52,8 @@ export const EMPTY_LOG_POSITION: Position = { epoch: -1, offset: 0 } as unknown 
 export class RaftInvariants {
   readonly #report: (problem: Problem) => void
   readonly #groups = new Map<LogId, GroupFacts>()
+  /** By node: its last process that opened a replica as a suspect, and so may have lost any replica or tombstone. */
+  readonly #damagedIncarnations = new Map<number, number>()
   readonly watches: ReplicaStepObserver[] = []
   /** The newest metadata that any node of today's build has applied. */
   image: MetadataImage | undefined
@@ -136,7 +140,8 @@ export class RaftInvariants {
       seen = { incarnation, group, role: '', term: -1, commit: EMPTY_LOG_POSITION }
       facts.seen.set(node, seen)
     }
-    this.#checkPromises(facts, node, group, isOpening)
+    if (isOpening && raft.suspect) this.#damagedIncarnations.set(node, incarnation)
+    this.#checkPromises(facts, node, seen, isOpening)
     facts.logStart = Math.max(facts.logStart, group.stored.logStart)
     const { role, term, commit } = raft
     if (role !== seen.role || term !== seen.term) {
@@ -158,13 +163,15 @@ export class RaftInvariants {
   }
 
   /** Checks that a durable term or vote is never lost or changed, even across a restart. */
-  #checkPromises(facts: GroupFacts, node: number, group: ObservedGroup, isOpening: boolean): void {
+  #checkPromises(facts: GroupFacts, node: number, { group, incarnation }: Seen, isOpening: boolean): void {
     const { term, votedFor } = group.stored.durableHardState
     const before = facts.promised.get(node)
-    if (before === undefined) {
-      facts.promised.set(node, { term, votedFor })
+    const mayBeLost = isOpening && (before?.incarnation ?? 0) < (this.#damagedIncarnations.get(node) ?? 0)
+    if (before === undefined || (mayBeLost && startsFromRemoval(facts, node, group))) {
+      facts.promised.set(node, { term, votedFor, incarnation })
       return
     }
+    before.incarnation = incarnation
     if (before.term === term && before.votedFor === votedFor) return
     // Skip replicas that know that they may have lost data, because their earlier votes and terms may be gone (law R5).
     if (!group.raft.suspect) {
@@ -288,6 +295,16 @@ export class RaftInvariants {
 function beginsAnew(facts: GroupFacts, suspect: boolean, { commit }: Seen): boolean {
   const removed = [...facts.seen.values()].map((one) => one.group.stored.tombstonesRemovedBelow)
   return suspect || commit.offset < Math.max(...removed)
+}
+
+/**
+ * Whether the replica is empty, and has the term and floor of a committed epoch without it. Once its tombstone is lost, the controller
+ * knows of no later term (law R7.22). No vote that it has forgotten can count, because only a later epoch makes it a voter again.
+ */
+function startsFromRemoval({ epochs }: GroupFacts, node: number, { stored }: ObservedGroup): boolean {
+  const { term, floor } = stored.durableHardState
+  const voters = epochs.find(({ epoch }) => epoch === term)?.voters
+  return stored.end.epoch < 0 && floor?.epoch === term && voters?.nodes.every((id) => id !== node) === true
 }
 
 export function formatPosition({ epoch, offset }: Position): string {
