@@ -6,7 +6,7 @@ import { deleteRecordsBefore, deleteTopic, increasePartitionCount } from '#clien
 import { Consumer } from '#clients/client/consumer/consumer.ts'
 import { GroupConsumer } from '#clients/client/consumer/group-consumer.ts'
 import { GroupMember } from '#clients/client/consumer/group-member.ts'
-import { fetchCommitted } from '#clients/client/consumer/group-offsets.ts'
+import { commitOffsets, fetchCommitted, NON_MEMBER_COMMITTER } from '#clients/client/consumer/group-offsets.ts'
 import { Coordinator } from '#clients/client/coordinator.ts'
 import { Producer } from '#clients/client/producer/producer.ts'
 import { TransactionalProducer } from '#clients/client/transactions/transactional-producer.ts'
@@ -382,6 +382,21 @@ for (const protocol of ['classic', 'consumer'] as const) {
     assert.deepEqual(offsets, [0, 1, 2, 3, 4])
   })
 }
+
+test('a commit keeps the partitions of a deleted topic apart from those of its successor', async (t) => {
+  const { client, settle, recreate } = await site(t, 1, 2)
+  const topicIdNow = async () => (await settle(client().refresh([topic]))).topics[0]!.topicId
+  const deleted = { topic, partition: 1, offset: 6, topicId: await topicIdNow() }
+  await recreate(2)
+  const offsets = [{ topic, partition: 0, offset: 0, topicId: await topicIdNow() }, deleted]
+  const coordinator = new Coordinator(client(), 'g')
+  const refusal = { error: 'UNKNOWN_TOPIC_ID', message: /in orders-1/ }
+  await assert.rejects(settle(commitOffsets(coordinator, 'g', offsets, NON_MEMBER_COMMITTER, WAIT_MS)), refusal)
+  assert.deepEqual(await settle(fetchCommitted(coordinator, 'g', [deleted], WAIT_MS)), [])
+  const producer = new TransactionalProducer(client(), { transactionalId: 'copier' })
+  await settle(producer.init().then(() => producer.begin()))
+  await assert.rejects(settle(producer.sendOffsets('g', offsets)), refusal)
+})
 
 test('consume starts over in a partition that a rollback has removed, once it is added again', async (t) => {
   const { cluster, read, write, grow, snapshot, chronik, prints } = await site(t)

@@ -20,6 +20,23 @@ export interface CommittedOffset extends TopicPartition {
 export const haveTopicIds = (offsets: readonly CommittedOffset[]): boolean =>
   offsets.length > 0 && offsets.every(({ topicId }) => topicId !== undefined)
 
+/**
+ * The topics of a commit request. A consumer notices a recreated topic in one partition after another, so one name may
+ * have two ids.
+ */
+export function topicsOfCommit(offsets: readonly (CommittedOffset & Partial<Pick<FetchedOffset, 'metadata'>>)[]) {
+  const isById = haveTopicIds(offsets)
+  return Array.from(Map.groupBy(offsets, ({ topic, topicId }) => (isById ? topicId : topic)).values(), (list) => ({
+    name: list[0]!.topic,
+    topicId: list[0]!.topicId ?? ZERO_UUID,
+    partitions: list.map(({ partition, offset, metadata = '' }) => ({
+      partitionIndex: partition,
+      committedOffset: offset,
+      committedMetadata: metadata,
+    })),
+  }))
+}
+
 /** Throws KafkaError for the first partition that a commit's response refuses. */
 export function throwIfRefused(
   what: string,
@@ -120,15 +137,7 @@ export function commitOffsets(
         generationIdOrMemberEpoch: committer.generationId,
         memberId: committer.memberId,
         ...(committer.groupInstanceId === null ? {} : { groupInstanceId: committer.groupInstanceId }),
-        topics: byTopic(offsets).map(([name, list]) => ({
-          name,
-          topicId: list[0]!.topicId ?? ZERO_UUID,
-          partitions: list.map(({ partition, offset, metadata = '' }) => ({
-            partitionIndex: partition,
-            committedOffset: offset,
-            committedMetadata: metadata,
-          })),
-        })),
+        topics: topicsOfCommit(offsets),
       }),
       { versionMax: haveTopicIds(offsets) ? VERSION_MAX + 1 : VERSION_MAX },
     )

@@ -9,12 +9,17 @@ import { apiVersions } from '#foundation/protocol/messages/api-versions.ts'
 import { endTxn } from '#foundation/protocol/messages/end-txn.ts'
 import { initProducerId } from '#foundation/protocol/messages/init-producer-id.ts'
 import { txnOffsetCommit } from '#foundation/protocol/messages/txn-offset-commit.ts'
-import { ZERO_UUID } from '#foundation/protocol/schema.ts'
 import { ClientError, isTransient, KafkaError, RequestError, throwIfError } from '../client-error.ts'
 import type { Cluster, ConnectionPoolKey } from '../cluster.ts'
 import type { BrokerConnection } from '../connection.ts'
 import { Coordinator } from '../coordinator.ts'
-import { type CommittedOffset, haveTopicIds, type OffsetCommitter, throwIfRefused } from '../consumer/group-offsets.ts'
+import {
+  type CommittedOffset,
+  haveTopicIds,
+  type OffsetCommitter,
+  throwIfRefused,
+  topicsOfCommit,
+} from '../consumer/group-offsets.ts'
 import { byTopic, type TopicPartition } from '../partition-offsets.ts'
 import type { ProducerIdentity } from '../producer/produce-batch.ts'
 
@@ -153,15 +158,7 @@ export class TransactionRequests {
           generationIdOrMemberEpoch: group.generationId,
           memberId: group.memberId,
           groupInstanceId: group.groupInstanceId,
-          topics: byTopic(offsets).map(([name, list]) => ({
-            name,
-            topicId: list[0]!.topicId ?? ZERO_UUID,
-            partitions: list.map(({ partition, offset }) => ({
-              partitionIndex: partition,
-              committedOffset: offset,
-              committedMetadata: '',
-            })),
-          })),
+          topics: topicsOfCommit(offsets),
         }),
         { versionMax: isById ? OFFSETS_BY_TOPIC_ID_VERSION : TRANSACTION_API_VERSIONS_MAX[protocol].txnOffsetCommit },
       )
