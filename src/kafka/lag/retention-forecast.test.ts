@@ -71,3 +71,33 @@ test('the forecast by size follows larger records, and expects the next batch at
   const withinAnHour = await secondsLeftAfter(3 * 360, hourly, limits(4_500))
   assert.ok(withinAnHour > 3_000 && withinAnHour < 3_600, String(withinAnHour))
 })
+
+test('a batch that is all of the local log repeats no sooner than the pause that was seen before it', async () => {
+  const time = new FakeClock({ microtasks: 0 })
+  let segment = { baseOffset: 0, endOffset: 10, bytes: 500, firstTimestampMs: 0, maxTimestampMs: 0 }
+  const partition = {
+    config: {
+      'cleanup.policy': ['delete'],
+      'retention.ms': -1,
+      'retention.bytes': 2_500,
+      'remote.storage.enable': true,
+    },
+    log: { localStart: 0, segments: () => [segment] },
+  } as unknown as Partition
+  const forecast = new RetentionForecast({ clock: time } as unknown as Env)
+  for (let step = 0; step <= 6; step++) {
+    forecast.observe(partition)
+    await time.advance(600_000)
+  }
+  segment = {
+    baseOffset: 10,
+    endOffset: 30,
+    bytes: 1_000,
+    firstTimestampMs: time.nowMs(),
+    maxTimestampMs: time.nowMs(),
+  }
+  forecast.observe(partition)
+  await time.advance(60_000)
+  const { secondsLeft } = forecast.of(partition, { offset: 10, waitMs: 60_000 })!
+  assert.equal(secondsLeft, 0.9 * 3_600)
+})
