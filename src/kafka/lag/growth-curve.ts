@@ -27,7 +27,9 @@ export class GrowthHistory {
     let bytes = 0
     for (let at = segments.length - 1; at >= 0 && segments[at]!.baseOffset >= this.#activeBase; at--)
       bytes += segments[at]!.bytes
-    if (this.curve.length > 0) this.appendedBytes += Math.max(0, bytes - this.#activeBytes)
+    // Retention may have deleted the segment that was active, and with it the bytes that were counted before.
+    const counted = (segments[0]?.baseOffset ?? 0) > this.#activeBase ? 0 : this.#activeBytes
+    if (this.curve.length > 0) this.appendedBytes += Math.max(0, bytes - counted)
     this.#activeBase = active?.baseOffset ?? 0
     this.#activeBytes = active?.bytes ?? 0
     const { curve } = this
@@ -74,27 +76,17 @@ export function curveOfSegments(segments: readonly SegmentInfo[], nowMs: number)
 
 export const bytesOfCurve = (curve: Curve): number => (curve.at(-1) ?? 0) - (curve[1] ?? 0)
 
-/** The longest time without growth, in seconds. */
-export function longestPauseOf(curve: Curve): number {
-  let pause = 0
-  for (let at = 2, since = 0; at < curve.length; at += 2) {
-    if (curve[at + 1] !== curve[since + 1]) since = at
-    pause = Math.max(pause, curve[at]! - curve[since]!)
-  }
-  return pause
-}
-
-/**
- * The shortest time in which the curve has grown by `bytes`. More than it holds takes repetitions of it. `knownPause` is
- * a pause that the curve itself may not show.
- */
-export function secondsToGrow(curve: Curve, bytes: number, knownPause = 0): number {
+/** The shortest time in which the curve has grown by `bytes`. More than it holds takes repetitions of it. */
+export function secondsToGrow(curve: Curve, bytes: number): number {
   const total = bytesOfCurve(curve)
   if (total <= 0) return Infinity
   if (bytes <= total) return shortestWindow(curve, bytes)
   // A repetition includes a pause, because one batch says nothing else about when the next will come.
-  const aroundBatch = (curve.at(-2)! - curve[0]! - shortestWindow(curve, 0.9 * total)) / 2
-  const pause = Math.max(aroundBatch, longestPauseOf(curve), knownPause)
+  let pause = (curve.at(-2)! - curve[0]! - shortestWindow(curve, 0.9 * total)) / 2
+  for (let at = 2, since = 0; at < curve.length; at += 2) {
+    if (curve[at + 1] !== curve[since + 1]) since = at
+    pause = Math.max(pause, curve[at]! - curve[since]!)
+  }
   const repetitions = Math.ceil(bytes / total) - 1
   return (
     repetitions * Math.max(pause, shortestWindow(curve, total)) + shortestWindow(curve, bytes - repetitions * total)

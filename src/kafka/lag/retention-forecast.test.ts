@@ -72,7 +72,7 @@ test('the forecast by size follows larger records, and expects the next batch at
   assert.ok(withinAnHour > 3_000 && withinAnHour < 3_600, String(withinAnHour))
 })
 
-test('a batch that is all of the local log repeats no sooner than the pause that was seen before it', async () => {
+test('a batch counts in full, and with the pause before it, although the earlier segment is no longer local', async () => {
   const time = new FakeClock({ microtasks: 0 })
   let segment = { baseOffset: 0, endOffset: 10, bytes: 500, firstTimestampMs: 0, maxTimestampMs: 0 }
   const partition = {
@@ -99,5 +99,6 @@ test('a batch that is all of the local log repeats no sooner than the pause that
   forecast.observe(partition)
   await time.advance(60_000)
   const { secondsLeft } = forecast.of(partition, { offset: 10, waitMs: 60_000 })!
-  assert.equal(secondsLeft, 0.9 * 3_600)
+  // It takes two more hourly batches at least.
+  assert.ok(secondsLeft > 3_600 && secondsLeft <= 7_200, String(secondsLeft))
 })

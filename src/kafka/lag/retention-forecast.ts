@@ -9,7 +9,7 @@ import type { Env } from '#foundation/env/env.ts'
 import { ObjectStoreError } from '#foundation/objects/object-store.ts'
 import type { Partition } from '#kafka/partition/partition.ts'
 import type { SegmentInfo } from '#log/storage/store.ts'
-import { bytesOfCurve, curveOfSegments, GrowthHistory, longestPauseOf, secondsToGrow } from './growth-curve.ts'
+import { bytesOfCurve, curveOfSegments, GrowthHistory, secondsToGrow } from './growth-curve.ts'
 
 /** Producers are never quite as regular as their past. */
 const SIZE_MARGIN = 0.9
@@ -102,11 +102,9 @@ export class RetentionForecast {
     // Timestamps do not show how a segment was filled. If little arrives now, it may have been in one batch.
     const isSeen = bytesOfCurve(curve) >= bytesOfCurve(stored)
     const isSteady = 2 * bytesPerSecond * secondsToGrow(stored, segmentBytes) >= segmentBytes
-    // The local segments of a tiered partition may hold only the last batch, and so none of the pause before it.
-    const pause = longestPauseOf(curve)
     return (bytes) => {
       if (bytes <= 0) return 0
-      const byTimestamps = isSeen ? Infinity : secondsToGrow(stored, isSteady ? bytes : bytes - segmentBytes, pause)
+      const byTimestamps = isSeen ? Infinity : secondsToGrow(stored, isSteady ? bytes : bytes - segmentBytes)
       return Math.min(secondsToGrow(curve, bytes), bytes / bytesPerSecond, byTimestamps)
     }
   }
