@@ -369,6 +369,7 @@ for (const protocol of ['classic', 'consumer'] as const) {
       autoCommitMs: undefined,
     })
     while (member.consumed()[0]?.offset !== 3) await settle(member.poll(500))
+    const stale = member.uncommitted()
     await recreate(1)
     await write(numbered('new', 0, 5))
     await settle(member.tryCommit())
@@ -380,6 +381,7 @@ for (const protocol of ['classic', 'consumer'] as const) {
     for (let polls = 0; polls < 40; polls++)
       offsets.push(...(await settle(member.poll(500))).map(({ offset }) => offset))
     assert.deepEqual(offsets, [0, 1, 2, 3, 4])
+    await assert.rejects(settle(member.commit(stale)), { error: 'UNKNOWN_TOPIC_ID' })
   })
 }
 

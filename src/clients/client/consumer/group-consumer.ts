@@ -169,9 +169,7 @@ export class GroupConsumer {
 
   /** The offsets that `commit` would write now. */
   uncommitted(): CommittedOffset[] {
-    return this.#consumer
-      .consumed()
-      .filter((position) => this.#committed.get(clientPartitionKey(position)) !== position.offset)
+    return this.consumed().filter((position) => this.#committed.get(clientPartitionKey(position)) !== position.offset)
   }
 
   /**
@@ -190,7 +188,7 @@ export class GroupConsumer {
       // Retry a stale member epoch, because a heartbeat response with the new epoch is on its way.
       return isStaleEpoch(error)
     }
-    const offsets = changed.map((position) => ({ ...position, topicId: this.topicIdOf(position) }))
+    const offsets = changed.map((position) => ({ ...position, topicId: position.topicId ?? this.topicIdOf(position) }))
     await retry(env, { delay: RETRY_MS, attemptsMax: STALE_EPOCH_TRIES, isRetriable }, () =>
       commitOffsets(this.#member.coordinator, groupId, offsets, this.#member.committer, requestTimeoutMs),
     )
