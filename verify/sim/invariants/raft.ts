@@ -45,6 +45,8 @@ interface GroupFacts {
   epochs: EpochStart[]
   readonly seen: Map<number, Seen>
   readonly promised: Map<number, Promised>
+  /** By node, once the voters have changed: the last epoch that made it a voter in any log, committed or not. */
+  readonly lastEpochsAsVoter: Map<number, number>
 }
 
 export const EMPTY_LOG_POSITION: Position = { epoch: -1, offset: 0 } as unknown as Position
@@ -142,6 +144,9 @@ export class RaftInvariants {
     }
     if (isOpening && raft.suspect) this.#damagedIncarnations.set(node, incarnation)
     this.#checkPromises(facts, node, seen, isOpening)
+    const start = group.stored.epochs.entries.at(-1)
+    for (const voter of start?.voters?.nodes ?? [])
+      facts.lastEpochsAsVoter.set(voter, Math.max(start!.epoch, facts.lastEpochsAsVoter.get(voter) ?? -1))
     facts.logStart = Math.max(facts.logStart, group.stored.logStart)
     const { role, term, commit } = raft
     if (role !== seen.role || term !== seen.term) {
@@ -277,6 +282,7 @@ export class RaftInvariants {
         epochs: [],
         seen: new Map(),
         promised: new Map(),
+        lastEpochsAsVoter: new Map(),
       }
       this.#groups.set(id, facts)
     }
@@ -298,13 +304,15 @@ function beginsAnew(facts: GroupFacts, suspect: boolean, { commit }: Seen): bool
 }
 
 /**
- * Whether the replica is empty, and has the term and floor of a committed epoch without it. Once its tombstone is lost, the controller
- * knows of no later term (law R7.22). No vote that it has forgotten can count, because only a later epoch makes it a voter again.
+ * Whether the replica is empty, and has the term and floor of a committed epoch since which it has been no voter. Once its tombstone is
+ * lost, the controller knows of no later term (law R7.22). No vote that it has forgotten can count.
  */
-function startsFromRemoval({ epochs }: GroupFacts, node: number, { stored }: ObservedGroup): boolean {
+function startsFromRemoval(facts: GroupFacts, node: number, { stored }: ObservedGroup): boolean {
   const { term, floor } = stored.durableHardState
-  const voters = epochs.find(({ epoch }) => epoch === term)?.voters
-  return stored.end.epoch < 0 && floor?.epoch === term && voters?.nodes.every((id) => id !== node) === true
+  const isCommitted = facts.epochs.some(({ epoch, voters }) => epoch === term && voters !== undefined)
+  return (
+    stored.end.epoch < 0 && floor?.epoch === term && isCommitted && (facts.lastEpochsAsVoter.get(node) ?? -1) < term
+  )
 }
 
 export function formatPosition({ epoch, offset }: Position): string {
