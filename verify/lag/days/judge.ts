@@ -219,7 +219,10 @@ export class Judge {
       if (skipped === null) continue
       const real = omissions.filter((one) => one.partition === partition && one.by === skipped.by)
       // No broker sees which of its fetches a consumer had processed before it was restarted.
-      const isBound = skipped.isUpperBound && real.some(({ committedAt }) => committedAt === Infinity)
+      const isRestarted = real.some(({ committedAt }) => committedAt === Infinity)
+      // Nor does a new coordinator know whether an added partition's earlier readers were members.
+      const isInherited = partition > 0 && real.length > 0 && this.#outageAt >= cursors[partition]!.addedAt
+      const isBound = skipped.isUpperBound && (isRestarted || isInherited)
       if (!isBound && skipped.records > real.reduce((sum, one) => sum + one.skipped, 0))
         this.#report(`${skipped.by} has not skipped ${skipped.records} records`)
     }
