@@ -68,6 +68,10 @@ async function completion({ open, cluster }: ConsoleFixture): Promise<void> {
   equal(await hasLoadedEditor(), false, 'the overview has loaded the editor')
   await page.keyboard.type('gy')
   await editorOf(console).waitFor()
+  // The list shows only the first 100 topics, and the other tests have created more.
+  const search = page.getByRole('searchbox', { name: 'Find a topic' })
+  await search.fill('web.')
+  await search.blur()
   await page.getByRole('button', { name: 'Columns of web.visits' }).waitFor()
   equal(await hasLoadedEditor(), true, 'the Query page has loaded the editor')
   await page.keyboard.press('/')
