@@ -170,9 +170,10 @@ class GuaranteeDrill {
     const cluster = this.#cluster
     await this.#judge.expectService('before a loss of disks')
     const survivors = this.#ids.filter((id) => !ids.includes(id))
-    if (cluster.ids.length === 1 && ids.includes(1)) {
-      cluster.joinsThrough(1, survivors)
-      cluster.options.set(1, { ...cluster.options.get(1), nodeId: 1 })
+    // The others have joined through node 1, which can't answer until it has its own disk back.
+    for (const id of cluster.ids.length === 1 && ids.includes(1) ? ids : []) {
+      cluster.joinsThrough(id, survivors)
+      cluster.options.set(id, { ...cluster.options.get(id), nodeId: id })
     }
     await replaceDisks(cluster, ...ids)
     await cluster.pass(OUTAGE_MS)
