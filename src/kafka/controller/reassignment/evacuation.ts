@@ -208,7 +208,9 @@ class TargetPlanner {
       if (next === undefined) return undefined
       added.push(next)
     }
-    if (this.#isNeedlessLoss(topic, voters, [...kept, ...added]) && this.canStay(target)) {
+    // Replacing a leaving node may cost survival. Cutting a growth short need not, because the voters can stay instead.
+    const mayKeepVoters = this.canStay(target) || size < target.length
+    if (mayKeepVoters && this.#isNeedlessLoss(topic, voters, [...kept, ...added])) {
       return target.every(stays) ? target : voters
     }
     for (const id of added) this.#loads?.set(id, this.#loadOf(id) + (target.includes(id) ? 0 : 1))

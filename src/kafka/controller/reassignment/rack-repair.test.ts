@@ -128,3 +128,20 @@ test('an evacuation waits for a restarting node of the missing rack, but not for
     assert.deepEqual(cluster.partition('t').replicas, [1, 2, isDead ? 4 : 5])
   }
 })
+
+test('a removal that cuts a growth short keeps the voter of a rack whose only node is restarting', async () => {
+  const cluster = await ReassignmentTestCluster.open(0, { 'offsets.topic.num.partitions': '1' })
+  for (const [i, rack] of ['a', 'b', 'c'].entries()) await cluster.add(i + 1, rack)
+  await cluster.settle(cluster.controller.autoCreateTopics([OFFSETS_TOPIC]))
+  await cluster.add(4, 'c')
+  await cluster.add(5, 'a')
+  await cluster.pass(1_000)
+  assert.equal(cluster.partition(OFFSETS_TOPIC).replicas.length, 5)
+  cluster.down.add(2)
+  await cluster.settle(cluster.controller.changeMember({ kind: 'leave', nodeId: asNodeId(4) }))
+  await cluster.finish()
+  assert.deepEqual(
+    cluster.partition(OFFSETS_TOPIC).replicas.toSorted((a, b) => a - b),
+    [1, 2, 3],
+  )
+})
