@@ -208,8 +208,8 @@ class TargetPlanner {
       if (next === undefined) return undefined
       added.push(next)
     }
-    // Replacing a leaving node may cost survival. Cutting a growth short need not, because the voters can stay instead.
-    const mayKeepVoters = this.canStay(target) || size < target.length
+    // An operator's move goes on without a leaving node. The controller's own growth can be given up instead.
+    const mayKeepVoters = this.canStay(target) || hasAutoReplicationFactor(topic, this.#context.broker)
     if (mayKeepVoters && this.#isNeedlessLoss(topic, voters, [...kept, ...added])) {
       return target.every(stays) ? target : voters
     }

@@ -129,19 +129,26 @@ test('an evacuation waits for a restarting node of the missing rack, but not for
   }
 })
 
-test('a removal that cuts a growth short keeps the voter of a rack whose only node is restarting', async () => {
-  const cluster = await ReassignmentTestCluster.open(0, { 'offsets.topic.num.partitions': '1' })
-  for (const [i, rack] of ['a', 'b', 'c'].entries()) await cluster.add(i + 1, rack)
-  await cluster.settle(cluster.controller.autoCreateTopics([OFFSETS_TOPIC]))
-  await cluster.add(4, 'c')
-  await cluster.add(5, 'a')
-  await cluster.pass(1_000)
-  assert.equal(cluster.partition(OFFSETS_TOPIC).replicas.length, 5)
-  cluster.down.add(2)
-  await cluster.settle(cluster.controller.changeMember({ kind: 'leave', nodeId: asNodeId(4) }))
-  await cluster.finish()
-  assert.deepEqual(
-    cluster.partition(OFFSETS_TOPIC).replicas.toSorted((a, b) => a - b),
-    [1, 2, 3],
-  )
+test('a removal during the growth of an internal topic gives up no rack that its voters survive', async () => {
+  // In the first case, the only node of rack b is restarting. In the second, the only replacement is in rack c.
+  const cases = [
+    { later: '', down: [2], leaving: 4 },
+    { later: 'c', down: [], leaving: 5 },
+  ]
+  for (const { later, down, leaving } of cases) {
+    const cluster = await ReassignmentTestCluster.open(0, { 'offsets.topic.num.partitions': '1' })
+    let id = 0
+    for (const rack of 'abc') await cluster.add(++id, rack)
+    await cluster.settle(cluster.controller.autoCreateTopics([OFFSETS_TOPIC]))
+    for (const rack of 'ca') await cluster.add(++id, rack)
+    await cluster.pass(1_000)
+    for (const rack of later) await cluster.add(++id, rack)
+    // Without a topic that has five replicas, the controller would choose three anyway.
+    if (later !== '') await cluster.create('wide', [[1, 2, 3, 4, 5]])
+    assert.equal(cluster.partition(OFFSETS_TOPIC).replicas.length, 5)
+    for (const node of down) cluster.down.add(node)
+    await cluster.settle(cluster.controller.changeMember({ kind: 'leave', nodeId: asNodeId(leaving) }))
+    await cluster.finish()
+    assert.deepEqual(new Set(cluster.partition(OFFSETS_TOPIC).replicas), new Set([1, 2, 3]), `without ${leaving}`)
+  }
 })
