@@ -13,6 +13,7 @@ import {
 } from 'node:fs'
 import path from 'node:path'
 import { cachePath } from '../../../harness/paths.ts'
+import { DEFAULT_DATA_DIR_ENV_VAR } from '#commands/cli/options/options.ts'
 import { runOrThrow } from '#commands/testbed/processes/process.ts'
 import { buildRelease } from '../../../harness/released/checkout.ts'
 import {
@@ -21,6 +22,7 @@ import {
   RELEASE_0_4,
   RELEASE_0_5,
   RELEASE_0_6,
+  RELEASE_0_7,
   RELEASE_0_3_RC,
   type Release,
   RELEASE_0_2,
@@ -123,6 +125,8 @@ function takeProgram(release: Release, target: string): void {
     firstLine,
     `const isKnown = (arg) => !${refused}.some((refused) => arg.startsWith(refused))`,
     'process.argv = process.argv.filter(isKnown)',
+    // Today's image sets this variable. The images up to 0.7.0 did not, and their programs reject it.
+    ...(release.level <= RELEASE_0_7.level ? [`delete process.env.${DEFAULT_DATA_DIR_ENV_VAR}`] : []),
     "await import('./released.js')",
   ]
   writeFileSync(program, `${lines.join('\n')}\n`, { mode: 0o755 })
