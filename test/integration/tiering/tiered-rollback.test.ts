@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { alterConfig } from '#clients/client/admin/configs.ts'
 import { fetchValues, produce } from '#kafka/broker/testing/requests.ts'
 import { ROLLBACK_MESSAGE } from '#foundation/env/sim/defects.ts'
 import { deleteRecords } from '#foundation/protocol/messages/delete-records.ts'
@@ -245,6 +246,16 @@ test('a missing page is written again, also beside the segments of an abandoned 
   })
   await drill.sim.pass(TIERING_SETTLE_MS)
   await drill.assertTiered('aacccccc')
+})
+
+test('a missing page is written again while uploads are disabled', async () => {
+  const drill = await new Drill(1, SMALL_PAGES).begin()
+  await drill.write('bbbbbb')
+  const disabled = { 'remote.log.copy.disable': 'true', 'local.retention.bytes': '-2' }
+  await drill.sim.settle(alterConfig(drill.sim.client(), { type: 'topic', name: 't' }, disabled))
+  await drill.restart(() => drill.lose(/\/page-/))
+  await drill.sim.pass(TIERING_SETTLE_MS)
+  await drill.assertTiered('aabbbbbb')
 })
 
 for (const [list, limits, difference] of [

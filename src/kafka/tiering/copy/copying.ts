@@ -105,7 +105,7 @@ export class TierUploader {
       store,
       lists,
       register,
-      replicaOf: (id) => [...options.partitions()].find(({ log, copies }) => copies && log.id === id),
+      replicaOf: (id) => [...options.partitions()].find(({ log }) => log.id === id),
       pace: (bytes) => this.#budget.take(bytes),
       onRepaired: () => this.#metrics.repairedObjects.add(),
     })

@@ -30,6 +30,8 @@ export interface LocalReplica {
   readonly topic: string
   readonly log: UploadableLog
   readonly transactions: PartitionTxnState
+  /** False if no records may be uploaded. The pages of its manifest are repaired nonetheless. */
+  readonly copies: boolean
 }
 
 export interface TieredSegmentRepairOptions {
@@ -40,7 +42,7 @@ export interface TieredSegmentRepairOptions {
   readonly lists: Pick<ManifestCache, 'open'>
   /** The cluster metadata, which names each partition's current manifest and the leader epoch that committed it. */
   readonly register: Pick<TierStateStore, 'stateOf'>
-  /** Returns undefined if this node has no replica, or must not upload it. */
+  /** Returns undefined if this node has no replica. */
   readonly replicaOf: (log: LogId) => LocalReplica | undefined
   /** The rate limiter. Awaited with the number of bytes after each read. */
   readonly pace: (bytes: number) => Promise<void>
@@ -98,6 +100,7 @@ export class TieredSegmentRepair {
       if ((await findObjectProblem(store, { name: page.name })) === undefined) continue
       if (await restorePage(store, log.id, list.manifest, page)) this.#repaired(replica, page.name, 'is missing')
     }
+    if (!replica.copies) return
     for await (const segment of list.from(firstOnDisk(log))) {
       // Stop if another leader has committed a manifest, because it may list different objects for these offsets.
       if (this.#isClosed || register.stateOf(log.id)?.epoch !== state.epoch) return
