@@ -38,6 +38,8 @@ const GOOD_ORDER_MS_MAX = 3_000
 const DRAINED_MS_MAX = 1_000
 /** How long the feature level may take to rise, in addition to the configured delay. */
 const RISEN_MS_MAX = 10_000
+/** A scenario may keep a node away until a removal has ended, which can wait 30 s for that node. The level rises only afterwards. */
+const AWAY_MS_MAX = 90_000
 /** The timeout of an admin command, whose node may have died. */
 const ANSWER_MS_MAX = 1_000
 
@@ -81,7 +83,9 @@ export async function requireLatestFeatureLevel(world: World): Promise<void> {
   // Ignore retired nodes, because a node that is being removed may be switched off during the wait.
   const levels = (): number[] => nodes.filter(({ service }) => service !== 'retired').map(({ level }) => level)
   const isLatest = (): boolean => levels().every((level) => level === SUPPORTED_FEATURE_LEVELS.max)
+  const isNoneAway = (): boolean => world.cluster.machines.every(({ service }) => service !== 'away')
   const rise = async (): Promise<void> => {
+    if (!isLatest() && !isNoneAway()) await reached(operated, isNoneAway, AWAY_MS_MAX)
     const untilMs = simulation.nowMs + Math.max(0, upgradeDelayMs) + RISEN_MS_MAX
     while (!isLatest() && simulation.nowMs < untilMs) {
       if (upgradeDelayMs < 0) await tell(operated, (admin) => admin.upgrade({ dryRun: false }))
