@@ -79,6 +79,8 @@ export class ScheduleClients {
   }
 
   async #endSkipping(client: Client): Promise<void> {
+    // A request that is still held back would write its rule again after the cancellation.
+    await this.#world.until(() => this.#world.heldBack === 0)
     const cancellations = Array.from(this.#skipping, (id) => cancellationOf(id))
     while (!(await this.#send(client, cancellations))) await client.sleep(50)
   }
