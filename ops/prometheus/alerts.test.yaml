@@ -36,7 +36,7 @@ tests:
         exp_alerts:
           - exp_labels: { job: chronik-ill, severity: critical }
             exp_annotations:
-              summary: 'chronik-ill: a majority of the nodes is down'
+              summary: "chronik-ill: a majority of the nodes is down"
               description: Only 1 of the nodes respond, which is not a majority. Partitions without a majority of their replicas accept no records.
               runbook: docs/operations/alerts.md#chronikquorumlost
 
@@ -155,7 +155,7 @@ tests:
         exp_alerts:
           - exp_labels: { job: chronik-ill, severity: warning }
             exp_annotations:
-              summary: 'chronik-ill: 7 partitions are under-replicated'
+              summary: "chronik-ill: 7 partitions are under-replicated"
               description: For five minutes, 7 partitions have had a replica that is down or lagging. They are available, but tolerate fewer failures.
               runbook: docs/operations/alerts.md#chronikunderreplicated
 
@@ -205,23 +205,14 @@ tests:
       - { series: 'chronik_peer_up{job="chronik", instance="a", shard="0", node="2"}', values: 0x10 }
       - { series: 'chronik_peer_up{job="chronik", instance="a", shard="0", node="5"}', values: 0x10 }
       - { series: 'chronik_peer_up{job="chronik", instance="a", shard="1", node="5"}', values: 0x10 }
-      - {
-          series: 'chronik_machine_unreachable_shards{job="chronik", instance="a", shard="0", machine="2"}',
-          values: 2x10,
-        }
-      - {
-          series: 'chronik_machine_unreachable_shards{job="chronik", instance="a", shard="1", machine="2"}',
-          values: 1x10,
-        }
-      - {
-          series: 'chronik_machine_unreachable_shards{job="chronik", instance="a", shard="0", machine="3"}',
-          values: 0x10,
-        }
+      - { series: 'chronik_machine_unreachable_shards{job="chronik", instance="a", shard="0", machine="2"}', values: 2x10 }
+      - { series: 'chronik_machine_unreachable_shards{job="chronik", instance="a", shard="1", machine="2"}', values: 1x10 }
+      - { series: 'chronik_machine_unreachable_shards{job="chronik", instance="a", shard="0", machine="3"}', values: 0x10 }
     alert_rule_test:
       - alertname: ChronikLinkDown
         eval_time: 10m
         exp_alerts:
-          - exp_labels: { job: chronik, instance: a, machine: '2', severity: warning }
+          - exp_labels: { job: chronik, instance: a, machine: "2", severity: warning }
             exp_annotations:
               summary: a cannot reach machine 2
               description: All nodes are up, but this one cannot reach the Raft port of 2 shards of machine 2.
@@ -231,18 +222,9 @@ tests:
     interval: 1m
     input_series:
       # A rolling restart: six changes.
-      - {
-          series: 'chronik_partition_epoch{job="chronik", instance="a", topic="t", partition="0"}',
-          values: 1x30 1+1x6 7x30,
-        }
-      - {
-          series: 'chronik_partition_epoch{job="chronik-ill", instance="a", topic="t", partition="0"}',
-          values: 1x30 1+1x40,
-        }
-      - {
-          series: 'chronik_partition_epoch{job="chronik-ill", instance="b", topic="t", partition="0"}',
-          values: 1x30 1+1x40,
-        }
+      - { series: 'chronik_partition_epoch{job="chronik", instance="a", topic="t", partition="0"}', values: 1x30 1+1x6 7x30 }
+      - { series: 'chronik_partition_epoch{job="chronik-ill", instance="a", topic="t", partition="0"}', values: 1x30 1+1x40 }
+      - { series: 'chronik_partition_epoch{job="chronik-ill", instance="b", topic="t", partition="0"}', values: 1x30 1+1x40 }
       - { series: 'chronik_partition_epoch{job="chronik-ill", instance="a", topic="t", partition="1"}', values: 1x80 }
     promql_expr_test:
       - expr: ALERTS{alertstate="firing"}
@@ -285,7 +267,7 @@ tests:
         exp_alerts:
           - exp_labels: { job: chronik, instance: nearly-ill, severity: critical }
             exp_annotations:
-              summary: 'nearly-ill: 9.99% of the disk is free'
+              summary: "nearly-ill: 9.99% of the disk is free"
               description: Less than 10% of the file system of the data directory is free.
               runbook: docs/operations/alerts.md#chronikdiskfull
 
@@ -329,45 +311,18 @@ tests:
     interval: 15s
     input_series:
       # Of 100 in each interval two took longer than 0.1 s, or none did.
-      - {
-          series: 'chronik_journal_sync_duration_seconds_bucket{job="chronik", instance="a", le="0.1"}',
-          values: 0+100x60,
-        }
-      - {
-          series: 'chronik_journal_sync_duration_seconds_bucket{job="chronik", instance="a", le="0.25"}',
-          values: 0+100x60,
-        }
-      - {
-          series: 'chronik_journal_sync_duration_seconds_bucket{job="chronik", instance="a", le="+Inf"}',
-          values: 0+100x60,
-        }
-      - {
-          series: 'chronik_journal_sync_duration_seconds_bucket{job="chronik", instance="sync-ill", le="0.1"}',
-          values: 0+98x60,
-        }
-      - {
-          series: 'chronik_journal_sync_duration_seconds_bucket{job="chronik", instance="sync-ill", le="0.25"}',
-          values: 0+100x60,
-        }
-      - {
-          series: 'chronik_journal_sync_duration_seconds_bucket{job="chronik", instance="sync-ill", le="+Inf"}',
-          values: 0+100x60,
-        }
+      - { series: 'chronik_journal_sync_duration_seconds_bucket{job="chronik", instance="a", le="0.1"}', values: 0+100x60 }
+      - { series: 'chronik_journal_sync_duration_seconds_bucket{job="chronik", instance="a", le="0.25"}', values: 0+100x60 }
+      - { series: 'chronik_journal_sync_duration_seconds_bucket{job="chronik", instance="a", le="+Inf"}', values: 0+100x60 }
+      - { series: 'chronik_journal_sync_duration_seconds_bucket{job="chronik", instance="sync-ill", le="0.1"}', values: 0+98x60 }
+      - { series: 'chronik_journal_sync_duration_seconds_bucket{job="chronik", instance="sync-ill", le="0.25"}', values: 0+100x60 }
+      - { series: 'chronik_journal_sync_duration_seconds_bucket{job="chronik", instance="sync-ill", le="+Inf"}', values: 0+100x60 }
       - { series: 'chronik_event_loop_delay_seconds_bucket{job="chronik", instance="a", le="0.1"}', values: 0+300x60 }
       - { series: 'chronik_event_loop_delay_seconds_bucket{job="chronik", instance="a", le="0.25"}', values: 0+300x60 }
       - { series: 'chronik_event_loop_delay_seconds_bucket{job="chronik", instance="a", le="+Inf"}', values: 0+300x60 }
-      - {
-          series: 'chronik_event_loop_delay_seconds_bucket{job="chronik", instance="loop-ill", le="0.1"}',
-          values: 0+290x60,
-        }
-      - {
-          series: 'chronik_event_loop_delay_seconds_bucket{job="chronik", instance="loop-ill", le="0.25"}',
-          values: 0+300x60,
-        }
-      - {
-          series: 'chronik_event_loop_delay_seconds_bucket{job="chronik", instance="loop-ill", le="+Inf"}',
-          values: 0+300x60,
-        }
+      - { series: 'chronik_event_loop_delay_seconds_bucket{job="chronik", instance="loop-ill", le="0.1"}', values: 0+290x60 }
+      - { series: 'chronik_event_loop_delay_seconds_bucket{job="chronik", instance="loop-ill", le="0.25"}', values: 0+300x60 }
+      - { series: 'chronik_event_loop_delay_seconds_bucket{job="chronik", instance="loop-ill", le="+Inf"}', values: 0+300x60 }
       - { series: 'chronik_journal_unsynced_seconds{job="chronik", instance="a"}', values: 0x20 6 0x40 }
       - { series: 'chronik_journal_unsynced_seconds{job="chronik", instance="stalled-ill"}', values: 0x40 1+15x20 }
     promql_expr_test:
@@ -422,10 +377,7 @@ tests:
     interval: 1m
     input_series:
       - { series: 'chronik_scrub_findings_total{job="chronik", instance="a", kind="segment"}', values: 0x60 }
-      - {
-          series: 'chronik_scrub_findings_total{job="chronik", instance="found-ill", kind="segment"}',
-          values: 0x10 1x50,
-        }
+      - { series: 'chronik_scrub_findings_total{job="chronik", instance="found-ill", kind="segment"}', values: 0x10 1x50 }
       # An old pass is no problem where scheduled scrubs are off.
       - { series: 'chronik_scrub_last_pass_age_seconds{job="chronik", instance="a"}', values: 9000x60 }
       - { series: 'chronik_scrub_interval_seconds{job="chronik", instance="a"}', values: 0x60 }
@@ -459,43 +411,16 @@ tests:
     interval: 1m
     input_series:
       # Much, but steady; up and down; behind for a while, then catching up; and growing, while its coordinator changes.
-      - {
-          series: 'chronik_group_lag_records{job="chronik", instance="a", group="steady", topic="t", partition="0"}',
-          values: 900000x90,
-        }
-      - {
-          series: 'chronik_group_lag_records{job="chronik", instance="a", group="nightly", topic="t", partition="0"}',
-          values: 0+5000x14 70000-5000x14 0+5000x14 70000-5000x14 0x30,
-        }
-      - {
-          series: 'chronik_group_lag_records{job="chronik", instance="a", group="few", topic="t", partition="0"}',
-          values: 0+10x90,
-        }
-      - {
-          series: 'chronik_group_lag_records{job="chronik", instance="a", group="ill", topic="t", partition="0"}',
-          values: 0+500x40 stale _x50,
-        }
-      - {
-          series: 'chronik_group_lag_records{job="chronik", instance="b", group="ill", topic="t", partition="0"}',
-          values: _x41 20500+500x50,
-        }
-      - {
-          series: 'chronik_group_lag_records{job="chronik", instance="a", group="ill", topic="t", partition="1"}',
-          values: 100x90,
-        }
-      - {
-          series: 'chronik_group_lag_seconds{job="chronik", instance="b", group="ill", topic="t"}',
-          values: _x41 410+10x50,
-        }
+      - { series: 'chronik_group_lag_records{job="chronik", instance="a", group="steady", topic="t", partition="0"}', values: 900000x90 }
+      - { series: 'chronik_group_lag_records{job="chronik", instance="a", group="nightly", topic="t", partition="0"}', values: 0+5000x14 70000-5000x14 0+5000x14 70000-5000x14 0x30 }
+      - { series: 'chronik_group_lag_records{job="chronik", instance="a", group="few", topic="t", partition="0"}', values: 0+10x90 }
+      - { series: 'chronik_group_lag_records{job="chronik", instance="a", group="ill", topic="t", partition="0"}', values: 0+500x40 stale _x50 }
+      - { series: 'chronik_group_lag_records{job="chronik", instance="b", group="ill", topic="t", partition="0"}', values: _x41 20500+500x50 }
+      - { series: 'chronik_group_lag_records{job="chronik", instance="a", group="ill", topic="t", partition="1"}', values: 100x90 }
+      - { series: 'chronik_group_lag_seconds{job="chronik", instance="b", group="ill", topic="t"}', values: _x41 410+10x50 }
       # Healthy, with a commit every minute. Two restarts move the commits further ahead of the scrapes.
-      - {
-          series: 'chronik_group_lag_records{job="chronik", instance="a", group="shifted", topic="t", partition="0"}',
-          values: 0x39 stale 6000x4 stale 19000 8000x43,
-        }
-      - {
-          series: 'chronik_group_lag_seconds{job="chronik", instance="a", group="shifted", topic="t"}',
-          values: 0x39 stale 30x4 stale 80 40x43,
-        }
+      - { series: 'chronik_group_lag_records{job="chronik", instance="a", group="shifted", topic="t", partition="0"}', values: 0x39 stale 6000x4 stale 19000 8000x43 }
+      - { series: 'chronik_group_lag_seconds{job="chronik", instance="a", group="shifted", topic="t"}', values: 0x39 stale 30x4 stale 80 40x43 }
     promql_expr_test:
       - expr: ALERTS{alertstate="firing"}
         eval_time: 15m
@@ -515,17 +440,11 @@ tests:
       - { series: 'chronik_group_status{job="chronik", group="ill", topic="t", cause="rebalancing"}', values: 1x30 }
       - { series: 'chronik_group_retention_left_seconds{job="chronik", group="ill", topic="t"}', values: 1x30 }
       - { series: 'chronik_group_missed_records{job="chronik", group="ill", topic="t"}', values: 1x30 }
-      - {
-          series: 'chronik_group_skipped_records{job="chronik", group="ill", topic="t", by="auto.offset.reset"}',
-          values: 1x30,
-        }
+      - { series: 'chronik_group_skipped_records{job="chronik", group="ill", topic="t", by="auto.offset.reset"}', values: 1x30 }
       - { series: 'chronik_group_skipped_records{job="chronik", group="reset", topic="t", by="reset"}', values: 1x30 }
       - { series: 'chronik_group_members{job="chronik", group="down"}', values: 1 0x30 }
       - { series: 'chronik_group_status{job="chronik", group="abandoned", topic="t", status="stopped"}', values: 1x30 }
-      - {
-          series: 'chronik_group_status{job="chronik", group="moved", topic="t", status="unknown", cause="failover"}',
-          values: 1x30,
-        }
+      - { series: 'chronik_group_status{job="chronik", group="moved", topic="t", status="unknown", cause="failover"}', values: 1x30 }
     promql_expr_test:
       - expr: count by (alertname, group) (ALERTS{alertstate="firing"})
         eval_time: 20m
@@ -542,10 +461,7 @@ tests:
     interval: 1m
     input_series:
       - { series: 'chronik_group_status{job="chronik", group="ill", topic="t", status="stuck"}', values: 1x3 stale }
-      - {
-          series: 'chronik_group_status{job="chronik", group="ill", topic="t", status="stopped"}',
-          values: _x4 1x3 stale _x2 1x8 stale,
-        }
+      - { series: 'chronik_group_status{job="chronik", group="ill", topic="t", status="stopped"}', values: _x4 1x3 stale _x2 1x8 stale }
       - { series: 'chronik_group_status{job="chronik", group="ill", topic="t", status="ok"}', values: _x20 1x5 }
     promql_expr_test:
       - expr: count by (alertname) (count_over_time(ALERTS{alertstate="firing"}[20m:1m]) == 15)
@@ -557,14 +473,8 @@ tests:
     interval: 1m
     input_series:
       # Transactions of four minutes, one after the other; and one that stays open until it times out after 15 minutes.
-      - {
-          series: 'chronik_partitions_oldest_transaction_age_seconds{job="chronik", instance="a"}',
-          values: 0+60x4 0+60x4 0+60x4 0+60x4 0,
-        }
-      - {
-          series: 'chronik_partitions_oldest_transaction_age_seconds{job="chronik", instance="open-ill"}',
-          values: 0+60x15 0x5,
-        }
+      - { series: 'chronik_partitions_oldest_transaction_age_seconds{job="chronik", instance="a"}', values: 0+60x4 0+60x4 0+60x4 0+60x4 0 }
+      - { series: 'chronik_partitions_oldest_transaction_age_seconds{job="chronik", instance="open-ill"}', values: 0+60x15 0x5 }
     promql_expr_test:
       - expr: ALERTS{alertstate="firing"}
         eval_time: 6m
@@ -581,55 +491,19 @@ tests:
     interval: 1m
     input_series:
       # Every failure has a dead letter; old losses, whose coordinator moves; old losses, reset to zero.
-      - {
-          series: 'chronik_share_archived_records_total{job="chronik", instance="a", group="lettered", topic="t", partition="0"}',
-          values: 0+5x60,
-        }
-      - {
-          series: 'chronik_share_dead_lettered_records_total{job="chronik", instance="a", group="lettered", topic="t", partition="0"}',
-          values: 0+5x60,
-        }
-      - {
-          series: 'chronik_share_archived_records_total{job="chronik", instance="a", group="moved", topic="t", partition="0"}',
-          values: 7x30 stale,
-        }
-      - {
-          series: 'chronik_share_dead_lettered_records_total{job="chronik", instance="a", group="moved", topic="t", partition="0"}',
-          values: 0x30 stale,
-        }
-      - {
-          series: 'chronik_share_archived_records_total{job="chronik", instance="b", group="moved", topic="t", partition="0"}',
-          values: _x31 7x30,
-        }
-      - {
-          series: 'chronik_share_dead_lettered_records_total{job="chronik", instance="b", group="moved", topic="t", partition="0"}',
-          values: _x31 0x30,
-        }
-      - {
-          series: 'chronik_share_archived_records_total{job="chronik", instance="a", group="reset", topic="t", partition="0"}',
-          values: 7x30 0x30,
-        }
-      - {
-          series: 'chronik_share_dead_lettered_records_total{job="chronik", instance="a", group="reset", topic="t", partition="0"}',
-          values: 0x60,
-        }
+      - { series: 'chronik_share_archived_records_total{job="chronik", instance="a", group="lettered", topic="t", partition="0"}', values: 0+5x60 }
+      - { series: 'chronik_share_dead_lettered_records_total{job="chronik", instance="a", group="lettered", topic="t", partition="0"}', values: 0+5x60 }
+      - { series: 'chronik_share_archived_records_total{job="chronik", instance="a", group="moved", topic="t", partition="0"}', values: 7x30 stale }
+      - { series: 'chronik_share_dead_lettered_records_total{job="chronik", instance="a", group="moved", topic="t", partition="0"}', values: 0x30 stale }
+      - { series: 'chronik_share_archived_records_total{job="chronik", instance="b", group="moved", topic="t", partition="0"}', values: _x31 7x30 }
+      - { series: 'chronik_share_dead_lettered_records_total{job="chronik", instance="b", group="moved", topic="t", partition="0"}', values: _x31 0x30 }
+      - { series: 'chronik_share_archived_records_total{job="chronik", instance="a", group="reset", topic="t", partition="0"}', values: 7x30 0x30 }
+      - { series: 'chronik_share_dead_lettered_records_total{job="chronik", instance="a", group="reset", topic="t", partition="0"}', values: 0x60 }
       # One record is lost at minute 30; and a new queue has lost records by its first scrape.
-      - {
-          series: 'chronik_share_archived_records_total{job="chronik", instance="a", group="one-ill", topic="t", partition="0"}',
-          values: 7x29 8x30,
-        }
-      - {
-          series: 'chronik_share_dead_lettered_records_total{job="chronik", instance="a", group="one-ill", topic="t", partition="0"}',
-          values: 2x60,
-        }
-      - {
-          series: 'chronik_share_archived_records_total{job="chronik", instance="a", group="new-ill", topic="t", partition="0"}',
-          values: _x30 3x30,
-        }
-      - {
-          series: 'chronik_share_dead_lettered_records_total{job="chronik", instance="a", group="new-ill", topic="t", partition="0"}',
-          values: _x30 0x30,
-        }
+      - { series: 'chronik_share_archived_records_total{job="chronik", instance="a", group="one-ill", topic="t", partition="0"}', values: 7x29 8x30 }
+      - { series: 'chronik_share_dead_lettered_records_total{job="chronik", instance="a", group="one-ill", topic="t", partition="0"}', values: 2x60 }
+      - { series: 'chronik_share_archived_records_total{job="chronik", instance="a", group="new-ill", topic="t", partition="0"}', values: _x30 3x30 }
+      - { series: 'chronik_share_dead_lettered_records_total{job="chronik", instance="a", group="new-ill", topic="t", partition="0"}', values: _x30 0x30 }
     promql_expr_test:
       - expr: ALERTS{alertstate="firing"}
         eval_time: 29m
@@ -646,22 +520,10 @@ tests:
   - name: queues that grow or are stuck
     interval: 1m
     input_series:
-      - {
-          series: 'chronik_share_lag_records{job="chronik", instance="a", group="steady", topic="t", partition="0"}',
-          values: 900000x60,
-        }
-      - {
-          series: 'chronik_share_lag_records{job="chronik", instance="a", group="growing-ill", topic="t", partition="0"}',
-          values: 0+500x60,
-        }
-      - {
-          series: 'chronik_share_awaiting_dead_letter_records{job="chronik", instance="a", group="brief", topic="t", partition="0"}',
-          values: 0x45 4x5 0 4x10,
-        }
-      - {
-          series: 'chronik_share_awaiting_dead_letter_records{job="chronik", instance="a", group="stuck-ill", topic="t", partition="0"}',
-          values: 0x45 4x15,
-        }
+      - { series: 'chronik_share_lag_records{job="chronik", instance="a", group="steady", topic="t", partition="0"}', values: 900000x60 }
+      - { series: 'chronik_share_lag_records{job="chronik", instance="a", group="growing-ill", topic="t", partition="0"}', values: 0+500x60 }
+      - { series: 'chronik_share_awaiting_dead_letter_records{job="chronik", instance="a", group="brief", topic="t", partition="0"}', values: 0x45 4x5 0 4x10 }
+      - { series: 'chronik_share_awaiting_dead_letter_records{job="chronik", instance="a", group="stuck-ill", topic="t", partition="0"}', values: 0x45 4x15 }
     promql_expr_test:
       - expr: ALERTS{alertstate="firing"}
         eval_time: 15m
@@ -675,15 +537,9 @@ tests:
   - name: overdue schedules
     interval: 1m
     input_series:
-      - {
-          series: 'chronik_schedule_overdue_seconds{job="chronik", instance="a", topic="brief"}',
-          values: 0x10 90x3 0x20,
-        }
+      - { series: 'chronik_schedule_overdue_seconds{job="chronik", instance="a", topic="brief"}', values: 0x10 90x3 0x20 }
       - { series: 'chronik_schedule_overdue_seconds{job="chronik", instance="a", topic="busy"}', values: 2x30 }
-      - {
-          series: 'chronik_schedule_overdue_seconds{job="chronik", instance="a", topic="late-ill"}',
-          values: 0x10 60+60x20,
-        }
+      - { series: 'chronik_schedule_overdue_seconds{job="chronik", instance="a", topic="late-ill"}', values: 0x10 60+60x20 }
     promql_expr_test:
       - expr: ALERTS{alertstate="firing"}
         eval_time: 15m
@@ -697,23 +553,11 @@ tests:
     interval: 1m
     input_series:
       - { series: 'chronik_throttled_seconds_total{job="chronik", instance="a", listener="PLAINTEXT"}', values: 0+6x60 }
-      - {
-          series: 'chronik_throttled_seconds_total{job="chronik", instance="throttled-ill", listener="PLAINTEXT"}',
-          values: 0+30x60,
-        }
+      - { series: 'chronik_throttled_seconds_total{job="chronik", instance="throttled-ill", listener="PLAINTEXT"}', values: 0+30x60 }
       - { series: 'chronik_connections_refused_total{job="chronik", instance="a", listener="PLAINTEXT"}', values: 5x60 }
-      - {
-          series: 'chronik_connections_refused_total{job="chronik", instance="refused-ill", listener="PLAINTEXT"}',
-          values: 5+1x60,
-        }
-      - {
-          series: 'chronik_certificate_left_seconds{job="chronik", instance="a", listener="SSL"}',
-          values: 1300000-60x60,
-        }
-      - {
-          series: 'chronik_certificate_left_seconds{job="chronik", instance="expires-ill", listener="SSL"}',
-          values: 1210000-60x60,
-        }
+      - { series: 'chronik_connections_refused_total{job="chronik", instance="refused-ill", listener="PLAINTEXT"}', values: 5+1x60 }
+      - { series: 'chronik_certificate_left_seconds{job="chronik", instance="a", listener="SSL"}', values: 1300000-60x60 }
+      - { series: 'chronik_certificate_left_seconds{job="chronik", instance="expires-ill", listener="SSL"}', values: 1210000-60x60 }
     promql_expr_test:
       - expr: ALERTS{alertstate="firing"}
         eval_time: 5m
@@ -722,10 +566,7 @@ tests:
         eval_time: 20m
         exp_samples:
           - { labels: '{alertname="ChronikThrottling", instance="throttled-ill", listener="PLAINTEXT"}', value: 1 }
-          - {
-              labels: '{alertname="ChronikConnectionsRefused", instance="refused-ill", listener="PLAINTEXT"}',
-              value: 1,
-            }
+          - { labels: '{alertname="ChronikConnectionsRefused", instance="refused-ill", listener="PLAINTEXT"}', value: 1 }
           - { labels: '{alertname="ChronikCertificateExpires", instance="expires-ill", listener="SSL"}', value: 1 }
 
   - name: client state

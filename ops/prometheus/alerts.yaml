@@ -11,7 +11,7 @@ groups:
         for: 30s
         labels: { severity: critical }
         annotations:
-          summary: '{{ $labels.job }}: a majority of the nodes is down'
+          summary: "{{ $labels.job }}: a majority of the nodes is down"
           description: >-
             Only {{ $value }} of the nodes respond, which is not a majority. Partitions without a majority of their
             replicas accept no records.
@@ -22,7 +22,7 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: '{{ $labels.job }}: no controller is elected'
+          summary: "{{ $labels.job }}: no controller is elected"
           description: >-
             No responding node knows a controller. Topics can't be created or changed, and starting nodes can't
             register.
@@ -33,7 +33,7 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: '{{ $labels.instance }}: {{ $value }} partitions are offline'
+          summary: "{{ $labels.instance }}: {{ $value }} partitions are offline"
           description: >-
             The node has replicas of {{ $value }} partitions without a known leader. They can't be written or read.
           runbook: docs/operations/alerts.md#chronikpartitionsoffline
@@ -43,7 +43,7 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: '{{ $labels.instance }}: {{ $value }} partitions reject acks=all'
+          summary: "{{ $labels.instance }}: {{ $value }} partitions reject acks=all"
           description: The node leads {{ $value }} partitions whose ISR is smaller than their min.insync.replicas.
           runbook: docs/operations/alerts.md#chronikunderminisr
 
@@ -52,7 +52,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.job }}: {{ $value }} partitions are under-replicated'
+          summary: "{{ $labels.job }}: {{ $value }} partitions are under-replicated"
           description: >-
             For five minutes, {{ $value }} partitions have had a replica that is down or lagging. They are available,
             but tolerate fewer failures.
@@ -63,7 +63,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.job }}: {{ $value }} partitions have replication factor 2'
+          summary: "{{ $labels.job }}: {{ $value }} partitions have replication factor 2"
           description: >-
             Unlike in Kafka, two replicas tolerate no failure. Each of these partitions is offline while either of its
             nodes is down, also in a rolling restart.
@@ -77,7 +77,7 @@ groups:
         for: 30m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.job }}: the cluster would not survive the loss of rack {{ $labels.rack }}'
+          summary: "{{ $labels.job }}: the cluster would not survive the loss of rack {{ $labels.rack }}"
           description: Without this rack, partitions would refuse writes, or there would be no controller. "chronik cluster status" says what to do.
           runbook: docs/operations/alerts.md#chronikdependsononerack
 
@@ -86,7 +86,7 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.instance }} is down'
+          summary: "{{ $labels.instance }} is down"
           description: >-
             The node, its machine or the network path to it is down. The other nodes keep serving while they are a
             majority.
@@ -97,7 +97,7 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.instance }}: {{ $value }} shards are down'
+          summary: "{{ $labels.instance }}: {{ $value }} shards are down"
           description: Shards of the machine hang or fail to start; /readyz and the log give the reason.
           runbook: docs/operations/alerts.md#chroniksharddown
 
@@ -106,7 +106,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.instance }} is running but not ready'
+          summary: "{{ $labels.instance }} is running but not ready"
           description: The node has not been ready for five minutes; /readyz gives the reason.
           runbook: docs/operations/alerts.md#chroniknodenotready
 
@@ -120,7 +120,7 @@ groups:
         for: 2m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.instance }} cannot reach {{ if $labels.machine }}machine {{ $labels.machine }}{{ else }}node {{ $labels.node }}{{ end }}'
+          summary: "{{ $labels.instance }} cannot reach {{ if $labels.machine }}machine {{ $labels.machine }}{{ else }}node {{ $labels.node }}{{ end }}"
           description: >-
             All nodes are up, but this one cannot reach the Raft port of
             {{ if $labels.machine }}{{ $value }} shards of machine {{ $labels.machine }}{{ else }}node {{ $labels.node }}{{ end }}.
@@ -130,7 +130,7 @@ groups:
         expr: count by (job) (max by (job, topic, partition) (delta(chronik_partition_epoch[30m])) > 10)
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.job }}: the leaders of {{ $value }} partitions keep changing'
+          summary: "{{ $labels.job }}: the leaders of {{ $value }} partitions keep changing"
           description: >-
             In 30 minutes, {{ $value }} partitions had more than ten new leader epochs each. Every leader change delays
             clients.
@@ -140,7 +140,7 @@ groups:
         expr: max by (job) (chronik_reassignment_stalled_seconds) > 900
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.job }}: a partition reassignment is stuck'
+          summary: "{{ $labels.job }}: a partition reassignment is stuck"
           description: >-
             A reassignment has not advanced for 15 minutes. "chronik cluster reassignments" shows which one, and why.
           runbook: docs/operations/alerts.md#chronikreassignmentstuck
@@ -150,7 +150,7 @@ groups:
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.job }}: the removal of a node is stuck'
+          summary: "{{ $labels.job }}: the removal of a node is stuck"
           description: For 15 minutes, a node has been leaving the cluster while no partition was moving.
           runbook: docs/operations/alerts.md#chronikreassignmentstuck
 
@@ -160,7 +160,7 @@ groups:
         expr: max without (shard) (chronik_storage_full) == 1
         labels: { severity: critical }
         annotations:
-          summary: '{{ $labels.instance }}: the disk is full'
+          summary: "{{ $labels.instance }}: the disk is full"
           description: The node rejects writes until disk space is freed. Acknowledged records are safe.
           runbook: docs/operations/alerts.md#chronikdiskfull
 
@@ -169,7 +169,7 @@ groups:
         for: 5m
         labels: { severity: critical }
         annotations:
-          summary: '{{ $labels.instance }}: {{ $value | humanizePercentage }} of the disk is free'
+          summary: "{{ $labels.instance }}: {{ $value | humanizePercentage }} of the disk is free"
           description: Less than 10% of the file system of the data directory is free.
           runbook: docs/operations/alerts.md#chronikdiskfull
 
@@ -180,7 +180,7 @@ groups:
         for: 30m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.instance }}: the disk will be full within a day'
+          summary: "{{ $labels.instance }}: the disk will be full within a day"
           description: >-
             At the rate of the last six hours, the file system of the data directory will be full in less than 24 hours.
           runbook: docs/operations/alerts.md#chronikdiskfull
@@ -190,7 +190,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.instance }}: fsync takes {{ $value | humanizeDuration }}'
+          summary: "{{ $labels.instance }}: fsync takes {{ $value | humanizeDuration }}"
           description: >-
             The p99 latency of journal fsyncs is {{ $value | humanizeDuration }}, and produce requests wait for them.
           runbook: docs/operations/alerts.md#chronikslowsync
@@ -200,7 +200,7 @@ groups:
         for: 15s
         labels: { severity: critical }
         annotations:
-          summary: '{{ $labels.instance }}: the disk is stalled'
+          summary: "{{ $labels.instance }}: the disk is stalled"
           description: A journal write has been waiting for the disk for {{ $value | humanizeDuration }}.
           runbook: docs/operations/alerts.md#chronikslowsync
 
@@ -209,7 +209,7 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.instance }} is unhealthy: {{ $labels.cause }}'
+          summary: "{{ $labels.instance }} is unhealthy: {{ $labels.cause }}"
           description: The node's health verdict names {{ $labels.cause }}. "chronik cluster status" shows the measurement, and whether the node is demoted.
           runbook: docs/operations/alerts.md#chroniknodeunhealthy
 
@@ -217,7 +217,7 @@ groups:
         expr: sum without (shard) (chronik_damaged_logs) > 0
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.instance }}: {{ $value }} logs have corrupt data'
+          summary: "{{ $labels.instance }}: {{ $value }} logs have corrupt data"
           description: >-
             The disk returned data that differs from what was written. The node is repairing the logs from their
             leaders.
@@ -229,7 +229,7 @@ groups:
           or sum without (shard) (chronik_scrub_unrepaired_files) > 0
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.instance }}: a scrub found damaged files'
+          summary: "{{ $labels.instance }}: a scrub found damaged files"
           description: >-
             The disk has corrupted stored data, or fails to read it. `chronik cluster scrub --status` lists the files,
             and which of them are not repaired.
@@ -240,7 +240,7 @@ groups:
         for: 30m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.instance }}: no scrub has completed within its interval'
+          summary: "{{ $labels.instance }}: no scrub has completed within its interval"
           description: >-
             Some of the node's data has not been verified for longer than chronik.scrub.interval.ms, so it may be
             decaying unnoticed.
@@ -251,7 +251,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.instance }}: a log has been due for compaction for over an hour'
+          summary: "{{ $labels.instance }}: a log has been due for compaction for over an hour"
           description: >-
             Compaction fails or can't keep up, so compacted topics grow and deleted values stay readable.
           runbook: docs/operations/alerts.md#chronikcompactiondelayed
@@ -261,7 +261,7 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.instance }}: {{ $value }} replicas are suspect and cannot vote'
+          summary: "{{ $labels.instance }}: {{ $value }} replicas are suspect and cannot vote"
           description: >-
             After damage to its journal or a rollback, the node has had {{ $value }} replicas for ten minutes that have not yet
             recovered from the other replicas.
@@ -271,7 +271,7 @@ groups:
         expr: sum without (shard) (chronik_rollback_shortened_partitions and chronik_rolled_back == 1)
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.instance }} was rolled back to an older copy of its data directory'
+          summary: "{{ $labels.instance }} was rolled back to an older copy of its data directory"
           description: >-
             {{ $value }} single-replica partitions have lost any records that were written after the snapshot.
             "chronik cluster status" names them.
@@ -282,7 +282,7 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: '{{ $labels.instance }} refuses to replicate with {{ $value }} nodes because of a rollback'
+          summary: "{{ $labels.instance }} refuses to replicate with {{ $value }} nodes because of a rollback"
           description: >-
             The nodes may hold different acknowledged records. They keep them until an operator chooses a side.
           runbook: docs/operations/alerts.md#chroniknodesdiverged
@@ -294,7 +294,7 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.instance }}: uploads to tiered storage have stalled'
+          summary: "{{ $labels.instance }}: uploads to tiered storage have stalled"
           description: >-
             Segments have waited for {{ $value | humanizeDuration }} without any being uploaded. They stay on the
             disk, which fills up.
@@ -305,7 +305,7 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: '{{ $labels.instance }}: fenced from the bucket'
+          summary: "{{ $labels.instance }}: fenced from the bucket"
           description: >-
             This cluster is a copy, was moved or rolled back, or another copy of it holds the bucket lease. It uploads and deletes
             nothing, so its disks fill up.
@@ -316,7 +316,7 @@ groups:
         for: 5m
         labels: { severity: critical }
         annotations:
-          summary: '{{ $labels.instance }}: tiered storage has lost objects'
+          summary: "{{ $labels.instance }}: tiered storage has lost objects"
           description: >-
             Objects of {{ $value }} partitions are missing from the bucket or have the wrong size. Consumers cannot read past them.
           runbook: docs/operations/alerts.md#chronikbucketdamaged
@@ -326,7 +326,7 @@ groups:
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.instance }}: the check of tiered storage is overdue'
+          summary: "{{ $labels.instance }}: the check of tiered storage is overdue"
           description: >-
             The objects of {{ $value }} partitions have not been checked in time, so a loss would go unnoticed.
           runbook: docs/operations/alerts.md#chronikbucketnotchecked
@@ -336,7 +336,7 @@ groups:
         for: 10m
         labels: { severity: critical }
         annotations:
-          summary: '{{ $labels.instance }}: the backup lags by {{ $value | humanizeDuration }}'
+          summary: "{{ $labels.instance }}: the backup lags by {{ $value | humanizeDuration }}"
           description: >-
             If the cluster were lost now, the records that it acknowledged during that time would be lost too.
           runbook: docs/operations/alerts.md#chronikbackupbehind
@@ -346,7 +346,7 @@ groups:
         for: 10m
         labels: { severity: critical }
         annotations:
-          summary: '{{ $labels.instance }}: the backup has stored no consistent cut for {{ $value | humanizeDuration }}'
+          summary: "{{ $labels.instance }}: the backup has stored no consistent cut for {{ $value | humanizeDuration }}"
           description: >-
             If the cluster were lost now, a restore would have to abort the transactions of that time, or might tear the last ones.
           runbook: docs/operations/alerts.md#chronikbackupcutstale
@@ -356,7 +356,7 @@ groups:
         for: 5m
         labels: { severity: critical }
         annotations:
-          summary: '{{ $labels.job }}: {{ $value }} linked topics are not being copied'
+          summary: "{{ $labels.job }}: {{ $value }} linked topics are not being copied"
           description: >-
             The link process is down, or partitions have stopped.
           runbook: docs/operations/alerts.md#chronikclusterlinkdown
@@ -366,7 +366,7 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.job }}: the link lags by {{ $value | humanizeDuration }}'
+          summary: "{{ $labels.job }}: the link lags by {{ $value | humanizeDuration }}"
           description: >-
             A failover would lose the records that the source acknowledged during that time.
           runbook: docs/operations/alerts.md#chronikclusterlinkbehind
@@ -378,7 +378,7 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.job }}: the link leaves out topics, group offsets or metadata'
+          summary: "{{ $labels.job }}: the link leaves out topics, group offsets or metadata"
           description: >-
             They would be missing or out of date after a failover.
           runbook: docs/operations/alerts.md#chronikclusterlinkincomplete
@@ -389,7 +389,7 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.job }}: the Iceberg table of {{ $labels.topic }} has stopped, is blocked or has no writer'
+          summary: "{{ $labels.job }}: the Iceberg table of {{ $labels.topic }} has stopped, is blocked or has no writer"
           description: New records may not be reaching the table. "chronik iceberg status" gives the reason and the remedy.
           runbook: docs/operations/alerts.md#chronikicebergtablestalled
 
@@ -398,7 +398,7 @@ groups:
         for: 5m
         labels: { severity: critical }
         annotations:
-          summary: '{{ $labels.job }}: records of {{ $labels.topic }} will be deleted before its Iceberg table has them'
+          summary: "{{ $labels.job }}: records of {{ $labels.topic }} will be deleted before its Iceberg table has them"
           description: Retention or compaction has waited for {{ $value | humanizePercentage }} of chronik.iceberg.hold.ms.
           runbook: docs/operations/alerts.md#chronikicebergholdrunningout
 
@@ -407,7 +407,7 @@ groups:
         for: 3h
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.instance }}: nothing can be deleted from the bucket'
+          summary: "{{ $labels.instance }}: nothing can be deleted from the bucket"
           description: Deletions from the bucket have been failing for three hours. Expired objects remain and cost money.
           runbook: docs/operations/alerts.md#chronikcopystalled
 
@@ -424,7 +424,7 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.group }}: consumer lag on {{ $labels.topic }} is growing'
+          summary: "{{ $labels.group }}: consumer lag on {{ $labels.topic }} is growing"
           description: >-
             The lag of consumer group {{ $labels.group }} on {{ $labels.topic }} has been growing for half an hour, and
             is now {{ $value | humanize }} records.
@@ -444,7 +444,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.group }}: the group is stuck on {{ $labels.topic }}'
+          summary: "{{ $labels.group }}: the group is stuck on {{ $labels.topic }}"
           description: The group has records to read, but does not advance, or all its jobs fail.
           runbook: docs/operations/alerts.md#chronikconsumerstuck
 
@@ -469,7 +469,7 @@ groups:
         for: 7m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.group }}: the group has stopped reading {{ $labels.topic }}'
+          summary: "{{ $labels.group }}: the group has stopped reading {{ $labels.topic }}"
           description: The group has records to read, and none of its consumers runs any more.
           runbook: docs/operations/alerts.md#chronikconsumerstopped
 
@@ -485,7 +485,7 @@ groups:
         for: 6m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.group }}: the group is slower than the producers of {{ $labels.topic }}'
+          summary: "{{ $labels.group }}: the group is slower than the producers of {{ $labels.topic }}"
           description: The group advances, but its lag grows.
           runbook: docs/operations/alerts.md#chronikconsumerbehind
 
@@ -499,7 +499,7 @@ groups:
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.group }}: the group keeps rebalancing on {{ $labels.topic }}'
+          summary: "{{ $labels.group }}: the group keeps rebalancing on {{ $labels.topic }}"
           description: Members keep leaving, timing out or rejoining.
           runbook: docs/operations/alerts.md#chronikconsumerrebalancing
 
@@ -514,7 +514,7 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.group }}: the group is about to lose unread records of {{ $labels.topic }}'
+          summary: "{{ $labels.group }}: the group is about to lose unread records of {{ $labels.topic }}"
           description: Retention may delete them in {{ $value | humanizeDuration }} at the earliest.
           runbook: docs/operations/alerts.md#chronikconsumernearretention
 
@@ -529,7 +529,7 @@ groups:
         for: 2m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.group }}: the group has missed records of {{ $labels.topic }}'
+          summary: "{{ $labels.group }}: the group has missed records of {{ $labels.topic }}"
           description: Up to {{ $value | humanize }} records were deleted before the group read them.
           runbook: docs/operations/alerts.md#chronikconsumermissedrecords
 
@@ -544,7 +544,7 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.group }}: a consumer has jumped over records of {{ $labels.topic }}'
+          summary: "{{ $labels.group }}: a consumer has jumped over records of {{ $labels.topic }}"
           description: auto.offset.reset made it skip up to {{ $value | humanize }} records that are still stored.
           runbook: docs/operations/alerts.md#chronikconsumerskippedrecords
 
@@ -555,7 +555,7 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.group }}: the queue on {{ $labels.topic }} is growing'
+          summary: "{{ $labels.group }}: the queue on {{ $labels.topic }} is growing"
           description: >-
             The lag of share group {{ $labels.group }} on {{ $labels.topic }} has been growing for half an hour, and is
             now {{ $value | humanize }} records.
@@ -566,7 +566,7 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.instance }}: a transaction has been open for {{ $value | humanizeDuration }}'
+          summary: "{{ $labels.instance }}: a transaction has been open for {{ $value | humanizeDuration }}"
           description: >-
             The transaction holds back the last stable offset of a partition that this node leads, so read_committed
             consumers of that partition receive nothing newer.
@@ -586,7 +586,7 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.group }}: records of {{ $labels.topic }} are archived without a dead letter'
+          summary: "{{ $labels.group }}: records of {{ $labels.topic }} are archived without a dead letter"
           description: >-
             In the last 15 minutes, share group {{ $labels.group }} gave up on {{ $value | humanize }} records that were
             rejected or ran out of delivery attempts. They are not delivered again, and no dead-letter topic has them.
@@ -597,7 +597,7 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.group }}: dead letters of {{ $labels.topic }} are not being written'
+          summary: "{{ $labels.group }}: dead letters of {{ $labels.topic }} are not being written"
           description: >-
             Records of share group {{ $labels.group }} have been waiting for their dead letters for 10 minutes. They keep
             their record locks, so the partition eventually stops delivering.
@@ -608,7 +608,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.job }}: schedules of {{ $labels.topic }} are overdue'
+          summary: "{{ $labels.job }}: schedules of {{ $labels.topic }} are overdue"
           description: The oldest has been due for {{ $value | humanizeDuration }}. Nothing is lost.
           runbook: docs/operations/alerts.md#chronikschedulesoverdue
 
@@ -617,7 +617,7 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.instance }}: backpressure on listener {{ $labels.listener }}'
+          summary: "{{ $labels.instance }}: backpressure on listener {{ $labels.listener }}"
           description: >-
             Reading from client connections is paused for {{ $value | humanizeDuration }} per second in total, because
             an in-flight limit is reached.
@@ -628,7 +628,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.instance }}: connections to {{ $labels.listener }} are refused'
+          summary: "{{ $labels.instance }}: connections to {{ $labels.listener }} are refused"
           description: More clients are trying to connect than max.connections or max.connections.per.ip allows.
           runbook: docs/operations/alerts.md#chronikconnectionsrefused
 
@@ -637,7 +637,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.instance }}: {{ $labels.state }} are at {{ $value | humanizePercentage }} of their limit'
+          summary: "{{ $labels.instance }}: {{ $labels.state }} are at {{ $value | humanizePercentage }} of their limit"
           description: At the limit, the node refuses new ones, which is a fatal error for most clients.
           runbook: docs/operations/alerts.md#chronikstatenearlimit
 
@@ -645,7 +645,7 @@ groups:
         expr: sum by (job, instance) (increase(chronik_groups_refused_total[15m])) > 0
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.instance }}: new groups, members or offsets are refused'
+          summary: "{{ $labels.instance }}: new groups, members or offsets are refused"
           description: The node has reached chronik.groups.max, or its memory for group members or committed offsets is full.
           runbook: docs/operations/alerts.md#chronikgroupsrefused
 
@@ -655,7 +655,7 @@ groups:
           + sum by (job, instance) (increase(chronik_producers_evicted_total[15m])) > 0
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.instance }}: the memory for producer state is nearly full'
+          summary: "{{ $labels.instance }}: the memory for producer state is nearly full"
           description: Clients create too many producers, so new ones are throttled, or idle ones are evicted.
           runbook: docs/operations/alerts.md#chronikproducerstatefull
 
@@ -664,7 +664,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.instance }}: the TLS certificate of {{ $labels.listener }} expires soon'
+          summary: "{{ $labels.instance }}: the TLS certificate of {{ $labels.listener }} expires soon"
           description: >-
             The certificate expires in {{ $value | humanizeDuration }}. After that, clients refuse to connect.
           runbook: docs/operations/alerts.md#chronikcertificateexpires
@@ -679,7 +679,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.instance }}: the event loop is stalling'
+          summary: "{{ $labels.instance }}: the event loop is stalling"
           description: >-
             The p99 event loop delay is {{ $value | humanizeDuration }}. After a stall of one second, the other nodes
             consider this node down.
@@ -690,7 +690,7 @@ groups:
         for: 5m
         labels: { severity: critical }
         annotations:
-          summary: '{{ $labels.instance }}: {{ $value | humanizePercentage }} of the file descriptors are in use'
+          summary: "{{ $labels.instance }}: {{ $value | humanizePercentage }} of the file descriptors are in use"
           description: Without free file descriptors the node can neither accept connections nor open files.
           runbook: docs/operations/alerts.md#chronikdescriptorslow
 
@@ -699,7 +699,7 @@ groups:
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.instance }} uses {{ $value | humanize1024 }}B of memory'
+          summary: "{{ $labels.instance }} uses {{ $value | humanize1024 }}B of memory"
           description: This is more than 90% of the node's memory budget.
           runbook: docs/operations/alerts.md#chronikmemoryhigh
 
@@ -707,6 +707,6 @@ groups:
         expr: max without (shard) (changes(process_start_time_seconds{job=~"chronik.*"}[30m])) > 2
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.instance }} was started {{ $value }} times in half an hour'
+          summary: "{{ $labels.instance }} was started {{ $value }} times in half an hour"
           description: The process keeps exiting; its log gives the reason.
           runbook: docs/operations/alerts.md#chronikrestarting
