@@ -5,6 +5,7 @@ import { asNodeId } from '#foundation/base/brand.ts'
 import { Metrics } from '#foundation/base/metrics/registry.ts'
 import type { Clock, Env } from '#foundation/env/env.ts'
 import { nodeEnv } from '#foundation/env/node/node-env.ts'
+import { LoopScheduler } from '#foundation/env/scheduler/loop-scheduler.ts'
 import type { ListenTls } from '#foundation/env/tls.ts'
 import { Controller } from '#kafka/controller/controller.ts'
 import type { MetadataView } from '#kafka/controller/metadata/metadata-view.ts'
@@ -88,7 +89,7 @@ export interface RigOptions {
   readonly advertisedHost?: string
   /** Applies to all listeners. `connect` does not support TLS, so use `ports`. */
   readonly tls?: ListenTls
-  /** Replaces the real clock and delays. Sockets and `timers.soon` stay real. */
+  /** Replaces the real clock and delays, also for the scheduler. Sockets and `timers.soon` stay real. */
   readonly time?: FakeClock
   /** Replaces the logger that records warnings. */
   readonly logging?: Pick<Env, 'log' | 'logLevel'>
@@ -103,7 +104,9 @@ export async function openRig(options: RigOptions = {}) {
   const real = nodeEnv()
   const timers = time === undefined ? real.timers : { after: time.after, soon: real.timers.soon }
   const clock: Clock = time ?? real.clock
-  const env = { ...real, clock, timers, log, spareCore: options.spareCore, ...options.logging }
+  // On the real clock, a busy machine would end a slice early, and leave a request waiting while the test moves time on.
+  const scheduler = time === undefined ? real.scheduler : new LoopScheduler({ clock, timers })
+  const env = { ...real, clock, timers, scheduler, log, spareCore: options.spareCore, ...options.logging }
   const staticConfigs = new Map(Object.entries(options.configs ?? {}))
   const nodeId = asNodeId(1)
   const host = new LogHostDouble(nodeId)
