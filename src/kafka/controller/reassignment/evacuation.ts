@@ -195,7 +195,8 @@ class TargetPlanner {
       this.#isFirstOfMachine(id, target) &&
       !(isNeeded && !voters.includes(id) && this.#context.isGone(id))
     if (target.length >= sizeMin && target.every(stays)) return target
-    const wanted = hasAutoReplicationFactor(topic, this.#context.broker)
+    const isAutomatic = hasAutoReplicationFactor(topic, this.#context.broker)
+    const wanted = isAutomatic
       ? Math.max(sizeMin, replicationFactorAfterShrink(target.length, this.#machines))
       : target.length
     const size = replicationFactorForRacks(this.#image, { topic, target, factor: wanted }, this.#context)
@@ -208,9 +209,10 @@ class TargetPlanner {
       if (next === undefined) return undefined
       added.push(next)
     }
-    // An operator's move goes on without a leaving node. The controller's own growth can be given up instead.
-    const mayKeepVoters = this.canStay(target) || hasAutoReplicationFactor(topic, this.#context.broker)
-    if (mayKeepVoters && this.#isNeedlessLoss(topic, voters, [...kept, ...added])) {
+    // A move goes on without a leaving node. One that only adds replicas to an automatic factor can be given up instead,
+    // because the controller grows the partition again when it can.
+    const isGrowth = isAutomatic && target.length > voters.length && voters.every((id) => target.includes(id))
+    if ((isGrowth || this.canStay(target)) && this.#isNeedlessLoss(topic, voters, [...kept, ...added])) {
       return target.every(stays) ? target : voters
     }
     for (const id of added) this.#loads?.set(id, this.#loadOf(id) + (target.includes(id) ? 0 : 1))
