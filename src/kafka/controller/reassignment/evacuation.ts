@@ -28,7 +28,7 @@ import {
 } from './internal-replication.ts'
 import { replicaHoldersOf, membershipOf, nodeIdsOf, targetVotersOf } from './membership.ts'
 import { hasMajority } from './steps.ts'
-import { assertKeepsSurvival, reducesSurvival } from './survival-rule.ts'
+import { assertKeepsSurvival, reducesSurvival, reducesSurvivalForGood } from './survival-rule.ts'
 
 export interface PlannedMove {
   readonly topic: string
@@ -195,8 +195,7 @@ class TargetPlanner {
       this.#isFirstOfMachine(id, target) &&
       !(isNeeded && !voters.includes(id) && this.#context.isGone(id))
     if (target.length >= sizeMin && target.every(stays)) return target
-    const isAutomatic = hasAutoReplicationFactor(topic, this.#context.broker)
-    const wanted = isAutomatic
+    const wanted = hasAutoReplicationFactor(topic, this.#context.broker)
       ? Math.max(sizeMin, replicationFactorAfterShrink(target.length, this.#machines))
       : target.length
     const size = replicationFactorForRacks(this.#image, { topic, target, factor: wanted }, this.#context)
@@ -209,10 +208,9 @@ class TargetPlanner {
       if (next === undefined) return undefined
       added.push(next)
     }
-    // A move goes on without a leaving node. One that only adds replicas to an automatic factor can be given up instead,
-    // because the controller grows the partition again when it can.
-    const isGrowth = isAutomatic && target.length > voters.length && voters.every((id) => target.includes(id))
-    if ((isGrowth || this.canStay(target)) && this.#isNeedlessLoss(topic, voters, [...kept, ...added])) {
+    // A move goes on without a leaving node, but the controller's own growth can be given up instead.
+    const mayKeepVoters = this.canStay(target) || this.#isAutomaticGrowth(topic, voters, target)
+    if (mayKeepVoters && this.#isNeedlessLoss(topic, voters, [...kept, ...added])) {
       return target.every(stays) ? target : voters
     }
     for (const id of added) this.#loads?.set(id, this.#loadOf(id) + (target.includes(id) ? 0 : 1))
@@ -232,6 +230,17 @@ class TargetPlanner {
     const nodes = this.#context.nodes.filter(({ nodeId, up }) => up || target.includes(nodeId))
     const factor = autoReplicationFactor(this.#image, { topic, target }, { ...this.#context, nodes })
     return replicationFactorForRacks(this.#image, { topic, target, factor }, this.#context)
+  }
+
+  /**
+   * The metadata does not record who asked for a move. The controller's growth only adds replicas, and gives up nothing
+   * that the voters survive.
+   */
+  #isAutomaticGrowth(topic: TopicImage, voters: readonly NodeId[], target: readonly NodeId[]): boolean {
+    if (!growsWithCluster(this.#image, topic, this.#context.broker)) return false
+    if (target.length <= voters.length || !voters.every((id) => target.includes(id))) return false
+    const change = { from: locateVoters(this.#image, voters), to: locateVoters(this.#image, target) }
+    return !reducesSurvivalForGood(change, survivalTermsOf(topic, this.#context))
   }
 
   /** Whether the voters could all stay, and would survive more than `target`. */

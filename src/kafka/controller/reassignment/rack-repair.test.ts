@@ -154,15 +154,23 @@ test('a removal during the growth of an internal topic gives up no rack that its
 })
 
 test("an operator's move of an internal partition goes on without a node that leaves", async () => {
-  const cluster = await ReassignmentTestCluster.open(0, { 'offsets.topic.num.partitions': '1' })
-  let id = 0
-  for (const rack of 'abc') await cluster.add(++id, rack)
-  await cluster.settle(cluster.controller.autoCreateTopics([OFFSETS_TOPIC]))
-  for (const rack of 'cc') await cluster.add(++id, rack)
-  await cluster.finish()
-  assert.deepEqual(new Set(cluster.partition(OFFSETS_TOPIC).replicas), new Set([1, 2, 3]))
-  assert.equal((await cluster.reassign(OFFSETS_TOPIC, [3, 4, 5])).errorCode, 0)
-  await cluster.settle(cluster.controller.changeMember({ kind: 'leave', nodeId: asNodeId(5) }))
-  await cluster.finish()
-  assert.deepEqual(cluster.partition(OFFSETS_TOPIC).replicas.slice(0, 2), [3, 4])
+  // Both targets give up a rack. The second only adds replicas, as the controller's growth does.
+  for (const target of [
+    [3, 4, 5],
+    [3, 1, 2, 4, 5],
+  ]) {
+    const cluster = await ReassignmentTestCluster.open(0, { 'offsets.topic.num.partitions': '1' })
+    let id = 0
+    for (const rack of 'abc') await cluster.add(++id, rack)
+    await cluster.settle(cluster.controller.autoCreateTopics([OFFSETS_TOPIC]))
+    for (const rack of 'ccc') await cluster.add(++id, rack)
+    await cluster.finish()
+    await cluster.create('wide', [[1, 2, 3, 4, 6]])
+    assert.deepEqual(new Set(cluster.partition(OFFSETS_TOPIC).replicas), new Set([1, 2, 3]))
+    assert.equal((await cluster.reassign(OFFSETS_TOPIC, target)).errorCode, 0)
+    await cluster.settle(cluster.controller.changeMember({ kind: 'leave', nodeId: asNodeId(5) }))
+    await cluster.finish()
+    const { replicas } = cluster.partition(OFFSETS_TOPIC)
+    assert.deepEqual(replicas.slice(0, -1), target.slice(0, -1))
+  }
 })
