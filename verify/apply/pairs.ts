@@ -32,6 +32,8 @@ import {
 
 export interface PairTarget extends ApplyTarget {
   readonly allowsEveryone: boolean
+  /** Kafka tells a client that allow.everyone.if.no.acl.found is set, but not to what. */
+  readonly hidesAllowEveryone?: boolean
   /** Resolves when every broker knows the changes so far. */
   readonly settle: () => Promise<void>
   /** Called as a change is sent. It may kill a node. */
@@ -85,10 +87,13 @@ export class PairRun {
   }
 
   async #change(before: State, after: State): Promise<void> {
-    const { allowsEveryone } = this.#target
+    const { allowsEveryone, hidesAllowEveryone = false } = this.#target
     let user = opsMayAdminister(before, allowsEveryone) && this.#random.below(3) > 0 ? 'ops' : 'admin'
-    const locksOut = user === 'ops' && !opsMayAdminister(after, allowsEveryone)
-    const consents = [...dataConsentsOf(before, after), ...(locksOut ? ['lockout'] : [])]
+    const possibleValues = allowsEveryone && hidesAllowEveryone ? [true, false] : [allowsEveryone]
+    const mayLockOut =
+      user === 'ops' &&
+      possibleValues.some((value) => opsMayAdminister(before, value) && !opsMayAdminister(after, value))
+    const consents = [...dataConsentsOf(before, after), ...(mayLockOut ? ['lockout'] : [])]
     const execute = (given: readonly string[]): string => `--execute --allow open-access,deny-removal,${given.join()}`
     if (consents.length > 0) {
       const withheld = consents[this.#random.below(consents.length)]!
@@ -116,7 +121,7 @@ export class PairRun {
         // Another administrator has to finish a lockout that was interrupted, or that has no safe order.
         const isLockedOut = !opsMayAdminister(await this.#observe(), allowsEveryone)
         assert.ok(
-          user === 'ops' && locksOut && (isLockedOut || /no safe order/.test(result.said)),
+          user === 'ops' && mayLockOut && (isLockedOut || /no safe order/.test(result.said)),
           `apply failed: ${result.said}`,
         )
         this.#count('finished by another administrator')

@@ -93,7 +93,9 @@ export async function runOnKafka(seed: number, count: Counter): Promise<void> {
     await setPassword(client, 'admin', TEST_PASSWORDS.FIRST)
     await settle()
     const { random } = new Simulation(seed).host('states').boot()
-    await new PairRun({ env, bootstrap, allowsEveryone, settle }, random, count).run(PAIRS_PER_SEED)
+    await new PairRun({ env, bootstrap, allowsEveryone, hidesAllowEveryone: true, settle }, random, count).run(
+      PAIRS_PER_SEED,
+    )
   } finally {
     client.close()
     await kafka.kill()
