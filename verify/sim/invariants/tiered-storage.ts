@@ -36,6 +36,8 @@ export class TieringInvariantChecker {
   readonly #everTieredTopics = new Set<string>()
   /** Topics that already had a manifest in the bucket when a node started. The restarted uploader may not know about that manifest. */
   readonly #interruptedTopics = new Set<string>()
+  /** The contents of the objects that a fault has taken away, by their bucket keys. */
+  readonly #vanished = new Map<string, Uint8Array>()
 
   constructor(store: SimS3, invariants: RaftInvariants, report: (problem: Problem) => void) {
     this.#store = store
@@ -75,6 +77,14 @@ export class TieringInvariantChecker {
     return (state && this.#read(log, state)?.segments) ?? []
   }
 
+  /** Takes an object away as a fault of the store. Nodes can't know at once, so their next manifests may still refer to it. */
+  takeAway(key: string): void {
+    const { objects } = this.#store.server
+    this.#vanished.set(key, objects.get(key)!.bytes)
+    // The bucket's own `delete` would report the loss as a node's fault.
+    Map.prototype.delete.call(objects, key)
+  }
+
   /** Starts tracking a node's metadata. Called each time the node starts. */
   follow(metadata: Pick<MetadataView, 'image' | 'onChange'>): void {
     for (const key of this.#store.server.objects.keys()) {
@@ -99,7 +109,8 @@ export class TieringInvariantChecker {
   }
 
   #object(name: string): Uint8Array | undefined {
-    return this.#store.server.objects.get(`${this.#image?.clusterId}/${name}`)?.bytes
+    const key = `${this.#image?.clusterId}/${name}`
+    return this.#store.server.objects.get(key)?.bytes ?? this.#vanished.get(key)
   }
 
   #read(log: LogId, state: TierState): InForce | undefined {

@@ -31,7 +31,7 @@ export async function requireListRestored(world: World, tiers: TieringInvariantC
   if (!isChecked(world) || lists.length === 0 || world.problems.length > 0) return
   const { key, log, segments } = world.simulation.chance.split('lost list').pick(lists)
   const { objects } = world.store.server
-  Map.prototype.delete.call(objects, key)
+  tiers.takeAway(key)
   world.note(`fault: ${key} vanishes`)
   const isOver = (): boolean => objects.has(key) || !tiers.lists().some((list) => list.key === key)
   const hidden = { name: 'bucket-list-not-restored', where: log, text: key } as const
@@ -49,8 +49,7 @@ export async function requireLossNoticed(world: World, tiers: TieringInvariantCh
   const key = world.simulation.chance.split('lost object').pick(keys)
   const { objects } = world.store.server
   const object = objects.get(key)!
-  // The bucket's own `delete` would report the loss as a node's fault.
-  Map.prototype.delete.call(objects, key)
+  tiers.takeAway(key)
   world.note(`fault: ${key} vanishes`)
   const isOver = (): boolean => alarms(world).length > 0 || objects.has(key) || !tiers.newestKeys().includes(key)
   const unnoticed = { name: 'bucket-loss-unnoticed', where: 'the bucket', text: key } as const
