@@ -182,3 +182,29 @@ test('only version 0 of Metadata omits a replica that is down', async () => {
   assert.deepEqual(await describe(0), [ErrorCode.REPLICA_NOT_AVAILABLE, 1, [1, 2]])
   assert.deepEqual(await describe(1), [ErrorCode.NONE, 1, [1, 2, 3]])
 })
+
+// KafkaJS fails an admin call for good if the response names no controller, which Kafka's never does.
+const CONTROLLER_CHANGES: Record<string, { nodes: number; change: (cluster: SimCluster) => Promise<void> | void }> = {
+  'a third node joins': { nodes: 2, change: (cluster) => cluster.join(3) },
+  'two nodes join three': { nodes: 3, change: (cluster) => cluster.join(4, 5) },
+  'the controller stops': { nodes: 3, change: (cluster) => cluster.stop(1) },
+  'the controller is killed': { nodes: 3, change: (cluster) => cluster.kill(1) },
+}
+
+for (const [what, { nodes, change }] of Object.entries(CONTROLLER_CHANGES)) {
+  test(`every Metadata response names a controller while ${what}`, async () => {
+    const cluster = await SimCluster.start({ seed: 1, nodes })
+    await cluster.pass(1_000)
+    const client = await cluster.connect(2)
+    const named = new Set<number>()
+    const untilMs = cluster.simulation.nowMs + 300
+    const asking = (async () => {
+      while (cluster.simulation.nowMs < untilMs) {
+        named.add((await client.send(APIS.Metadata, 12, { topics: [] })).controllerId)
+      }
+    })()
+    await change(cluster)
+    await cluster.settle(asking)
+    assert.ok(named.size > 0 && !named.has(-1), [...named].join())
+  })
+}

@@ -15,7 +15,7 @@ import type { Services } from '../services.ts'
 import { AutoTopicCreation } from './auto-topic-creation.ts'
 import { BrokerHandler } from './broker-handler.ts'
 import { authorizedClusterOperations } from './cluster-operations.ts'
-import { watchPendingElections, waitForElections } from './wait-for-elections.ts'
+import { watchControllerElection, watchPendingElections, waitForElections } from './wait-for-elections.ts'
 import { WideTopicDescriptions } from './wide-topic-descriptions.ts'
 
 type Request = RequestOf<typeof metadata>
@@ -26,7 +26,7 @@ type TopicAsked = NonNullable<Request['topics']>[number]
 export class MetadataHandler extends BrokerHandler<Request, Response> {
   readonly notes =
     'Topics are looked up by name or id, and unknown topics are created if auto-creation is allowed. A Metadata response ' +
-    'waits briefly for a leader that is being elected. It waits up to 1 s for a topic that is being created, and then reports ' +
+    'waits briefly for a leader or a controller that is being elected. It waits up to 1 s for a topic that is being created, and then reports ' +
     '`LEADER_NOT_AVAILABLE`; without a controller it reports `UNKNOWN_TOPIC_OR_PARTITION` at once. A request for all topics omits ' +
     'those that the client is not authorized to describe. The brokers do not include a demoted node that leads nothing. ' +
     'A node that does not reach a leader still names it, until it has proof that the leader is down. A partition without a ' +
@@ -77,8 +77,11 @@ export class MetadataHandler extends BrokerHandler<Request, Response> {
 
   #awaitElections(context: RequestContext, answer: () => Response): Response | Promise<Response> {
     const now = answer()
-    const elected = watchPendingElections(this.services, now.topics)
-    return elected === undefined ? now : waitForElections(this.services, context, elected).then(answer)
+    const hasLeaders = watchPendingElections(this.services, now.topics)
+    const hasController = watchControllerElection(this.services)
+    if (hasLeaders === undefined && hasController === undefined) return now
+    const isOver = (): boolean => hasLeaders?.() !== false && hasController?.() !== false
+    return waitForElections(this.services, context, isOver).then(answer)
   }
 
   failed(request: Request, error: ErrorCode, context: RequestContext): Response {

@@ -4,7 +4,7 @@
 
 import type { NodeId } from '#foundation/base/brand.ts'
 import { majorityOf } from '#foundation/base/voter-set.ts'
-import { logIdOf } from '#kafka/controller/metadata/metadata-image.ts'
+import { logIdOf, METADATA_LOG_ID } from '#kafka/controller/metadata/metadata-image.ts'
 import { membershipOf } from '#kafka/controller/reassignment/membership.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import type { RequestContext } from '../handler.ts'
@@ -65,6 +65,20 @@ export function watchPendingElections(
     }
     return true
   }
+}
+
+/**
+ * If no controller is known and one can be elected, returns a predicate that is true once there is one. Kafka always
+ * names a controller, and KafkaJS does not retry an admin call after a response without one.
+ */
+export function watchControllerElection({
+  cluster,
+  host,
+}: Pick<Services, 'cluster' | 'host'>): (() => boolean) | undefined {
+  const isElected = (): boolean => cluster.controllerId >= 0
+  if (isElected()) return undefined
+  const canElect = host.get(METADATA_LOG_ID)?.voterSet.hasQuorum((voter) => cluster.isUp(voter)) === true
+  return canElect ? isElected : undefined
 }
 
 /**
