@@ -17,34 +17,52 @@ export interface ControllerWaitParts {
   readonly controller: Pick<MetadataView, 'controllerId'>
 }
 
+/** The deadline that all waits for the controller share during one outage. */
+export class ControllerOutage {
+  readonly #parts: ControllerWaitParts
+  #outage: { readonly sinceMs: number; seenMs: number } | undefined
+
+  constructor(parts: ControllerWaitParts) {
+    this.#parts = parts
+  }
+
+  /** Returns true if a controller is known. */
+  endIfOver(): boolean {
+    if (this.#parts.controller.controllerId === undefined) return false
+    this.#outage = undefined
+    return true
+  }
+
+  /** How long a caller may still wait. Zero or less once the outage has used up its time. */
+  allowedWaitMs(): number {
+    if (this.endIfOver()) return CONTROLLER_WAIT_MS_MAX
+    const nowMs = this.#parts.env.clock.monotonicMs()
+    if (this.#outage === undefined || nowMs - this.#outage.seenMs > OUTAGE_GAP_MS) {
+      this.#outage = { sinceMs: nowMs, seenMs: nowMs }
+    }
+    this.#outage.seenMs = nowMs
+    return this.#outage.sinceMs + CONTROLLER_WAIT_MS_MAX - nowMs
+  }
+}
+
 /**
  * Wraps `call` so that all callers together wait only `CONTROLLER_WAIT_MS_MAX` for a controller to be elected. They
  * then get `unavailable`, as do later callers during the same outage. A call that has begun continues, and may still
  * take effect.
  */
 export function whileControllerKnown<T>(
-  { env, controller }: ControllerWaitParts,
+  parts: ControllerWaitParts,
   call: () => Promise<T>,
   unavailable: T,
 ): () => Promise<T> {
-  let outage: { readonly sinceMs: number; seenMs: number } | undefined
-  const allowedWaitMs = (): number => {
-    if (controller.controllerId !== undefined) {
-      outage = undefined
-      return CONTROLLER_WAIT_MS_MAX
-    }
-    const nowMs = env.clock.monotonicMs()
-    if (outage === undefined || nowMs - outage.seenMs > OUTAGE_GAP_MS) outage = { sinceMs: nowMs, seenMs: nowMs }
-    outage.seenMs = nowMs
-    return outage.sinceMs + CONTROLLER_WAIT_MS_MAX - nowMs
-  }
+  const outage = new ControllerOutage(parts)
   return async () => {
     let running: Promise<{ readonly result: T }> | undefined
-    for (let waitMs = allowedWaitMs(); waitMs > 0; waitMs = allowedWaitMs()) {
+    for (let waitMs = outage.allowedWaitMs(); waitMs > 0; waitMs = outage.allowedWaitMs()) {
       running ??= call().then((result) => ({ result }))
-      const done = await raceTimeout(env.timers, running, waitMs)
+      const done = await raceTimeout(parts.env.timers, running, waitMs)
       if (done === undefined) continue
-      if (controller.controllerId !== undefined) outage = undefined
+      outage.endIfOver()
       return done.result
     }
     return unavailable

@@ -208,3 +208,19 @@ for (const [what, { nodes, change }] of Object.entries(CONTROLLER_CHANGES)) {
     assert.ok(named.size > 0 && !named.has(-1), [...named].join())
   })
 }
+
+test('Metadata stops waiting for a controller that a majority of live voters does not elect', async () => {
+  const cluster = await SimCluster.start({ seed: 1 })
+  const client = await cluster.connect(2)
+  // A node whose disk hangs is up, but can't store a vote.
+  cluster.sicken(3, 'hung-writes')
+  cluster.kill(1)
+  await cluster.pass(500)
+  const waits: number[] = []
+  for (let i = 0; i < 8; i++) {
+    const sinceMs = cluster.simulation.nowMs
+    assert.equal((await cluster.settle(client.send(APIS.Metadata, 12, { topics: [] }))).controllerId, -1)
+    waits.push(Math.round((cluster.simulation.nowMs - sinceMs) / 200))
+  }
+  assert.deepEqual(waits, [1, 1, 1, 1, 1, 0, 0, 0])
+})

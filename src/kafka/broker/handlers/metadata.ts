@@ -10,6 +10,7 @@ import { ZERO_UUID } from '#foundation/protocol/schema.ts'
 import { authorizedOperations, AUTHORIZED_OPERATIONS_OMITTED } from '#foundation/security/acls/authorized-operations.ts'
 import { allowsOnCluster, withoutDenialLogging } from '#foundation/security/acls/authorizer.ts'
 import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
+import { ControllerOutage } from '../controller-waits.ts'
 import { CLOSE_CONNECTION, type SyncOrAsyncHandlerOutcome, type RequestContext } from '../handler.ts'
 import type { Services } from '../services.ts'
 import { AutoTopicCreation } from './auto-topic-creation.ts'
@@ -34,6 +35,7 @@ export class MetadataHandler extends BrokerHandler<Request, Response> {
   /** Shares the description of a topic with many partitions among the requests of one event loop turn. */
   readonly #descriptions = new WideTopicDescriptions()
   readonly #creation = new AutoTopicCreation(this.services)
+  readonly #controllerOutage = new ControllerOutage(this.services)
 
   handle(context: RequestContext, request: Request): SyncOrAsyncHandlerOutcome<Response> {
     const { topics } = request
@@ -78,7 +80,7 @@ export class MetadataHandler extends BrokerHandler<Request, Response> {
   #awaitElections(context: RequestContext, answer: () => Response): Response | Promise<Response> {
     const now = answer()
     const hasLeaders = watchPendingElections(this.services, now.topics)
-    const hasController = watchControllerElection(this.services)
+    const hasController = watchControllerElection(this.services, this.#controllerOutage)
     if (hasLeaders === undefined && hasController === undefined) return now
     const isOver = (): boolean => hasLeaders?.() !== false && hasController?.() !== false
     return waitForElections(this.services, context, isOver).then(answer)

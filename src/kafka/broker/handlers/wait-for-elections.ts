@@ -1,12 +1,13 @@
-// Delays a topic's description while a leader is being elected, provided that the election can succeed. Clients request
-// metadata as soon as a leader dies, and if told that there is none they back off for 100 ms or more, far longer than
-// an election takes.
+// Delays a description while a leader or a controller is being elected, provided that the election can succeed. Clients
+// request metadata as soon as a leader dies, and if told that there is none they back off for 100 ms or more, far
+// longer than an election takes.
 
 import type { NodeId } from '#foundation/base/brand.ts'
 import { majorityOf } from '#foundation/base/voter-set.ts'
 import { logIdOf, METADATA_LOG_ID } from '#kafka/controller/metadata/metadata-image.ts'
 import { membershipOf } from '#kafka/controller/reassignment/membership.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
+import type { ControllerOutage } from '../controller-waits.ts'
 import type { RequestContext } from '../handler.ts'
 import type { Services } from '../services.ts'
 import { poll } from '#foundation/env/retry.ts'
@@ -71,12 +72,13 @@ export function watchPendingElections(
  * If no controller is known and one can be elected, returns a predicate that is true once there is one. Kafka always
  * names a controller, and KafkaJS does not retry an admin call after a response without one.
  */
-export function watchControllerElection({
-  cluster,
-  host,
-}: Pick<Services, 'cluster' | 'host'>): (() => boolean) | undefined {
-  const isElected = (): boolean => cluster.controllerId >= 0
-  if (isElected()) return undefined
+export function watchControllerElection(
+  { cluster, host }: Pick<Services, 'cluster' | 'host'>,
+  outage: ControllerOutage,
+): (() => boolean) | undefined {
+  const isElected = (): boolean => outage.endIfOver() || cluster.controllerId >= 0
+  // Voters that are up may be unable to vote, so the outage can last.
+  if (isElected() || outage.allowedWaitMs() <= 0) return undefined
   const canElect = host.get(METADATA_LOG_ID)?.voterSet.hasQuorum((voter) => cluster.isUp(voter)) === true
   return canElect ? isElected : undefined
 }
