@@ -93,9 +93,9 @@ export class SimConnection implements Connection {
   start(handlers: ConnectionHandlers): void {
     if (!this.process.alive) return
     assert(this.#handlers === undefined, 'a connection is started once')
+    if (this.#closed) return this.#later(() => handlers.onClose(this.#error))
     this.#handlers = handlers
-    if (this.#closed) this.#later(() => handlers.onClose(this.#error))
-    else this.#deliverSoon()
+    this.#deliverSoon()
   }
 
   get pendingBytes(): number {
@@ -407,7 +407,9 @@ export class SimConnection implements Connection {
     this.#arrived = []
     this.#dropQueue()
     if (this.#link.length === 0) this.#network.remove(this)
+    // The peer may keep this end for long, which must not keep the owning process alive.
     const handlers = this.#handlers
+    this.#handlers = undefined
     this.process.enter(() => handlers?.onClose(error))
   }
 
