@@ -130,6 +130,7 @@ export const EXCEPTIONS: readonly Exception[] = [
       "an export carries the cluster's defaults",
       "a consent covers an export's defaults",
       "an export's defaults are drift, unless it is being copied",
+      "a check refuses defaults that it can't read",
     ],
     kind: 'conflict',
     reason:
@@ -138,7 +139,10 @@ export const EXCEPTIONS: readonly Exception[] = [
   {
     check: 'differential',
     releases: ['0.6.0'],
-    names: ['a copy of an export to another cluster skips its defaults'],
+    names: [
+      'a copy of an export to another cluster skips its defaults',
+      "a caller who can't read an export's defaults skips them",
+    ],
     kind: 'conflict',
     reason: 'In 0.5.0 and 0.7.0 it creates the topics, and leaves the other topics their retention (decision 0220).',
   },

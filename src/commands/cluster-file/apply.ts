@@ -48,8 +48,8 @@ export async function prepareApply(request: ApplyRequest): Promise<PreparedApply
 }
 
 /**
- * Plans without the cluster-wide defaults of another cluster's export, if only they block the plan. Otherwise the plan
- * shows all that a consent would allow.
+ * Plans without the cluster-wide defaults of an export, if only they block the plan, and the export is another cluster's
+ * or the caller may not read them. Otherwise the plan shows all that a consent would allow.
  */
 async function planWithFittingDefaults(request: ApplyRequest): Promise<PreparedApply> {
   const obstacleOf = ({ plan }: PreparedApply): string | undefined => {
@@ -62,7 +62,10 @@ async function planWithFittingDefaults(request: ApplyRequest): Promise<PreparedA
   const obstacle = request.checksDrift === true ? undefined : obstacleOf(whole)
   for (const skippedDefaults of obstacle === undefined ? [] : skippableDefaults(request.spec, whole.plan)) {
     const partial = await planAll({ ...request, skippedDefaults })
-    if (obstacleOf(partial) !== undefined || !copiesExport(partial.plan)) continue
+    const fits = whole.plan.hasUnreadableDefaults
+      ? partial.plan.problems.length === 0
+      : obstacleOf(partial) === undefined && copiesExport(partial.plan)
+    if (!fits) continue
     partial.plan.warnings.add(
       `the cluster keeps its own ${skippedDefaults.join(', ')}, and the topics that this file creates get its ` +
         `retention as overrides; --check reports that as drift (${obstacle})`,

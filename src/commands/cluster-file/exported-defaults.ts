@@ -1,9 +1,11 @@
 // Lets `chronik apply` copy an export to another cluster that can't take its defaults, because they would shorten that
-// cluster's topics or the caller may not change them. The new topics get those values as overrides instead. In every
-// other case, a default that differs is drift, and is changed or refused (decision 0220).
+// cluster's topics or the caller may not change them. The new topics get those values as overrides instead. A caller who
+// may not read the defaults skips them too. In every other case, a default that differs is drift, and is changed or
+// refused (decision 0220).
 
 import { topicConfigTexts } from '#foundation/base/config/topic/deletion-risks.ts'
 import { cleanupPoliciesOf, topicPolicyOf } from '#foundation/base/config/topic/topic-policy.ts'
+import { ACL_REACH } from '#foundation/base/features/acl-reach.ts'
 import { INHERITING_CONFIGS } from './cluster-configs.ts'
 import type { PlanContext } from './plan-context.ts'
 import type { ClusterPlan } from './plan.ts'
@@ -14,7 +16,8 @@ import type { ClusterSpec, DeclaredConfigs } from './spec.ts'
 export function skippableDefaults({ exportedSections, cluster }: ClusterSpec, plan: ClusterPlan): string[][] {
   // A dynamic default was set in this very cluster, and such drift is what a file is meant to undo.
   if (!exportedSections.has('cluster') || plan.replacesDynamicDefault) return []
-  const all = [...cluster.keys()]
+  // No export has this security setting, so somebody has added it.
+  const all = [...cluster.keys()].filter((name) => name !== ACL_REACH)
   const inherited = all.filter((name) => INHERITING_CONFIGS.has(name))
   return [inherited, ...(all.length > inherited.length ? [all] : [])].filter((names) => names.length > 0)
 }

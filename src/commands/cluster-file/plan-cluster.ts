@@ -83,6 +83,7 @@ async function planChanges({ cluster, spec, plan, brokers, skippedDefaults = [] 
   if (first === undefined) return new Map()
   const read = brokers.length === 0 ? undefined : await unlessClusterDenies(readClusterDefaults(cluster))
   if (read === undefined) {
+    plan.hasUnreadableDefaults = true
     plan.problems.push(`${first.at}: the section cluster needs the ACL describeConfigs on the cluster, which you lack`)
     return new Map()
   }

@@ -43,6 +43,8 @@ export class ClusterPlan {
   readonly shortenedUndeclared: string[] = []
   /** Whether the plan changes a default that was set dynamically. */
   replacesDynamicDefault = false
+  /** Whether the files declare cluster-wide defaults that the caller may not read. */
+  hasUnreadableDefaults = false
   /** Whether a topic has a skipped default of an export as an override, as if an earlier run had created it. */
   hasCopiedTopics = false
 

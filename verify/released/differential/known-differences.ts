@@ -64,6 +64,15 @@ const EXCEPTED_DIFFERENCES: Readonly<Record<string, Pattern>> = {
     symptom:
       /^exits with 1: [^]*drift: |^exits with 2: [^]*(also shorten [^]*retention$|section cluster needs|of all brokers)/,
   },
+  "a check refuses defaults that it can't read": {
+    subject: /^apply export\.yaml --check .*\[production, as pipeline(?!.*the release's file)/,
+    symptom: /^exits with 2: [^]*1 problem:\n.*section cluster needs the ACL describeConfigs.*$/,
+  },
+  "a caller who can't read an export's defaults skips them": {
+    subject: /^apply export\.yaml (?!.*--check).*as pipeline/,
+    symptom:
+      /^exits with 0, where the release exits with 2: [^]*\nnow: [^]*keeps its own .*section cluster needs the ACL describeConfigs/,
+  },
   'a prune passes over a companion in use': {
     subject: /^apply .*--prune topics/,
     symptom:

@@ -407,6 +407,28 @@ cluster: { config: { log.retention.ms: -1, errors.deadletterqueue.topic.name.pre
   assert.match(await exported(), / retention.ms: -1/)
 })
 
+test("a user who may not read the defaults applies the cluster's own export, but can't check it", async () => {
+  const { run, applies, refuses, exported } = await start({ 'log.retention.ms': '-1' })
+  await applies(`topics: { orders: { partitions: 1 } }
+users: { ops: { passwordEnv: FIRST } }
+acls: [{ principal: User:ops, allow: all, topic: '*' }]`)
+  const before = await exported()
+  const text = (await run('export --only topics,cluster')).out
+  assert.match(await applies(text, '', 'ops'), /keeps its own log\.retention\.ms.*needs the ACL describeConfigs/)
+  assert.equal(await exported(), before)
+  assert.equal((await run('apply a.yaml --check', text, 'ops')).code, 2)
+
+  const lacksAcl = /the section cluster needs the ACL describeConfigs/
+  await refuses(text.replace(EXPORTED_DEFAULTS_MARK, ''), lacksAcl, '', 'ops')
+  await refuses(`${text}    chronik.acl.reach: strict\n`, lacksAcl, '', 'ops')
+
+  const shorter = `topics: { orders: { partitions: 1, config: { retention.ms: 60000 } } }
+${text.slice(text.indexOf(EXPORTED_DEFAULTS_MARK))}`
+  await refuses(shorter, /needs your consent[^]*--allow shorter-retention/, '', 'ops')
+  await applies(shorter, '--allow shorter-retention', 'ops')
+  assert.match(await exported(), / retention.ms: 60000/)
+})
+
 test('a plan warns if it adds partitions to a source of a streams group', async () => {
   const { cluster, run, applies } = await start({ 'super.users': 'User:admin;User:ANONYMOUS' })
   await applies('topics: { clicks: { partitions: 1 } }')
