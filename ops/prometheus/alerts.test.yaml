@@ -421,6 +421,10 @@ tests:
       # Healthy, with a commit every minute. Two restarts move the commits further ahead of the scrapes.
       - { series: 'chronik_group_lag_records{job="chronik", instance="a", group="shifted", topic="t", partition="0"}', values: 0x39 stale 6000x4 stale 19000 8000x43 }
       - { series: 'chronik_group_lag_seconds{job="chronik", instance="a", group="shifted", topic="t"}', values: 0x39 stale 30x4 stale 80 40x43 }
+      # Growing, but its leader knows only that the oldest record has waited at least a short time.
+      - { series: 'chronik_group_lag_records{job="chronik", instance="a", group="inexact-ill", topic="t", partition="0"}', values: 0+500x90 }
+      - { series: 'chronik_group_lag_seconds{job="chronik", instance="a", group="inexact-ill", topic="t"}', values: 30x90 }
+      - { series: 'chronik_group_lag_is_lower_bound{job="chronik", instance="a", group="inexact-ill", topic="t"}', values: 1x90 }
     promql_expr_test:
       - expr: ALERTS{alertstate="firing"}
         eval_time: 15m
@@ -429,6 +433,8 @@ tests:
         eval_time: 60m
         exp_samples:
           - labels: 'ALERTS{alertname="ChronikConsumerLagGrowing", alertstate="firing", job="chronik", group="ill", topic="t", severity="warning"}'
+            value: 1
+          - labels: 'ALERTS{alertname="ChronikConsumerLagGrowing", alertstate="firing", job="chronik", group="inexact-ill", topic="t", severity="warning"}'
             value: 1
 
   - name: the status of groups

@@ -420,7 +420,10 @@ groups:
           min_over_time(sum by (job, group, topic) (chronik_group_lag_records)[10m:1m])
           > max_over_time(sum by (job, group, topic) (chronik_group_lag_records)[10m:1m] offset 15m) + 1000
           unless on (job, group, topic) last_over_time(chronik_group_status{cause=~"unsubscribed|periodic"}[5m])
-          unless max by (job, group, topic) (max_over_time(chronik_group_lag_seconds[10m])) < 90
+          unless (
+            max by (job, group, topic) (max_over_time(chronik_group_lag_seconds[10m])) < 90
+            unless on (job, group, topic) chronik_group_lag_is_lower_bound
+          )
         for: 10m
         labels: { severity: warning }
         annotations:

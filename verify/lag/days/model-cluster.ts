@@ -120,7 +120,6 @@ export class ModelCluster {
   *scrape(): Iterable<readonly [series: string, value: number]> {
     if (this.monitor === undefined) return
     for (const { name, labels, read } of this.#metrics) {
-      if (name === 'chronik_group_lag_is_lower_bound') continue
       for (const series of read()) {
         const pairs = labels.map((label, index) => `${label}="${series?.labels[index]}"`)
         if (series !== undefined) yield [`${name}{job="chronik",${pairs.join()}}`, series.value]
