@@ -29,7 +29,7 @@ export class MetadataHandler extends BrokerHandler<Request, Response> {
     'Topics are looked up by name or id, and unknown topics are created if auto-creation is allowed. A Metadata response ' +
     'waits briefly for a leader or a controller that is being elected. ' +
     'It waits up to 1 s for a topic that is being created, and then reports ' +
-    '`LEADER_NOT_AVAILABLE`; without a controller it reports `UNKNOWN_TOPIC_OR_PARTITION` at once. A request for all topics omits ' +
+    '`LEADER_NOT_AVAILABLE`; without a controller it reports `UNKNOWN_TOPIC_OR_PARTITION`. A request for all topics omits ' +
     'those that the client is not authorized to describe. The brokers do not include a demoted node that leads nothing. ' +
     'A node that does not reach a leader still names it, until it has proof that the leader is down. A partition without a ' +
     'leader keeps its last leader epoch, as far as the node or its peers have learned it.'
