@@ -66,9 +66,10 @@ async function planWithFittingDefaults(request: ApplyRequest): Promise<PreparedA
       ? partial.plan.problems.length === 0
       : obstacleOf(partial) === undefined && copiesExport(partial.plan)
     if (!fits) continue
+    const check = whole.plan.hasUnreadableDefaults ? "can't compare them" : 'reports that as drift'
     partial.plan.warnings.add(
       `the cluster keeps its own ${skippedDefaults.join(', ')}, and the topics that this file creates get its ` +
-        `retention as overrides; --check reports that as drift (${obstacle})`,
+        `retention as overrides; --check ${check} (${obstacle})`,
     )
     return partial
   }

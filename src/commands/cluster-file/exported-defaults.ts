@@ -13,11 +13,11 @@ import { inheritedValue } from './retention.ts'
 import type { ClusterSpec, DeclaredConfigs } from './spec.ts'
 
 /** The lists of broker configs that a plan may skip, the shortest first. */
-export function skippableDefaults({ exportedSections, cluster }: ClusterSpec, plan: ClusterPlan): string[][] {
+export function skippableDefaults({ exportedDefaults }: ClusterSpec, plan: ClusterPlan): string[][] {
   // A dynamic default was set in this very cluster, and such drift is what a file is meant to undo.
-  if (!exportedSections.has('cluster') || plan.replacesDynamicDefault) return []
+  if (plan.replacesDynamicDefault) return []
   // No export has this security setting, so somebody has added it.
-  const all = [...cluster.keys()].filter((name) => name !== ACL_REACH)
+  const all = [...exportedDefaults].filter((name) => name !== ACL_REACH)
   const inherited = all.filter((name) => INHERITING_CONFIGS.has(name))
   return [inherited, ...(all.length > inherited.length ? [all] : [])].filter((names) => names.length > 0)
 }

@@ -131,12 +131,16 @@ class Reader {
     for (const document of documents) {
       const sections = document.fields(CLUSTER_FILE_SECTIONS, /^(?:x-|\$schema$)/)
       // `chronik export` writes this comment, which lets a cluster in use keep its own defaults.
-      if (text.includes(EXPORTED_DEFAULTS_MARK))
-        for (const section of Object.keys(sections)) this.spec.exportedSections.add(section)
+      const isExport = text.includes(EXPORTED_DEFAULTS_MARK)
+      if (isExport) for (const section of Object.keys(sections)) this.spec.exportedSections.add(section)
+      const earlierDefaults = this.spec.cluster.size
       for (const [section, value] of Object.entries(sections) as [ClusterFileSection, YamlValue][]) {
         if (!value.isBlank && !value.isNull) this.spec.sections.add(section)
         await this.#collecting(() => this.#readSection(section, value, directory))
       }
+      if (isExport)
+        for (const config of [...this.spec.cluster.keys()].slice(earlierDefaults))
+          this.spec.exportedDefaults.add(config)
     }
   }
 

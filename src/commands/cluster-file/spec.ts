@@ -82,6 +82,8 @@ export const EXPORTED_DEFAULTS_MARK = '# Exported defaults: a cluster in use may
 export class ClusterSpec {
   /** The sections of the files that have `EXPORTED_DEFAULTS_MARK`. */
   readonly exportedSections = new Set<string>()
+  /** The configs of the section `cluster` in those files. */
+  readonly exportedDefaults = new Set<string>()
   /** The text of each file that has only comments, by its name. */
   readonly commentedOut = new Map<string, string>()
   /** The sections that some file has, even if they are empty. */

@@ -408,7 +408,7 @@ cluster: { config: { log.retention.ms: -1, errors.deadletterqueue.topic.name.pre
 })
 
 test("a user who may not read the defaults applies the cluster's own export, but can't check it", async () => {
-  const { run, applies, refuses, exported } = await start({ 'log.retention.ms': '-1' })
+  const { cluster, target, run, applies, refuses, exported } = await start({ 'log.retention.ms': '-1' })
   await applies(`topics: { orders: { partitions: 1 } }
 users: { ops: { passwordEnv: FIRST } }
 acls: [{ principal: User:ops, allow: all, topic: '*' }]`)
@@ -421,6 +421,12 @@ acls: [{ principal: User:ops, allow: all, topic: '*' }]`)
   const lacksAcl = /the section cluster needs the ACL describeConfigs/
   await refuses(text.replace(EXPORTED_DEFAULTS_MARK, ''), lacksAcl, '', 'ops')
   await refuses(`${text}    chronik.acl.reach: strict\n`, lacksAcl, '', 'ops')
+  const files = { 'a.yaml': text, 'b.yaml': 'cluster: { config: { message.max.bytes: 4096 } }' }
+  for (const paths of ['a.yaml b.yaml', 'b.yaml a.yaml']) {
+    const { code, said } = await cluster.settle(runClusterFileCommand(target, 'ops', `apply ${paths} --execute`, files))
+    assert.equal(code, 2, said)
+    assert.match(said, lacksAcl)
+  }
 
   const shorter = `topics: { orders: { partitions: 1, config: { retention.ms: 60000 } } }
 ${text.slice(text.indexOf(EXPORTED_DEFAULTS_MARK))}`
