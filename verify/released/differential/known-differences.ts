@@ -19,6 +19,10 @@ function isExportedDefault(symptom: string): boolean {
   return owner !== 'topic trial' || !name.startsWith('retention.') || limitOf(value) >= limitOf(former)
 }
 
+/** The export's defaults shorten only its own topics, which a file without defaults has created. `trial` is staging's. */
+const SHORTENS_EARLIER_COPIES =
+  /^exits with 2: [^]*consent:(\n +topic (?!trial:)\S+: \S+ \S+ -> \S+ \(default\) .*)+\nTo consent, add --allow shorter-retention$/
+
 /** The consents that only 0.6.0 asks for on a doubt, each with the sign that it was one (decision 0191). */
 const DOUBTS: Readonly<Record<string, RegExp>> = {
   'deny-removal': /\nnow: [^]*warning: pruning the Deny /,
@@ -61,8 +65,12 @@ const EXCEPTED_DIFFERENCES: Readonly<Record<string, Pattern>> = {
   },
   "an export's defaults are drift, unless it is being copied": {
     subject: /^apply export\.yaml .*\[staging(?!.*the release's file)/,
-    symptom:
-      /^exits with 1: [^]*drift: |^exits with 2: [^]*(also shorten [^]*retention$|section cluster needs|of all brokers)/,
+    symptom: {
+      test: (symptom) =>
+        /^exits with 1: [^]*drift: |^exits with 2: [^]*(also shorten [^]*retention$|section cluster needs|of all brokers)/.test(
+          symptom,
+        ) || SHORTENS_EARLIER_COPIES.test(symptom),
+    },
   },
   "a check refuses defaults that it can't read": {
     subject: /^apply export\.yaml --check .*\[production, as pipeline(?!.*the release's file)/,
@@ -76,7 +84,7 @@ const EXCEPTED_DIFFERENCES: Readonly<Record<string, Pattern>> = {
   'a prune passes over a companion in use': {
     subject: /^apply .*--prune topics/,
     symptom:
-      /^exits with 0, where the release exits with 2: [^]*\nnow: [^]*warning: \S+ is not pruned, because it has /,
+      /^exits with 0, where the release exits with [12]: [^]*\nnow: [^]*warning: \S+ is not pruned, because it has /,
   },
   "a group's dead-letter config goes without consent if no dead letter is lost": {
     subject: /^apply /,
