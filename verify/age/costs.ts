@@ -42,6 +42,8 @@ const CAPPED: readonly (readonly [item: RegExp, limit: string])[] = [
   [/^(DeletedTopics\.#ids|PendingClusterState\.#deletedTopics)/, '10,000 topics'],
   [/^EarlyBatches\.#deletedNames/, '10,000 topics'],
   [/^NonMemberCommitTracker\./, '100,000 offsets'],
+  // A tiered record gets a forecast once some record has waited 30 s, which the short retention allows only by chance.
+  [/^chronik_group_retention_left_seconds$/, 'the series of chronik_group_status'],
   [/^(FetchSessions|FetchPartitionSet|FetchEntry)\./, 'the slots of the fetch session cache'],
   [/^EpochTable\.#entries/, 'none: a compacted log keeps an entry for each election (law R1.7)'],
   [/^HistoryStore\.#(state|durable)$/, 'the last 16 starts of each node'],
