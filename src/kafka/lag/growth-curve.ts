@@ -21,8 +21,9 @@ export class GrowthHistory {
   #lastRate: number | undefined
   #activeBase = -1
   #activeBytes = 0
+  #leaderEpoch: number | undefined
 
-  observe(segments: readonly SegmentInfo[], nowSeconds: number): void {
+  observe(segments: readonly SegmentInfo[], nowSeconds: number, leaderEpoch: number): void {
     const active = segments.at(-1)
     let bytes = 0
     for (let at = segments.length - 1; at >= 0 && segments[at]!.baseOffset >= this.#activeBase; at--)
@@ -33,6 +34,9 @@ export class GrowthHistory {
     this.#activeBase = active?.baseOffset ?? 0
     this.#activeBytes = active?.bytes ?? 0
     const { curve } = this
+    // Only a leader observes. The time of another one would count as slow and even growth.
+    if (leaderEpoch !== this.#leaderEpoch) [curve.length, this.bytesPerSecond, this.#lastRate] = [0, 0, undefined]
+    this.#leaderEpoch = leaderEpoch
     const stepSeconds = nowSeconds - (curve.at(-2) ?? -Infinity)
     if (stepSeconds < STEP_SECONDS_MIN) return
     if (curve.length > 0) {

@@ -5,6 +5,7 @@ import { test } from 'node:test'
 import type { Env } from '#foundation/env/env.ts'
 import { FakeClock } from '#foundation/env/testing/fake-clock.ts'
 import type { Partition } from '#kafka/partition/partition.ts'
+import type { SegmentInfo } from '#log/storage/store.ts'
 import { RetentionForecast } from './retention-forecast.ts'
 
 test('a tiered record gets the forecast of its segment, from one listing in the background', async (t) => {
@@ -18,6 +19,7 @@ test('a tiered record gets the forecast of its segment, from one listing in the 
   const oldest = t.mock.fn(() => Promise.resolve([segment(0), segment(10)]))
   const partition = {
     config: { 'cleanup.policy': ['delete'], 'retention.ms': 60_000, 'retention.bytes': 500 },
+    role: { epoch: 1 },
     log: { localStart: 20, segments: () => [segment(20)] },
     older: { oldest },
   } as unknown as Partition
@@ -43,6 +45,7 @@ async function secondsLeftAfter(steps: number, bytesAt: (step: number) => number
   const active = { baseOffset: 0, endOffset: 100, bytes: 0, maxTimestampMs: time.nowMs() }
   const partition = {
     config: { 'cleanup.policy': ['delete'], ...unlimited, ...configs },
+    role: { epoch: 1 },
     log: { localStart: 0, segments: () => [active] },
   } as unknown as Partition
   const forecast = new RetentionForecast({ clock: time } as unknown as Env)
@@ -82,6 +85,7 @@ test('a batch counts in full, and with the pause before it, although the earlier
       'retention.bytes': 2_500,
       'remote.storage.enable': true,
     },
+    role: { epoch: 1 },
     log: { localStart: 0, segments: () => [segment] },
   } as unknown as Partition
   const forecast = new RetentionForecast({ clock: time } as unknown as Env)
@@ -101,4 +105,28 @@ test('a batch counts in full, and with the pause before it, although the earlier
   const { secondsLeft } = forecast.of(partition, { offset: 10, waitMs: 60_000 })!
   // It takes two more hourly batches at least.
   assert.ok(secondsLeft > 3_600 && secondsLeft <= 7_200, String(secondsLeft))
+})
+
+test('a replica that leads again does not take the time of the other leader for slow growth', async () => {
+  const time = new FakeClock({ microtasks: 0 })
+  const segments: SegmentInfo[] = []
+  const role = { epoch: 1 }
+  const limits = { 'retention.ms': -1, 'retention.bytes': 10_000, 'segment.bytes': 1_000, 'segment.ms': 1e9 }
+  const partition = {
+    config: { 'cleanup.policy': ['delete'], ...limits },
+    role,
+    log: { localStart: 0, segments: () => segments },
+  } as unknown as Partition
+  const forecast = new RetentionForecast({ clock: time } as unknown as Env)
+  for (let batch = 0; batch < 100; batch++) {
+    await time.advance(600_000)
+    const timestamps = { firstTimestampMs: time.nowMs(), maxTimestampMs: time.nowMs() }
+    segments.push({ baseOffset: batch, endOffset: batch + 1, bytes: 1_000, ...timestamps } as SegmentInfo)
+    if (segments.length > 11) segments.shift()
+    if (batch === 99) role.epoch += 2
+    if (batch < 3 || batch === 99) forecast.observe(partition)
+  }
+  const { secondsLeft } = forecast.of(partition, { offset: 99, waitMs: 0 })!
+  // It takes ten more batches, and the first may come at any time.
+  assert.ok(secondsLeft > 3_600 && secondsLeft <= 9 * 600, String(secondsLeft))
 })

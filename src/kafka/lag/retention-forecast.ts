@@ -48,7 +48,7 @@ export class RetentionForecast {
     if (partition.config['retention.bytes'] < 0) return void this.#growth.delete(partition)
     let growth = this.#growth.get(partition)
     if (growth === undefined) this.#growth.set(partition, (growth = new GrowthHistory()))
-    growth.observe(partition.log.segments(), this.#env.clock.monotonicMs() / 1000)
+    growth.observe(partition.log.segments(), this.#env.clock.monotonicMs() / 1000, partition.role.epoch)
   }
 
   /** Undefined if nothing will delete the record, or if that is not known. */

@@ -112,7 +112,9 @@ function replicaOf(model: ModelLog, { retention, isTiered }: ApplicationPlan, id
     isLeader: true,
     isReadOnly: false,
     isCompacted: false,
-    role: { kind: 'leader', established: true },
+    get role() {
+      return { kind: 'leader', epoch: model.leaderEpoch, established: true }
+    },
     config: {
       'cleanup.policy': ['delete'],
       'retention.ms': retention.seconds * 1000,
