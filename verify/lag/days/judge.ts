@@ -85,8 +85,9 @@ export class Judge {
     if (now >= plan.unsubscribesAt) return now >= this.#silentFrom && !this.#isRecovering ? Duty.silent : undefined
     if (isLosing || omissions.at(-1)?.at === now) {
       if (isLosing || omissions.at(-1)?.by !== 'reset') this.#silentFrom = now + AFTERMATH.omission
-      // A jump ends a slow consumer's backlog.
-      if (!isLosing && incident?.trouble === 'slow') this.noteUpheaval(now)
+      // A jump ends a slow consumer's backlog, even before it is committed.
+      const hasJumped = !isLosing || cursors.every(({ position }, index) => position >= logs[index]!.end)
+      if (hasJumped && incident?.trouble === 'slow') this.noteUpheaval(now)
     }
     if (incident !== undefined) return this.#dutyIn(incident, now)
     // A periodic job looks stopped until it has shown its schedule.
