@@ -21,6 +21,7 @@ export class GrowthHistory {
   #lastRate: number | undefined
   #activeBase = -1
   #activeBytes = 0
+  #end = Infinity
   #leaderEpoch: number | undefined
 
   observe(segments: readonly SegmentInfo[], nowSeconds: number, leaderEpoch: number): void {
@@ -30,7 +31,8 @@ export class GrowthHistory {
       bytes += segments[at]!.bytes
     // Retention may have deleted the segment that was active, and with it the bytes that were counted before.
     const counted = (segments[0]?.baseOffset ?? 0) > this.#activeBase ? 0 : this.#activeBytes
-    if (this.curve.length > 0) this.appendedBytes += Math.max(0, bytes - counted)
+    if (this.curve.length > 0) this.appendedBytes += Math.max(0, bytes - counted) + this.#unseenBytes(segments, bytes)
+    this.#end = active?.endOffset ?? Infinity
     this.#activeBase = active?.baseOffset ?? 0
     this.#activeBytes = active?.bytes ?? 0
     const { curve } = this
@@ -47,6 +49,13 @@ export class GrowthHistory {
     curve.push(nowSeconds, this.appendedBytes)
     if (curve.length > 4 && nowSeconds - curve[2]! > REMEMBERED_SECONDS) curve.splice(0, 2)
     if (curve.length > 2 * POINTS_MAX) curve.splice(this.#leastTelling(nowSeconds), 2)
+  }
+
+  /** Estimates the records that have come and left the local log since the last observation, by those that are there. */
+  #unseenBytes(segments: readonly SegmentInfo[], localBytes: number): number {
+    const start = segments[0]?.baseOffset ?? 0
+    if (start <= this.#end || localBytes === 0) return 0
+    return ((start - this.#end) * localBytes) / Math.max(1, segments.at(-1)!.endOffset - start)
   }
 
   /** The inner point that is closest to the line between its neighbours. Of equal ones, the oldest. */

@@ -6,6 +6,7 @@ import type { Env } from '#foundation/env/env.ts'
 import { FakeClock } from '#foundation/env/testing/fake-clock.ts'
 import type { Partition } from '#kafka/partition/partition.ts'
 import type { SegmentInfo } from '#log/storage/store.ts'
+import { GrowthHistory } from './growth-curve.ts'
 import { RetentionForecast } from './retention-forecast.ts'
 
 test('a tiered record gets the forecast of its segment, from one listing in the background', async (t) => {
@@ -129,4 +130,13 @@ test('a replica that leads again does not take the time of the other leader for 
   const { secondsLeft } = forecast.of(partition, { offset: 99, waitMs: 0 })!
   // It takes ten more batches, and the first may come at any time.
   assert.ok(secondsLeft > 3_600 && secondsLeft <= 9 * 600, String(secondsLeft))
+})
+
+test('records count as growth although they are tiered before the next probe', () => {
+  const growth = new GrowthHistory()
+  const local = (baseOffset: number, endOffset: number) =>
+    [{ baseOffset, endOffset, bytes: 100 * (endOffset - baseOffset) }] as SegmentInfo[]
+  growth.observe(local(0, 5), 0, 1)
+  growth.observe(local(20, 24), 10, 1)
+  assert.equal(growth.appendedBytes, 1_900)
 })
