@@ -138,6 +138,16 @@ test('one record that gets through neither ends an alarm nor makes the stall usu
   assert.deepEqual(statuses, ['ok', 'stuck', 'stuck', 'stuck', 'stuck', 'ok'])
 })
 
+test("nor does one end it after a new coordinator's first advance, which may be older than it looks", () => {
+  const first = new PartitionTracker()
+  const before = sampler({}, first)
+  before(0)
+  assert.equal(before(100).status, 'stuck')
+  const sample = sampler({}, new PartitionTracker({ saved: structuredClone(first.state) }))
+  const statuses = [2, 3, 4].map((offset) => sample(100 + 10 * offset, { offset }).status)
+  assert.deepEqual(statuses, ['stuck', 'stuck', 'ok'])
+})
+
 test('a jump is certain only if no other consumer may have made it', () => {
   const resume = (offset: number, clientId: string, groupId?: string) => ({ start: 5, offset, clientId, groupId })
   const cases: [NonNullable<ProbedBacklog['resumes']>, isUpperBound: boolean | undefined][] = [

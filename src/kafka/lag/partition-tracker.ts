@@ -103,6 +103,8 @@ export class PartitionTracker {
   lag: number | null = null
   /** True until the first probe of a saved state has succeeded. */
   #isRestored: boolean
+  /** Whether an earlier coordinator has seen the last advance. Compaction may have made it look more recent. */
+  #hasInheritedAdvance = false
   #isRecord = false
   #deletedShareFrom: number | undefined
   #retryingMax: number | undefined
@@ -297,7 +299,9 @@ export class PartitionTracker {
     const isGuess = (isFirstCommit && state.alarm === undefined) || !hasCommitter
     const allowedMs = Math.max(this.#overdueMs(facts), overdueMsOf(isGuess ? UNKNOWN_HABIT_MS : assumedStallMs))
     // The stall that was saved may have gone on for long afterwards.
-    const isOverdue = state.stallMs >= allowedMs || (this.#isRestored && state.alarm?.wasStuck === true)
+    const mayBeLonger = this.#isRestored || (this.#hasInheritedAdvance && finishedCount < PRODUCTIVE_RECORDS_MIN)
+    this.#hasInheritedAdvance = this.#isRestored
+    const isOverdue = state.stallMs >= allowedMs || (mayBeLonger && state.alarm?.wasStuck === true)
     const hasCaughtUp = waitMs < STALL_MS_MIN && (waitMs === 0 || state.isWaitExact)
     const isProductive = hasCaughtUp || finishedCount >= PRODUCTIVE_RECORDS_MIN
     const usualMs = learnStall(state.habit, { stallMs: state.stallMs, isOverdue, isProductive })
