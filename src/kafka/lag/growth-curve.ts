@@ -11,6 +11,8 @@ const POINTS_MAX = 40
 const REMEMBERED_SECONDS = 8 * 86_400
 /** Closer observations are merged. */
 const STEP_SECONDS_MIN = 4
+/** One large record says little about the size of thousands before it. */
+const UNSEEN_RATIO_MAX = 16
 
 export class GrowthHistory {
   /** All bytes since the first observation. */
@@ -55,7 +57,8 @@ export class GrowthHistory {
   #unseenBytes(segments: readonly SegmentInfo[], localBytes: number): number {
     const start = segments[0]?.baseOffset ?? 0
     if (start <= this.#end || localBytes === 0) return 0
-    return ((start - this.#end) * localBytes) / Math.max(1, segments.at(-1)!.endOffset - start)
+    const ratio = (start - this.#end) / (segments.at(-1)!.endOffset - start)
+    return Math.round(localBytes * Math.min(ratio, UNSEEN_RATIO_MAX))
   }
 
   /** The inner point that is closest to the line between its neighbours. Of equal ones, the oldest. */

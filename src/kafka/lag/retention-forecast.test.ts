@@ -139,4 +139,6 @@ test('records count as growth although they are tiered before the next probe', (
   growth.observe(local(0, 5), 0, 1)
   growth.observe(local(20, 24), 10, 1)
   assert.equal(growth.appendedBytes, 1_900)
+  growth.observe([{ baseOffset: 100_000, endOffset: 100_001, bytes: 1e6 }] as SegmentInfo[], 20, 1)
+  assert.ok(growth.appendedBytes < 20e6, 'one large record stands for all')
 })
