@@ -60,7 +60,7 @@ class GoodConnection {
     this.request = Buffer.concat(encodeRequest(produce, version, { correlationId: 1, clientId: 'good' }, body))
     this.socket = connect({ port, host: '127.0.0.1', noDelay: true })
     this.socket.on('connect', () => this.later(Math.random()))
-    this.socket.on('data', (chunk) => {
+    this.socket.on('data', (chunk: Buffer) => {
       for (const frame of this.splitter.push(chunk)) this.receive(frame)
     })
     this.socket.on('error', (error) => (this.failure ??= error.message))

@@ -34,6 +34,9 @@ const LIBRARIES = {
   'libstdc++6': ['libstdc++.so.6'],
 }
 
+/** Node needs it too, but few systems have it. */
+const LIBATOMIC = { libatomic1: ['libatomic.so.1'] }
+
 /** Those that only Kerberos logins load. */
 const KERBEROS_LIBRARIES = {
   'libgssapi-krb5-2': ['libgssapi_krb5.so.2'],
@@ -71,7 +74,7 @@ function main([architecture, system, target, withSql = 'false']) {
   }
   const runtime = join(target, 'runtime')
   addNode(runtime, cpu)
-  addLibraries(runtime, system)
+  addLibraries(runtime, system, cpu)
   write(runtime, SETTINGS)
   mkdirSync(join(runtime, 'tmp'))
   chmodSync(join(runtime, 'tmp'), 0o1777)
@@ -116,23 +119,30 @@ function addNode(target, cpu) {
   copy(join(from, 'LICENSE'), join(target, 'usr', 'share', 'doc', 'node', 'copyright'))
 }
 
-function addLibraries(target, system) {
+function addLibraries(target, system, cpu) {
   write(target, { 'etc/os-release': readFileSync(join(system, 'etc', 'os-release'), 'utf8') })
-  const find = (pattern) => globSync(join(system, 'usr', 'lib', '*-linux-gnu', pattern))[0]
-  const hasKerberos = find('libgssapi_krb5.so.2') !== undefined
-  if (!hasKerberos) {
-    console.warn('warning: the image will lack Kerberos. To add it, set SYSTEM to an image with libgssapi-krb5-2.')
-  }
-  for (const [name, patterns] of Object.entries({ ...LIBRARIES, ...(hasKerberos && KERBEROS_LIBRARIES) })) {
+  copyLibraries(target, system, LIBRARIES)
+  const usesBuilder = findLibrary(system, 'libatomic.so.1') === undefined && cpu === process.arch
+  copyLibraries(target, usesBuilder ? '/' : system, LIBATOMIC)
+  if (findLibrary(system, 'libgssapi_krb5.so.2') !== undefined) copyLibraries(target, system, KERBEROS_LIBRARIES)
+  else console.warn('warning: the image will lack Kerberos. To add it, set SYSTEM to an image with libgssapi-krb5-2.')
+  // x86-64 binaries expect their dynamic loader in /lib64.
+  symlinkSync('lib', join(target, 'lib64'))
+}
+
+function findLibrary(system, pattern) {
+  return globSync(join(system, 'usr', 'lib', '*-linux-gnu', pattern))[0]
+}
+
+function copyLibraries(target, system, libraries) {
+  for (const [name, patterns] of Object.entries(libraries)) {
     for (const pattern of patterns) {
-      const found = find(pattern)
-      if (found === undefined) throw new Error(`${system} has no ${pattern}`)
+      const found = findLibrary(system, pattern)
+      if (found === undefined) throw new Error(`${system} has no ${pattern}; set SYSTEM to an image with ${name}`)
       copy(realpathSync(found), join(target, 'lib', basename(found)))
     }
     addPackageMetadata(target, system, name)
   }
-  // x86-64 binaries expect their dynamic loader in /lib64.
-  symlinkSync('lib', join(target, 'lib64'))
 }
 
 /** Adds a Debian package's licence, and the metadata that image scanners read. */

@@ -22,7 +22,7 @@ const globalsOfTheWorld =
 
 /** Lines that bypass the environment, each with the rule that must report it. */
 const worldLines: readonly (readonly [rule: string, line: string])[] = [
-  ...modulesOfTheWorld.map((name) => ['no-restricted-imports', `import 'node:${name}'`] as const),
+  ...modulesOfTheWorld.map((name, i) => ['no-restricted-imports', `import * as m${i} from 'node:${name}'`] as const),
   ['no-restricted-imports', "import { randomBytes } from 'node:crypto'"],
   ['no-restricted-imports', "import { gzip } from 'node:zlib'"],
   ['no-restricted-imports', "import type { Socket } from 'node:net'"],

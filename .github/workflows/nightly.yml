@@ -20,7 +20,7 @@ jobs:
     timeout-minutes: 330
     # The suites need Debian's packages, and root for their namespaces.
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       options: --privileged --init
     steps:
       - uses: actions/checkout@v6

@@ -71,7 +71,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       options: --privileged --init
     steps:
       - uses: actions/checkout@v6
@@ -139,7 +139,7 @@ jobs:
           path: release
       - uses: actions/setup-node@v6
         with:
-          node-version: 24
+          node-version: 26
       - run: npm install --global "npm@$NPM_VERSION"
       - name: Check that npm would accept the package
         run: tools/dist/publish/npm.sh check
@@ -206,7 +206,7 @@ jobs:
           path: release
       - uses: actions/setup-node@v6
         with:
-          node-version: 24
+          node-version: 26
       - run: npm install --global "npm@$NPM_VERSION"
       - name: Publish to npm
         run: tools/dist/publish/npm.sh publish

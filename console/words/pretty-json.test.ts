@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { indentedJson, jsonPieces } from './pretty-json.ts'
 
 test('numbers, escapes, duplicate keys and the order of keys stay as written', () => {
@@ -10,8 +10,8 @@ test('numbers, escapes, duplicate keys and the order of keys stay as written', (
   assert.equal(indentedJson(text)?.replace(/\s/g, ''), text)
 })
 
-test('the layout is that of JSON.stringify', () => {
-  fc.assert(
+test('the layout is that of JSON.stringify', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.jsonValue({ maxDepth: 4 })), (value) => {
       assert.equal(indentedJson(JSON.stringify(value, null, '\t')), JSON.stringify(value, null, 2))
     }),

@@ -112,7 +112,7 @@ export function supportedApis(port: number): Promise<Map<number, { readonly min:
     socket.setTimeout(10_000, () => socket.destroy(new Error('no answer to ApiVersions in 10 s')))
     socket.on('connect', () => socket.write(apiVersionsRequest))
     socket.on('error', reject)
-    socket.on('data', (chunk) => {
+    socket.on('data', (chunk: Buffer) => {
       received = Buffer.concat([received, chunk])
       if (received.length < 4 || received.length < 4 + received.readInt32BE(0)) return
       socket.destroy()

@@ -5,9 +5,9 @@
 # A Debian image with npm. If it is given, it replaces both of the next two.
 ARG BASE
 # It brings npm for the build.
-ARG BUILDER=${BASE:-docker.io/library/node:24-trixie-slim}
-# It brings the C library for the image, and MIT's Kerberos library, on which its curl depends.
-ARG SYSTEM=${BASE:-docker.io/library/buildpack-deps:trixie-curl}
+ARG BUILDER=${BASE:-docker.io/library/node:26-trixie-slim}
+# It brings the libraries for the image: the C library, libatomic, and MIT's Kerberos library.
+ARG SYSTEM=${BASE:-docker.io/library/buildpack-deps:trixie}
 # The system of the development image.
 ARG DEBIAN=docker.io/library/debian:trixie-slim
 
@@ -16,6 +16,8 @@ FROM ${SYSTEM} AS system
 
 FROM --platform=${BUILDPLATFORM} ${BUILDER} AS build
 WORKDIR /build
+# The pinned Node needs libatomic, which the images of older versions lack.
+RUN [ -e /usr/share/doc/libatomic1/copyright ] || { apt-get update && apt-get install --yes libatomic1; }
 # The packages are installed before the sources come, so that a change of those keeps them. There is nothing to prepare yet;
 # the second COPY brings that script back.
 COPY package.json package-lock.json .npmrc ./
@@ -31,7 +33,7 @@ RUN node tools/development-image.mjs /image/development
 FROM ${DEBIAN} AS development
 # What health checks and start scripts call. As in Confluent's image, sh is bash: scripts use /dev/tcp, and variables have hyphens.
 RUN apt-get update && apt-get install --yes --no-install-recommends \
-    curl iproute2 jq libgssapi-krb5-2 libstdc++6 net-tools netcat-openbsd openssl procps wget \
+    curl iproute2 jq libatomic1 libgssapi-krb5-2 libstdc++6 net-tools netcat-openbsd openssl procps wget \
     && rm -rf /var/lib/apt/lists/* && ln -sf bash /usr/bin/sh
 # The users of the images of Apache and Confluent, and of Bitnami, Debezium and Strimzi.
 RUN useradd --uid 1000 --user-group --create-home --shell /bin/bash appuser \

@@ -85,9 +85,10 @@ for (const [platform, format] of Object.entries(BINARY_FORMATS)) {
   test(`the archive for ${platform} has its binaries, and lists each package with its licence`, { skip }, async () => {
     const home = await unpacked(archiveOf(platform))
     assert.equal(path.basename(home), `chronik-${VERSION}-${platform}`)
-    const binaries = ['node_modules/node/bin/node', ...globSync('**/*.{node,so,dylib}', { cwd: home })]
+    const binaries = ['node_modules/node/bin/node', ...globSync('**/*.{node,so,so.1,dylib}', { cwd: home })]
     const names = binaries.map((binary) => path.basename(binary).split('.')[0]!)
-    assert.deepEqual(names.toSorted(), ['crc32', 'duckdb', 'koffi', 'libduckdb', 'node'])
+    const onLinux = platform.startsWith('linux') ? ['libatomic'] : []
+    assert.deepEqual(names.toSorted(), ['crc32', 'duckdb', 'koffi', ...onLinux, 'libduckdb', 'node'])
     for (const binary of binaries) assert.match(await output(home, 'file', '--brief', binary), format, binary)
 
     const installed = globSync('node_modules/{*,@*/*}/package.json', { cwd: home }).map((file) => {

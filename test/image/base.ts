@@ -9,7 +9,7 @@ import { buildah, cacheDirectory, inContainer } from './buildah.ts'
 
 const RELEASE = 'trixie'
 const NPM = 'npm@11'
-const PACKAGES = 'base-files,coreutils,dash,libgssapi-krb5-2,libstdc++6'
+const PACKAGES = 'base-files,coreutils,dash,libatomic1,libgssapi-krb5-2,libstdc++6'
 /**
  * A hook that writes dpkg's status file. The file is missing because the packages are only unpacked, which is ten times faster than
  * installing them.

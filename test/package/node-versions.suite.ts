@@ -1,4 +1,4 @@
-// Tests the package on the oldest and the newest version of Node that it supports. All other suites run on the pinned one.
+// Tests the package on the oldest versions of Node that its queue and its server support. All other suites run on the pinned one.
 //
 //   node --test test/package/node-versions.suite.ts
 
@@ -15,7 +15,7 @@ import { packFor, run } from './packed.ts'
 const folder = mkdtempSync(join(tmpdir(), 'chronik-versions-'))
 const app = join(folder, 'app')
 const oldest = await installNode('queue-node', '20.20.2')
-const newest = await installNode('newest-node', '26.15.1')
+const oldestForServer = await installNode('server-node', '24.24.1')
 let tarball: string
 
 before(() => void (tarball = packFor(app)))
@@ -39,14 +39,16 @@ test('Yarn 1, which enforces the `engines` of every dependency, installs the pac
   assert.throws(() => run(app, oldest, '-e', 'require("chronik").Chronik.start()'), /needs Node 24/)
 })
 
-test('the tests of sockets, files, processes and the garbage collector pass on Node 26', async () => {
-  const tests = new Program(newest, ['--test', '--test-reporter=spec', 'src/foundation/env/node/**/*.test.ts'], {
-    cwd: ROOT,
-  })
+test('the tests of sockets, files, processes and the garbage collector pass on Node 24', async () => {
+  const tests = new Program(
+    oldestForServer,
+    ['--test', '--test-reporter=spec', 'src/foundation/env/node/**/*.test.ts'],
+    { cwd: ROOT },
+  )
   assert.equal((await tests.ended).code, 0, tests.output)
   assert.match(tests.stdout, /pass \d{3}/)
 })
 
-test('a cluster on Node 26 loses no record when its leader is killed', () => {
-  run(folder, newest, join(ROOT, 'dist/cli/main.js'), 'chaos', 'leader-kill', '--repeat', '2')
+test('a cluster on Node 24 loses no record when its leader is killed', () => {
+  run(folder, oldestForServer, join(ROOT, 'dist/cli/main.js'), 'chaos', 'leader-kill', '--repeat', '2')
 })

@@ -92,6 +92,7 @@ Architecture: ${architecture}
 Maintainer: The Chronik authors
 Installed-Size: ${kibibytes}
 Depends: ${DEPENDS}
+Recommends: libatomic1
 Suggests: libgssapi-krb5-2
 Section: net
 Priority: optional

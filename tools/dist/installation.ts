@@ -5,6 +5,7 @@ import path from 'node:path'
 import { ROOT } from '../../harness/paths.ts'
 import type { Component } from './components.ts'
 import type { Downloads } from './downloads.ts'
+import type { ShippedLibatomic } from './libatomic.ts'
 import { LICENCES_FILE, type LicensedComponent, licencesText, withLicence } from './licences.ts'
 import type { Platform } from './platforms.ts'
 import { sbomText } from './sbom.ts'
@@ -19,6 +20,7 @@ export interface InstallationPlan {
   readonly platform: Platform
   readonly npmTarball: string
   readonly node: ShippedNode
+  readonly libatomic: ShippedLibatomic | undefined
   readonly installed: readonly Component[]
   readonly bundled: readonly LicensedComponent[]
   /** They have fetched `installed`. */
@@ -28,10 +30,11 @@ export interface InstallationPlan {
 
 /** Fills `folder`, and returns the third-party packages in it. */
 export async function assembleInstallation(plan: InstallationPlan): Promise<LicensedComponent[]> {
-  const { folder, platform, npmTarball, node, installed, bundled, downloads, epochSeconds } = plan
+  const { folder, platform, npmTarball, node, libatomic, installed, bundled, downloads, epochSeconds } = plan
   await unpackPackage(npmTarball, folder)
   for (const file of globSync(REST_OF_MANUAL, { cwd: ROOT })) cpSync(path.join(ROOT, file), path.join(folder, file))
   await unpackNode(node, folder)
+  if (libatomic !== undefined) cpSync(libatomic.files, path.join(folder, libatomic.folder), { recursive: true })
   for (const component of installed) {
     await unpackPackage(downloads.tarballOf(component), path.join(folder, component.folder))
   }
@@ -41,7 +44,8 @@ export async function assembleInstallation(plan: InstallationPlan): Promise<Lice
   for (const build of globSync('node_modules/@koromix/*/musl_*', { cwd: folder })) {
     rmSync(path.join(folder, build), { recursive: true })
   }
-  const components = [...[node, ...installed].map((component) => withLicence(component, folder)), ...bundled]
+  const unpacked = [node, ...(libatomic === undefined ? [] : [libatomic]), ...installed]
+  const components = [...unpacked.map((component) => withLicence(component, folder)), ...bundled]
   writeFileSync(path.join(folder, LICENCES_FILE), licencesText(components))
   writeFileSync(path.join(folder, 'sbom.cdx.json'), sbomText(new Map([[platform.name, components]]), epochSeconds))
   return components

@@ -34,6 +34,7 @@ import { bundledComponents, installedComponents, type LockedPackages, readLock }
 import { writeDeb } from './deb.ts'
 import { Downloads, NotInRegistry } from './downloads.ts'
 import { assembleInstallation, unitsFor, writeUnits } from './installation.ts'
+import { fetchLibatomic, type ShippedLibatomic } from './libatomic.ts'
 import { LICENCES_FILE, licencesText, withLicence } from './licences.ts'
 import { type DistOptions, distOptionsOf, requirePrograms } from './options.ts'
 import type { Platform } from './platforms.ts'
@@ -46,7 +47,7 @@ const ARCHIVE_LOCATION = { home: '/opt/chronik', command: '/opt/chronik/bin/chro
 
 const say = (text: string): void => console.error(`chronik: ${text}`)
 
-/** Builds everything into `artifacts`, with intermediate files in `scratch`. Returns a line for each skipped platform. */
+/** Builds everything into `artifacts`, with intermediate files in `scratch`. Returns a line for each part that it left out. */
 async function buildArtifacts(options: DistOptions, artifacts: string, scratch: string): Promise<string[]> {
   const { epochSeconds } = options
   const lock = readLock()
@@ -66,7 +67,8 @@ async function buildArtifacts(options: DistOptions, artifacts: string, scratch: 
   const packing = Array.from(nodes, async ([platform, node]) => {
     const folder = path.join(scratch, `chronik-${VERSION}-${platform.name}`)
     const installed = installedComponents(lock, platform)
-    const components = await assembleInstallation({ ...shared, folder, platform, node, installed })
+    const libatomic = await libatomicFor(platform, scratch, skipped)
+    const components = await assembleInstallation({ ...shared, folder, platform, node, libatomic, installed })
     await packInstallation(options, { folder, platform, artifacts })
     return [platform.name, components] as const
   })
@@ -98,6 +100,22 @@ async function download(
     }
   }
   return { nodes, skipped }
+}
+
+/** Returns the library for a Linux platform. If it is unavailable, adds a warning to `warnings` instead. */
+async function libatomicFor(
+  { name, debianArchitecture }: Platform,
+  scratch: string,
+  warnings: string[],
+): Promise<ShippedLibatomic | undefined> {
+  if (debianArchitecture === undefined) return undefined
+  try {
+    return await fetchLibatomic(debianArchitecture, path.join(scratch, `libatomic-${name}`))
+  } catch (error) {
+    if (!(error instanceof Failure)) throw error
+    warnings.push(`warning: the artifacts for ${name} run only where libatomic is installed, because ${error.message}`)
+    return undefined
+  }
 }
 
 async function packNpm(directory: string): Promise<string> {

@@ -5,7 +5,7 @@ import { mkdtempSync, readFileSync, renameSync, statSync, writeFileSync } from '
 import path from 'node:path'
 import { after, before, test } from 'node:test'
 import { parseArgs } from 'node:util'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { temporaryFolder } from '#foundation/env/node/testing/temporary-folder.ts'
 import { parseKerberosNameRules } from '#foundation/security/identity/kerberos-names.ts'
 import { ROOT } from '../../harness/paths.ts'
@@ -125,7 +125,7 @@ test("the name rules agree with Kafka's KerberosShortNamer", async (t) => {
   const rules = fc.array(fc.option(rule, { nil: 'DEFAULT' }), { minLength: 1, maxLength: 4 })
   const numRuns = 5_000
   let named = 0
-  const agrees = fc.asyncProperty(rules, principal, async (texts, name) => {
+  const agrees = fc.property(rules, principal, async (texts, name) => {
     const user = parseKerberosNameRules(texts, REALM)(name)
     // Kafka would also accept an empty user name, which counts as none in this comparison.
     assert.equal(user ?? '', await rig.java('short-name', REALM, texts.join(), name))

@@ -73,7 +73,7 @@ function latestOffset(port: number): Promise<number> {
     socket.setTimeout(60_000, () => socket.destroy(new Error('no latest offset within 60 s')))
     socket.on('connect', () => socket.write(request))
     socket.on('error', reject)
-    socket.on('data', (chunk) => {
+    socket.on('data', (chunk: Buffer) => {
       for (const frame of splitter.push(chunk)) {
         const answer = decodeResponse(listOffsets, version, frame).body.topics[0]?.partitions[0]
         if (answer?.errorCode === 0) {

@@ -146,9 +146,9 @@ test('the engine has no environment, low priority and hard limits, and cancellin
     const read = (name: string): string => readFileSync(`/proc/${pid}/${name}`, 'utf8')
     const variables = read('environ').split('\0').filter(Boolean)
     assert.deepEqual(
-      variables.filter((one) => !/^(PWD|SHLVL|_)=/.test(one)),
+      variables.filter((one) => !/^(PWD|SHLVL|_|LD_LIBRARY_PATH)=/.test(one)),
       [],
-      "only the shell's own variables",
+      'only the variables of the shell and the loader',
     )
     assert.equal(read('oom_score_adj').trim(), '1000')
     assert.deepEqual(

@@ -5,8 +5,12 @@ runs:
   steps:
     - uses: actions/setup-go@v6
       with:
-        go-version: '1.26'
+        go-version: '1.27'
         cache: false
+    - uses: actions/setup-java@v5
+      with:
+        distribution: temurin
+        java-version: 25
     - uses: mamba-org/setup-micromamba@v2
       with:
         init-shell: none

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { parseProperties } from './properties.ts'
 
 const entries = (text: string): Record<string, string> =>
@@ -38,7 +38,7 @@ test('escapes', () => {
   assert.throws(() => parseProperties('a=1\nb=\\u12'), /line 2: \\u needs four/)
 })
 
-test('any name and value survive a round trip', () => {
+test('any name and value survive a round trip', async () => {
   const escaped = (text: string): string =>
     [...text].map((letter) => (/[\w.]/.test(letter) ? letter : unicode(letter))).join('')
   const unicode = (letter: string): string =>
@@ -46,7 +46,7 @@ test('any name and value survive a round trip', () => {
       .map((code) => `\\u${code.toString(16).padStart(4, '0')}`)
       .join('')
   const word = fc.string({ unit: 'binary', minLength: 1 })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.dictionary(word, word), (given) => {
       const lines = Object.entries(given).map(([name, value]) => `${escaped(name)}=${escaped(value)}`)
       assert.deepEqual(new Map(Object.entries(entries(lines.join('\n')))), new Map(Object.entries(given)))
@@ -55,9 +55,9 @@ test('any name and value survive a round trip', () => {
   )
 })
 
-test('arbitrary text throws nothing but SyntaxError', () => {
+test('arbitrary text throws nothing but SyntaxError', async () => {
   const unit = fc.constantFrom('\\', 'u', '0', 'a', '=', ':', ' ', '#', '\n', '\r', '\t')
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string({ unit, maxLength: 30 }), (text) => {
       try {
         parseProperties(text)

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { invalidTextMessage, TextConverter, decodeValidUtf8, textOfFile } from './text-encoding.ts'
 
 /** Converts the chunks to UTF-8. Invalid input becomes a byte that never occurs in UTF-8. */
@@ -28,10 +28,10 @@ export function cutAt(bytes: Uint8Array, places: readonly number[]): Uint8Array[
   return [...ends, bytes.length].map((end, i) => bytes.subarray(ends[i - 1] ?? 0, end))
 }
 
-test('text decodes the same from every supported encoding', () => {
+test('text decodes the same from every supported encoding', async () => {
   const rest = fc.oneof(fc.string({ unit: 'grapheme' }), fc.constantFrom('\uFFFD', '\uFEFF', '😀😀'))
   const text = rest.map((some) => `{${some.replaceAll('\0', '')}`)
-  fc.assert(
+  await fc.assert(
     fc.property(text, fc.array(fc.nat(), { maxLength: 5 }), (original, places) => {
       for (const [way, save] of Object.entries(savedAs)) {
         const got = convert(cutAt(save(original), places))

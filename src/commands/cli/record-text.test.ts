@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { asOffset } from '#foundation/base/brand.ts'
 import type { ConsumedRecord } from '#clients/client/consumer/consumer.ts'
 import { bytesText, plural } from '#commands/cli-common/terminal/amounts.ts'
@@ -16,10 +16,10 @@ const hex = (bytes: Uint8Array | null): string | null => (bytes === null ? null 
 const ODD_AS_TEXT = String.raw`b\u000a\u001b[2K\u009b2K\u202e`
 const DEFAULTS = { topic: 't', partition: undefined, headers: [] }
 
-test('every record survives a round trip through JSON lines', () => {
+test('every record survives a round trip through JSON lines', async () => {
   const content = fc.option(fc.oneof(fc.uint8Array(), fc.string({ unit: 'binary' }).map(text)))
   const header = fc.tuple(fc.string(), fc.option(fc.string()))
-  fc.assert(
+  await fc.assert(
     fc.property(content, content, fc.array(header, { maxLength: 4 }), fc.nat(), (key, value, pairs, at) => {
       const headers = pairs.map(([name, of]) => ({ key: text(name), value: of === null ? null : text(of) }))
       const record: ConsumedRecord = {
@@ -72,7 +72,7 @@ test('JSON lines accept non-string values and dates as text, and errors name the
 
 test('input is cut at line feeds, wherever its chunks end', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(fc.array(fc.constantFrom(10, 13, 65, 66), { maxLength: 6 })), async (chunks) => {
+    fc.property(fc.array(fc.array(fc.constantFrom(10, 13, 65, 66), { maxLength: 6 })), async (chunks) => {
       const input = async function* (): AsyncGenerator<Uint8Array> {
         for (const chunk of chunks) yield Uint8Array.from(chunk)
       }

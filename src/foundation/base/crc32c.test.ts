@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { crc32c, crc32cTableDriven, crc32cCombine } from './crc32c.ts'
 
 const ascii = (text: string): Uint8Array => new TextEncoder().encode(text)
@@ -24,8 +24,8 @@ test('gives the known check values (RFC 3720, B.4)', () => {
   assert.equal(crc32c(new Uint8Array(0)), 0)
 })
 
-test('both implementations match the bitwise reference at every length and alignment', () => {
-  fc.assert(
+test('both implementations match the bitwise reference at every length and alignment', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 1200 }), fc.nat(7), (bytes, skip) => {
       const view = bytes.subarray(Math.min(skip, bytes.length))
       assert.equal(crc32c(view), reference(view))
@@ -35,8 +35,8 @@ test('both implementations match the bitwise reference at every length and align
   )
 })
 
-test('a CRC can be continued by passing the CRC of the preceding bytes as the seed', () => {
-  fc.assert(
+test('a CRC can be continued by passing the CRC of the preceding bytes as the seed', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 900 }), fc.nat(900), (bytes, at) => {
       const head = bytes.subarray(0, at)
       const tail = bytes.subarray(at)
@@ -47,8 +47,8 @@ test('a CRC can be continued by passing the CRC of the preceding bytes as the se
   )
 })
 
-test('combining two CRCs gives the CRC of the concatenation', () => {
-  fc.assert(
+test('combining two CRCs gives the CRC of the concatenation', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 900 }), fc.nat(900), (bytes, at) => {
       const [head, tail] = [bytes.subarray(0, at), bytes.subarray(at)]
       assert.equal(crc32cCombine(crc32c(head), crc32c(tail), tail.length), crc32c(bytes))

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { asLeaderEpoch, asOffset } from './brand.ts'
 import { EpochTable, NO_EPOCH } from './epoch-table.ts'
 import type { Position } from './position.ts'
@@ -123,8 +123,8 @@ test("neither an epoch below all known ones nor Kafka's epoch 0 makes a consumer
 
 const history = fc.array(fc.tuple(fc.integer({ min: 1, max: 3 }), fc.nat(3)), { maxLength: 12 })
 
-test('the epoch at an offset is the epoch that wrote that record', () => {
-  fc.assert(
+test('the epoch at an offset is the epoch that wrote that record', async () => {
+  await fc.assert(
     fc.property(history, (steps) => {
       const table = new EpochTable()
       const epochOf: number[] = []
@@ -142,8 +142,8 @@ test('the epoch at an offset is the epoch that wrote that record', () => {
   )
 })
 
-test('a truncated log holds the truncation position and nothing above it', () => {
-  fc.assert(
+test('a truncated log holds the truncation position and nothing above it', async () => {
+  await fc.assert(
     fc.property(history, fc.nat(20), fc.nat(40), (steps, pick, offsetPick) => {
       const table = new EpochTable()
       let epoch = 0

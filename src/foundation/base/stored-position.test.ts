@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { asLeaderEpoch } from './brand.ts'
 import { eraStartsOf, firstEpochOfLosslessEra, firstEpochOfTrackedEra } from './era.ts'
 import { firstLostOffset, type Ancestry, ANCESTRY_ERAS_MAX, ancestryIn } from './stored-position.ts'
@@ -57,18 +57,18 @@ function restoreInAnyOrder(draw: fc.GeneratorValue, { rounds, trims }: { rounds:
   })
 }
 
-test('a position goes back to exactly where its history forks, whatever the order of the snapshots', () => {
+test('a position goes back to exactly where its history forks, whatever the order of the snapshots', async () => {
   const isExact = (draw: fc.GeneratorValue): boolean =>
     restoreInAnyOrder(draw, { rounds: ANCESTRY_ERAS_MAX - 1, trims: false }).every(
       ({ goesOnAt, fork, isLossless, lostFrom }) => goesOnAt === fork && (!isLossless || lostFrom === undefined),
     )
-  fc.assert(fc.property(fc.gen(), isExact), { numRuns: 500 })
+  await fc.assert(fc.property(fc.gen(), isExact), { numRuns: 500 })
 })
 
-test('a position never passes the fork, also with deleted records and more eras than its ancestry keeps', () => {
+test('a position never passes the fork, also with deleted records and more eras than its ancestry keeps', async () => {
   const skipsNothing = (draw: fc.GeneratorValue, trims: boolean): boolean =>
     restoreInAnyOrder(draw, { rounds: 40, trims }).every(({ goesOnAt, fork }) => goesOnAt <= fork)
-  fc.assert(fc.property(fc.gen(), fc.boolean(), skipsNothing), { numRuns: 100 })
+  await fc.assert(fc.property(fc.gen(), fc.boolean(), skipsNothing), { numRuns: 100 })
 })
 
 test('without an ancestry, an epoch of an era that the log lacks sends the position to the start', () => {

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { ProtocolError } from './errors.ts'
 import { FrameSplitter } from './frames.ts'
 
@@ -12,10 +12,10 @@ function framed(payload: Uint8Array): Buffer {
   return Buffer.concat([size, payload])
 }
 
-test('frames come out complete and in order, however the stream is chunked', () => {
+test('frames come out complete and in order, however the stream is chunked', async () => {
   const frames = fc.array(fc.uint8Array({ maxLength: 300 }), { maxLength: 12 })
   const cuts = fc.array(fc.integer({ min: 1, max: 200 }), { minLength: 1, maxLength: 20 })
-  fc.assert(
+  await fc.assert(
     fc.property(frames, cuts, (payloads, sizes) => {
       const stream = Buffer.concat(payloads.map(framed))
       const splitter = new FrameSplitter({ frameBytesMax: 300 })
@@ -133,10 +133,10 @@ test('a lent buffer is not freed, because the OS may still write to it', () => {
   assert.equal(room?.length, 900)
 })
 
-test('no frame refers to a borrowed chunk, and a supplied buffer is filled completely', () => {
+test('no frame refers to a borrowed chunk, and a supplied buffer is filled completely', async () => {
   const frames = fc.array(fc.uint8Array({ maxLength: 300, size: 'max' }), { maxLength: 12 })
   const cuts = fc.array(fc.tuple(fc.integer({ min: 1, max: 900 }), fc.boolean()), { minLength: 1, maxLength: 20 })
-  fc.assert(
+  await fc.assert(
     fc.property(frames, cuts, (payloads, chunks) => {
       const stream = Buffer.concat(payloads.map(framed))
       const supplied: Uint8Array[] = []

@@ -98,9 +98,7 @@ type Omittable<Options> = Options extends
   : false
 
 type Flat<T> = { [K in keyof T]: T[K] }
-type StructOut<F extends readonly Field[]> = {
-  readonly [E in F[number] as E['name']]: DecodedValue<E['type']>
-}
+type StructOut<F extends readonly Field[]> = { readonly [E in F[number] as E['name']]: DecodedValue<E['type']> }
 type StructIn<F extends readonly Field[]> = Flat<
   {
     readonly [E in F[number] as Omittable<E['options']> extends true ? never : E['name']]: EncodableValue<E['type']>

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { findWrongCrc } from './batch-crcs.ts'
 import { batchPositionsIn, CRC_FIELD_POS } from './batch-header.ts'
 import { buildBatch } from './build.ts'
@@ -10,8 +10,8 @@ import { buildBatch } from './build.ts'
 const runOf = (values: readonly Uint8Array[]): Buffer =>
   Buffer.concat(values.map((value) => buildBatch([{ key: null, value, timestampMs: 1 }])))
 
-test('intact batches pass, and their bytes are restored', () => {
-  fc.assert(
+test('intact batches pass, and their bytes are restored', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.uint8Array({ maxLength: 400, size: 'max' }), { minLength: 1 }), (values) => {
       const run = runOf(values)
       assert.equal(findWrongCrc(run), undefined)

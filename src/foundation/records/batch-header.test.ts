@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { asLeaderEpoch, asOffset } from '#foundation/base/brand.ts'
 import * as header from './batch-header.ts'
 
@@ -48,8 +48,8 @@ test('the readers agree with a DataView on every field', () => {
   assert.equal(header.recordCountAt(bytes, 7), 10)
 })
 
-test('integers are read and written as a DataView does', () => {
-  fc.assert(
+test('integers are read and written as a DataView does', async () => {
+  await fc.assert(
     fc.property(fc.maxSafeInteger(), fc.integer(), fc.integer({ min: -0x8000, max: 0x7fff }), (a, b, c) => {
       const bytes = new Uint8Array(15)
       const view = new DataView(bytes.buffer)
@@ -67,8 +67,8 @@ test('integers are read and written as a DataView does', () => {
   )
 })
 
-test('an int64 beyond the safe integers is never read as a safe one', () => {
-  fc.assert(
+test('an int64 beyond the safe integers is never read as a safe one', async () => {
+  await fc.assert(
     fc.property(fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }), (value) => {
       const bytes = new Uint8Array(8)
       new DataView(bytes.buffer).setBigInt64(0, value)

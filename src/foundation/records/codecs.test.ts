@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { createRequire } from 'node:module'
 import { test } from 'node:test'
 import { createZstdDecompress, gzipSync, zstdCompressSync } from 'node:zlib'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { compressFrameSync, decompressFrameSync } from 'lz4-napi'
 import { CODECS, codecId, codecOf, compress, decompress, decompressUsing, type Codec } from './codecs.ts'
 import { DecompressionScratch } from './scratch/scratch.ts'
@@ -45,8 +45,8 @@ test('codec ids are those of the batch attributes', () => {
 })
 
 for (const codec of CODECS) {
-  test(`${codec}: compressed data round-trips`, () => {
-    fc.assert(
+  test(`${codec}: compressed data round-trips`, async () => {
+    await fc.assert(
       fc.property(content, (bytes) => {
         assert.deepEqual(Buffer.from(expand(codec, compress(codec, bytes))), Buffer.from(bytes))
       }),
@@ -73,7 +73,7 @@ test('the compression level affects the size', () => {
   }
 })
 
-test('lz4: others read what we write, and we read what they write', () => {
+test('lz4: others read what we write, and we read what they write', async () => {
   const property = (bytes: Uint8Array): void => {
     assert.ok(decompressFrameSync(Buffer.from(compress('lz4', bytes))).equals(bytes))
     for (const contentChecksum of [false, true]) {
@@ -83,11 +83,11 @@ test('lz4: others read what we write, and we read what they write', () => {
       }
     }
   }
-  fc.assert(fc.property(content, property))
+  await fc.assert(fc.property(content, property))
   property(large())
 })
 
-test('snappy: others read what we write, and we read what they write, framed and raw', () => {
+test('snappy: others read what we write, and we read what they write, framed and raw', async () => {
   const property = (bytes: Uint8Array): void => {
     const raw = snappyjs.compress(bytes)
     assert.ok(Buffer.from(expand('snappy', raw)).equals(bytes))
@@ -96,7 +96,7 @@ test('snappy: others read what we write, and we read what they write, framed and
       Buffer.concat(xerialChunks(compress('snappy', bytes)).map((chunk) => snappyjs.uncompress(chunk))).equals(bytes),
     )
   }
-  fc.assert(fc.property(content, property))
+  await fc.assert(fc.property(content, property))
   property(large())
 })
 
@@ -137,9 +137,9 @@ test('truncation at any byte is detected', () => {
   }
 })
 
-test('hostile bytes give a result, never an exception or more output than allowed', () => {
+test('hostile bytes give a result, never an exception or more output than allowed', async () => {
   const samples = COMPRESSED.map((codec) => compress(codec, large().subarray(0, 3000)))
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.nat(3),
       fc.array(fc.tuple(fc.nat(), fc.nat(255)), { minLength: 1, maxLength: 6 }),
@@ -153,7 +153,7 @@ test('hostile bytes give a result, never an exception or more output than allowe
     ),
     { numRuns: 2000 },
   )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.constantFrom(...COMPRESSED), fc.uint8Array({ maxLength: 64 }), (codec, bytes) => {
       decompress(codec, bytes, 1000)
     }),

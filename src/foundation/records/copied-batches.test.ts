@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import * as header from './batch-header.ts'
 import {
   copiedBatchesProblem,
@@ -35,7 +35,7 @@ const readBack = (batch: Uint8Array) =>
     valueBytes: value?.length ?? -1,
   }))
 
-test('records keep their exact timestamps and their places in the batch, also through compaction', () => {
+test('records keep their exact timestamps and their places in the batch, also through compaction', async () => {
   const property = fc.property(oddBatches, fc.nat(3), boundaryValue, (given, removed, horizon) => {
     const batch = buildUncheckedBatch(given)
     const isAppendTime = header.isLogAppendTimeAt(batch, 0)
@@ -50,10 +50,10 @@ test('records keep their exact timestamps and their places in the batch, also th
     const left = filterBatch(batch, 0, isKept, clampToSafeInteger(horizon)).batch
     assert.deepEqual(left === undefined ? [] : readBack(left), expected.filter(isKept))
   })
-  fc.assert(property, SEEDED)
+  await fc.assert(property, SEEDED)
 })
 
-test('a maximum timestamp is clamped to what storage can hold, and no other field changes', () => {
+test('a maximum timestamp is clamped to what storage can hold, and no other field changes', async () => {
   const property = fc.property(oddBatches, boundaryValue, (given, maxTimestamp) => {
     const batch = buildUncheckedBatch({ ...given, maxTimestamp })
     const clamped = Math.max(-1, clampToSafeInteger(maxTimestamp))
@@ -62,7 +62,7 @@ test('a maximum timestamp is clamped to what storage can hold, and no other fiel
     assert.deepEqual(withClampedMaxTimestamp(batch), expected)
     assert.equal(header.bigInt64At(batch, header.MAX_TIMESTAMP_FIELD_POS), maxTimestamp)
   })
-  fc.assert(property, SEEDED)
+  await fc.assert(property, SEEDED)
 })
 
 test('a batch that no log can hold is rejected, and the error shows its exact values', () => {
@@ -100,7 +100,7 @@ test('a wide timestamp is found in any record of a compressed batch', () => {
   )
 })
 
-test('records in a batch with gaps get ascending offsets despite bad deltas, and keep them through compaction', () => {
+test('records in a batch with gaps get ascending offsets despite bad deltas, and keep them through compaction', async () => {
   const deltas = fc.array(fc.integer({ min: -2, max: 9 }), { minLength: 1, maxLength: 5 })
   const property = fc.property(deltas, fc.integer({ min: 4, max: 7 }), fc.nat(7), (given, lastOffsetDelta, removed) => {
     const records = given.map((offsetDelta) => ({ ...RECORD, offsetDelta }))
@@ -117,5 +117,5 @@ test('records in a batch with gaps get ascending offsets despite bad deltas, and
       offsets.filter((offset) => offset !== removed),
     )
   })
-  fc.assert(property, SEEDED)
+  await fc.assert(property, SEEDED)
 })

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { crc32c } from '#foundation/base/crc32c.ts'
 import { asLeaderEpoch, asOffset } from '#foundation/base/brand.ts'
 import * as header from './batch-header.ts'
@@ -32,8 +32,8 @@ const plainRecord = (one: LogRecord) => ({ ...one, key: plain(one.key), value: p
 const crcIsRight = (batch: Uint8Array): boolean =>
   crc32c(batch.subarray(header.ATTRIBUTES_FIELD_POS)) === header.crcAt(batch, 0)
 
-test('any subset of records that is kept is unchanged', () => {
-  fc.assert(
+test('any subset of records that is kept is unchanged', async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.tuple(record, fc.boolean()), { minLength: 1, maxLength: 12 }),
       fc.constantFrom('none' as const, 'gzip' as const, 'snappy' as const),
@@ -129,11 +129,11 @@ test('a filler covers its offsets and contains nothing else', () => {
   assert.ok(!isFillerAt(batchOf([{ key: null, value: null, timestampMs: 1 }]), 0))
 })
 
-test("setting a delete horizon keeps a batch's records, and happens only once", () => {
+test("setting a delete horizon keeps a batch's records, and happens only once", async () => {
   const horizon = fc.integer({ min: 0, max: 2 ** 45 })
   const records = fc.array(record, { minLength: 1, maxLength: 12 })
   const codecs = fc.constantFrom('none' as const, 'lz4' as const)
-  fc.assert(
+  await fc.assert(
     fc.property(records, codecs, horizon, (chosen, codec, horizonMs) => {
       const batch = batchOf(chosen, { codec })
       const { batch: told } = filterBatch(batch, 0, () => true, horizonMs)

@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { RecordCursor } from './record-cursor.ts'
 import { putVarint, putVarlong } from './varint.ts'
 
@@ -109,8 +109,8 @@ function byCursor(bytes: Uint8Array): string[] {
   return found
 }
 
-test('records are read correctly for every varint length', () => {
-  fc.assert(
+test('records are read correctly for every varint length', async () => {
+  await fc.assert(
     fc.property(samples, (records) => {
       const bytes = written(records)
       const found = byCursor(bytes)
@@ -122,9 +122,9 @@ test('records are read correctly for every varint length', () => {
   )
 })
 
-test('in corrupt or truncated input, exactly the records before the first bad one are read', () => {
+test('in corrupt or truncated input, exactly the records before the first bad one are read', async () => {
   const harm = fc.record({ at: fc.nat(40), byte: fc.nat(255) })
-  fc.assert(
+  await fc.assert(
     fc.property(samples, fc.array(harm, { maxLength: 3 }), fc.nat(60), (records, harms, cut) => {
       const whole = written(records)
       for (const { at, byte } of harms) whole[Math.min(at, whole.length - 1)] = byte

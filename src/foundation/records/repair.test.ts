@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join as joinPath } from 'node:path'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import * as header from './batch-header.ts'
 import { buildBatch, assembleBatchWithCrc } from './build.ts'
 import { type Codec, CODECS, compress } from './codecs.ts'
@@ -141,7 +141,7 @@ test('offset deltas are renumbered and any negative length is a null, in every c
   }
 })
 
-test('a repair neither hides damage nor drops a record', () => {
+test('a repair neither hides damage nor drops a record', async () => {
   const odd = withHead((head) => head.writeInt16BE(0x40, header.ATTRIBUTES_FIELD_POS))
   const gzip = join(compress('gzip', PAYLOAD), [7])
   const refused = [
@@ -151,7 +151,7 @@ test('a repair neither hides damage nor drops a record', () => {
     batchOf('gzip', gzip.with(-9, gzip.at(-9)! ^ 1)),
   ]
   for (const bytes of refused) assert.equal(validateOrRepairBatch(bytes, RULES).valid.kind, 'invalid')
-  fc.assert(
+  await fc.assert(
     fc.property(fc.constantFrom(...CODECS), fc.nat(), fc.nat(255), (codec, at, byte) => {
       const payload = compress(codec, PAYLOAD)
       const sent = batchOf(codec, Uint8Array.from(payload).with(at % payload.length, byte))

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { crc32c } from '#foundation/base/crc32c.ts'
 import * as header from './batch-header.ts'
 import { buildBatch, assembleBatchWithCrc, type BatchOptions, type RecordToAppend } from './build.ts'
@@ -103,7 +103,7 @@ function plain(record: RecordToAppend): unknown {
   }
 }
 
-test('any records round-trip through builder, validation and reader', () => {
+test('any records round-trip through builder, validation and reader', async () => {
   const bytes = fc.uint8Array({ maxLength: 200 })
   const record = fc.record({
     key: fc.option(bytes),
@@ -112,7 +112,7 @@ test('any records round-trip through builder, validation and reader', () => {
     headers: fc.array(fc.record({ key: bytes, value: fc.option(bytes) }), { maxLength: 3 }),
   })
   const rules = { ...RULES, timestampAfterMaxMs: Infinity }
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(record, { minLength: 1, maxLength: 20 }), fc.constantFrom(...CODECS), (sent, codec) => {
       const batch = buildBatch(sent, { codec })
       const result = validateProducedBatch(batch, rules)
@@ -256,8 +256,8 @@ test('a truncated payload is refused at every byte', () => {
   }
 })
 
-test('hostile payloads with a valid CRC never throw', () => {
-  fc.assert(
+test('hostile payloads with a valid CRC never throw', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 80 }), fc.constantFrom(...CODECS), fc.boolean(), (payload, codec, raw) => {
       const head = buildBatch(records(2), { codec }).subarray(0, header.BATCH_HEADER_BYTES)
       validateProducedBatch(assembleBatchWithCrc(head, raw ? payload : compress(codec, payload)), RULES)
@@ -343,8 +343,8 @@ test('setting the producer fields later gives the same batch as building with th
   assert.deepEqual(batch, buildBatch(records(3), { codec: 'gzip', producer }))
 })
 
-test('varints and varlongs are exact up to the edges', () => {
-  fc.assert(
+test('varints and varlongs are exact up to the edges', async () => {
+  await fc.assert(
     fc.property(fc.maxSafeInteger(), (value) => {
       const bytes = new Uint8Array(10)
       const end = putVarlong(bytes, 0, value)
@@ -354,7 +354,7 @@ test('varints and varlongs are exact up to the edges', () => {
     }),
     { examples: [[0], [-1], [63], [64], [-64], [-65], [Number.MAX_SAFE_INTEGER], [Number.MIN_SAFE_INTEGER]] },
   )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.integer(), (value) => {
       const bytes = new Uint8Array(10)
       const other = new Uint8Array(10)
@@ -392,7 +392,7 @@ test('max.decompressed.message.bytes limits each record of a compressed batch, a
   }
 })
 
-test('a summary never changes the result, whatever the rules and the damage', () => {
+test('a summary never changes the result, whatever the rules and the damage', async () => {
   const timestampMs = fc.constantFrom(-1, NOW_MS - 11, NOW_MS - 10, NOW_MS + 10, NOW_MS + 11, Number.MAX_SAFE_INTEGER)
   const part = fc.option(fc.uint8Array({ maxLength: 20 }))
   const someRules = fc.record({
@@ -423,6 +423,6 @@ test('a summary never changes the result, whatever the rules and the damage', ()
       if (summarizeCompressedBatch(batch) !== undefined) summarized++
     },
   )
-  fc.assert(property, { numRuns: 1000 })
+  await fc.assert(property, { numRuns: 1000 })
   assert.ok(summarized > 100)
 })

@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { asNodeId, type NodeId } from '#foundation/base/brand.ts'
 import { planBalance } from './balance/planner.ts'
 import { planDeadReplicaReplacements, planReplicationFactor, type ReplicaChange } from './balance/replica-choice.ts'
@@ -92,7 +92,7 @@ const anyCluster = fc
     return fc.constantFrom(machines(sizes), machines(sizes, racks), equal(all.length, sizes[0]!, racks))
   })
 
-test('cells change no leader, no machine, and no choice between live and dead nodes', () => {
+test('cells change no leader, no machine, and no choice between live and dead nodes', async () => {
   const downs = fc.array(fc.nat({ max: 30 }), { maxLength: 6 })
   const property = fc.property(anyCluster, downs, fc.nat({ max: 500 }), (all, down, from) => {
     const nodes = all.map((node, i) => ({ ...node, up: !down.includes(i) }))
@@ -102,10 +102,10 @@ test('cells change no leader, no machine, and no choice between live and dead no
     )
     assert.deepEqual(actual, expected)
   })
-  fc.assert(property, { numRuns: 60 })
+  await fc.assert(property, { numRuns: 60 })
 })
 
-test('a cluster that was balanced without cells gets no plan, and neither does one that was balanced with them', () => {
+test('a cluster that was balanced without cells gets no plan, and neither does one that was balanced with them', async () => {
   const sizes = fc.array(fc.nat({ max: 20 }), { minLength: 60, maxLength: 60 })
   const property = fc.property(anyCluster, anyCluster, sizes, (nodes, other, gigabytes) => {
     const before = nodes.filter(({ nodeId, cell }) => cell === 0 || other.some((node) => node.nodeId === nodeId))
@@ -115,7 +115,7 @@ test('a cluster that was balanced without cells gets no plan, and neither does o
       assert.deepEqual(finish(planBalance({ nodes, partitions: applied(partitions, moves) })).moves, [])
     }
   })
-  fc.assert(property, { numRuns: 40 })
+  await fc.assert(property, { numRuns: 40 })
 })
 
 test('balancing onto new machines or new shards splits few partitions, and copies little more', () => {

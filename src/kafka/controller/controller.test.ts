@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { asNodeId } from '#foundation/base/brand.ts'
 import { SUPPORTED_FEATURE_LEVELS } from '#foundation/base/format-level.ts'
 import { errorName } from '#foundation/protocol/error-codes.ts'
@@ -290,7 +290,7 @@ test('an unknown commit outcome is a timeout; a full disk and a lost leadership 
   assert.equal(rig.controller.image.topics.size, 0)
 })
 
-test('every record type round-trips, and an unknown type is rejected', () => {
+test('every record type round-trips, and an unknown type is rejected', async () => {
   const text = fc.string({ maxLength: 20 })
   const id = fc.uint8Array({ minLength: 16, maxLength: 16 }).map((bytes) => Buffer.from(bytes).toString('base64url'))
   const nodes = fc.array(fc.array(fc.nat(100).map(asNodeId), { maxLength: 3 }), { maxLength: 4 })
@@ -318,7 +318,7 @@ test('every record type round-trips, and an unknown type is rejected', () => {
     fc.record({ type: fc.constant('level' as const), level: fc.nat(SUPPORTED_FEATURE_LEVELS.max) }),
     fc.record({ type: fc.constant('draining' as const), nodeId: fc.nat(9).map(asNodeId), draining: fc.boolean() }),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(record, (one) => {
       assert.deepEqual(decodeMetadataRecord(encodeMetadataRecord(one)), structuredClone(one))
     }),

@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { bytesOf, GroupRig, textOf } from './testing/group-rig.ts'
 
@@ -115,7 +115,7 @@ async function settle(rig: GroupRig, clients: readonly Client[]): Promise<void> 
 
 test('a group converges', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { maxLength: 25 }), async (steps) => {
+    fc.property(fc.array(step, { maxLength: 25 }), async (steps) => {
       const rig = new GroupRig()
       const clients: Client[] = []
       for (const one of steps) {

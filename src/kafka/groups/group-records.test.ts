@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { ZERO_UUID } from '#foundation/protocol/schema.ts'
 import { decodeGroupRecord, encodeGroupRecord, LINKED_OFFSET_EPOCH } from './group-records.ts'
 
@@ -61,7 +61,7 @@ test('the encoding of an offset copied by a cluster link is stable', () => {
   assert.deepEqual(decodeGroupRecord({ key, value: Buffer.from(stored, 'hex') }), record)
 })
 
-test('records round-trip and share no memory with the input', () => {
+test('records round-trip and share no memory with the input', async () => {
   const text = fc.string({ maxLength: 10 })
   const bytes = fc.uint8Array({ maxLength: 10 })
   const times = fc.record({ commitTimestampMs: fc.maxSafeNat(), expireTimestampMs: fc.constant(-1) })
@@ -114,7 +114,7 @@ test('records round-trip and share no memory with the input', () => {
       { noNullPrototype: true },
     ),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(record, (one) => {
       const encoded = encodeGroupRecord(one)
       const decoded = decodeGroupRecord(encoded)

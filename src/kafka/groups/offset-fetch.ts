@@ -175,12 +175,10 @@ function allTopics(
     if (others === undefined) partitions.set(topic, [fetched])
     else others.push(fetched)
   }
-  return (
-    [...partitions]
-      // A deleted topic has no id, so omit it from responses that use topic ids.
-      .filter(([name]) => ids === undefined || ids.partitionCount(name) !== undefined)
-      .map(([name, fetched]) => ({ name, topicId: ids?.topicId(name) ?? '', partitions: fetched }))
-  )
+  return [...partitions]
+    // A deleted topic has no id, so omit it from responses that use topic ids.
+    .filter(([name]) => ids === undefined || ids.partitionCount(name) !== undefined)
+    .map(([name, fetched]) => ({ name, topicId: ids?.topicId(name) ?? '', partitions: fetched }))
 }
 
 function fetchTopic(

@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { GroupRig } from './testing/group-rig.ts'
 
@@ -125,7 +125,7 @@ const step: fc.Arbitrary<Step> = fc.oneof(
 
 test('offsets are consistent with the responses that clients received and with the log', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { maxLength: 25 }), async (steps) => {
+    fc.property(fc.array(step, { maxLength: 25 }), async (steps) => {
       const history = new History()
       await history.begin()
       for (const each of steps) await history.take(each)

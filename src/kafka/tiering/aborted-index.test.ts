@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { asOffset } from '#foundation/base/brand.ts'
 import type { AbortedRange } from '#log/replicated-log/remote-log.ts'
 import { abortedTransactionsBetween, encodeAbortedIndex } from './aborted-index.ts'
@@ -16,7 +16,7 @@ const aborted = (producerId: number, first: number, last: number): AbortedRange 
   lastOffset: asOffset(last),
 })
 
-test('a search finds exactly the transactions that overlap a range', () => {
+test('a search finds exactly the transactions that overlap a range', async () => {
   const offset = fc.nat(60)
   const ranges = fc.uniqueArray(fc.tuple(offset, offset), { selector: ([last]) => last })
   const property = fc.property(ranges, offset, fc.nat(20), (pairs, from, length) => {
@@ -27,7 +27,7 @@ test('a search finds exactly the transactions that overlap a range', () => {
       .toSorted((a, b) => a.lastOffset - b.lastOffset)
     assert.deepEqual(abortedTransactionsBetween(encodeAbortedIndex(all), asOffset(from), asOffset(to)), expected)
   })
-  fc.assert(property, { numRuns: 300 })
+  await fc.assert(property, { numRuns: 300 })
 })
 
 const SHORT = aborted(1, 12, 14)

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { asNodeId, type NodeId } from '#foundation/base/brand.ts'
 import { CallError, type RawRpcHandler } from './rpc.ts'
 import { RpcMethodId } from './methods.ts'
@@ -195,7 +195,7 @@ test("a process's report stays valid until a new process runs on that node", asy
 test('all nodes agree on one order, however their messages interleave', async () => {
   const steps = fc.array(fc.tuple(fc.constantFrom('tell', 'ask', 'deliver'), fc.nat(100)), { maxLength: 60 })
   await fc.assert(
-    fc.asyncProperty(steps, async (script) => {
+    fc.property(steps, async (script) => {
       const nodes = new Nodes(4)
       const told = new Set<NodeId>()
       /** For each node that has heard from all others, the peers that it expects to stop first. */

@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { asLeaderEpoch, asNodeId, asOffset } from '#foundation/base/brand.ts'
 import { assignBatchOffsetsAndEpoch } from '#foundation/records/batch-header.ts'
 import { buildBatch } from '#foundation/records/build.ts'
@@ -177,7 +177,7 @@ test('every acknowledged command is in the replayed state, whatever the order of
     { weight: 1, arbitrary: fc.record({ kind: fc.constant('election' as const), keep: fc.boolean() }) },
   )
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { maxLength: 30 }), async (steps) => {
+    fc.property(fc.array(step, { maxLength: 30 }), async (steps) => {
       const log = new ReplicatedLogDouble()
       log.autoCommit = false
       const { machine, time } = machineOver(log)

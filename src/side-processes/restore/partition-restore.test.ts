@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { asLeaderEpoch, asOffset } from '#foundation/base/brand.ts'
 import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { testRecordRange } from '#side-processes/cluster-reader/testing/ranges.ts'
@@ -70,9 +70,9 @@ function sendAll(partition: PartitionRestore, bytesMax: number): { sent: string[
 
 const records = (from: number, to: number): Uint8Array => testRecordRange(from, to).batches
 
-test('gaps are filled for any batch layout and any write size', () => {
+test('gaps are filled for any batch layout and any write size', async () => {
   const lengths = fc.array(fc.record({ gap: fc.nat(3), count: fc.integer({ min: 1, max: 4 }) }), { maxLength: 12 })
-  fc.assert(
+  await fc.assert(
     fc.property(lengths, fc.nat(2), fc.integer({ min: 1, max: 500 }), (given, tail, bytesMax) => {
       let next = 0
       const wanted: string[] = []

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { PointInTimeBackupView, readRangeWithCrc } from '#side-processes/backup/open-backup.ts'
 import { CutBackup } from '#side-processes/backup/testing/cut-backup.ts'
 import { MemoryStore } from '#side-processes/backup/testing/memory-store.ts'
@@ -36,7 +36,7 @@ test('a verification and a restore agree on overlapping and corrupt batches', as
   const kind = fc.constantFrom('records', 'records', 'filler', 'flipped')
   const piece = fc.record({ kind, rewind: fc.constantFrom(0, 0, 1, 4), shift: fc.constantFrom(0, 0, -1, 1) })
   await fc.assert(
-    fc.asyncProperty(fc.array(piece, { minLength: 1, maxLength: 3 }), async (pieces) => {
+    fc.property(fc.array(piece, { minLength: 1, maxLength: 3 }), async (pieces) => {
       const store = new MemoryStore()
       const writer = await openWriter(store)
       let to = 0

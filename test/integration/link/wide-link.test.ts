@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { LONG_MAX_TEXT } from '#foundation/base/config/definition.ts'
 import { alterConfig } from '#clients/client/admin/configs.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
@@ -65,7 +65,7 @@ for (let seed = 1; seed <= SEEDS; seed++) {
     const { cluster, client, link, errors } = await start(2, seed)
     const committed = []
     const newest = new Map<number, number | undefined>()
-    for (const step of fc.sample(steps, { seed, numRuns: 40 })) {
+    for (const step of await fc.sample(steps, { seed, numRuns: 40 })) {
       const { given, producerId, coordinatorEpoch } = step
       const baseOffset = BigInt(link.end + step.gap)
       const attributes = given.attributes! | header.TRANSACTIONAL_BIT

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { asLeaderEpoch, asOffset } from '#foundation/base/brand.ts'
 import { brokerConfigs } from '#foundation/base/config/broker/broker-configs.ts'
 import { type ConfigTable, LONG_MAX_TEXT } from '#foundation/base/config/definition.ts'
@@ -69,7 +69,7 @@ for (let seed = 1; seed <= SEEDS; seed++) {
     const newest = new Map<number, number | undefined>()
     let largestMs = -1
     let end = 0
-    for (const [i, given] of fc.sample(oddBatches, { seed, numRuns: 60 }).entries()) {
+    for (const [i, given] of (await fc.sample(oddBatches, { seed, numRuns: 60 })).entries()) {
       const batch = buildUncheckedBatch({ ...given, baseOffset: BigInt(end) })
       remapRestoredProducerIds(batch)
       // Let the segment roll regularly, so that the boundary timestamps also occur as a segment's first timestamp, which storage

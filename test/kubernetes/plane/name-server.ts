@@ -84,7 +84,7 @@ export class NameServer {
     let rest: Buffer = Buffer.alloc(0)
     socket.on('error', () => socket.destroy())
     socket.on('close', () => this.#connections.delete(socket))
-    socket.on('data', (chunk) => {
+    socket.on('data', (chunk: Buffer) => {
       rest = Buffer.concat([rest, chunk])
       while (rest.length >= 2 && rest.length >= 2 + rest.readUInt16BE(0)) {
         const end = 2 + rest.readUInt16BE(0)

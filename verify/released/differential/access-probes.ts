@@ -5,6 +5,7 @@ import { batchOf, fetchRequest, produceRequest } from '#kafka/broker/testing/req
 import { Cluster } from '#clients/client/cluster.ts'
 import type { BrokerConnection } from '#clients/client/connection.ts'
 import type { ClientLogin } from '#clients/client/login.ts'
+import type { HttpAnswer } from '#foundation/env/node/http/http-client.ts'
 import { APIS } from '#foundation/protocol/apis.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
@@ -95,7 +96,9 @@ export async function probeAccess(deployment: Deployment, { login, authorization
   if (authorization === undefined) return access
   for (const request of HTTP_PROBES) {
     const name = `${request.method} ${request.path}`
-    const { status, body } = await deployment.settle(deployment.call({ ...request, headers: { authorization } }))
+    const { status, body }: HttpAnswer = await deployment.settle(
+      deployment.call({ ...request, headers: { authorization } }),
+    )
     assert.ok(status !== 401 && status < 500, `${name}: ${body}`)
     access.set(name, status < 300)
   }

@@ -140,9 +140,7 @@ const install = {
   epochs,
 }
 
-const groupMessages: {
-  readonly [Kind in Message['kind']]: readonly (Message & { readonly kind: Kind })[]
-} = {
+const groupMessages: { readonly [Kind in Message['kind']]: readonly (Message & { readonly kind: Kind })[] } = {
   'pre-vote': [{ kind: 'pre-vote', term, end: at(-1, 0) }],
   'pre-vote-reply': [
     { kind: 'pre-vote-reply', term, forTerm: asLeaderEpoch(3), granted: true },

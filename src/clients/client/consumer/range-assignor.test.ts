@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { assignRanges } from './range-assignor.ts'
 
 test('members get consecutive ranges, and the first members get the remainder', () => {
@@ -25,13 +25,13 @@ test('members get consecutive ranges, and the first members get the remainder', 
   assert.deepEqual(assignment.get('c'), [{ topic: 't', partitions: [3] }])
 })
 
-test('every partition of a subscribed topic has exactly one owner, which subscribes to it', () => {
+test('every partition of a subscribed topic has exactly one owner, which subscribes to it', async () => {
   const topic = fc.constantFrom('t', 'u', 'v')
   const members = fc.uniqueArray(fc.record({ memberId: fc.string({ minLength: 1 }), topics: fc.uniqueArray(topic) }), {
     selector: ({ memberId }) => memberId,
   })
   const counts = fc.uniqueArray(fc.tuple(topic, fc.integer({ min: 1, max: 20 })), { selector: ([name]) => name })
-  fc.assert(
+  await fc.assert(
     fc.property(members, counts, (all, sizes) => {
       const owners = new Map<string, string>()
       for (const [memberId, list] of assignRanges(all, new Map(sizes))) {

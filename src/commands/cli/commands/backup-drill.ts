@@ -51,17 +51,15 @@ Example:
   chronik backup drill --store /mnt/backups --topic orders --max-age-seconds 300`
 
 export function backupDrillCommand(getContext: () => BackupCliContext): Command {
-  return (
-    addTransactionsOption(addBackupCopyOptions(addBackupNameOption(addStoreOptions(new Command('drill')))))
-      .description('Restores topics into a temporary local node, checks them, and reports their age.')
-      .option('--topic <name>', 'restore only this topic; repeatable (default: all)', collectRepeatedOption)
-      .option('--with-companions', 'with --topic, also restore its schedule, dead-letter and redrive topics')
-      .option('--max-age-seconds <seconds>', 'fail if the backup is further behind than this')
-      .option('--json', 'print one JSON object')
-      .addHelpText('after', helpEnd)
-      // Commander assigns options shared with the parent command `backup` to the parent, so read the options of both.
-      .action((_: unknown, own: Command) => run(getContext(), own.optsWithGlobals<Flags>()))
-  )
+  return addTransactionsOption(addBackupCopyOptions(addBackupNameOption(addStoreOptions(new Command('drill')))))
+    .description('Restores topics into a temporary local node, checks them, and reports their age.')
+    .option('--topic <name>', 'restore only this topic; repeatable (default: all)', collectRepeatedOption)
+    .option('--with-companions', 'with --topic, also restore its schedule, dead-letter and redrive topics')
+    .option('--max-age-seconds <seconds>', 'fail if the backup is further behind than this')
+    .option('--json', 'print one JSON object')
+    .addHelpText('after', helpEnd)
+    // Commander assigns options shared with the parent command `backup` to the parent, so read the options of both.
+    .action((_: unknown, own: Command) => run(getContext(), own.optsWithGlobals<Flags>()))
 }
 
 async function run(context: BackupCliContext, options: Flags): Promise<void> {

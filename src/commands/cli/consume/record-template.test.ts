@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { asOffset } from '#foundation/base/brand.ts'
 import type { ConsumedRecord } from '#clients/client/consumer/consumer.ts'
 import { parseTemplate, renderRecordTemplate } from './record-template.ts'
@@ -32,8 +32,8 @@ test('every part of a record has a placeholder', () => {
   }
 })
 
-test('literal text is printed unchanged', () => {
-  fc.assert(
+test('literal text is printed unchanged', async () => {
+  await fc.assert(
     fc.property(fc.string({ unit: 'grapheme' }), (text) => {
       const escaped = text.replaceAll('\\', '\\\\').replaceAll('%', '%%')
       assert.equal(Buffer.from(renderRecordTemplate(parseTemplate(escaped), record)).toString(), text)

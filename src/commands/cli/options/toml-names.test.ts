@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { parse, stringify } from 'smol-toml'
 import { quoteDottedKeys } from './toml-names.ts'
 
@@ -43,11 +43,11 @@ test('line numbers are preserved, and text that is not a list of keys is left to
   }
 })
 
-test('rewriting with whole names preserves the meaning of any file', () => {
+test('rewriting with whole names preserves the meaning of any file', async () => {
   const key = fc.stringMatching(/^[a-z0-9_ #=[-]{1,6}$/)
   const value = fc.oneof(fc.integer(), fc.boolean(), fc.string(), fc.array(fc.string(), { maxLength: 3 }))
   const table = fc.dictionary(key, fc.oneof(value, fc.dictionary(key, value, { minKeys: 1, maxKeys: 3 })))
-  fc.assert(
+  await fc.assert(
     fc.property(table, (given) => {
       const flat = Object.entries(given).flatMap(([name, inner]) =>
         typeof inner === 'object' && !Array.isArray(inner)

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { type JsonText, JsonObjectSplitter } from './json-values.ts'
 
 function cut(text: string): JsonText[] {
@@ -12,9 +12,9 @@ function cut(text: string): JsonText[] {
   return found
 }
 
-test('finds the same objects one per line, in an array, or spread over several lines', () => {
+test('finds the same objects one per line, in an array, or spread over several lines', async () => {
   const object = fc.dictionary(fc.string(), fc.jsonValue())
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(object, { minLength: 1, maxLength: 6 }), (objects) => {
       const lines = objects.map((one) => JSON.stringify(one))
       for (const text of [

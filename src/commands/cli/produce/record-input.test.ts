@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { type InputFormat, readInputRecords } from './record-input.ts'
 
 const PLAIN: InputFormat = {
@@ -98,7 +98,7 @@ test('JSON lines yield the same records however the file was saved', async () =>
     fc.constantFrom('', '\n', ' \n \n'),
   )
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(line, { maxLength: 5 }),
       fc.constantFrom('\n', '\r\n', '\r', '\r\r\n'),
       fc.constantFrom<BufferEncoding>('utf8', 'utf16le'),

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { Failure } from '#foundation/base/failure.ts'
 import { type CsvInputFormat, CsvRecordReader } from './table-records.ts'
 
@@ -129,7 +129,7 @@ test('ambiguous input is rejected with its line number', () => {
   }
 })
 
-test('any cell content survives a round trip', () => {
+test('any cell content survives a round trip', async () => {
   const cell = fc.oneof(
     fc.string({ unit: 'grapheme' }),
     fc.array(fc.constantFrom('"', ';', ',', '\t', '|', '\n', ' ', 'x'), { maxLength: 6 }).map((all) => all.join('')),
@@ -137,7 +137,7 @@ test('any cell content survives a round trip', () => {
   const table = fc
     .integer({ min: 1, max: 5 })
     .chain((width) => fc.array(fc.array(cell, { minLength: width, maxLength: width }), { minLength: 1, maxLength: 45 }))
-  fc.assert(
+  await fc.assert(
     fc.property(table, fc.constantFrom(';', ',', '\t', '|'), fc.boolean(), (rows, delimiter, all) => {
       const names = rows[0]!.map((_, i) => `column ${i}`)
       const filled = rows.filter((row) => row.some((one) => one.trim() !== ''))

@@ -2,12 +2,12 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { PersistentMap } from './persistent-map.ts'
 
-test('a persistent map behaves like a Map, and older copies do not change', () => {
+test('a persistent map behaves like a Map, and older copies do not change', async () => {
   const change = fc.record({ key: fc.constantFrom('a', 'b', 'c', 'Aa', 'BB', '__proto__'), value: fc.option(fc.nat()) })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(change), (changes) => {
       const model = new Map<string, number>()
       let map = PersistentMap.empty<number>()

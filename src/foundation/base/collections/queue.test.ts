@@ -2,11 +2,11 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { Queue } from './queue.ts'
 
-test('items leave in the order in which they came', () => {
-  fc.assert(
+test('items leave in the order in which they came', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.boolean(), { maxLength: 200 }), (pushes) => {
       const [queue, array] = [new Queue<number>(), [] as number[]]
       for (const [i, isPush] of pushes.entries()) {

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { allBrokerConfigs, brokerConfigs } from './broker/broker-configs.ts'
 import { intConfig, LONG_MAX } from './definition.ts'
 import { parseConfig } from './parse.ts'
@@ -29,9 +29,9 @@ test('every default is valid and supported', () => {
   }
 })
 
-test('any 64-bit integer parses and is clamped to a safe integer; other values are rejected', () => {
+test('any 64-bit integer parses and is clamped to a safe integer; other values are rejected', async () => {
   const definition = topicConfigs['retention.bytes']
-  fc.assert(
+  await fc.assert(
     fc.property(fc.bigInt({ min: -1n, max: 2n ** 63n - 1n }), (value) => {
       const parsed = parseConfig('retention.bytes', definition, String(value))
       assert.deepEqual(parsed, { ok: true, value: Math.min(Number(value), LONG_MAX) })

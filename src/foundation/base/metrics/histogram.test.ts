@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { histogramBucketIndex, BYTES_BUCKETS, SECONDS_BUCKETS } from './buckets.ts'
 import { Histogram } from './histogram.ts'
 
@@ -14,8 +14,8 @@ test('bucket bounds ascend, and the exposed bounds are round numbers', () => {
   assert.deepEqual(told.slice(0, 5), ['0.00001', '0.000025', '0.00005', '0.0001', '0.00025'])
 })
 
-test('a value lies in the first bucket whose bound is not below it', () => {
-  fc.assert(
+test('a value lies in the first bucket whose bound is not below it', async () => {
+  await fc.assert(
     fc.property(fc.double({ min: 0, max: 200, noNaN: true }), (value) => {
       const wanted = SECONDS_BUCKETS.bounds.findIndex((bound) => bound >= value)
       assert.equal(histogramBucketIndex(SECONDS_BUCKETS, value), wanted < 0 ? SECONDS_BUCKETS.bounds.length : wanted)

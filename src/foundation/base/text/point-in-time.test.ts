@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { parsePointInTime, type UserClock } from './point-in-time.ts'
 
 const HOUR_MS = 3_600_000
@@ -102,9 +102,9 @@ test('an ambiguous or nonexistent date is rejected with the reason', () => {
   assert.equal(read('12.12.2026'), '2026-12-11T15:00:00.000Z')
 })
 
-test('any date and time parses to the same value as with Date', () => {
+test('any date and time parses to the same value as with Date', async () => {
   const time = fc.date({ min: new Date(0), max: new Date('9999-12-30'), noInvalidDate: true })
-  fc.assert(
+  await fc.assert(
     fc.property(time, fc.integer({ min: -14 * 60, max: 14 * 60 }), (at, minutes) => {
       const offsetMs = minutes * 60_000
       const clock: UserClock = { nowMs: undefined, offsetMs: () => offsetMs }
@@ -118,7 +118,7 @@ test('any date and time parses to the same value as with Date', () => {
   )
 })
 
-test('daylight saving transitions are resolved as Date resolves them', () => {
+test('daylight saving transitions are resolved as Date resolves them', async () => {
   // Set TZ to a zone with summer time, so that `Date` can serve as the reference.
   const { TZ } = process.env
   try {
@@ -126,7 +126,7 @@ test('daylight saving transitions are resolved as Date resolves them', () => {
       process.env['TZ'] = zone
       const clock: UserClock = { nowMs: undefined, offsetMs: (at) => -new Date(at).getTimezoneOffset() * 60_000 }
       const quarterHours = fc.integer({ min: 0, max: 366 * 96 })
-      fc.assert(
+      await fc.assert(
         fc.property(quarterHours, (quarters) => {
           const local = new Date(Date.UTC(2026, 0, 1) + quarters * 900_000).toISOString().slice(0, 19)
           assert.equal(read(local, clock), new Date(local).toISOString(), `${zone} ${local}`)
@@ -140,13 +140,13 @@ test('daylight saving transitions are resolved as Date resolves them', () => {
   }
 })
 
-test('arbitrary text never makes the parser throw', () => {
+test('arbitrary text never makes the parser throw', async () => {
   const piece = fc.constantFrom('20', '12', '2026', '-', '.', '/', ':', ' ', 'T', 'Z', 'dec', 'pm', 'ago', 'h', '+')
   const text = fc.oneof(
     fc.string(),
     fc.array(piece, { maxLength: 12 }).map((all) => all.join('')),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(text, (any) => {
       const found = parsePointInTime(any, tokyo)
       assert(found.ok ? Number.isSafeInteger(found.timeMs) : found.message !== '')

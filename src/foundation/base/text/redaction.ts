@@ -4,13 +4,11 @@ export const REDACTED = '[hidden]'
 
 /** Redacts URL credentials, PEM private keys and quoted JAAS passwords. */
 export function withoutSecrets(text: string): string {
-  return (
-    text
-      .replaceAll(/-----BEGIN [A-Z ]*PRIVATE KEY-----[^]*?(?:-----END [A-Z ]*-----|$)/g, REDACTED)
-      // Redact `user:password@` in URLs. A colon followed by digits and a slash or comma starts a port, not a password.
-      .replaceAll(/(?<=:\/\/)(?:[^\s/:@[]*:(?!\d+[/,])\S*|[^\s/:@]+)@/g, `${REDACTED}@`)
-      .replaceAll(/(?<=\b(?:password|secret|clientSecret)=)"(?:[^"\\]|\\.)*"/gi, REDACTED)
-  )
+  return text
+    .replaceAll(/-----BEGIN [A-Z ]*PRIVATE KEY-----[^]*?(?:-----END [A-Z ]*-----|$)/g, REDACTED)
+    // Redact `user:password@` in URLs. A colon followed by digits and a slash or comma starts a port, not a password.
+    .replaceAll(/(?<=:\/\/)(?:[^\s/:@[]*:(?!\d+[/,])\S*|[^\s/:@]+)@/g, `${REDACTED}@`)
+    .replaceAll(/(?<=\b(?:password|secret|clientSecret)=)"(?:[^"\\]|\\.)*"/gi, REDACTED)
 }
 
 /** Redacts a config value for display, including a URL's query string, which may hold a token or a signature. */

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { createRequire } from 'node:module'
 import { test } from 'node:test'
 import { constants, gzipSync, zstdCompressSync } from 'node:zlib'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { compressFrameSync, compressSync, decompressFrameSync } from 'lz4-napi'
 import { type Codec, compress, decompress, decompressUsing, inspectDecompressed } from '../codecs.ts'
 import { large, xerial } from '../testing/codec-samples.ts'
@@ -71,9 +71,9 @@ const WRITERS: Readonly<Record<(typeof COMPRESSED)[number], readonly ((bytes: Ui
 }
 
 for (const codec of COMPRESSED) {
-  test(`${codec}: corrupt and oversized input gets the same verdict, and does not affect the next batch`, () => {
+  test(`${codec}: corrupt and oversized input gets the same verdict, and does not affect the next batch`, async () => {
     const limit = fc.option(fc.integer({ min: -20, max: 1 }), { freq: 2 })
-    fc.assert(
+    await fc.assert(
       fc.property(content, fc.constantFrom(...WRITERS[codec]), damage, limit, (bytes, write, damaged, slack) => {
         const packed = write(bytes)
         agreed(codec, damaged(packed), slack === null ? MAX : Math.max(0, bytes.length + slack))
@@ -141,8 +141,8 @@ function assertSameOutcome(actual: Uint8Array | undefined, expected: Uint8Array 
   else same(actual, expected)
 }
 
-test('lz4: the WebAssembly loop accepts exactly the blocks that the portable decoder accepts', () => {
-  fc.assert(
+test('lz4: the WebAssembly loop accepts exactly the blocks that the portable decoder accepts', async () => {
+  await fc.assert(
     fc.property(sequences, fc.option(damage, { freq: 2 }), fc.nat(20), fc.nat(12), (place, damaged, missing, last) => {
       const { placed, written } = place((length) => length + 4)
       const elements = placed.flatMap(({ literals, length, distance }) => [
@@ -165,8 +165,8 @@ test('lz4: the WebAssembly loop accepts exactly the blocks that the portable dec
   )
 })
 
-test('snappy: the WebAssembly loop accepts exactly the blocks that the portable decoder accepts', () => {
-  fc.assert(
+test('snappy: the WebAssembly loop accepts exactly the blocks that the portable decoder accepts', async () => {
+  await fc.assert(
     fc.property(sequences, fc.option(damage, { freq: 2 }), fc.constantFrom(0, 0, 0, -1, 1), (place, damaged, error) => {
       const { placed, written } = place((length, form) => (form === 0 ? 4 + (length % 8) : 1 + (length % 64)))
       const elements = placed.flatMap(({ literals, length, distance, form }) => {

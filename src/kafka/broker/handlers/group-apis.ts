@@ -119,7 +119,7 @@ async function deleteGroups(
   asCoordinator: GroupRequestContext,
 ): Promise<DeleteGroupsResponse> {
   const { authorizer, groups, env } = services
-  const results = await handleAuthorizedItems(request.groupsNames, {
+  const results = await handleAuthorizedItems<string, DeleteGroupsResponse['results'][number]>(request.groupsNames, {
     refusalOf: (groupId) =>
       authorizer.allows(context, AclOperation.delete, AclResource.group, groupId)
         ? undefined
@@ -143,9 +143,7 @@ function undescribed(groupId: string, errorCode: ErrorCode): DescribeGroupsRespo
   return { errorCode, groupId, groupState: '', protocolType: '', protocolData: '', members: [] }
 }
 
-export function groupApiHandlers(services: GroupServices): {
-  readonly [Name in keyof GroupApi]: HandlerOf<Name>
-} {
+export function groupApiHandlers(services: GroupServices): { readonly [Name in keyof GroupApi]: HandlerOf<Name> } {
   const { authorizer, groups } = services
   const offsets = new GroupOffsetHandlers(services)
   /** Builds a handler that first authorizes `operation` on the request's group. */

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { asNodeId } from '#foundation/base/brand.ts'
 import { DowntimeTracker } from './downtime-tracker.ts'
 import type { BalanceNode, BalancePartition } from './replica-layout.ts'
@@ -123,7 +123,7 @@ test('pinned partitions, and those with a replica on an unlisted node, stay', ()
   assert.deepEqual(plan({ nodes, partitions: striped('t', 6, 3) }).moves, [])
 })
 
-test('without constraints, counts end within one of each other, by the fewest copies', () => {
+test('without constraints, counts end within one of each other, by the fewest copies', async () => {
   const property = fc.property(clusters({ domains: false, sizes: false }), (input) => {
     const result = plan(input)
     assert.ok(spread(result.nodes.map(({ after }) => after.replicas)) <= 1)
@@ -133,10 +133,10 @@ test('without constraints, counts end within one of each other, by the fewest co
     const fewest = counts.reduce((sum, count, rank) => sum + Math.max(0, count - share(rank)), 0)
     assert.equal(copies(result), fewest)
   })
-  fc.assert(property, RUNS)
+  await fc.assert(property, RUNS)
 })
 
-test('a plan is deterministic, keeps the hard rules, and leaves nothing to do', () => {
+test('a plan is deterministic, keeps the hard rules, and leaves nothing to do', async () => {
   const property = fc.property(clusters({ domains: true, sizes: true }), (input) => {
     const result = plan(input)
     assert.deepEqual(plan({ ...input, nodes: input.nodes.toReversed() }), result)
@@ -154,10 +154,10 @@ test('a plan is deterministic, keeps the hard rules, and leaves nothing to do', 
       result.nodes.map(({ after }) => after),
     )
   })
-  fc.assert(property, RUNS)
+  await fc.assert(property, RUNS)
 })
 
-test('no node receives more than its spare disk space, and repeated plans converge', () => {
+test('no node receives more than its spare disk space, and repeated plans converge', async () => {
   const capacities = fc.array(fc.integer({ min: 0, max: 400 }), { minLength: 8, maxLength: 8 })
   const cluster = clusters({ domains: true, sizes: true })
   const property = fc.property(cluster, capacities, (start, capacity) => {
@@ -177,11 +177,11 @@ test('no node receives more than its spare disk space, and repeated plans conver
       input = applied(input, result)
     }
   })
-  fc.assert(property, RUNS)
+  await fc.assert(property, RUNS)
 })
 
-test('while sizes drift within 2%, a balanced cluster is rebalanced at most once', () => {
-  const noise = fc.infiniteStream(fc.constantFrom(0.99, 1, 1.01))
+test('while sizes drift within 2%, a balanced cluster is rebalanced at most once', async () => {
+  const noise = fc.iterator(fc.constantFrom(0.99, 1, 1.01), { minLength: Infinity })
   const cluster = clusters({ domains: true, sizes: true })
   const property = fc.property(cluster, noise, (start, factors) => {
     let input = applied(start, plan(start))
@@ -197,7 +197,7 @@ test('while sizes drift within 2%, a balanced cluster is rebalanced at most once
     }
     assert.ok(plans <= 1)
   })
-  fc.assert(property, RUNS)
+  await fc.assert(property, RUNS)
 })
 
 test('a large plan yields to the event loop', async () => {

@@ -91,9 +91,7 @@ const KINDS = {
 type Kinds = typeof KINDS
 type FieldsOf<D> = D extends RecordDefinition<infer Fields> ? Fields : never
 
-export type MetadataRecord = {
-  [Type in keyof Kinds]: { readonly type: Type } & FieldsOf<Kinds[Type]>
-}[keyof Kinds]
+export type MetadataRecord = { [Type in keyof Kinds]: { readonly type: Type } & FieldsOf<Kinds[Type]> }[keyof Kinds]
 
 /** Brokers by partition, the preferred leader first. */
 export type ReplicaAssignments = readonly (readonly NodeId[])[]

@@ -32,9 +32,7 @@ export interface RecordDefinition<Fields> {
   readonly changes: ((fields: Fields) => string) | ChangedPart | 'nothing'
 }
 
-type ChangedPart = keyof {
-  [K in keyof MetadataChange as MetadataChange[K] extends boolean ? K : never]: true
-}
+type ChangedPart = keyof { [K in keyof MetadataChange as MetadataChange[K] extends boolean ? K : never]: true }
 
 export interface RecordFormat<Fields> {
   encode(fields: Fields): Uint8Array

@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { asLeaderEpoch, asOffset } from '#foundation/base/brand.ts'
 import * as header from '#foundation/records/batch-header.ts'
 import { recordsOf } from '#foundation/records/read.ts'
@@ -100,7 +100,7 @@ test('a consumer reaches the end from every offset, whatever was compacted and t
     maxBytes: fc.constantFrom(1, 300, 1_000_000),
   })
   await fc.assert(
-    fc.asyncProperty(given, async (how) => {
+    fc.property(given, async (how) => {
       const machine = new CompactionTestMachine()
       const log = await machine.open()
       for (const [i, entries] of how.batches.entries()) {

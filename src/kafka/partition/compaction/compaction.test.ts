@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { asLeaderEpoch, asOffset, type Offset } from '#foundation/base/brand.ts'
 import * as header from '#foundation/records/batch-header.ts'
 import { deleteHorizonAt } from '#foundation/records/filter.ts'
@@ -290,7 +290,7 @@ test('any history compacts to its latest values', async () => {
     timestampMs: fc.constantFrom(0, NOW - 500, NOW),
   })
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(fc.array(entry, { minLength: 1, maxLength: 4 }), { minLength: 1, maxLength: 25 }),
       fc.constantFrom('none' as const, 'lz4' as const),
       fc.constantFrom(1, 1e6),

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { KeyOffsets } from './key-offsets.ts'
 import { Mark, OffsetMarks } from './offset-marks.ts'
 import { SpillLists } from './spill-lists.ts'
@@ -55,11 +55,11 @@ test('every record but the last of its key is marked, also beyond offset 2^32', 
   })
   const keys = fc.array(fc.oneof(bytes, alike), { maxLength: 300, size: 'max' })
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       keys,
       fc.constantFrom(1, 1e3, 1e6),
       fc.constantFrom(1, 2 ** 30 + 1),
-      async (...args) => void (await checkMarks(...args)),
+      async (given, bytesMax, stride) => void (await checkMarks(given, bytesMax, stride)),
     ),
     { numRuns: 40 },
   )

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { asLeaderEpoch, asOffset } from '#foundation/base/brand.ts'
 import { NOW_MS } from '../testing/fixture.ts'
 import { EvictedProducers } from './evicted-producers.ts'
@@ -45,9 +45,9 @@ function shortLived(producerId: number, lastSeenMs = NOW_MS): ProducerEntry {
   return { producerId, producerEpoch: 0, batches, lastSeenMs, earlierRecords: 0 }
 }
 
-test('packing loses nothing of any entry', () => {
+test('packing loses nothing of any entry', async () => {
   const entries = fc.uniqueArray(anyEntry, { selector: ({ producerId }) => producerId })
-  fc.assert(
+  await fc.assert(
     fc.property(entries, (all) => {
       const packed = new PackedProducers()
       for (const entry of all) packed.add(entry)

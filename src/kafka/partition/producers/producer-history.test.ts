@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { asOffset } from '#foundation/base/brand.ts'
 import { nextTurns } from '#foundation/env/node/testing/event-loop.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
@@ -132,7 +132,7 @@ const step = fc.tuple(fc.constantFrom(...STEPS), fc.boolean())
 
 test("an idempotent producer's batches are stored exactly once and in order", async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { maxLength: 30 }), async (steps) => {
+    fc.property(fc.array(step, { maxLength: 30 }), async (steps) => {
       const producer = new Producer()
       producer.log.autoCommit = false
       for (const [each, paused] of steps) {

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { asLeaderEpoch, asOffset } from '#foundation/base/brand.ts'
 import { SUPPORTED_FEATURE_LEVELS, FeatureLevel } from '#foundation/base/format-level.ts'
 import { crc32c } from '#foundation/base/crc32c.ts'
@@ -218,8 +218,8 @@ test('a snapshot with more entries than it counts is rejected, although its CRC 
   assert.equal(withCount(0), undefined)
 })
 
-test('a snapshot round-trips the state, and any corruption is detected', () => {
-  fc.assert(
+test('a snapshot round-trips the state, and any corruption is detected', async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.tuple(fc.integer({ min: 0, max: 20 }), fc.integer({ min: 0, max: 3 })), { maxLength: 60 }),
       fc.nat(),

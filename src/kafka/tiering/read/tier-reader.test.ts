@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { asOffset } from '#foundation/base/brand.ts'
 import { EpochTable } from '#foundation/base/epoch-table.ts'
 import { ObjectStoreError } from '#foundation/objects/object-store.ts'
@@ -84,9 +84,7 @@ test("a read at any offset returns the log's complete batches, starting with the
       assert.deepEqual(contentOf(read), Buffer.concat(expected.map(({ content }) => content)))
     }
   }
-  await fc.assert(fc.asyncProperty(fc.nat(), fc.constantFrom(1024, 4096, 65_536), segments, reads, run), {
-    numRuns: 60,
-  })
+  await fc.assert(fc.property(fc.nat(), fc.constantFrom(1024, 4096, 65_536), segments, reads, run), { numRuns: 60 })
 })
 
 test('a sequential reader gets every record once, for any cache size', async () => {

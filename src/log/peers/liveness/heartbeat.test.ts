@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { asLeaderEpoch, asLogId } from '#foundation/base/brand.ts'
 import {
   leaderClaimBytesMax,
@@ -64,8 +64,8 @@ const plain = (message: Heartbeat | undefined): unknown =>
     ? message
     : { ...message, status: { ...message.status, bytes: [...message.status.bytes] } }
 
-test('a heartbeat round-trips', () => {
-  fc.assert(
+test('a heartbeat round-trips', async () => {
+  await fc.assert(
     fc.property(heartbeat, (message) => {
       assert.deepEqual(plain(decodeHeartbeat(encodeHeartbeat(message))), plain(message))
     }),
@@ -73,8 +73,8 @@ test('a heartbeat round-trips', () => {
   )
 })
 
-test('the size bounds used for filling frames hold', () => {
-  fc.assert(
+test('the size bounds used for filling frames hold', async () => {
+  await fc.assert(
     fc.property(heartbeat, claims, objections, (message, someClaims, someObjections) => {
       const bytesWith = (parts: Partial<Heartbeat>): number =>
         encodeHeartbeat({ ...message, claims: undefined, objections: undefined, ...parts }).length
@@ -88,8 +88,8 @@ test('the size bounds used for filling frames hold', () => {
   )
 })
 
-test('every truncated or extended frame is rejected', () => {
-  fc.assert(
+test('every truncated or extended frame is rejected', async () => {
+  await fc.assert(
     fc.property(heartbeat, (message) => {
       const bytes = encodeHeartbeat(message)
       for (let length = 0; length < bytes.length; length++) {
@@ -101,9 +101,9 @@ test('every truncated or extended frame is rejected', () => {
   )
 })
 
-test('a mutated frame is either rejected or decoded faithfully', () => {
+test('a mutated frame is either rejected or decoded faithfully', async () => {
   const change = fc.array(fc.record({ at: fc.nat(), byte: fc.nat(255) }), { minLength: 1, maxLength: 3 })
-  fc.assert(
+  await fc.assert(
     fc.property(heartbeat, change, (message, changes) => {
       const bytes = Uint8Array.from(encodeHeartbeat(message))
       for (const { at, byte } of changes) bytes[at % bytes.length] = byte
@@ -114,8 +114,8 @@ test('a mutated frame is either rejected or decoded faithfully', () => {
   )
 })
 
-test('random bytes are either rejected or decoded', () => {
-  fc.assert(
+test('random bytes are either rejected or decoded', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), (tail) => {
       const bytes = Uint8Array.from([1, 15, 1, 65, 1, 66, ...tail])
       const read = decodeHeartbeat(bytes)
@@ -125,8 +125,8 @@ test('random bytes are either rejected or decoded', () => {
   )
 })
 
-test('another version, unknown flags, a frame too long and a count too large are refused', () => {
-  const [message] = fc.sample(heartbeat, { numRuns: 1, seed: 1 })
+test('another version, unknown flags, a frame too long and a count too large are refused', async () => {
+  const [message] = await fc.sample(heartbeat, { numRuns: 1, seed: 1 })
   assert.ok(message !== undefined)
   const bytes = Uint8Array.from(encodeHeartbeat(message))
   assert.ok(decodeHeartbeat(bytes) !== undefined)

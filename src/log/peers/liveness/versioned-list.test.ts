@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { VersionedList } from './versioned-list.ts'
 
 const keys = ['a', 'b', 'c', 'd', 'e', 'f']
@@ -13,8 +13,8 @@ const step = fc.oneof(
   { weight: 1, arbitrary: fc.record({ kind: fc.constant('prune'), key: fc.constant('') }) },
 )
 
-test("a reader that applies all changes ends up with the list's content", () => {
-  fc.assert(
+test("a reader that applies all changes ends up with the list's content", async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 200 }), fc.integer({ min: 1, max: 4 }), (steps, n) => {
       const list = new VersionedList<string, number>()
       const model = new Map<string, number>()

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { FrameReader, frameHeader } from './frames.ts'
 
 const frameOf = (payload: Uint8Array): Uint8Array => new Uint8Array(Buffer.concat([frameHeader([payload]), payload]))
@@ -27,24 +27,28 @@ test('no payload refers to a borrowed chunk, whether it lies within the chunk or
   assert.deepEqual(got, sent)
 })
 
-test('payloads are returned complete and in order, however the stream is chunked', () => {
+test('payloads are returned complete and in order, however the stream is chunked', async () => {
   const payload = fc.oneof(
     fc.uint8Array({ maxLength: 40 }),
     fc.nat(5_000).map((size) => new Uint8Array(size).fill(size)),
   )
-  fc.assert(
-    fc.property(fc.array(payload, { maxLength: 12 }), fc.infiniteStream(fc.nat(3_000)), (sent, cuts) => {
-      const stream = Buffer.concat(sent.map(frameOf))
-      const reader = new FrameReader({ frameBytesMax: 5_000 })
-      const got: string[] = []
-      for (let at = 0; at < stream.byteLength;) {
-        const size = 1 + (cuts.next().value ?? 0)
-        got.push(...reader.push(stream.subarray(at, at + size)).map(hex))
-        at += size
-      }
-      assert.deepEqual(got, sent.filter(({ byteLength }) => byteLength > 0).map(hex))
-      assert.equal(reader.fault, undefined)
-    }),
+  await fc.assert(
+    fc.property(
+      fc.array(payload, { maxLength: 12 }),
+      fc.iterator(fc.nat(3_000), { minLength: Infinity }),
+      (sent, cuts) => {
+        const stream = Buffer.concat(sent.map(frameOf))
+        const reader = new FrameReader({ frameBytesMax: 5_000 })
+        const got: string[] = []
+        for (let at = 0; at < stream.byteLength;) {
+          const size = 1 + (cuts.next().value ?? 0)
+          got.push(...reader.push(stream.subarray(at, at + size)).map(hex))
+          at += size
+        }
+        assert.deepEqual(got, sent.filter(({ byteLength }) => byteLength > 0).map(hex))
+        assert.equal(reader.fault, undefined)
+      },
+    ),
   )
 })
 
@@ -68,8 +72,8 @@ test('every flipped bit of a frame is a fault or leaves it incomplete', () => {
   }
 })
 
-test('arbitrary bytes never throw, and never make the reader buffer more than the limit', () => {
-  fc.assert(
+test('arbitrary bytes never throw, and never make the reader buffer more than the limit', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.uint8Array({ maxLength: 60 }), { maxLength: 10 }), (chunks) => {
       const reader = new FrameReader({ frameBytesMax: 256 })
       for (const chunk of chunks) {

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { asNodeId } from '#foundation/base/brand.ts'
 import { crc32c } from '#foundation/base/crc32c.ts'
 import {
@@ -52,8 +52,8 @@ function sealed(bytes: Uint8Array): Uint8Array {
 
 const faultOf = (decoded: HandshakeDecodeResult): string => (decoded.kind === 'fault' ? decoded.fault : decoded.kind)
 
-test('messages round-trip', () => {
-  fc.assert(
+test('messages round-trip', async () => {
+  await fc.assert(
     fc.property(message, (sent) => {
       const bytes = encodeHandshakeMessage(sent)
       assert.ok(bytes.byteLength <= MESSAGE_BYTES_MAX)
@@ -64,8 +64,8 @@ test('messages round-trip', () => {
   )
 })
 
-test('a partial message is incomplete, trailing bytes are malformed, and a flipped bit is detected', () => {
-  fc.assert(
+test('a partial message is incomplete, trailing bytes are malformed, and a flipped bit is detected', async () => {
+  await fc.assert(
     fc.property(message, fc.nat(), fc.nat(7), (sent, at, bit) => {
       const bytes = encodeHandshakeMessage(sent)
       assert.equal(decodeHandshakeMessage(bytes.subarray(0, at % bytes.byteLength)).kind, 'incomplete')
@@ -157,7 +157,7 @@ test('an unknown refusal cause from a later version decodes as other', () => {
   assert.equal(decoded.message.cause, 'other')
 })
 
-test('arbitrary bytes never throw', () => {
+test('arbitrary bytes never throw', async () => {
   const anyBytes = fc.oneof(
     fc.uint8Array({ maxLength: 80 }),
     fc
@@ -166,5 +166,5 @@ test('arbitrary bytes never throw', () => {
         sealed(Uint8Array.of(...Buffer.from('CHRN'), 0, 1, kind, 0, 0, body.length, ...body, 0, 0, 0, 0)),
       ),
   )
-  fc.assert(fc.property(anyBytes, (bytes) => assert.ok(decodeHandshakeMessage(bytes).kind.length > 0)))
+  await fc.assert(fc.property(anyBytes, (bytes) => assert.ok(decodeHandshakeMessage(bytes).kind.length > 0)))
 })

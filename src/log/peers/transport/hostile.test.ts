@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { asNodeId } from '#foundation/base/brand.ts'
 import type { Env } from '#foundation/env/env.ts'
 import type { Connection } from '#foundation/env/network.ts'
@@ -155,7 +155,7 @@ test('arbitrary bytes, even after a valid start, never disturb other sessions', 
   }).hello
   const bytes = fc.tuple(fc.nat(good.byteLength), fc.uint8Array({ maxLength: 700 }))
   await fc.assert(
-    fc.asyncProperty(bytes, async ([from, noise]) => {
+    fc.property(bytes, async ([from, noise]) => {
       const address = { host: hostName(1), port: RAFT_PORT }
       const raw = new Raw(await simulation.settle(network.connect(address)))
       raw.connection.write([good.subarray(0, from), noise])

@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { asLeaderEpoch, asLogId, asNodeId, asOffset } from '#foundation/base/brand.ts'
 import type { Position } from '#foundation/base/position.ts'
 import { VoterSet } from '#foundation/base/voter-set.ts'
@@ -100,8 +100,8 @@ function bytesOf(value: Message, batches: readonly Uint8Array[] = []): Uint8Arra
 const decoded = (bytes: Uint8Array): GroupMessage => decodeGroupMessage(new Reader(bytes))
 
 for (const [kind, model] of Object.entries<fc.Arbitrary<Message>>(MODELS)) {
-  test(`${kind}: round-trips`, () => {
-    fc.assert(
+  test(`${kind}: round-trips`, async () => {
+    await fc.assert(
       fc.property(model, (value) => {
         const { group, message: read, bytes } = decoded(bytesOf(value))
         assert.equal(group, GROUP)
@@ -150,8 +150,8 @@ test('batches that overlap, go backwards or are cut off are refused', () => {
   }
 })
 
-test('arbitrary bytes are either rejected or the canonical encoding of their result', () => {
-  fc.assert(
+test('arbitrary bytes are either rejected or the canonical encoding of their result', async () => {
+  await fc.assert(
     fc.property(message, fc.nat(), fc.nat(255), fc.nat(3), (value, place, byte, kind) => {
       const bytes = bytesOf(value)
       const at = place % bytes.length

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { asLeaderEpoch, asLogId, asNodeId, asOffset } from '#foundation/base/brand.ts'
 import type { Position } from '#foundation/base/position.ts'
 import { ProtocolError } from '#foundation/protocol/errors.ts'
@@ -118,8 +118,8 @@ function bytesOf(lagging: LaggingReplicasByGroup): Uint8Array {
   return Buffer.concat(writer.finish())
 }
 
-test('the list of lagging followers round-trips', () => {
-  fc.assert(
+test('the list of lagging followers round-trips', async () => {
+  await fc.assert(
     fc.property(groups, (lagging) => {
       const read = decodeLaggingReplicas(new Reader(bytesOf(lagging)))
       assert.deepEqual(read, lagging)
@@ -127,8 +127,8 @@ test('the list of lagging followers round-trips', () => {
   )
 })
 
-test('arbitrary bytes are rejected, or decode to something no larger than they are', () => {
-  fc.assert(
+test('arbitrary bytes are rejected, or decode to something no larger than they are', async () => {
+  await fc.assert(
     fc.property(groups, fc.nat(), fc.nat(255), fc.nat(3), (lagging, place, byte, kind) => {
       const bytes = bytesOf(lagging)
       const damaged = [

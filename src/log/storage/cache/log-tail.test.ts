@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { asOffset } from '#foundation/base/brand.ts'
 import { BATCH_HEADER_BYTES, type BatchSummary } from '#foundation/records/batch-header.ts'
 import type { LogReadResult } from '../store.ts'
@@ -143,8 +143,8 @@ class Pair {
   }
 }
 
-test('reads match appends, referenced bytes stay intact, only clean data is evicted, and the size limit holds', () => {
-  fc.assert(
+test('reads match appends, referenced bytes stay intact, only clean data is evicted, and the size limit holds', async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.tuple(fc.nat(2), step), { maxLength: 120, size: 'max' }),
       fc.nat(60_000),

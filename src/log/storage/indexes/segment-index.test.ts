@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { asOffset } from '#foundation/base/brand.ts'
 import type { BatchSummary } from '#foundation/records/batch-header.ts'
 import { OFFSET_ENTRY_BYTES, SegmentIndex, TIME_ENTRY_BYTES } from './segment-index.ts'
@@ -50,8 +50,8 @@ function check(index: SegmentIndex, list: readonly BatchSummary[]): void {
   }
 }
 
-test('a scan from where the index points misses nothing', () => {
-  fc.assert(
+test('a scan from where the index points misses nothing', async () => {
+  await fc.assert(
     fc.property(batches, fc.nat(2000), (list, interval) => {
       const index = new SegmentIndex(BASE, interval)
       fill(index, list)
@@ -62,9 +62,9 @@ test('a scan from where the index points misses nothing', () => {
   )
 })
 
-test('an index that forgets its saved entries saves the same files', () => {
+test('an index that forgets its saved entries saves the same files', async () => {
   const steps = fc.array(fc.constantFrom('save', 'copy', 'forget'), { minLength: 1 })
-  fc.assert(
+  await fc.assert(
     fc.property(batches, steps, fc.nat(900), (list, plan, interval) => {
       let index = new SegmentIndex(BASE, interval)
       const offsets: number[] = []
@@ -92,8 +92,8 @@ test('an index that forgets its saved entries saves the same files', () => {
   )
 })
 
-test('an index loaded from any prefix of its two files is correct once it has caught up', () => {
-  fc.assert(
+test('an index loaded from any prefix of its two files is correct once it has caught up', async () => {
+  await fc.assert(
     fc.property(batches, fc.nat(900), fc.nat(60), fc.nat(60), (list, interval, cutA, cutB) => {
       const written = new SegmentIndex(BASE, interval)
       const bytes = fill(written, list)

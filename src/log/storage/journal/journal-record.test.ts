@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { asLeaderEpoch, asLogId, asNodeId, asOffset } from '#foundation/base/brand.ts'
 import { ByteReader, ByteWriter, FormatError } from '../byte-io.ts'
 import {
@@ -95,8 +95,8 @@ function plain(each: JournalRecord): JournalRecord {
   return { ...rest, ...(begin === each.logStart ? {} : { begin }), epochs: each.epochs.map((one) => ({ ...one })) }
 }
 
-test('a sequence of records round-trips', () => {
-  fc.assert(
+test('a sequence of records round-trips', async () => {
+  await fc.assert(
     fc.property(fc.array(record, { maxLength: 8 }), (records) => {
       const out = new ByteWriter(8)
       for (const each of records) {
@@ -113,8 +113,8 @@ test('a sequence of records round-trips', () => {
   )
 })
 
-test('a truncated record or an unknown record type is a format error', () => {
-  fc.assert(
+test('a truncated record or an unknown record type is a format error', async () => {
+  await fc.assert(
     fc.property(record, fc.nat(), (each, cut) => {
       const out = new ByteWriter()
       encodeJournalRecord(out, each)

@@ -57,15 +57,13 @@ async function refusalOr<T>(step: Promise<T>, onRefusal: (message: string) => vo
     return await step
   } catch (error) {
     const isUnsupported = error instanceof RequestError && error.fault === 'unsupported'
-    if (
-      !(
-        isUnsupported ||
-        error instanceof LinkError ||
-        error instanceof KafkaError ||
-        error instanceof ClientError ||
-        error instanceof BadBatchError
-      )
-    )
+    if (!(
+      isUnsupported ||
+      error instanceof LinkError ||
+      error instanceof KafkaError ||
+      error instanceof ClientError ||
+      error instanceof BadBatchError
+    ))
       throw error
     onRefusal(error.message)
     return undefined

@@ -104,7 +104,9 @@ class NodeConfinedProcess<Sent, Received> implements ConfinedProcess<Sent, Recei
       if (confinement.scratch) this.scratchDirectory = mkdtempSync(join(tmpdir(), 'chronik-'))
       const command = [process.execPath, ...NODE_FLAGS, BOOTSTRAP, confinedChildUrl, program.programModuleUrl]
       const [file, ...args] = [...shellPrefix(confinement, hasDataLimit), ...command]
-      this.#child = spawn(file!, args, { cwd: '/', env: {}, stdio: ['pipe', 'ignore', 'pipe', 'pipe'] })
+      // Without this variable, Node may not find its libraries.
+      const env = { LD_LIBRARY_PATH: process.env['LD_LIBRARY_PATH'] }
+      this.#child = spawn(file!, args, { cwd: '/', env, stdio: ['pipe', 'ignore', 'pipe', 'pipe'] })
     } catch (error) {
       for (const path of this.#temporaryPaths()) rmSync(path, { recursive: true, force: true })
       throw error

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import avsc from 'avsc'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { frameWithSchemaId } from '#foundation/schemas/records/framing.ts'
 import { testSchema, TestTable } from '../testing/table.ts'
 
@@ -81,10 +81,10 @@ function randomRecord(next: (below: number) => number, name: string, depth: numb
 
 test('random schemas and values that avsc encodes come back unchanged, with any projection', async () => {
   for (let seed = 0; seed < ROUNDS; seed++) {
-    const numbers = fc.sample(fc.noBias(fc.nat()), { seed, numRuns: 1000 })
+    const numbers = await fc.sample(fc.noBias(fc.nat()), { seed, numRuns: 1000 })
     const [schema, arbitrary] = randomRecord((below) => numbers.pop()! % below, 'R', 0, 20)
     const type = avscType(schema)
-    const values = fc.sample(arbitrary, { seed, numRuns: 80 })
+    const values = await fc.sample(arbitrary, { seed, numRuns: 80 })
     const table = new TestTable(
       values.map(([value]) => frameWithSchemaId(1, type.toBuffer(value))),
       { schemas: avro(schema) },

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { TestTable } from '../testing/table.ts'
 import { isJson } from './cursor.ts'
 
@@ -115,12 +115,12 @@ test('a malformed value is a row with an error and no fields, whichever columns 
   assert.equal(table.undecodable, 3)
 })
 
-test('the cursor accepts exactly what JSON.parse accepts', () => {
+test('the cursor accepts exactly what JSON.parse accepts', async () => {
   const pieces = fc.constantFrom(...'{}[]",:\\ \n-+.0 1 eEu/'.split(''), 'true', 'null', '\\u00e4', '')
   const edited = fc
     .tuple(fc.json({ maxDepth: 2 }), fc.nat(), fc.nat(2), pieces)
     .map(([json, at, cut, piece]) => json.slice(0, at % json.length) + piece + json.slice((at % json.length) + cut))
-  fc.assert(
+  await fc.assert(
     fc.property(edited, (text) => {
       let isValid = true
       try {
@@ -142,7 +142,7 @@ test('random values survive several chunks, nested lists included', async () => 
     cents: fc.integer().map((cents) => cents / 100),
     items: fc.option(fc.array(fc.option(item), { maxLength: 4 })),
   })
-  const values = fc.sample(value, { numRuns: 2500, seed: 1 }).map((one) => JSON.stringify(one))
+  const values = (await fc.sample(value, { numRuns: 2500, seed: 1 })).map((one) => JSON.stringify(one))
   const rows = await new TestTable(values).column('to_json({d: d, cents: cents, items: items})')
   assert.deepEqual(
     rows.map((row) => JSON.stringify(JSON.parse(row!))),

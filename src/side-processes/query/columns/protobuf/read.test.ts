@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import protobufjs from 'protobufjs'
 import { frameWithSchemaId } from '#foundation/schemas/records/framing.ts'
 import { testSchema, TestTable } from '../testing/table.ts'
@@ -80,7 +80,7 @@ test('random values of every type that protobufjs encodes come back unchanged, w
   const text = proto3(`message M { ${lines.join('\n')} }
     message Inner { int64 n = 1; repeated string tags = 2; } enum E { ZERO = 0; NEGATIVE = -1; }`)
   const encode = encoder(text)
-  const rows = fc.sample(fc.record(model, { noNullPrototype: true }), { numRuns: RECORDS, seed: 1 })
+  const rows = await fc.sample(fc.record(model, { noNullPrototype: true }), { numRuns: RECORDS, seed: 1 })
   const table = new TestTable(
     rows.map((row) => framed(1, encode(forProtobufjs(row) as object))),
     { schemas: proto(text) },
