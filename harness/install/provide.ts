@@ -152,12 +152,23 @@ async function provideNewestPython(): Promise<string | undefined> {
 
 const aptOptions = { timeoutMs: 240_000, env: { DEBIAN_FRONTEND: 'noninteractive' } }
 
-/** Installs Maven and a JDK (version 17) if they are missing. */
+const JAVA_VERSION_MIN = '25'
+const MAVEN_VERSION_MIN = '3.10'
+
+/** Installs a JDK if the one on the PATH is too old and Debian has a newer one. Debian's Maven is too old, so that is only checked. */
 export async function tryInstallJava(): Promise<string | undefined> {
-  return aptInstallIfMissing(
-    async () => (await runsSuccessfully('javac', ['-version'])) && (await runsSuccessfully('mvn', ['-v'])),
-    ['openjdk-17-jdk-headless', 'maven'],
-  )
+  const hasJdk = async () => (await hasVersion('java', JAVA_VERSION_MIN)) && hasVersion('javac', JAVA_VERSION_MIN)
+  const noJdk = await aptInstallIfMissing(hasJdk, [`openjdk-${JAVA_VERSION_MIN}-jdk-headless`])
+  if (noJdk !== undefined) return `put a JDK of version ${JAVA_VERSION_MIN} or later first on the PATH (${noJdk})`
+  if (await hasVersion('mvn', MAVEN_VERSION_MIN)) return undefined
+  return `put Maven ${MAVEN_VERSION_MIN} or later first on the PATH`
+}
+
+/** Whether the program exists, and the first number that its `--version` prints is at least `versionMin`. */
+async function hasVersion(command: string, versionMin: string): Promise<boolean> {
+  const finished = await run(command, ['--version'], { timeoutMs: 240_000 }).catch(() => undefined)
+  const version = / (\d+(?:\.\d+)*)/.exec(finished?.stdout.toString() ?? '')?.[1]
+  return version !== undefined && version.localeCompare(versionMin, 'en', { numeric: true }) >= 0
 }
 
 async function provideKafka(): Promise<string | undefined> {

@@ -13,7 +13,6 @@ const cache = cachePath('model')
 const libraries = path.join(cache, 'tlc')
 const jar = path.join(libraries, 'tlatools-1.1.0.jar')
 const jarSha256 = 'fc0a7b69b35076b4aeef54228a62fce9ca035f81a19619f5ed3f023f78c803b3'
-const javaVersionMin = 17
 
 export interface TlcTask extends TlcCheck {
   readonly name: string
@@ -31,31 +30,15 @@ export interface TlcResult {
 
 /** Installs Java and the TLC jar if needed. Returns undefined on success, or else the reason for the failure. */
 export async function installTlc(): Promise<string | undefined> {
-  const version = await javaVersion()
-  if (version === undefined) {
-    const why = await tryInstallJava()
-    if (why !== undefined) return `Java ${javaVersionMin} or later is needed: ${why}`
-  } else if (version < javaVersionMin) {
-    return `Java ${javaVersionMin} or later is needed: this is ${version}`
-  }
+  const noJava = await tryInstallJava()
+  if (noJava !== undefined) return noJava
   if (!existsSync(jar)) {
     rmSync(libraries, { recursive: true, force: true })
-    const why = (await tryInstallJava()) ?? (await rejectionMessage(mavenJars(path.join(here, 'pom.xml'), libraries)))
+    const why = await rejectionMessage(mavenJars(path.join(here, 'pom.xml'), libraries))
     if (why !== undefined) return why
   }
   const found = createHash('sha256').update(readFileSync(jar)).digest('hex')
   return found === jarSha256 ? undefined : `${path.basename(jar)} is not the pinned one: ${found}`
-}
-
-/** The major version; undefined when there is no Java. */
-async function javaVersion(): Promise<number | undefined> {
-  try {
-    const { stderr, stdout } = await run('java', ['-version'], { timeoutMs: 30_000 })
-    const found = /version "(?:1\.)?(\d+)/.exec(stderr + stdout.toString())?.[1]
-    return found === undefined ? undefined : Number(found)
-  } catch {
-    return undefined // not installed: the caller installs it
-  }
 }
 
 /** Runs one task to completion. Rejects if TLC times out, or fails for any reason other than a violation. */

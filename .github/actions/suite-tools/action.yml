@@ -14,6 +14,16 @@ runs:
     - uses: mamba-org/setup-micromamba@v2
       with:
         init-shell: none
+    # Debian's Maven is too old, and only downloads the newer one.
+    - run: |
+        apt-get update
+        apt-get install -y --no-install-recommends maven
+        mvn -B -q dependency:copy "-Dartifact=org.apache.maven:apache-maven:$VERSION:tar.gz:bin" "-DoutputDirectory=$RUNNER_TEMP"
+        tar xzf "$RUNNER_TEMP/apache-maven-$VERSION-bin.tar.gz" -C "$RUNNER_TEMP"
+        echo "$RUNNER_TEMP/apache-maven-$VERSION/bin" >>"$GITHUB_PATH"
+      env:
+        VERSION: 3.10.3
+      shell: sh
     # The checkout belongs to the runner's user, and the container runs as root.
     - run: git config --global --add safe.directory '*'
       shell: sh

@@ -5,7 +5,7 @@
 //
 //   node test/compat/codec/run.ts [--cases 50] [--seed 1] [--only ProduceRequest]… [--write-fixtures]
 //
-// Needs Java 17 and Maven; Kafka's jars are kept under .cache/. `--write-fixtures` writes the golden vectors that `npm test` checks
+// Needs Java 25 and Maven 3.10; Kafka's jars are kept under .cache/. `--write-fixtures` writes the golden vectors that `npm test` checks
 // without Java.
 
 import assert from 'node:assert/strict'

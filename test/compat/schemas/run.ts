@@ -7,7 +7,7 @@
 //
 // Each Avro pair has a seed of its own, from --from on.
 //
-// Needs Java 17, Maven and Python; Avro's jars and protoc are kept under .cache/.
+// Needs Java 25, Maven 3.10 and Python; Avro's jars and protoc are kept under .cache/.
 
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'

@@ -1,7 +1,6 @@
 import com.sun.security.auth.module.Krb5LoginModule;
 import java.io.*;
 import java.nio.charset.StandardCharsets;
-import java.security.PrivilegedExceptionAction;
 import java.util.*;
 import java.util.concurrent.ExecutionException;
 import javax.security.auth.Subject;
@@ -86,7 +85,7 @@ public class Client {
         try (var wire = new Wire(port, manner.contains("raw"))) {
             for (byte[] received = {}; !sasl.isComplete(); ) {
                 byte[] challenge = received;
-                byte[] token = Subject.doAs(subject, (PrivilegedExceptionAction<byte[]>) () -> sasl.evaluateChallenge(challenge));
+                byte[] token = Subject.callAs(subject, () -> sasl.evaluateChallenge(challenge));
                 if (token == null) token = new byte[0];
                 if (manner.contains(sasl.isComplete() ? "damage-last" : "damage-first")) token[token.length - 1] ^= 1;
                 SENT.add(token);
