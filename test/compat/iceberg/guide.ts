@@ -87,7 +87,7 @@ export function guideTests(context: SuiteContext): Test[] {
     )
     const attach = reader.examples('DuckDB', 'python').replace(/^print.*/m, '')
     const query = `import sys; print(sorted(duckdb.sql(sys.stdin.read()).select('_kafka_key, _kafka_value').fetchall()))`
-    const sql = reader.examples('Working with a table', 'sql')
+    const sql = reader.examples('Working with an Iceberg table', 'sql')
     const output = await outputOf('DuckDB', [LOAD_EXTENSIONS, attach, query].join('\n'), sql)
     assert.equal(output, "[(b'a', b'new'), (b'c', b'only')]\n")
   }
