@@ -46,10 +46,9 @@ export async function prepareEngine(
   home: string,
 ): Promise<{ python: string; env: NodeJS.ProcessEnv }> {
   mkdirSync(home, { recursive: true })
-  const { PATH, JAVA_HOME } = childProcessEnvironment()
+  const { PATH } = childProcessEnvironment()
   const env = {
     PATH,
-    JAVA_HOME,
     HOME: home,
     TMPDIR: home,
     TZ: 'UTC',
@@ -64,12 +63,13 @@ export async function prepareEngine(
   }
   if (FILE_READER_NAMES.some((one) => one === name)) return { python: await installDataFramePython(), env }
   if (name !== 'Spark') return { python: await installIcebergPython(), env }
-  const { python, jars } = await installSpark()
+  const { python, jars, javaHome } = await installSpark()
   const settings = { ...SPARK_DEFAULTS, 'spark.local.dir': home }
   const lines = Object.entries(settings).map((setting) => `${setting.join(' ')}\n`)
   writeFileSync(path.join(home, 'spark-defaults.conf'), lines.join(''))
   const spark = {
     PATH: `${path.dirname(python)}:${PATH}`,
+    JAVA_HOME: javaHome,
     SPARK_CONF_DIR: home,
     SPARK_LOCAL_IP: '127.0.0.1',
     PYSPARK_PYTHON: python,

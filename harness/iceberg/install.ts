@@ -2,20 +2,21 @@
 
 import { readdirSync } from 'node:fs'
 import path from 'node:path'
+import { cacheDirectory } from '../install/cache.ts'
 import { jarsOf } from '../install/java-libraries.ts'
-import { throwIfInstallFailed, tryInstallJava } from '../install/provide.ts'
+import { installFromConda, throwIfInstallFailed, tryInstallJava } from '../install/provide.ts'
 import { installPythonPackages } from '../install/python.ts'
 
-const PYARROW = 'pyarrow==25.0.1'
+const PYARROW = 'pyarrow==27.0.0'
 const PYICEBERG = 'pyiceberg[pyiceberg-core]==0.12.0'
 const PYTHON_PACKAGES = [
   PYICEBERG,
   PYARROW,
-  'confluent-kafka[avro,json,protobuf,schemaregistry]==2.15.0',
-  'grpcio-tools==1.86.0',
+  'confluent-kafka[avro,json,protobuf,schemaregistry]==2.16.2',
+  'grpcio-tools==1.86.1',
   // DuckDB publishes extensions only on its own server. These packages are a third party's copies, so the tests leave DuckDB's check
   // of its own signature switched on.
-  ...['', '-extension-iceberg', '-extension-avro', '-extension-httpfs'].map((name) => `duckdb${name}==1.5.5`),
+  ...['', '-extension-iceberg', '-extension-avro', '-extension-httpfs'].map((name) => `duckdb${name}==2.0.0`),
 ]
 
 /** Returns a Python with PyIceberg, DuckDB and Confluent's client. */
@@ -25,18 +26,23 @@ export const installIcebergPython = (): Promise<string> => installPythonPackages
 export const installDataFramePython = (): Promise<string> =>
   installPythonPackages('iceberg-frames', [
     PYICEBERG,
-    PYARROW,
-    'polars==2.1.0',
+    'pyarrow==25.0.1', // the newest that Daft accepts
+    'polars==2.2.0',
     'daft==0.7.26',
-    'chdb==4.4.0',
-    'chdb-core==26.9.0',
+    'chdb==4.6.0',
+    'chdb-core==26.12.0',
   ])
 
-/** Returns a Python with PySpark, and the jars that Spark needs for Iceberg and S3. */
-export async function installSpark(): Promise<{ python: string; jars: string[] }> {
+/**
+ * Returns a Python with PySpark, the jars that Spark needs for Iceberg and S3, and a Java that runs them. Iceberg has no runtime for a
+ * Spark after 4.1, whose Hadoop calls `Subject.getSubject`, which throws on Java 25.
+ */
+export async function installSpark(): Promise<{ python: string; jars: string[]; javaHome: string }> {
   throwIfInstallFailed(await tryInstallJava())
+  const jdk = path.join(cacheDirectory, 'openjdk-21')
+  throwIfInstallFailed(await installFromConda(jdk, ['openjdk=21']))
   const python = await installPythonPackages('pyspark', ['pyspark==4.1.4', PYARROW])
   const directory = await jarsOf('iceberg-spark')
   const names = readdirSync(directory).filter((name) => name.startsWith('iceberg-'))
-  return { python, jars: names.map((name) => path.join(directory, name)) }
+  return { python, jars: names.map((name) => path.join(directory, name)), javaHome: path.join(jdk, 'lib/jvm') }
 }
