@@ -4,10 +4,11 @@ package org.apache.iceberg.rest;
 
 import java.net.InetSocketAddress;
 import java.util.Map;
+import org.eclipse.jetty.compression.gzip.GzipCompression;
+import org.eclipse.jetty.compression.server.CompressionHandler;
+import org.eclipse.jetty.ee10.servlet.ServletContextHandler;
+import org.eclipse.jetty.ee10.servlet.ServletHolder;
 import org.eclipse.jetty.server.Server;
-import org.eclipse.jetty.server.handler.gzip.GzipHandler;
-import org.eclipse.jetty.servlet.ServletContextHandler;
-import org.eclipse.jetty.servlet.ServletHolder;
 
 public class LoopbackCatalog {
   public static void main(String[] args) throws Exception {
@@ -19,7 +20,9 @@ public class LoopbackCatalog {
 
     var handler = new ServletContextHandler(ServletContextHandler.NO_SESSIONS);
     handler.addServlet(new ServletHolder(new RESTCatalogServlet(new RESTServerCatalogAdapter(backend))), "/*");
-    handler.insertHandler(new GzipHandler());
+    var compression = new CompressionHandler();
+    compression.putCompression(new GzipCompression());
+    handler.insertHandler(compression);
     var server = new Server(new InetSocketAddress("127.0.0.1", Integer.parseInt(args[0])));
     server.setHandler(handler);
     server.start();

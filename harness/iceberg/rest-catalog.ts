@@ -8,7 +8,7 @@ import { throwIfInstallFailed, tryInstallJava } from '../install/provide.ts'
 import { Program } from '../program.ts'
 
 const SOURCE = path.join(import.meta.dirname, 'LoopbackCatalog.java')
-const JVM_FLAGS = ['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', '-Xmx512m']
+const JVM_FLAGS = ['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', '-Xmx512m', '--enable-native-access=ALL-UNNAMED']
 
 /** Resolves when the server listens at `http://127.0.0.1:PORT`. The caller stops it. */
 export async function startRestCatalog(options: { port: number; warehouse: string }): Promise<Program> {

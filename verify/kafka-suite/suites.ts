@@ -41,7 +41,7 @@ export const SUITES: Readonly<Record<SuiteName, Suite>> = {
         version: '4.4.0',
         library: 'kafka-tests-connect',
         withTests: 'connect-runtime.*',
-        log4jBinding: 'log4j-slf4j-impl-2.25.1.jar',
+        log4jBinding: 'log4j-slf4j-impl-2.26.1.jar',
       },
     ],
     failuresFile: 'failures-connect.txt',
