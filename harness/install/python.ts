@@ -1,18 +1,26 @@
 // Installs pinned packages from PyPI into a virtual environment in the cache.
 
+import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { runOrThrow } from '#commands/testbed/processes/process.ts'
+import { ROOT } from '../paths.ts'
 import { fillCacheDirectory } from './cache.ts'
-import { aptInstallIfMissing, runsSuccessfully, throwIfInstallFailed } from './provide.ts'
+
+/**
+ * The command of the Python that `.python-version` names. That is not yet 3.15, because Daft needs a PyArrow before 26, which has no
+ * build for it. Debian's own Python runs only Debian's old clients.
+ */
+export const projectPython = (): string => `python${readFileSync(path.join(ROOT, '.python-version'), 'utf8').trim()}`
 
 const patient = { timeoutMs: 900_000 }
 
 /** Returns the path of an interpreter that has these packages. */
 export async function installPythonPackages(what: string, packages: readonly string[]): Promise<string> {
-  const environment = await fillCacheDirectory(what, packages.join(' '), async (directory) => {
-    const hasVenv = () => runsSuccessfully('python3', ['-c', 'import ensurepip, venv'])
-    throwIfInstallFailed(await aptInstallIfMissing(hasVenv, ['python3-venv']))
-    await runOrThrow('python3', ['-m', 'venv', directory], patient)
+  const python = projectPython()
+  const environment = await fillCacheDirectory(what, [python, ...packages].join(' '), async (directory) => {
+    await runOrThrow(python, ['-m', 'venv', directory], patient).catch((cause: unknown) => {
+      throw new Error(`this needs ${python} on the PATH, with its venv module: ${String(cause)}`, { cause })
+    })
     await runOrThrow(path.join(directory, 'bin/pip'), ['install', '-q', '--no-compile', ...packages], patient)
   })
   return path.join(environment, 'bin/python3')

@@ -45,7 +45,7 @@ const chance = new Prng(`cron year ${seed}`)
 const rules = ZONES.flatMap((tz) => PATTERNS.map((pattern) => ({ id: `${pattern} in ${tz}`, pattern, tz })))
 const startMs = SIM_EPOCH_MS + 61_000
 const endMs = startMs + wholeNumberOf('--days', values.days) * 86_400_000
-const python = await installPythonPackages('cronsim', ['cronsim==2.8', 'tzdata'])
+const python = await installPythonPackages('cronsim', ['cronsim==2.9', 'tzdata'])
 const { stdout } = await runOrThrow(python, ['-c', ORACLE, JSON.stringify([rules, startMs, endMs])])
 const expected = JSON.parse(stdout.toString()) as number[][]
 

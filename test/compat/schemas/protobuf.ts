@@ -1,7 +1,7 @@
 // Compares our descriptors with protoc's, for text that we parse and for text that we print.
 
 import assert from 'node:assert/strict'
-import { existsSync, globSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
+import { globSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { createFileRegistry, fromBinary, toBinary, toJson } from '@bufbuild/protobuf'
 import {
@@ -16,13 +16,14 @@ import { builtInProtoFile } from '#foundation/schemas/protobuf/built-ins.ts'
 import { protoScopes } from '#foundation/schemas/protobuf/file.ts'
 import { protobufFormat } from '#foundation/schemas/protobuf/format.ts'
 import { SAMPLE_PROTOS } from '#foundation/schemas/testing/sample-protos.ts'
-import { cacheDirectory } from '../../../harness/install/cache.ts'
+import { installPythonPackages } from '../../../harness/install/python.ts'
 
-const PACKAGES = ['grpcio-tools==1.86.0', 'googleapis-common-protos==1.76.0']
+const PACKAGES = ['grpcio-tools==1.86.1', 'googleapis-common-protos==1.76.1']
 
 /** Throws at the first difference, and otherwise returns a summary. */
 export async function compareWithProtoc(directory: string): Promise<string> {
-  const packages = await installProtoc()
+  const python = await installPythonPackages('protoc', PACKAGES)
+  const packages = await sitePackagesOf(python)
   const texts = new Map(Object.entries(SAMPLE_PROTOS))
   for (const root of [packages, path.join(packages, 'grpc_tools/_proto')]) {
     for (const name of globSync('google/**/*.proto', { cwd: root })) {
@@ -33,7 +34,7 @@ export async function compareWithProtoc(directory: string): Promise<string> {
   const references = [...texts].map(([name, text]) => ({ name, text }))
   const parse = (text: string) => protobufFormat.parse({ type: 'PROTOBUF', text, references }, {})
   const canonical = (text: string) => protobufFormat.canonical(parse(text))
-  const compiled = await protoc(packages, path.join(directory, 'original'), texts)
+  const compiled = await protoc(python, path.join(directory, 'original'), texts)
   const registry = createFileRegistry(compiled)
   const asJson = (file: FileDescriptorProto): unknown => toJson(FileDescriptorProtoSchema, file, { registry })
   const ours = (name: string, text: string): FileDescriptorProto => {
@@ -64,7 +65,7 @@ export async function compareWithProtoc(directory: string): Promise<string> {
     }
   }
   // Compare normalized text after the round trip through protoc, because our printer reorders fields and imports.
-  for (const again of (await protoc(packages, path.join(directory, 'printed'), printed)).file) {
+  for (const again of (await protoc(python, path.join(directory, 'printed'), printed)).file) {
     const base64 = Buffer.from(toBinary(FileDescriptorProtoSchema, again)).toString('base64')
     assert.equal(canonical(base64).normalized, canonical(printed.get(again.name) ?? '').normalized)
   }
@@ -86,24 +87,18 @@ function messageNames(file: FileDescriptorProto): string[][] {
     .filter((names) => names.length > 0)
 }
 
-async function installProtoc(): Promise<string> {
-  const target = path.join(cacheDirectory, PACKAGES.join('-').replaceAll('==', '-'))
-  if (existsSync(target)) return target
-  const staging = `${target}.${process.pid}`
-  await runOrThrow('python3', ['-m', 'pip', 'install', '--quiet', '--target', staging, ...PACKAGES], {
-    timeoutMs: 240_000,
-  })
-  renameSync(staging, target)
-  return target
+async function sitePackagesOf(python: string): Promise<string> {
+  const { stdout } = await runOrThrow(python, ['-c', 'import sysconfig; print(sysconfig.get_path("purelib"))'])
+  return stdout.toString().trim()
 }
 
-async function protoc(packages: string, root: string, texts: ReadonlyMap<string, string>) {
+async function protoc(python: string, root: string, texts: ReadonlyMap<string, string>) {
   for (const [name, text] of texts) {
     mkdirSync(path.dirname(path.join(root, name)), { recursive: true })
     writeFileSync(path.join(root, name), text)
   }
   const output = path.join(root, 'descriptors')
   const flags = [`-I${root}`, '--retain_options', '--include_imports', `--descriptor_set_out=${output}`]
-  await runOrThrow('python3', ['-m', 'grpc_tools.protoc', ...flags, ...texts.keys()], { env: { PYTHONPATH: packages } })
+  await runOrThrow(python, ['-m', 'grpc_tools.protoc', ...flags, ...texts.keys()])
   return fromBinary(FileDescriptorSetSchema, readFileSync(output))
 }
