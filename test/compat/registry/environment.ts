@@ -8,17 +8,19 @@ import { runOrThrow } from '#commands/testbed/processes/process.ts'
 import { installPythonPackages } from '../../../harness/install/python.ts'
 
 const PYTHON_PACKAGES = [
-  'confluent-kafka[avro,json,protobuf,schemaregistry]==2.15.0',
-  'grpcio-tools==1.86.0',
+  'confluent-kafka[avro,json,protobuf,schemaregistry]==2.16.2',
+  'grpcio-tools==1.86.1',
+  'cel-python==0.5.0',
   'pytest==9.2.0',
   'pytest-asyncio==1.5.0',
   'async-timeout==5.0.1',
   'trivup==0.12.2',
+  'setuptools==81.0.0', // the last with `pkg_resources`, which trivup imports
 ]
 const NODE_PACKAGE = '@confluentinc/schemaregistry@1.10.1'
 const TESTS_REPOSITORY = 'https://github.com/confluentinc/confluent-kafka-python'
-/** The commit of confluent-kafka-python 2.15.0. Its tests are fetched from git, because even its source distribution lacks them. */
-const TESTS_COMMIT = '8b1c7a613434eee3d0e1287d624d7af04932f410'
+/** The commit of confluent-kafka-python 2.16.2. Its tests are fetched from git, because even its source distribution lacks them. */
+const TESTS_COMMIT = '47911aacbd993b9582f87c7608c53c59fc7877bf'
 const patient = { timeoutMs: 600_000 }
 
 /** Installs the Python packages, and returns the interpreter's path. */

@@ -1,4 +1,4 @@
-"""A pytest plugin: confluent-kafka-python's fixture for an existing cluster lacks the asynchronous registry client."""
+"""A pytest plugin: confluent-kafka-python's fixture for an existing cluster ignores the configs of a registry client."""
 
 from confluent_kafka.schema_registry import AsyncSchemaRegistryClient, SchemaRegistryClient
 from tests.integration.cluster_fixture import ByoFixture

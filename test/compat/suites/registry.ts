@@ -7,7 +7,8 @@ import { installConfluentTests, installPython, whyNoConfluentTests } from '../re
 import { serializerTests } from '../registry/serializers.ts'
 import type { SuiteContext, Suite } from '../suite.ts'
 
-const CONFLUENT_TESTS = 100
+/** Four more skip themselves, because Chronik has no associations API. */
+const CONFLUENT_TESTS = 102
 
 export const registrySuite: Suite = {
   name: 'registry',
