@@ -29,7 +29,7 @@ const tool = async (name: string, version: string, file: string): Promise<string
 const { platform, arch } = process
 const MANAGERS: Readonly<Record<string, () => Promise<readonly [string, ...string[]]>>> = {
   npm: async () => ['npm', 'install', '--no-audit', '--no-fund'],
-  pnpm: async () => [await tool(`@pnpm/exe.${platform}-${arch}`, '12.31.0', 'pnpm'), 'install', '--registry', registry],
+  pnpm: async () => [await tool(`@pnpm/exe.${platform}-${arch}`, '12.32.0', 'pnpm'), 'install', '--registry', registry],
   Yarn: async () => [process.execPath, await tool('@yarnpkg/cli-dist', '4.19.0', 'bin/yarn.js'), 'install'],
   Bun: async () => [
     await tool(`@oven/bun-${platform}-${arch.replace('arm64', 'aarch64')}`, '1.5.0', 'bin/bun'),
@@ -48,7 +48,8 @@ const SETTINGS = {
     npmRegistryServer: registry,
     unsafeHttpWhitelist: [new URL(registry).hostname],
   }),
-  'pnpm-workspace.yaml': JSON.stringify({ updateNotifier: false, storeDir: join(folder, 'pnpm') }),
+  // pnpm adds recently published dependencies to this file, which it can't do if the file is JSON.
+  'pnpm-workspace.yaml': `updateNotifier: false\nstoreDir: ${JSON.stringify(join(folder, 'pnpm'))}\n`,
   'bunfig.toml': `telemetry = false\n[install]\nregistry = "${registry}"\ncache = "${join(folder, 'bun')}"\n`,
   '.npmrc': 'update-notifier=false\n',
 }
