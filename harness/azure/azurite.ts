@@ -40,7 +40,7 @@ export class Azurite {
   async start(): Promise<void> {
     const { directory, port, settings = [] } = this.#options
     mkdirSync(directory, { recursive: true })
-    const main = path.join(await installFromNpm('azurite', ['azurite@3.37.0']), 'node_modules/.bin/azurite-blob')
+    const main = path.join(await installFromNpm('azurite', ['azurite@3.38.0']), 'node_modules/.bin/azurite-blob')
     const flags = [
       '--disableTelemetry',
       '--silent',

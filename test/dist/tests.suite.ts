@@ -155,7 +155,7 @@ test(`under QEMU, the .deb for ${foreign.debian} serves records and loads DuckDB
 test('the SBOMs are valid CycloneDX 1.6', async () => {
   const packages = [
     '@cyclonedx/cyclonedx-library@10.5.1',
-    'ajv@8.20.0',
+    'ajv@8.21.0',
     'ajv-formats@3.0.1',
     'ajv-formats-draft2019@1.6.1',
   ]

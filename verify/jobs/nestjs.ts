@@ -12,7 +12,7 @@ import { installFromNpm } from '../../harness/install/provide.ts'
 import { ROOT } from '../../harness/paths.ts'
 import { Program } from '../../harness/program.ts'
 
-const NESTJS = ['@nestjs/core@12.8.0', '@nestjs/common@12.8.0', 'reflect-metadata@0.2.2', 'rxjs@7.8.2']
+const NESTJS = ['@nestjs/core@12.9.0', '@nestjs/common@12.9.0', 'reflect-metadata@0.2.2', 'rxjs@7.8.2']
 const APPLICATION = `
 import { NestFactory } from '@nestjs/core'
 const app = await NestFactory.createApplicationContext(EmailsModule, { logger: ['warn', 'error'] })
