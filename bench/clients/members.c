@@ -11,20 +11,20 @@
 #include <string.h>
 #include <time.h>
 
-#define WAIT_MS_MAX 300000
+static constexpr int WAIT_MS_MAX = 300'000;
 
 static int members;
 static rd_kafka_t **group;
 /** Of each member: how many partitions it has; and of all. */
 static int *assigned, assignedInAll;
 
-static double nowMs(void) {
+static double nowMs() {
   struct timespec now;
   clock_gettime(CLOCK_MONOTONIC, &now);
   return now.tv_sec * 1e3 + now.tv_nsec / 1e6;
 }
 
-static void fail(const char *what) {
+[[noreturn]] static void fail(const char *what) {
   fprintf(stderr, "%s\n", what);
   exit(2);
 }
@@ -36,8 +36,8 @@ static void has(int member, int count) {
 
 static void onRebalance(rd_kafka_t *kafka, rd_kafka_resp_err_t what, rd_kafka_topic_partition_list_t *partitions, void *opaque) {
   int member = *(int *)opaque;
-  int isGiven = what == RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS;
-  rd_kafka_assign(kafka, isGiven ? partitions : NULL);
+  bool isGiven = what == RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS;
+  rd_kafka_assign(kafka, isGiven ? partitions : nullptr);
   has(member, isGiven ? partitions->cnt : 0);
 }
 
@@ -81,7 +81,7 @@ static double untilAllHave(int from, double sinceMs) {
       exit(1);
     }
     struct timespec pause = {0, 1000000};
-    nanosleep(&pause, NULL);
+    nanosleep(&pause, nullptr);
   }
 }
 

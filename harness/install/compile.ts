@@ -48,11 +48,11 @@ export function javaClasses(name: string, directory: string, libraries = kafkaCl
   return { path: classPath, build: () => createCacheEntryIfMissing(classes, compile).then(() => classPath) }
 }
 
-/** Builds a C program that uses librdkafka, and returns its path. */
+/** Builds a C23 program that uses librdkafka, and returns its path. */
 export async function buildC(source: string): Promise<string> {
   await install('librdkafka-dev')
   return createCacheEntryIfMissing(buildCachePath(path.basename(source, '.c'), [source]), (staging) =>
-    runOrThrow('cc', ['-O2', '-o', staging, source, '-lrdkafka', '-lpthread']),
+    runOrThrow('cc', ['-std=gnu23', '-O2', '-o', staging, source, '-lrdkafka', '-lpthread']),
   )
 }
 

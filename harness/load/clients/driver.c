@@ -22,13 +22,13 @@
 #include <time.h>
 
 // Latencies in microseconds, in buckets of at most 1/64 of their value.
-#define SUB_BITS 6
-#define BUCKETS (64 << SUB_BITS)
-#define SETTINGS_MAX 64
-#define POOL_BYTES (8u << 20)
+static constexpr int SUB_BITS = 6;
+static constexpr int BUCKETS = 64 << SUB_BITS;
+static constexpr int SETTINGS_MAX = 64;
+static constexpr size_t POOL_BYTES = 8 << 20;
 // How long an acknowledgement may take after the end, and how long reading may take after the last of them.
-#define ACKNOWLEDGEMENT_WAIT_US 60000000
-#define READ_WAIT_US 40000000
+static constexpr int ACKNOWLEDGEMENT_WAIT_US = 60'000'000;
+static constexpr int READ_WAIT_US = 40'000'000;
 
 typedef struct {
   uint64_t buckets[BUCKETS];
@@ -59,7 +59,7 @@ static atomic_int producersDone;
 // The measured records of each partition: how many were acknowledged, and how many were read.
 static atomic_ullong *toRead, *readBack;
 
-static int64_t nowUs(void) {
+static int64_t nowUs() {
   struct timespec now;
   clock_gettime(CLOCK_MONOTONIC, &now);
   return (int64_t)now.tv_sec * 1000000 + now.tv_nsec / 1000;
@@ -67,10 +67,10 @@ static int64_t nowUs(void) {
 
 static void sleepUs(int64_t us) {
   struct timespec time = {us / 1000000, us % 1000000 * 1000};
-  nanosleep(&time, NULL);
+  nanosleep(&time, nullptr);
 }
 
-static void fail(const char *what) {
+[[noreturn]] static void fail(const char *what) {
   fprintf(stderr, "%s\n", what);
   exit(2);
 }
@@ -110,7 +110,7 @@ static double percentileMs(const Histogram *histogram, double share) {
   return 0;
 }
 
-static int isMeasured(int64_t dueUs) { return dueUs >= warmEndUs && dueUs < endUs; }
+static bool isMeasured(int64_t dueUs) { return dueUs >= warmEndUs && dueUs < endUs; }
 
 static rd_kafka_t *client(rd_kafka_type_t type, const char *prefix, Worker *worker,
                           void (*delivered)(rd_kafka_t *, const rd_kafka_message_t *, void *)) {
@@ -138,8 +138,7 @@ static void giveUp(Worker *self) {
   if (self->failed++ == 0) snprintf(self->error, sizeof self->error, "no acknowledgement in time");
 }
 
-static void onDelivery(rd_kafka_t *kafka, const rd_kafka_message_t *message, void *opaque) {
-  (void)kafka;
+static void onDelivery(rd_kafka_t *, const rd_kafka_message_t *message, void *opaque) {
   Worker *self = opaque;
   int64_t now = nowUs(), dueUs = (int64_t)(intptr_t)message->_private;
   if (message->err == RD_KAFKA_RESP_ERR__PURGE_QUEUE || message->err == RD_KAFKA_RESP_ERR__PURGE_INFLIGHT) {
@@ -162,7 +161,7 @@ static void onDelivery(rd_kafka_t *kafka, const rd_kafka_message_t *message, voi
 static void *produce(void *opaque) {
   Worker *self = opaque;
   rd_kafka_t *kafka = client(RD_KAFKA_PRODUCER, "producer.", self, onDelivery);
-  rd_kafka_topic_t *topic = rd_kafka_topic_new(kafka, topicName, NULL);
+  rd_kafka_topic_t *topic = rd_kafka_topic_new(kafka, topicName, nullptr);
   char *payload = malloc(recordBytes);
   size_t at = (size_t)self->number * 7919;
   int partition = self->number % partitions;
@@ -181,7 +180,7 @@ static void *produce(void *opaque) {
     at = (at + 4099) % POOL_BYTES;
     memcpy(payload, pool + at, recordBytes);
     memcpy(payload, &sendUs, sizeof sendUs);
-    while (rd_kafka_produce(topic, partition, RD_KAFKA_MSG_F_COPY, payload, recordBytes, NULL, 0, (void *)(intptr_t)sendUs) == -1) {
+    while (rd_kafka_produce(topic, partition, RD_KAFKA_MSG_F_COPY, payload, recordBytes, nullptr, 0, (void *)(intptr_t)sendUs) == -1) {
       if (rd_kafka_last_error() != RD_KAFKA_RESP_ERR__QUEUE_FULL) fail(rd_kafka_err2str(rd_kafka_last_error()));
       if (nowUs() >= giveUpUs) {
         giveUp(self);
@@ -204,11 +203,11 @@ static void *produce(void *opaque) {
   self->failed += (uint64_t)rd_kafka_outq_len(kafka);
   free(payload);
   atomic_fetch_add(&producersDone, 1);
-  return NULL; // the process ends soon: what librdkafka holds goes with it
+  return nullptr; // the process ends soon: what librdkafka holds goes with it
 }
 
 // Counts by partition, so that a record that failed but was written does not make up for one that is missing elsewhere.
-static uint64_t unreadRecords(void) {
+static uint64_t unreadRecords() {
   uint64_t unread = 0;
   for (int p = 0; consumers > 0 && p < partitions; p++) {
     uint64_t expected = toRead[p], read = readBack[p];
@@ -217,11 +216,11 @@ static uint64_t unreadRecords(void) {
   return unread;
 }
 
-static int allRead(void) { return atomic_load(&producersDone) == producers && unreadRecords() == 0; }
+static bool allRead() { return atomic_load(&producersDone) == producers && unreadRecords() == 0; }
 
 static void *consume(void *opaque) {
   Worker *self = opaque;
-  rd_kafka_t *kafka = client(RD_KAFKA_CONSUMER, "consumer.", self, NULL);
+  rd_kafka_t *kafka = client(RD_KAFKA_CONSUMER, "consumer.", self, nullptr);
   rd_kafka_poll_set_consumer(kafka);
   rd_kafka_topic_partition_list_t *mine = rd_kafka_topic_partition_list_new(partitions);
   for (int p = 0; p < partitions; p++) {
@@ -250,10 +249,10 @@ static void *consume(void *opaque) {
     }
     rd_kafka_message_destroy(message);
   }
-  return NULL;
+  return nullptr;
 }
 
-static double cpuSeconds(void) {
+static double cpuSeconds() {
   struct rusage usage;
   getrusage(RUSAGE_SELF, &usage);
   return usage.ru_utime.tv_sec + usage.ru_stime.tv_sec + (usage.ru_utime.tv_usec + usage.ru_stime.tv_usec) / 1e6;
@@ -311,19 +310,19 @@ int main(int argc, char **argv) {
   Worker *senders = calloc((size_t)producers, sizeof(Worker)), *readers = calloc((size_t)consumers + 1, sizeof(Worker));
   toRead = calloc((size_t)partitions, sizeof *toRead), readBack = calloc((size_t)partitions, sizeof *readBack);
   startUs = warmEndUs = endUs = giveUpUs = INT64_MAX / 2;
-  for (int i = 0; i < consumers; i++) readers[i].number = i, pthread_create(&readers[i].thread, NULL, consume, &readers[i]);
+  for (int i = 0; i < consumers; i++) readers[i].number = i, pthread_create(&readers[i].thread, nullptr, consume, &readers[i]);
   while (atomic_load(&consumersReady) < consumers) sleepUs(1000);
   startUs = nowUs();
   warmEndUs = startUs + (int64_t)(warmupSeconds * 1e6);
   endUs = warmEndUs + (int64_t)(seconds * 1e6);
   giveUpUs = endUs + ACKNOWLEDGEMENT_WAIT_US;
-  for (int i = 0; i < producers; i++) senders[i].number = i, pthread_create(&senders[i].thread, NULL, produce, &senders[i]);
+  for (int i = 0; i < producers; i++) senders[i].number = i, pthread_create(&senders[i].thread, nullptr, produce, &senders[i]);
   sleepUs(warmEndUs - nowUs());
   double cpu = cpuSeconds();
   sleepUs(endUs - nowUs());
   cpu = cpuSeconds() - cpu;
-  for (int i = 0; i < producers; i++) pthread_join(senders[i].thread, NULL);
-  for (int i = 0; i < consumers; i++) pthread_join(readers[i].thread, NULL);
+  for (int i = 0; i < producers; i++) pthread_join(senders[i].thread, nullptr);
+  for (int i = 0; i < consumers; i++) pthread_join(readers[i].thread, nullptr);
   Worker *sent = merge(senders, producers), *got = merge(readers, consumers);
   uint64_t unread = unreadRecords();
   printf("{\"acknowledged\":%llu,\"failed\":%llu,\"unread\":%llu,\"error\":\"%s\",\"recordsPerSecond\":%.1f,\"readPerSecond\":%.1f",
