@@ -27,3 +27,11 @@ runs:
     # The checkout belongs to the runner's user, and the container runs as root.
     - run: git config --global --add safe.directory '*'
       shell: sh
+    # Debian's Python and GCC are too old. The sysroot makes this GCC use Debian's headers and libraries.
+    - run: |
+        python=$(cat .python-version)
+        micromamba create -y -q -p /opt/compilers --override-channels -c conda-forge "python=$python" gcc=16
+        ln -s "/opt/compilers/bin/python$python" /usr/local/bin/
+        printf '#!/bin/sh\nexec /opt/compilers/bin/cc --sysroot=/ "$@"\n' >/usr/local/bin/cc
+        chmod +x /usr/local/bin/cc
+      shell: sh
