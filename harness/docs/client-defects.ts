@@ -62,12 +62,12 @@ export const clientDefects = {
     remedy: 'Use three replicas, so that every partition keeps a leader when a node is down.',
   },
   commitBeforeProcessing: {
-    client: '@platformatic/kafka 2.12',
+    client: '@platformatic/kafka 2.20',
     what: '**Skips records** after a crash. By default, the consumer commits records when it has fetched them.',
     remedy: 'Set `autocommit: false`, and commit after processing.',
   },
   coordinatorLeavesMetadata: {
-    client: '@platformatic/kafka 2.12',
+    client: '@platformatic/kafka 2.20',
     what:
       'The consumer does not look for a new coordinator once Metadata omits the old one. After a crash this is more likely with ' +
       'Chronik, which omits the node at once, than with Kafka, which waits for its session to expire.',
@@ -80,13 +80,6 @@ export const clientDefects = {
       '**Stalls.** If `poll` times out during a rebalance that new topic metadata has caused, ' +
       'the consumer does not take its new partitions.',
     remedy: 'Give `poll` a timeout that is much longer than a rebalance, which makes this unlikely.',
-  },
-  failedCoordinatorLookups: {
-    client: 'franz-go 1.22',
-    what:
-      'If two coordinator lookups in a row go to a node that is down, ' +
-      'a classic member gives up its partitions and reports `ErrGroupSession`.',
-    remedy: 'Keep polling. The member rejoins, and receives its uncommitted records again.',
   },
 } satisfies Record<string, ClientDefect>
 

@@ -21,10 +21,10 @@ export const clients: readonly ClientRow[] = [
     version: '2.16.2 (librdkafka 2.16.0)',
     runs: 'the consumer protocol, share groups',
   },
-  { name: 'franz-go', version: '1.22.4', runs: 'transactions, the consumer protocol, share groups' },
+  { name: 'franz-go', version: '1.22.6', runs: 'transactions, the consumer protocol, share groups' },
   { name: 'kafka-python', version: '2.0.2', runs: library },
   { name: 'kafkajs', version: '2.2.4', runs: withTransactions },
-  { name: '@platformatic/kafka', version: '2.12.1', runs: `${withTransactions}, the consumer protocol` },
+  { name: '@platformatic/kafka', version: '2.20.0', runs: `${withTransactions}, the consumer protocol` },
   { name: 'Java kafka-clients', version: '4.4.0', runs: `${withTransactions}, the consumer protocol, share groups` },
   {
     name: "Kafka's own tools",

@@ -11,7 +11,7 @@ import type { Scenario } from '#commands/chaos/scenario.ts'
 import { findOffsets } from '#clients/client/partition-offsets.ts'
 import { finishLoad } from '../cluster/checks.ts'
 import { clusterCommand, CURRENT_EXECUTABLE } from '../cluster/restarting.ts'
-import { FRANZ_GO_LOOKUP_ERROR, franzGoMember } from './franz-go.ts'
+import { franzGoMember } from './franz-go.ts'
 import { moveLeader, NO_DEMOTION } from './move-leader.ts'
 
 export const CONSUMERS = [
@@ -121,8 +121,7 @@ function summarize(stage: ScenarioContext, { name, group, order }: CheckedGroup)
   const records = stage.partitions.reduce((sum, partition) => sum + order.endOf(partition), 0)
   stage.note(`${name}: ${records} records, ${group.shares} assignments, ${group.errors.length} errors`)
   for (const text of new Set(group.errors.map((error) => error.text))) {
-    if (FRANZ_GO_LOOKUP_ERROR.test(text)) stage.note(`a known defect of ${name}: ${text}`)
-    else stage.problem(`An error in ${name}: ${text}`)
+    stage.problem(`An error in ${name}: ${text}`)
   }
 }
 

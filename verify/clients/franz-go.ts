@@ -4,6 +4,3 @@ import { goProgram } from '../../harness/install/compile.ts'
 import { clientProgramPath } from '../../harness/load/clients.ts'
 
 export const franzGoMember = goProgram('franz-go-member', clientProgramPath('franz-go'))
-
-/** The error of `failedCoordinatorLookups` in harness/docs/client-defects.ts. */
-export const FRANZ_GO_LOOKUP_ERROR = /ErrGroupSession .*unable to dial/

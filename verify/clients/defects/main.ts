@@ -11,7 +11,6 @@ import { choiceOf, exitOnUsageError, parseProgramArguments } from '../../../harn
 import type { ClientDefectName } from '../../../harness/docs/client-defects.ts'
 import { install } from '../../../harness/install/provide.ts'
 import { reservePortRange } from '#commands/testbed/processes/port-range.ts'
-import * as franzGo from './franz-go.ts'
 import * as kafkaPython from './kafka-python.ts'
 import * as kafkajs from './kafkajs.ts'
 import * as librdkafka from './librdkafka.ts'
@@ -23,7 +22,6 @@ const REPRODUCTIONS: Readonly<Record<ClientDefectName, Reproduction>> = {
   ...kafkajs,
   ...platformatic,
   ...kafkaPython,
-  ...franzGo,
 }
 const NAMES = Object.keys(REPRODUCTIONS) as ClientDefectName[]
 

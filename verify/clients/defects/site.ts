@@ -115,14 +115,6 @@ export class Site {
     return result
   }
 
-  /** Closes all connections, and refuses new ones until `body` has ended. */
-  async whileUnreachable(body: () => Promise<unknown>): Promise<void> {
-    await this.#taps.close()
-    await body()
-    await this.#taps.open()
-    await this.#awaitBrokers(IDS.length)
-  }
-
   async growTopic(topic: string, partitions: number): Promise<void> {
     await increasePartitionCount(this.#cluster, topic, partitions)
   }
