@@ -11,7 +11,7 @@ import { Program } from '../../harness/program.ts'
 import { ChronikServer } from '#commands/testbed/processes/server.ts'
 import { freePorts } from '#foundation/env/node/testing/free-ports.ts'
 
-const BULLMQ = ['bullmq@6.7.6', 'ioredis@6.1.0']
+const BULLMQ = ['bullmq@6.9.14', 'ioredis@6.2.0']
 const REDIS_VERSION = '8.8.0'
 
 export interface JobWork {
