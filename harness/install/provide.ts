@@ -5,6 +5,7 @@ import { copyFileSync, existsSync, mkdirSync, readFileSync, rmSync } from 'node:
 import path from 'node:path'
 import { run, runOrThrow } from '#commands/testbed/processes/process.ts'
 import { cacheDirectory, createCacheEntryIfMissing, fillCacheDirectory } from './cache.ts'
+import { projectPython } from './python.ts'
 
 export const KAFKA_POM = path.join(import.meta.dirname, 'pom.xml')
 export const kafkaLibraries = path.join(cacheDirectory, 'kafka')
@@ -138,13 +139,10 @@ export async function aptInstallIfMissing(
 async function provideNewestPython(): Promise<string | undefined> {
   const there = () => runsSuccessfully(pythonWithNewestClients, ['-c', 'import confluent_kafka, kafka'])
   if (await there()) return undefined
-  const noVenv = await aptInstallIfMissing(
-    () => runsSuccessfully(systemPython, ['-c', 'import ensurepip, venv']),
-    ['python3-venv'],
-  )
-  if (noVenv !== undefined) return noVenv
+  const python = projectPython()
+  if (!(await runsSuccessfully(python, ['-c', 'import ensurepip, venv']))) return `put ${python} on the PATH`
   rmSync(newestDirectory, { recursive: true, force: true })
-  await run(systemPython, ['-m', 'venv', newestDirectory])
+  await run(python, ['-m', 'venv', newestDirectory])
   const install = ['-m', 'pip', 'install', '--quiet', 'confluent-kafka', 'kafka-python']
   await run(pythonWithNewestClients, install, { timeoutMs: 240_000 })
   return (await there()) ? undefined : 'no newest Python clients: pip could not install them'
