@@ -148,3 +148,11 @@ test('a package without a licence is refused', () => {
   mkdirSync(path.join(folder, PART.folder))
   assert.throws(() => withLicence(PART, folder), /@some\/part@1\.0\.0 has no licence file/)
 })
+
+test('no platform gets the release of the CRC addon that is four times slower (decision 0068)', () => {
+  const addons = PLATFORMS.flatMap((platform) => installedComponents(lock, platform)).filter(({ name }) =>
+    name.startsWith('@node-rs/crc32-'),
+  )
+  assert.equal(addons.length, PLATFORMS.length)
+  for (const { name, version } of addons) assert.notEqual(version, '1.10.8', name)
+})
