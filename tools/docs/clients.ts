@@ -37,7 +37,7 @@ export const clients: readonly ClientRow[] = [
   },
   {
     name: 'MirrorMaker 2',
-    version: '4.3.0',
+    version: '4.4.0',
     runs: 'replicates topics, configs, records and group offsets from a Kafka cluster, with default settings',
   },
 ]
