@@ -25,7 +25,7 @@ import { findRelease, type ReleasedVersion } from '../../../harness/released/rel
 import { runOrThrow } from '#commands/testbed/processes/process.ts'
 import { Limiter } from '#foundation/env/limiter.ts'
 import { type Check, judgeDifferences } from '../exceptions.ts'
-import { replaceProduct } from './overlay.ts'
+import { keepTestLibrary, replaceProduct } from './overlay.ts'
 import { CHECKED_RELEASES, planManual, planTests, type Task } from './plan.ts'
 
 const DETAIL_CHARACTERS_MAX = 2000
@@ -103,6 +103,7 @@ async function main(directory: string): Promise<number> {
       extractCommit(release.commit, overlay)
       const tests = planTests(release, overlay, only)
       replaceProduct(overlay, build)
+      keepTestLibrary(overlay, buildRelease(release))
       return [
         { release: release.version, check: 'manual', tasks: planManual(overlay, only) },
         { release: release.version, check: 'tests', tasks: tests },

@@ -50,6 +50,12 @@ export function replaceProduct(overlay: string, build: string): void {
   symlinkSync(cachePath(''), join(overlay, '.cache'))
 }
 
+/** Gives the release's tests the fast-check of its own build `released`, because later major versions have another API. */
+export function keepTestLibrary(overlay: string, released: string): void {
+  mkdirSync(join(overlay, 'test/node_modules'))
+  symlinkSync(join(released, 'node_modules/fast-check'), join(overlay, 'test/node_modules/fast-check'))
+}
+
 /** Wraps the function with which the release compares a command's output with its manual. */
 function allowAddedLines(overlay: string): void {
   const file = join(overlay, 'harness/docs/manual-commands.ts')
