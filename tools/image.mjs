@@ -3,7 +3,7 @@
 // is empty unless SQL is `true`; and `program`, which holds the rest. DuckDB's packages are also left in `duckdb`, for the
 // development image. Plain JavaScript without dependencies, because ops/image/Dockerfile runs it.
 
-import { execFileSync } from 'node:child_process'
+import { execFileSync, spawnSync } from 'node:child_process'
 import {
   chmodSync,
   chownSync,
@@ -74,7 +74,8 @@ function main([architecture, system, target, withSql = 'false']) {
   }
   const runtime = join(target, 'runtime')
   addNode(runtime, cpu)
-  addLibraries(runtime, system, cpu)
+  addLibraries(runtime, system)
+  addLibatomic(runtime, system, architecture)
   write(runtime, SETTINGS)
   mkdirSync(join(runtime, 'tmp'))
   chmodSync(join(runtime, 'tmp'), 0o1777)
@@ -119,15 +120,32 @@ function addNode(target, cpu) {
   copy(join(from, 'LICENSE'), join(target, 'usr', 'share', 'doc', 'node', 'copyright'))
 }
 
-function addLibraries(target, system, cpu) {
+function addLibraries(target, system) {
   write(target, { 'etc/os-release': readFileSync(join(system, 'etc', 'os-release'), 'utf8') })
   copyLibraries(target, system, LIBRARIES)
-  const usesBuilder = findLibrary(system, 'libatomic.so.1') === undefined && cpu === process.arch
-  copyLibraries(target, usesBuilder ? '/' : system, LIBATOMIC)
   if (findLibrary(system, 'libgssapi_krb5.so.2') !== undefined) copyLibraries(target, system, KERBEROS_LIBRARIES)
   else console.warn('warning: the image will lack Kerberos. To add it, set SYSTEM to an image with libgssapi-krb5-2.')
   // x86-64 binaries expect their dynamic loader in /lib64.
   symlinkSync('lib', join(target, 'lib64'))
+}
+
+/** Takes the library from SYSTEM, or else from the builder if that has the image's architecture, or else from the builder's apt sources. */
+function addLibatomic(target, system, architecture) {
+  const roots = PROCESSORS[architecture] === process.arch ? [system, '/'] : [system]
+  const root = roots.find((candidate) => findLibrary(candidate, 'libatomic.so.1') !== undefined)
+  copyLibraries(target, root ?? downloadLibatomic(architecture), LIBATOMIC)
+}
+
+/** Returns a Debian root that has only this library. */
+function downloadLibatomic(architecture) {
+  const root = mkdtempSync(join(tmpdir(), 'libatomic-'))
+  process.once('exit', () => rmSync(root, { recursive: true }))
+  const program = join(import.meta.dirname, 'fetch-libatomic.mjs')
+  const { status, stderr } = spawnSync(process.execPath, [program, architecture, root], { encoding: 'utf8' })
+  if (status === 0) return root
+  throw new Error(
+    `libatomic1 can't be downloaded for ${architecture} (${stderr.trim()}); set SYSTEM to an image with it`,
+  )
 }
 
 function findLibrary(system, pattern) {

@@ -9,7 +9,7 @@ import { buildah, cacheDirectory, inContainer } from './buildah.ts'
 
 const RELEASE = 'trixie'
 const NPM = 'npm@11'
-const PACKAGES = 'base-files,coreutils,dash,libatomic1,libgssapi-krb5-2,libstdc++6'
+const PACKAGES = 'base-files,coreutils,dash,libgssapi-krb5-2,libstdc++6'
 /**
  * A hook that writes dpkg's status file. The file is missing because the packages are only unpacked, which is ten times faster than
  * installing them.
@@ -72,10 +72,14 @@ async function hasImage(name: string): Promise<boolean> {
 }
 
 /** Unpacks a minimal Debian for this or another CPU architecture, without running any of its programs. */
-export async function unpackDebianRoot(directory: string, architecture?: string): Promise<void> {
+export async function unpackDebianRoot(
+  directory: string,
+  architecture?: string,
+  { hasLibatomic = true } = {},
+): Promise<void> {
   rmSync(directory, { recursive: true, force: true })
   mkdirSync(path.dirname(directory), { recursive: true })
-  const options = [`--include=${PACKAGES}`, `--extract-hook=${NOTE_PACKAGES}`]
+  const options = [`--include=${PACKAGES}${hasLibatomic ? ',libatomic1' : ''}`, `--extract-hook=${NOTE_PACKAGES}`]
   if (architecture !== undefined) options.push(`--architectures=${architecture}`)
   await runOrThrow('mmdebstrap', ['--variant=extract', ...options, RELEASE, directory], { timeoutMs: 900_000 })
 }

@@ -26,7 +26,8 @@ export async function buildEmulatedRoot(): Promise<EmulatedRoot> {
   const directory = path.join(cacheDirectory, `root-${buildInputHash()}-${architecture}`)
   if (!existsSync(directory)) {
     const system = path.join(cacheDirectory, `system-${architecture}`)
-    await unpackDebianRoot(system, architecture)
+    // Debian's own image lacks libatomic, so the build must download it for this architecture.
+    await unpackDebianRoot(system, architecture, { hasLibatomic: false })
     const staging = `${directory}.${process.pid}`
     const image = path.join(repositoryRoot, 'tools', 'image.mjs')
     const options = { cwd: repositoryRoot, timeoutMs: 240_000 }

@@ -2,7 +2,7 @@
 // it where the system has none (decision 0230).
 
 import { hash } from 'node:crypto'
-import { cpSync, existsSync, globSync, mkdirSync, readFileSync, realpathSync, writeFileSync } from 'node:fs'
+import { cpSync, globSync, mkdirSync, readFileSync, realpathSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { Failure } from '#foundation/base/failure.ts'
 import { run, runOrThrow } from '#commands/testbed/processes/process.ts'
@@ -12,6 +12,7 @@ const PACKAGE = 'libatomic1'
 const LIBRARY = 'libatomic.so.1'
 /** The package's licence refers to this text. */
 const GPL = '/usr/share/common-licenses/GPL-3'
+const FETCH = path.join(import.meta.dirname, '../fetch-libatomic.mjs')
 const DOWNLOAD_TIMEOUT_MS = 600_000
 
 export interface ShippedLibatomic extends Component {
@@ -19,27 +20,18 @@ export interface ShippedLibatomic extends Component {
   readonly files: string
 }
 
-/**
- * Downloads the library for a Debian architecture into the new directory `scratch`. It uses this machine's apt sources, whose
- * signatures apt checks, and changes nothing outside `scratch`. Throws a `Failure` without apt, or if the download fails.
- */
+/** Downloads the library for a Debian architecture into the new directory `scratch`. Throws a `Failure` if apt can't. */
 export async function fetchLibatomic(architecture: string, scratch: string): Promise<ShippedLibatomic> {
-  if (!existsSync('/usr/bin/apt-get')) throw new Failure('this machine has no apt-get')
-  const files = path.join(scratch, 'files')
-  for (const directory of [files, path.join(scratch, 'lists/partial')]) mkdirSync(directory, { recursive: true })
-  const unpack = async (name: string): Promise<string> => {
-    await aptGet(architecture, scratch, 'download', name)
-    const [deb = ''] = globSync(path.join(scratch, `${name}_*.deb`))
-    await runOrThrow('dpkg-deb', ['--extract', deb, scratch])
-    return deb
-  }
-  await aptGet(architecture, scratch, 'update')
-  const deb = await unpack(PACKAGE)
+  const { code, stderr } = await run(process.execPath, [FETCH, architecture, scratch], {
+    timeoutMs: DOWNLOAD_TIMEOUT_MS,
+  })
+  if (code !== 0) throw new Failure(stderr.trim())
+  const [deb = ''] = globSync(path.join(scratch, `${PACKAGE}_*.deb`))
   const field = async (name: string): Promise<string> =>
     (await runOrThrow('dpkg-deb', ['--field', deb, name])).stdout.toString().trim()
   const [version, source] = [await field('Version'), await field('Source')]
-  // The packages of one GCC share the copyright file of its base package.
-  await unpack(`${source}-base`)
+  const files = path.join(scratch, 'files')
+  mkdirSync(files)
   const [library = ''] = globSync(`usr/lib/*/${LIBRARY}`, { cwd: scratch })
   cpSync(realpathSync(path.join(scratch, library)), path.join(files, LIBRARY))
   const [, distribution] = /^ID=(.*)/m.exec(readFileSync('/etc/os-release', 'utf8')) ?? []
@@ -55,19 +47,4 @@ export async function fetchLibatomic(architecture: string, scratch: string): Pro
     purl: `pkg:deb/${distribution}/${PACKAGE}@${encodeURIComponent(version)}?arch=${architecture}`,
     files,
   }
-}
-
-async function aptGet(architecture: string, scratch: string, ...args: string[]): Promise<void> {
-  const settings = [
-    `APT::Architecture=${architecture}`,
-    `APT::Architectures=${architecture}`,
-    `Dir::State=${scratch}`,
-    `Dir::State::status=/dev/null`,
-    `Dir::Cache=${scratch}`,
-    'Acquire::Languages=none',
-  ]
-  const options = { cwd: scratch, timeoutMs: DOWNLOAD_TIMEOUT_MS }
-  const { code, stderr } = await run('apt-get', [...settings.flatMap((one) => ['-o', one]), ...args], options)
-  if (code !== 0)
-    throw new Failure(`apt-get ${args.join(' ')} failed: ${/^E: (.*)/m.exec(stderr)?.[1] ?? stderr.trim()}`)
 }
