@@ -5,7 +5,7 @@ import { copyFileSync, existsSync, mkdirSync, readFileSync, rmSync } from 'node:
 import path from 'node:path'
 import { run, runOrThrow } from '#commands/testbed/processes/process.ts'
 import { cacheDirectory, createCacheEntryIfMissing, fillCacheDirectory } from './cache.ts'
-import { projectPython } from './python.ts'
+import { createPythonEnvironment } from './python.ts'
 
 export const KAFKA_POM = path.join(import.meta.dirname, 'pom.xml')
 export const kafkaLibraries = path.join(cacheDirectory, 'kafka')
@@ -139,13 +139,8 @@ export async function aptInstallIfMissing(
 async function provideNewestPython(): Promise<string | undefined> {
   const there = () => runsSuccessfully(pythonWithNewestClients, ['-c', 'import confluent_kafka, kafka'])
   if (await there()) return undefined
-  const python = projectPython()
-  if (!(await runsSuccessfully(python, ['-c', 'import ensurepip, venv']))) return `put ${python} on the PATH`
   rmSync(newestDirectory, { recursive: true, force: true })
-  await run(python, ['-m', 'venv', newestDirectory])
-  const install = ['-m', 'pip', 'install', '--quiet', 'confluent-kafka', 'kafka-python']
-  await run(pythonWithNewestClients, install, { timeoutMs: 240_000 })
-  return (await there()) ? undefined : 'no newest Python clients: pip could not install them'
+  return rejectionMessage(createPythonEnvironment(newestDirectory, ['confluent-kafka', 'kafka-python']))
 }
 
 const aptOptions = { timeoutMs: 240_000, env: { DEBIAN_FRONTEND: 'noninteractive' } }
@@ -164,7 +159,9 @@ export async function tryInstallJava(): Promise<string | undefined> {
 
 /** Whether the program exists, and the first number that its `--version` prints is at least `versionMin`. */
 async function hasVersion(command: string, versionMin: string): Promise<boolean> {
-  const finished = await run(command, ['--version'], { timeoutMs: 240_000 }).catch(() => undefined)
+  const finished = await run(command, ['--version'], { timeoutMs: 240_000 }).catch((error: NodeJS.ErrnoException) => {
+    if (error.code !== 'ENOENT') throw error
+  })
   const version = / (\d+(?:\.\d+)*)/.exec(finished?.stdout.toString() ?? '')?.[1]
   return version !== undefined && version.localeCompare(versionMin, 'en', { numeric: true }) >= 0
 }
