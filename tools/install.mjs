@@ -123,7 +123,7 @@ function npmCi(progress, ...flags) {
  * package, which has no script of its own, and links its binary.
  */
 function fetchRuntime({ modules, pinnedNode, version, say }) {
-  say(`npm ran no install scripts, so Node ${version} is fetched by itself …`)
+  say(`downloading Node ${version}, because install scripts did not run …`)
   // With `npm start --silent`, npm would not say which package is missing.
   const env = { ...process.env, npm_config_loglevel: 'error' }
   const options = { cwd: join(modules, 'node'), env, stdio: ['ignore', 2, 'pipe'], encoding: 'utf8' }

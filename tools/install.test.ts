@@ -62,7 +62,7 @@ test('the runtime is installed even if npm runs no install scripts', (context) =
     context,
     `INSTALL\necho "${script}" > node_modules/node/installArchSpecificPackage.js`,
   )
-  assert.match(stderr, /npm ran no install scripts, so Node 26\.1\.0 is fetched by itself …\n/)
+  assert.match(stderr, /downloading Node 26\.1\.0, because install scripts did not run …\n/)
   assert.equal(status, 0)
 })
 

@@ -146,7 +146,7 @@ test('the engine has no environment, low priority and hard limits, and cancellin
     const read = (name: string): string => readFileSync(`/proc/${pid}/${name}`, 'utf8')
     const variables = read('environ').split('\0').filter(Boolean)
     assert.deepEqual(
-      variables.filter((one) => !/^(PWD|SHLVL|_|LD_LIBRARY_PATH)=/.test(one)),
+      variables.filter((variable) => !/^(PWD|SHLVL|_|LD_LIBRARY_PATH)=/.test(variable)),
       [],
       'only the variables of the shell and the loader',
     )

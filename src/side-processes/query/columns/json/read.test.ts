@@ -142,7 +142,7 @@ test('random values survive several chunks, nested lists included', async () => 
     cents: fc.integer().map((cents) => cents / 100),
     items: fc.option(fc.array(fc.option(item), { maxLength: 4 })),
   })
-  const values = (await fc.sample(value, { numRuns: 2500, seed: 1 })).map((one) => JSON.stringify(one))
+  const values = (await fc.sample(value, { numRuns: 2500, seed: 1 })).map((sample) => JSON.stringify(sample))
   const rows = await new TestTable(values).column('to_json({d: d, cents: cents, items: items})')
   assert.deepEqual(
     rows.map((row) => JSON.stringify(JSON.parse(row!))),
