@@ -140,7 +140,8 @@ async function provideNewestPython(): Promise<string | undefined> {
   const there = () => runsSuccessfully(pythonWithNewestClients, ['-c', 'import confluent_kafka, kafka'])
   if (await there()) return undefined
   rmSync(newestDirectory, { recursive: true, force: true })
-  return rejectionMessage(createPythonEnvironment(newestDirectory, ['confluent-kafka', 'kafka-python']))
+  const failure = await rejectionMessage(createPythonEnvironment(newestDirectory, ['confluent-kafka', 'kafka-python']))
+  return failure ?? ((await there()) ? undefined : 'the newest Python clients are installed, but fail to import')
 }
 
 const aptOptions = { timeoutMs: 240_000, env: { DEBIAN_FRONTEND: 'noninteractive' } }
@@ -160,7 +161,8 @@ export async function tryInstallJava(): Promise<string | undefined> {
 /** Whether the program exists, and the first number that its `--version` prints is at least `versionMin`. */
 async function hasVersion(command: string, versionMin: string): Promise<boolean> {
   const finished = await run(command, ['--version'], { timeoutMs: 240_000 }).catch((error: NodeJS.ErrnoException) => {
-    if (error.code !== 'ENOENT') throw error
+    // A directory of the PATH that this user can't search turns ENOENT into EACCES.
+    if (error.code !== 'ENOENT' && error.code !== 'EACCES') throw error
   })
   const version = / (\d+(?:\.\d+)*)/.exec(finished?.stdout.toString() ?? '')?.[1]
   return version !== undefined && version.localeCompare(versionMin, 'en', { numeric: true }) >= 0
