@@ -7,6 +7,9 @@ import { spawnSync } from 'node:child_process'
 import { existsSync, globSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 
+/** `apt-get update` only warns of these, but they explain a later failure. */
+const unreachableSources = []
+
 function main(architecture, root) {
   if (!existsSync('/usr/bin/apt-get')) fail('this machine has no apt-get')
   for (const directory of ['lists/partial', 'var/lib/dpkg']) mkdirSync(join(root, directory), { recursive: true })
@@ -33,7 +36,11 @@ function main(architecture, root) {
 
 function run(cwd, program, ...args) {
   const { status, stdout, stderr, error } = spawnSync(program, args, { cwd, encoding: 'utf8' })
-  if (status !== 0) fail(`${program} failed: ${error?.message ?? /^E: (.*)/m.exec(stderr)?.[1] ?? stderr.trim()}`)
+  if (status !== 0) {
+    const reason = error?.message ?? /^E: (.*)/m.exec(stderr)?.[1] ?? stderr.trim()
+    fail([`${program} failed: ${reason}`, ...unreachableSources].join('; '))
+  }
+  unreachableSources.push(...(stderr.match(/(?<=^W: )Failed to fetch .*/gm) ?? []))
   return stdout
 }
 

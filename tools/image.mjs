@@ -23,6 +23,7 @@ import {
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, dirname, join } from 'node:path'
+import { MAJOR_WITHOUT_LIBATOMIC } from './install.mjs'
 import { withoutSections } from './program-file.mjs'
 
 const PROCESSORS = { amd64: 'x64', arm64: 'arm64' }
@@ -73,9 +74,10 @@ function main([architecture, system, target, withSql = 'false']) {
     throw new Error(`image.mjs ${Object.keys(PROCESSORS).join('|')} SYSTEM TARGET [true|false]`)
   }
   const runtime = join(target, 'runtime')
-  addNode(runtime, cpu)
+  const libatomicRoot = rootWithLibatomic(system, architecture)
+  addNode(runtime, cpu, libatomicRoot === undefined ? MAJOR_WITHOUT_LIBATOMIC : versionOf(join('node_modules', 'node')))
   addLibraries(runtime, system)
-  addLibatomic(runtime, system, architecture)
+  if (libatomicRoot !== undefined) copyLibraries(runtime, libatomicRoot, LIBATOMIC)
   write(runtime, SETTINGS)
   mkdirSync(join(runtime, 'tmp'))
   chmodSync(join(runtime, 'tmp'), 0o1777)
@@ -103,12 +105,15 @@ function addSql(target, { program, system }) {
   addPackageMetadata(target, system, 'dash')
 }
 
-/** Adds the pinned Node. It is already installed if the image is for this machine's architecture. */
-function addNode(target, cpu) {
-  const { version } = JSON.parse(readFileSync(join('node_modules', 'node', 'package.json'), 'utf8'))
+function versionOf(npmPackage) {
+  return JSON.parse(readFileSync(join(npmPackage, 'package.json'), 'utf8')).version
+}
+
+/** Adds this version of Node. It is usually installed already if the image is for this machine's architecture. */
+function addNode(target, cpu, version) {
   const name = `node-linux-${cpu}`
   let from = join('node_modules', 'node', 'node_modules', name)
-  if (!existsSync(from)) {
+  if (!existsSync(from) || versionOf(from) !== version) {
     const place = mkdtempSync(join(tmpdir(), 'node-'))
     // npm installs a package for another architecture only with --force.
     npm(place, cpu, 'install', '--force', '--prefix', place, `${name}@${version}`)
@@ -129,23 +134,21 @@ function addLibraries(target, system) {
   symlinkSync('lib', join(target, 'lib64'))
 }
 
-/** Takes the library from SYSTEM, or else from the builder if that has the image's architecture, or else from the builder's apt sources. */
-function addLibatomic(target, system, architecture) {
+/** Returns a Debian root that has libatomic for the image: SYSTEM, the builder or a download. Warns if there is none. */
+function rootWithLibatomic(system, architecture) {
   const roots = PROCESSORS[architecture] === process.arch ? [system, '/'] : [system]
   const root = roots.find((candidate) => findLibrary(candidate, 'libatomic.so.1') !== undefined)
-  copyLibraries(target, root ?? downloadLibatomic(architecture), LIBATOMIC)
-}
-
-/** Returns a Debian root that has only this library. */
-function downloadLibatomic(architecture) {
-  const root = mkdtempSync(join(tmpdir(), 'libatomic-'))
-  process.once('exit', () => rmSync(root, { recursive: true }))
+  if (root !== undefined) return root
+  const download = mkdtempSync(join(tmpdir(), 'libatomic-'))
+  process.once('exit', () => rmSync(download, { recursive: true }))
   const program = join(import.meta.dirname, 'fetch-libatomic.mjs')
-  const { status, stderr } = spawnSync(process.execPath, [program, architecture, root], { encoding: 'utf8' })
-  if (status === 0) return root
-  throw new Error(
-    `libatomic1 can't be downloaded for ${architecture} (${stderr.trim()}); set SYSTEM to an image with it`,
+  const { status, stderr } = spawnSync(process.execPath, [program, architecture, download], { encoding: 'utf8' })
+  if (status === 0) return download
+  console.warn(
+    `warning: the image gets Node ${MAJOR_WITHOUT_LIBATOMIC}, because the tested version needs libatomic, which can't be ` +
+      `downloaded: ${stderr.trim()}. To get the tested version, set SYSTEM to an image with libatomic1.`,
   )
+  return undefined
 }
 
 function findLibrary(system, pattern) {

@@ -14,7 +14,7 @@ const NO_MAC_RUNTIME = /No matching version found for node-(bin-)?darwin-/
 /** The loader's error on a minimal Linux, where the pinned Node can't start (decision 0230). */
 const NO_LIBATOMIC = /libatomic\.so\.1: cannot open/
 /** The last major version of Node that runs without libatomic. */
-const MAJOR_WITHOUT_LIBATOMIC = 24
+export const MAJOR_WITHOUT_LIBATOMIC = 24
 
 /** Advice for common npm errors, matched by error code. */
 const ADVICE = [

@@ -16,12 +16,13 @@ FROM ${SYSTEM} AS system
 
 FROM --platform=${BUILDPLATFORM} ${BUILDER} AS build
 WORKDIR /build
-# The pinned Node needs libatomic, which the images of older versions lack.
-RUN [ -e /usr/share/doc/libatomic1/copyright ] || { apt-get update && apt-get install --yes libatomic1; }
+# The pinned Node needs libatomic, which the images of older versions lack. If apt can't install it, the build falls back to Node 24.
+RUN [ -e /usr/share/doc/libatomic1/copyright ] || { apt-get update && apt-get install --yes libatomic1; } \
+    || echo 'warning: the builder has no libatomic'
 # The packages are installed before the sources come, so that a change of those keeps them. There is nothing to prepare yet;
-# the second COPY brings that script back.
+# the second COPY brings that script back. Without libatomic, tools/run.mjs installs them.
 COPY package.json package-lock.json .npmrc ./
-RUN npm pkg delete scripts.prepare && npm ci
+RUN npm pkg delete scripts.prepare && if [ -e /usr/share/doc/libatomic1/copyright ]; then npm ci; fi
 COPY . .
 RUN node tools/run.mjs build
 ARG TARGETARCH

@@ -4,10 +4,11 @@ import { createHash } from 'node:crypto'
 import { copyFileSync, existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs'
 import path from 'node:path'
 import { runOrThrow } from '#commands/testbed/processes/process.ts'
-import { aptInstallIfMissing, runsSuccessfully } from '../../harness/install/provide.ts'
+import { aptInstallIfMissing, installNode, runsSuccessfully } from '../../harness/install/provide.ts'
 import { buildah, cacheDirectory, inContainer } from './buildah.ts'
 
 const RELEASE = 'trixie'
+const NODE_WITHOUT_LIBATOMIC = '24.24.1'
 const NPM = 'npm@11'
 const PACKAGES = 'base-files,coreutils,dash,libgssapi-krb5-2,libstdc++6'
 /**
@@ -24,18 +25,19 @@ export async function installImageTools(): Promise<string | undefined> {
   return (await installDebianTool('buildah')) ?? installDebianTool('mmdebstrap')
 }
 
-/** Builds the base image if needed, and returns its name for the build argument BASE. */
-export async function buildBaseImage(): Promise<string> {
+/** Builds the base image if needed, and returns its name for the build argument BASE. It has no apt. */
+export async function buildBaseImage({ hasLibatomic = true } = {}): Promise<string> {
   // The tag is a hash of this file and the Node version, so a change to either rebuilds the image.
   const hash = createHash('sha256').update(readFileSync(import.meta.filename))
   const tag = hash.update(process.version).digest('hex').slice(0, 12)
-  const name = `localhost/base:${tag}`
+  const name = `localhost/base:${tag}${hasLibatomic ? '' : '-without-libatomic'}`
   if (await hasImage(name)) return name
   const directory = path.join(cacheDirectory, 'base')
-  await unpackDebianRoot(directory)
+  await unpackDebianRoot(directory, undefined, { hasLibatomic })
   const local = path.join(directory, 'usr', 'local')
   mkdirSync(path.join(local, 'bin'), { recursive: true })
-  copyFileSync(process.execPath, path.join(local, 'bin', 'node'))
+  const node = hasLibatomic ? process.execPath : await installNode('server-node', NODE_WITHOUT_LIBATOMIC)
+  copyFileSync(node, path.join(local, 'bin', 'node'))
   await runOrThrow('npm', ['install', '--global', '--prefix', local, NPM], { timeoutMs: 600_000 })
   const settings = ['--env', 'PATH=/usr/local/bin:/usr/bin']
   if (existsSync(CERTIFICATES)) {

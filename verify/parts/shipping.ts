@@ -49,7 +49,7 @@ export const shippingParts = (): Part[] => [
     name: 'image',
     what: 'the container image builds and runs, and the development image runs public compose files (Debian, root)',
     gate: [slot(150, task('image'))],
-    rotation: [DEVELOPMENT_IMAGE],
+    rotation: [DEVELOPMENT_IMAGE, node('test/image/without-libatomic.suite.ts')],
     sample: [],
   },
   {
