@@ -10,6 +10,8 @@ import type { FeatureGroup } from './feature.ts'
 
 export interface RecoveredPartition {
   readonly start: number
+  /** Set if a restore has left the partition empty, although it began at this lower offset at the cut (rule 10). */
+  readonly emptyFrom?: number | undefined
   /** The copy had the source's records up to at least this offset. */
   readonly end: number
   /** The offsets of the records that a `read_committed` consumer receives. */
@@ -26,14 +28,18 @@ export interface Recovery {
 /** Describes the first violation of law R13 in a recovery that claims to have kept transactions whole. */
 export type RecoveryCheck = (recovery: Recovery) => Promise<string | undefined>
 
-export function recoveryOfCluster(client: Cluster): Recovery {
+export function recoveryOfCluster(
+  client: Cluster,
+  emptyFromOf?: (place: SimTopicPartition) => number | undefined,
+): Recovery {
   return {
     async partitionOf(place) {
       const [committed, all] = [await dumpLog(client, place, 'read_committed'), await dumpLog(client, place)]
       if (committed.end < all.end) throw new Error(`a transaction is open in ${formatTopicPartition(place)}`)
       const isData = ({ value }: { readonly value: string | null }): boolean => value !== 'marker'
       const end = (all.records.findLast(isData)?.offset ?? -1) + 1
-      return { start: all.start, end, visible: new Set(committed.records.filter(isData).map(({ offset }) => offset)) }
+      const visible = new Set(committed.records.filter(isData).map(({ offset }) => offset))
+      return { start: all.start, emptyFrom: emptyFromOf?.(place), end, visible }
     },
     offsetOf: (group, place) => groupOffsetOf(client, group, place),
   }
@@ -53,9 +59,9 @@ export function isCommittedInCopy(
 /** What rule 10 makes of this range of the log. */
 export function recoverWithCut(
   log: CommittedLog,
-  { start, end }: Omit<RecoveredPartition, 'visible'>,
+  { start, emptyFrom, end }: Omit<RecoveredPartition, 'visible'>,
   cut: Cut,
 ): RecoveredPartition {
   const records = log.records.slice(start, end).filter((record) => isCommittedInCopy(log, record, { end, cut }))
-  return { start, end, visible: new Set(records.map(({ offset }) => offset)) }
+  return { start, emptyFrom, end, visible: new Set(records.map(({ offset }) => offset)) }
 }

@@ -104,7 +104,8 @@ export class RestoreTarget {
       world.report({ name: 'restore-differs', where: formatGroupOffset(stored), text: `${found} instead of ${wanted}` })
     }
     if (!point.isWhole) return
-    await world.checkRecovery('the restored cluster', recoveryOfCluster(client))
+    const recovery = recoveryOfCluster(client, (place) => point.partitions.get(formatTopicPartition(place))?.emptyFrom)
+    await world.checkRecovery('the restored cluster', recovery)
     world.count('restores with a cut')
   }
 

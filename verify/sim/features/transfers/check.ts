@@ -15,7 +15,7 @@ interface Entry {
   readonly key: string
   readonly origin: Origin | undefined
   readonly isCommitted: boolean
-  /** True if consumers of the recovered cluster see it, or it was committed and lies below the log start offset there. */
+  /** True if consumers of the recovered cluster see it, or it was committed and lay below the log start offset at the cut. */
   readonly isKept: boolean
 }
 
@@ -53,7 +53,7 @@ function entriesOf(
   return records.flatMap(({ offset, key, value, fate }) => {
     if (fate === 'marker') return []
     const isCommitted = fate === 'commit'
-    const isKept = offset < recovered.start ? isCommitted : recovered.visible.has(offset)
+    const isKept = offset < (recovered.emptyFrom ?? recovered.start) ? isCommitted : recovered.visible.has(offset)
     const name = `${formatTopicPartition(place)}@${offset}`
     return { name, offset, key: tokenOf(key), origin: originOf(tokenOf(value)), isCommitted, isKept }
   })
