@@ -21,10 +21,11 @@ const ABORTED = { start: 0, end: 2, visible: new Set<number>() }
 const TRIMMED = { ...ABORTED, start: 2 }
 const EMPTIED = { ...TRIMMED, emptyFrom: 0 }
 
-function faultWith(first: RecoveredPartition, second: RecoveredPartition) {
+function faultWith(first: RecoveredPartition, second: RecoveredPartition, splitResumesAt = 0) {
   const recovered: Record<string, RecoveredPartition> = { 'transfers-0': first, 'transfers-1': second }
   return findPipelineFault((place) => SOURCE[formatTopicPartition(place)] ?? [], {
     partitionOf: (place) => Promise.resolve(recovered[formatTopicPartition(place)] ?? PRESENT),
+    offsetOf: ({ name }) => Promise.resolve(name === 'split' ? splitResumesAt : 0),
   })
 }
 
@@ -35,4 +36,5 @@ test('a record that was deleted before the cut needs the rest of its transaction
 test('the records of a partition that is restored empty are absent, and so must be their transactions', async () => {
   assert.equal(await faultWith(EMPTIED, ABORTED), undefined)
   assert.equal(await faultWith(EMPTIED, PRESENT), 'transaction split/0 is torn: it lacks transfers-0@0')
+  assert.equal(await faultWith(EMPTIED, EMPTIED, 1), 'split resumes at 1, and skips orders-0@0')
 })

@@ -1,6 +1,7 @@
 // Checks that the pipeline could resume exactly once in a recovered cluster. It knows nothing of stamps or cuts: it compares what
 // consumers see there with the records that the source committed, which name their transaction and their input.
 
+import assert from 'node:assert/strict'
 import { formatTopicPartition, type SimTopicPartition } from '../../client/client.ts'
 import { tokenOf } from '../../client/fetch.ts'
 import type { CommittedRecord } from '../../cluster/committed-log.ts'
@@ -27,6 +28,7 @@ export async function findPipelineFault(readSource: SourceReader, recovery: Reco
   const compared = new Map<SimTopicPartition, ComparedPartition>()
   for (const place of [ORDERS, ...TRANSFERS, RECEIPTS, MAILS, BALANCES]) {
     const recovered = await recovery.partitionOf(place)
+    assert((recovered.emptyFrom ?? -1) < recovered.start, 'an emptied partition began below its log start offset')
     compared.set(place, { ...recovered, entries: entriesOf(place, readSource(place), recovered) })
   }
   const entries = [...compared].flatMap(([place, one]) => (place === BALANCES ? [] : one.entries))
