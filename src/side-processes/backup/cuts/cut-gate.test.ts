@@ -73,6 +73,20 @@ test('a cut is dropped if records that it needs may be missing', async () => {
   }
 })
 
+test('a cut is dropped if the backup has missed all records of a partition, because they may be its transactions', async () => {
+  const backup = new CutBackup()
+  backup.take(rangeOfBatches(0, [recordBatch(1), markerBatch(1, 0)]))
+  backup.take(testRecordRange(0, 0, { partition: 1 }))
+  backup.cut(1)
+  await backup.write()
+  backup.cut(10)
+  backup.take(testRecordRange(2, 2, { partition: 1, missed: 2, logStart: 2 }), 9)
+  assert.equal(await endOf(await backup.write()), 1)
+  assert.equal(backup.gate.dropped?.count, 1)
+  backup.cut(20)
+  assert.equal(await endOf(await backup.write()), 20, 'the deletion precedes this cut')
+})
+
 test('a view at the cut has the log start offsets from before it', async () => {
   const backup = await begun()
   backup.take(testRecordRange(2, 2, { partition: 1, logStart: 1 }))

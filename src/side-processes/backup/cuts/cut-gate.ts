@@ -15,6 +15,7 @@ import type { ChunkRecordRange } from '../chunk-index.ts'
 import type { FollowedPartitionId } from '#side-processes/cluster-reader/followed-partition.ts'
 import type { BackupPosition, BackupPositions } from '../positions.ts'
 import type { CutWithOffsets } from '#side-processes/cluster-reader/cut-taker.ts'
+import type { BatchTraits } from './batch-traits.ts'
 import { effectOfPiece, SinceCut } from './since-cut.ts'
 import { storedCut } from './stored-cut.ts'
 
@@ -50,10 +51,13 @@ interface PendingCut {
   readonly window: CutWindow
 }
 
-type Piece = Pick<ChunkRecordRange, 'partition' | 'from' | 'to' | 'logStart' | 'isTransactional' | 'isCompacted'>
+type Piece = Pick<ChunkRecordRange, 'partition' | 'from' | 'to' | 'logStart'> &
+  BatchTraits & { readonly batches: Uint8Array }
 
 interface KnownPartition extends FollowedPartitionId, Pick<BackupPosition, 'next' | 'logStart'> {
   readonly isTransactional: boolean
+  /** True once this run has read a record that was written outside a transaction. */
+  readonly hasPlain: boolean
   readonly isTrimmed: boolean
 }
 
@@ -101,9 +105,10 @@ export class CutGate {
     const known = this.#partitions.get(key)
     const before = known ?? this.#stored.of(topicId, partition)
     const isTransactional = piece.isTransactional || known?.isTransactional === true
+    const hasPlain = (piece.batches.length > 0 && !piece.hasOnlyTransactions) || known?.hasPlain === true
     const isTrimmed = (before !== undefined && piece.from > before.next) || known?.isTrimmed === true
     const position = { next: piece.to, logStart: piece.logStart }
-    this.#partitions.set(key, { topic, topicId, partition, ...position, isTransactional, isTrimmed })
+    this.#partitions.set(key, { topic, topicId, partition, ...position, isTransactional, hasPlain, isTrimmed })
     this.#hasSeenTransactions ||= isTransactional
     const effect = effectOfPiece(topicId, piece, before)
     if (effect === undefined) return
@@ -174,11 +179,17 @@ export class CutGate {
   #gapIn({ taken, window }: PendingCut): Gap | undefined {
     const inputs = new Set(taken.inputs.map(fetchPositionKey))
     for (const [key, gap] of window.gaps) {
-      if (this.#partitions.get(key)?.isTransactional !== true && !inputs.has(key)) continue
+      if (!this.#mayHaveTransactions(key, taken) && !inputs.has(key)) continue
       const isLater = gap.afterMs >= taken.closedMs || gap.offset >= (taken.ends.get(key) ?? Infinity)
       if (!isLater || window.partitions.get(key)!.hasLoss) return gap
     }
     return undefined
+  }
+
+  /** If this run has read no record of a partition, the missing ones may belong to the cut, unless that is empty. */
+  #mayHaveTransactions(key: string, { cut }: TakenCut): boolean {
+    const known = this.#partitions.get(key)
+    return known !== undefined && (known.isTransactional || (!known.hasPlain && cut.stateTopicId !== null))
   }
 
   /**
