@@ -73,19 +73,33 @@ test('a cut is dropped if records that it needs may be missing', async () => {
   }
 })
 
-test('a cut is dropped if the backup has missed all records of a partition, because they may be its transactions', async () => {
-  const backup = new CutBackup()
-  backup.take(rangeOfBatches(0, [recordBatch(1), markerBatch(1, 0)]))
-  backup.take(testRecordRange(0, 0, { partition: 1 }))
-  backup.cut(1)
-  await backup.write()
-  backup.cut(10)
-  backup.take(testRecordRange(2, 2, { partition: 1, missed: 2, logStart: 2 }), 9)
-  assert.equal(await endOf(await backup.write()), 1)
-  assert.equal(backup.gate.dropped?.count, 1)
-  backup.cut(20)
-  assert.equal(await endOf(await backup.write()), 20, 'the deletion precedes this cut')
-})
+for (const [what, plainRecords] of [
+  ['nothing', 0],
+  ['a plain record', 1],
+] as const) {
+  test(`the first gap of an unread partition drops a cut if ${what} follows it, and a later gap does not`, async () => {
+    const backup = new CutBackup()
+    const missUpTo = (offset: number, readUpToMs: number, following = 0) =>
+      backup.take(
+        testRecordRange(offset, offset + following, { partition: 1, missed: 2, logStart: offset }),
+        readUpToMs,
+      )
+    backup.take(rangeOfBatches(0, [recordBatch(1), markerBatch(1, 0)]))
+    missUpTo(2, 0)
+    backup.cut(1)
+    await backup.write()
+    backup.cut(10)
+    missUpTo(4, 9, plainRecords)
+    assert.equal(await endOf(await backup.write()), 1)
+    assert.equal(backup.gate.dropped?.count, 1)
+    backup.cut(20)
+    missUpTo(6 + plainRecords, 19)
+    assert.equal(await endOf(await backup.write()), 20, 'no transaction has consumed the partition')
+    backup.cut(30, { inputs: [INPUT] })
+    missUpTo(8 + plainRecords, 29)
+    assert.equal(await endOf(await backup.write()), 20)
+  })
+}
 
 test('a view at the cut has the log start offsets from before it', async () => {
   const backup = await begun()

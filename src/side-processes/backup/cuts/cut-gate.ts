@@ -40,6 +40,11 @@ interface Gap {
   readonly offset: number
   /** The backup has the records that were acknowledged before this monotonic time. */
   readonly afterMs: number
+  /**
+   * True if nothing shows yet whether transactions use the partition: the run has read no plain record there, and no
+   * earlier gap has met a cut. After such a gap, later cuts know whether its cause was a transactional consumer.
+   */
+  readonly isUnexplained: boolean
 }
 
 class CutWindow extends SinceCut {
@@ -56,8 +61,8 @@ type Piece = Pick<ChunkRecordRange, 'partition' | 'from' | 'to' | 'logStart'> &
 
 interface KnownPartition extends FollowedPartitionId, Pick<BackupPosition, 'next' | 'logStart'> {
   readonly isTransactional: boolean
-  /** True once this run has read a record that was written outside a transaction. */
-  readonly hasPlain: boolean
+  /** Whether the next gap would be unexplained. */
+  readonly isUnknown: boolean
   readonly isTrimmed: boolean
 }
 
@@ -105,23 +110,30 @@ export class CutGate {
     const known = this.#partitions.get(key)
     const before = known ?? this.#stored.of(topicId, partition)
     const isTransactional = piece.isTransactional || known?.isTransactional === true
-    const hasPlain = (piece.batches.length > 0 && !piece.hasOnlyTransactions) || known?.hasPlain === true
     const isTrimmed = (before !== undefined && piece.from > before.next) || known?.isTrimmed === true
-    const position = { next: piece.to, logStart: piece.logStart }
-    this.#partitions.set(key, { topic, topicId, partition, ...position, isTransactional, hasPlain, isTrimmed })
-    this.#hasSeenTransactions ||= isTransactional
     const effect = effectOfPiece(topicId, piece, before)
+    const hasGap = effect !== undefined && (effect.hasHole || effect.hasLoss)
+    const windows = effect === undefined ? [] : this.#windows()
+    const isUnexplained = known?.isUnknown ?? true
+    const hasPlain = piece.batches.length > 0 && !piece.hasOnlyTransactions
+    const isUnknown = isUnexplained && !hasPlain && !(hasGap && windows.length > 0)
+    const position = { next: piece.to, logStart: piece.logStart }
+    this.#partitions.set(key, { topic, topicId, partition, ...position, isTransactional, isUnknown, isTrimmed })
+    this.#hasSeenTransactions ||= isTransactional
     if (effect === undefined) return
     this.#isOutdated = true
-    const gap = { name: `${topic}-${partition}`, offset: Math.min(piece.from, before?.next ?? 0), afterMs: readUpToMs }
-    for (const window of new Set([
-      this.#requested,
-      this.#ready?.window,
-      ...this.#pending.map((pending) => pending.window),
-    ])) {
-      window?.add(effect)
-      if ((effect.hasHole || effect.hasLoss) && window?.gaps.has(key) === false) window.gaps.set(key, gap)
+    const offset = Math.min(piece.from, before?.next ?? 0)
+    const gap = { name: `${topic}-${partition}`, offset, afterMs: readUpToMs, isUnexplained }
+    for (const window of windows) {
+      window.add(effect)
+      if (hasGap && !window.gaps.has(key)) window.gaps.set(key, gap)
     }
+  }
+
+  /** The windows of the cuts that are requested, but not yet written. */
+  #windows(): CutWindow[] {
+    const windows = [this.#requested, this.#ready?.window, ...this.#pending.map(({ window }) => window)]
+    return [...new Set(windows)].filter((window) => window !== undefined)
   }
 
   /** Forgets all other topics, which have been deleted. */
@@ -179,17 +191,13 @@ export class CutGate {
   #gapIn({ taken, window }: PendingCut): Gap | undefined {
     const inputs = new Set(taken.inputs.map(fetchPositionKey))
     for (const [key, gap] of window.gaps) {
-      if (!this.#mayHaveTransactions(key, taken) && !inputs.has(key)) continue
+      const mayHaveTransactions =
+        this.#partitions.get(key)?.isTransactional === true || (gap.isUnexplained && taken.cut.stateTopicId !== null)
+      if (!mayHaveTransactions && !inputs.has(key)) continue
       const isLater = gap.afterMs >= taken.closedMs || gap.offset >= (taken.ends.get(key) ?? Infinity)
       if (!isLater || window.partitions.get(key)!.hasLoss) return gap
     }
     return undefined
-  }
-
-  /** If this run has read no record of a partition, the missing ones may belong to the cut, unless that is empty. */
-  #mayHaveTransactions(key: string, { cut }: TakenCut): boolean {
-    const known = this.#partitions.get(key)
-    return known !== undefined && (known.isTransactional || (!known.hasPlain && cut.stateTopicId !== null))
   }
 
   /**
