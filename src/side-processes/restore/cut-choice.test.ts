@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { RecopyPart } from '#side-processes/backup/chunk-index.ts'
 import { offsetInRestoredLog } from '#side-processes/backup/held-back-offsets.ts'
 import type { PointInTimeBackupView } from '#side-processes/backup/open-backup.ts'
 import { verifyBackup } from '#side-processes/backup/verify.ts'
@@ -106,6 +107,38 @@ test('missing records after the cut need a choice, unless they were all in abort
     const { outcome, text } = await choose(view)
     assert.deepEqual([outcome, /records of orders-\d were deleted/.test(text)], [expected, expected !== 1], name)
     assert.equal((await choose(view, { mode: 'cut' })).outcome, 1, name)
+  }
+})
+
+test('records that were missed around the cut cause a warning if transactions may have used them', async () => {
+  const plain = (from: number, missed = 0) => testRecordRange(from, from + 1, { partition: 1, missed, logStart: from })
+  const purged = (from: number) => testRecordRange(from, from, { partition: 1, missed: 3, logStart: from })
+  const compacted = { ...testRecordRange(3, 4, { partition: 1, logStart: 1 }), from: 2 }
+  const cases = {
+    'behind a plain record': [[plain(0)], [plain(4, 3)], true],
+    'a second gap, before the first transaction': [[purged(3)], [purged(6), transaction(6, { partition: 1 })], true],
+    'a loss': [[plain(0)], [plain(0)], true],
+    'a recopy': [[plain(0)], [{ ...plain(0), recopyPart: RecopyPart.FIRST }], false],
+    'a purge after the cut was stored': [
+      [transaction(0, { partition: 1 })],
+      [transaction(2, { partition: 1 }), purged(7)],
+      false,
+    ],
+    'a gap before the cut': [[plain(0), plain(4, 3)], [plain(5)], false],
+    'an old gap, and compaction': [[purged(1), plain(1)], [compacted], false],
+  } as const
+  for (const [name, [before, since, isWarned]] of Object.entries(cases)) {
+    const backup = new CutBackup()
+    backup.cut(0)
+    for (const range of [transaction(0), ...before]) backup.take(range)
+    await backup.write()
+    await backup.time.advance(1000)
+    backup.cut(1)
+    backup.take(since[0])
+    await backup.write()
+    for (const range of since.slice(1)) backup.take(range)
+    const { outcome, text } = await choose(await backup.write())
+    assert.deepEqual([outcome, /around the cut, records of orders-1/.test(text)], [1, isWarned], name)
   }
 })
 

@@ -102,12 +102,19 @@ export async function chooseCut(
   const refusals = mode === undefined && objections.length > 0 ? [...objections, CHOICE] : []
   const lastPieces = [...transactionalTopics].filter(([id]) => active.has(id) && topicIds.has(id))
   const copied = (await findCopiedTopics(backup, lastPieces)).map((id) => metadata.topicsById.get(id)!.name).sort()
+  const doubtful = isInvolved ? restoredPartitionNames(cut.doubtfulGaps, metadata, topicIds) : []
   // The cut does not cover these, but no other choice is plainly better.
   const limits = [
     ...partial,
     ...(copied.length === 0
       ? []
       : [`a link or a restore was writing to ${namesOf(copied)}, whose last transactions the cut does not cover`]),
+    ...(doubtful.length === 0
+      ? []
+      : [
+          `around the cut, records of ${namesOf(doubtful)} were deleted or lost, and the backup lacks them: ` +
+            'if transactions wrote or consumed them, those may be torn, which an earlier --at avoids',
+        ]),
   ]
   const otherTopics = [...new Set(isInvolved ? [...transactionalTopics.keys(), ...cut.inputTopics] : [])]
     .flatMap((id) => (topicIds.has(id) ? [] : (metadata.topicsById.get(id)?.name ?? [])))

@@ -61,8 +61,7 @@ type Piece = Pick<ChunkRecordRange, 'partition' | 'from' | 'to' | 'logStart'> &
 
 interface KnownPartition extends FollowedPartitionId, Pick<BackupPosition, 'next' | 'logStart'> {
   readonly isTransactional: boolean
-  /** Whether the next gap would be unexplained. */
-  readonly isUnknown: boolean
+  readonly isNextGapUnexplained: boolean
   readonly isTrimmed: boolean
 }
 
@@ -114,11 +113,19 @@ export class CutGate {
     const effect = effectOfPiece(topicId, piece, before)
     const hasGap = effect !== undefined && (effect.hasHole || effect.hasLoss)
     const windows = effect === undefined ? [] : this.#windows()
-    const isUnexplained = known?.isUnknown ?? true
+    const isUnexplained = known?.isNextGapUnexplained ?? true
     const hasPlain = piece.batches.length > 0 && !piece.hasOnlyTransactions
-    const isUnknown = isUnexplained && !hasPlain && !(hasGap && windows.length > 0)
+    const isNextGapUnexplained = isUnexplained && !hasPlain && !(hasGap && windows.length > 0)
     const position = { next: piece.to, logStart: piece.logStart }
-    this.#partitions.set(key, { topic, topicId, partition, ...position, isTransactional, isUnknown, isTrimmed })
+    this.#partitions.set(key, {
+      topic,
+      topicId,
+      partition,
+      ...position,
+      isTransactional,
+      isNextGapUnexplained,
+      isTrimmed,
+    })
     this.#hasSeenTransactions ||= isTransactional
     if (effect === undefined) return
     this.#isOutdated = true

@@ -8,7 +8,7 @@
 
 import { fetchPositionKey } from '#clients/client/consumer/fetch-session.ts'
 import { type Cut, cutFromWire } from '#foundation/records/cut.ts'
-import type { ChunkByteRange, ChunkIndex } from '../chunk-index.ts'
+import { type ChunkByteRange, type ChunkIndex, RecopyPart } from '../chunk-index.ts'
 import { decodeBackupPart, isDamagedBackupError } from '../object-footer.ts'
 import type { PointInTimeBackupView } from '../open-backup.ts'
 import { BackupPositions } from '../positions.ts'
@@ -42,6 +42,8 @@ export interface BackupCut {
   readonly inputTopics: ReadonlySet<string>
   /** The partitions that may lack records which a restore at this cut needs. */
   readonly gaps: readonly PartitionSinceCut[]
+  /** The other partitions with deleted or lost records since the cut, which transactions may have used unnoticed. */
+  readonly doubtfulGaps: readonly PartitionSinceCut[]
 }
 
 export interface FoundCut {
@@ -64,6 +66,8 @@ interface Candidate {
 interface RecordKinds {
   isTransactional: boolean
   mayHavePlain: boolean
+  /** The time of the last chunk that showed deleted or lost records. Compaction does not count. */
+  skippedAtMs: number
 }
 
 type View = Pick<PointInTimeBackupView, 'chunks' | 'readPart' | 'atMs' | 'usesLatestOffsets'>
@@ -81,14 +85,18 @@ export async function findCut(backup: View, wantedId?: string): Promise<FoundCut
   for await (const { word: id, index } of backup.chunks()) {
     for (const { topicId, pieces } of index.topics) {
       for (const piece of pieces) {
-        const effect = chosen && effectOfPiece(topicId, piece, positions.of(topicId, piece.partition))
+        const before = positions.of(topicId, piece.partition)
+        const effect = chosen && effectOfPiece(topicId, piece, before)
         if (effect !== undefined) chosen!.since.add(effect)
         positions.addPiece(topicId, piece)
         const kind = kinds.getOrInsert(topicId, piece.partition, () => ({
           isTransactional: false,
           mayHavePlain: false,
+          skippedAtMs: -Infinity,
         }))
         kind.mayHavePlain ||= piece.isCompacted || (piece.bytes > 0 && !piece.hasOnlyTransactions)
+        const skips = before !== undefined && piece.from !== before.next
+        if (skips && (piece.recopyPart === RecopyPart.NONE || piece.missed > 0)) kind.skippedAtMs = index.writtenMs
         if (!piece.isTransactional) continue
         kind.isTransactional = true
         transactionalTopics.set(topicId, { chunk: id, at: piece.at, bytes: piece.bytes, crc: piece.crc })
@@ -132,6 +140,15 @@ async function readCut(
     if (!isTransactional && !inputs.has(fetchPositionKey(partition))) return false
     return partition.hasLoss || (partition.hasHole && (mayHavePlain || !isTransactional))
   }
+  // A run drops a cut only for a gap in a partition in which it has seen transactions, or in a known input. Any other gap
+  // may have held the first transactions, or their first input.
+  const unassessed = new Set(stored.since.filter((one) => one.hasHole && !one.hasTransactions).map(fetchPositionKey))
+  const isDoubtful = (partition: PartitionSinceCut): boolean => {
+    const key = fetchPositionKey(partition)
+    const { isTransactional = false, skippedAtMs = -Infinity } = kinds.get(partition.topicId, partition.partition) ?? {}
+    if (inputs.has(key) || skippedAtMs < facts.atMs) return false
+    return isTransactional ? unassessed.has(key) : partition.hasHole || partition.hasLoss
+  }
   const all = [...since.partitions.values()]
   return {
     id,
@@ -144,5 +161,6 @@ async function readCut(
     hasLaterTransactions: all.some(({ hasTransactions }) => hasTransactions),
     inputTopics: new Set(stored.inputs.map(({ topicId }) => topicId)),
     gaps: all.filter(isGap),
+    doubtfulGaps: all.filter((partition) => isDoubtful(partition) && !isGap(partition)),
   }
 }
