@@ -224,6 +224,9 @@ export function installFromNpm(what: string, packages: readonly string[]): Promi
   })
 }
 
+/** Installs Node 24, the oldest major version that the server supports, and the last that needs no libatomic. */
+export const installOldestServerNode = (): Promise<string> => installNode('server-node', '24.24.1')
+
 /** Installs a version of Node, and returns its executable. */
 export async function installNode(what: string, version: string): Promise<string> {
   const { platform, arch } = process

@@ -4,11 +4,10 @@ import { createHash } from 'node:crypto'
 import { copyFileSync, existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs'
 import path from 'node:path'
 import { runOrThrow } from '#commands/testbed/processes/process.ts'
-import { aptInstallIfMissing, installNode, runsSuccessfully } from '../../harness/install/provide.ts'
+import { aptInstallIfMissing, installOldestServerNode, runsSuccessfully } from '../../harness/install/provide.ts'
 import { buildah, cacheDirectory, inContainer } from './buildah.ts'
 
 const RELEASE = 'trixie'
-const NODE_WITHOUT_LIBATOMIC = '24.24.1'
 const NPM = 'npm@11'
 const PACKAGES = 'base-files,coreutils,dash,libgssapi-krb5-2,libstdc++6'
 /**
@@ -36,7 +35,7 @@ export async function buildBaseImage({ hasLibatomic = true } = {}): Promise<stri
   await unpackDebianRoot(directory, undefined, { hasLibatomic })
   const local = path.join(directory, 'usr', 'local')
   mkdirSync(path.join(local, 'bin'), { recursive: true })
-  const node = hasLibatomic ? process.execPath : await installNode('server-node', NODE_WITHOUT_LIBATOMIC)
+  const node = hasLibatomic ? process.execPath : await installOldestServerNode()
   copyFileSync(node, path.join(local, 'bin', 'node'))
   await runOrThrow('npm', ['install', '--global', '--prefix', local, NPM], { timeoutMs: 600_000 })
   const settings = ['--env', 'PATH=/usr/local/bin:/usr/bin']

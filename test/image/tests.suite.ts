@@ -1,6 +1,7 @@
 // Tests of the container image. run.ts runs this file in its own network namespace, where all ports are free.
 
 import assert from 'node:assert/strict'
+import { execFileSync } from 'node:child_process'
 import { chownSync, lstatSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
@@ -269,7 +270,10 @@ test('the services of compose.yaml form a cluster that is reachable from the hos
 test('the image for the other CPU architecture serves clients too', async () => {
   const { directory: root, emulator } = await buildEmulatedRoot()
   const [command, ...args] = emulator
-  args.push(path.join(root, 'usr/bin/node'), path.join(root, 'opt/chronik/dist/cli/main.js'))
+  args.push(path.join(root, 'usr/bin/node'))
+  // A build that could not download libatomic falls back to an older Node.
+  assert.equal(execFileSync(command, [...args, '--version'], { encoding: 'utf8' }).trim(), process.version)
+  args.push(path.join(root, 'opt/chronik/dist/cli/main.js'))
   args.push('start', '--kafka', '127.0.0.1:9092', '--data-dir', path.join(directory, 'emulated'))
   const node = await new Program(command, args).ready()
   await produce('emulated', 'localhost:9092')

@@ -7,7 +7,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
-import { installFromNpm, installNode } from '../../harness/install/provide.ts'
+import { installFromNpm, installNode, installOldestServerNode } from '../../harness/install/provide.ts'
 import { ROOT } from '../../harness/paths.ts'
 import { Program } from '../../harness/program.ts'
 import { packFor, run } from './packed.ts'
@@ -15,7 +15,7 @@ import { packFor, run } from './packed.ts'
 const folder = mkdtempSync(join(tmpdir(), 'chronik-versions-'))
 const app = join(folder, 'app')
 const oldest = await installNode('queue-node', '20.20.2')
-const oldestForServer = await installNode('server-node', '24.24.1')
+const oldestForServer = await installOldestServerNode()
 let tarball: string
 
 before(() => void (tarball = packFor(app)))
