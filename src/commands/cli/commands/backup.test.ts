@@ -56,6 +56,11 @@ test('a cluster is backed up, listed and verified, with its credentials encrypte
   const listed = JSON.parse((await run('backup list --store STORE --json')).out) as BackupBaseInfo
   assert.equal(listed.name, 'cluster')
   assert.ok(listed.fromMs !== null && listed.toMs !== null && listed.upToMs !== null)
+  const [from, to] = (await run('backup list --store STORE')).out.match(/[\d-]{10} [\d:]{8}\S*/g)!
+  const verifiedAt = async (time: string) =>
+    JSON.parse((await run(`backup verify --store STORE --json --at ${time.replace(' ', 'T')}`)).out).upToMs
+  assert.ok((await verifiedAt(from!)) <= listed.upToMs)
+  assert.equal(await verifiedAt(to!), listed.upToMs)
   const whole = await run('backup verify --store STORE --key-file KEY')
   assert.equal(whole.code, 0)
   assert.match(whole.out, /\nrecords +\d+ bytes in 1 partition, \d+ objects?\n(.*\n)*passwords +of 1 user\n/)
