@@ -211,6 +211,20 @@ test('runaway queries on every node cause no election, no failed produce and no 
   assert.deepEqual([...engines].filter(isAlive), [])
 })
 
+test('rows of the largest size that can be configured fit in the default memory', async () => {
+  const configs = [`chronik.sql.timeout.ms=${GREEDY_TIMEOUT_MS}`, `chronik.sql.result.bytes.max=${64 * MIB}`]
+  await nodes.stop(GREEDY_NODE)
+  nodes.configure(
+    GREEDY_NODE,
+    configs.flatMap((config) => ['--set', config]),
+  )
+  await nodes.start(GREEDY_NODE)
+  // One character outside Latin-1 doubles the size of a JavaScript string.
+  const text = `repeat('x', ${16 * MIB - 100}) || '€' || range`
+  assert.match(await outcomeOf(GREEDY_NODE, `SELECT ${text} AS text FROM range(2)`), /^{"columns":/)
+  assert.match(await outcomeOf(GREEDY_NODE, `SELECT [${text}] AS list FROM range(1)`), /^{"columns":/)
+})
+
 /** Starts an endless query, and resolves when DuckDB computes it and no longer touches the pipe. */
 async function startEndlessQuery(id: number, signal?: AbortSignal) {
   const outcome = outcomeOf(id, ENDLESS, signal).catch(() => 'disconnected')

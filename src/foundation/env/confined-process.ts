@@ -3,6 +3,9 @@
 // child gets an empty environment and one pipe, and can be killed at any time. The interface is not part of `Env`, so
 // that a node loads its implementation only when it needs it.
 
+/** Matches what Node, V8 and native libraries say when a child reaches its memory limit. */
+export const OUT_OF_MEMORY = /out of memory|bad_alloc|allocation failed|failed to allocate|cannot allocate|\bOOM\b/i
+
 /** One message on the pipe. `body` survives JSON; `bytes` travels beside it without being encoded. */
 export interface PipeMessage<Body> {
   readonly body: Body

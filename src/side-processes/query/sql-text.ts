@@ -1,5 +1,6 @@
 // Writes names and values as SQL, and result cells as JSON.
 
+import { stringifyLarge } from '#foundation/base/text/stringify-large.ts'
 import { isJsonNumberText } from '#foundation/schemas/exact-json.ts'
 import type { Cell, CellKind } from './result.ts'
 
@@ -18,7 +19,7 @@ export function quoteString(text: string): string {
 export function cellAsJson(kind: CellKind, cell: Cell): string {
   if (cell === null) return 'null'
   const isBare = kind === 'json' || kind === 'boolean' || (kind === 'number' && isJsonNumberText(cell))
-  return isBare ? cell : JSON.stringify(cell)
+  return isBare ? cell : stringifyLarge(cell)
 }
 
 /** Returns the columns' names as keys of a JSON object, in which a repeated name gets a suffix. */

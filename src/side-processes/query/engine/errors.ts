@@ -1,6 +1,7 @@
 // Turns what DuckDB throws into the query's errors.
 
 import { nearestName } from '#foundation/base/text/nearest.ts'
+import { OUT_OF_MEMORY } from '#foundation/env/confined-process.ts'
 import type { TopicTable } from '../columns/topic-table.ts'
 import type { EngineJob, UnknownTopic } from '../engine-messages.ts'
 import { QueryError } from '../result.ts'
@@ -15,7 +16,7 @@ export function explainEngineError(error: unknown, job: EngineJob, tables: reado
   const whole = error instanceof Error ? error.message : String(error)
   const message = whole.replace(/^Failed to [a-z ]+: (?=[\w ]+ Error: )/, '').slice(0, MESSAGE_CHARACTERS_MAX)
   const kind = /^([\w ]+) Error: /.exec(message)?.[1]
-  if (kind === 'Out of Memory' || (kind === undefined && /allocation failed|bad_alloc/i.test(message))) {
+  if (kind === 'Out of Memory' || (kind === undefined && OUT_OF_MEMORY.test(message))) {
     const advice = 'Sort, group or join fewer rows, or select fewer columns.'
     const limit = `${Math.round(job.memoryBytes / 1024 / 1024)} MiB`
     return new QueryError('memory-limit', `The query needs more memory than its limit of ${limit}. ${advice}`)

@@ -7,6 +7,7 @@ import type { ResultColumn, Row } from '../query.ts'
 import { QueryError } from '../result.ts'
 import { distinctNames, quoteIdentifier, quoteString } from '../sql-text.ts'
 import { cellKindOf, cellWriterOf, sqlTypeName } from './cells.ts'
+import { jsonBytesOf } from './row-bytes.ts'
 
 // The library decodes all text with this one decoder, which would drop a leading byte order mark. It has no option for
 // that.
@@ -58,7 +59,7 @@ async function readRows(result: DuckDBResult, rowBytes: number | undefined, send
     let rows: Row[] = []
     for (let at = 0, characters = 0; at < rowCount; at++) {
       const row = vectors.map((vector, i) => writers[i]!(vector.getItem(at)))
-      if (rowBytes !== undefined && Buffer.byteLength(JSON.stringify(row)) > rowBytes) {
+      if (rowBytes !== undefined && jsonBytesOf(row) > rowBytes) {
         throw new QueryError(
           'result-limit',
           `A row of the result exceeds ${rowBytes} bytes. Select fewer or shorter columns.`,

@@ -10,12 +10,13 @@ import { constants, getPriority, setPriority, tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import type { Duplex } from 'node:stream'
 import { assert } from '#foundation/base/assert.ts'
-import type {
-  ConfinedExit,
-  ConfinedProcess,
-  ConfinedProcesses,
-  ConfinedProgram,
-  Confinement,
+import {
+  type ConfinedExit,
+  type ConfinedProcess,
+  type ConfinedProcesses,
+  type ConfinedProgram,
+  type Confinement,
+  OUT_OF_MEMORY,
 } from '../../confined-process.ts'
 import { CONFINED_HEADER_BYTES, CONFINED_PIPE_FD, encodeConfinedFrame } from './confined-frame.ts'
 import { unusedMemoryBytes } from '../host/resources.ts'
@@ -32,7 +33,6 @@ const BOOTSTRAP = 'import(process.argv[1]).then((child) => child.runConfinedChil
 const SHELL = '/bin/sh'
 const ERROR_OUTPUT_CHARACTERS_MAX = 2_000
 const MEMORY_CHECK_MS = 200
-const OUT_OF_MEMORY = /out of memory|bad_alloc|allocation failed|failed to allocate|cannot allocate|\bOOM\b/i
 
 /**
  * Linux gives a child that is this much nicer a tenth of a contested core. At the lowest priority it would get 1.5%,
