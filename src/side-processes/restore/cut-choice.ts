@@ -56,6 +56,7 @@ const SAME_CLUSTER =
   'the cut is not used, because its aborted transactions would stay committed in the other topics and the offsets of this cluster ' +
   '(--transactions cut uses it)'
 const NO_CUT = 'without a consistent cut, the last transactions may be committed in only some of their partitions'
+export const DOUBT = 'if transactions wrote or consumed them, those may be torn, which an earlier --at avoids'
 const MIXED =
   'an earlier run restored topics at another cut, so transactions may be torn: to avoid that, restore into a new cluster, or ' +
   'delete those topics first if no client has written to them since'
@@ -111,10 +112,7 @@ export async function chooseCut(
       : [`a link or a restore was writing to ${namesOf(copied)}, whose last transactions the cut does not cover`]),
     ...(doubtful.length === 0
       ? []
-      : [
-          `around the cut, records of ${namesOf(doubtful)} were deleted or lost, and the backup lacks them: ` +
-            'if transactions wrote or consumed them, those may be torn, which an earlier --at avoids',
-        ]),
+      : [`around the cut, records of ${namesOf(doubtful)} were deleted or lost, and the backup lacks them: ${DOUBT}`]),
   ]
   const otherTopics = [...new Set(isInvolved ? [...transactionalTopics.keys(), ...cut.inputTopics] : [])]
     .flatMap((id) => (topicIds.has(id) ? [] : (metadata.topicsById.get(id)?.name ?? [])))

@@ -11,7 +11,7 @@ import { SIM_EPOCH_MS } from '#foundation/env/sim/sim-clock.ts'
 import type { ObjectStore } from '#foundation/objects/object-store.ts'
 import type { Cut } from '#foundation/records/cut.ts'
 import type { TransactionMode } from '#side-processes/restore/chosen-topics.ts'
-import { chooseCut } from '#side-processes/restore/cut-choice.ts'
+import { chooseCut, DOUBT } from '#side-processes/restore/cut-choice.ts'
 import { formatTopicPartition, type SimTopicPartition } from '../../client/client.ts'
 import { parseBatches } from '../../client/fetch.ts'
 import type { FeatureGroup } from '../../world/feature.ts'
@@ -70,6 +70,10 @@ export async function readBackupPoint(world: World, atMs: number | undefined): P
   return pointOf((await openView(world, atMs)).view)
 }
 
+/** A mere doubt excuses nothing: any plain topic that loses records raises one, and would switch the checks off. */
+export const excusesTear = (warnings: readonly string[]): boolean =>
+  warnings.some((warning) => !warning.endsWith(DOUBT))
+
 export async function readRestoredPoint(world: World, atMs: number | undefined): Promise<RestoredPoint> {
   const { store, view: uncut } = await openView(world, atMs)
   const metadata = await uncut.metadata()
@@ -88,7 +92,7 @@ export async function readRestoredPoint(world: World, atMs: number | undefined):
     offsets: await offsetsIn(view.committedOffsets()),
     mode: refusals.length === 0 ? undefined : cut === undefined ? 'latest' : 'cut',
     cut: cut?.cut,
-    isWhole: cut !== undefined && warnings.length === 0,
+    isWhole: cut !== undefined && !excusesTear(warnings),
     async offsetsIn({ topic, partition }) {
       const { pieces = [] } = all.get(fetchPositionKey({ topicId: metadata.topics.get(topic)!.id, partition })) ?? {}
       const read = pieces.map(({ object, at, bytes }) => readRange(store, object, { from: at, to: at + bytes }))

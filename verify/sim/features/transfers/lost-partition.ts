@@ -7,6 +7,7 @@ import { MemoryStore } from '#side-processes/backup/testing/memory-store.ts'
 import { Metrics } from '#foundation/base/metrics/registry.ts'
 import { createTopic } from '#clients/client/admin/topics.ts'
 import { chooseCut } from '#side-processes/restore/cut-choice.ts'
+import { excusesTear } from '../backup/store.ts'
 import { metadataSourceOf, valuesInBackup } from '#node/server/testing/backed-up.ts'
 import { initTransactionalProducer, SMALL_INTERNAL_TOPICS } from '#node/server/testing/transaction-script.ts'
 import { COMMAND_CLIENT_OPTIONS } from '../../client/command.ts'
@@ -60,7 +61,7 @@ export async function losePartition(world: World): Promise<void> {
   const parts = [...(await valuesInBackup(store, view)).values()].filter((one) => [...one.values()].includes('before'))
   if (parts.length === NODES) return
   world.count('cuts voided by a loss')
-  if (cut === undefined || warnings.length > 0) return
+  if (cut === undefined || excusesTear(warnings)) return
   const text = `its cut has a transaction in only ${parts.length} of ${NODES} partitions, and the restore does not warn`
   world.report({ name: 'cut-inconsistent', where: 'the backup after a loss', text })
 }
