@@ -26,16 +26,19 @@ export async function installImageTools(): Promise<string | undefined> {
 
 /** Builds the base image if needed, and returns its name for the build argument BASE. It has no apt. */
 export async function buildBaseImage({ hasLibatomic = true } = {}): Promise<string> {
+  const node = hasLibatomic ? process.execPath : await installOldestServerNode()
   // The tag is a hash of this file and the Node version, so a change to either rebuilds the image.
   const hash = createHash('sha256').update(readFileSync(import.meta.filename))
-  const tag = hash.update(process.version).digest('hex').slice(0, 12)
+  const tag = hash
+    .update((await runOrThrow(node, ['--version'])).stdout)
+    .digest('hex')
+    .slice(0, 12)
   const name = `localhost/base:${tag}${hasLibatomic ? '' : '-without-libatomic'}`
   if (await hasImage(name)) return name
   const directory = path.join(cacheDirectory, 'base')
   await unpackDebianRoot(directory, undefined, { hasLibatomic })
   const local = path.join(directory, 'usr', 'local')
   mkdirSync(path.join(local, 'bin'), { recursive: true })
-  const node = hasLibatomic ? process.execPath : await installOldestServerNode()
   copyFileSync(node, path.join(local, 'bin', 'node'))
   await runOrThrow('npm', ['install', '--global', '--prefix', local, NPM], { timeoutMs: 600_000 })
   const settings = ['--env', 'PATH=/usr/local/bin:/usr/bin']
