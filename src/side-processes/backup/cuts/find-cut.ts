@@ -142,7 +142,9 @@ async function readCut(
   }
   // A run drops a cut only for a gap in a partition in which it has seen transactions, or in a known input. Any other gap
   // may have held the first transactions, or their first input.
-  const unassessed = new Set(stored.since.filter((one) => one.hasHole && !one.hasTransactions).map(fetchPositionKey))
+  const unassessed = new Set(
+    stored.since.filter(({ hasHole, hasTransactions }) => hasHole && !hasTransactions).map(fetchPositionKey),
+  )
   const isDoubtful = (partition: PartitionSinceCut): boolean => {
     const key = fetchPositionKey(partition)
     const { isTransactional = false, skippedAtMs = -Infinity } = kinds.get(partition.topicId, partition.partition) ?? {}
