@@ -24,7 +24,7 @@ export interface KafkaSuiteCounts {
 
 export const kafkaSuiteCounts: KafkaSuiteCounts = {
   '4.4.0': { passed: 1175, failed: 265, inapplicable: 297 },
-  '4.0.2': { passed: 371, failed: 33, inapplicable: 296 },
+  '4.0.2': { passed: 370, failed: 34, inapplicable: 296 },
   clients: { passed: 819, failed: 32, inapplicable: 177 },
   clientsRefused: 18,
 }
