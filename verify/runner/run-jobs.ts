@@ -61,12 +61,13 @@ export async function runInOrder(
 
 /**
  * Runs the jobs of real processes one at a time, and beside them the CPU-bound jobs at a low priority, which use the time in which
- * those processes wait. The output of a job is printed when it ends, so that lines of two jobs never mix.
+ * those processes wait. Once the real processes are done, two CPU-bound jobs run at a time. The output of a job is printed when it
+ * ends, so that lines of two jobs never mix.
  */
 export async function runOverlapped(jobs: readonly Job[], { cwd, output }: RunOptions): Promise<Finished[]> {
-  const runLane = async (isCpuBound: boolean): Promise<Finished[]> => {
-    const finished: Finished[] = []
-    for (const job of jobs.filter(({ part }) => (part.isCpuBound ?? false) === isCpuBound)) {
+  const finished: Finished[] = []
+  const drain = async (queue: Job[]): Promise<void> => {
+    for (let job = queue.shift(); job !== undefined; job = queue.shift()) {
       output.write(`started ${titleOf(job)}\n`)
       let text = `=== ${titleOf(job)}\n`
       const held = new Writable({
@@ -76,13 +77,15 @@ export async function runOverlapped(jobs: readonly Job[], { cwd, output }: RunOp
           done()
         },
       })
-      const command = isCpuBound ? (['nice', '-n', BACKGROUND_NICENESS, ...job.command] as const) : job.command
+      const command = job.part.isCpuBound ? (['nice', '-n', BACKGROUND_NICENESS, ...job.command] as const) : job.command
       finished.push({ ...(await runCommand(command, { cwd, output: held })), job })
       output.write(text)
     }
-    return finished
   }
-  return (await Promise.all([runLane(false), runLane(true)])).flat()
+  const realTime = jobs.filter(({ part }) => !part.isCpuBound)
+  const cpuBound = jobs.filter(({ part }) => part.isCpuBound)
+  await Promise.all([drain(realTime).then(() => drain(cpuBound)), drain(cpuBound)])
+  return finished.toSorted((a, b) => jobs.indexOf(a.job) - jobs.indexOf(b.job))
 }
 
 /** Returns a line for each job, and the totals. With `isStrict`, a job that the machine can't run counts as failed. */

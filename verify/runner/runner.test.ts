@@ -288,6 +288,22 @@ test('the sample runs CPU-bound jobs beside the others at a lower priority, and 
   assert.equal(summarize(finished, true).failed, 2)
 })
 
+test('the sample runs two CPU-bound jobs at a time once the others have ended', async (t) => {
+  const cwd = mkdtempSync(path.join(tmpdir(), 'chronik-lanes-'))
+  t.after(() => rmSync(cwd, { recursive: true }))
+  execFileSync('mkfifo', ['fifo'], { cwd })
+  const cpuBound: Part = { ...PART, isCpuBound: true }
+  const jobs: Job[] = [
+    { part: cpuBound, command: ['cat', 'fifo'] },
+    { part: cpuBound, command: ['sh', '-c', 'cat ended >fifo'] },
+    { part: PART, command: ['sh', '-c', 'echo the last real process >ended'] },
+  ]
+  const output = new PassThrough({ encoding: 'utf8' })
+  const finished = await runOverlapped(jobs, { cwd, output })
+  assert.match(output.read(), /^=== part: cat fifo\nthe last real process$/m)
+  assert.equal(summarize(finished, true).lines.at(-1), '3 passed, 0 failed')
+})
+
 test('the report names no folder of the machine', (t) => {
   const { record, text } = checkout(t)
   record(FIRST, 'failed', 'share 3/24 of verify/main.ts: see /var/logs/run-1')
