@@ -61,6 +61,12 @@ export const RELEASE_0_7 = {
   level: FeatureLevel.STREAMS_GROUPS,
 } as const satisfies Release
 
+export const RELEASE_0_8 = {
+  version: '0.8.0',
+  commit: 'a27ee4ce41f54f33b59261f25cafd7f35f627163',
+  level: FeatureLevel.QUIET_PEERS,
+} as const satisfies Release
+
 /** Oldest first. */
 export const RELEASES = [
   FIRST_RELEASE,
@@ -71,6 +77,7 @@ export const RELEASES = [
   RELEASE_0_5,
   RELEASE_0_6,
   RELEASE_0_7,
+  RELEASE_0_8,
 ] as const
 
 /** The release that upgrades are tested from, and that the next release's checks count from. */

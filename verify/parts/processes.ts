@@ -135,6 +135,7 @@ const FAILURE_HALVES = [0, 1].map((half) =>
 const idempotence = (args: string): Command => scenarios('failures', 'idempotence', args)
 const UPGRADES = [
   'upgrade',
+  'upgrade-from-0.7',
   'upgrade-from-0.6',
   'upgrade-from-0.5',
   'upgrade-from-0.4',
@@ -145,7 +146,7 @@ const UPGRADES = [
   'upgrade-in-zones',
 ]
 /** Like `UPGRADES`, from the last release to the oldest. */
-const LOADED_FROM = ['', '--from 0.6.0', '--from 0.5.0', '--from 0.4.0']
+const LOADED_FROM = ['', '--from 0.7.0', '--from 0.6.0', '--from 0.5.0', '--from 0.4.0']
 const loadedUpgrade = (from: string): Command => node(`verify/released/loaded/upgrade.ts ${from}`)
 const standbyUpgrade = (from: string): Command => node(`verify/released/loaded/standby.ts ${from}`)
 const LOADED_UPGRADES = [...LOADED_FROM.map(loadedUpgrade), ...LOADED_FROM.slice(0, -1).map(standbyUpgrade)]

@@ -17,7 +17,7 @@ const PACKAGE = [
 
 const KUBERNETES = [
   'plane pod-life',
-  'upgrade secured-upgrade upgrade-from-0.6 upgrade-from-0.5 upgrade-from-0.4 upgrade-from-0.1',
+  'upgrade secured-upgrade upgrade-from-0.7 upgrade-from-0.6 upgrade-from-0.5 upgrade-from-0.4 upgrade-from-0.1',
   'rolling needed-voter all-gone orders volume-lost',
   'scaling shards link',
   'upgrade-and-scale-1 upgrade-and-scale-3 upgrade-and-scale-5',

@@ -52,6 +52,7 @@ export const releaseCandidateImage = (): Promise<PodImage> => imageOf(RELEASE_0_
 export const release04Image = (): Promise<PodImage> => imageOf(RELEASE_0_4)
 export const release05Image = (): Promise<PodImage> => imageOf(RELEASE_0_5)
 export const release06Image = (): Promise<PodImage> => imageOf(RELEASE_0_6)
+export const release07Image = (): Promise<PodImage> => imageOf(RELEASE_0_7)
 export const lastReleaseImage = (): Promise<PodImage> => imageOf(LAST_RELEASE)
 
 /** Returns the current image with its program replaced by a released build. */

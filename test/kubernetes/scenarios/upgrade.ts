@@ -1,12 +1,13 @@
 // Upgrades a released build to the current one and downgrades it again, each with its own chart and image.
 
-import { LAST_RELEASE, RELEASE_0_4, RELEASE_0_5, RELEASE_0_6 } from '../../../harness/released/releases.ts'
+import { LAST_RELEASE, RELEASE_0_4, RELEASE_0_5, RELEASE_0_6, RELEASE_0_7 } from '../../../harness/released/releases.ts'
 import {
   firstReleaseImage,
   lastReleaseImage,
   release04Image,
   release05Image,
   release06Image,
+  release07Image,
   imageRepository,
   currentImage,
   type PodImage,
@@ -26,6 +27,7 @@ const upgradeFrom = (name: string, version: string, image: () => Promise<PodImag
 
 export const upgradeScenarios: readonly DisruptionScenario[] = [
   upgradeFrom('upgrade', LAST_RELEASE.version, lastReleaseImage),
+  upgradeFrom('upgrade-from-0.7', RELEASE_0_7.version, release07Image),
   upgradeFrom('upgrade-from-0.6', RELEASE_0_6.version, release06Image),
   upgradeFrom('upgrade-from-0.5', RELEASE_0_5.version, release05Image),
   upgradeFrom('upgrade-from-0.4', RELEASE_0_4.version, release04Image),

@@ -16,6 +16,7 @@ import {
   RELEASE_0_4,
   RELEASE_0_5,
   RELEASE_0_6,
+  RELEASE_0_7,
   type Release,
   RELEASE_0_2,
 } from '../../../harness/released/releases.ts'
@@ -79,6 +80,7 @@ const upgradeFrom = (name: string, release: Release): FailureScenario => ({
 })
 
 export const upgrade = upgradeFrom('upgrade', LAST_RELEASE)
+export const upgradeFromRelease07 = upgradeFrom('upgrade-from-0.7', RELEASE_0_7)
 export const upgradeFromRelease06 = upgradeFrom('upgrade-from-0.6', RELEASE_0_6)
 export const upgradeFromRelease05 = upgradeFrom('upgrade-from-0.5', RELEASE_0_5)
 export const upgradeFromRelease04 = upgradeFrom('upgrade-from-0.4', RELEASE_0_4)

@@ -34,6 +34,7 @@ import { checkRecordLimit, setRecordLimit } from './record-limit.ts'
 import { RepeatingJobs } from './repeating-jobs.ts'
 import { checkRules, setRules } from './rules.ts'
 import { PASSWORD, Site, WAIT_MS } from './site.ts'
+import { checkWebhookTopic, createWebhookTopic } from './webhook-topic.ts'
 
 const { values: options } = parseProgramArguments(import.meta.filename, {
   options: { from: { type: 'string', default: LAST_RELEASE.version } },
@@ -44,6 +45,7 @@ const RELEASE = findRelease(exitOnUsageError(() => choiceOf('from', options.from
 const HAS_QUEUES = RELEASE.level >= FeatureLevel.QUEUES
 const HAS_RULES = RELEASE.level >= FeatureLevel.UNIQUE_JOBS
 const HAS_RECORD_LIMIT = RELEASE.level >= FeatureLevel.RECORD_SIZE_LIMIT
+const HAS_WEBHOOK_TOPIC = RELEASE.level >= FeatureLevel.PAYLOAD_VALIDATION
 const STREAMS_PROTOCOL = RELEASE.level >= FeatureLevel.STREAMS_GROUPS ? 'streams' : 'classic'
 
 const CHECKOUT = buildRelease(RELEASE)
@@ -320,6 +322,7 @@ async function main(directory: string): Promise<void> {
   const site = await startSite('cluster', 3, RELEASED)
   const { store, rollbackStore } = storesOf(site)
   await createData(site)
+  const webhookSecret = HAS_WEBHOOK_TOPIC ? await createWebhookTopic(site, RELEASED) : undefined
   const bank = await Bank.start(site, STREAMS_PROTOCOL)
   const load = await Load.start(site)
   const jobs = new BusyQueue(site, releasedLibrary)
@@ -405,6 +408,9 @@ async function main(directory: string): Promise<void> {
   if (HAS_RULES)
     await check('the protection, the revocation, the unique id and the limits hold', () => checkRules(site))
   if (HAS_RECORD_LIMIT) await check('the limit on decompressed records holds', () => checkRecordLimit(site, RELEASED))
+  if (webhookSecret !== undefined) {
+    await check('the webhook secret and the payload validation hold', () => checkWebhookTopic(site, webhookSecret))
+  }
   await check('no node crashed', () => assert.deepEqual(site.crashes, []))
   await site.nodes.close()
 
