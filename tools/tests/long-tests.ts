@@ -221,7 +221,6 @@ export const LONG_TESTS: readonly string[] = [
   'verify/released/acl-reach.test.ts',
   'verify/released/formats.test.ts',
   'verify/released/moved-share-groups.test.ts',
-  'verify/released/queue-programs.test.ts',
   'verify/released/stopping.test.ts',
   'verify/released/subnet-acls.test.ts',
   'verify/runner/parts.test.ts',

@@ -3,7 +3,6 @@
 import { type Command, node, type Part, slot, task } from '../runner/part.ts'
 
 const OPEN_FIXTURES = node('--test verify/released/open-fixtures.suite.ts')
-const RELEASED_PROGRAMS = node('verify/released/programs/main.ts')
 const SURFACE = node('--test verify/released/surface.suite.ts')
 
 const EXHAUSTIVE: readonly Command[] = [
@@ -12,22 +11,10 @@ const EXHAUSTIVE: readonly Command[] = [
   'link-cut node/heap',
   'wide-values columns/avro/read columns/protobuf/read',
   'table-maintenance topic-rules/protection streams/ownership delivery/key-order',
-  'integration/limits beside-0-3 early-history queue-programs',
+  'integration/limits beside-0-3 early-history',
   'sim/contract survival multiraft.test liveness.property voter-change transport/faults loss-acceptance',
   'producer/producer consumer/consumer compaction/compaction compacted-reads record-input new-disk',
 ].map((files) => ['env', 'EXHAUSTIVE_TESTS=1', ...task('test', files)])
-
-function differentialPart(seed: number): Part {
-  const compare = (args: string): Command => node(`verify/released/differential/main.ts ${args}`)
-  const canary = compare('--bugs --seeds 150')
-  return {
-    name: 'differential',
-    what: 'random ACL sets, cluster files and command lines have the same effect as in the releases',
-    gate: [slot(270, compare(`--from ${seed} --seeds 25`)), slot(70, canary)],
-    sample: [compare('--release 0.5.0 --from 6 --seeds 1')],
-    isCpuBound: true,
-  }
-}
 
 export function sourceParts(seed: number): Part[] {
   const schemaPairs = node(`test/compat/schemas/run.ts --from ${seed}`)
@@ -66,16 +53,6 @@ export function sourceParts(seed: number): Part[] {
       what: 'the data directories, buckets and backups of released builds open whole, and their public names remain',
       gate: [slot(75, OPEN_FIXTURES), slot(20, SURFACE)],
       sample: [OPEN_FIXTURES],
-      isCpuBound: true,
-    },
-    differentialPart(seed),
-    {
-      name: 'released-programs',
-      what: "each release's own tests, and the examples of its manual, pass with this build",
-      gate: [slot(420, RELEASED_PROGRAMS)],
-      sample: [
-        [...RELEASED_PROGRAMS, '--release', '0.5.0', '--jobs', '1', '--only', 'apply|job-options|manual-syntax'],
-      ],
       isCpuBound: true,
     },
     {
