@@ -195,9 +195,11 @@ export const FeatureLevel = {
   PAYLOAD_VALIDATION: 35,
   /** Shards that do not depend on each other may be quiet, and a cluster may have 256 members (decision 0226). */
   QUIET_PEERS: 36,
+  /** The metadata and the internal topics hold what the safe defaults need. */
+  SAFE_DEFAULTS: 37,
 } as const
 
-export const SUPPORTED_FEATURE_LEVELS: FeatureLevelRange = { min: FeatureLevel.FIRST, max: FeatureLevel.QUIET_PEERS }
+export const SUPPORTED_FEATURE_LEVELS: FeatureLevelRange = { min: FeatureLevel.FIRST, max: FeatureLevel.SAFE_DEFAULTS }
 
 /** The feature name under which Kafka clients and tools see Chronik's feature level. */
 export const CHRONIK_FEATURE_NAME = 'chronik.version'
