@@ -20,6 +20,7 @@ import {
 import {
   autoReplicationFactor,
   growsWithCluster,
+  needsBothMachines,
   replicationFactorAfterShrink,
   hasAutoReplicationFactor,
   replicationFactorForRacks,
@@ -153,6 +154,7 @@ class TargetPlanner {
   /** By the size of a target, whether the awaited nodes can keep the rack rule. */
   readonly #canKeepRule: boolean[] = []
   #loads: Map<NodeId, number> | undefined
+  #needsBothMachines: boolean | undefined
 
   /** `awaited` are the nodes that are up, or that a move may wait for in order to keep the rack rule. */
   constructor(image: MetadataImage, context: AutomaticReassignmentContext, awaited: readonly PlacementNode[]) {
@@ -226,8 +228,11 @@ class TargetPlanner {
    * would block.
    */
   #sizeMin(topic: TopicImage, target: readonly NodeId[]): number {
-    if (!growsWithCluster(this.#image, topic, this.#context.broker)) return 0
+    if (!hasAutoReplicationFactor(topic, this.#context.broker)) return 0
     const nodes = this.#context.nodes.filter(({ nodeId, up }) => up || target.includes(nodeId))
+    if (machineCount(nodes) === 2)
+      return (this.#needsBothMachines ??= needsBothMachines(this.#image, this.#context)) ? 2 : 0
+    if (!growsWithCluster(this.#image, topic, this.#context.broker)) return 0
     const factor = autoReplicationFactor(this.#image, { topic, target }, { ...this.#context, nodes })
     return replicationFactorForRacks(this.#image, { topic, target, factor }, this.#context)
   }

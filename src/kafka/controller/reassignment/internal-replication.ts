@@ -68,12 +68,18 @@ export function replicationFactorForRacks(
     : factor
 }
 
-export const autoReplicationFactor = (
+export function autoReplicationFactor(
   image: MetadataImage,
   partition: InternalPartition,
   context: ReplicationContext,
-): number =>
-  replicationFactorForRacks(image, { ...partition, factor: oddQuorumSize(machineCount(context.nodes)) }, context)
+): number {
+  const machines = machineCount(context.nodes)
+  return replicationFactorForRacks(
+    image,
+    { ...partition, factor: machines === 2 ? 2 : oddQuorumSize(machines) },
+    context,
+  )
+}
 
 /**
  * Whether the controller raises the topic's replication factor. It begins with the first change of the metadata voters.
@@ -83,11 +89,19 @@ export const growsWithCluster = (image: MetadataImage, topic: Topic, broker: Bro
   hasAutoReplicationFactor(topic, broker)
 
 /**
+ * Whether internal topics with one replica get a second. That survives a lost disk but needs both machines up, which
+ * costs nothing once a user topic needs both.
+ */
+export const needsBothMachines = (image: MetadataImage, { nodes }: Pick<ReplicationContext, 'nodes'>): boolean =>
+  machineCount(nodes) === 2 && widestReplicationFactor(image) >= 2
+
+/**
  * The fewest replicas that an operator may assign to a partition, because the controller would add to fewer. 0 means no
  * minimum.
  */
 export function replicationFactorMin(image: MetadataImage, topic: Topic, context: ReplicationContext): number {
   const { nodes, broker } = context
+  if (hasAutoReplicationFactor(topic, broker) && needsBothMachines(image, context)) return 2
   if (!growsWithCluster(image, topic, broker)) return 0
   const mayKeepThree =
     broker['chronik.survival.priority'] !== 'nodes' && racksFavorThree(nodes) && canUseThreeReplicas(topic, context)

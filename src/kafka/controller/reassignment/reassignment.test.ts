@@ -5,7 +5,7 @@ import { asLeaderEpoch, asNodeId, asOffset } from '#foundation/base/brand.ts'
 import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { metadataImageForBackup } from '../metadata/backup-image.ts'
-import { METADATA_LOG_ID, OFFSETS_TOPIC } from '../metadata/metadata-image.ts'
+import { METADATA_LOG_ID, OFFSETS_TOPIC, TRANSACTIONS_TOPIC } from '../metadata/metadata-image.ts'
 import { decodeMetadataSnapshot, encodeMetadataSnapshot, recordsOfSnapshot } from '../metadata/metadata-snapshot.ts'
 import { placeReplicas, type PlacementNode } from '../placement.ts'
 import { ABANDON_MOVE_AFTER_DOWN_MS } from './driver.ts'
@@ -178,6 +178,21 @@ test('the metadata quorum and the internal topics follow a cluster from 1 to 5 n
   assert.deepEqual(await sizes(), ['12345', '12345'])
   for (const id of [1, 2]) assert.equal((await leave(cluster, id)).errorMessage, null)
   assert.deepEqual(await sizes(), ['345', '345'])
+})
+
+test('on two machines, a new internal topic has two replicas, and an older one gets them once a topic has', async () => {
+  const cluster = await ReassignmentTestCluster.open(1, { 'offsets.topic.num.partitions': '1' })
+  await cluster.settle(cluster.controller.autoCreateTopics([OFFSETS_TOPIC]))
+  await cluster.add(2)
+  await cluster.settle(cluster.controller.autoCreateTopics([TRANSACTIONS_TOPIC]))
+  const factors = async () => {
+    await cluster.finish()
+    return [OFFSETS_TOPIC, TRANSACTIONS_TOPIC].map((topic) => cluster.partition(topic).replicas.length)
+  }
+  assert.deepEqual(await factors(), [1, 2])
+  await cluster.create('t', [[1, 2]])
+  assert.deepEqual(await factors(), [2, 2])
+  assert.equal((await cluster.reassign(OFFSETS_TOPIC, [1])).errorCode, ErrorCode.INVALID_REPLICATION_FACTOR)
 })
 
 const nodesOf = (text: string): PlacementNode[] =>

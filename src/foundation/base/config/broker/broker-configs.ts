@@ -258,7 +258,7 @@ export const brokerConfigs = {
     importance: 'high',
     documentation:
       'The replication factor of __consumer_offsets. A positive value applies only when the topic is created. With -1, ' +
-      'the replication factor is five or, in a smaller cluster, the largest odd number that does not exceed the number of ' +
+      'the replication factor is five, three in a cluster of three or four nodes, and otherwise the number of ' +
       'nodes, and it follows the cluster as nodes join and leave. chronik.survival.priority may keep it at three.',
     refuse: AUTO_OR_POSITIVE,
   }),
