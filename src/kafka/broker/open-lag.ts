@@ -2,6 +2,7 @@
 
 import { lagBytesMaxOf, type MemoryBudget } from '#foundation/base/memory-budget.ts'
 import { activeFeatureLevelOf } from '#kafka/controller/metadata/metadata-image.ts'
+import type { MetadataView } from '#kafka/controller/metadata/metadata-view.ts'
 import { BacklogReader } from '#kafka/lag/backlog-reader.ts'
 import { LagMonitor, type LagMonitorOptions } from '#kafka/lag/lag-monitor.ts'
 import { LeaderProbes, type LeaderProbesOptions } from '#kafka/lag/leader-probes.ts'
@@ -10,7 +11,8 @@ import type { Services } from './services.ts'
 
 export function openLagMonitor(
   options: Pick<LagMonitorOptions, 'env' | 'groups'> &
-    Pick<LeaderProbesOptions, 'host' | 'controller' | 'calls' | 'buildOf'> & {
+    Pick<LeaderProbesOptions, 'host' | 'calls' | 'buildOf'> & {
+      readonly controller: Pick<MetadataView, 'image' | 'onChange'>
       readonly memory: MemoryBudget
       readonly metrics?: Metrics | undefined
     },
@@ -22,6 +24,7 @@ export function openLagMonitor(
   )
   const probes = new LeaderProbes({ ...options, reader, activity, throttledClients })
   const monitor = new LagMonitor({ ...options, share, probes, bytesMax: lagBytesMaxOf(options.memory.bytes).groups })
+  options.controller.onChange((change) => monitor.onMetadataChange(change))
   options.metrics?.read(
     'gauge',
     { name: 'chronik_lag_history_bytes', help: 'Memory of append times and group progress' },

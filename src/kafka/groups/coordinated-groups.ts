@@ -13,6 +13,7 @@ import type { GroupLimits } from './group-limits.ts'
 import { GroupWriteBatch, GroupError } from './group-write-batch.ts'
 import type { GroupOffsetStore } from './group-offset-store.ts'
 import { InheritedTimeouts } from './inherited-timeouts.ts'
+import { MemberUsers } from './member-users.ts'
 import type { SavedProgress } from './progress-records.ts'
 import type { OffsetsTopicRecord, StoredGroups } from './stored-groups.ts'
 
@@ -39,6 +40,7 @@ export class CoordinatedGroups {
   readonly coordinatorPartition: CoordinatedGroupsOptions['coordinatorPartition']
   readonly stored: StoredGroups
   readonly offsets: GroupOffsetStore
+  readonly memberUsers = new MemberUsers()
   readonly progress: SavedProgress
   readonly limits: GroupLimits
   readonly classic: ClassicGroups

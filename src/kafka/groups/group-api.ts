@@ -33,6 +33,10 @@ export interface GroupRequestContext {
   /** In Kafka's format: '/' followed by the address. */
   readonly clientHost: string
   readonly apiVersion: number
+  /** The principal's name, as quotas know it. */
+  readonly user?: string
+  /** The same object for all requests of one connection. */
+  readonly connection?: object
   /**
    * Authorizes commits for a topic that this node did not know yet when the request arrived. If absent, all are
    * allowed.

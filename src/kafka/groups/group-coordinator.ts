@@ -46,6 +46,7 @@ import { offsetsPartitionForGroup } from './group-partition.ts'
 import { OffsetsPartition } from './offsets-partition.ts'
 import type { SavedProgress } from './progress-records.ts'
 import { describeStreamsGroup, streamsGroupDescribeError, type StreamsGroupDescription } from './streams/describe.ts'
+import type { MemberUsers } from './member-users.ts'
 import { commitGroupOffsets } from './offset-commit.ts'
 import { deleteOffsets } from './offset-delete.ts'
 import { fetchOffsets } from './offset-fetch.ts'
@@ -62,6 +63,7 @@ export interface CoordinatedGroup {
   /** The offsets of all groups of the group's partition. */
   readonly offsets: Omit<CommittedOffsets, 'apply' | 'clear' | 'noteResets'>
   readonly progress: Pick<SavedProgress, 'get' | 'save'>
+  readonly memberUsers: Pick<MemberUsers, 'of'>
 }
 
 export class GroupCoordinator implements GroupApi, GroupCoordinatorControl {
@@ -115,9 +117,9 @@ export class GroupCoordinator implements GroupApi, GroupCoordinatorControl {
   *coordinatedGroups(): Iterable<CoordinatedGroup> {
     for (const offsetsPartition of this.#router.all()) {
       if (offsetsPartition.unavailable !== ErrorCode.NONE) continue
-      for (const group of offsetsPartition.host.groups.values()) {
-        yield { group, offsets: offsetsPartition.offsets.committed, progress: offsetsPartition.host.progress }
-      }
+      const { groups, progress, memberUsers } = offsetsPartition.host
+      for (const group of groups.values())
+        yield { group, offsets: offsetsPartition.offsets.committed, progress, memberUsers }
     }
   }
 
@@ -170,11 +172,12 @@ export class GroupCoordinator implements GroupApi, GroupCoordinatorControl {
     return offsetsPartition.classicProtocol(request.groupId).sync(request)
   }
 
-  async heartbeat(request: HeartbeatRequest, _context: GroupRequestContext): Promise<HeartbeatResponse> {
+  async heartbeat(request: HeartbeatRequest, { user }: GroupRequestContext): Promise<HeartbeatResponse> {
     const { coordinatorPartition: offsetsPartition, errorCode } = this.route(request.groupId)
     // As in Kafka, heartbeats succeed while the group is loading.
     if (errorCode === ErrorCode.COORDINATOR_LOAD_IN_PROGRESS) return { errorCode: ErrorCode.NONE }
     if (offsetsPartition === undefined) return { errorCode }
+    offsetsPartition.host.memberUsers.note(offsetsPartition.group(request.groupId), user)
     return { errorCode: await offsetsPartition.classicProtocol(request.groupId).heartbeat(request) }
   }
 

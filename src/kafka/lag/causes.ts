@@ -2,9 +2,10 @@
 
 import { type LagCause, NOT_READY_CAUSE, secondsText } from '#foundation/base/features/group-progress.ts'
 import { describeOrderBlock, type OrderBlock } from '#foundation/base/features/order-terms.ts'
-import type { Group } from '#kafka/groups/group.ts'
+import type { CoordinatedGroup } from '#kafka/groups/group-coordinator.ts'
 import { type RebalanceEvent, shortenClientText } from '#kafka/groups/rebalance-log.ts'
 import type { ShareCounts } from './positions.ts'
+import type { ThrottledReader } from './probe-rpc.ts'
 
 export const CAUSES = {
   offline: { kind: 'offline', message: 'the partition is offline: it has no leader' },
@@ -63,9 +64,15 @@ export const keyOrderCause = (block: OrderBlock): LagCause => ({
   message: describeOrderBlock(block),
 })
 
-/** A fetch does not name its group, so members are matched by their client id. */
-export function quotaCause(group: Pick<Group, 'clients'>, throttled: ReadonlyMap<string, string>): LagCause | null {
-  if (throttled.size === 0) return null
+/** A fetch does not name its group, so a throttled consumer of the topic is matched by its user and its client id. */
+export function quotaCause(
+  { group, memberUsers }: Pick<CoordinatedGroup, 'group' | 'memberUsers'>,
+  readers: readonly ThrottledReader[],
+): LagCause | null {
+  const users = memberUsers.of(group)
+  const throttled = new Map(
+    readers.filter(({ user }) => users.includes(user)).map(({ clientId, quota }) => [clientId, quota]),
+  )
   for (const member of group.clients()) {
     const clientId = shortenClientText(member.clientId)
     const quota = throttled.get(clientId)

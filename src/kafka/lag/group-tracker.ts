@@ -114,12 +114,20 @@ export class GroupTracker {
     return ageMs >= (hasCommitted ? QUIET_SAMPLE_MS.committing : QUIET_SAMPLE_MS.idle)
   }
 
+  /** Lets the next sample take the topic's further partitions as added, even if no sample has seen the topic yet. */
+  notePartitionCount({ id, name, partitions }: TopicImage): void {
+    this.#topicTrackerOf(id, name).grow(partitions.length, this.#nowMs)
+  }
+
+  #topicTrackerOf(topicId: string, name: string): TopicTracker {
+    const wasRead = this.#sampleCount === 0 && this.#advancesToLearn > 0 && this.#source.group.protocolType !== null
+    return getOrInsert(this.#topics, topicId, () => TopicTracker.create(name, wasRead))
+  }
+
   begin(topics: readonly TopicPositions[]): Sample {
-    const { group } = this.#source
-    const wasRead = this.#sampleCount === 0 && this.#advancesToLearn > 0 && group.protocolType !== null
     const tracked = new Map<string, TopicTracker>()
     const probes = topics.map(({ topic, positions }) => {
-      const tracker = this.#topics.get(topic.id) ?? TopicTracker.create(topic.name, wasRead)
+      const tracker = this.#topicTrackerOf(topic.id, topic.name)
       tracked.set(topic.id, tracker)
       tracker.grow(positions.length, this.#nowMs)
       return positions.map((position, index): PendingProbe => {
@@ -286,7 +294,8 @@ export class GroupTracker {
     return (status, throttled) => {
       if (constant !== null || status === 'ok' || status === 'unknown' || status === 'stopped') return constant
       return (
-        (throttled && getOrInsert((quotas ??= new Map()), throttled, () => quotaCause(group, throttled))) ?? repeated
+        (throttled && getOrInsert((quotas ??= new Map()), throttled, () => quotaCause(this.#source, throttled))) ??
+        repeated
       )
     }
   }

@@ -8,7 +8,7 @@ import { Limiter } from '#foundation/env/limiter.ts'
 import type { Env, Timer } from '#foundation/env/env.ts'
 import { raceTimeout } from '#foundation/env/retry.ts'
 import { filterInTurns, nextTurn } from '#foundation/env/turns.ts'
-import type { TopicImage } from '#kafka/controller/metadata/metadata-image.ts'
+import type { MetadataChange, TopicImage } from '#kafka/controller/metadata/metadata-image.ts'
 import type { MetadataView } from '#kafka/controller/metadata/metadata-view.ts'
 import type { CoordinatedGroup, GroupCoordinator } from '#kafka/groups/group-coordinator.ts'
 import type { Group } from '#kafka/groups/group.ts'
@@ -71,6 +71,20 @@ export class LagMonitor {
   close(): void {
     this.#isClosed = true
     this.#timer?.cancel()
+  }
+
+  /** A group may have begun to read a topic so shortly before it grew that no round has sampled it. */
+  onMetadataChange({ before, image, topicsChanged }: MetadataChange): void {
+    const grown = topicsChanged.flatMap(({ name, id, partitions }) => {
+      const former = before.topics.get(name)
+      return former?.id === id && former.partitions.length < partitions.length ? former : []
+    })
+    if (grown.length === 0) return
+    for (const source of this.#options.groups.coordinatedGroups()) {
+      const read = grown.filter(({ name }) => source.group.isSubscribedTo(name))
+      const tracker = read.length === 0 ? undefined : this.#reserve(source, topicsReadBy(source, image))
+      for (const topic of read) tracker?.notePartitionCount(topic)
+    }
   }
 
   /** Saves what the next coordinators should know. Call it before this node gives up its leaderships. */

@@ -9,7 +9,7 @@ import type { RpcTransport } from '#log/peers/rpc.ts'
 import type { ReplicatedLogHost } from '#log/replicated-log/replicated-log.ts'
 import type { BacklogReader } from './backlog-reader.ts'
 import type { PartitionActivity } from './partition-activity.ts'
-import { type ProbedBacklog, LAG_PROBE_RPC, type Probe } from './probe-rpc.ts'
+import { type ProbedBacklog, LAG_PROBE_RPC, type Probe, type ThrottledReader } from './probe-rpc.ts'
 
 const RESPONSE_MS_MAX = 800
 const PROBES_PER_CALL = 1_000
@@ -21,8 +21,8 @@ export interface PendingProbe {
   readonly probe: Probe
   result: ProbedBacklog | ProbeFailure
   leaderEpoch: number
-  /** The quotas that the leader enforces at present, by client id. */
-  throttled: ReadonlyMap<string, string> | undefined
+  /** The consumers of the topic that the leader throttles at present. */
+  throttled: readonly ThrottledReader[] | undefined
 }
 
 export interface LeaderProbesOptions {
@@ -32,7 +32,7 @@ export interface LeaderProbesOptions {
   readonly buildOf?: ((node: NodeId) => PeerBuild | undefined) | undefined
   readonly reader: BacklogReader
   readonly activity: PartitionActivity
-  readonly throttledClients: () => readonly (readonly [clientId: string, quota: string])[]
+  readonly throttledClients: () => readonly ThrottledReader[]
 }
 
 type Response = RpcResponseOf<typeof LAG_PROBE_RPC>
@@ -71,10 +71,10 @@ export class LeaderProbes {
           for (const entry of batch) entry.result = response
           continue
         }
-        const throttled = new Map(response.throttled)
+        const throttled = Map.groupBy(response.throttledReaders ?? [], ({ topicId }) => topicId)
         batch.forEach((entry, index) => {
           entry.result = response.backlogs[index] ?? 'no-response'
-          entry.throttled = throttled
+          entry.throttled = throttled.get(entry.probe.topicId)
         })
       }
     })
@@ -117,6 +117,8 @@ export class LeaderProbes {
   async #respond(probes: readonly Probe[]): Promise<Response> {
     const { reader, activity, throttledClients } = this.#options
     if (probes.length === 0) return { backlogs: [], throttled: [], activeTopics: activity.activeTopicIds() }
-    return { backlogs: await reader.read(probes), throttled: throttledClients(), activeTopics: [] }
+    const topicIds = new Set(probes.map(({ topicId }) => topicId))
+    const throttledReaders = throttledClients().filter(({ topicId }) => topicIds.has(topicId))
+    return { backlogs: await reader.read(probes), throttled: [], throttledReaders, activeTopics: [] }
   }
 }

@@ -62,6 +62,14 @@ const backlog = json.object({
   retention: json.optional(json.object({ secondsLeft: json.number, by: json.oneOf('age', 'size') })),
 })
 
+const throttledConsumer = json.object({
+  user: json.string,
+  clientId: json.string,
+  topicId: json.string,
+  quota: json.string,
+})
+
+export type ThrottledReader = json.Infer<typeof throttledConsumer>
 export type Probe = json.Infer<typeof probe>
 export type ProbedBacklog = json.Infer<typeof backlog>
 
@@ -74,8 +82,10 @@ export const LAG_PROBE_RPC = defineRpc({
     json.object({
       /** One for each probe: null if the node does not lead the partition, or is still loading it. */
       backlogs: json.array(json.nullable(backlog)),
-      /** The client ids that the node has throttled lately, each with the name of its quota. */
+      /** Always empty. Nodes of 0.8.0 refuse a response without it. */
       throttled: json.array(json.tuple(json.string, json.string)),
+      /** The consumers of the probed topics that the node has throttled lately. */
+      throttledReaders: json.optional(json.array(throttledConsumer)),
       /** Only in response to an empty request: the ids of the topics that have had appends lately. */
       activeTopics: json.array(json.string),
     }),

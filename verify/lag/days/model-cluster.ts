@@ -73,7 +73,7 @@ export class ModelCluster {
     const controller = this.#controller
     const leaders = { host, controller, reader: this.#reader, activity: this.activity, throttledClients: () => [] }
     const sources = this.applications.map(({ group }): CoordinatedGroup => {
-      return { group, offsets: this.offsets, progress: this.#progress }
+      return { group, offsets: this.offsets, progress: this.#progress, memberUsers: { of: () => [] } }
     })
     this.monitor = new LagMonitor({
       env: this.#env,

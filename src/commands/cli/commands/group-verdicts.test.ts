@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { addAcls } from '#clients/client/admin/acls.ts'
 import { fetchGroupProgress } from '#clients/client/admin/group-progress.ts'
+import { Consumer } from '#clients/client/consumer/consumer.ts'
 import { GroupConsumer } from '#clients/client/consumer/group-consumer.ts'
 import { commitOffsets, NON_MEMBER_COMMITTER } from '#clients/client/consumer/group-offsets.ts'
 import { Coordinator } from '#clients/client/coordinator.ts'
@@ -126,6 +127,7 @@ test('a share group can be stuck, and a quota and rebalances are named', async (
   await hang('limited')
   await cluster.pass(75_000)
   assert.partialDeepStrictEqual(await verdictOf('limited'), { status: 'stuck', cause: { kind: 'quota' } })
+  assert.equal((await verdictOf('jobs')).cause, null, 'the same client id is throttled in another topic')
 })
 
 test('after a failover the status and the waiting time are kept, and what is not known is said', async () => {
@@ -187,6 +189,23 @@ test('a member that blocks on the first record of a partition is named', async (
   assert.match(await chronik.out('group describe poison'), /status +unknown/)
   await cluster.pass(75_000)
   assert.match(await chronik.out('group describe poison'), /stuck +poison-1 .* started at the first record/)
+})
+
+test('records that a new group skips in an added partition are reported, although no round has seen the group', async () => {
+  const { cluster, chronik, client, produce } = await open()
+  await produce('orders')
+  const options = { groupId: 'late', topics: ['orders'], startAt: 'end', autoCommitMs: undefined } as const
+  const consumer = new GroupConsumer(client, options)
+  await cluster.settle(consumer.poll(5_000))
+  await chronik.out('topic alter orders --partitions 2 --yes')
+  await produce('orders --partition 1', 7)
+  const added = async () => JSON.parse(await chronik.out('group describe late --json')).progress[1]
+  assert.doesNotMatch((await added()).cause.message, /started at the first record/)
+  const reader = new Consumer(client)
+  reader.assign([{ topic: 'orders', partition: 1, from: { offset: 7 } }])
+  await cluster.settle(reader.poll(1_000))
+  await cluster.settle(consumer.commit([{ topic: 'orders', partition: 1, offset: 7 }]))
+  assert.partialDeepStrictEqual(await added(), { status: 'missed', skipped: { records: 7 } })
 })
 
 test('groups are listed and described although their progress never arrives', async (t) => {

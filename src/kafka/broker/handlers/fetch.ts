@@ -173,7 +173,9 @@ class FetchCall implements FetchSource {
     const { pending } = session.set
     const { readCommitted } = this.#consumer
     const recordBytes = pending.reduce((sum, { answer }) => sum + fetchedRecordByteCount(answer), 0)
-    const isWithinQuota = this.#context.charge?.mayFetch(recordBytes) !== false
+    const { charge } = this.#context
+    if (charge !== undefined) for (const { partition } of pending) if (partition) charge.noteFetched(partition.topicId)
+    const isWithinQuota = charge?.mayFetch(recordBytes) !== false
     const isFull = session.state !== 'cached'
     // A partition with withheld records must not look empty, or some clients would skip its next offset.
     const withheld = recordBytes > 0 ? 'none' : replaceWithheldResults(pending, { isFull, readCommitted })

@@ -43,8 +43,14 @@ type HandlerOf<Name extends keyof GroupApi> = GroupApi[Name] extends (
 type Failed<Request, Response> = (request: Request, errorCode: ErrorCode, context: RequestContext) => Response
 
 export function groupRequestContext(context: RequestContext): GroupRequestContext {
-  const { clientId, clientHost, version } = context
-  return { clientId: clientId ?? '', clientHost: `/${clientHost}`, apiVersion: version }
+  const { clientId, clientHost, version, principal, responses } = context
+  return {
+    clientId: clientId ?? '',
+    clientHost: `/${clientHost}`,
+    apiVersion: version,
+    user: principal.name,
+    connection: responses,
+  }
 }
 
 function handler<Request, Response>(

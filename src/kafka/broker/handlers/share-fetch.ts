@@ -186,7 +186,9 @@ function callerOf(
         !services.authorizer.allows(context, AclOperation.read, AclResource.group, groupId)
       if (isRevoked) return ErrorCode.TOPIC_AUTHORIZATION_FAILED
       const found = findPartition(services, context, AclOperation.read, { topic: '', topicId, index })
-      return typeof found === 'number' ? found : new PartitionShareSource(found, services, context)
+      if (typeof found === 'number') return found
+      context.charge?.noteFetched(topicId)
+      return new PartitionShareSource(found, services, context)
     },
     reserveResponse(bytes, isFirstBatch) {
       const fits = memory !== undefined && memory.allowance >= (isFirstBatch ? 1 : bytes)

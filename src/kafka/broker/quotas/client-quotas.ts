@@ -17,7 +17,7 @@ import type { Principal } from '#foundation/security/identity/principal.ts'
 import { ConnectionMute } from './mute.ts'
 import { QuotaUsage } from './quota-usage.ts'
 import { RequestQuotaCharge } from './request-charge.ts'
-import type { ThrottleMetrics } from './throttle-metrics.ts'
+import type { QuotaClient, ThrottledConsumer, ThrottleMetrics } from './throttle-metrics.ts'
 import type { BurstSeconds } from './token-bucket.ts'
 
 /** A client's usage trackers by quota name. A missing entry means unlimited. */
@@ -82,10 +82,10 @@ export class ClientQuotas {
     return Object.fromEntries(activeQuotas.map((quota) => [quota.name, this.#usageOf(quota)]))
   }
 
-  charge(limits: ClientQuotaUsages, producedBytes: number, clientId?: string): RequestQuotaCharge {
+  charge(limits: ClientQuotaUsages, producedBytes: number, client: QuotaClient): RequestQuotaCharge {
     const { clock, counts } = this.#options
     const timeWaitMsMax = this.#timeWaitMsMax
-    return new RequestQuotaCharge({ limits, clock, counts, producedBytes, clientId, timeWaitMsMax })
+    return new RequestQuotaCharge({ limits, clock, counts, producedBytes, client, timeWaitMsMax })
   }
 
   /** Reports throttling to the metrics and the log, for a client that does not go through `charge`. */
@@ -93,7 +93,7 @@ export class ClientQuotas {
     this.#options.counts.add(usage, waitMs)
   }
 
-  throttledConsumers(): [clientId: string, quota: string][] {
+  throttledConsumers(): ThrottledConsumer[] {
     return this.#options.counts.throttledConsumers()
   }
 
@@ -175,6 +175,6 @@ export class ConnectionQuotas {
       this.#clientId = asked
       this.#version = this.#quotas.version
     }
-    return this.#limits && this.#quotas.charge(this.#limits, producedBytes, asked)
+    return this.#limits && this.#quotas.charge(this.#limits, producedBytes, { user: this.#user, clientId: asked })
   }
 }

@@ -8,12 +8,12 @@
 import { type Clock, TIMER_MS_MAX } from '#foundation/env/env.ts'
 import type { ClientQuotaUsages } from './client-quotas.ts'
 import type { QuotaUsage } from './quota-usage.ts'
-import type { ThrottleMetrics } from './throttle-metrics.ts'
+import type { QuotaClient, ThrottleMetrics } from './throttle-metrics.ts'
 
 export interface RequestQuotaChargeOptions {
   readonly limits: ClientQuotaUsages
   readonly clock: Clock
-  readonly clientId?: string | undefined
+  readonly client: QuotaClient
   readonly counts: ThrottleMetrics
   /** The size of a Produce request; 0 for other APIs. */
   readonly producedBytes: number
@@ -36,6 +36,7 @@ export class RequestQuotaCharge {
    * a rejection.
    */
   #isMutationThrottled = false
+  #fetchedTopicIds: Set<string> | undefined
 
   constructor(options: RequestQuotaChargeOptions) {
     this.#options = options
@@ -76,6 +77,11 @@ export class RequestQuotaCharge {
     return waitMs === 0
   }
 
+  /** Notes a topic that the request reads, so that throttling can explain the lag of a group there. */
+  noteFetched(topicId: string): void {
+    ;(this.#fetchedTopicIds ??= new Set()).add(topicId)
+  }
+
   /** Returns bytes that `mayFetch` has charged, but that the response does not carry. */
   refundFetch(bytes: number): void {
     this.#options.limits.consumer_byte_rate?.add(-bytes, this.#nowMs())
@@ -97,7 +103,7 @@ export class RequestQuotaCharge {
 
   /** Call once the response is known. Returns the throttle time in whole milliseconds. */
   settle({ hasResponse }: { readonly hasResponse: boolean }): number {
-    const { limits, producedBytes, timeWaitMsMax } = this.#options
+    const { limits, producedBytes, timeWaitMsMax, counts, client } = this.#options
     const nowMs = this.#nowMs()
     const { producer_byte_rate: produced, controller_mutation_rate: changes } = limits
     if (produced !== undefined && producedBytes > 0) {
@@ -110,7 +116,10 @@ export class RequestQuotaCharge {
       this.#addTime(time)
       this.#throttleFor(time, Math.min(timeWaitMsMax, time.waitMs(nowMs)))
     }
-    if (this.#exceeded !== undefined) this.#options.counts.add(this.#exceeded, this.#waitMs, this.#options.clientId)
+    if (this.#exceeded === undefined) return this.#waitMs
+    counts.add(this.#exceeded, this.#waitMs)
+    for (const topicId of this.#fetchedTopicIds ?? [])
+      counts.noteConsumer({ ...client, topicId, quota: this.#exceeded.name }, this.#waitMs)
     return this.#waitMs
   }
 

@@ -17,6 +17,17 @@ const LOG_INTERVAL_MS = 600_000
 /** How many throttled consumers are remembered as a cause of lag, and for how long after their wait. */
 const CONSUMERS = { max: 1_000, keptMs: 30_000 }
 
+export interface QuotaClient {
+  readonly user: string
+  readonly clientId: string
+}
+
+/** A client whose fetch of this topic has been throttled lately. */
+export interface ThrottledConsumer extends QuotaClient {
+  readonly topicId: string
+  readonly quota: string
+}
+
 interface Exceeded {
   readonly name: string
   /** The entity for which the quota is configured. */
@@ -31,16 +42,15 @@ export class ThrottleMetrics {
   muted = 0
   readonly #log: QuietLog
   readonly #clock: Env['clock']
-  /** By client id, least recently throttled first. */
-  readonly #consumers = new Map<string, { readonly quota: string; readonly untilMs: number }>()
+  /** Least recently throttled first. */
+  readonly #consumers = new Map<string, { readonly consumer: ThrottledConsumer; readonly untilMs: number }>()
 
   constructor(env: Pick<Env, 'clock' | 'log'>) {
     this.#clock = env.clock
     this.#log = new QuietLog({ ...env, intervalMs: LOG_INTERVAL_MS })
   }
 
-  add({ name, entity, sharedBy }: Exceeded, waitMs: number, requestClientId?: string): void {
-    if (requestClientId !== undefined) this.#noteConsumer(shortenClientText(requestClientId), name, waitMs)
+  add({ name, entity, sharedBy }: Exceeded, waitMs: number): void {
     const { user, 'client-id': clientId, ip } = sharedBy
     const fields = { quota: name, user, clientId, ip, waitMs }
     this.#log.write('info', name, 'a client exceeded its quota and is throttled', fields)
@@ -48,16 +58,17 @@ export class ThrottleMetrics {
     this.#of(own, this.#byQuota.size < SERIES_MAX ? own : [name, OTHERS, OTHERS]).add(waitMs)
   }
 
-  throttledConsumers(): [clientId: string, quota: string][] {
+  throttledConsumers(): ThrottledConsumer[] {
     const nowMs = this.#clock.monotonicMs()
-    for (const [clientId, { untilMs }] of this.#consumers) if (untilMs < nowMs) this.#consumers.delete(clientId)
-    return Array.from(this.#consumers, ([clientId, { quota }]) => [clientId, quota])
+    for (const [key, { untilMs }] of this.#consumers) if (untilMs < nowMs) this.#consumers.delete(key)
+    return Array.from(this.#consumers.values(), ({ consumer }) => consumer)
   }
 
-  #noteConsumer(clientId: string, quota: string, waitMs: number): void {
-    if (quota !== 'consumer_byte_rate' && quota !== 'request_percentage') return
-    this.#consumers.delete(clientId)
-    this.#consumers.set(clientId, { quota, untilMs: this.#clock.monotonicMs() + waitMs + CONSUMERS.keptMs })
+  noteConsumer({ user, clientId, topicId, quota }: ThrottledConsumer, waitMs: number): void {
+    const consumer = { user: shortenClientText(user), clientId: shortenClientText(clientId), topicId, quota }
+    const key = JSON.stringify([consumer.user, consumer.clientId, topicId])
+    this.#consumers.delete(key)
+    this.#consumers.set(key, { consumer, untilMs: this.#clock.monotonicMs() + waitMs + CONSUMERS.keptMs })
     if (this.#consumers.size > CONSUMERS.max) this.#consumers.delete(this.#consumers.keys().next().value!)
   }
 

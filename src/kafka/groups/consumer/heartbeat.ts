@@ -44,6 +44,7 @@ export async function handleConsumerGroupHeartbeat(
   request: ConsumerHeartbeatRequest,
   context: ConsumerHeartbeatContext,
 ): Promise<ConsumerHeartbeatResponse> {
+  host.memberUsers.note(host.groups.get(request.groupId), context.user)
   const result =
     checkHeartbeatRequest(request, context.apiVersion, host.configs()) ??
     (await checkGroupFeatureLevel(host.metadata, FeatureLevel.CONSUMER_GROUPS, 'The consumer protocol')) ??

@@ -74,6 +74,7 @@ export function handleShareGroupHeartbeat(
   context: GroupRequestContext,
 ): Promise<ShareHeartbeatResponse | GroupError> {
   const { groupId, memberId, memberEpoch } = request
+  host.memberUsers.note(host.groups.get(groupId), context.user)
   return host.write(groupId, (batch) => {
     if (memberEpoch !== JOIN_EPOCH && host.mayHaveLost(groupId)) return unknownMember(memberId)
     const group =

@@ -11,6 +11,7 @@ import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
 import type { RequestContext } from '../../handler.ts'
 import { BrokerHandler } from '../broker-handler.ts'
+import { groupRequestContext } from '../group-apis.ts'
 import { errorFieldsOf, callShareGroupCoordinator, shareGroupAccessError } from './coordinator.ts'
 
 export class ShareGroupHeartbeatHandler extends BrokerHandler<Request, Response> {
@@ -23,11 +24,7 @@ export class ShareGroupHeartbeatHandler extends BrokerHandler<Request, Response>
     const response =
       this.#refusal(context, request) ??
       (await callShareGroupCoordinator(this.services, request.groupId, (host) =>
-        handleShareGroupHeartbeat(host, request, {
-          clientId: context.clientId ?? '',
-          clientHost: `/${context.clientHost}`,
-          apiVersion: context.version,
-        }),
+        handleShareGroupHeartbeat(host, request, groupRequestContext(context)),
       ))
     return response instanceof GroupError ? refused(response) : response
   }

@@ -41,6 +41,7 @@ export class StreamsGroupHeartbeatHandler extends BrokerHandler<StreamsHeartbeat
     const { coordinatorPartition, errorCode } = groups.route(request.groupId)
     if (coordinatorPartition === undefined) return { errorCode }
     const groupContext = { ...groupRequestContext(context), mayDescribe }
+    coordinatorPartition.host.memberUsers.note(coordinatorPartition.group(request.groupId), groupContext.user)
     const result = await handleStreamsGroupHeartbeat(coordinatorPartition.host, request, groupContext)
     const { missingTopics = [], ...response } = result
     const obstacle = missingTopics.length === 0 ? undefined : this.#creator.create(context, missingTopics)
