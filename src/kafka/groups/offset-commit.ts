@@ -133,9 +133,9 @@ export async function appendOffsets(
     })
     return { name: topic.name, topicId: topic.topicId, partitions }
   })
-  const { apiVersion, isOfRestore = false } = context
+  const { apiVersion, connection, isOfRestore = false } = context
   const isOfTool = isToolClientId(context.clientId)
-  const outcome = await append({ ...request, offsets, apiVersion, isOfRestore, isOfTool, isTransactional })
+  const outcome = await append({ ...request, offsets, apiVersion, isOfRestore, isOfTool, isTransactional, connection })
   if (outcome === ErrorCode.NONE) return { topics: answers }
   const topics = answers.map((topic) => ({
     ...topic,

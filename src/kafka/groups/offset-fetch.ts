@@ -33,6 +33,7 @@ interface GroupFetchRequest {
   /** The id is null and the epoch -1 if the caller is not a consumer group member. */
   readonly memberId: string | null
   readonly memberEpoch: number
+  readonly connection: object | undefined
 }
 
 interface FetchedGroup {
@@ -58,7 +59,7 @@ interface FetchedPartition {
 export async function fetchOffsets(
   routeOf: (groupId: string) => CoordinatorRoute<OffsetsPartition>,
   request: OffsetFetchRequest,
-  { apiVersion }: GroupRequestContext,
+  { apiVersion, connection }: GroupRequestContext,
   metadata: GroupMetadataPort,
 ): Promise<OffsetFetchResponse> {
   const byId = apiVersion >= TOPIC_IDS_SINCE
@@ -66,14 +67,14 @@ export async function fetchOffsets(
   if (apiVersion >= SEVERAL_GROUPS_SINCE) {
     const groups = request.groups.map(({ groupId, topics, memberId, memberEpoch }) => {
       const asked = topics?.map((topic) => ({ ...topic, name: byId ? metadata.topicName(topic.topicId) : topic.name }))
-      const wanted = { groupId, asked, byId, requireStable, memberId, memberEpoch }
+      const wanted = { groupId, asked, byId, requireStable, memberId, memberEpoch, connection }
       return fetchGroup(routeOf(groupId), wanted, metadata)
     })
     return { groups: await Promise.all(groups) }
   }
   const asked = request.topics?.map((topic) => ({ ...topic, topicId: '' }))
   const { groupId } = request
-  const wanted = { groupId, asked, byId, requireStable, memberId: null, memberEpoch: -1 }
+  const wanted = { groupId, asked, byId, requireStable, memberId: null, memberEpoch: -1, connection }
   const fetched = await fetchGroup(routeOf(groupId), wanted, metadata)
   // After a data loss, an offset is also unstable until the partition's leader has said where the loss begins (law
   // R17 in docs/laws.md).
@@ -94,7 +95,7 @@ function hasUnstableOffset({ topics }: FetchedGroup): boolean {
 
 async function fetchGroup(
   { coordinatorPartition: offsetsPartition, errorCode }: CoordinatorRoute<OffsetsPartition>,
-  { groupId, asked, byId, requireStable, memberId, memberEpoch }: GroupFetchRequest,
+  { groupId, asked, byId, requireStable, memberId, memberEpoch, connection }: GroupFetchRequest,
   metadata: GroupMetadataPort,
 ): Promise<FetchedGroup> {
   let error =
@@ -129,7 +130,9 @@ async function fetchGroup(
     const entry = offsets.committed.get(groupId, topic, partition)
     if (entry === undefined || isOutlived({ topic, partition, entry })) return undefined
     const reported = mender === undefined ? entry : mender.reported({ topic, partition, entry })
-    return reported === undefined ? absent(ErrorCode.UNSTABLE_OFFSET_COMMIT) : present(reported)
+    if (reported === undefined) return absent(ErrorCode.UNSTABLE_OFFSET_COMMIT)
+    if (entry.mendedAtMs !== undefined) mender?.fetchers.note({ groupId, connection }, { topic, partition })
+    return present(reported)
   }
   const topics =
     asked?.map((topic) => fetchTopic(topic, (name, partition) => answer(name, partition) ?? absent(ErrorCode.NONE))) ??

@@ -8,6 +8,7 @@ import { assert } from '#foundation/base/assert.ts'
 import { NO_EPOCH } from '#foundation/base/epoch-table.ts'
 import { type EraStart, isRecentEra } from '#foundation/base/era.ts'
 import { lacksAncestry, ancestryIn } from '#foundation/base/stored-position.ts'
+import { QuietLog } from '#foundation/env/quiet-log.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import {
   type KnownEra,
@@ -34,17 +35,19 @@ import {
 } from './offsets-after-loss.ts'
 import { type Cohort, type StoredEarlierMembers, UNKNOWN_ERA } from './earlier-members-records.ts'
 import { EarlierMembers } from './earlier-members.ts'
-import type { CommitterIdentity } from './group.ts'
-import { type OffsetEntry, type OffsetRecord, topicIdOf } from './group-records.ts'
+import { LINKED_OFFSET_EPOCH, type OffsetEntry, type OffsetRecord, topicIdOf } from './group-records.ts'
+import { MendedOffsetFetchers } from './mended-offset-fetchers.ts'
+import type { OffsetCommit } from './offsets-partition.ts'
 
 /**
  * How long after a mend a commit may still come from a consumer that read the lost records: the default
  * `max.poll.interval.ms`.
  */
 const ZOMBIE_MS = 300_000
+const REFUSAL_LOG_INTERVAL_MS = 60_000
 const NAMED_MAX = 20
 
-type Committer = CommitterIdentity & { readonly groupId: string }
+type Committer = Omit<OffsetCommit, 'offsets'>
 type ErasOf = (of: TopicIdPartition) => LogEras | undefined
 type TopicPartition = Pick<CommittedOffsetEntry, 'topic' | 'partition'>
 
@@ -59,9 +62,11 @@ const namesOf = (offsets: readonly CommittedOffsetEntry[]): string =>
 
 export class OffsetMender {
   readonly earlierMembers: EarlierMembers
+  readonly fetchers = new MendedOffsetFetchers()
   readonly #host: CoordinatedGroups
   readonly #losses: LossView
   readonly #loop: MendingLoop
+  readonly #refusals: QuietLog
   readonly #stopListening: () => void
   /** The groups that may have offsets to mend. */
   readonly #waiting = new Set<string>()
@@ -70,6 +75,7 @@ export class OffsetMender {
   constructor(host: CoordinatedGroups, losses: LossView) {
     this.#host = host
     this.#losses = losses
+    this.#refusals = new QuietLog({ ...host.env, intervalMs: REFUSAL_LOG_INTERVAL_MS })
     this.earlierMembers = new EarlierMembers(host, losses)
     this.#loop = new MendingLoop({ env: host.env, partition: host.coordinatorPartition, mend: () => this.#mendAll() })
     this.#stopListening = losses.onNewEra(() => this.#requestScan())
@@ -82,6 +88,7 @@ export class OffsetMender {
   /** Called when this node becomes the coordinator. */
   start(stored: StoredEarlierMembers): void {
     this.#waiting.clear()
+    this.fetchers.clear()
     this.earlierMembers.start(stored)
     if (this.#losses.hasLosses) this.#requestScan()
   }
@@ -122,9 +129,55 @@ export class OffsetMender {
     })
   }
 
+  /** Refuses offsets that may come from a consumer that has read lost records. */
+  checkCommit(commit: OffsetCommit): ErrorCode {
+    if (!this.#losses.hasLosses) return ErrorCode.NONE
+    if (commit.isTransactional) return this.#checkTransactionalCommit(commit, commit.offsets)
+    const stale: CommittedOffsetEntry[] = []
+    for (const offset of commit.offsets) {
+      const previous = this.#replacedWithoutProof(commit, offset)
+      if (previous === undefined) continue
+      if (isUnchecked(previous, this.#eraOf(offset)!)) {
+        this.#request(commit.groupId)
+        return ErrorCode.COORDINATOR_LOAD_IN_PROGRESS
+      }
+      if (offset.entry.offset > previous.offset) stale.push(offset)
+    }
+    if (stale.length === 0) return ErrorCode.NONE
+    this.#refusals.write(
+      'warn',
+      'stale',
+      'a commit was refused, because its consumer may have read records that were lost since. Restart the consumer, ' +
+        'or move the offset with "chronik group reset-offsets"',
+      { event: 'group', group: commit.groupId, count: stale.length, offsets: namesOf(stale) },
+    )
+    return ErrorCode.OFFSET_OUT_OF_RANGE
+  }
+
+  /**
+   * The offset that a commit from outside the group replaces, if a loss has affected it, and nothing shows that the
+   * client knows of the loss.
+   */
+  #replacedWithoutProof(commit: Committer, offset: CommittedOffsetEntry): OffsetEntry | undefined {
+    const { entry } = offset
+    if (isOfConsumer(commit) || commit.isOfTool || commit.isOfRestore || entry.leaderEpoch === LINKED_OFFSET_EPOCH)
+      return undefined
+    const era = this.#eraOf(offset)
+    const previous = this.#previous(commit.groupId, offset)
+    if (era?.isTracked !== true || previous === undefined) return undefined
+    if (isUnchecked(previous, era)) return previous
+    if (previous.mendedAtMs === undefined || this.fetchers.has(commit, offset)) return undefined
+    if (entry.leaderEpoch <= 0) return previous
+    // A client that detects truncations goes back only to the latest loss offset, which may lie beyond the fork of the
+    // histories.
+    if (!hasEarlierEpoch(entry, era)) return isMendedToFork(previous) ? previous : undefined
+    const loss = this.#losses.cachedEraStarts(this.#idOf(offset))?.at(-1)
+    const isMendable = this.isLostEpoch(entry.leaderEpoch, previous, loss)
+    return isMendable || entry.offset <= (loss?.startOffset ?? -1) ? undefined : previous
+  }
+
   /** Refuses a transaction's offsets if its input may have been lost, so that the transaction is aborted. */
-  checkCommit(commit: Committer, offsets: readonly CommittedOffsetEntry[]): ErrorCode {
-    if (!commit.isTransactional || !this.#losses.hasLosses) return ErrorCode.NONE
+  #checkTransactionalCommit(commit: Committer, offsets: readonly CommittedOffsetEntry[]): ErrorCode {
     const { groupId } = commit
     const group = this.#host.groups.get(groupId)
     // A commit without a generation does not show whether its consumer was removed, unless the group has yet to form
@@ -153,7 +206,12 @@ export class OffsetMender {
   stamp(commit: Committer, offsets: readonly CommittedOffsetEntry[]): readonly CommittedOffsetEntry[] {
     if (!this.#losses.hasLosses && this.#losses.clusterEra === 0) return offsets
     this.earlierMembers.noteNewEra()
-    const stamped = offsets.map((offset) => ({ ...offset, entry: this.#stampedEntry(commit, offset) }))
+    const stamped = offsets.map((offset) => {
+      const entry = this.#stampedEntry(commit, offset)
+      // A stale consumer's next commit may pass the loss offset, even if this one does not.
+      const mendedAtMs = this.#replacedWithoutProof(commit, offset)?.mendedAtMs
+      return { ...offset, entry: mendedAtMs === undefined ? entry : { ...entry, mendedAtMs } }
+    })
     if (this.#stale(stamped).length > 0) this.#request(commit.groupId)
     return stamped
   }
@@ -182,6 +240,8 @@ export class OffsetMender {
     const era = this.#eraOf(offset)
     if (era?.isTracked !== true || needsMending(entry, era)) return false
     const previous = this.#previous(commit.groupId, offset)
+    // `checkCommit` has judged the others.
+    if (previous !== undefined && !commit.isTransactional) return false
     if (entry.leaderEpoch !== NO_EPOCH) {
       // A client that detects truncations goes back only to the latest loss offset, which lies beyond the fork of the
       // histories.
@@ -338,6 +398,7 @@ export class OffsetMender {
     if (changes.length === 0) return
     if (changes.some(({ removesMembers }) => removesMembers) && !this.removeMembers(groupId)) return
     const mended = changes.map((change) => change.mended)
+    for (const { mended: offset, removesMembers } of changes) if (removesMembers) this.fetchers.forget(groupId, offset)
     const records = mended.map((offset): OffsetRecord => ({ type: 'offset', group: groupId, ...offset }))
     const forget = offsets.inFlight.add(groupId, mended, false)
     const { settled, ended } = coordinatorPartition.appendSplitting(records)

@@ -39,6 +39,7 @@ export interface OffsetCommit extends CommitterIdentity {
   /** A restore's commit skips the membership check. */
   readonly isOfRestore: boolean
   readonly isOfTool: boolean
+  readonly connection?: object | undefined
   readonly transaction?: CoordinatorWriteOptions['transaction']
 }
 
@@ -156,7 +157,7 @@ export class OffsetsPartition {
     const { classic } = this.host
     const offsets = this.mender?.stamp(commit, commit.offsets) ?? commit.offsets
     const records = offsets.map((offset): OffsetRecord => ({ type: 'offset', group: groupId, ...offset }))
-    const error = this.#checkCommit(commit, records) || (this.mender?.checkCommit(commit, offsets) ?? ErrorCode.NONE)
+    const error = this.#checkCommit(commit, records) || (this.mender?.checkCommit(commit) ?? ErrorCode.NONE)
     if (error !== ErrorCode.NONE || records.length === 0) {
       classic.releaseIfUnused(groupId)
       return error

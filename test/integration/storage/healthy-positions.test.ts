@@ -90,8 +90,10 @@ test("a tool's commit with another cluster's leader epoch stays, unless the grou
     ['moved', lostEpoch + 6, 5],
     ['stale', lostEpoch, 2],
   ] as const
+  const tool = cluster.client(cluster.simulation.host('tool').boot(), { clientId: 'adminclient-1' })
+  assert.equal(await commit(cluster, client, 'moved', 5, lostEpoch + 6), ErrorCode.OFFSET_OUT_OF_RANGE)
   for (const [groupId, leaderEpoch, expected] of commits) {
-    assert.equal(await commit(cluster, client, groupId, 5, leaderEpoch), ErrorCode.NONE)
+    assert.equal(await commit(cluster, tool, groupId, 5, leaderEpoch), ErrorCode.NONE)
     assert.equal(await committed(cluster, client, groupId), expected, groupId)
   }
 })

@@ -214,10 +214,11 @@ test('an offset whose loss offset is not known yet is never taken for a missing 
   )
 })
 
-test('a node names each group whose commit after a loss it must accept without proof, once', async () => {
+test('a stale commit from outside a group is refused, and a node names each group whose commit it must accept without proof', async () => {
   const { cluster, client, epoch, rollBack, warned } = await withDoomedRecords()
   const { joined, commitAs } = membersOf(cluster, client)
-  for (const groupId of ['assigned', 'with-epoch', 'rewound', 'pipeline']) await commit(cluster, client, groupId, 4)
+  for (const groupId of ['assigned', 'reset', 'with-epoch', 'rewound', 'pipeline'])
+    await commit(cluster, client, groupId, 4)
   assert.deepEqual(warned(), [])
   await rollBack()
   await cluster.writeEach('audit', ['new 2', 'new 3', 'new 4'])
@@ -225,13 +226,26 @@ test('a node names each group whose commit after a loss it must accept without p
   await commitAs(newer, 'newer')
   await commit(cluster, client, 'with-epoch', 5, epoch())
   await commit(cluster, client, 'rewound', 1)
-  for (const groupId of ['assigned', 'assigned', 'first', 'first']) await commit(cluster, client, groupId, 5)
+  for (const groupId of ['first', 'first']) await commit(cluster, client, groupId, 5)
+  const { NONE, OFFSET_OUT_OF_RANGE: REFUSED } = ErrorCode
+  const restarted = cluster.client(cluster.simulation.host('restarted').boot())
+  assert.equal(await committed(cluster, restarted, 'assigned'), 2)
+  for (const [offset, error] of [
+    [5, REFUSED],
+    [2, NONE],
+    [5, REFUSED],
+  ] as const)
+    assert.equal(await commit(cluster, client, 'assigned', offset), error, `the stale consumer commits ${offset}`)
+  assert.equal(await commit(cluster, restarted, 'assigned', 3), NONE)
+  const tool = cluster.client(cluster.simulation.host('tool').boot(), { clientId: 'adminclient-1' })
+  assert.equal(await commit(cluster, tool, 'reset', 5), NONE)
+  assert.deepEqual([await committed(cluster, tool, 'assigned'), await committed(cluster, tool, 'reset')], [3, 5])
   const rejoined = await joined('pipeline')
   const producer = new TransactionalProducer(client, { transactionalId: 'pipeline' })
   await cluster.settle(producer.init().then(() => producer.begin()))
   await cluster.settle(producer.sendOffsets('pipeline', [{ ...PARTITION, offset: 5 }]), WAIT_MS)
   await cluster.settle(producer.commit(), WAIT_MS)
-  assert.deepEqual(warned(), ['assigned', 'first', 'pipeline'])
+  assert.deepEqual(warned(), ['first', 'pipeline'])
   for (const member of [newer, rejoined]) member.stop()
 })
 
@@ -287,8 +301,8 @@ test('after a newer snapshot, a node names a group that has read since the older
   for (const member of [silent, committing]) member.stop()
 })
 
-test('after a newer snapshot, a node names a consumer outside its group that resumes at the latest loss offset', async () => {
-  const { cluster, client, epoch, rollBack, snapshot, warned } = await withDoomedRecords()
+test("after a newer snapshot, a consumer outside its group can't resume at the latest loss offset", async () => {
+  const { cluster, client, epoch, rollBack, snapshot } = await withDoomedRecords()
   const newer = snapshot()
   await commit(cluster, client, 'lagging', 1, epoch())
   await rollBack()
@@ -297,7 +311,7 @@ test('after a newer snapshot, a node names a consumer outside its group that res
   await cluster.pass(1_000)
   await rollBack(newer)
   await cluster.writeEach('audit', ['newer 4'])
+  assert.equal(await commit(cluster, client, 'assigned', 5, epoch()), ErrorCode.OFFSET_OUT_OF_RANGE)
+  assert.equal(await commit(cluster, client, 'lagging', 5, epoch()), ErrorCode.NONE)
   assert.equal(await committed(cluster, client, 'assigned'), 2)
-  for (const groupId of ['assigned', 'assigned', 'lagging']) await commit(cluster, client, groupId, 5, epoch())
-  assert.deepEqual(warned(), ['assigned'])
 })

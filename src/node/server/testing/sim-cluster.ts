@@ -248,7 +248,7 @@ export class SimCluster {
   /** A regular client that bootstraps from all nodes. */
   client(
     env: Env = this.simulation.host('program').boot(),
-    options: { readonly requestTimeoutMs?: number } = {},
+    options: { readonly requestTimeoutMs?: number; readonly clientId?: string } = {},
   ): Cluster {
     const bootstrap = [...new Set([...this.ids, ...this.#joined.keys()])].map((id) => ({
       host: this.#nameOf(id),

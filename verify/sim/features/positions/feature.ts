@@ -81,9 +81,9 @@ class LosingLog {
     this.#site = new RollbackSite(world, this.#chance, this.#plan.nodes, CONFIGS)
     this.#cluster = this.#site.cluster
     this.#lossMaker = new LossMaker(world, this.#site, this.#plan, this.#chance)
-    const clientOf = (name: string): Cluster =>
-      this.#cluster.client(world.simulation.host(name).boot(), { requestTimeoutMs: TIMEOUT_MS })
-    this.#operator = clientOf('operator')
+    const clientOf = (name: string, options: { readonly clientId?: string } = {}): Cluster =>
+      this.#cluster.client(world.simulation.host(name).boot(), { requestTimeoutMs: TIMEOUT_MS, ...options })
+    this.#operator = clientOf('operator', { clientId: 'chronik-cli' })
     this.#readers = this.#plan.groups.map(
       (group) => new Reader(clientOf(group.name), group, (text) => world.note(text)),
     )

@@ -1,0 +1,35 @@
+// The connections that have fetched a mended offset since the last loss. A consumer outside its group can't be removed
+// from it, so this is the only sign that it no longer holds a position among the lost records (law R17.8).
+
+import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
+import type { CommittedOffsetEntry } from './committed-offsets.ts'
+
+interface GroupClient {
+  readonly groupId: string
+  readonly connection?: object | undefined
+}
+type TopicPartition = Pick<CommittedOffsetEntry, 'topic' | 'partition'>
+
+const keyOf = (groupId: string, { topic, partition }: TopicPartition): string => `${topic} ${partition} ${groupId}`
+
+/** Has at most one entry for each offset that a loss has affected. */
+export class MendedOffsetFetchers {
+  readonly #connections = new Map<string, WeakSet<object>>()
+
+  note({ groupId, connection }: GroupClient, offset: TopicPartition): void {
+    if (connection === undefined) return
+    getOrInsert(this.#connections, keyOf(groupId, offset), () => new WeakSet()).add(connection)
+  }
+
+  has({ groupId, connection }: GroupClient, offset: TopicPartition): boolean {
+    return connection !== undefined && this.#connections.get(keyOf(groupId, offset))?.has(connection) === true
+  }
+
+  forget(groupId: string, offset: TopicPartition): void {
+    this.#connections.delete(keyOf(groupId, offset))
+  }
+
+  clear(): void {
+    this.#connections.clear()
+  }
+}
