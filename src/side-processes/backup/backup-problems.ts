@@ -7,6 +7,14 @@ export interface BackupProblem {
   readonly isLasting: boolean
 }
 
+export const LACKS_KEY: BackupProblem = {
+  text:
+    'the cluster has SCRAM users, whose credentials are backed up only with a key. Create one with ' +
+    '"(umask 077; head -c 32 /dev/urandom | base64 > backup.key)", keep a copy of it, and give --key-file backup.key. ' +
+    'To create the users again after a restore instead, give --without-credentials',
+  isLasting: true,
+}
+
 const LINES_MAX = 20
 
 /** Formats one line per problem. Problems beyond `LINES_MAX` are only counted. */

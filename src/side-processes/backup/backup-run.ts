@@ -9,11 +9,13 @@
 // `keep`, because it may have data that the newer ones lack.
 
 import { messageOfError } from '#foundation/base/error-text.ts'
+import { ClientError } from '#clients/client/client-error.ts'
 import type { Metrics } from '#foundation/base/metrics/registry.ts'
 import { registerBackupCounters } from './backup-counts.ts'
 import { BackupIncomplete, type BackupProblem } from './backup-problems.ts'
 import { type BackupBaseOptions, BackupBaseRun } from './base-run.ts'
 import { backupBaseStatus, listBackupBases } from './bases.ts'
+import { hasAnotherKey } from './earlier-runs.ts'
 import { baseStartMsOf, newBaseFolder } from './names.ts'
 import { StoreRetrier } from './store-retrier.ts'
 import { Pruner } from './pruner.ts'
@@ -115,6 +117,7 @@ export class BackupRun {
     const startedMs = env.clock.nowMs()
     // Not retried: a store that is unusable at startup must be reported to the operator.
     const bases = await listBackupBases(store, name)
+    await this.#checkKey()
     const latest = await this.#retrier.persist(() => this.#baseToContinue(bases.at(-1)))
     const { base } = await this.#open(latest, { fetchTimeoutMs: FETCH_TIMEOUT_MS })
     this.#bases = [base]
@@ -126,6 +129,17 @@ export class BackupRun {
     // Delete old copies even if this run started no new one, because an earlier run may have been interrupted before
     // deleting them.
     if (!this.#isEnding) await this.#deleteOld()
+  }
+
+  /** The key that the operator keeps for a disaster must decrypt the newest copy, so it never changes by accident. */
+  async #checkKey(): Promise<void> {
+    const { store, name, sealer, isNewBase } = this.#options
+    if (sealer === undefined || isNewBase) return
+    if (!(await this.#retrier.persist(() => hasAnotherKey(store, name, sealer)))) return
+    throw new ClientError(
+      'invalid',
+      `--key-file is not the key of backup "${name}". Give that key, or change it with --new-base or another --name`,
+    )
   }
 
   /**
@@ -167,6 +181,7 @@ export class BackupRun {
   async continuously(): Promise<void> {
     // Not retried: a store that is unusable at startup must be reported to the operator.
     const bases = await listBackupBases(this.#options.store, this.#options.name)
+    await this.#checkKey()
     const known = await this.#retrier.persist(() => this.#basesToResume(bases))
     let begun = known.next
     let current = await this.#start(known.current)

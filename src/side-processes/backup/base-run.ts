@@ -15,7 +15,7 @@ import type { ObjectStore } from '#foundation/objects/object-store.ts'
 import type { SecretSealer } from '#foundation/security/crypto/sealed.ts'
 import type { BackupCounters } from './backup-counts.ts'
 import { BackupFollower } from './backup-follower.ts'
-import { BackupIncomplete, type BackupProblem } from './backup-problems.ts'
+import { BackupIncomplete, type BackupProblem, LACKS_KEY } from './backup-problems.ts'
 import { clusterOfBackup } from './bases.ts'
 import { type ChainTail, openChainTail } from './chain.ts'
 import { ChunkChainWriter } from './chain-writer.ts'
@@ -32,7 +32,7 @@ import { type Coverage, recordsUpToMsOf, shapeOf, stalePartitionsOf, toStaleTopi
 import { CutGate } from './cuts/cut-gate.ts'
 import { CutPoller } from './cuts/cut-poller.ts'
 import { TopicDefaultsPoller } from './defaults-poller.ts'
-import { keyChangeWarning, readEarlierOffsets } from './earlier-runs.ts'
+import { readEarlierOffsets } from './earlier-runs.ts'
 import { PointInTimeBackupView } from './open-backup.ts'
 import { OffsetsGate } from './offsets-gate.ts'
 import { GroupOffsetsPoller } from './offsets-poller.ts'
@@ -122,6 +122,8 @@ export class BackupBaseRun {
   #storedRecordsMs = -Infinity
   /** Why the last read of the metadata failed. */
   #metadataFailure: string | undefined
+  /** True if the cluster got its first user after this run began. The records are still backed up. */
+  #lacksKey = false
   #hasDefaults: boolean
   #isEnding = false
 
@@ -196,13 +198,14 @@ export class BackupBaseRun {
 
   /**
    * Opens the new or existing base in `folder`. Throws ObjectStoreError, or ClientError if the backup belongs to
-   * another cluster.
+   * another cluster or needs a key.
    */
   static async open(options: BackupBaseOptions, folder: string): Promise<BackupBaseRun> {
     const { metadata, store, env, sealer } = options
     const secrets = sealer !== undefined
     const first = await metadata.read({ after: undefined, secrets })
     if (first === undefined) throw new Error('the cluster returned no metadata')
+    if (first.lacksKey === true) throw new ClientError('invalid', LACKS_KEY.text)
     const { clusterId } = first
     const leavesOutSecrets = !secrets
     const tail = await openChainTail(store, folder)
@@ -214,8 +217,6 @@ export class BackupBaseRun {
       const message = `backup "${options.name}" belongs to cluster ${owner}, but this is cluster ${clusterId}: use another --name`
       throw new ClientError('invalid', message)
     }
-    const warning = tail && (await keyChangeWarning(new PointInTimeBackupView(store, tail), sealer))
-    if (warning !== undefined) env.log.warn(warning)
     const run = new BackupBaseRun(options, writer, first, tail)
     await run.#readBootIds()
     return run
@@ -235,7 +236,8 @@ export class BackupBaseRun {
   get problems(): readonly BackupProblem[] {
     const failure = this.#metadataFailure
     const text = `new topics and configs are not backed up, because the metadata can't be read: ${failure}`
-    const metadata = failure === undefined ? [] : [{ text, isLasting: false }]
+    const metadata: BackupProblem[] = failure === undefined ? [] : [{ text, isLasting: false }]
+    if (this.#lacksKey) metadata.push(LACKS_KEY)
     const groups = new Map([...this.#offsets.problems, ...this.#gate.skipped].map((problem) => [problem.text, problem]))
     return [...metadata, ...groups.values(), ...this.#follower.problems, ...this.#cuts.problems]
   }
@@ -424,6 +426,7 @@ export class BackupBaseRun {
     const topics = [...metadata.topics.values()]
     this.#cuts.takeMetadata(metadata)
     this.#metadataOffset = copied.offset
+    this.#lacksKey = copied.lacksKey === true
     this.#parts.takeMetadata(copied)
     const followed = topics
       .filter(isTopicIncludedInBackup)

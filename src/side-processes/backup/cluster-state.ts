@@ -28,6 +28,8 @@ export interface BackedUpClusterMetadata {
   /** `open` is a metadata snapshot without the secrets, and `secret` is a snapshot of only the secrets. */
   readonly open: Uint8Array
   readonly secret: Uint8Array | undefined
+  /** True if the cluster has users, and the operator has neither given a key nor chosen to leave them out. */
+  readonly lacksKey?: boolean
   /** Ids of topics that the node has seen deleted. Nodes before version 0.3.0 report none. */
   readonly deletedTopics?: readonly string[] | undefined
 }

@@ -1,5 +1,5 @@
-// Reads what earlier runs left in the backup and a new run would otherwise drop unnoticed: group offsets and users'
-// credentials. `ChainTail` describes a base's newest objects.
+// Reads what earlier runs left in the backup and a new run would otherwise drop unnoticed: group offsets and the key
+// of the users' credentials. `ChainTail` describes a base's newest objects.
 
 import type { ObjectStore } from '#foundation/objects/object-store.ts'
 import { type SecretSealer, WrongKey } from '#foundation/security/crypto/sealed.ts'
@@ -36,23 +36,17 @@ export async function readEarlierOffsets(
 }
 
 /**
- * Returns a warning if continuing the copy with `sealer` drops its credentials or changes their key. Throws
- * ObjectStoreError.
+ * Whether the credentials in the newest complete copy were encrypted with another key. A damaged copy proves nothing.
+ * Throws ObjectStoreError.
  */
-export async function keyChangeWarning(
-  earlier: PointInTimeBackupView,
-  sealer: SecretSealer | undefined,
-): Promise<string | undefined> {
-  if (!earlier.hasSecrets) return undefined
-  if (sealer === undefined) {
-    return "this copy had users' credentials, and lacks them until the backup runs with --key-file again"
-  }
+export async function hasAnotherKey(store: ObjectStore, backup: string, sealer: SecretSealer): Promise<boolean> {
   try {
-    await earlier.metadata(sealer)
-    return undefined
+    const newest = await PointInTimeBackupView.open(store, { backup })
+    if (newest?.hasSecrets === true) await newest.metadata(sealer)
+    return false
   } catch (error) {
-    if (isDamagedBackupError(error)) return `this copy is damaged; start a new one with --new-base: ${error.message}`
-    if (!(error instanceof WrongKey)) throw error
-    return "--key-file differs from this copy's key: a restore now needs the new key, and the old one for an earlier --at"
+    if (error instanceof WrongKey) return true
+    if (isDamagedBackupError(error)) return false
+    throw error
   }
 }

@@ -26,7 +26,7 @@ export function addBackupNameOption(command: Command): Command {
 export function addBackupNameAndKeyOptions(command: Command): Command {
   return addBackupNameOption(command).option(
     '--key-file <path>',
-    "file with the key that encrypts users' credentials; without it, credentials are skipped",
+    "file with the key that encrypts users' credentials in the backup",
   )
 }
 

@@ -3,7 +3,7 @@
 import { doStoresOverlap, warehouseUrlOf } from '#foundation/base/config/topic/iceberg-configs.ts'
 import { usageError } from '#foundation/base/failure.ts'
 import { describeIceberg } from '#clients/client/admin/iceberg.ts'
-import { isTransient, KafkaError, throwIfError } from '#clients/client/client-error.ts'
+import { KafkaError, throwIfError } from '#clients/client/client-error.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
 import { retryKafkaRequest } from '#clients/client/retrying.ts'
 import { ResourceType } from '#kafka/controller/commands.ts'
@@ -12,19 +12,15 @@ import { describeConfigs } from '#foundation/protocol/messages/describe-configs.
 
 const WAREHOUSE = 'chronik.iceberg.warehouse'
 
-/**
- * Throws Failure if the store overlaps the warehouse. Returns a warning if that is unknown, because a backup must run
- * regardless.
- */
-export async function checkBesideWarehouse(cluster: Cluster, storeUrl: string): Promise<string | undefined> {
-  let warehouse: string | undefined
-  try {
-    warehouse = await findWarehouse(cluster)
-  } catch (error) {
-    if (!(error instanceof KafkaError) && !isTransient(error)) throw error
-    return `if the cluster has an Iceberg warehouse, keep the store outside it; that was not checked (${(error as Error).message})`
-  }
-  if (warehouse === undefined || !doStoresOverlap(warehouse, storeUrl)) return undefined
+/** Longer than an election takes. */
+const CHECK_MS_MAX = 60_000
+
+/** Throws Failure if the store overlaps the warehouse, and the client's errors if that can't be checked. */
+export async function checkBesideWarehouse(cluster: Cluster, storeUrl: string): Promise<void> {
+  // Not retried, so that a wrong address is reported at once.
+  await cluster.anyConnection()
+  const warehouse = await findWarehouse(cluster)
+  if (warehouse === undefined || !doStoresOverlap(warehouse, storeUrl)) return
   throw usageError(
     `the store overlaps the Iceberg warehouse ${warehouse}, so readers of the tables could read the backup: give it a ` +
       'bucket, prefix or directory of its own',
@@ -34,7 +30,7 @@ export async function checkBesideWarehouse(cluster: Cluster, storeUrl: string): 
 /** Either DescribeConfigs or Describe on the cluster suffices. */
 async function findWarehouse(cluster: Cluster): Promise<string | undefined> {
   try {
-    return await retryKafkaRequest(cluster, { timeoutMs: cluster.requestTimeoutMs }, () => fetchWarehouse(cluster))
+    return await retryKafkaRequest(cluster, { timeoutMs: CHECK_MS_MAX }, () => fetchWarehouse(cluster))
   } catch (error) {
     if (!(error instanceof KafkaError) || error.error !== 'CLUSTER_AUTHORIZATION_FAILED') throw error
     return (await describeIceberg(cluster)).warehouse ?? undefined

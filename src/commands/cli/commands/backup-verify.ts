@@ -31,7 +31,7 @@ const PROBLEMS_SHOWN = 20
 
 export function backupVerifyCommand(getContext: () => BackupCliContext): Command {
   return addBackupCopyOptions(addBackupNameAndKeyOptions(addStoreOptions(new Command('verify'))))
-    .description('Reads a whole copy of a backup and reports missing or corrupt data.')
+    .description('Reads a whole copy of a backup and reports missing, stale or corrupt data.')
     .option('--json', 'print one JSON object')
     .action(async (_: unknown, own: Command) => {
       // Commander assigns options shared with the parent command `backup` to the parent, so read the options of both.
@@ -53,14 +53,13 @@ export function backupVerifyCommand(getContext: () => BackupCliContext): Command
               : textOf(verified, backup, cut),
           )
           const losses = verified.problems.length > 0 ? [] : await lossLines(backup)
-          for (const line of [...staleLines(stale), ...cutWarnings, ...losses]) context.say(`warning: ${line}`)
+          for (const line of [...cutWarnings, ...losses]) context.say(`warning: ${line}`)
           const { length } = verified.problems
           if (verified.isWrongKey && length === 1) {
             throw new Failure(`copy ${copy} is intact, but --key-file is not the key that it was made with`)
           }
           if (length > 0) throw new DamagedCopy(`copy ${copy} has ${plural(length, 'problem')}`)
-          // A restore of these topics may bring back deleted keys or aborted records.
-          const lacking = verified.lackingTombstones.map(lackingTombstonesText)
+          const lacking = [...staleLines(stale), ...verified.lackingTombstones.map(lackingTombstonesText)]
           if (lacking.length > 0) throw new Failure(lacking.join('\n'))
         }),
       )

@@ -51,6 +51,11 @@ test('a cluster is backed up, listed and verified, with its credentials encrypte
   writeFileSync(join(directory.path, 'password'), 'a password\n', { mode: 0o600 })
   assert.equal((await run(`user add alice --password-file ${directory.path}/password`)).code, 0)
 
+  const withoutKey = await run('backup --store STORE --once')
+  assert.equal(withoutKey.code, 1)
+  assert.match(withoutKey.said, /has SCRAM users, .* --key-file .* --without-credentials/)
+  assert.match((await run('backup verify --store STORE')).said, /no complete backup/)
+
   const copied = await run('backup --store STORE --once --key-file KEY')
   assert.deepEqual([copied.code, /^everything up to .* is in the backup$/.test(copied.said)], [0, true])
   const listed = JSON.parse((await run('backup list --store STORE --json')).out) as BackupBaseInfo
@@ -118,6 +123,7 @@ test('invalid arguments are rejected with advice', async () => {
     ['backup --once', /--store s3:/],
     ['backup --store STORE --name a/b', /--name: use up to 100 letters/],
     ['backup --store STORE --keep 0', /--keep/],
+    ['backup --store STORE --key-file KEY --without-credentials', /cannot be used with/],
     ['backup --store STORE-lake/backups --once', /overlaps the Iceberg warehouse/],
     ['restore --store STORE --transactions all', /"all" is neither cut nor latest/],
     ['backup --store s3://bucket --once', /needs credentials/],
@@ -128,7 +134,7 @@ test('invalid arguments are rejected with advice', async () => {
   }
 })
 
-test('a user without the DescribeConfigs ACL is warned about Iceberg only if the warehouse is unknown', async (t) => {
+test('a user without the DescribeConfigs ACL is refused only if the Iceberg warehouse is unknown or overlaps', async (t) => {
   const store = join(directory.path, 'secured')
   mkdirSync(store)
   const secured = await Chronik.start({
@@ -150,12 +156,17 @@ test('a user without the DescribeConfigs ACL is warned about Iceberg only if the
   await runAs('admin', `user add backup --client-files ${directory.path}`)
 
   await runAs('admin', 'acl add --user backup --allow clusterAction --cluster')
-  const unknown = await runAs('backup', `backup --store ${store} --once`)
-  assert.match(unknown.said, /warning: if the cluster has an Iceberg warehouse, .* needs the Describe ACL/)
+  const unknown = await runAs('backup', `backup --store ${store} --once --without-credentials`)
+  assert.deepEqual([unknown.code, /needs the Describe ACL/.test(unknown.said)], [1, true], unknown.said)
+  assert.deepEqual(readdirSync(store), [])
 
   await runAs('admin', 'acl add --user backup --allow describe --cluster')
-  const apart = await runAs('backup', `backup --store ${store} --once`)
+  const apart = await runAs('backup', `backup --store ${store} --once --without-credentials`)
   assert.deepEqual([apart.code, /iceberg/i.test(apart.said)], [0, false], apart.said)
+  await runAs('admin', 'topic create payroll')
+  const unread = await runAs('backup', `backup --store ${store} --once --without-credentials`)
+  const stale = await run(`backup verify --store ${store}`)
+  assert.deepEqual([unread.code, stale.code, /topic payroll is/.test(stale.said)], [1, 1, true], stale.said)
   mkdirSync(`${store}-lake/backups`, { recursive: true })
   const inside = await runAs('backup', `backup --store ${store}-lake/backups --once`)
   assert.deepEqual([inside.code, /overlaps the Iceberg warehouse/.test(inside.said)], [2, true], inside.said)
@@ -164,7 +175,7 @@ test('a user without the DescribeConfigs ACL is warned about Iceberg only if the
 test('a single run waits out an election at its start, and fails when it is stopped early', async () => {
   let refusals = 0
   const error = { code: 'NO_LEADER', message: 'no active controller' }
-  const stopped = await run('backup --store STORE --once --name stopped', {
+  const stopped = await run('backup --store STORE --once --name stopped --key-file KEY', {
     stopsAtOnce: true,
     callHttp: (address, call) =>
       call.path.includes('/metadata') && refusals++ === 0

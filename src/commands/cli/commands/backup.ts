@@ -1,12 +1,14 @@
 // `chronik backup`: copies a cluster into an object store, and keeps the copy up to date. A copy (in code, a base) is a
 // full backup plus the increments that were appended to it.
 
-import { Command } from 'commander'
+import { Command, Option } from 'commander'
 import { BACKUP_NAME, storeCheckObjectPrefix } from '#side-processes/backup/names.ts'
 import { BackupIncomplete, problemLines } from '#side-processes/backup/backup-problems.ts'
 import type { BackupRun } from '#side-processes/backup/backup-run.ts'
 import { WrittenByOther } from '#side-processes/backup/chain-writer.ts'
 import type { MetadataSource } from '#side-processes/backup/cluster-state.ts'
+import { listUsers } from '#clients/client/admin/users.ts'
+import type { Cluster } from '#clients/client/cluster.ts'
 import { Failure, usageError } from '#foundation/base/failure.ts'
 import { parsePositiveNumber, parseWholeNumber } from '#foundation/base/parse-options.ts'
 import { Metrics } from '#foundation/base/metrics/registry.ts'
@@ -41,6 +43,7 @@ import { backupListCommand } from './backup-list.ts'
 import { backupVerifyCommand } from './backup-verify.ts'
 
 interface Flags extends NamedBackupOptions, KafkaConnectionOptions, AdminConnectionOptions {
+  readonly withoutCredentials?: boolean
   readonly once?: boolean
   readonly newBase?: boolean
   readonly newBaseDays: string
@@ -69,6 +72,11 @@ export function command(getContext: () => BackupCliContext = tunedBackupCliConte
     addStoreOptions(addHttpOptions(addKafkaConnectionOptions(new Command('backup')))),
   )
     .description('Backs up a cluster continuously to an object store or a directory.')
+    .addOption(
+      new Option('--without-credentials', "leave out the users' credentials, which need --key-file").conflicts(
+        'keyFile',
+      ),
+    )
     .addOption(createRackOption())
     .option('--once', 'exit once all data that existed when the command started is backed up')
     .option('--new-base', 'start a new full copy instead of continuing the newest one')
@@ -98,20 +106,19 @@ async function run(context: BackupCliContext, flags: Flags): Promise<void> {
   }
   // The sealer encrypts the users' credentials in the backup.
   const sealer = await loadBackupEncryptionKey(context, flags)
-  const metadata = metadataOf(context, await AdminClient.open(context, flags))
+  const client = await AdminClient.open(context, flags)
   const metrics = new Metrics()
-  if (sealer === undefined) context.say("without --key-file, users' credentials are not backed up")
   await withBackupStore(
     context,
     flags,
     (store, url) =>
       withCluster(context, flags, async (cluster) => {
         // Refuse a store that overlaps the Iceberg warehouse, whose readers could then read every topic.
-        const unchecked = await checkBesideWarehouse(cluster, url)
-        if (unchecked !== undefined) context.say(`warning: ${unchecked}`)
+        await checkBesideWarehouse(cluster, url)
         for (const warning of await store.checkWriting()) context.say(`warning: ${warning}`)
         // Imported lazily because only this command needs it.
         const module = await import('#side-processes/backup/backup-run.ts')
+        const metadata = metadataOf(context, { client, cluster }, flags)
         const options = { env: context.storeEnv, cluster, store, metadata, sealer, metrics, ...plan }
         const backup = new module.BackupRun(options)
         const listener = await serveMetrics(context, flags, metrics)
@@ -142,7 +149,11 @@ async function run(context: BackupCliContext, flags: Flags): Promise<void> {
 }
 
 /** Reads the metadata in two parts: `secret` has the credentials, and `open` the rest, including the revoked users. */
-function metadataOf(context: BackupCliContext, client: AdminClient): MetadataSource {
+function metadataOf(
+  context: BackupCliContext,
+  { client, cluster }: { readonly client: AdminClient; readonly cluster: Cluster },
+  { withoutCredentials = false }: Flags,
+): MetadataSource {
   const bytesOf = (text: string): Uint8Array => new Uint8Array(Buffer.from(text, 'base64'))
   return {
     read: async (wanted) => {
@@ -153,7 +164,8 @@ function metadataOf(context: BackupCliContext, client: AdminClient): MetadataSou
       const secret = secrets === undefined ? undefined : bytesOf(secrets)
       const open =
         revocations === undefined ? bytesOf(metadata) : joinMetadataSnapshots(bytesOf(metadata), bytesOf(revocations))
-      return { clusterId, offset, open, secret, deletedTopics }
+      const lacksKey = !wanted.secrets && !withoutCredentials && (await listUsers(cluster)).length > 0
+      return { clusterId, offset, open, secret, lacksKey, deletedTopics }
     },
     nodes: async () => (await client.status({ once: true })).nodes,
   }
