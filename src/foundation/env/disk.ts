@@ -2,6 +2,9 @@
 // `sync` on its file returns. A created, renamed or removed name is durable only after `syncDirectory` on its directory
 // returns. A power cut may lose, reorder or tear anything unsynced, in any combination. A killed process loses only
 // what it had not passed to the OS. Paths are absolute and use `/`.
+//
+// New files and directories give no access to *others*: users who are neither their owner nor in their group. The umask
+// decides about the group, through which nodes share a directory.
 
 /** NAME_MAX: the longest component of a path. */
 export const FILE_NAME_BYTES_MAX = 255
@@ -37,6 +40,11 @@ export interface Disk {
    * on each parent. With `isPrivate`, a new directory (but not its parents) is accessible only to this process's user.
    */
   makeDirectory(path: string, options?: { readonly isPrivate?: boolean }): Promise<void>
+  /**
+   * Takes all access to a file or directory, if it exists, away from others. Returns false if they can still reach it,
+   * because it has another owner or its file system ignores modes.
+   */
+  closeToOthers(path: string): Promise<boolean>
   /** Renames atomically, replacing any file at `to`. */
   rename(from: string, to: string): Promise<void>
   unlink(path: string): Promise<void>

@@ -108,6 +108,7 @@ export class DiskWatch {
       fileId: (path) => disk.fileId(path),
       checkWritable: (path) => disk.checkWritable(path),
       makeDirectory: (path, options) => disk.makeDirectory(path, options),
+      closeToOthers: (path) => disk.closeToOthers(path),
       rename: (from, to) => disk.rename(from, to),
       unlink: (path) => disk.unlink(path),
       removeDirectory: (path) => disk.removeDirectory(path),

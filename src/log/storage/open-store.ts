@@ -35,6 +35,8 @@ export async function openStore(env: StoreEnv, flags: OpenStoreOptions): Promise
   const lock = await takeLock(env, directory)
   try {
     const identity = await openOrFormatDataDirectory(env, directory, options.levels)
+    // A directory that the operator created keeps its mode, and earlier versions left its folders open.
+    for (const folder of ['journal', 'logs']) await env.disk.closeToOthers(`${directory}/${folder}`)
     const replacedDirectories = await ReplacedDirectories.open(env.disk, directory)
     const beganMs = env.clock.monotonicMs()
     const recovered = await recoverOrReset(env, options, identity.level)

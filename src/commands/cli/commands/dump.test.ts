@@ -1,7 +1,16 @@
 // Tests `chronik dump` on a real data directory: single files, subdirectories and the whole directory.
 
 import assert from 'node:assert/strict'
-import { copyFileSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import {
+  chmodSync,
+  copyFileSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, describe, test } from 'node:test'
@@ -51,7 +60,9 @@ test("users' credentials are hidden", async () => {
   const dataDir = join(folder, 'users')
   const firstUser = { name: 'alice', password: 'secret' }
   await (await Chronik.start({ dataDir, firstUser })).stop()
+  chmodSync(join(dataDir, 'logs'), 0o755)
   await (await openUnhurriedStore(dataDir)).close()
+  assert.equal(statSync(join(dataDir, 'logs')).mode & 0o777, 0o750)
   // The data directory must be accessible only to its owner.
   assert.equal(statSync(dataDir).mode & 0o777, 0o700)
   const logs = join(dataDir, 'logs')

@@ -224,6 +224,11 @@ export class SimDisk implements Disk {
     if (this.#host.faults.deniesAccessTo(path)) throw new DiskError('EACCES', 'access', path)
   }
 
+  /** A simulated host has one user. */
+  closeToOthers(): Promise<boolean> {
+    return Promise.resolve(true)
+  }
+
   fileId(path: string): Promise<number | undefined> {
     return this.#simple('stat', path, () => this.files.find(path)?.id)
   }

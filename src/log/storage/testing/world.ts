@@ -80,6 +80,7 @@ export class WatchedDisk implements Disk {
   fileId: Disk['fileId'] = (path) => this.#disk.fileId(path)
   checkWritable: Disk['checkWritable'] = (path) => this.#disk.checkWritable(path)
   makeDirectory: Disk['makeDirectory'] = (path) => this.#disk.makeDirectory(path)
+  closeToOthers: Disk['closeToOthers'] = (path) => this.#disk.closeToOthers(path)
   freeBytes: Disk['freeBytes'] = (path) => this.#disk.freeBytes(path)
   sizeBytes: Disk['sizeBytes'] = (path) => this.#disk.sizeBytes(path)
   lock: Disk['lock'] = (path) => this.#disk.lock(path)

@@ -25,7 +25,7 @@ import { NodeFile } from './node-file.ts'
 import { DiskPool, type Callback } from './pool.ts'
 import { threadShares } from '../host/threads.ts'
 
-const { O_CREAT, O_DIRECT, O_DIRECTORY, O_DSYNC, O_EXCL, O_RDONLY, O_RDWR } = fs.constants
+const { O_CREAT, O_DIRECT, O_DIRECTORY, O_DSYNC, O_EXCL, O_RDONLY, O_RDWR, S_IRWXO, S_IXOTH } = fs.constants
 const OPEN_FLAGS: Readonly<Record<OpenMode, number>> = {
   read: O_RDONLY,
   direct: O_RDONLY | O_DIRECT,
@@ -38,6 +38,9 @@ const OPEN_FLAGS: Readonly<Record<OpenMode, number>> = {
  * O_DSYNC is missing or may leave the bytes in the drive's cache (macOS).
  */
 const WRITE_THROUGH = process.platform === 'linux' ? O_DSYNC : 0
+
+const FILE_MODE = 0o640
+const DIRECTORY_MODE = 0o770
 
 const DESCRIPTOR_RETRIES = {
   delay: { firstMs: 10, maxMs: 500 },
@@ -61,7 +64,7 @@ export class NodeDisk implements Disk {
     const isWrittenDurably = lane === 'commit' || options.isWrittenDurably === true
     const through = isWrittenDurably && mode !== 'read' ? WRITE_THROUGH : 0
     const fd = await this.#withDescriptor<number>({ lane, operation: 'open', path }, (done) =>
-      fs.open(path, OPEN_FLAGS[mode] | through, 0o644, done),
+      fs.open(path, OPEN_FLAGS[mode] | through, FILE_MODE, done),
     )
     return new NodeFile(this.#pool, { lane, path }, { fd, writesThrough: through !== 0 })
   }
@@ -139,7 +142,7 @@ export class NodeDisk implements Disk {
 
   /** Avoids Node's `recursive` option, which loops forever if a parent exists but refuses new entries (/proc). */
   async makeDirectory(path: string, { isPrivate = false }: { readonly isPrivate?: boolean } = {}): Promise<void> {
-    const mode = isPrivate ? 0o700 : 0o777
+    const mode = isPrivate ? 0o700 : DIRECTORY_MODE
     if (await this.#madeDirectory(path, mode)) return
     await this.makeDirectory(dirname(path))
     if (await this.#madeDirectory(path, mode)) return
@@ -159,6 +162,26 @@ export class NodeDisk implements Disk {
       if (found !== undefined && found.kind !== 'directory') throw error
       return found !== undefined
     }
+  }
+
+  async closeToOthers(path: string): Promise<boolean> {
+    const modeOf = async (of: string): Promise<number> => (await this.#stats(of))?.mode ?? 0
+    const mode = await modeOf(path)
+    if ((mode & S_IRWXO) === 0) return true
+    try {
+      await this.#run<void>('chmod', path, (done) => fs.chmod(path, mode & ~S_IRWXO, (error) => done(error, undefined)))
+    } catch (error) {
+      // `OTHER` includes ENOTSUP and ENOSYS, from file systems that have no modes.
+      if (!(error instanceof DiskError) || (error.code !== 'EACCES' && error.code !== 'OTHER')) throw error
+    }
+    if (((await modeOf(path)) & S_IRWXO) === 0) return true
+    // A directory above it may keep others out.
+    let above = await this.#run<string>('realpath', path, (done) => fs.realpath(path, done))
+    while (above !== dirname(above)) {
+      above = dirname(above)
+      if (((await modeOf(above)) & S_IXOTH) === 0) return true
+    }
+    return false
   }
 
   rename(from: string, to: string): Promise<void> {

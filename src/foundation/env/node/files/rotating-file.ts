@@ -4,6 +4,9 @@
 import { closeSync, fstatSync, openSync, renameSync, writeSync } from 'node:fs'
 import { toDiskError } from '../disk/disk-error.ts'
 
+/** Not for other users, because a log names users, topics and groups. */
+const FILE_MODE = 0o640
+
 export class RotatingFile {
   readonly path: string
   readonly #bytesMax: number
@@ -16,7 +19,7 @@ export class RotatingFile {
     this.#bytesMax = bytesMax
     this.#bytes = 0
     try {
-      this.#descriptor = openSync(path, 'a', 0o644)
+      this.#descriptor = openSync(path, 'a', FILE_MODE)
       if (fstatSync(this.#descriptor).size > 0) this.#rotate()
     } catch (error) {
       throw toDiskError(error, 'open', path)
@@ -43,7 +46,7 @@ export class RotatingFile {
   #rotate(): void {
     closeSync(this.#descriptor)
     renameSync(this.path, `${this.path}.1`)
-    this.#descriptor = openSync(this.path, 'a', 0o644)
+    this.#descriptor = openSync(this.path, 'a', FILE_MODE)
     this.#bytes = 0
   }
 }

@@ -97,8 +97,9 @@ class NodeConfinedProcess<Sent, Received> implements ConfinedProcess<Sent, Recei
     try {
       if (confinement.outputFile !== undefined) {
         const draft = `${resolve(confinement.outputFile)}.${randomBytes(4).toString('hex')}.partial`
-        // The draft stays private until it gets the permissions of the file that it replaces.
-        writeFileSync(draft, '', { flag: 'wx', mode: existsSync(confinement.outputFile) ? 0o600 : 0o666 })
+        // The draft stays private until it gets the permissions of the file that it replaces. A new file has records,
+        // so it gives other users no access.
+        writeFileSync(draft, '', { flag: 'wx', mode: existsSync(confinement.outputFile) ? 0o600 : 0o660 })
         this.draftFile = draft
       }
       if (confinement.scratch) this.scratchDirectory = mkdtempSync(join(tmpdir(), 'chronik-'))

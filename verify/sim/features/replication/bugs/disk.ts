@@ -23,6 +23,7 @@ export function overrideDiskMethods(env: Env, changed: Partial<Disk>): Env {
     fileId: (path) => disk.fileId(path),
     checkWritable: (path) => disk.checkWritable(path),
     makeDirectory: (path) => disk.makeDirectory(path),
+    closeToOthers: (path) => disk.closeToOthers(path),
     rename: (from, to) => disk.rename(from, to),
     unlink: (path) => disk.unlink(path),
     removeDirectory: (path) => disk.removeDirectory(path),
