@@ -1,6 +1,7 @@
 // Tests the directory store on a real disk and on a simulated disk with power failures.
 
 import assert from 'node:assert/strict'
+import { chmodSync, mkdirSync, statSync } from 'node:fs'
 import { test } from 'node:test'
 import { type Disk, DiskError } from '#foundation/env/disk.ts'
 import type { Env } from '#foundation/env/env.ts'
@@ -27,6 +28,28 @@ objectStoreContract('simulated directory', (body) => {
   const simulation = new Simulation(1)
   const env = simulation.host('a').boot()
   return simulation.settle(env.disk.makeDirectory('/store').then(() => body(new DirectoryStore('/store', env, PAGES))))
+})
+
+test('other users have no access to new objects, nor to a folder that was open', async (t) => {
+  const directory = await temporaryDirectory()
+  t.after(() => directory.remove())
+  const modeOf = (name: string): number => statSync(`${directory.path}/${name}`).mode & 0o7777
+  for (const name of ['.unfinished', 'old', 'foreign']) mkdirSync(`${directory.path}/${name}`)
+  for (const name of ['', '.unfinished', 'old', 'foreign']) chmodSync(`${directory.path}/${name}`, 0o1775)
+  const store = new DirectoryStore(directory.path, nodeEnv())
+  for (const name of ['old/a', 'new/deep/b', 'c']) await store.put(name, objectBody(testBytes(10, 1)))
+  for (const name of ['old/a', 'new', 'new/deep', 'new/deep/b', 'c']) assert.equal(modeOf(name) & 0o007, 0, name)
+  assert.deepEqual(['.unfinished', 'old', 'foreign', ''].map(modeOf), [0o1770, 0o1770, 0o1775, 0o1775])
+})
+
+test('nothing is written to a folder that other users can still read', async (t) => {
+  const simulation = new Simulation(1)
+  const env = simulation.host('a').boot()
+  await simulation.settle(env.disk.makeDirectory('/store'))
+  t.mock.method(env.disk, 'closeToOthers', (path: string) => Promise.resolve(path !== '/store/open'))
+  const store = new DirectoryStore('/store', env)
+  await assert.rejects(simulation.settle(store.put('open/a', objectBody(testBytes(10, 1)))), /chmod o-rwx/)
+  assert.deepEqual((await simulation.settle(store.list(''))).objects, [])
 })
 
 test('a written object survives a power failure, and no partial object is ever visible', async () => {

@@ -1,5 +1,8 @@
 // An object store in a local directory, or in one that nodes share over NFS. An object is written under a temporary
 // name, synced and then renamed, so a partial object is never visible, even after a power failure.
+//
+// Objects hold records in clear text, so the store closes each top-level folder that it writes to for other users. The
+// root stays as it is, because it may hold the operator's other files.
 
 import { assert } from '#foundation/base/assert.ts'
 import { type Disk, DiskError, type DiskFile } from '#foundation/env/disk.ts'
@@ -44,6 +47,8 @@ export class DirectoryStore implements ObjectStore {
   readonly #random: Random
   readonly #pageObjects: number
   readonly #lister: DirectoryLister
+  /** The top-level folders that other users are known to have no access to. */
+  readonly #closed = new Set<string>()
   #sweepAtMs = -Infinity
   /** How far the clock of the file server is ahead of ours, as of the last sweep; 0 while they agree. */
   #aheadMs = 0
@@ -73,6 +78,7 @@ export class DirectoryStore implements ObjectStore {
       const file = await this.#create(unfinished)
       try {
         try {
+          await this.#closeToOthers(`${this.#root}/${UNFINISHED}`)
           await this.#sweep(unfinished)
           await copyTo(file, body)
           await file.sync()
@@ -163,6 +169,7 @@ export class DirectoryStore implements ObjectStore {
         // disk.
         await this.#checkRoot()
         await this.#disk.makeDirectory(directories[0]!)
+        if (directories.length > 1) await this.#closeToOthers(directories.at(-2)!)
         await this.#disk.rename(unfinished, `${this.#root}/${name}`)
         // A new directory is durable only once its parent is synced, so sync every ancestor, whichever node created it.
         for (const directory of directories) await this.#disk.syncDirectory(directory)
@@ -171,6 +178,18 @@ export class DirectoryStore implements ObjectStore {
         if (!isMissing(error) || tries === RENAME_ATTEMPTS_MAX) throw error
       }
     }
+  }
+
+  async #closeToOthers(folder: string): Promise<void> {
+    if (this.#closed.has(folder)) return
+    if (!(await this.#disk.closeToOthers(folder))) {
+      throw new ObjectStoreError(
+        'refused',
+        `every user of this machine can read ${folder}, and its mode can't be changed: run "chmod o-rwx" on it as its ` +
+          'owner, or mount its file system without access for others, as with dir_mode=0770',
+      )
+    }
+    this.#closed.add(folder)
   }
 
   async #confirm(name: string, bytes: number): Promise<void> {
