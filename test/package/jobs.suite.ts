@@ -73,7 +73,7 @@ test("the guide's examples run on Node 20, and their processes exit", async (t) 
   const example = (file: string): Program => start(file, files.get(file)!)
   assert.deepEqual(
     [...files.keys()],
-    ['add.mjs', 'work.cjs', 'retry.mjs', 'schedule.mjs', 'repeat.mjs', 'once.mjs', 'clean.mjs'],
+    ['add.mjs', 'work.cjs', 'book.mjs', 'retry.mjs', 'schedule.mjs', 'repeat.mjs', 'once.mjs', 'clean.mjs'],
   )
   await outputOf(example('add.mjs'))
   const worker = example('work.cjs')

@@ -30,6 +30,7 @@ import { UNIQUE_GROUP_HEADER, UNIQUE_JOB_ID_HEADER } from '#foundation/base/feat
 import { timingHeaders } from '#clients/client/admin/schedule-records.ts'
 import type { ClientEnv } from '#clients/client/client-env.ts'
 import type { ShareConsumerRecord } from '#clients/client/share/share-consumer.ts'
+import { idempotencyKeyOf } from '#foundation/records/idempotency-key.ts'
 import type { RecordHeader } from '#foundation/records/record-cursor.ts'
 import { type BullMqCall, bullMqTimingOf, JOB_ID_PREFIX } from './bullmq-meanings.ts'
 import { UnrecoverableError } from './errors.ts'
@@ -230,6 +231,16 @@ function jobIdOf(at: JobPlace, headers: Readonly<Record<string, string>>): strin
 export const jobIdOfRecord = (record: JobPlace & Pick<JobRecord, 'headers'>): string =>
   jobIdOf(record, textHeadersOf(record.headers))
 
+const RECORD = Symbol('record')
+/** Only the handlers that read the key pay for its hash. All jobs share this getter, which keeps them fast objects. */
+const IDEMPOTENCY_KEY = {
+  enumerable: true,
+  configurable: true,
+  get(this: { readonly [RECORD]: ShareConsumerRecord }): string {
+    return idempotencyKeyOf(this[RECORD].partition, this[RECORD])
+  },
+}
+
 export function jobOfRecord<Data>(record: ShareConsumerRecord, data: Data, signal: AbortSignal): Job<Data> {
   const headers = textHeadersOf(record.headers)
   const job = {
@@ -247,7 +258,9 @@ export function jobOfRecord<Data>(record: ShareConsumerRecord, data: Data, signa
     signal,
   }
   // Programs log and compare their jobs.
-  return Object.defineProperty(job, 'raw', { value: { key: record.key, headers: record.headers } })
+  Object.defineProperty(job, 'raw', { value: { key: record.key, headers: record.headers } })
+  Object.defineProperty(job, RECORD, { value: record })
+  return Object.defineProperty(job, 'idempotencyKey', IDEMPOTENCY_KEY) as Job<Data>
 }
 
 /** Throws UnrecoverableError. */

@@ -6,6 +6,7 @@
 
 import type { ShareConsumerRecord } from '#clients/client/share/share-consumer.ts'
 import type { Timer } from '#foundation/env/env.ts'
+import { idempotencyKeyOf } from '#foundation/records/idempotency-key.ts'
 import { QueueError } from './errors.ts'
 import { decodeJobData } from './job-data.ts'
 import { jobOfRecord, jobTimeoutMsOf } from './job-record.ts'
@@ -32,9 +33,9 @@ export type JobRun<Data, Result> = { readonly job: Job<Data> } & (
  */
 const UNCONFIRMED = { countMax: 10_000, ageMsMax: 120_000 }
 
-/** The timestamp tells apart the records of a topic that was created again. */
-const identityOf = ({ partition, offset, timestampMs }: ShareConsumerRecord): string =>
-  `${partition} ${offset} ${timestampMs}`
+/** The idempotency key tells apart the records that have had one offset, as in a topic that was created again. */
+const identityOf = (record: ShareConsumerRecord): string =>
+  `${record.offset} ${idempotencyKeyOf(record.partition, record)}`
 
 export interface JobRunnerHooks<Data> {
   /** Called between handlers that block the event loop, so that locks can be renewed while no timer fires. */

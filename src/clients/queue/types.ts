@@ -200,6 +200,11 @@ export interface AddedJob<Data = unknown> {
 }
 
 export interface Job<Data = unknown> extends AddedJob<Data> {
+  /**
+   * The value to deduplicate by. It is the same in every run of this job, also after a redrive, a restore or a failover,
+   * and no other job of this queue has it. `id` and `offset` can be used again.
+   */
+  readonly idempotencyKey: string
   readonly name: string | undefined
   /** The id of the scheduler that added the job. */
   readonly repeatJobKey: string | undefined

@@ -6,10 +6,10 @@
 // oxlint-disable-next-line no-restricted-imports -- a hash is a pure function
 import { hash } from 'node:crypto'
 import { SENT_DIGEST_HEADER } from '#foundation/base/features/schedule-terms.ts'
+import { lengthPrefixed } from '#foundation/records/length-prefixed.ts'
 import type { ScheduleRecord } from './schedule-record.ts'
 
 const NAME = Buffer.from(SENT_DIGEST_HEADER)
-const LENGTH_BYTES = 4
 /** 96 bits, in base64url. */
 const DIGEST_LENGTH = 16
 
@@ -20,15 +20,7 @@ const DIGEST_LENGTH = 16
 export function digestOfRecord({ key, value, headers }: ScheduleRecord): string {
   const parts = [key, value]
   for (const header of headers) parts.push(header.key, header.value)
-  const bytes = Buffer.allocUnsafe(parts.reduce((sum, part) => sum + LENGTH_BYTES + (part?.length ?? 0), 0))
-  let at = 0
-  for (const part of parts) {
-    at = bytes.writeInt32BE(part?.length ?? -1, at)
-    if (part === null) continue
-    bytes.set(part, at)
-    at += part.length
-  }
-  return hash('sha256', bytes, 'base64url').slice(0, DIGEST_LENGTH)
+  return hash('sha256', lengthPrefixed(parts), 'base64url').slice(0, DIGEST_LENGTH)
 }
 
 /** A record that was read from a log and is produced again has an earlier digest, which this replaces. */
