@@ -18,6 +18,7 @@ import {
   receiptIn,
   REDELIVERY_HEADER,
 } from '#foundation/records/delivery-receipt.ts'
+import { scheduleHeadersKeepingOrigin } from '#foundation/records/idempotency-key.ts'
 import { BadBatchError, dataRecordsIn, type LogRecord } from '#foundation/records/read.ts'
 
 /**
@@ -114,13 +115,13 @@ async function reschedule(cluster: Cluster, place: TopicPartition, missing: read
   const wanted = new Map(missing.filter(({ reason }) => reason === undefined).map((copy) => [copy.offset, copy]))
   if (wanted.size === 0) return
   const producer = new Producer(cluster, { lingerMs: 0, autoCreateTopics: false, requestBytes: 16 * 1024 * 1024 })
-  const send = async ({ nextOffset }: Missing, { key, value, headers }: LogRecord): Promise<unknown> =>
+  const send = async ({ nextOffset }: Missing, record: LogRecord): Promise<unknown> =>
     producer.send({
       ...place,
-      key,
-      value,
+      key: record.key,
+      value: record.value,
       headers: [
-        ...headers.filter((header) => !isRedeliveryHeader(header)),
+        ...scheduleHeadersKeepingOrigin(place.partition, record).filter((header) => !isRedeliveryHeader(header)),
         { ...REDELIVERY_HEADER, value: nextOffset === undefined ? null : Buffer.from(String(nextOffset)) },
       ],
     })

@@ -72,7 +72,7 @@ async function checkRedrive(shell: Shell, topic: string, words: string, expected
   const contents = sent.map(({ key, value, headers }) => ({
     key,
     value,
-    headers: Object.fromEntries(Object.entries(headers).filter(([name]) => name !== 'chronik-redriven-from')),
+    headers: Object.fromEntries(Object.entries(headers).filter(([name]) => !name.startsWith('chronik-'))),
   }))
   assert.deepEqual(
     contents.toSorted((a, b) => a.key.localeCompare(b.key)),

@@ -191,7 +191,9 @@ test("a queue lists its jobs, takes a job back, and stores a job's error and hea
     { value: 'c' },
     { value: 'd' },
   ])
-  const [dead, later, untried] = (await receive(topic)).map(({ receipt }) => receipt)
+  const received = await receive(topic)
+  assert.equal(new Set(received.map(({ idempotencyKey }) => idempotencyKey)).size, received.length)
+  const [dead, later, untried] = received.map(({ receipt }) => receipt)
   assert.equal((await api.refused('acknowledge', asGroup(topic, { errors: { [dead!]: 'x' } }))).status, 400)
   await api.call(
     'acknowledge',
@@ -215,7 +217,9 @@ test("a queue lists its jobs, takes a job back, and stores a job's error and hea
     letters: [{ reason: 'no address' }],
   })
   assert.equal((await receive('dlq.mails'))[0]?.headers[0]?.key, 'chronik-attempts')
-  assert.partialDeepStrictEqual(await receive(topic), [{ offset: 2, deliveryCount: 1 }])
+  assert.partialDeepStrictEqual(await receive(topic), [
+    { offset: 2, deliveryCount: 1, idempotencyKey: received[2]!.idempotencyKey },
+  ])
 
   const warnings = async () => (await api.call('listQueues', {})).queues[0]!.warnings.join()
   await api.call('changeGroupConfigs', { params, body: { set: { 'chronik.share.dead.letter.topics': `${topic}:` } } })

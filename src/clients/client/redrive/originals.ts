@@ -2,6 +2,7 @@
 // that failed), which has the headers, and otherwise takes the dead letter's own copy.
 
 import { RetryLoop } from '#foundation/env/retry.ts'
+import { headersKeepingOrigin } from '#foundation/records/idempotency-key.ts'
 import type { LogRecord } from '#foundation/records/read.ts'
 import { describeTopics } from '../admin/topics.ts'
 import { isTransient, KafkaError } from '../client-error.ts'
@@ -67,7 +68,8 @@ export function chooseSource(
   writtenMs: number | undefined,
 ): RedriveSource {
   if (read.kind === 'found' && isOriginal(origin, read.record, writtenMs)) {
-    return { kind: 'original', content: read.record }
+    const headers = headersKeepingOrigin(origin.partition, read.record)
+    return { kind: 'original', content: { ...read.record, headers } }
   }
   const why = {
     found: 'its offset now has another or a newer record, as if the topic had been created again',

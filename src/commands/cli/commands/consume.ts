@@ -46,8 +46,9 @@ that have no committed offset. Records of aborted transactions are skipped, and 
 
 With --share, the command is a worker of a queue: the members of the share group divide the records among themselves, and a record is
 accepted once it is printed. --exec runs a program for each record instead, with the value on its standard input (or the line that
---json or --format gives), and RECORD_TOPIC, RECORD_PARTITION, RECORD_OFFSET, RECORD_TIMESTAMP and RECORD_DELIVERY_COUNT in its
-environment. Exit code 0 accepts the record, ${REJECT_EXIT_CODE} rejects it for good, and any other releases it for another attempt.
+--json or --format gives), and RECORD_TOPIC, RECORD_PARTITION, RECORD_OFFSET, RECORD_TIMESTAMP, RECORD_DELIVERY_COUNT and
+RECORD_IDEMPOTENCY_KEY in its environment.
+Exit code 0 accepts the record, ${REJECT_EXIT_CODE} rejects it for good, and any other releases it for another attempt.
 The record's lock is renewed while the program runs. Put --exec last, followed by -- if the program has options.
 
 With --decode, keys and values that name a schema of the registry are printed as JSON, and others unchanged. One that cannot

@@ -41,10 +41,12 @@ test('the exit code of a program accepts, releases or rejects, and its lock is r
   await chronik.out('group reset-offsets workers --share --topic jobs --to-earliest --execute')
   const { timers } = cluster.simulation.host('jobs').boot()
   const runs: string[] = []
+  const keys = new Set<string | undefined>()
   const startJob = ({ program, args, input, environment }: JobSpec) => {
     assert.deepEqual([program, ...args], ['handle', '-v', '--json'])
     const run = `${Buffer.from(input).toString()} ${environment['RECORD_DELIVERY_COUNT']}`
     runs.push(run)
+    keys.add(environment['RECORD_IDEMPOTENCY_KEY'])
     const code = { 'flaky 1': 1, '$(bad) 1': 65 }[run] ?? 0
     const exit = sleepFor(timers, run === 'slow 1' ? 3000 : 1).then(() => ({ code, signal: null }))
     return { exit, kill: () => undefined }
@@ -52,6 +54,7 @@ test('the exit code of a program accepts, releases or rejects, and its lock is r
   const line = 'consume jobs --share workers --until-end --exec -- handle -v --json'
   const { code, said } = await chronik.run(line, { startJob })
   assert.deepEqual(runs.toSorted(), ['$(bad) 1', 'flaky 1', 'flaky 2', 'slow 1'])
+  assert.equal(keys.size, 3)
   assert.equal(code, 0)
   assert.match(said, /\n2 records accepted, 1 released, 1 rejected$/)
 })

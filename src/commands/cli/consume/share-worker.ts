@@ -12,6 +12,7 @@ import { type ShareTask, type ShareVerdict, ShareWorkLoop } from '#clients/clien
 import type { ChildExit } from '#foundation/env/node/processes/child-process.ts'
 import type { RunningJob } from '#foundation/env/node/processes/run-job.ts'
 import { REPEAT_MS } from '#foundation/env/node/processes/signals.ts'
+import { idempotencyKeyOf } from '#foundation/records/idempotency-key.ts'
 import { plural } from '#commands/cli-common/terminal/amounts.ts'
 import type { ConsumePlan, ShareConsumeSettings } from './consume-plan.ts'
 import type { CliContext } from '#commands/cli-common/cli-context.ts'
@@ -135,6 +136,7 @@ export class ShareWorker {
         RECORD_OFFSET: `${record.offset}`,
         RECORD_TIMESTAMP: `${record.timestampMs}`,
         RECORD_DELIVERY_COUNT: `${record.deliveryCount}`,
+        RECORD_IDEMPOTENCY_KEY: idempotencyKeyOf(record.partition, record),
         ...(error === undefined ? {} : { RECORD_DECODE_ERROR: escapeControlCharacters(error) }),
       },
     })

@@ -1,6 +1,6 @@
 // Builds a record batch of dead letters as Kafka 4.4 defines them: headers that say where the record was and why it
 // failed, and, if the group asks for it, the record's key and value. The dead letters of a queue also have the record's
-// own headers.
+// own headers, and its origin.
 
 import {
   EARLIER_FAILURES_HEADER,
@@ -11,7 +11,8 @@ import {
 import { ErrorCode, errorMessage } from '#foundation/protocol/error-codes.ts'
 import * as header from '#foundation/records/batch-header.ts'
 import { BatchBuilder, type RecordToAppend } from '#foundation/records/build.ts'
-import { BadBatchError, recordsWithoutHeaders, selectedRecordsOf } from '#foundation/records/read.ts'
+import { headersKeepingOrigin } from '#foundation/records/idempotency-key.ts'
+import { BadBatchError, type LogRecord, recordsWithoutHeaders, selectedRecordsOf } from '#foundation/records/read.ts'
 import type { LogReadResult } from '#log/storage/store.ts'
 import { defaultJobError } from '../delivery/acknowledgements.ts'
 import type { DeliveryRange } from '../delivery/delivery-ranges.ts'
@@ -74,7 +75,7 @@ export async function buildDeadLetters(request: DeadLetterRequest): Promise<Dead
 }
 
 /** Returns keys and values by offset, omitting records that were compacted away or can't be decoded. */
-function contentsOf({ chunks }: LogReadResult, { ranges, copiesHeaders }: DeadLetterRequest): Map<number, Content> {
+function contentsOf({ chunks }: LogReadResult, { id, ranges, copiesHeaders }: DeadLetterRequest): Map<number, Content> {
   const contents = new Map<number, Content>()
   let next = 0
   /** Whether any requested range overlaps these offsets. Calls must come in ascending offset order. */
@@ -89,7 +90,9 @@ function contentsOf({ chunks }: LogReadResult, { ranges, copiesHeaders }: DeadLe
       if (!isWanted(header.baseOffsetAt(chunk, at), header.lastOffsetAt(chunk, at))) continue
       try {
         for (const record of copiesHeaders ? selectedRecordsOf(chunk, at, selects) : recordsWithoutHeaders(chunk, at)) {
-          if (isWanted(record.offset, record.offset)) contents.set(record.offset, record)
+          if (!isWanted(record.offset, record.offset)) continue
+          const headers = copiesHeaders ? headersKeepingOrigin(id.partition, record as LogRecord) : []
+          contents.set(record.offset, { key: record.key, value: record.value, headers })
         }
       } catch (error) {
         // Skip a malformed batch. Its CRC was verified on read, so it was stored that way and a retry would not help.

@@ -17,6 +17,7 @@ import { Deadline } from '#foundation/env/retry.ts'
 import { errorMessage } from '#foundation/protocol/error-codes.ts'
 import { AcknowledgeType } from '#foundation/protocol/messages/share-acknowledge.ts'
 import { contentBytes } from '#foundation/records/content-bytes.ts'
+import { idempotencyKeyOf } from '#foundation/records/idempotency-key.ts'
 import type { AcquireResponse, ReceiptRpc } from '#kafka/share/receipts/receipt-rpc.ts'
 import { type RecordJson, recordJson } from '../api/record-json.ts'
 import { ApiError } from '../errors.ts'
@@ -40,6 +41,7 @@ export interface ReceivedRecord extends RecordJson {
   /** The token with which the caller acknowledges the record. */
   readonly receipt: string
   readonly deliveryCount: number
+  readonly idempotencyKey: string
 }
 
 export interface ReceiveResult {
@@ -262,7 +264,8 @@ export class Receive {
     }
     this.#bytes += bytes
     this.#heldBytes += heldBytes
-    this.#records.push({ ...delivery, ...recordJson({ ...record, partition, compression }) })
+    const idempotencyKey = idempotencyKeyOf(partition, record)
+    this.#records.push({ ...delivery, idempotencyKey, ...recordJson({ ...record, partition, compression }) })
     return true
   }
 
