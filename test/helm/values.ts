@@ -327,7 +327,7 @@ export const acceptedValueCases: readonly AcceptedValuesCase[] = [
     name: `with ${JSON.stringify(values)}, /metrics is open and Prometheus gets no token`,
     values: { ...MONITORED, ...values },
     check: (rendered: RenderedChart) => {
-      assert.equal(rendered.startOf(0).httpMetrics, 'all')
+      assert.equal(rendered.startOf(0).httpMetrics, 'access' in values ? 'auto' : 'all')
       assert.equal(scrapeOf(rendered)['authorization'], undefined)
     },
   })),

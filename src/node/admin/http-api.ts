@@ -40,7 +40,7 @@ import {
   REGISTRY_PATH,
   SESSION_PATH,
 } from './api-path.ts'
-import type { HttpAuthenticator, IdentifiedCaller } from './callers/callers.ts'
+import { type HttpAuthenticator, HTTPS_FOR_LOGINS, type IdentifiedCaller } from './callers/callers.ts'
 import { HTTP_LISTENER, requestSourceOf } from './callers/credentials.ts'
 import { RequestIdentity } from './callers/request-identity.ts'
 import type { WebhookCallers } from './callers/webhook-callers.ts'
@@ -153,7 +153,7 @@ async function answerRegistry(
   try {
     // A request is crowded if the port is at its connection limit, and has taken it on a reserve for health probes.
     if (request.crowded) throw tooManyConnections()
-    if (api.httpsOnly === true && request.encrypted !== true) throw httpsRequired()
+    if (needsHttps(request, api)) throw httpsRequired(api)
     refuseIfStale(api.staleness?.())
     const authenticate = async () => requesterOf(request, await authenticateCaller(request, api))
     const parts = { registry: api.registry?.(), quotas: api.quotas?.(), guard, authenticate }
@@ -166,7 +166,7 @@ async function answerRegistry(
 async function answerCatalog(request: HttpRequest, api: HttpApiOptions): Promise<HttpResponse> {
   try {
     if (request.crowded) throw tooManyConnections()
-    if (api.httpsOnly === true && request.encrypted !== true) throw httpsRequired()
+    if (needsHttps(request, api)) throw httpsRequired(api)
     refuseIfStale(api.staleness?.())
     const serve = api.catalog?.()
     if (serve === undefined) throw new ApiError('NOT_READY', 'the node is starting or stopping')
@@ -195,16 +195,17 @@ async function answer(request: HttpRequest, api: HttpApiOptions, router: () => P
   const health = serveHealthCheck(request, api.readiness)
   if (health !== undefined) return health
   if (request.crowded) throw tooManyConnections()
-  if (api.httpsOnly === true && request.encrypted !== true) return redirectToHttps(request)
   const { path } = request
+  const postsEvents = request.method === 'POST' && EVENTS_PATH.test(path)
+  // A signed request is judged by its signature alone, so that a wrong one never falls back to anonymous access.
+  const scheme = postsEvents ? webhookSchemeOf(request.headers) : undefined
+  const needsNoLogin = scheme !== undefined || (path === METRICS_PATH && api.guardsMetrics !== true)
+  if (needsHttps(request, api, needsNoLogin)) return redirectToHttps(request, api)
   if (path === METRICS_PATH) return answerMetrics(request, api)
   if (path === OIDC_CALLBACK_PATH && request.method === 'GET') return answerOidcCallback(request, api)
   if (path !== IDENTITY_PATH && !path.startsWith(`${API_PATH}/`)) {
     return (api.files && serveConsoleFile(request, await api.files(), api.nodes?.())) ?? notFound
   }
-  const postsEvents = request.method === 'POST' && EVENTS_PATH.test(path)
-  // A signed request is judged by its signature alone, so that a wrong one never falls back to anonymous access.
-  const scheme = postsEvents ? webhookSchemeOf(request.headers) : undefined
   const guard = {
     ...api.guard,
     ...(postsEvents && { mediaTypes: ANY_MEDIA_TYPE }),
@@ -329,15 +330,20 @@ async function answerMetrics(request: HttpRequest, api: HttpApiOptions): Promise
   return meter.charged(api.metrics(request, shows))
 }
 
+function needsHttps(request: HttpRequest, { httpsOnly, callers }: HttpApiOptions, needsNoLogin = false): boolean {
+  if (request.encrypted === true) return false
+  return httpsOnly === true || (!needsNoLogin && callers.needsHttps(request))
+}
+
 /**
  * Redirects browsers to HTTPS. Programs get an error instead, or they would keep sending credentials in plain text
  * first.
  */
-function redirectToHttps(request: HttpRequest): HttpResponse {
+function redirectToHttps(request: HttpRequest, api: HttpApiOptions): HttpResponse {
   // Behind a proxy that terminates TLS, the redirect would lead back here.
-  if (request.headers['x-forwarded-proto'] === 'https') throw httpsRequired()
+  if (request.headers['x-forwarded-proto'] === 'https') throw httpsRequired(api)
   const location = request.path === '/' ? httpsConsoleUrl(request) : undefined
-  if (location === undefined) throw httpsRequired()
+  if (location === undefined) throw httpsRequired(api)
   return { status: 307, contentType: 'text/plain', body: '', headers: { location } }
 }
 
@@ -366,8 +372,11 @@ async function loadRouter({ nextTurn = () => Promise.resolve(), log }: HttpApiOp
   return apiRouter(log)
 }
 
-const httpsRequired = (): ApiError =>
-  new ApiError('HTTPS_REQUIRED', 'this port requires HTTPS (http.encryption=required)')
+const httpsRequired = ({ httpsOnly }: HttpApiOptions): ApiError =>
+  new ApiError(
+    'HTTPS_REQUIRED',
+    httpsOnly === true ? 'this port requires HTTPS (http.encryption=required)' : HTTPS_FOR_LOGINS,
+  )
 
 const tooManyConnections = (): ApiError =>
   new ApiError(

@@ -1,6 +1,5 @@
-// GET /metrics, for Prometheus. Scrapers come from other machines, so the page is open to all unless
-// `http.metrics=rights` makes it subject to ACLs. The page is rendered in small chunks across event loop turns, so that
-// a node with thousands of partitions does not delay its clients.
+// GET /metrics, for Prometheus. `http.metrics` says who may read the page. It is rendered in small chunks across event
+// loop turns, so that a node with thousands of partitions does not delay its clients.
 
 import { stackOfError } from '#foundation/base/error-text.ts'
 import type { Metrics } from '#foundation/base/metrics/registry.ts'

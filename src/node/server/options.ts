@@ -88,14 +88,15 @@ export interface ChronikOptions {
    */
   readonly httpToken?: string
   /**
-   * `offered` (the default) serves HTTPS in addition to HTTP if the node has a certificate. `required` serves only
-   * HTTPS.
+   * `offered` (the default) serves HTTPS in addition to HTTP if the node has a certificate, and callers on other
+   * machines must then authenticate over HTTPS. `required` serves only HTTPS.
    */
   readonly httpEncryption?: 'offered' | 'required'
   /**
-   * Who may read `/metrics`: anyone who can reach the port (the default), or only callers with Describe on the cluster.
+   * Who may read `/metrics`: anyone who can reach the port (`all`), or only callers with Describe on the cluster
+   * (`rights`). `auto`, the default, is `rights` on a node with ACLs or any authentication.
    */
-  readonly httpMetrics?: 'all' | 'rights'
+  readonly httpMetrics?: 'auto' | 'all' | 'rights'
   /**
    * The initial user, which is created only if the cluster has never had a user. It lets someone connect when every
    * listener requires authentication.

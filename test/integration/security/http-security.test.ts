@@ -58,7 +58,6 @@ before(async () => {
     listeners: [{ name: 'SASL_SSL', securityProtocol: 'SASL_SSL', host: '127.0.0.1', port: 0 }],
     http: { host: '127.0.0.1', port: 0 },
     httpEncryption: 'required',
-    httpMetrics: 'rights',
     firstUser: { name: 'admin', password: 'first' },
     config: {
       'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',

@@ -31,7 +31,7 @@ import {
   settings,
 } from '../options/options.ts'
 import { realStartCliContext } from '../start/real-start-context.ts'
-import { isUnauthenticatedListener } from '#node/server/security/unauthenticated-listeners.ts'
+import { isUnauthenticatedListener, restrictsAccess } from '#node/server/security/unauthenticated-listeners.ts'
 import { isSecurityFilePathConfig } from '#node/server/security/security-problems.ts'
 import {
   directoryHoldsNodeData,
@@ -283,6 +283,7 @@ async function readOptions(commandLine: Given, context: StartCliContext): Promis
   const { nodeId, dataDir, chaosReportsDir } = options
   const cluster = options.cluster && { ...options.cluster, ...(kafka?.secret && { secret: kafka.secret }) }
   const secrets = { ...context, configPath, absolute: (path: string) => absolutePath(path, context) }
+  const isSecured = restrictsAccess(options.listeners, new Map(Object.entries(options.config)))
   const read: NodeOptions = {
     ...options,
     ...(kafka && { initialUsers: kafka.scramUsers, initialTopics: kafka.topics }),
@@ -297,9 +298,7 @@ async function readOptions(commandLine: Given, context: StartCliContext): Promis
       httpTokenFile === undefined ? undefined : await readSecret(httpTokenFile, HTTP_TOKEN_SECRET_KIND, secrets),
     firstUser: firstUserFile === undefined ? undefined : await readInitialUserCredentials(firstUserFile, secrets),
     cluster:
-      cluster === undefined
-        ? undefined
-        : await loadClusterOptionsWithSecret(nodeId, cluster, secrets, isSecured(options)),
+      cluster === undefined ? undefined : await loadClusterOptionsWithSecret(nodeId, cluster, secrets, isSecured),
   }
   const ofImage = merged.has('log.dirs') ? undefined : context.environment[DEFAULT_DATA_DIR_ENV_VAR]
   const imageDataDir = ofImage ? absolutePath(ofImage, context) : undefined
@@ -328,12 +327,6 @@ async function gatherSettingsAndSizeHeap(
   } finally {
     for (const note of notes) context.say(note)
   }
-}
-
-function isSecured({ listeners, config }: Pick<StartOptions, 'listeners' | 'config'>): boolean {
-  const texts = new Map(Object.entries(config))
-  const hasAcls = (texts.get('authorizer.class.name') ?? '') !== ''
-  return hasAcls || listeners.some((listener) => !isUnauthenticatedListener(listener, texts))
 }
 
 function withAbsolutePaths(config: NodeOptions['config'], context: StartCliContext): NodeOptions['config'] {

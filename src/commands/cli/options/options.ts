@@ -52,16 +52,17 @@ export const processSettings = {
     default: 'offered',
     values: ['offered', 'required'],
     documentation:
-      'With offered, the HTTP port accepts plain HTTP, and also HTTPS if ssl.keystore.location is set. With ' +
-      'required, the HTTP port accepts only HTTPS. TLS settings for the HTTP port alone are named ' +
-      'listener.name.http.ssl.…',
+      'With offered, the HTTP port accepts plain HTTP, and also HTTPS if ssl.keystore.location is set. A caller on ' +
+      'another machine can then authenticate only over HTTPS. With required, the HTTP port accepts only HTTPS. TLS ' +
+      'settings for the HTTP port alone are named listener.name.http.ssl.…',
   }),
   'http.metrics': enumConfig({
-    default: 'all',
-    values: ['all', 'rights'],
+    default: 'auto',
+    values: ['auto', 'all', 'rights'],
     documentation:
       'Who may read /metrics. With all, anyone who can reach the HTTP port may read the metrics. With rights, only ' +
-      'callers with the Describe permission on the cluster may read the metrics.',
+      'callers with the Describe permission on the cluster may read the metrics. With auto, a node uses rights if it ' +
+      'has an authorizer, an HTTP token, or a listener that authenticates its clients.',
   }),
   'http.token.file': stringConfig({
     default: '',

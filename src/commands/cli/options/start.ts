@@ -28,7 +28,7 @@ export interface StartOptions {
   /** With `offered`, the port accepts plain HTTP beside HTTPS. */
   readonly httpEncryption: 'offered' | 'required'
   /** With `rights`, reading /metrics needs the Describe ACL on the cluster. */
-  readonly httpMetrics: 'all' | 'rights'
+  readonly httpMetrics: 'auto' | 'all' | 'rights'
   /** An absolute path, or one relative to the working directory. */
   readonly httpTokenFile: string | undefined
   /** An absolute path, or one relative to the working directory. */
@@ -162,7 +162,7 @@ export function startOptionsFromSettings(gathered: MergedSettings, inContainer =
     http: httpOf(gathered),
     httpApi: of('http.api').text === 'all' ? 'all' : 'loopback',
     httpEncryption: of('http.encryption').text === 'required' ? 'required' : 'offered',
-    httpMetrics: of('http.metrics').text === 'rights' ? 'rights' : 'all',
+    httpMetrics: (['all', 'rights'] as const).find((value) => value === of('http.metrics').text) ?? 'auto',
     chaosReportsDir: of('chaos.reports.dir').text === '' ? undefined : of('chaos.reports.dir').text,
     httpTokenFile: of('http.token.file').text === '' ? undefined : of('http.token.file').text,
     firstUserFile: of('first.user.file').text === '' ? undefined : of('first.user.file').text,

@@ -109,8 +109,6 @@ function configText(node: SecureNodeConfig): string {
     `super.users = "User:${ADMIN_USER};${principalText(HTTP_TOKEN_PRINCIPAL)}"`,
     `http.token.file = ${file(TOKEN_FILE)}`,
     'http.api = "all"',
-    '# /metrics names topics, groups and users. Prometheus needs a user and ACLs (docs/operations/security.md).',
-    'http.metrics = "rights"',
     ...(isLoopback(http.host) ? [] : ['http.encryption = "required"']),
     '',
   ].join('\n')

@@ -1,7 +1,8 @@
 // Authenticates HTTP API callers by the node's bearer token, an OAuth token, a Kerberos ticket, a password, a console
 // session or a client certificate. Anonymous callers are accepted if one of the node's Kafka listeners would accept them
-// without authentication.
+// without authentication. If the port offers HTTPS, callers on other machines can authenticate only over HTTPS.
 
+import { isLoopback } from '#foundation/base/hosts.ts'
 import type { KnownUsers, PasswordVerifier } from '#kafka/broker/login/password-verifier.ts'
 import type { UserImage } from '#kafka/controller/metadata/metadata-image.ts'
 import type { Env } from '#foundation/env/env.ts'
@@ -59,6 +60,8 @@ export interface HttpAuthenticatorOptions {
   readonly revocations: () => Revocations | undefined
   /** Whether a Kafka listener would accept a client from this host without authentication. */
   readonly letsIn: (host: string) => boolean
+  /** Whether the port has a certificate. */
+  readonly offersHttps?: boolean
   /** Whether the port asks TLS clients for a certificate. */
   readonly asksForCertificate?: boolean
   /** Present if a Kafka listener offers GSSAPI. */
@@ -95,6 +98,8 @@ const HINTS = {
 }
 const NO_WAY_HINT =
   'this port accepts no password or token yet; set http.token.file on the node, or create a user with "chronik user add"'
+export const HTTPS_FOR_LOGINS =
+  'callers on other machines must authenticate over HTTPS, which this port offers; use https://, also from a proxy'
 const always = (): boolean => true
 
 export class HttpAuthenticator {
@@ -133,6 +138,15 @@ export class HttpAuthenticator {
     return `${hint}; Kerberos tickets are accepted only from chronik commands with sasl.mechanism=GSSAPI${condition}`
   }
 
+  /**
+   * Whether the request must be repeated over HTTPS, because it has credentials or would be asked for some. A challenge
+   * or a login form would make the caller send its password in the clear.
+   */
+  needsHttps(request: HttpRequest): boolean {
+    if (!this.#isExposed(request)) return false
+    return request.headers['authorization'] !== undefined || !this.#admitsAnonymous(request)
+  }
+
   /** The principal for which this caller may present a ticket. */
   kerberosPrincipalFor({ remoteHost }: HttpRequest): string | undefined {
     const { kerberos } = this.#options
@@ -155,7 +169,7 @@ export class HttpAuthenticator {
    * `shown` replaces Basic credentials, whose name can't have a colon. Throws ApiError if the credentials are invalid.
    */
   async identify(request: HttpRequest, shown?: BasicCredentials): Promise<IdentifiedCaller> {
-    const { token, sso, principalOf, letsIn } = this.#options
+    const { token, sso, principalOf } = this.#options
     const presented = bearerTokenOf(request)
     if (token !== undefined && presented !== undefined) {
       if (isSame(presented, token)) return { principal: HTTP_TOKEN_PRINCIPAL, by: 'token', holds: always }
@@ -192,7 +206,7 @@ export class HttpAuthenticator {
       this.#audit(request, { mechanism: 'TLS', reason })
       throw new ApiError('FORBIDDEN', `authentication failed: ${reason}`)
     }
-    const isFree = token === undefined && letsIn(request.remoteHost) && !isFromLocalProxy(request, sso?.redirectUrl)
+    const isFree = this.#admitsAnonymous(request)
     if (!isFree && token === undefined) this.#accounts()
     return { principal: isFree ? ANONYMOUS : undefined, by: 'nothing', holds: always }
   }
@@ -221,6 +235,16 @@ export class HttpAuthenticator {
   async logOut(request: HttpRequest): Promise<readonly string[]> {
     this.#sessions.close(readRequestCookie(request, this.#cookieName(request)) ?? '')
     return [this.#setCookie(request, '', 0), ...((await this.sso?.consoleLogin?.sessions.close(request)) ?? [])]
+  }
+
+  #admitsAnonymous(request: HttpRequest): boolean {
+    const { token, sso, letsIn } = this.#options
+    return token === undefined && letsIn(request.remoteHost) && !isFromLocalProxy(request, sso?.redirectUrl)
+  }
+
+  /** Whether the request crossed a network in the clear, although it could have used HTTPS. */
+  #isExposed({ encrypted, remoteHost }: HttpRequest): boolean {
+    return this.#options.offersHttps === true && encrypted !== true && !isLoopback(remoteHost)
   }
 
   /** Throws ApiError if the certificate is revoked. */
@@ -290,6 +314,8 @@ export class HttpAuthenticator {
     shown: BasicCredentials | null,
     request: HttpRequest,
   ): Promise<{ readonly user: string; readonly credentials: UserImage }> {
+    // A login form has its password in the body, where `needsHttps` does not look.
+    if (this.#isExposed(request)) throw new ApiError('HTTPS_REQUIRED', HTTPS_FOR_LOGINS)
     const { env } = this.#options
     const accounts = this.#accounts()
     const begunMs = env.clock.monotonicMs()

@@ -44,7 +44,7 @@ import type { LazyAdminKafkaClientOptions, LazyAdminKafkaClient } from '../clien
 import { NodeMonitoring, type NodeMonitoringOptions } from '#node/admin/watch/node-monitoring.ts'
 import type { NodeKerberos } from '../security/open-kerberos.ts'
 import type { NodeCertificates } from '../security/encrypted-listeners.ts'
-import { unauthenticatedHostPredicate } from '../security/unauthenticated-listeners.ts'
+import { guardsMetrics, unauthenticatedHostPredicate } from '../security/unauthenticated-listeners.ts'
 import { type ChronikOptions, OptionsError } from '../options.ts'
 import { listenWhenResolvable } from '../host/host-name-wait.ts'
 
@@ -125,8 +125,7 @@ export class AdminHttp {
       },
       tailOrigins: config['http.tail.origins'],
       httpsOnly: options.httpEncryption === 'required',
-      // With `rights`, reading the metrics needs the Describe ACL on the cluster.
-      guardsMetrics: options.httpMetrics === 'rights',
+      guardsMetrics: guardsMetrics(options, parts.staticConfigs),
       callers: callersOf(options, parts, state, publicUrl),
       webhooks: () => state.webhooks,
       authorizer: parts.authorizer,
@@ -363,6 +362,7 @@ function callersOf(
     accounts: () => state.accounts,
     revocations: () => image()?.revocations,
     letsIn: (remoteHost) => letsIn(originOf(remoteHost)),
+    offersHttps: http !== undefined,
     asksForCertificate: http?.tls.clientCertificates !== undefined,
     kerberos: verifier && {
       verifier,

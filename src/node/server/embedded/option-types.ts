@@ -111,7 +111,7 @@ const options = objectOf<ChronikOptions>({
   httpApi: oneOf('loopback', 'all'),
   httpToken: anyText,
   httpEncryption: oneOf('offered', 'required'),
-  httpMetrics: oneOf('all', 'rights'),
+  httpMetrics: oneOf('auto', 'all', 'rights'),
   firstUser: objectOf({ name: anyText, password: anyText }, ['name', 'password']),
   initialUsers: arrayOf(
     objectOf({ name: text, password: anyText, mechanism: oneOf(...Object.keys(SCRAM_MECHANISMS)) }, [

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { SecurityProtocol } from '#foundation/security/security-protocol.ts'
-import { unauthenticatedHostPredicate } from './unauthenticated-listeners.ts'
+import { guardsMetrics, unauthenticatedHostPredicate } from './unauthenticated-listeners.ts'
 
 const LOCAL = '127.0.0.1'
 const ELSEWHERE = '10.0.0.9'
@@ -31,4 +31,16 @@ test('a caller must authenticate if every listener that it can reach requires au
   // A per-listener config does not affect other listeners.
   const own = { ...required, 'listener.name.l1.ssl.client.auth': 'requested' }
   assert.deepEqual(lets(own, ['SSL', '10.0.0.1'], ['SSL', LOCAL]), [true, false])
+})
+
+test('/metrics needs a login on a node with ACLs or any authentication, unless http.metrics says otherwise', () => {
+  const open = { name: 'OPEN', host: LOCAL, port: 9092 }
+  const sasl = { ...open, name: 'SASL', securityProtocol: 'SASL_PLAINTEXT' } as const
+  const [none, acls] = [new Map<string, string>(), new Map([['authorizer.class.name', 'any']])]
+  assert.equal(guardsMetrics({ listeners: [open] }, none), false)
+  assert.equal(guardsMetrics({ listeners: [open] }, acls), true)
+  assert.equal(guardsMetrics({ listeners: [open, sasl] }, none), true)
+  assert.equal(guardsMetrics({ listeners: [open], httpToken: 't' }, none), true)
+  assert.equal(guardsMetrics({ listeners: [sasl], httpMetrics: 'all' }, acls), false)
+  assert.equal(guardsMetrics({ listeners: [open], httpMetrics: 'rights' }, none), true)
 })

@@ -1,10 +1,11 @@
-// Determines which listeners accept clients without SASL authentication or a client certificate.
+// Determines which listeners accept clients without SASL authentication or a client certificate, and what
+// follows from that for the HTTP port.
 
 import { effectiveListenerConfigValue } from '#foundation/base/config/security/listener-configs.ts'
 import type { RawConfigValues } from '#foundation/base/config/resolve.ts'
 import { isLoopback } from '#foundation/base/hosts.ts'
 import { protocolUsesSasl, protocolUsesTls } from '#foundation/security/security-protocol.ts'
-import type { ListenerOptions } from '../options.ts'
+import type { ChronikOptions, ListenerOptions } from '../options.ts'
 
 export function isUnauthenticatedListener(
   { name, securityProtocol }: ListenerOptions,
@@ -13,6 +14,22 @@ export function isUnauthenticatedListener(
   if (protocolUsesSasl(securityProtocol)) return false
   const auth = effectiveListenerConfigValue(config, name, 'ssl.client.auth')
   return !protocolUsesTls(securityProtocol ?? 'PLAINTEXT') || auth !== 'required'
+}
+
+/** Whether the node has ACLs, or a listener that authenticates its clients. */
+export function restrictsAccess(listeners: readonly ListenerOptions[], config: RawConfigValues): boolean {
+  const hasAcls = (config.get('authorizer.class.name') ?? '').trim() !== ''
+  return hasAcls || listeners.some((listener) => !isUnauthenticatedListener(listener, config))
+}
+
+/** Whether `/metrics` needs a login and Describe on the cluster. The page names topics, groups and users. */
+export function guardsMetrics(
+  options: Pick<ChronikOptions, 'httpMetrics' | 'httpToken'> & { readonly listeners: readonly ListenerOptions[] },
+  config: RawConfigValues,
+): boolean {
+  const { httpMetrics = 'auto', httpToken, listeners } = options
+  if (httpMetrics !== 'auto') return httpMetrics === 'rights'
+  return httpToken !== undefined || restrictsAccess(listeners, config)
 }
 
 /** Returns a predicate that tells whether a client at `host` can reach a listener that requires no authentication. */
