@@ -54,12 +54,14 @@ test('a token takes precedence over a password, unless the password is given wit
   assert.equal(sent(await entry({ commandConfig: 'secure', tokenFile: 't' })), 'Bearer secret')
 })
 
-test('a password is not sent unencrypted to another machine unless that is explicitly requested', async () => {
+test('a password or token is not sent unencrypted to another machine unless that is explicitly requested', async () => {
   const plain = await entry({ commandConfig: 'plain' })
   plain.check({ host: '127.0.0.1', port: 6092 })
   assert.throws(() => plain.check(there), /would be sent unencrypted to 10\.0\.0\.1:6092/)
   const wanted = await entry({ http: 'http://10.0.0.1:6092/', commandConfig: 'plain' })
   wanted.check(there)
+  const token = await entry({ tokenFile: 't' })
+  assert.throws(() => token.check(there), /the token would be sent unencrypted/)
 })
 
 test('addresses may be given as URLs', () => {

@@ -70,7 +70,7 @@ export async function resolveHttpCredentials(
   if (path !== undefined && path !== '') {
     const absolute = (file: string): string => absolutePath(file, context)
     const token = await readSecret(path, HTTP_TOKEN_SECRET_KIND, { ...context, absolute })
-    return { ...open, headers: { authorization: `Bearer ${token}` } }
+    return { ...open, headers: { authorization: `Bearer ${token}` }, check: guard('the token') }
   }
   if (login !== undefined) return { ...open, headers: { authorization: basic(login) }, check: guard('the password') }
   if (sasl?.mechanism === 'GSSAPI') {
