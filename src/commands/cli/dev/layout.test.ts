@@ -70,7 +70,7 @@ test('the environment of the nodes has nothing that contradicts their arguments'
     CHRONIK_RACK: 'r',
     CHRONIK_CLUSTER_SECRET_FILE: 's',
   }
-  assert.deepEqual(nodeEnvironment({ ...kept, ...left }), kept)
+  assert.deepEqual(nodeEnvironment({ ...kept, ...left }), { ...kept, CHRONIK_KAFKA_ENV: 'false' })
 })
 
 test("the chaos reports directory defaults to a sibling of the cluster's directory", () => {

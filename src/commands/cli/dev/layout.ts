@@ -142,7 +142,10 @@ export function nodeEnvironment(
   ours: Readonly<Record<string, string | undefined>>,
 ): Record<string, string | undefined> {
   const left = new Set(settings.filter(({ key }) => decided.includes(key)).map(({ environment }) => environment))
-  return Object.fromEntries(Object.entries(ours).filter(([name]) => !left.has(name) && name !== KAFKA_ENV_SWITCH))
+  return {
+    ...Object.fromEntries(Object.entries(ours).filter(([name]) => !left.has(name))),
+    [KAFKA_ENV_SWITCH]: 'false',
+  }
 }
 
 export function devBootstrapServers(nodes: readonly NodeLayout[]): string {
