@@ -101,7 +101,7 @@ export async function startCompany(directory: string) {
   const realm = realmOf(blocks('json').map((text) => JSON.parse(text) as object))
   const keycloak = await startKeycloak({ directory, port: ports.keycloak, identity, realm })
 
-  writeFileSync(file('oidc-secret'), `${SECRET}\n`)
+  writeFileSync(file('oidc-secret'), `${SECRET}\n`, { mode: 0o600 })
   mkdirSync(file('warehouse'))
   const added = `${blocks('toml')[0]}
 chronik.sasl.oauthbearer.jwks.endpoint.ca.file = "${authority}"

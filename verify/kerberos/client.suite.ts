@@ -156,8 +156,8 @@ test('a job queue logs in, and the program exits afterwards', async () => {
 
 test('a cluster with Kerberos alone is administered, linked and backed up', async (t) => {
   const keytab = path.join(rig.directory, 'own.keytab')
-  writeFileSync(keytab, readFileSync(kdc.keytabOf(SERVICE)))
-  const { node, port: at, http } = await rig.startNode(t, rig.jaasOf(SERVICE, keytab))
+  writeFileSync(keytab, readFileSync(kdc.keytabOf(SERVICE)), { mode: 0o600 })
+  const { node, port: at, http } = await rig.startNode(t, rig.jaasOf(SERVICE, keytab), { CHRONIK_HTTP_METRICS: 'all' })
   await node.ready()
   const file = keytabFile(ALICE)
   assert.match(await succeeds('whoami', file, { at }), /User:alice\n.*\n.*Kerberos ticket/)

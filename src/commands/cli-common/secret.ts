@@ -14,6 +14,8 @@ export interface SecretFileContext {
   readonly absolute: (path: string) => string
   /** The absolute path of the node's config file, if there is one. */
   readonly configPath?: string | undefined
+  /** If true, a world-readable file is an error, and otherwise a warning. */
+  readonly refusesWorldReadable?: boolean
 }
 
 export interface SecretKind {
@@ -45,11 +47,16 @@ const FIRST_USER: SecretKind = {
 }
 
 const making = (path: string, { content = 'head -c 32 /dev/urandom | base64' }: SecretKind) =>
-  `${content} > ${quoteShellWord(path)}`
+  `(umask 077; ${content} > ${quoteShellWord(path)})`
 
-/**
- * Returns the trimmed secret. Throws `Failure` if the file is unreadable or empty, and warns if it is world-readable.
- */
+/** Throws `Failure` or prints a warning, as the context says. `name` says what the file holds. */
+export function reportWorldReadable(path: string, name: string, context: SecretFileContext): void {
+  const text = `every user of this machine can read the ${name}; chmod 600 ${quoteShellWord(path)}`
+  if (context.refusesWorldReadable === true) throw new Failure(text)
+  context.say(`warning: ${text}`)
+}
+
+/** Returns the trimmed secret. Throws `Failure` if the file is unreadable or empty, and like `reportWorldReadable`. */
 export async function readSecret(file: string, kind: SecretKind, context: SecretFileContext): Promise<string> {
   const path = context.absolute(file)
   const { text, worldReadable } = await context.readSecret(path).catch(async (error: unknown) => {
@@ -57,9 +64,7 @@ export async function readSecret(file: string, kind: SecretKind, context: Secret
     const misplaced = error.code === 'ENOENT' ? await misplacedText(path, kind, context) : undefined
     throw new Failure(misplaced ?? unreadable(error, path, kind), { cause: error })
   })
-  if (worldReadable) {
-    context.say(`warning: every user of this machine can read the ${kind.name}; chmod 600 ${quoteShellWord(path)}`)
-  }
+  if (worldReadable) reportWorldReadable(path, kind.name, context)
   const secret = text.trim()
   if (secret !== '') return secret
   throw new Failure(`the ${kind.name} file ${path} is empty; make one with: ${making(path, kind)}`)

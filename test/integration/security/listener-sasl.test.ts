@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { STANDARD_AUTHORIZER } from '#foundation/base/config/authorization-configs.ts'
 import { describeBrokerConfigs, resolveBrokerConfigs } from '#foundation/base/config/resolve.ts'
 import { RawClient } from '#kafka/broker/testing/raw-client.ts'
 import { IdentityProvider } from '#foundation/env/node/testing/identity-provider.ts'
@@ -97,6 +98,10 @@ test('a security setting that no listener would enforce stops the start', () => 
   assert.throws(check('PLAINTEXT', { 'ssl.client.auth': 'required' }), /SSL listeners only/)
   assert.throws(check('SASL_SSL', { 'ssl.client.auth': 'required' }), new RegExp(`set ${auth}`))
   assert.throws(check('SSL', { 'allow.everyone.if.no.acl.found': 'false' }), /set authorizer/)
+  assert.throws(check('SSL', { 'super.users': 'User:admin' }), /super.users: without an authorizer/)
+  const withAcls = { 'authorizer.class.name': STANDARD_AUTHORIZER }
+  assert.throws(check('SSL', { ...withAcls, 'super.users': 'User:admin,User:bob' }), /separate principals with ;/)
+  check('SSL', { ...withAcls, 'super.users': 'User:CN=a, O=b; Token:http' })()
   check('SASL_SSL', { 'ssl.client.auth': 'required', [auth]: 'required' })()
   check('PLAINTEXT', { [auth]: 'none' })()
 })

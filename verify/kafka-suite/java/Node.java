@@ -117,6 +117,7 @@ final class Node {
     private Map<String, Object> suiteListener(Map<String, String> config) {
         config.put("listener.name." + SUITE + ".sasl.enabled.mechanisms", "PLAIN");
         if (hasAuthorizer()) config.merge("super.users", "User:" + SUITE, (given, ours) -> given + ";" + ours);
+        else config.remove("super.users");
         Map<String, Object> listener = listener(SUITE.toUpperCase(), SecurityProtocol.SASL_PLAINTEXT, suitePort);
         listener.put("plainUsers", List.of(Map.of("user", SUITE, "password", SUITE)));
         return listener;

@@ -266,13 +266,23 @@ describe('a member of a cluster', () => {
     }
   })
 
-  test('warns of an even number of peers, and of a world-readable secret', async () => {
+  test('warns of an even number of peers', async () => {
     const world = new FakeWorld()
-    const secret = secretFile('n4bQgYhMfWWaL+qgxVrQFQg', 0o644)
-    const two = peers.slice(0, peers.lastIndexOf(','))
-    await run(world, '--peers', two, '--cluster-secret-file', secret)
-    assert.match(world.said[0] ?? '', /warning: every user .* chmod 600 /)
-    assert.match(world.said[1] ?? '', /warning: 2 nodes tolerate the loss of 0/)
+    await run(world, '--peers', peers.slice(0, peers.lastIndexOf(',')))
+    assert.match(world.said[0] ?? '', /warning: 2 nodes tolerate the loss of 0/)
+  })
+
+  test('is refused with a world-readable key or secret, except in a container', async () => {
+    const file = secretFile('admin:-----BEGIN PRIVATE KEY-----', 0o644)
+    for (const key of ['ssl.keystore.location', 'cluster.secret.file', 'http.token.file', 'first.user.file']) {
+      const args = ['--peers', peers, '--set', `${key}=${file}`]
+      const { code, errors } = await run(new FakeWorld(), ...args)
+      assert.equal(code, 1)
+      assert.match(errors, /every user of this machine can read .*; chmod 600 /)
+      for (const where of [{ container: { userId: 1 } }, { environment: { CHRONIK_DEFAULT_HTTP: ':6092' } }]) {
+        assert.equal((await run(Object.assign(new FakeWorld(), where), ...args)).code, 0)
+      }
+    }
   })
 
   test('is refused with advice if its options are invalid', async () => {

@@ -12,7 +12,7 @@ import {
   readInitialUserCredentials,
   type SecretReader,
 } from '#commands/cli-common/secret.ts'
-import { securityWarnings } from '../options/security-warnings.ts'
+import { checkKeyFiles } from '../options/key-files.ts'
 import { type ParsedConfigFile, parseConfigFile } from '../options/file.ts'
 import { absolutePath } from '#commands/cli-common/paths.ts'
 import {
@@ -27,6 +27,7 @@ import {
   APPLY_ENV_VAR,
   CONFIG_FILE_ENV_VAR,
   DEFAULT_DATA_DIR_ENV_VAR,
+  DEFAULT_HTTP_ENV_VAR,
   KAFKA_ENV_SWITCH,
   settings,
 } from '../options/options.ts'
@@ -176,9 +177,6 @@ async function start(flags: Given, context: StartCliContext): Promise<void> {
   const options = { ...asked, dataDir: await chooseDataDirectory(choice, env.disk, context).catch(explain) }
   const kept = await prepare(flags, options, env, context).catch(explain)
   warnOfOpenListeners(options, context)
-  for (const warning of await securityWarnings(options.config, context.readSecret)) {
-    context.say(`warning: ${warning}`)
-  }
   const isPart = flags.stopWithStdin === true
   const signals = isPart ? both(context.signals, context.inputEnd) : context.signals
   // With --stop-with-stdin this is a child process. Skip systemd notifications, because systemd expects them only from
@@ -282,7 +280,17 @@ async function readOptions(commandLine: Given, context: StartCliContext): Promis
   const { httpTokenFile, firstUserFile, ...options } = startOptionsFromSettings(merged, inContainer)
   const { nodeId, dataDir, chaosReportsDir } = options
   const cluster = options.cluster && { ...options.cluster, ...(kafka?.secret && { secret: kafka.secret }) }
-  const secrets = { ...context, configPath, absolute: (path: string) => absolutePath(path, context) }
+  // Container engines mount secrets world-readable, and a container has no other users. Only the images set these
+  // variables, which show a container even if an init process runs before the node.
+  const isInImage = [DEFAULT_DATA_DIR_ENV_VAR, DEFAULT_HTTP_ENV_VAR].some((name) => context.environment[name])
+  const refusesWorldReadable = !inContainer && !isInImage
+  const secrets = {
+    ...context,
+    configPath,
+    refusesWorldReadable,
+    absolute: (path: string) => absolutePath(path, context),
+  }
+  await checkKeyFiles(options.config, secrets)
   const isSecured = restrictsAccess(options.listeners, new Map(Object.entries(options.config)))
   const read: NodeOptions = {
     ...options,

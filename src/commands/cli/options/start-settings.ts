@@ -85,7 +85,13 @@ async function withoutKafkaEnv(
   const translated = sources.file && translateConfigFile(sources.file, problems)
   for (const note of translated?.notes ?? []) context.say(`${translated?.name}: ignored ${note}`)
   if (Object.keys(sources.environment).some((name) => name.startsWith('KAFKA_'))) {
-    const { brokerVariablesIn } = await import('./kafka-env/variables.ts')
+    const { brokerVariablesIn, restrictingVariablesIn } = await import('./kafka-env/variables.ts')
+    const restricting = restrictingVariablesIn(sources.environment).join(', ')
+    if (restricting !== '' && !sources.environment[KAFKA_ENV_SWITCH]) {
+      problems.add(
+        `${restricting} would not be enforced; set ${KAFKA_ENV_SWITCH}=true to apply Kafka's variables, or false to ignore them`,
+      )
+    }
     const names = brokerVariablesIn(sources.environment).join(', ')
     if (names !== '') context.say(`warning: ignored ${names}; to apply Kafka's variables, set ${KAFKA_ENV_SWITCH}=true`)
   }

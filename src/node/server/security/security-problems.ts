@@ -1,6 +1,8 @@
 // Detects security configs that would silently have no effect. They fail startup, because the operator would assume
 // that they are enforced.
 
+import { STANDARD_AUTHORIZER } from '#foundation/base/config/authorization-configs.ts'
+import { parseSuperusers } from '#foundation/base/config/security/superusers.ts'
 import { tlsConfigs, TLS_FILE_CONFIGS } from '#foundation/base/config/security/tls-configs.ts'
 import { parseListenerConfigName, listenerOverrideValue } from '#foundation/base/config/security/listener-configs.ts'
 import { JWKS_ACCESS_CONFIGS } from '#foundation/base/config/security/authentication-configs.ts'
@@ -118,10 +120,15 @@ function clientAuthProblem(listeners: readonly Listener[], texts: RawConfigValue
 }
 
 function authorizerProblem(texts: RawConfigValues): string | undefined {
-  const denies = texts.get('allow.everyone.if.no.acl.found')?.trim().toLowerCase() === 'false'
-  if (!denies || (texts.get('authorizer.class.name') ?? '').trim() !== '') return undefined
+  if ((texts.get('authorizer.class.name') ?? '').trim() !== '') return undefined
+  const restrictions = {
+    'allow.everyone.if.no.acl.found': texts.get('allow.everyone.if.no.acl.found')?.trim().toLowerCase() === 'false',
+    'super.users': parseSuperusers(texts.get('super.users') ?? '').length > 0,
+  }
+  const [config] = Object.entries(restrictions).find(([, isSet]) => isSet) ?? []
+  if (config === undefined) return undefined
   return (
-    'config allow.everyone.if.no.acl.found: without an authorizer everybody is allowed everything; ' +
-    'set authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer, or remove the setting'
+    `config ${config}: without an authorizer everybody is allowed everything; ` +
+    `set authorizer.class.name=${STANDARD_AUTHORIZER}, or remove the setting`
   )
 }

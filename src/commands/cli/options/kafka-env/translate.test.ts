@@ -469,11 +469,13 @@ test('a cluster or a login that cannot be built as Kafka would is refused', asyn
   }
 })
 
-test("without the switch, a warning names a broker's variables, and no others", async () => {
+test("without the switch, a broker's security variables are refused, and a warning names its others", async () => {
   const others = 'CHRONIK_KAFKA_ENV= | KAFKA_BROKERS=a:1 | KAFKA_HOME=/k | KAFKA_PORT=tcp://a:1 | KAFKA_SERVICE_HOST=a'
   assert.equal((await start(others)).said, '')
+  const restricting = `${others} | KAFKA_AUTHORIZER_CLASS_NAME=x | KAFKA_LISTENERS=SSL://:1 | KAFKA_SASL_MECHANISM=PLAIN`
+  assert.match(await refusal(restricting), /^KAFKA_AUTHORIZER_CLASS_NAME, KAFKA_LISTENERS would not be enforced/)
   const { said, config } = await start(
-    `${others} | KAFKA_AUTHORIZER_CLASS_NAME=x | KAFKA_CFG_NODE_ID=0 | KAFKA_CLIENT_USERS=u`,
+    `${others} | CHRONIK_KAFKA_ENV=false | KAFKA_AUTHORIZER_CLASS_NAME=x | KAFKA_CFG_NODE_ID=0 | KAFKA_CLIENT_USERS=u`,
   )
   assert.match(
     said,

@@ -89,6 +89,26 @@ function propertyNameOf(variable: string): string {
 export const isKafkaBrokerConfig = (key: string): boolean =>
   staticConfigDefinition(key) !== undefined || findKafkaOnlyConfig(key) !== undefined
 
+/** The properties that make a Kafka broker encrypt or turn clients away, and that no client has. */
+const RESTRICTIONS: Readonly<Record<string, RegExp>> = {
+  'authorizer.class.name': /\S/,
+  'sasl.enabled.mechanisms': /\S/,
+  'ssl.client.auth': /required/i,
+  listeners: /SSL|SASL/i,
+  'listener.security.protocol.map': /:(SSL|SASL)/i,
+}
+
+/** Returns the names of the variables that would make a Kafka broker use TLS, SASL or ACLs. */
+export function restrictingVariablesIn(environment: ProcessEnvironment): string[] {
+  return kafkaVariablesIn(environment).flatMap((variable) => {
+    if (variable.kind !== 'property') return []
+    const restricts = Object.entries(RESTRICTIONS).some(
+      ([key, value]) => variable.key.endsWith(key) && value.test(variable.text),
+    )
+    return restricts ? variable.name : []
+  })
+}
+
 /** Returns the names of the variables that would configure a Kafka broker. Applications have KAFKA_ variables too. */
 export function brokerVariablesIn(environment: ProcessEnvironment): string[] {
   const configuresBroker = (variable: KafkaVariable): boolean => {

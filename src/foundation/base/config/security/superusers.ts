@@ -13,6 +13,8 @@ export const parseSuperusers = (text: string): readonly string[] =>
     .filter((principal) => principal !== '')
 
 export function superusersProblem(text: string): string | undefined {
-  const wrong = parseSuperusers(text).find((principal) => principalProblem(principal) !== undefined)
-  return wrong === undefined ? undefined : principalProblem(wrong)
+  const principals = parseSuperusers(text)
+  const list = principals.find((principal) => /[,\s](?:User|Group|Token):/.test(principal))
+  if (list !== undefined) return `"${list}" would be one principal; separate principals with ;`
+  return principals.map(principalProblem).find((problem) => problem !== undefined)
 }

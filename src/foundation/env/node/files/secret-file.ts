@@ -18,7 +18,7 @@ export async function readSecretFile(path: string): Promise<SecretFile> {
   try {
     const file = await open(path, 'r')
     try {
-      const { mode } = await file.stat()
+      const stats = await file.stat()
       const content = Buffer.alloc(BYTES_MAX + 1)
       let length = 0
       for (let read = -1; read !== 0 && length <= BYTES_MAX; length += read) {
@@ -27,7 +27,9 @@ export async function readSecretFile(path: string): Promise<SecretFile> {
       if (length > BYTES_MAX) {
         throw new DiskError('OTHER', 'read', path, `more than ${BYTES_MAX} bytes`)
       }
-      return { text: content.toString('utf8', 0, length), worldReadable: (mode & 0o004) !== 0 }
+      // The mode says nothing about a pipe, a socket or a file on Windows.
+      const hasMode = stats.isFile() && process.platform !== 'win32'
+      return { text: content.toString('utf8', 0, length), worldReadable: hasMode && (stats.mode & 0o004) !== 0 }
     } finally {
       await file.close()
     }
