@@ -1,6 +1,5 @@
 // Plans the changes for the `topics` section of a cluster file, and has the cluster validate each.
 
-import { addedPartitionsWarning } from '#foundation/base/config/topic/added-partitions.ts'
 import {
   asksForProtection,
   liftsProtection,
@@ -11,6 +10,7 @@ import { isPrunableConfig, type TopicConfigTexts } from '#foundation/base/config
 import { DEAD_LETTER_PREFIX_CONFIG, DEAD_LETTER_PREFIX_DEFAULT } from '#foundation/base/features/queue-terms.ts'
 import { unifyCollisionCharacters } from '#foundation/base/topic-names.ts'
 import { RAISE_CONFIG, twoReplicasWarnings } from '#foundation/base/two-replicas.ts'
+import { addedPartitionsRisks, type GrowingTopic } from '#clients/client/admin/added-partitions.ts'
 import {
   addPartitionsInBulk,
   alterConfigsInBulk,
@@ -28,7 +28,6 @@ import { retryKafkaRequest } from '#clients/client/retrying.ts'
 import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
 import { changeReplicationFactor } from '#commands/cli-common/topic-replication.ts'
 import { plural } from '#commands/cli-common/terminal/amounts.ts'
-import { streamsTopicWarnings } from '#clients/client/admin/streams-warnings.ts'
 import { configDifferenceLines, configDifferences, locatedRefusal, overridesIn } from './config-values.ts'
 import { withSkippedDefaults } from './exported-defaults.ts'
 import type { DefaultsPlan } from './plan-cluster.ts'
@@ -67,7 +66,7 @@ export class DeclaredTopicPlanner {
   readonly #protectedLast: string[] = []
   /** The topics whose new configs will delete more records. */
   readonly #endangered: EndangeredTopic[] = []
-  readonly #grown: { name: string; count: number }[] = []
+  readonly #grown: (GrowingTopic & { count: number })[] = []
   readonly #replicated: { topic: string; factor: number }[] = []
   readonly #context: PlanContext
   readonly #references: TopicReferences
@@ -308,9 +307,7 @@ export class DeclaredTopicPlanner {
       )
     }
     if (count <= length) return []
-    this.#grown.push({ name, count })
-    const warning = addedPartitionsWarning(name, configs)
-    if (warning !== undefined) this.#context.plan.warnings.add(warning)
+    this.#grown.push({ name, count, configs })
     return [`partitions: ${length} -> ${count} (keys will map to other partitions)`]
   }
 
@@ -363,8 +360,7 @@ export class DeclaredTopicPlanner {
       const advice = error === 'INVALID_REPLICATION_FACTOR' ? ' (on a development cluster, add --dev)' : ''
       if (!colliding.has(name)) plan.problems.push(locatedRefusal(topicConfigs, config, at, message) + advice)
     }
-    const grown = this.#grown.map(({ name }) => name)
-    for (const warning of await streamsTopicWarnings(cluster, 'add-partitions', grown)) plan.warnings.add(warning)
+    for (const risk of await addedPartitionsRisks(cluster, this.#grown)) plan.needs('moved-keys', risk)
     const withTwo = [
       ...this.created.filter(({ replicationFactor }) => replicationFactor === 2).map(({ name }) => name),
       ...this.#replicated.filter(({ factor }) => factor === 2).map(({ topic }) => topic),

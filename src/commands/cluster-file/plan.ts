@@ -11,6 +11,7 @@ import type { ErrorName } from '#foundation/protocol/error-codes.ts'
 export const APPLY_CONSENTS = [
   'topic-deletion',
   'shorter-retention',
+  'moved-keys',
   'fewer-replicas',
   'lockout',
   'open-access',

@@ -6,17 +6,17 @@ import { NodeTimers } from '#foundation/env/node/node-clock.ts'
 import { type TerminalJob, terminalJob } from '#foundation/env/node/processes/terminal-job.ts'
 import { isTerminal, type PromptStreams, readTypedInput } from './typed-input.ts'
 
-/** What the command does in a script if nobody answers in time. A command that a person has typed always stops. */
-export type IfUnanswered = 'goes on' | 'stops'
+/** With `stops`, a question that nobody answers in time counts as a no. */
+export type IfUnanswered = 'stops'
 
 /** Any answer other than y or yes means no. Without `ifUnanswered`, it waits until the input ends, which means no. */
 export type YesNoPrompt = (question: string, ifUnanswered?: IfUnanswered) => Promise<boolean>
 
 /**
- * By how the command was started. `own`: a person typed it. `shared`: a script runs it. `piped`: a shell reads its
- * script from the terminal. A `background` job can't read the terminal, so it does not wait.
+ * By how the command was started. `own`: a person typed it. `shared`: a script runs it. A `background` job can't read
+ * the terminal, so it does not wait.
  */
-const WAIT_SECONDS = { own: 120, shared: 10, piped: 10 } as const
+const WAIT_SECONDS = { own: 120, shared: 10 } as const
 
 /** Returns undefined if standard input or standard error is not a terminal. */
 export function createYesNoPrompt(
@@ -29,33 +29,15 @@ export function createYesNoPrompt(
   return async (question, ifUnanswered) => {
     if (ifUnanswered === undefined) return (await readAnswer(streams, question)) ?? false
     const job = findJob()
-    const outcome = job === 'own' ? 'stops' : ifUnanswered
     if (job !== 'background') {
-      const [reading, expiry] = [new AbortController(), Promise.withResolvers<void>()]
-      const timer = timers.after(WAIT_SECONDS[job] * 1000, () => {
-        reading.abort()
-        expiry.resolve()
-      })
-      // A piped script that does not expect the question must keep its next line.
-      const leavesInput = job === 'piped' && outcome === 'goes on'
-      const when = `${leavesInput ? 'In' : 'Without an answer in'} ${WAIT_SECONDS[job]} seconds`
-      stderr.write(`${when}, the command ${outcome}. Ctrl-C cancels it.\n`)
-      // The question keeps its [y/N], for which scripts of 0.6.0 wait. That default is only what Enter means.
-      const silence =
-        outcome === 'goes on' ? `(Enter means no, but ${WAIT_SECONDS[job]} seconds of silence mean YES) ` : ''
-      try {
-        const answer = leavesInput ? undefined : await readAnswer(streams, question + silence, reading.signal)
-        if (answer !== undefined) return answer
-        // The input has ended early. At a shell, that is a person's Ctrl-D, while a script may never have had any
-        // input.
-        if (job === 'own' && !reading.signal.aborted) return false
-        await expiry.promise
-      } finally {
-        timer.cancel()
-      }
+      const reading = new AbortController()
+      const timer = timers.after(WAIT_SECONDS[job] * 1000, () => reading.abort())
+      stderr.write(`Without an answer in ${WAIT_SECONDS[job]} seconds, the command stops.\n`)
+      const answer = await readAnswer(streams, question, reading.signal).finally(() => timer.cancel())
+      if (answer !== undefined) return answer
     }
-    stderr.write(`\nnobody answered, so the command ${outcome}; --yes confirms without a question\n`)
-    return outcome === 'goes on'
+    stderr.write('\nnobody answered, so the command stops; --yes confirms without a question\n')
+    return false
   }
 }
 

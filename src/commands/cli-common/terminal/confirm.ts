@@ -3,6 +3,7 @@
 import type { Command } from 'commander'
 import type { CliContext } from '../cli-context.ts'
 import { Failure, usageError } from '#foundation/base/failure.ts'
+import type { IfUnanswered } from './ask.ts'
 import { suggestedRerun } from './suggestion.ts'
 
 /**
@@ -15,12 +16,18 @@ export async function confirm(
     question,
     command,
     nothing = 'nothing was deleted',
-  }: { readonly question: string; readonly command: Command; readonly nothing?: string },
+    ifUnanswered,
+  }: {
+    readonly question: string
+    readonly command: Command
+    readonly nothing?: string
+    readonly ifUnanswered?: IfUnanswered
+  },
 ): Promise<void> {
   if (context.ask === undefined) {
     const line = suggestedRerun(context, command, '--yes')
     throw usageError(`${nothing}: there is no terminal to ask for confirmation. To confirm, run:\n  ${line}`)
   }
-  if (await context.ask(`${question} This can't be undone. [y/N] `)) return
+  if (await context.ask(`${question} This can't be undone. [y/N] `, ifUnanswered)) return
   throw new Failure(nothing)
 }

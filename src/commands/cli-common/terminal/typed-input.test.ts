@@ -31,25 +31,18 @@ test('the end of the input means no, and gives no password', { timeout: HANG_MS 
 test('only a question with a time limit ends without an answer', { timeout: HANG_MS }, async () => {
   const END = null
   for (const [job, ifUnanswered, typed, waitMs, expected] of [
-    ['shared', 'goes on', '', 9_999, undefined],
-    ['shared', 'goes on', '', 10_000, true],
+    ['shared', 'stops', '', 9_999, undefined],
     ['shared', 'stops', '', 10_000, false],
-    ['shared', 'goes on', '\n', 0, false],
+    ['shared', 'stops', '\n', 0, false],
     ['shared', 'stops', 'y\n', 0, true],
-    ['shared', 'goes on', END, 9_999, undefined],
-    ['shared', 'goes on', END, 10_000, true],
-    ['own', 'goes on', END, 0, false],
-    ['own', 'goes on', '', 119_999, undefined],
-    ['own', 'goes on', '', 120_000, false],
-    ['piped', 'goes on', 'echo next\n', 10_000, true],
-    ['piped', 'stops', 'y\n', 0, true],
-    ['background', 'goes on', '', 0, true],
+    ['shared', 'stops', END, 0, false],
+    ['own', 'stops', '', 119_999, undefined],
+    ['own', 'stops', '', 120_000, false],
+    ['background', 'stops', 'y\n', 0, false],
     ['shared', undefined, '', 86_400_000, undefined],
   ] as const) {
     const [{ stdin }, time] = [terminalWith(), new FakeClock()]
-    let shown = ''
-    const write = (text: string) => (shown += text)
-    const ask = createYesNoPrompt({ stdin, stderr: { isTTY: true, write } }, time, () => job)!
+    const ask = createYesNoPrompt({ stdin, stderr: { isTTY: true, write: () => true } }, time, () => job)!
     const asked = ask('?', ifUnanswered)
     const nextTurn = () => new Promise((resolve) => setImmediate(resolve))
     if (typed === END) stdin.end()
@@ -57,7 +50,6 @@ test('only a question with a time limit ends without an answer', { timeout: HANG
     await nextTurn()
     await time.advance(waitMs)
     assert.equal(await Promise.race([asked, nextTurn()]), expected, `${job}, ${ifUnanswered}, ${waitMs} ms`)
-    assert.equal(/\?.*silence mean YES/.test(shown), job === 'shared' && ifUnanswered === 'goes on', shown)
     if (expected !== undefined) assert.equal(stdin.listenerCount('data'), 0)
   }
 })

@@ -162,17 +162,18 @@ test('a file neither deletes nor shortens a protected topic, and a prune leaves 
 })
 
 test('a prune keeps a queue and its companions together, and a declared dead-letter topic keeps its records', async () => {
-  const { applies, refuses, exported } = await start()
+  const { applies, refuses, exported, write } = await start()
   const queue = 'topics:\n  jobs: { config: { chronik.queue.enable: true } }\n'
   const compacted = (name: string, more = ''): string => `  ${name}: { config: { cleanup.policy: compact${more} } }\n`
   const others = compacted('later', ', chronik.schedule.target.topic: jobs') + compacted('dlq.jobs-redriven')
   await applies(`${queue}  dlq.jobs:\n${others}${compacted('app-counts-changelog')}`)
   await applies(`${queue}  dlq.jobs:`, '--prune topic-configs')
   assert.match(await exported(), /dlq.jobs:\n(?: {4}.*\n)* {6}retention.ms: -1/)
-  assert.match(
-    await applies('topics: { app-counts-changelog: { partitions: 2 } }'),
-    /is compacted, and more partitions/,
-  )
+  await applies('topics: { app-counts-changelog: { partitions: 2 } }')
+  await write('app-counts-changelog')
+  const grown = 'topics: { app-counts-changelog: { partitions: 3 } }'
+  await refuses(grown, /is compacted, and more partitions[^]*--allow moved-keys/)
+  await applies(grown, '--allow moved-keys')
   const prune = '--prune topics --allow topic-deletion'
   assert.match(await applies(queue, prune), /later is not pruned[^]*app-counts-changelog looks like an internal topic/)
   const names = async () => (await exported()).match(/(?<=^ {2})\S+(?=:\n {4}partitions)/gm)
@@ -435,11 +436,11 @@ ${text.slice(text.indexOf(EXPORTED_DEFAULTS_MARK))}`
   assert.match(await exported(), / retention.ms: 60000/)
 })
 
-test('a plan warns if it adds partitions to a source of a streams group', async () => {
+test('a plan needs consent if it adds partitions to a source of a streams group', async () => {
   const { cluster, run, applies } = await start({ 'super.users': 'User:admin;User:ANONYMOUS' })
   await applies('topics: { clicks: { partitions: 1 } }')
   const client = cluster.client(cluster.simulation.host('application').boot())
   await cluster.settle(new TestStreamsMember(client, 'app', ['clicks']).heartbeat())
-  const { said } = await run('apply a.yaml', 'topics: { clicks: { partitions: 2 } }')
-  assert.match(said, /streams group app uses topic clicks/)
+  const { out } = await run('apply a.yaml', 'topics: { clicks: { partitions: 2 } }')
+  assert.match(out, /streams group app uses topic clicks.*--allow moved-keys/)
 })

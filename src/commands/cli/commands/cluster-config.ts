@@ -20,7 +20,7 @@ import {
   parseNameValueOption,
   withCluster,
 } from '#commands/cli-common/connect/cluster-access.ts'
-import { warnOfConfigChange } from '../notes/deletion-warnings.ts'
+import { confirmChange, describeChange } from '../change-consent.ts'
 import { suggestedCommand } from '#commands/cli-common/terminal/suggestion.ts'
 import { textTable } from '#commands/cli-common/terminal/text-table.ts'
 
@@ -30,7 +30,6 @@ interface Flags extends KafkaConnectionOptions {
   readonly node?: string
   readonly all?: boolean
   readonly json?: boolean
-  readonly yes?: boolean
   readonly dryRun?: boolean
 }
 
@@ -45,7 +44,7 @@ interface Row {
 
 const helpEnd = `
 A dynamic config takes effect at once, and survives restarts. A node's own value comes before the cluster's default, and both come
-before the node's file and flags. A change that deletes records now says how many, and asks first in a terminal.
+before the node's file and flags. A change that deletes records now says how many, and needs confirmation or --yes.
 
 Examples:
   chronik cluster config
@@ -132,16 +131,17 @@ function addChangeOptions(command: Command): Command {
   return addKafkaConnectionOptions(command)
     .option('--node <id>', "change this node's own value instead of the cluster's default")
     .option('--dry-run', 'only check the change, and say what it would delete')
-    .option('-y, --yes', 'do not ask before a change that deletes records')
+    .option('-y, --yes', 'confirm a change that deletes records')
 }
 
 function set(context: Context): Command {
   return addChangeOptions(new Command('set'))
     .description('Sets dynamic configs, all or none.')
     .argument('<name=value...>', 'broker configs')
-    .action((pairs: string[], options: Flags) =>
+    .action((pairs: string[], options: Flags, self: Command) =>
       change(
         context(),
+        self,
         // For the hint that converts a value's unit.
         { ...options, config: pairs },
         pairs.map((pair) => parseNameValueOption(pair, 'a config')),
@@ -153,9 +153,10 @@ function remove(context: Context): Command {
   return addChangeOptions(new Command('delete'))
     .description('Deletes dynamic configs, so that the next value in the order of precedence applies.')
     .argument('<names...>', 'broker configs')
-    .action((names: string[], options: Flags) =>
+    .action((names: string[], options: Flags, self: Command) =>
       change(
         context(),
+        self,
         options,
         names.map((name) => [name, null]),
       ),
@@ -164,6 +165,7 @@ function remove(context: Context): Command {
 
 async function change(
   context: CliContext,
+  command: Command,
   options: Flags & { readonly config?: readonly string[] },
   entries: readonly (readonly [string, string | null])[],
 ): Promise<void> {
@@ -183,7 +185,8 @@ async function change(
         value === null && described?.some((config) => config.name === name && config.source === own) === false,
     )
     for (const [name] of unset) context.say(`warning: ${name} is not among ${whose}`)
-    await warnOfConfigChange(context, cluster, { resource, changes, asks: options.yes !== true && !validateOnly })
+    if (validateOnly) await describeChange(context, cluster, { resource, changes })
+    else await confirmChange(context, cluster, { resource, changes }, command)
     await alterConfig(cluster, resource, changes, { validateOnly })
     if (validateOnly) return context.say('the change is valid; nothing was changed')
     return context.say(unset.length === entries.length ? 'nothing was changed' : `altered ${whose}`)

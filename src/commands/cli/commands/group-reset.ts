@@ -34,6 +34,7 @@ import { escapeControlCharacters } from '#foundation/base/text/visible-text.ts'
 import { addTopicOrGroupArgument } from '#commands/cli-common/kafka-option-aliases.ts'
 import { newGroupNote } from '../notes/creation-notes.ts'
 import { shareResetWarnings } from '#clients/client/admin/protected-job-warnings.ts'
+import { confirm } from '#commands/cli-common/terminal/confirm.ts'
 import { suggestedCommand } from '#commands/cli-common/terminal/suggestion.ts'
 import { textTable } from '#commands/cli-common/terminal/text-table.ts'
 
@@ -48,6 +49,7 @@ interface Flags extends KafkaConnectionOptions {
   readonly share?: boolean
   readonly dryRun?: boolean
   readonly execute?: boolean
+  readonly yes?: boolean
   readonly json?: boolean
 }
 
@@ -64,9 +66,9 @@ Examples:
   chronik group reset-offsets billing --topic orders:0,3 --shift-by -100 --execute
   chronik group reset-offsets billing --all-topics --to-datetime 2026-01-31T12:00:00Z --execute`
 
-const STREAMS_WARNING =
-  'warning: a streams group keeps its state stores and internal topics, so records that it reads again are counted ' +
-  "again; to reset the state too, use Kafka's kafka-streams-application-reset.sh and delete each instance's local state"
+const STREAMS_RISK =
+  'a streams group keeps its state stores and internal topics, so records that it reads again are counted again; ' +
+  "to reset the state too, use Kafka's kafka-streams-application-reset.sh and delete each instance's local state"
 
 export function resetOffsetsCommand(getContext: () => CliContext): Command {
   return addKafkaConnectionOptions(addTopicOrGroupArgument(new Command('reset-offsets'), 'group'))
@@ -85,9 +87,10 @@ export function resetOffsetsCommand(getContext: () => CliContext): Command {
     .option('--share', 'if the group does not exist, create a share group')
     .option('--dry-run', 'only show the new offsets (the default)')
     .option('--execute', 'commit the new offsets')
+    .option('-y, --yes', 'confirm that a stateful streams group reads records again')
     .option('--json', 'print one JSON object')
     .addHelpText('after', helpEnd)
-    .action(async (groupId: string, options: Flags) => {
+    .action(async (groupId: string, options: Flags, self: Command) => {
       const context = getContext()
       const to = targetOf(options, context)
       const topics = topicsOf(options)
@@ -105,6 +108,14 @@ export function resetOffsetsCommand(getContext: () => CliContext): Command {
         const partitions = await partitionsOf(cluster, groupId, topics, current)
         const planned = await planOffsetReset(cluster, current, partitions, to)
         const offsets = planned.map((partition) => ({ ...partition, offset: offsetOf(partition) }))
+        const isStateful = group?.type === 'streams' && (group.internalTopics ?? []).length > 0
+        if (isStateful && planned.some(({ from, to }) => from !== null && to !== null && to < from)) {
+          context.say(`warning: ${STREAMS_RISK}`)
+          if (options.execute === true && options.yes !== true) {
+            const question = 'Read the records again with the present state?'
+            await confirm(context, { question, command: self, nothing: 'nothing was changed', ifUnanswered: 'stops' })
+          }
+        }
         if (options.execute === true) await commit(store, offsets, requireEmpty)
         await context.output.write(
           options.json === true
@@ -117,7 +128,6 @@ export function resetOffsetsCommand(getContext: () => CliContext): Command {
           if (isShare)
             for (const warning of await shareResetWarnings(cluster, planned)) context.say(`warning: ${warning}`)
         }
-        if (group?.type === 'streams') context.say(STREAMS_WARNING)
         if (group === undefined) {
           const kind = options.share === true ? 'share' : 'consumer'
           context.say(newGroupNote(options.execute === true ? 'created' : 'would create', kind, groupId))

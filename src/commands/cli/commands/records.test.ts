@@ -161,7 +161,7 @@ test('trim deletes the oldest records after confirmation', async () => {
   assert.equal((await run('topic trim stale')).code, 2)
 })
 
-test('trim does not count markers as records, and warns before it cuts an open transaction', async (t) => {
+test('trim does not count markers as records, and refuses to cut an open transaction', async (t) => {
   for (const line of ['a\n', 'b\n']) await run('produce cut --transaction', { input: [line] })
   const [host = '', port] = node.bootstrap.split(':')
   const bootstrap = [{ host, port: Number(port) }]
@@ -176,7 +176,7 @@ test('trim does not count markers as records, and warns before it cuts an open t
   await producer.send({ topic: 'cut', key: null, value: Buffer.from('c') })
   const ended = await run('topic trim cut --before 4 --yes')
   assert.equal(ended.said, 'deleted 4 offsets (records and transaction markers) of cut')
-  const { said } = await run('topic trim cut --before end')
-  assert.match(said, /^warning: .* an open transaction in cut-0; [^]*nothing was deleted/)
+  const { said } = await run('topic trim cut --before end --yes')
+  assert.match(said, /nothing was deleted, because that would cut an open transaction in cut-0/)
   assert.equal((await run('consume cut --until-end --uncommitted')).out, 'c\n')
 })

@@ -44,7 +44,7 @@ const PARTITIONS_SHOWN_MAX = 3
 
 const helpEnd = `
 Deleted records cannot be recovered. Consumers that have not read them continue according to their auto.offset.reset. The disk space is
-freed within minutes. The records of an open transaction are deleted like any others, with a warning; it can still commit the rest.
+freed within minutes. The command refuses to delete records of an open transaction.
 
 Examples:
   chronik topic trim orders --before -7d
@@ -78,9 +78,9 @@ export function topicTrimCommand(getContext: () => CliContext): Command {
         const split = await splitTransactions(cluster, trimmed)
         if (split.length > 0) {
           const list = suggestedCommand(context, options, `transaction list --topic ${topic}`)
-          context.say(
-            `warning: the deletion includes records of an open transaction in ${namesOf(split)}; ` +
-              `if it commits, consumers get only the rest of it (${list} shows it)`,
+          throw new Failure(
+            `nothing was deleted, because that would cut an open transaction in ${namesOf(split)}, and consumers would ` +
+              `get only the rest of it; wait until it has ended, or abort it (${list} shows it)`,
           )
         }
         const policy = await cleanupPolicyOf(cluster, topic)

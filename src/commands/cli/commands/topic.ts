@@ -13,7 +13,7 @@ import {
   addKafkaConnectionOptions,
   withCluster,
 } from '#commands/cli-common/connect/cluster-access.ts'
-import { warnOfAddedPartitions, warnOfConfigChange } from '../notes/deletion-warnings.ts'
+import { confirmChange } from '../change-consent.ts'
 import { warnOfMissingSubject } from '../notes/iceberg-warnings.ts'
 import { warnOfUnusableSubject } from '../notes/payload-warnings.ts'
 import type { CliContext } from '#commands/cli-common/cli-context.ts'
@@ -48,7 +48,6 @@ interface AlterOptions extends KafkaConnectionOptions {
   readonly partitions?: string
   readonly config?: readonly string[]
   readonly resetConfig?: readonly string[]
-  readonly yes?: boolean
 }
 
 export function command(getContext: () => CliContext = realCliContext): Command {
@@ -132,15 +131,15 @@ function alter(getContext: () => CliContext): Command {
     .option('--no-wait', 'do not wait for the replicas to be added or removed')
     .option('-c, --config <name=value>', 'set a topic config; may be repeated', collectRepeatedOption)
     .option('--reset-config <name>', 'reset a config to its default; may be repeated', collectRepeatedOption)
-    .option('-y, --yes', 'do not ask before a change that deletes records')
+    .option('-y, --yes', 'confirm a change that deletes records or breaks the order of keys')
     .addHelpText(
       'after',
-      '\nAdding partitions changes which partition a key maps to. A change that deletes records now says how many, and asks\n' +
-        'first in a terminal. If nobody answers, a typed command stops, and a script makes the change.\n\n' +
+      '\nA change needs confirmation, or --yes in a script, if it deletes records now, or if it adds partitions to a compacted topic\n' +
+        'that has records, to a topic with keyed records that a group has not read, or to a topic of a stateful streams group.\n\n' +
         'Examples:\n  chronik topic alter orders --replication-factor 3\n' +
         '  chronik topic alter orders --config retention.ms=86400000 --reset-config max.message.bytes',
     )
-    .action(async (name: string, options: AlterOptions) => {
+    .action(async (name: string, options: AlterOptions, self: Command) => {
       const { partitions, replicationFactor, config = [], resetConfig = [] } = options
       if ((partitions ?? replicationFactor) === undefined && config.length + resetConfig.length === 0) {
         throw usageError('nothing to change; give --partitions, --replication-factor, --config or --reset-config')
@@ -155,14 +154,7 @@ function alter(getContext: () => CliContext): Command {
       const context = getContext()
       await withCluster(context, options, async (cluster) => {
         const resource = { type: 'topic', name } as const
-        // Scripts from before 0.6.0 could not give --yes.
-        await warnOfConfigChange(context, cluster, {
-          resource,
-          changes,
-          asks: options.yes !== true,
-          ifUnanswered: 'goes on',
-        })
-        if (count !== undefined) await warnOfAddedPartitions(context, cluster, { resource, changes, count })
+        await confirmChange(context, cluster, { resource, changes, partitions: count }, self)
         if (Object.keys(changes).length > 0) await alterConfig(cluster, resource, changes)
         await warnOfMissingSubject(context, cluster, options, { name, configs: changes })
         await warnOfUnusableSubject(context, cluster, { name, configs: changes })

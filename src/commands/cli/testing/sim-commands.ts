@@ -117,9 +117,9 @@ export class SimulatedCliRunner {
       ask:
         answer === undefined
           ? undefined
-          : (question, ifUnanswered) => {
+          : (question) => {
               said.push(question)
-              return Promise.resolve(answer === 'none' ? ifUnanswered === 'goes on' : answer)
+              return Promise.resolve(answer === true)
             },
       askSecret: undefined,
       startJob: setting.startJob ?? (() => assert.fail('no program is run')),

@@ -1,7 +1,9 @@
 // Test support: a simulated cluster, with assertions about what `chronik apply` does to it.
 
 import assert from 'node:assert/strict'
-import { runClusterFileCommand, startSecuredSimCluster } from './run-apply.ts'
+import { Cluster } from '#clients/client/cluster.ts'
+import { Producer } from '#clients/client/producer/producer.ts'
+import { runClusterFileCommand, startSecuredSimCluster, TEST_PASSWORDS } from './run-apply.ts'
 
 export async function startApplyCluster(config: Record<string, string> = {}, nodes = 1) {
   const { cluster, target } = await startSecuredSimCluster({ nodes, config })
@@ -13,6 +15,12 @@ export async function startApplyCluster(config: Record<string, string> = {}, nod
     target,
     run,
     exported,
+    write: async (topic: string): Promise<void> => {
+      const login = { mechanism: 'SCRAM-SHA-256', user: 'admin', password: TEST_PASSWORDS.FIRST } as const
+      const client = new Cluster(target.env, { bootstrap: [{ host: 'node-1', port: 9093 }], login })
+      const record = { topic, key: Buffer.from('key'), value: Buffer.from('value') }
+      await cluster.settle(new Producer(client, { codec: 'none' }).send(record).finally(() => client.close()))
+    },
     applies: async (text: string, options = '', user?: string): Promise<string> => {
       const { code, said } = await run(`apply a.yaml --execute ${options}`, text, user)
       assert.equal(code, 0, said)

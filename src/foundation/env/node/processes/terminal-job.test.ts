@@ -10,21 +10,17 @@ test('a typed command is told from a script, also behind a launcher', () => {
     [['sh -c chronik topic', 'npm exec chronik topic', '-bash'], 'window', 'own'],
     [['sudo chronik', 'sudo chronik', '-bash'], 'window', 'own'],
     [['-bash'], 'window background', 'own'],
-    [['-bash'], 'window input', 'own'],
     [[], 'window', 'own'],
-    [[], 'input', 'shared'],
+    [[], '', 'shared'],
     [['bash -m deploy.sh', '-bash'], 'window', 'shared'],
     [['bash -ic chronik'], 'window', 'shared'],
     [['sh -c chronik', 'npm run deploy', '-bash'], 'window', 'shared'],
     [['timeout 60 chronik', 'sh deploy.sh'], 'background', 'background'],
-    [['-bash'], 'input', 'piped'],
-    [['sh deploy.sh', '-bash'], 'input', 'piped'],
   ] as const) {
     const job = classifyTerminalJob({
       ancestors,
       hasWindow: traits.includes('window'),
       isBackground: traits.includes('background'),
-      hasWaitingInput: () => traits.includes('input'),
     })
     assert.equal(job, expected, `${ancestors.join(' < ')}: ${traits}`)
   }

@@ -7,9 +7,8 @@ import { readFileSync } from 'node:fs'
  * - `own`: a person has typed the command, at a shell or after `kubectl exec -it`. Also if that is unknown.
  * - `shared`: a script or another program runs it.
  * - `background`: a script runs it, and reading the terminal would suspend it, as under `timeout` or after `&`.
- * - `piped`: a shell reads a script from the terminal, as under `ssh -tt host <script`. The input is its next line.
  */
-export type TerminalJob = 'own' | 'shared' | 'background' | 'piped'
+export type TerminalJob = 'own' | 'shared' | 'background'
 
 export interface TerminalFacts {
   /** The command lines of the parent process and its ancestors, as far as they have a terminal. */
@@ -17,7 +16,6 @@ export interface TerminalFacts {
   readonly isBackground: boolean
   /** A terminal that a program has opened for a script usually has no window size. */
   readonly hasWindow: boolean
-  readonly hasWaitingInput: () => boolean
 }
 
 /** Programs that only run the command that they are given. */
@@ -28,8 +26,7 @@ const INTERACTIVE_SHELL =
 const ANCESTORS_MAX = 16
 
 export function classifyTerminalJob(facts: TerminalFacts): TerminalJob {
-  const { ancestors, isBackground, hasWindow, hasWaitingInput } = facts
-  if (!hasWindow && ancestors.some((line) => INTERACTIVE_SHELL.test(line)) && hasWaitingInput()) return 'piped'
+  const { ancestors, isBackground, hasWindow } = facts
   const isShellOfNpx = (line: string, i: number): boolean =>
     /^\S*sh -c /.test(line) && ancestors[i + 1]?.startsWith('npm exec') === true
   const starter = ancestors.find((line, i) => !LAUNCHER.test(line) && !isShellOfNpx(line, i))
@@ -51,8 +48,6 @@ export function terminalJob(): TerminalJob {
     ancestors,
     isBackground: self.foregroundGroup > 0 && self.foregroundGroup !== self.group,
     hasWindow: process.stderr.columns > 0,
-    // Node can't look for input without taking it. Bash can from version 4 on; without it, the answer is no.
-    hasWaitingInput: () => spawnSync('bash', ['-c', 'read -t 0'], { stdio: [0, 'ignore', 'ignore'] }).status === 0,
   })
 }
 
