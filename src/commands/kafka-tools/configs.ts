@@ -33,7 +33,7 @@ import {
 import { addFirstUser } from './first-users.ts'
 import { exactlyOneOf, refuseWith, toolWithoutOperands } from './options.ts'
 import { printLines } from './output.ts'
-import { warnOfConfigChange } from '#commands/cli/notes/deletion-warnings.ts'
+import { describeChange } from '#commands/cli/change-consent.ts'
 
 /** In the order in which Kafka reads the options of these names. */
 const TYPES = ['topic', 'client', 'user', 'broker', 'broker-logger', 'ip', 'group'] as const
@@ -97,8 +97,8 @@ export function configsTool(context: CliContext): Command {
     const changes = await changesOf(context, options)
     await withToolConnection(context, options, async ({ cluster }) => {
       if (!isResource(type)) return alterClientEntity(cluster, clients, changes)
-      const change = { resource: { type, name: name ?? '' }, changes: Object.fromEntries(changes), asks: false }
-      await warnOfConfigChange(context, cluster, change)
+      const change = { resource: { type, name: name ?? '' }, changes: Object.fromEntries(changes) }
+      await describeChange(context, cluster, change)
       return alterConfig(cluster, change.resource, change.changes)
     }).catch((error: unknown) => {
       // A container's script may create a user before the node starts. The user is then stored for the node's first

@@ -56,9 +56,10 @@ test('the producer fails if a record is refused, and says what was written', asy
   assert.match(err, /0 records written, 1 not written/)
 })
 
-test('adding partitions warns only if the topic is compacted', async () => {
+test('adding partitions goes on without consent, and warns only if the topic is compacted', async () => {
   for (const policy of ['compact', 'delete']) {
     await out(`kafka-topics --create --topic grown --partitions 1 --config cleanup.policy=${policy}`)
+    await out('kafka-console-producer --topic grown --property parse.key=true', { input: 'a\t1\n' })
     const outcome = await run('kafka-topics --alter --topic grown --partitions 2')
     assert.deepEqual([outcome.status, outcome.out], [0, ''])
     assert.match(outcome.err, policy === 'compact' ? /warning: .*is compacted, and more partitions/ : /^$/)

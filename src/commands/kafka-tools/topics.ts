@@ -13,7 +13,7 @@ import { noteReplicationFactor, warnOfTwoReplicas } from '#commands/cli/notes/re
 import { addToolConnectionOptions, type ToolConnectionOptions, withToolConnection } from './connection.ts'
 import { exactlyOneOf, refuseWith, toolWithoutOperands, topicPattern } from './options.ts'
 import { exceptionText, printLines } from './output.ts'
-import { warnOfAddedPartitions, warnOfConfigChange } from '#commands/cli/notes/deletion-warnings.ts'
+import { describeChange } from '#commands/cli/change-consent.ts'
 
 const ACTIONS = ['list', 'describe', 'create', 'alter', 'delete'] as const
 
@@ -113,8 +113,7 @@ async function alter(context: CliContext, cluster: Cluster, name: string, option
     ...Object.fromEntries((options.deleteConfig ?? []).map((key) => [key, null])),
   }
   const resource = { type: 'topic', name } as const
-  await warnOfConfigChange(context, cluster, { resource, changes, asks: false })
-  if (partitions !== undefined) await warnOfAddedPartitions(context, cluster, { resource, changes, count: partitions })
+  await describeChange(context, cluster, { resource, changes, partitions })
   if (Object.keys(changes).length > 0) await alterConfig(cluster, resource, changes)
   if (partitions !== undefined) await increasePartitionCount(cluster, name, partitions)
 }

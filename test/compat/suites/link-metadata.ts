@@ -176,7 +176,7 @@ async function verifyCompacted({ bootstrap, kafka, chronik }: Bench): Promise<vo
     await write('c', null)
     await chronik(`link start ${from} --json`, { stopWhen: (line) => line.includes('following') })
     assert.match(await chronik(`link verify ${from}`), /state +8 +0 +equal/)
-    await kafka('topic alter state -c segment.ms=100 -c min.cleanable.dirty.ratio=0 -c delete.retention.ms=0')
+    await kafka('topic alter state -c segment.ms=100 -c min.cleanable.dirty.ratio=0 -c delete.retention.ms=0 --yes')
     // Wait until Kafka has compacted the topic, so that only b=3 and d=1 remain of the records that the link copied.
     await waitFor('compaction', 2 * WAIT_MS, async () => {
       await sleep(500)

@@ -85,10 +85,17 @@ test('offsets are reset and deleted only once the members have left', async () =
   assert.match((await chronik.run(reset)).said, /streams\.session\.timeout\.ms/)
   for (const line of deletions) assert.equal((await chronik.run(line)).code, 1, line)
   await cluster.settle(member.leave())
-  for (const line of [reset.replace(' --execute', ' --json'), reset]) {
+  await chronik.out(reset)
+  const back = reset.replace('latest', 'earliest')
+  for (const [line, expected] of [
+    [back.replace(' --execute', ' --json'), 0],
+    [back, 2],
+    [`${back} --yes`, 0],
+    [reset, 0],
+  ] as const) {
     const { code, said } = await chronik.run(line)
-    assert.equal(code, 0)
-    assert.match(said, /warning: .*state stores.*counted again.*kafka-streams-application-reset/)
+    assert.equal(code, expected)
+    assert.equal(/warning: .*state stores.*counted again/.test(said), line !== reset)
   }
   assert.match(await chronik.out('group describe app'), /Empty.*streams\ntotal lag 0/s)
   for (const line of deletions) await chronik.out(line)
@@ -151,7 +158,7 @@ test('adding partitions to a topic of a streams group, or deleting it, warns tho
   const stops = /streams group app uses topic clicks; .*until you reset it/
   const losesState = /streams group app uses topic app-changelog; .*without the state/
   assert.doesNotMatch(await run('topic alter unused --partitions 2'), /streams/)
-  assert.match(await run('topic alter clicks --partitions 2'), stops)
+  assert.match(await run('topic alter clicks --partitions 2', { exit: 2 }), stops)
   assert.match(await run('topic delete clicks', { exit: 2 }), /streams group app .*can't run without it/)
 
   const topics = `http://${hostPort(node.http!)}/api/v1/topics`

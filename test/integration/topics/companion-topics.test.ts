@@ -45,10 +45,6 @@ test('a deletion names the companions that stay and the owner that loses one, an
   const declined = async (line: string) => (await shell.run(line, { answer: false })).said
   assert.match(await declined('topic delete pay'), /dlq.money stays with the failed jobs of pay; --with-companions/)
   assert.match(await declined('topic delete dlq.shared'), /loses the failed jobs of mails[^]*of pings/)
-  assert.match(
-    await declined('topic alter dlq.money-redriven --partitions 2'),
-    /is compacted[^]*altered dlq.money-redriven/,
-  )
   const { said } = await shell.run('topic delete mails --with-companions --yes')
   assert.match(said, /dlq.shared stays with the failed jobs of mails; another topic shares it/)
   assert.equal((await shell.run('topic delete pay --with-companions', { answer: true })).code, 0)

@@ -42,7 +42,7 @@ function toolsOf(cluster: SimCluster) {
   }
 }
 
-test('a command says what it will delete, asks in a terminal, and goes on in a script', async () => {
+test('a command says what it will delete, and needs consent', async () => {
   const cluster = await SimCluster.start({ nodes: 1, config })
   const { client, fill, shell, logStart } = toolsOf(cluster)
   await cluster.create('orders')
@@ -74,7 +74,7 @@ test('a command says what it will delete, asks in a terminal, and goes on in a s
   await declined('topic alter orders --reset-config retention.ms', /-1 -> 30 .* up to 3 of its 3 records/)
   assert.equal(await logStart('orders'), 0)
 
-  const script = await shell.run('topic alter orders --reset-config retention.ms')
+  const script = await shell.run('topic alter orders --reset-config retention.ms --yes')
   assert.match(script.said, /^warning: .* up to 3 of its 3 records will be deleted now\naltered orders$/)
   assert.equal(await logStart('orders'), 3)
   const names = Array.from({ length: PREVIEWED_TOPICS_MAX + 1 }, (_, i) => `t${i}`)

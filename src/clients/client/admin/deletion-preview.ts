@@ -61,6 +61,9 @@ type Changes = ReadonlyMap<string, string | null>
 /** A change of a default names this many topics, and sums up the others. */
 export const PREVIEWED_TOPICS_MAX = 10
 
+/** Records that expire within this time count as deleted now. It is the default interval of the retention checks. */
+const IMMINENT_MS = 300_000
+
 const FOLLOWS_ITS_SOURCE =
   'is the copy of a cluster link, and loses the records that its source deletes: protect the source too'
 
@@ -206,7 +209,7 @@ function limitsOf({ topic, risks, after }: EndangeredTopic, nowMs: number): Dele
   const [ms, bytes] = [Number(after('retention.ms')), Number(after('retention.bytes'))]
   return {
     topic,
-    beforeMs: expires && ms >= 0 ? Math.floor(nowMs - ms) : undefined,
+    beforeMs: expires && ms >= 0 ? Math.floor(nowMs + IMMINENT_MS - ms) : undefined,
     partitionBytesMax: expires && bytes >= 0 ? bytes : undefined,
     isTierDropped: takes(risks, 'tiered'),
   }
