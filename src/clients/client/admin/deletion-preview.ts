@@ -15,6 +15,7 @@ import { asksForProtection, isProtected, liftsProtection } from '#foundation/bas
 import { type ConfigLayers, topicConfigTextsIn, withChanges } from '#foundation/base/config/resolve.ts'
 import type { TopicConfigName } from '#foundation/base/config/topic/topic-configs.ts'
 import { cleanupPoliciesOf, type TopicConfigTexts } from '#foundation/base/config/topic/topic-policy.ts'
+import { TAKES_DEAD_LETTERS_CONFIG } from '#foundation/base/features/queue-terms.ts'
 import { isLinked } from '#foundation/base/features/topic-link.ts'
 import { bytesText, durationText, plural } from '#foundation/base/text/amounts.ts'
 import { describeLinksApi } from '#foundation/protocol/messages/link.ts'
@@ -84,7 +85,9 @@ export async function previewConfigChange(
   if (resource.type !== 'topic' && resource.type !== 'broker') return { warnings: [], needsConsent: false }
   const isTopic = resource.type === 'topic'
   const matters = (name: string) =>
-    isTopic ? DELETION_RULES.has(name as TopicConfigName) : DELETION_DEFAULTS.has(name)
+    isTopic
+      ? DELETION_RULES.has(name as TopicConfigName) || name === TAKES_DEAD_LETTERS_CONFIG
+      : DELETION_DEFAULTS.has(name)
   // A linked topic is one that `chronik link` copies from another cluster.
   const isCopy = isTopic && asksForProtection(changes) && (await isLinkedTopic(cluster, resource.name))
   const notes = isCopy ? [`topic ${resource.name} ${FOLLOWS_ITS_SOURCE}`] : []

@@ -9,6 +9,7 @@ import { assert } from '../assert.ts'
 import { FORMER_SOURCES_CONFIG } from '../features/queue-terms.ts'
 import { allBrokerConfigs, type BrokerConfigs, brokerConfigs } from './broker/broker-configs.ts'
 import type { AnyConfigDefinition, ConfigSynonym, ConfigTable, ConfigValue } from './definition.ts'
+import { deadLetterDefaultOf, takesDeadLetters } from './topic/dead-letter-retention.ts'
 import { isProtected, PROTECTED_DEFAULTS_CONFIG, protectedDefaultsOf } from './topic/deletion-protection.ts'
 import { DELETION_RULES, INHERITED_DELETION_CONFIGS, topicConfigTexts } from './topic/deletion-risks.ts'
 import { type GroupConfigs, groupConfigs } from './group/group-configs.ts'
@@ -88,9 +89,12 @@ export function withChanges(layer: RawConfigValues, changes: ReadonlyMap<string,
   return new Map(entries.flatMap(([name, value]) => (value === null ? [] : [[name, value]])))
 }
 
+/** Whether a topic with these overrides may inherit other values than the remaining topics do. */
+export const hasOwnDefaults = (topic: RawConfigValues): boolean => isProtected(topic) || takesDeadLetters(topic)
+
 /**
  * Like `resolveTopicConfigs`, but starts from the resolved defaults, so the cost depends only on the number of
- * overrides. It is not for a protected topic, which has defaults of its own.
+ * overrides. It is not for a topic that `hasOwnDefaults`.
  */
 export function overrideTopicConfigs(inherited: TopicConfigs, topic: RawConfigValues): TopicConfigs {
   if (topic.size === 0) return inherited
@@ -200,6 +204,14 @@ function textInUnit(text: string, scale: number, { type }: AnyConfigDefinition):
 type ChainEntry = SourcedConfig & { readonly scale: number }
 
 function topicChain(name: string, definition: AnyConfigDefinition, layers: ConfigLayers): ChainEntry[] {
+  const chain = chainUnderProtection(name, definition, layers)
+  if (!takesDeadLetters(layers.topic) || chain[0]!.source === ConfigSource.topic) return chain
+  const inherited = scaledText(chain[0]!)
+  const value = deadLetterDefaultOf(name, inherited)
+  return value === inherited ? chain : [{ name, value, source: ConfigSource.default, scale: 1 }, ...chain]
+}
+
+function chainUnderProtection(name: string, definition: AnyConfigDefinition, layers: ConfigLayers): ChainEntry[] {
   const chain = inheritingChain('topic', name, definition, layers)
   const ruled = name as TopicConfigName
   if (!DELETION_RULES.has(ruled) || layers.topic === undefined || !isProtected(layers.topic)) return chain
@@ -225,14 +237,23 @@ function valueUnderProtection(name: TopicConfigName, recorded: string, current: 
 
 /**
  * The defaults of one topic, by topic config name, for a tool that has no node to ask. `defaults` are those of an
- * unprotected topic. A protected topic also gets the recorded values of those that `defaults` lacks.
+ * ordinary topic. A protected topic also gets the recorded values of those that `defaults` lacks.
  */
 export function defaultsOfTopic(
   topic: RawConfigValues,
   defaults: RawConfigValues,
   dynamic: Pick<ConfigLayers, 'dynamicBroker' | 'dynamicDefaultBroker'>,
 ): RawConfigValues {
-  if (!isProtected(topic)) return defaults
+  const held = isProtected(topic) ? defaultsUnderProtection(topic, defaults, dynamic) : defaults
+  if (!takesDeadLetters(topic)) return held
+  return new Map(Array.from(held, ([name, text]) => [name, deadLetterDefaultOf(name, text)]))
+}
+
+function defaultsUnderProtection(
+  topic: RawConfigValues,
+  defaults: RawConfigValues,
+  dynamic: Pick<ConfigLayers, 'dynamicBroker' | 'dynamicDefaultBroker'>,
+): RawConfigValues {
   const recorded = topicConfigTextsIn({ ...dynamic, staticBroker: protectedDefaultsOf(topic) })
   const current = topicConfigTexts((name) => defaults.get(name) ?? recorded(name))
   const held = INHERITED_DELETION_CONFIGS.map(

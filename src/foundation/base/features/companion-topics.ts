@@ -5,6 +5,7 @@
 // All code that selects, protects or deletes topics uses this file (decision 0157).
 
 import { getOrInsert } from '../collections/get-or-insert.ts'
+import { takesDeadLetters } from '../config/topic/dead-letter-retention.ts'
 import { isProtected, protectedTopicMessage } from '../config/topic/deletion-protection.ts'
 import { formerSourcesIn } from '../config/topic/former-sources.ts'
 import { deadLetterListOf, deadLetterTopicOfQueue } from '../config/topic/queue-configs.ts'
@@ -170,7 +171,7 @@ export class CompanionTopics {
   }
 
   #takesDeadLetters(topic: string): boolean {
-    return this.#facts.topics.get(topic)?.configs?.get(TAKES_DEAD_LETTERS_CONFIG)?.trim().toLowerCase() === 'true'
+    return takesDeadLetters(this.#facts.topics.get(topic)?.configs)
   }
 
   /** The topics whose dead letters this existing topic has, or gets. */

@@ -3,11 +3,11 @@
 
 import type { NodeId } from '#foundation/base/brand.ts'
 import type { BrokerConfigs } from '#foundation/base/config/broker/broker-configs.ts'
-import { isProtected } from '#foundation/base/config/topic/deletion-protection.ts'
 import type { GroupConfigs } from '#foundation/base/config/group/group-configs.ts'
 import {
   type ConfigLayers,
   type RawConfigValues,
+  hasOwnDefaults,
   overrideTopicConfigs,
   resolveBrokerConfigs,
   resolveGroupConfigs,
@@ -63,8 +63,7 @@ export class EffectiveConfigCache {
     this.#topicDefaults ??= resolveTopicConfigs(this.brokerLayers)
     // A tiered topic or a job queue must not inherit `compact` from the broker's default cleanup policy.
     const configs = withoutUnsafeCompaction(
-      // A topic with deletion protection has recorded retention defaults of its own, so the cached ones don't apply.
-      isProtected(topic.configs)
+      hasOwnDefaults(topic.configs)
         ? resolveTopicConfigs({ ...this.brokerLayers, topic: topic.configs })
         : overrideTopicConfigs(this.#topicDefaults, topic.configs),
     )

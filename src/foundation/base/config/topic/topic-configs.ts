@@ -82,7 +82,9 @@ export const topicConfigs = {
   }),
   'errors.deadletterqueue.group.enable': booleanConfig({
     default: false,
-    documentation: 'Whether share groups may use this topic as their dead-letter topic.',
+    documentation:
+      'Whether share groups may use this topic as their dead-letter topic. Such a topic inherits neither a retention ' +
+      'limit nor compaction from the brokers, so it keeps its records unless its own configs limit it.',
   }),
   'file.delete.delay.ms': longConfig({
     default: 60_000,
