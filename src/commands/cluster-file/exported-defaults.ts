@@ -3,6 +3,7 @@
 // may not read the defaults skips them too. In every other case, a default that differs is drift, and is changed or
 // refused (decision 0220).
 
+import { deadLetterDefaultOf, takesDeadLetters } from '#foundation/base/config/topic/dead-letter-retention.ts'
 import { topicConfigTexts } from '#foundation/base/config/topic/deletion-risks.ts'
 import { cleanupPoliciesOf, topicPolicyOf } from '#foundation/base/config/topic/topic-policy.ts'
 import { ACL_REACH } from '#foundation/base/features/acl-reach.ts'
@@ -36,6 +37,7 @@ export function withSkippedDefaults(
   overrides?: ReadonlyMap<string, string>,
 ): DeclaredConfigs {
   const configs = new Map(declared)
+  const values = new Map(Array.from(declared, ([name, { value }]) => [name, value]))
   for (const brokerConfig of skippedDefaults) {
     const name = INHERITING_CONFIGS.get(brokerConfig)
     if (name === undefined || (declared.get(name)?.value ?? null) !== null) continue
@@ -44,6 +46,7 @@ export function withSkippedDefaults(
     const { safer, link } = topicPolicyOf(name)!
     const { at, value: text } = spec.cluster.get(brokerConfig)!
     if (text === null || safer === undefined || link !== 'always') continue
+    if (takesDeadLetters(values) && deadLetterDefaultOf(name, text) !== text) continue
     // A queue or a tiered topic ignores `compact` as a default, but refuses it as an override.
     const inSource = topicConfigTexts((key) => (key === name ? text : declared.get(key)?.value))
     const value = name === 'cleanup.policy' ? cleanupPoliciesOf(inSource).join() : text

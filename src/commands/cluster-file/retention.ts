@@ -11,7 +11,8 @@ import {
   INHERITED_DELETION_CONFIGS,
   topicConfigTexts,
 } from '#foundation/base/config/topic/deletion-risks.ts'
-import { defaultsOfTopic, withChanges } from '#foundation/base/config/resolve.ts'
+import { takesDeadLetters } from '#foundation/base/config/topic/dead-letter-retention.ts'
+import { defaultsOfTopic, hasOwnDefaults, withChanges } from '#foundation/base/config/resolve.ts'
 import { type TopicConfigName, topicConfigs } from '#foundation/base/config/topic/topic-configs.ts'
 import type { ConfigEntry } from '#clients/client/admin/configs.ts'
 import {
@@ -71,16 +72,18 @@ export function riskBetweenSteps(
   return risk && deletionRiskText(risk)
 }
 
-/** A topic that loses its protection also loses the recorded defaults, and inherits the nodes' own again. */
+/** A topic that loses its protection, or stops taking dead letters, inherits the nodes' own defaults again. */
 function endedDefaults(entries: readonly ConfigEntry[], changes: ReadonlyMap<string, string | null>): [string, null][] {
   const isOwn = (name: string): boolean => entries.some((entry) => entry.name === name && entry.source === 'topic')
-  if (!liftsProtection(changes) || !isOwn(PROTECTION_CONFIG)) return []
+  const overrides = overridesIn(entries)
+  const optsOut = takesDeadLetters(overrides) && !takesDeadLetters(withChanges(overrides, changes))
+  if (!optsOut && (!liftsProtection(changes) || !isOwn(PROTECTION_CONFIG))) return []
   return [...DELETION_RULES.keys()].filter((name) => !isOwn(name)).map((name) => [name, null])
 }
 
-/** The defaults that a topic with these overrides has in place of the broker's, because it is protected. */
+/** The defaults that a topic with these overrides has in place of the broker's. */
 function heldDefaultsOn(broker: BrokerConfigEntries, overrides: ReadonlyMap<string, string>): Map<string, string> {
-  if (!isProtected(overrides)) return new Map()
+  if (!hasOwnDefaults(overrides)) return new Map()
   const layer = (origin: ConfigEntry['source']) =>
     new Map(
       [...broker.values()].flatMap(({ name, value, source }) =>
@@ -105,6 +108,7 @@ export function valuesHeldByProtection(
   brokers: readonly BrokerConfigEntries[],
 ): Map<string, string> {
   const overrides = overridesIn(entries)
+  if (!isProtected(overrides)) return new Map()
   const held = (brokers.length === 0 ? [new Map()] : brokers).flatMap((broker) => [
     ...heldDefaultsOn(broker, overrides),
   ])
