@@ -113,9 +113,6 @@ export function ResetOffsets(props: {
           totals of these partitions start from zero.
         </p>
       )}
-      {preview.data?.warnings?.map((warning) => (
-        <WarningBanner key={warning}>{warning}.</WarningBanner>
-      ))}
       {problem !== undefined && <p class="problem">{problem.message}</p>}
     </FormDialog>
   )

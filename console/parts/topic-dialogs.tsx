@@ -81,8 +81,12 @@ export function DeleteTopic({ name, onClose }: { readonly name: string; readonly
       <p>The topic and all its messages are deleted from every node. This cannot be undone.</p>
       <TopicContents data={data} />
       <TableShortfall topic={name} />
-      {data?.companions?.map(({ topic, contents, shared }) =>
-        shared ? (
+      {data?.companions?.map(({ topic, role, owner, contents, shared }) =>
+        role === 'schedule' && owner === name ? (
+          <p key={topic}>
+            {topic} is emptied, which deletes {contents}.
+          </p>
+        ) : shared ? (
           <p key={topic}>
             {topic} stays with {contents}, because another topic shares it.
           </p>

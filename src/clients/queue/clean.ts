@@ -67,12 +67,15 @@ export async function deleteFinishedJobs(
     for (const { partitionIndex: partition, ...progress } of await progressOf(cluster, group, topic)) {
       skippedBelow[partition] = Math.min(skippedBelow[partition] ?? Infinity, progress.skippedBelow)
       const start = starts[partition]?.offset ?? Infinity
-      // A group without a dead-letter topic has chosen to drop its failed jobs.
-      if (progress.deadLetterTopic === '' || progress.uncopiedBelow <= start) continue
+      if (progress.uncopiedBelow <= start) continue
       // The job just below `uncopiedBelow` has failed without being copied. If it has a dead letter, the scan below
       // keeps it until it is redriven. The counters alone don't prove that, because a reset or a restore restarts them.
       const last = { topic, partition, offset: progress.uncopiedBelow - 1, group }
-      if (progress.archived <= progress.deadLettered && (await hasDeadLetter(cluster, progress.deadLetterTopic, last)))
+      if (
+        progress.deadLetterTopic !== '' &&
+        progress.archived <= progress.deadLettered &&
+        (await hasDeadLetter(cluster, progress.deadLetterTopic, last))
+      )
         continue
       keptFrom[partition] = start
       warn(

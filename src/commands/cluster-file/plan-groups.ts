@@ -3,9 +3,7 @@
 import { groupConfigs } from '#foundation/base/config/group/group-configs.ts'
 import { alterConfigsInBulk } from '#clients/client/admin/bulk-changes.ts'
 import { configsOfResources, listConfiguredGroups } from '#clients/client/admin/configs.ts'
-import { deadLetterHazardWarnings } from '#clients/client/admin/dead-letter-hazards.ts'
 import { DeadLetterRisks } from '#clients/client/admin/dead-letter-risks.ts'
-import { unprotectedDeadLetterWarnings } from '#clients/client/admin/unprotected-dead-letters.ts'
 import { KafkaError } from '#clients/client/client-error.ts'
 import { configDifferenceLines, configDifferences, locatedRefusal, overridesIn } from './config-values.ts'
 import type { DefaultsPlan } from './plan-cluster.ts'
@@ -46,15 +44,9 @@ export async function planGroupConfigs(
     if (changes.size === 0) continue
     altered.push({ name, changes })
     plan.add('update', 'group', name, configDifferenceLines(entries, changes))
-    // The hazards are dead letters that travel in a loop, or that expose records to other readers.
-    for (const warning of await deadLetterHazardWarnings(cluster, { groupId: name, overrides, changes }))
-      plan.warnings.add(warning)
     // Turning dead letters off can lose failed records, so it needs the user's consent (`--allow`).
     for (const risk of await risks.of({ groupId: name, overrides, changes }))
       plan.needs('shorter-retention', `group ${name}: ${risk}`)
-    // A topic may have deletion protection while its dead-letter topic has none.
-    for (const warning of await unprotectedDeadLetterWarnings(cluster, name, changes, references.topics))
-      plan.warnings.add(warning)
   }
   for (const [name, { message }] of await alterConfigsInBulk(cluster, 'group', altered, { validateOnly: true })) {
     const { at, config } = spec.groups.get(name) ?? UNDECLARED

@@ -2,7 +2,6 @@
 
 import { Command } from 'commander'
 import { compareTopicPartitions, deleteGroupOffsets, findGroup } from '#clients/client/admin/groups.ts'
-import { groupDeletionWarnings } from '#clients/client/admin/protected-job-warnings.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
 import { fetchCommitted } from '#clients/client/consumer/group-offsets.ts'
 import { Coordinator } from '#clients/client/coordinator.ts'
@@ -62,7 +61,7 @@ export function deleteOffsetsCommand(getContext: () => CliContext): Command {
         const what = `${plural(offsets.length, 'offset')} of group ${name}`
         if (options.yes !== true) await confirm(context, { question: `Delete ${what}?`, command: self })
         await (isShare
-          ? deleteStartOffsets(context, cluster, groupId, offsets)
+          ? removeShareOffsets(cluster, groupId, [...new Set(offsets.map(({ topic }) => topic))])
           : deleteCommitted(cluster, groupId, offsets))
         context.say(`deleted ${what}`)
       })
@@ -84,18 +83,6 @@ function selectOffsets(offsets: readonly GroupOffset[], topics: readonly TopicSe
     throw new Failure(`nothing was deleted, because the group has no offset in ${where}`)
   })
   return [...new Set(selected)].toSorted(compareTopicPartitions)
-}
-
-async function deleteStartOffsets(
-  context: CliContext,
-  cluster: Cluster,
-  groupId: string,
-  offsets: readonly GroupOffset[],
-): Promise<void> {
-  const topics = new Set(offsets.map(({ topic }) => topic))
-  const warnings = await groupDeletionWarnings(cluster, groupId, (topic) => topics.has(topic))
-  await removeShareOffsets(cluster, groupId, [...topics])
-  for (const warning of warnings) context.say(`warning: ${warning}`)
 }
 
 async function deleteCommitted(cluster: Cluster, groupId: string, offsets: readonly GroupOffset[]): Promise<void> {

@@ -33,7 +33,6 @@ import { Failure, usageError } from '#foundation/base/failure.ts'
 import { escapeControlCharacters } from '#foundation/base/text/visible-text.ts'
 import { addTopicOrGroupArgument } from '#commands/cli-common/kafka-option-aliases.ts'
 import { newGroupNote } from '../notes/creation-notes.ts'
-import { shareResetWarnings } from '#clients/client/admin/protected-job-warnings.ts'
 import { confirm } from '#commands/cli-common/terminal/confirm.ts'
 import { suggestedCommand } from '#commands/cli-common/terminal/suggestion.ts'
 import { textTable } from '#commands/cli-common/terminal/text-table.ts'
@@ -124,9 +123,6 @@ export function resetOffsetsCommand(getContext: () => CliContext): Command {
         )
         if (options.execute !== true) {
           await checkMayCommit(cluster, groupId, [...new Set(planned.map(({ topic }) => topic))])
-          const isShare = options.share === true || group?.type === 'share'
-          if (isShare)
-            for (const warning of await shareResetWarnings(cluster, planned)) context.say(`warning: ${warning}`)
         }
         if (group === undefined) {
           const kind = options.share === true ? 'share' : 'consumer'

@@ -24,7 +24,6 @@ import { suggestedCommand } from '#commands/cli-common/terminal/suggestion.ts'
 import { realCliContext } from '../real-cli-context.ts'
 import { escapeControlCharacters } from '#foundation/base/text/visible-text.ts'
 import { addTopicOrGroupArgument } from '#commands/cli-common/kafka-option-aliases.ts'
-import { groupDeletionWarnings } from '#clients/client/admin/protected-job-warnings.ts'
 import { textTable } from '#commands/cli-common/terminal/text-table.ts'
 import { alterGroupCommand, groupConfigsCommand } from './group-config.ts'
 import { describeGroupCommand, groupTypeText } from './group-describe.ts'
@@ -118,14 +117,12 @@ function remove(getContext: () => CliContext): Command {
         await confirm(context, { question, command: self })
       }
       await withCluster(context, options, async (cluster) => {
-        const warnings = await groupDeletionWarnings(cluster, groupId)
         try {
           await deleteGroup(cluster, groupId)
         } catch (error) {
           if (!(error instanceof KafkaError) || error.error !== 'NON_EMPTY_GROUP') throw error
           throw groupHasMembersFailure(context, options, await describeGroup(cluster, groupId), 'delete it')
         }
-        for (const warning of warnings) context.say(`warning: ${warning}`)
       })
       context.say(`deleted ${escapeControlCharacters(groupId)}`)
     })

@@ -29,7 +29,7 @@ export interface HttpQueuesOptions extends Pick<ReceiveServices, 'leaders' | 'ad
   /** Its client id must be HTTP_RECEIVER_CLIENT_ID. `close` closes it. */
   readonly cluster: Cluster
   readonly controller: Pick<MetadataView, 'image' | 'groupConfigs'>
-  readonly share: Pick<ShareManager, 'receipts' | 'describe' | 'describeQueues' | 'dropsProtectedFailures' | 'queues'>
+  readonly share: Pick<ShareManager, 'receipts' | 'describe' | 'describeQueues' | 'queues'>
   readonly memory: Pick<MemoryBudget, 'bytesOf' | 'track'>
 }
 

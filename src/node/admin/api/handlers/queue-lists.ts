@@ -18,7 +18,6 @@ import { sumIfAllKnown } from '../lag.ts'
 import { fetchPartitionOffsetBounds, requirePartitionsExist } from '../leaders.ts'
 import type { OperationResponse } from '../operation.ts'
 import type { queueListOperations } from '../operations/queue-lists.ts'
-import { DROPPED_FAILURES_WARNING } from '#foundation/base/features/dead-letter-hazards.ts'
 
 type Operations = typeof queueListOperations
 type ListedJob = OperationResponse<Operations['listJobs']>['jobs'][number]
@@ -52,17 +51,13 @@ export const queueListHandlers: Handlers<Operations> = {
     const queues = found.map(({ topic, deadLetterTopic, partitions }) => {
       const rows = (byTopic.get(topic) ?? []).toSorted((a, b) => (a.groupId < b.groupId ? -1 : 1))
       const groups = [...Map.groupBy(rows, ({ groupId }) => groupId).values()]
-      const dropping = groups.map((own) => own[0]!).filter((row) => share.dropsProtectedFailures(row))
       return {
         topic,
         deadLetterTopic,
         scheduleTopic: scheduleTopics.get(topic) ?? null,
         records: sumIfAllKnown(partitions.map(clientPartitionKey).map(sizeOf)),
         groups: groups.map(groupJson),
-        warnings: [
-          ...dropping.map(({ groupId }) => `Group ${groupId}: ${DROPPED_FAILURES_WARNING}.`),
-          ...new Set(queueWarnings(rows)),
-        ],
+        warnings: [...new Set(queueWarnings(rows))],
       }
     })
     const warnings =

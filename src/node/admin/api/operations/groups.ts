@@ -265,9 +265,6 @@ export const groupOperations = {
     needs: { named: { group: AclOperation.delete } },
     subject: 'Consumer groups',
     summary: 'Deletes a group that has no members, with its offsets',
-    details:
-      'The response header `Chronik-Warning` names up to three protected queues in which it leaves unfinished jobs.',
-    warnsInHeader: true,
     status: 204,
     errors: [...UNKNOWN, 'NON_EMPTY_GROUP', 'POLICY_VIOLATION'],
   },
@@ -313,7 +310,6 @@ export const groupOperations = {
           to: integerField(),
         }),
       ),
-      warnings: withDescription('In a dry run: why the reset may be refused.', z.optional(z.array(z.string()))),
     }),
     errors: ['UNKNOWN_TOPIC_OR_PARTITION', 'NON_EMPTY_GROUP', 'POLICY_VIOLATION'],
   },
