@@ -2,12 +2,13 @@
 
 import { topicLimitsOf } from '#foundation/base/config/topic/limit-configs.ts'
 import { queueTopicSettingsOf, shareConfigsOf } from '#foundation/base/config/topic/queue-configs.ts'
-import { QUEUE_DEAD_LETTER_TOPIC_CONFIGS } from '#foundation/base/features/queue-terms.ts'
+import { DEAD_LETTER_PREFIX_CONFIG, QUEUE_DEAD_LETTER_TOPIC_CONFIGS } from '#foundation/base/features/queue-terms.ts'
 import { FeatureLevel } from '#foundation/base/format-level.ts'
 import type { MemoryBudget } from '#foundation/base/memory-budget.ts'
 import type { Metrics } from '#foundation/base/metrics/registry.ts'
 import type { CommandResult } from '#kafka/controller/commands.ts'
 import { findInternalTopic, SHARE_STATE_TOPIC } from '#kafka/controller/internal-topics.ts'
+import { companionTopicsIn } from '#kafka/controller/metadata/companions-of-image.ts'
 import {
   activeFeatureLevelOf,
   logIdOf,
@@ -24,7 +25,6 @@ import { coalesceCalls, createMetadataBarrier, whileControllerKnown } from './co
 import { createLossView } from './loss-view.ts'
 import type { Services } from './services.ts'
 import { PartitionShareSource, type ShareSourceServices } from './share-source.ts'
-import { expiringProtectedQueues } from '#kafka/controller/topic-rules/protection.ts'
 
 export interface CreateShareManagerOptions
   extends ShareSourceServices, Pick<Services, 'env' | 'host' | 'controller' | 'longPolls'> {
@@ -66,6 +66,9 @@ export function applyMetadataToShareManager(share: ShareManager, change: Metadat
 function shareCluster(options: CreateShareManagerOptions): ShareCluster {
   const { controller, host, partitions, calls } = options
   const describe = (topic: TopicImage | undefined) => topic && shareTopicOf(controller, topic)
+  const isProtected = (topic: string): boolean =>
+    companionTopicsIn(controller.image, controller.brokerConfigs()[DEAD_LETTER_PREFIX_CONFIG]).protectionOf(topic) !==
+    undefined
   const stateTopic = (): ShareTopic | undefined => describe(findInternalTopic(controller.image, SHARE_STATE_TOPIC))
   return {
     nodeId: host.nodeId,
@@ -86,19 +89,16 @@ function shareCluster(options: CreateShareManagerOptions): ShareCluster {
     shareConfigs: ({ groupId, topicId }) => {
       const { groupConfigs, topicsById } = controller.image
       const isSet = (name: string): boolean => groupConfigs.get(groupId)?.has(name) === true
-      return shareConfigsOf(controller.groupConfigs(groupId), isSet, describe(topicsById.get(topicId)))
+      return shareConfigsOf(controller.groupConfigs(groupId), isSet, describe(topicsById.get(topicId)), isProtected)
     },
     // Whether every node supports queues, their rate and concurrency limits, and the failure history.
     hasQueueFormats: () => activeFeatureLevelOf(controller.image) >= FeatureLevel.QUEUES,
     hasQueueLimits: () => activeFeatureLevelOf(controller.image) >= FeatureLevel.QUEUE_LIMITS,
     hasFailureHistory: () => activeFeatureLevelOf(controller.image) >= FeatureLevel.FAILURE_HISTORY,
+    hasDeadLetterTopicIds: () => activeFeatureLevelOf(controller.image) >= FeatureLevel.SAFE_DEFAULTS,
     topicById: (topicId) => describe(controller.image.topicsById.get(topicId)),
     topicByName: (name) => describe(controller.image.topics.get(name)),
-    isExpiringProtectedQueue: (topicId) => {
-      const topic = controller.image.topicsById.get(topicId)
-      const { staticBroker } = controller.brokerConfigLayers()
-      return topic !== undefined && expiringProtectedQueues(controller.image, [topic], staticBroker).length > 0
-    },
+    isProtected,
     createStateTopic: whileControllerKnown<ShareErrorStatus>(
       options,
       coalesceCalls(async () => {

@@ -20,6 +20,7 @@ import { checkAssignments } from './placement.ts'
 import { replicationFactorOf } from './reassignment/membership.ts'
 import { checkReplicaLimits, placeAroundFullNodes } from './replica-limits.ts'
 import { formerSourceRecords } from './topic-rules/former-sources.ts'
+import { emptiedTopicRecords, scheduleTopicsIn } from './topic-rules/pending-schedules.ts'
 import { ProtectedCompanions } from './topic-rules/protected-companions.ts'
 import { addedPartitionsProblem } from './topic-rules/ordering.ts'
 
@@ -80,19 +81,26 @@ const topicOfKey = (state: MetadataState, key: TopicKey): TopicImage | undefined
 function decideDeleteTopics(
   state: MetadataState,
   keys: readonly TopicKey[],
-  { twice, brokerLayers, bounds }: BatchCommandContext,
+  context: BatchCommandContext,
 ): CommandDecision<MetadataRecord, DeleteTopicResult[]> {
+  const { twice, brokerLayers } = context
   const changes: MetadataRecord[] = []
   // Track deletions here too, because `twice` misses topics that were created after the request's first chunk was
   // decided.
   const deleted = new Set<string | undefined>()
   const companions = new ProtectedCompanions(state, brokerLayers.staticBroker)
+  const scheduleTopicsOf = scheduleTopicsIn(state)
+  const emptied: TopicImage[] = []
   const response = keys.map((key): DeleteTopicResult => {
     const topic = topicOfKey(state, key)
-    const error = deletionError(key, topic, twice.has(topic?.id) || deleted.has(topic?.id), companions)
+    const scheduleTopics = topic === undefined ? [] : scheduleTopicsOf(topic)
+    const error =
+      deletionError(key, topic, twice.has(topic?.id) || deleted.has(topic?.id), companions) ??
+      scheduleTopics.map((companion) => protectionError(companion, companions)).find(Boolean)
     if (error === undefined && topic !== undefined) {
       changes.push({ type: 'topicDeleted', topicId: topic.id })
       deleted.add(topic.id)
+      emptied.push(...scheduleTopics)
     }
     return {
       ...(error ?? COMMAND_OK),
@@ -100,8 +108,10 @@ function decideDeleteTopics(
       topicId: topic?.id ?? key.id ?? ZERO_UUID,
     }
   })
+  const remaining = emptied.filter(({ id }) => !deleted.has(id))
+  if (remaining.length > 0) changes.push(...emptiedTopicRecords(changes.reduce(applyRecord, state), remaining, context))
   // Topics with copies of a deleted topic's records note it as a former source, so that its Deny ACLs still cover them.
-  return { changes: [...changes, ...formerSourceRecords(state, changes, { brokerLayers, bounds })], response }
+  return { changes: [...changes, ...formerSourceRecords(state, changes, context)], response }
 }
 
 function deletionError(
@@ -122,6 +132,10 @@ function deletionError(
       `Topic '${topic.name}' holds the state of all ${internalTopicSpec(topic.name)?.holds} and can't be deleted.`,
     )
   }
+  return protectionError(topic, companions)
+}
+
+function protectionError(topic: TopicImage, companions: ProtectedCompanions): CommandResult | undefined {
   const kept = isProtected(topic.configs) ? protectedTopicMessage(topic.name) : companions.reasonOf(topic.name)
   return kept === undefined ? undefined : commandError('POLICY_VIOLATION', `Nothing was deleted, because ${kept}.`)
 }

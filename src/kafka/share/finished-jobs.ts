@@ -43,7 +43,10 @@ export function finishedJobsOf(
   const uncopied = started.find(({ totals }) => totals.uncopiedBelow > logStartOffset)
   if (uncopied !== undefined) {
     const job = `the job at offset ${uncopied.totals.uncopiedBelow - 1} failed in group ${uncopied.groupId}`
-    return none(`${job}, and no dead letter has a copy of it; redrive it, then delete the records up to it`, true)
+    return none(
+      `${job}, and no dead letter has a copy of it that is as safe; reset the group's offsets to run it again, or delete the records up to it`,
+      true,
+    )
   }
   const progressOf = (reader: QueueReader): number =>
     Math.min(reader.startOffset, firstLostOffset(reader, eraStarts) ?? Infinity)

@@ -125,10 +125,12 @@ export interface ShareCluster {
   hasQueueLimits(): boolean
   /** Whether `FeatureLevel.FAILURE_HISTORY` is active. */
   hasFailureHistory(): boolean
+  /** Whether `FeatureLevel.SAFE_DEFAULTS` is active. */
+  hasDeadLetterTopicIds(): boolean
   topicById(topicId: string): ShareTopic | undefined
   topicByName(name: string): ShareTopic | undefined
-  /** Whether the topic is a protected queue whose finished jobs expire. It may look at every topic. */
-  isExpiringProtectedQueue(topicId: string): boolean
+  /** Whether deletion protection covers the topic, also through an owner. It may look at every topic. */
+  isProtected(topic: string): boolean
   /** `__share_group_state`; undefined until it is created. */
   stateTopic(): ShareTopic | undefined
   /** The partition of `__share_group_state` for a key, by Kafka's hash. */

@@ -73,7 +73,6 @@ export class ShareManager {
   readonly #client: ShareStateClient
   readonly #leaders: ShareLeaderRpc
   readonly #cache: ShareReadCache
-  readonly #deadLetters: DeadLetterTopics
   readonly #partitions: SharePartitions
   #listing:
     | { readonly topicId: string; readonly untilMs: number; readonly readers: Promise<StateCommandResult> }
@@ -87,14 +86,13 @@ export class ShareManager {
     this.state = new ShareStateAdmin(cluster, this.#client)
     this.#leaders = new ShareLeaderRpc(cluster, () => this.#partitions)
     this.#cache = new ShareReadCache(cluster.brokerConfigs()['chronik.share.read.cache.bytes'])
-    this.#deadLetters = new DeadLetterTopics(env, cluster, this.#leaders, this.state)
     const warnings = new QuietLog({ ...env, intervalMs: 10_000 })
     this.#partitions = new SharePartitions({
       env,
       cluster,
       client: this.#client,
       cache: this.#cache,
-      deadLetters: this.#deadLetters,
+      deadLetters: new DeadLetterTopics(env, cluster, this.#leaders, this.state),
       warnings,
       gates: new LimitGates({
         env,
@@ -171,11 +169,6 @@ export class ShareManager {
     return this.configsOf(id)['errors.deadletterqueue.topic.name']
   }
 
-  /** See `DeadLetterTopics.dropsProtectedFailures`. */
-  dropsProtectedFailures(id: { readonly groupId: string; readonly topicId: string }): boolean {
-    return this.#deadLetters.dropsProtectedFailures(id)
-  }
-
   /** Like `describe` for a whole group, with the state that a backup or a cluster link copies. */
   async export(groupId: string): Promise<ShareGroupStats> {
     // Per-record state can be exported only once all nodes support queues.
@@ -208,10 +201,6 @@ export class ShareManager {
         : { below: 0, reason: 'a share coordinator is not available' }
     if (below < expired && this.#isHeldWarningDue(of.topicId)) {
       this.#env.log.warn(HELD_WARNING, { topic: source.topic, partition: of.partition, reason })
-    }
-    // The group may be idle, and its jobs may have failed before the queue was protected.
-    for (const reader of states) {
-      if (reader.partition === of.partition) this.#deadLetters.warnOfDroppedFailures(reader, source.topic)
     }
     return Math.min(below, expired)
   }

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { SimulatedCliRunner } from '#commands/cli/testing/sim-commands.ts'
-import { deleteRecordsBefore } from '#clients/client/admin/topics.ts'
+import { deleteRecordsBefore, describeTopics } from '#clients/client/admin/topics.ts'
 import { Producer } from '#clients/client/producer/producer.ts'
 import { ShareConsumer } from '#clients/client/share/share-consumer.ts'
 import { TransactionalProducer } from '#clients/client/transactions/transactional-producer.ts'
@@ -276,7 +276,7 @@ test('stored progress with eras counts only below the loss that it has not seen'
   const store = async (progress: string): Promise<string> => {
     const record = { key: '["g",0,0]', value: `{"version":1,"topicId":"${topicId}","done":[0,4],"end":4,${progress}}` }
     await cli.out('produce dlq.jobs-redriven --json', { input: JSON.stringify(record) })
-    return (await cli.run('group redrive g')).said
+    return (await cli.run('group redrive g --to jobs')).said
   }
   const last = JSON.parse(await cli.out('consume dlq.jobs --json --from 3 --until-end')) as { timestamp: number }
   const firstEra = '"eras":[{"firstEpoch":0,"lastEpoch":999999,"startOffset":0}]'
@@ -306,4 +306,41 @@ test('the dead letters of a queue that was restored under a new name do not go t
   await send('dlq.copy', [letter(1, 'b')])
   await cli.out(line)
   assert.equal((await redriven()).length, 1)
+})
+
+test('the dead letters of a deleted topic do not go to a new topic of its name unasked, but those of a copy do', async () => {
+  const { cluster, cli, client, send } = await start()
+  await send('jobs', [{ value: 'trimmed' }, { value: 'same' }, { value: 'new' }])
+  await cluster.settle(deleteRecordsBefore(client, [{ topic: 'jobs', partition: 0, offset: 1 }]))
+  await cluster.pass(10)
+  const [jobs, letters] = (await cluster.settle(describeTopics(client, ['jobs', 'dlq.jobs']))).map(
+    ({ topicId }) => topicId,
+  )
+  const cases = [
+    ['copy', 0, `${jobs}:${letters}`],
+    ['copy', 9, `${jobs}:${letters}`],
+    ['failed', 0, `old:${letters}`],
+    ['original', 1, `old:${letters}`],
+    ['failed', 3, `old:${letters}`],
+    ['copy', 0, 'old:old'],
+    ['failed', 2, 'old:old'],
+    ['failed', 9, ''],
+  ] as const
+  const sent = cases.map(([, offset, ids], i) => {
+    const { value, headers } = letter(offset, 'same')
+    return { value, headers: { ...headers, '__dlq.errors.delivery.count': `${i}`, '__dlq.errors.topic.ids': ids } }
+  })
+  await send('dlq.jobs', sent)
+  await cluster.pass(10)
+  await send('jobs', [{ value: 'same' }])
+  const { out } = await cli.run('group redrive g --json')
+  const rows = out
+    .trim()
+    .split('\n')
+    .map((line) => JSON.parse(line) as { offset: number; outcome: string })
+  assert.deepEqual(
+    rows.toSorted((a, b) => a.offset - b.offset).map(({ outcome }) => outcome),
+    cases.map(([outcome]) => outcome),
+  )
+  assert.match((await cli.run('group redrive g --to jobs')).said, /would send 8 records/)
 })

@@ -1,11 +1,12 @@
-// The warnings about dead letters that form a loop, or that copy records which the configuring user may not read.
+// Tests where dead letters must not go: to a user who may not read their topic, or back into a new queue. A loop is logged.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { STANDARD_AUTHORIZER } from '#foundation/base/config/authorization-configs.ts'
+import { SimulatedCliRunner } from '#commands/cli/testing/sim-commands.ts'
+import { alterConfig } from '#clients/client/admin/configs.ts'
 import { addAcls } from '#clients/client/admin/acls.ts'
-import { previewConfigChange } from '#clients/client/admin/deletion-preview.ts'
-import { createTopic } from '#clients/client/admin/topics.ts'
+import { createTopic, deleteRecordsBefore, deleteTopic } from '#clients/client/admin/topics.ts'
 import { UnrecoverableError } from '#clients/queue/errors.ts'
 import { PatternType, Permission } from '#foundation/security/acls/acl-binding.ts'
 import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
@@ -13,6 +14,8 @@ import { SimCluster } from '#node/server/testing/sim-cluster.ts'
 import { App, CONFIG } from './app.ts'
 
 const TOPIC = 'errors.deadletterqueue.topic.name'
+const LIST = 'chronik.share.dead.letter.topics'
+const COPY = 'errors.deadletterqueue.copy.record.enable'
 const config = { ...CONFIG, 'authorizer.class.name': STANDARD_AUTHORIZER, 'allow.everyone.if.no.acl.found': 'true' }
 
 /** Each topic is read by a group of its name, which rejects every record. */
@@ -24,28 +27,19 @@ async function start(...topics: string[]) {
   const reject = () => app.sleep(5_000).then(() => Promise.reject(new UnrecoverableError('bad')))
   for (const name of topics) app.worker(name, reject)
   await app.cluster.pass(10_000)
-  const preview = async (name: string, target: string, mayRead?: () => boolean) => {
-    const previewed = previewConfigChange(app.admin, { type: 'group', name }, { [TOPIC]: target }, undefined, mayRead)
-    const { warnings, needsConsent } = await app.settle(previewed)
-    assert.equal(needsConsent, false)
-    return warnings.join('\n')
-  }
-  return { app, preview, logged: (text: string) => lines.filter((line) => line.includes(text)).join('\n') }
+  return { app, logged: (text: string) => lines.filter((line) => line.includes(text)).join('\n') }
 }
 
-test('a loop of three groups is named before the change and while a record circulates, but a chain is not', async () => {
-  const { app, preview, logged } = await start('dlq.a', 'dlq.b', 'dlq.c')
-  const route = (source: string, target: string) =>
-    app.configureGroup(source, { [TOPIC]: target, 'chronik.share.dead.letter.topics': '' })
+test('a loop of three groups is logged while a record circulates, but a chain is not', async () => {
+  const { app, logged } = await start('dlq.a', 'dlq.b', 'dlq.c')
+  const route = (source: string, target: string) => app.configureGroup(source, { [LIST]: `${source}:${target}` })
   await route('dlq.a', 'dlq.b')
   await route('dlq.b', 'dlq.c')
   await route('dlq.c', 'dlq.c')
-  assert.equal(await preview('dlq.a', 'dlq.c'), '')
   await app.add('dlq.a', 'job')
   await app.until(/^dead/, 3)
   assert.equal(logged('form a loop'), '')
 
-  assert.match(await preview('dlq.c', 'dlq.a'), /^group dlq.c: dead letters form a loop/)
   await app.cluster.pass(1_000)
   await route('dlq.c', 'dlq.a')
   await app.add('dlq.a', 'job')
@@ -53,19 +47,50 @@ test('a loop of three groups is named before the change and while a record circu
   assert.match(logged('form a loop'), /dlq\.c.*dlq\.a/)
 })
 
-test('a user who sets dead letters without Read on the source is warned and logged, but not refused', async () => {
-  const { app, preview, logged } = await start('payroll')
-  assert.equal(await preview('payroll', 'dlq.open'), '')
-  assert.match(await preview('payroll', 'dlq.open', () => false), /without the Read ACL/)
-  await app.configureGroup('payroll', { [TOPIC]: 'dlq.first' })
-  await app.cluster.pass(500)
-  assert.equal(logged('without the Read ACL'), '')
-
+test("a change that copies failed records somewhere new needs Read on the group's topics", async () => {
+  const { app } = await start('payroll')
+  const alter = (name: string, changes: Record<string, string | null>) =>
+    app.settle(alterConfig(app.admin, { type: 'group', name }, changes))
+  await alter('payroll', { [TOPIC]: 'dlq.first', [COPY]: 'false', [LIST]: null })
+  await alter('listed', { [TOPIC]: 'dlq.open', [LIST]: 'payroll:dlq.first' })
   const pattern = { resourceType: AclResource.topic, resourceName: 'payroll', patternType: PatternType.literal }
   const rule = { principal: 'User:ANONYMOUS', host: '*', operation: AclOperation.describe }
   await app.settle(addAcls(app.admin, [{ ...pattern, ...rule, permission: Permission.allow }]))
-  assert.match(await preview('payroll', 'dlq.open'), /without the Read ACL/)
-  await app.configureGroup('payroll', { [TOPIC]: 'dlq.open' })
+  for (const [group, changes] of [
+    ['payroll', { [TOPIC]: 'dlq.open' }],
+    ['payroll', { [COPY]: 'true' }],
+    ['payroll', { [COPY]: null }],
+    ['listed', { [LIST]: null }],
+    ['new', { [LIST]: 'payroll:dlq.open' }],
+  ] as const)
+    await assert.rejects(alter(group, changes), /needs the Read ACL/, JSON.stringify(changes))
+  await alter('payroll', { [TOPIC]: 'dlq.first', 'share.delivery.count.limit': '3' })
+  await alter('listed', { [TOPIC]: 'dlq.other' })
+  await alter('payroll', { [TOPIC]: '' })
+})
+
+test('a new queue gets neither the delayed, the repeating nor the failed jobs of a deleted one', async () => {
+  const { app } = await start()
+  const old = app.queue('mails')
+  await app.settle(Promise.all([old.add('failed'), old.add('delayed', { delay: 5_000 })]))
+  const failing = app.worker('mails', () => Promise.reject(new UnrecoverableError('bad')))
+  await app.until(/^dead/)
+  await app.settle(failing.close())
   await app.cluster.pass(500)
-  assert.match(logged('without the Read ACL'), /User:ANONYMOUS.*payroll/)
+  await app.settle(old.add('repeating', { repeat: { every: 2_000 }, jobId: 'tick' }))
+  await app.settle(deleteTopic(app.admin, 'mails'))
+
+  await app.add('mails', 'first')
+  app.worker('mails', () => undefined)
+  await app.until(/^completed first/)
+  // The first job's offset is trimmed, so only the ids in the dead letter tell the two queues apart.
+  await app.settle(deleteRecordsBefore(app.admin, [{ topic: 'mails', partition: 0, offset: 1 }]))
+  const redrive = await new SimulatedCliRunner(app.cluster).run('group redrive mails --execute')
+  assert.match(redrive.out, /earlier topic named mails/)
+  await app.settle(old.add('later', { delay: 6_000 }))
+  await app.until(/^completed later/)
+  assert.deepEqual(
+    app.events.filter((event) => event.startsWith('completed')),
+    ['completed first', 'completed later'],
+  )
 })

@@ -86,16 +86,6 @@ test('the protection also stays during an upgrade, when the controller gets no w
   assert.ok((await app.settle(describeConfig(app.admin, QUEUE))).every(({ name }) => name !== PROTECTION_CONFIG))
 })
 
-test('a worker says that its group drops the failed jobs of a protected queue', async () => {
-  const { app, alterAsTool } = await start(1)
-  await alterAsTool({ type: 'group', name: 'early' }, { 'errors.deadletterqueue.topic.name': '' })
-  for (const options of [{ deadLetterTopic: null }, { group: 'early' }]) {
-    const worker = app.worker('pay', () => undefined, options)
-    await app.until(/^warning queue pay is protected, but .* no dead-letter topic/)
-    await app.settle(worker.close())
-  }
-})
-
 test('a group cannot abandon the jobs of a protected queue, and harmless changes succeed', async () => {
   const { app, shell, reset } = await start(3)
   await app.add('pay', 1, 2)
@@ -103,8 +93,7 @@ test('a group cannot abandon the jobs of a protected queue, and harmless changes
   await assert.rejects(reset('first', 2), REFUSED)
   assert.equal(await shell.out('group list --json'), '')
   await reset('pay', 0)
-  assert.match((await shell.run('group reset-offsets pay --all-topics --to-latest')).said, /queue pay is protected/)
-  assert.match((await shell.run('group delete pay --yes')).said, /^warning: .* unfinished jobs .*\ndeleted pay$/)
+  await shell.out('group delete pay --yes')
   await reset('pay', 0)
   const audit = app.worker('pay', () => undefined, { group: 'audit' })
   await app.until(/^completed/, 2)
@@ -134,50 +123,29 @@ test('a group cannot abandon the jobs of a protected queue, and harmless changes
   await reset('pay', 2)
 })
 
-test('turning dead letters off is refused where no warning is possible', async () => {
-  const { shell, reset, alterAsTool } = await start(1)
-  await reset('pay', 0)
+test('retention keeps a failed job without a safe dead letter, unless the group discards those of an unprotected queue', async () => {
+  const { app, shell } = await start(1)
   const [name, list] = ['errors.deadletterqueue.topic.name', 'chronik.share.dead.letter.topics']
-  const [reader, stranger] = [
-    { type: 'group', name: 'pay' },
-    { type: 'group', name: 'other' },
-  ] as const
-  assert.equal(await alterAsTool(reader, { [name]: '' }), REFUSED.error)
-  assert.equal(await alterAsTool(stranger, { [list]: 'pay:' }), REFUSED.error)
-  assert.equal(await alterAsTool(stranger, { [name]: '' }), 'NONE')
-  assert.equal(await alterAsTool(reader, { [list]: 'mails:' }), 'NONE')
-  const setTopic = async (topic: string) => (await shell.run(`group alter pay -c ${name}=${topic}`)).said
-  for (const topic of ['dlq.pay', 'dlq.all'])
-    await shell.out(`topic create ${topic} -c errors.deadletterqueue.group.enable=true`)
-  assert.equal(await setTopic('dlq.pay'), 'altered pay')
-  assert.match(await setTopic('dlq.all'), /in dlq.all are not protected/)
-  assert.match(await setTopic(''), /^warning: .*\naltered pay/)
-  assert.equal(await alterAsTool(reader, { [name]: '' }), 'NONE')
-})
-
-test('a node warns of a group without dead letters, whatever the order of the changes', async () => {
-  const { app, shell, lines, alterAsTool } = await start(1)
-  const [name, list] = ['errors.deadletterqueue.topic.name', 'chronik.share.dead.letter.topics']
-  const warned = () => lines.flatMap((line) => /deletes its failed jobs.*group\W+(\w+)/.exec(line)?.[1] ?? [])
-  const run = async (group: string): Promise<void> => {
-    const ran = Promise.withResolvers<void>()
-    const worker = app.worker('pay', () => ran.resolve(), { group })
-    await app.add('pay', 1)
-    await app.settle(ran.promise)
-    await app.settle(worker.close())
+  await shell.out('topic create dlq.all -c errors.deadletterqueue.group.enable=true')
+  const cases = [
+    { queue: 'off', isProtected: false, configs: { [name]: '' }, isKept: true },
+    { queue: 'discarding', isProtected: false, configs: { [list]: 'discarding:' }, isKept: false },
+    { queue: 'guarded', isProtected: true, configs: { [list]: 'guarded:' }, isKept: true },
+    { queue: 'exposed', isProtected: true, configs: { [name]: 'dlq.all' }, isKept: true },
+    { queue: 'covered', isProtected: true, configs: { [list]: 'covered:dlq.covered' }, isKept: false },
+  ]
+  await shell.out('topic create dlq.covered -c errors.deadletterqueue.group.enable=true')
+  const startJob = () => ({ exit: Promise.resolve({ code: 65, signal: null }), kill: () => undefined })
+  for (const { queue, isProtected, configs } of cases) {
+    await shell.out(
+      `topic create ${queue} -c chronik.queue.enable=true -c retention.ms=1000 -c ${PROTECTION_CONFIG}=${isProtected}`,
+    )
+    await app.configureGroup(queue, configs)
+    await shell.out(`produce ${queue}`, { input: 'job\n' })
+    await shell.out(`consume ${queue} --share ${queue} --until-end --exec reject`, { startJob })
   }
-  await run('careful')
-  assert.equal(await alterAsTool({ type: 'group', name: 'early' }, { [name]: '' }), 'NONE')
-  await run('early')
-  assert.deepEqual(warned(), ['early'])
-
-  await alterAsTool(QUEUE, { [PROTECTION_CONFIG]: 'false' })
-  assert.equal(await alterAsTool({ type: 'group', name: 'idle' }, { [list]: 'pay:' }), 'NONE')
-  await run('idle')
-  assert.deepEqual(warned(), ['early'])
-  await shell.out(`topic alter pay -c ${PROTECTION_CONFIG}=true`)
-  await app.cluster.pass(5_000)
-  assert.deepEqual(warned(), ['early', 'idle'])
+  await app.cluster.pass(3_000)
+  for (const { queue, isKept } of cases) assert.deepEqual(await app.values(queue), isKept ? ['job'] : [], queue)
 })
 
 test("Chronik's programs lift the protection by deleting it only if their version knows it", async () => {
@@ -197,18 +165,4 @@ test("Chronik's programs lift the protection by deleting it only if their versio
       version,
     )
   }
-})
-
-test("naming and deleting a group's own dead-letter topic say that it lacks the queue's protection", async () => {
-  const { app, shell } = await start(1)
-  const name = 'errors.deadletterqueue.topic.name'
-  for (const topic of ['dlq.all', 'dlq.other'])
-    await shell.out(`topic create ${topic} -c errors.deadletterqueue.group.enable=true`)
-  assert.match((await shell.run(`group alter a -c ${name}=dlq.all`)).said, /^warning: if group a reads a protected/)
-  await app.add('pay', 1)
-  const worker = app.worker('pay', () => Promise.reject(new Error('bad')), { group: 'a', attempts: 1 })
-  await app.until(/^dead/)
-  await app.settle(worker.close())
-  assert.doesNotMatch((await shell.run('topic delete dlq.other --yes')).said, /protected/)
-  assert.match((await shell.run('topic delete dlq.all --yes')).said, /protected topic pay[^]*deleted dlq.all/)
 })

@@ -5,10 +5,16 @@ import { test } from 'node:test'
 import { SimulatedCliRunner } from '#commands/cli/testing/sim-commands.ts'
 import { addAcls } from '#clients/client/admin/acls.ts'
 import { readCompanionTopics } from '#clients/client/admin/companions.ts'
-import { alterConfig, type ConfigResource } from '#clients/client/admin/configs.ts'
+import { alterConfig, type ConfigResource, describeConfig } from '#clients/client/admin/configs.ts'
 import { openCopyWarnings } from '#clients/client/admin/open-copies.ts'
 import { ensureScheduleTopic } from '#clients/client/admin/schedules.ts'
-import { createTopic, deleteRecordsBefore, deleteTopic, listTopics } from '#clients/client/admin/topics.ts'
+import {
+  createTopic,
+  deleteRecordsBefore,
+  deleteTopic,
+  describeTopics,
+  listTopics,
+} from '#clients/client/admin/topics.ts'
 import { ACL_OPERATION_ALL, PatternType, Permission } from '#foundation/security/acls/acl-binding.ts'
 import { AclResource } from '#foundation/security/acls/acl-operations.ts'
 import { SimCluster } from '#node/server/testing/sim-cluster.ts'
@@ -44,11 +50,45 @@ test('a deletion names the companions that stay and the owner that loses one, an
   const { names, shell } = await start()
   const declined = async (line: string) => (await shell.run(line, { answer: false })).said
   assert.match(await declined('topic delete pay'), /dlq.money stays with the failed jobs of pay; --with-companions/)
+  assert.match(await declined('topic delete pay'), /repeating jobs of pay in pay-scheduled are deleted too/)
   assert.match(await declined('topic delete dlq.shared'), /loses the failed jobs of mails[^]*of pings/)
   const { said } = await shell.run('topic delete mails --with-companions --yes')
   assert.match(said, /dlq.shared stays with the failed jobs of mails; another topic shares it/)
   assert.equal((await shell.run('topic delete pay --with-companions', { answer: true })).code, 0)
   assert.equal(await names(), 'dlq.shared pings')
+})
+
+test('a protected schedule topic keeps its target, and a topic that is being restored leaves its schedules alone', async () => {
+  const { cluster, client, shell } = await start()
+  await shell.out('topic alter mails-scheduled -c chronik.deletion.protection=true')
+  await assert.rejects(cluster.settle(deleteTopic(client, 'mails')), /topic mails-scheduled is protected/)
+  const scheduleTopicId = async () => (await cluster.settle(describeTopics(client, ['pay-scheduled'])))[0]!.topicId
+  await cluster.settle(deleteTopic(client, 'pay'))
+  const before = await scheduleTopicId()
+  const configs = { 'chronik.restoring': 'true', 'chronik.restored.from': 'backup' }
+  await cluster.settle(createTopic(client, { name: 'pay', partitions: 1, configs }))
+  await cluster.settle(deleteTopic(client, 'pay'))
+  assert.equal(await scheduleTopicId(), before)
+})
+
+test('a topic that takes dead letters inherits no retention or compaction until it opts out', async () => {
+  const defaults = { 'log.retention.ms': '1', 'log.retention.bytes': '1', 'log.cleanup.policy': 'compact,delete' }
+  const { cluster, client, shell } = await start({ ...defaults, 'log.retention.check.interval.ms': '500' })
+  const left = async () => {
+    await cluster.pass(1_500)
+    return shell.out('consume dlq.shared --until-end')
+  }
+  await shell.out('produce dlq.shared', { input: 'failed\n' })
+  assert.equal(await left(), 'failed\n')
+  const entries = await cluster.settle(describeConfig(client, { type: 'topic', name: 'dlq.shared' }))
+  const values = Object.fromEntries(entries.map(({ name, value }) => [name, value]))
+  assert.partialDeepStrictEqual(values, { 'retention.ms': '-1', 'retention.bytes': '-1', 'cleanup.policy': 'delete' })
+  const optOut = await shell.run('topic alter dlq.shared -c errors.deadletterqueue.group.enable=false', {
+    answer: false,
+  })
+  assert.match(optOut.said, /retention.ms -1 -> 1 [^]*nothing was changed/)
+  await shell.out('topic alter dlq.shared -c retention.ms=1 --yes')
+  assert.equal(await left(), '')
 })
 
 test('the jobs of a protected queue cannot be destroyed through its companions', async () => {
@@ -66,7 +106,7 @@ test('the jobs of a protected queue cannot be destroyed through its companions',
     () => deleteTopic(client, 'dlq.shared'),
     () => deleteRecordsBefore(client, [{ topic: 'dlq.money', partition: 0, offset: -1 }]),
     () => alter('topic', 'dlq.money', { 'retention.ms': '1' }),
-    () => alter('broker', '', { 'log.retention.ms': '1' }),
+    () => alter('topic', 'dlq.money', { 'errors.deadletterqueue.group.enable': 'false' }),
     () => alter('topic', 'pay-scheduled', { 'chronik.schedule.target.topic': 'mails' }),
     () => alter('topic', 'pay', { 'chronik.queue.dead.letter.topic': null }),
     () => alter('group', 'g', { [list]: null }),

@@ -32,12 +32,10 @@ import {
   describeConfig,
   describeConfigWithSynonyms,
 } from './configs.ts'
-import { deadLetterHazardWarnings } from './dead-letter-hazards.ts'
 import { DeadLetterRisks, GROUP_DEAD_LETTER_CONFIGS } from './dead-letter-risks.ts'
 import { briefly, type DeletionAmount, type DeletionLimits, measureDeletions } from './deletion-amounts.ts'
 import { callController, listTopics } from './topics.ts'
 import { aclReachChangeWarnings } from './acl-reach-notes.ts'
-import { unprotectedDeadLetterWarnings } from './unprotected-dead-letters.ts'
 
 export interface DeletionPreview {
   readonly warnings: readonly string[]
@@ -78,10 +76,9 @@ export async function previewConfigChange(
   resource: ConfigResource,
   changed: Readonly<Record<string, string | null>>,
   isVisible: (topic: string) => boolean = () => true,
-  mayRead?: (topic: string) => boolean,
 ): Promise<DeletionPreview> {
   const changes: Changes = new Map(Object.entries(changed))
-  if (resource.type === 'group') return previewGroupChange(cluster, resource.name, changes, mayRead)
+  if (resource.type === 'group') return previewGroupChange(cluster, resource.name, changes)
   if (resource.type !== 'topic' && resource.type !== 'broker') return { warnings: [], needsConsent: false }
   const isTopic = resource.type === 'topic'
   const matters = (name: string) =>
@@ -136,25 +133,14 @@ function losesNow(risks: readonly DeletionRisk[], { totalRecords, records, bytes
   return totalRecords !== 0 && (records !== 0 || bytes !== 0 || takes(risks, 'superseded'))
 }
 
-async function previewGroupChange(
-  cluster: Cluster,
-  groupId: string,
-  changes: Changes,
-  mayRead?: (topic: string) => boolean,
-): Promise<DeletionPreview> {
+async function previewGroupChange(cluster: Cluster, groupId: string, changes: Changes): Promise<DeletionPreview> {
   if (!GROUP_DEAD_LETTER_CONFIGS.some((name) => changes.has(name))) return { warnings: [], needsConsent: false }
   const entries = await briefly(cluster, describeConfig(cluster, { type: 'group', name: groupId }))
   const reasons =
     entries === undefined
       ? ['its configs could not be read, so this change may turn dead letters off']
       : await new DeadLetterRisks(cluster).of({ groupId, overrides: valuesFrom('group', entries), changes })
-  const notes = await unprotectedDeadLetterWarnings(cluster, groupId, changes)
-  const overrides = valuesFrom('group', entries ?? [])
-  notes.push(...(await deadLetterHazardWarnings(cluster, { groupId, overrides, changes }, mayRead)))
-  return {
-    warnings: [...reasons.map((reason) => `group ${groupId}: ${reason}`), ...notes],
-    needsConsent: reasons.length > 0,
-  }
+  return { warnings: reasons.map((reason) => `group ${groupId}: ${reason}`), needsConsent: reasons.length > 0 }
 }
 
 /** Adds the amount that each topic loses, and a clause that states it. */

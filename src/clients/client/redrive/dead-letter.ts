@@ -2,6 +2,11 @@
 // original, which is the record that failed, so that a redrive can send it back to its topic.
 
 import { crc32c } from '#foundation/base/crc32c.ts'
+import {
+  type DeadLetterTopicIds,
+  parseTopicIds,
+  TOPIC_IDS_HEADER,
+} from '#foundation/base/features/dead-letter-topic-ids.ts'
 import { tryDecodeUtf8 } from '#foundation/base/try-parse.ts'
 import type { LogRecord } from '#foundation/records/read.ts'
 import type { RecordHeader } from '#foundation/records/record-cursor.ts'
@@ -24,6 +29,8 @@ export interface DeadLetterOrigin extends TopicPartition {
   /** What the dead letter itself holds of the record. Undefined if it has neither key nor value. */
   readonly copy: RecordContent | undefined
   readonly copyHasHeaders: boolean
+  /** Only the dead letters of a queue have them. */
+  readonly topicIds?: DeadLetterTopicIds
 }
 
 /** The header names of one kind of dead letter. */
@@ -80,6 +87,7 @@ export function parseDeadLetter(record: LogRecord): DeadLetterOrigin | undefined
   if (!TOPIC_NAME.test(topic) || partition === undefined || offset === undefined) return undefined
   const { key, value } = record
   const headers = record.headers.filter((header) => !dialect.added.test(nameOf(header)))
+  const topicIds = isSpring ? undefined : parseTopicIds(texts(TOPIC_IDS_HEADER).at(-1) ?? '')
   return {
     topic,
     partition,
@@ -90,6 +98,7 @@ export function parseDeadLetter(record: LogRecord): DeadLetterOrigin | undefined
     timestampMs: number('timestamp'),
     copy: key === null && value === null ? undefined : { key, value, headers },
     copyHasHeaders: isSpring || headers.length > 0,
+    ...(topicIds && { topicIds }),
   }
 }
 

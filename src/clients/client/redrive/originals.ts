@@ -13,8 +13,8 @@ import { FETCH_BYTES } from './committed-records.ts'
 import type { DeadLetterOrigin, RecordContent } from './dead-letter.ts'
 
 export type RedriveSource =
-  | { readonly kind: 'original'; readonly content: RecordContent }
-  | { readonly kind: 'copy'; readonly content: RecordContent; readonly why: string }
+  | { readonly kind: 'original'; readonly content: RecordContent & Pick<LogRecord, 'timestampMs'> }
+  | { readonly kind: 'copy'; readonly content: RecordContent; readonly why: string; readonly isOffsetReused: boolean }
   | { readonly kind: 'missing'; readonly why: string }
 
 /** How far a producer's clock may be ahead of the broker's before a record counts as newer than its dead letter. */
@@ -77,10 +77,15 @@ export function chooseSource(
     unreadable: `the original cannot be read: ${read.kind === 'unreadable' && read.problem}`,
   }[read.kind]
   if (origin.copy === undefined) return { kind: 'missing', why: `${why}, and the dead letter has no copy` }
-  return { kind: 'copy', content: origin.copy, why: origin.copyHasHeaders ? why : `${why}; the copy has no headers` }
+  return {
+    kind: 'copy',
+    content: origin.copy,
+    why: origin.copyHasHeaders ? why : `${why}; the copy has no headers`,
+    isOffsetReused: read.kind === 'found',
+  }
 }
 
-/** Dead letters name no topic id, so the record at their offset may belong to a later topic of the same name. */
+/** The record at a dead letter's offset may belong to a later topic of the same name. */
 function isOriginal(
   { copy, timestampMs }: DeadLetterOrigin,
   record: LogRecord,

@@ -17,6 +17,7 @@ import type { ProducerRecord } from '../producer/record-partitioner.ts'
 import type { DeadLetterOrigin, RecordContent } from './dead-letter.ts'
 import { type DeadLetter, type DeadLetterRange, DeadLetterScan } from './dead-letter-scan.ts'
 import { chooseSource, findTopic, readOriginals, type RedriveSource } from './originals.ts'
+import { RecreatedTopicCheck } from './recreated-topic.ts'
 import { RedriveProgress, type ScannedOffset } from './redrive-progress.ts'
 import { RedriveWriter } from './redrive-writer.ts'
 import { RenamedQueueCheck } from './renamed-queue.ts'
@@ -89,6 +90,7 @@ export class Redrive {
   readonly #targets = new Map<string, Promise<TopicInfo | undefined>>()
   /** Detects dead letters that still name the old topic after a queue was restored under a new name. */
   readonly #renamed: RenamedQueueCheck
+  readonly #recreated: RecreatedTopicCheck
   #writer: RedriveWriter | undefined
   /** The next transaction. */
   #batch: RedriveResult[] = []
@@ -99,6 +101,7 @@ export class Redrive {
     this.#cluster = cluster
     this.#options = options
     this.#renamed = new RenamedQueueCheck(cluster, options)
+    this.#recreated = new RecreatedTopicCheck(cluster, options.deadLetterTopic)
   }
 
   /**
@@ -193,6 +196,8 @@ export class Redrive {
     const target = await getOrInsert(this.#targets, topic, () => findTopic(this.#cluster, topic))
     const problem = target === undefined ? `topic ${topic} does not exist` : denial?.(topic, 'write')
     if (target === undefined || problem !== undefined) return { ...about, outcome: 'failed', message: problem }
+    const staleness = to === undefined ? await this.#recreated.problemOf(letter, source, target) : undefined
+    if (staleness !== undefined) return { ...about, outcome: 'failed', message: staleness }
     scan.noteRedriven(origin)
     const keepsPartition = topic === origin.topic && origin.partition < target.partitions.length
     const record = {

@@ -7,7 +7,6 @@ import { readFamilyOf } from '#clients/client/admin/companions.ts'
 import { briefly } from '#clients/client/admin/deletion-amounts.ts'
 import { describeTopicContents } from '#clients/client/admin/deletion-preview.ts'
 import { deleteTopic } from '#clients/client/admin/topics.ts'
-import { deadLetterDeletionWarnings } from '#clients/client/admin/unprotected-dead-letters.ts'
 import { topicsWithWebhook, webhookDeletionWarning } from '#clients/client/admin/webhook-warnings.ts'
 import { KafkaError } from '#clients/client/client-error.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
@@ -32,7 +31,7 @@ interface Deletion {
   readonly topics: readonly { readonly name: string; readonly contents: string | undefined }[]
   /** Why the cluster will refuse it. */
   readonly refusal: string | undefined
-  /** About the owner that loses a companion, and the companions that stay. */
+  /** About the owner that loses a companion, and what becomes of the other companions. */
   readonly warnings: readonly string[]
   /** Says which of the topic's records have not reached its Iceberg table. */
   readonly tableLacks: string | undefined
@@ -40,7 +39,7 @@ interface Deletion {
 
 export function topicDeleteCommand(getContext: () => CliContext): Command {
   return addKafkaConnectionOptions(addTopicOrGroupArgument(new Command('delete'), 'topic'))
-    .description('Deletes a topic and its records.')
+    .description('Deletes a topic and its records, including the delayed and repeating ones.')
     .option(
       '--with-companions',
       'also delete its schedule, dead-letter and redrive topics, unless another topic shares them',
@@ -103,28 +102,27 @@ async function inspect(cluster: Cluster, name: string, { withCompanions = false 
   const family = await (withCompanions ? reading : briefly(cluster, reading))
   const exclusive = family?.exclusiveCompanionsOf(name).map(({ topic }) => topic) ?? []
   const names = withCompanions ? [name, ...exclusive] : [name]
-  const [contents, tableLacks, lostDeadLetters, streamsWarnings, withWebhook] = await Promise.all([
+  const [contents, tableLacks, streamsWarnings, withWebhook] = await Promise.all([
     describeTopicContents(cluster, names),
     tableShortfallOf(cluster, name),
-    deadLetterDeletionWarnings(cluster, names),
     streamsTopicWarnings(cluster, 'delete', names),
     topicsWithWebhook(cluster, names),
   ])
-  const staying = (companion: Companion): string => {
-    const later = companion.role === 'schedule' ? ', which a new topic of that name would get' : ''
+  const fateOf = (companion: Companion): string => {
+    if (companion.role === 'schedule' && names.includes(companion.owner))
+      return `${companionContents(companion)} in ${companion.topic} are deleted too`
     const why = exclusive.includes(companion.topic) ? '--with-companions deletes it too' : 'another topic shares it'
-    return `${companion.topic} stays with ${companionContents(companion)}${later}; ${why}`
+    return `${companion.topic} stays with ${companionContents(companion)}; ${why}`
   }
   const owners = family?.ownersOf(name).filter(({ topic, owner }) => topic === name && family.has(owner)) ?? []
   return {
     topics: names.map((topic, i) => ({ name: topic, contents: contents[i] })),
     refusal: names.map((topic) => family?.protectionOf(topic)).find((reason) => reason !== undefined),
     warnings: [
-      ...lostDeadLetters,
       ...streamsWarnings,
       ...withWebhook.map(webhookDeletionWarning),
       ...owners.map((owner) => `deleting ${name} loses ${companionContents(owner)}`),
-      ...(family?.leftOutOf(names) ?? []).map(staying),
+      ...(family?.leftOutOf(names) ?? []).map(fateOf),
     ],
     tableLacks,
   }

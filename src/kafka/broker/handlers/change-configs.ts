@@ -2,7 +2,6 @@
 //
 // On a queue, deletion protection also blocks group configs that would let retention delete unfinished jobs.
 
-import { stackOfError } from '#foundation/base/error-text.ts'
 import { ResourceType } from '#kafka/controller/commands.ts'
 import { ErrorCode, errorMessage } from '#foundation/protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '#foundation/protocol/message.ts'
@@ -13,8 +12,8 @@ import { handleAuthorizedItems } from './authorized-items.ts'
 import { alterConfigsAuthorizationError, topicConfigsDenial, untyingDenial } from './config-authorization.ts'
 import { auditConfigChange } from './audit-changes.ts'
 import { errorFieldsOf } from './share-groups/coordinator.ts'
-import { warnOfExposedRecords } from './share-groups/exposed-records.ts'
-import { checkDeadLettersStayOn, checkLateStart } from './share-groups/protected-jobs.ts'
+import { checkExposedRecords } from './share-groups/exposed-records.ts'
+import { checkLateStart } from './share-groups/protected-jobs.ts'
 import { mayEnableRejection, uncheckableSchemaProblem } from './uncheckable-schemas.ts'
 
 type Request = RequestOf<typeof alterConfigs>
@@ -47,7 +46,7 @@ export async function changeConfigs<Changed extends Resource>(
         : { ...refused(resource, ErrorCode.TOPIC_AUTHORIZATION_FAILED), errorMessage: missing }
     },
     act: async (allowed) => {
-      const refusals = await protectedJobRefusals(services, context, allowed)
+      const refusals = await groupConfigRefusals(services, context, allowed, replacesAll)
       for (const resource of allowed) {
         const { resourceType, resourceName: name, configs } = resource
         if (resourceType !== ResourceType.topic || !mayEnableRejection(resource)) continue
@@ -61,52 +60,25 @@ export async function changeConfigs<Changed extends Resource>(
       })
     },
   })
-  if (!validateOnly) {
-    auditConfigChange(services, context, resources, results)
-    // The response does not wait for this, because a share coordinator may be unavailable.
-    logExposures(services, context, resources, results).catch((error: unknown) =>
-      services.env.log.error('the dead letters of a group could not be checked', { cause: stackOfError(error) }),
-    )
-  }
+  if (!validateOnly) auditConfigChange(services, context, resources, results)
   return { throttleTimeMs: 0, responses: results }
 }
 
-/** Warns if the user has directed a group's dead letters from a topic that the user may not read. */
-async function logExposures(
+/** These checks ask the share coordinators which topics a group reads. */
+async function groupConfigRefusals(
   services: Services,
   context: RequestContext,
   resources: readonly Resource[],
-  results: readonly Result[],
-): Promise<void> {
-  const changedGroups = new Set(
-    results
-      .filter(({ resourceType, errorCode }) => resourceType === ResourceType.group && errorCode === ErrorCode.NONE)
-      .map(({ resourceName }) => resourceName),
-  )
-  for (const { resourceType, resourceName, configs } of resources) {
-    if (resourceType !== ResourceType.group || !changedGroups.delete(resourceName)) continue
-    await warnOfExposedRecords(
-      services,
-      context,
-      resourceName,
-      new Map(configs.map(({ name, value }) => [name, value])),
-    )
-  }
-}
-
-/** Chronik's own programs warn when they turn dead letters off. The protocol can't warn other clients. */
-async function protectedJobRefusals(
-  services: Services,
-  { software }: RequestContext,
-  resources: readonly Resource[],
+  replacesAll: boolean,
 ): Promise<Map<Resource, Result>> {
   const refusals = new Map<Resource, Result>()
   for (const resource of resources) {
     const { resourceType, resourceName, configs } = resource
     if (resourceType !== ResourceType.group) continue
-    // A `share.auto.offset.reset` other than `earliest` can skip unfinished jobs.
-    let refusal = await checkLateStart(services, resourceName, configs)
-    if (software?.isChronik !== true) refusal ??= await checkDeadLettersStayOn(services, resourceName, configs)
+    const refusal =
+      (await checkExposedRecords(services, context, { type: 'group', name: resourceName, configs, replacesAll })) ??
+      // A `share.auto.offset.reset` other than `earliest` can skip unfinished jobs.
+      (await checkLateStart(services, resourceName, configs))
     if (refusal !== undefined) refusals.set(resource, { resourceType, resourceName, ...errorFieldsOf(refusal) })
   }
   return refusals

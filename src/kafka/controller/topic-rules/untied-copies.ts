@@ -78,7 +78,7 @@ function untiedTopics(metadata: Metadata, change: OverridesChange): string[] {
   return optsOut || editsSources ? [name, ...untied] : untied
 }
 
-function overridesAfter(before: Overrides, { configs, replacesAll }: OverridesChange): Overrides {
+export function overridesAfter(before: Overrides, { configs, replacesAll }: OverridesChange): Overrides {
   const after = new Map(replacesAll ? [] : before)
   const itemsOf = (list: string | null | undefined): string[] => list?.split(',').map((item) => item.trim()) ?? []
   for (const { name, value, configOperation = ConfigOperation.set } of configs) {

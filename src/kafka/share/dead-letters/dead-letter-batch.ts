@@ -3,6 +3,11 @@
 // own headers, and its origin.
 
 import {
+  type DeadLetterTopicIds,
+  formatTopicIds,
+  TOPIC_IDS_HEADER,
+} from '#foundation/base/features/dead-letter-topic-ids.ts'
+import {
   EARLIER_FAILURES_HEADER,
   type FailureHistory,
   formatFailureHistory,
@@ -28,6 +33,8 @@ export interface DeadLetterRequest {
    * notices a missing dead letter. If undefined, no dead letter gets the history header.
    */
   readonly earlier: FailureHistory | undefined
+  /** If undefined, no dead letter gets the header with the topic ids. */
+  readonly topicIds?: DeadLetterTopicIds | undefined
   readonly copiesRecords: boolean
   readonly copiesHeaders: boolean
   /** The maximum batch size. A record that exceeds it on its own gets a dead letter without its key and value. */
@@ -127,7 +134,7 @@ function build(request: DeadLetterRequest, contents: ReadonlyMap<number, Content
 
 /** Header names and default messages match Kafka's, because consumers of dead letters match on them. */
 function headersOf(
-  { id, source }: DeadLetterRequest,
+  { id, source, topicIds }: DeadLetterRequest,
   { delivery }: DeliveryRange,
   offset: number,
   earlier?: FailureHistory,
@@ -139,6 +146,7 @@ function headersOf(
     '__dlq.errors.group': id.groupId,
     '__dlq.errors.delivery.count': delivery.count,
     '__dlq.errors.message': delivery.error || defaultJobError(delivery.isRejected),
+    ...(topicIds && { [TOPIC_IDS_HEADER]: formatTopicIds(topicIds) }),
     ...(earlier && { [EARLIER_FAILURES_HEADER]: formatFailureHistory(earlier) }),
   }
   return Object.entries(headers).map(([key, value]) => ({ key: utf8.encode(key), value: utf8.encode(String(value)) }))

@@ -2,11 +2,7 @@
 // so no ACL applies. Instead, a topic must opt in with `errors.deadletterqueue.group.enable`, and have the name prefix
 // that the operator has set. A queue's own dead-letter topic is created on demand.
 
-import {
-  DROPPED_FAILURES_WARNING,
-  isDeadLetterLoop,
-  LOOP_WARNING,
-} from '#foundation/base/features/dead-letter-hazards.ts'
+import type { DeadLetterTopicIds } from '#foundation/base/features/dead-letter-topic-ids.ts'
 import type { Env } from '#foundation/env/env.ts'
 import { Limiter } from '#foundation/env/limiter.ts'
 import { QuietLog } from '#foundation/env/quiet-log.ts'
@@ -18,9 +14,10 @@ import type { ShareStateAdmin } from '../state/state-admin.ts'
 /** Limits the memory used by dead-letter batches, and the number of RPCs that carry them. */
 const CONCURRENT_WRITES_MAX = 8
 const LOG_INTERVAL_MS = 60_000
-const DROPPED_WARNING_INTERVAL_MS = 3_600_000
-
-type GroupOfTopic = Pick<SharePartitionId, 'groupId' | 'topicId'>
+const LOOP_TOPICS_MAX = 32
+const LOOP_WARNING =
+  'dead letters form a loop, so a record circulates until a group accepts it; to end that, give one of the groups a ' +
+  'dead-letter topic that none of them reads'
 
 export class DeadLetterTopics {
   readonly #writes = new Limiter(CONCURRENT_WRITES_MAX)
@@ -28,9 +25,6 @@ export class DeadLetterTopics {
   readonly #leaders: Pick<ShareLeaderRpc, 'append'>
   readonly #log: QuietLog
   readonly #state: Pick<ShareStateAdmin, 'listReaders'>
-  readonly #env: Pick<Env, 'clock' | 'log'>
-  /** The groups and queues that `warnOfDroppedFailures` has named in the current interval. */
-  #warned = { keys: new Set<string>(), untilMs: 0 }
 
   constructor(
     env: Pick<Env, 'clock' | 'log'>,
@@ -38,7 +32,6 @@ export class DeadLetterTopics {
     leaders: Pick<ShareLeaderRpc, 'append'>,
     state: Pick<ShareStateAdmin, 'listReaders'>,
   ) {
-    this.#env = env
     this.#state = state
     this.#cluster = cluster
     this.#leaders = leaders
@@ -93,32 +86,27 @@ export class DeadLetterTopics {
     const cluster = this.#cluster
     // Listing a topic's readers, the share groups with state in it, needs all nodes to support queues.
     if (cluster.topicByName(source)?.acceptsDeadLetters !== true || !cluster.hasQueueFormats()) return
-    const isLoop = await isDeadLetterLoop({ source, target }, async (name) => {
+    const reached = new Set([target])
+    for (const name of reached) {
       const topic = cluster.topicByName(name)
-      if (topic?.acceptsDeadLetters !== true) return []
-      const { states } = await this.#state.listReaders(topic.topicId)
-      return states.map((reader) => cluster.shareConfigs(reader)['errors.deadletterqueue.topic.name'])
-    })
-    if (isLoop) this.#log.warn(LOOP_WARNING, { group: groupId, topic: source, deadLetterTopic: target })
+      if (topic?.acceptsDeadLetters !== true) continue
+      for (const reader of (await this.#state.listReaders(topic.topicId)).states) {
+        const next = cluster.shareConfigs(reader)['errors.deadletterqueue.topic.name']
+        if (next === source)
+          return this.#log.warn(LOOP_WARNING, { group: groupId, topic: source, deadLetterTopic: target })
+        if (reached.size < LOOP_TOPICS_MAX) reached.add(next)
+      }
+    }
   }
 
-  /**
-   * Whether retention deletes the group's failed jobs although their queue is protected. It looks only at the present
-   * configs, so their order and their route do not matter.
-   */
-  dropsProtectedFailures(id: GroupOfTopic): boolean {
-    const { queue, 'errors.deadletterqueue.topic.name': name } = this.#cluster.shareConfigs(id)
-    return queue !== undefined && name === '' && this.#cluster.isExpiringProtectedQueue(id.topicId)
+  /** False if only the source has deletion protection, which does not cover a dead-letter topic of the whole group. */
+  isAsProtected(deadLetterTopic: string, source: string): boolean {
+    return !this.#cluster.isProtected(source) || this.#cluster.isProtected(deadLetterTopic)
   }
 
-  /** Logs at most one line an hour for each group and queue. */
-  warnOfDroppedFailures(id: GroupOfTopic, topic: string): void {
-    const nowMs = this.#env.clock.monotonicMs()
-    if (nowMs >= this.#warned.untilMs) this.#warned = { keys: new Set(), untilMs: nowMs + DROPPED_WARNING_INTERVAL_MS }
-    const key = `${id.topicId} ${id.groupId}`
-    if (this.#warned.keys.has(key) || !this.dropsProtectedFailures(id)) return
-    this.#warned.keys.add(key)
-    this.#env.log.warn(DROPPED_FAILURES_WARNING, { group: id.groupId, topic })
+  /** Undefined until the cluster may store them. */
+  topicIdsOf(source: SharePartitionId, topic: ShareTopic): DeadLetterTopicIds | undefined {
+    return this.#cluster.hasDeadLetterTopicIds() ? { source: source.topicId, deadLetters: topic.topicId } : undefined
   }
 
   warnOfUncopied({ groupId, partition }: SharePartitionId, topic: string, offsets: readonly number[]): void {

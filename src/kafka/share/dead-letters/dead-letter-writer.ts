@@ -3,7 +3,8 @@
 // without its dead letter. A failed step is retried indefinitely. A crash between the last two steps writes the dead
 // letter twice.
 //
-// A failed record is *uncopied* if no dead letter has its contents. A queue keeps such a record from retention.
+// A failed record is *uncopied* if no dead letter has its contents, or if only its own topic has deletion protection. A
+// queue keeps such a record from retention.
 
 import type { ShareConfigs } from '#foundation/base/config/topic/queue-configs.ts'
 import { DEAD_LETTER_BYTES_MAX } from '#foundation/base/features/queue-terms.ts'
@@ -20,7 +21,7 @@ export interface DeadLetterWriterOptions {
   readonly env: Pick<Env, 'clock' | 'timers'>
   readonly id: SharePartitionId
   readonly source: ShareSourceReplica
-  readonly window: Pick<DeliveryWindow, 'archiving' | 'archive' | 'markUncopied' | 'failureHistory' | 'rules'>
+  readonly window: Pick<DeliveryWindow, 'archiving' | 'archive' | 'markUncopied' | 'failureHistory'>
   readonly topics: DeadLetterTopics
   readonly configs: () => ShareConfigs
   /** Makes the delivery window's state durable. */
@@ -30,7 +31,6 @@ export interface DeadLetterWriterOptions {
 
 const BACKOFF = { firstMs: 100, maxMs: 5000 }
 const LOOP_CHECK_INTERVAL_MS = 60_000
-const DROP_CHECK_INTERVAL_MS = 10_000
 
 export class DeadLetterWriter {
   readonly #options: DeadLetterWriterOptions
@@ -41,7 +41,6 @@ export class DeadLetterWriter {
   #wasTooLarge = false
   #error: string | null = null
   #nextLoopCheckMs = -Infinity
-  #nextDropCheckMs = -Infinity
   #closed = false
 
   constructor(options: DeadLetterWriterOptions) {
@@ -60,7 +59,6 @@ export class DeadLetterWriter {
   /** Starts writing dead letters. Does nothing if already running, or if no record is archiving. */
   start(): void {
     if (this.#isRunning || this.#closed) return
-    this.#checkDrops()
     const ranges = this.#options.window.archiving()
     if (ranges.length === 0) return
     this.#isRunning = true
@@ -70,14 +68,6 @@ export class DeadLetterWriter {
   close(): void {
     this.#closed = true
     this.#retry?.cancel()
-  }
-
-  /** A group without dead letters never has records to write, so the warning can't wait for one. */
-  #checkDrops(): void {
-    const { env, id, source, topics, window } = this.#options
-    if (window.rules.hasDeadLetterTopic || env.clock.monotonicMs() < this.#nextDropCheckMs) return
-    this.#nextDropCheckMs = env.clock.monotonicMs() + DROP_CHECK_INTERVAL_MS
-    topics.warnOfDroppedFailures(id, source.topic)
   }
 
   #onAttemptFinished(error: string | null): void {
@@ -105,7 +95,7 @@ export class DeadLetterWriter {
     const name = configs()['errors.deadletterqueue.topic.name']
     // Archive without a dead letter if there is no dead-letter topic, or if the records come from that topic itself,
     // which would cause an endless loop.
-    if (name === source.topic || (name === '' && configs().queue === undefined))
+    if (name === source.topic || (name === '' && !configs().discardsFailures))
       window.markUncopied(ranges.at(-1)!.lastOffset)
     if (name === '' || name === source.topic) return this.#archive(ranges, Infinity, false)
     const topic = await topics.resolve(name, id)
@@ -123,6 +113,7 @@ export class DeadLetterWriter {
         ranges,
         nowMs: env.clock.nowMs(),
         earlier: configs().queue === undefined ? undefined : window.failureHistory,
+        topicIds: configs().queue === undefined ? undefined : topics.topicIdsOf(id, topic),
         copiesRecords,
         copiesHeaders: configs().queue !== undefined,
         batchBytesMax: Math.min(topic.batchBytesMax, DEAD_LETTER_BYTES_MAX) / (this.#wasTooLarge ? 2 : 1),
@@ -133,7 +124,8 @@ export class DeadLetterWriter {
       if (outcome.errorCode !== ErrorCode.NONE)
         return `Topic ${name} did not take the dead letters: ${formatShareOutcome(outcome)}`
       if (letters.uncopied.length > 0) topics.warnOfUncopied(id, source.topic, letters.uncopied)
-      const lastUncopied = copiesRecords ? letters.uncopied.at(-1) : letters.lastOffset
+      const isKept = copiesRecords && topics.isAsProtected(name, source.topic)
+      const lastUncopied = isKept ? letters.uncopied.at(-1) : letters.lastOffset
       if (lastUncopied !== undefined) window.markUncopied(lastUncopied)
       return this.#archive(ranges, letters.lastOffset, true)
     })

@@ -17,6 +17,8 @@ export interface ShareDeliveryConfig {
   readonly locksMax: number
   readonly mayRenew: boolean
   readonly hasDeadLetterTopic: boolean
+  /** See `ShareConfigs`. */
+  readonly discardsFailures: boolean
   /** The initial redelivery back-off; 0 disables it. */
   readonly backoffMs: number
   readonly backoffMaxMs: number
@@ -92,6 +94,7 @@ export function deliveryRulesOf(
     locksMax: configs['share.partition.max.record.locks'],
     mayRenew: configs['share.renew.acknowledge.enable'],
     hasDeadLetterTopic: configs['errors.deadletterqueue.topic.name'] !== '',
+    discardsFailures: configs.discardsFailures,
     backoffMs: configs['chronik.share.retry.backoff.ms'],
     backoffMaxMs: configs['chronik.share.retry.backoff.max.ms'],
     isQueue: configs.queue !== undefined,

@@ -29,6 +29,7 @@ const RULES: ShareDeliveryConfig = {
   locksMax: 100,
   mayRenew: true,
   hasDeadLetterTopic: false,
+  discardsFailures: false,
   backoffMs: 0,
   backoffMaxMs: 60_000,
 }

@@ -462,9 +462,9 @@ export class DeliveryWindow {
   }
 
   #giveUp(part: DeliveryRange, isRejected: boolean, cause = ''): RecordDelivery {
-    const { hasDeadLetterTopic, isQueue, hasQueueFormats } = this.rules
-    // A job queue lacks dead letters only by choice. Another topic may become a queue, and must then keep the record.
-    if (!hasDeadLetterTopic && !isQueue) this.markUncopied(part.lastOffset)
+    const { hasDeadLetterTopic, discardsFailures, hasQueueFormats } = this.rules
+    // A queue's retention must keep the record, and any other topic may become a queue.
+    if (!hasDeadLetterTopic && !discardsFailures) this.markUncopied(part.lastOffset)
     if (!hasDeadLetterTopic) return this.#archived(part)
     const bytesMax = this.#archivingCount < SHORT_ERRORS.fromCount ? undefined : SHORT_ERRORS.bytesMax
     // Store the default message, because the next leader can't infer a rejection if the record has its own attempts.

@@ -66,6 +66,11 @@ export interface ShareConfigs extends GroupConfigs {
   readonly limits: TopicLimits | undefined
   /** Whether the topic has `chronik.share.ordering=key`. */
   readonly isOrdered: boolean
+  /**
+   * Whether a failed record counts as finished although it has no dead letter. The group must ask for that with an
+   * empty entry for this very topic, which must not be protected.
+   */
+  readonly discardsFailures: boolean
 }
 
 export function queueTopicSettingsOf(
@@ -87,11 +92,14 @@ export function shareConfigsOf(
   group: GroupConfigs,
   isSet: (name: string) => boolean,
   topic: ({ readonly name: string } & Pick<ShareConfigs, 'queue' | 'limits' | 'isOrdered'>) | undefined,
+  isProtected: (topic: string) => boolean,
 ): ShareConfigs {
   const entry = topic && group[DEAD_LETTER_TOPICS_CONFIG].findLast((route) => route.startsWith(`${topic.name}:`))
   const listed = entry !== undefined && { 'errors.deadletterqueue.topic.name': entry.split(':')[1]! }
   const [queue, limits, isOrdered] = [topic?.queue, topic?.limits, topic?.isOrdered === true]
-  if (queue === undefined) return { ...group, ...listed, queue, limits, isOrdered, attempts: undefined }
+  const discardsFailures = topic !== undefined && entry === `${topic.name}:` && !isProtected(topic.name)
+  if (queue === undefined)
+    return { ...group, ...listed, queue, limits, isOrdered, discardsFailures, attempts: undefined }
   const defaults: Partial<GroupConfigs> = {
     'share.auto.offset.reset': 'earliest',
     'share.isolation.level': 'read_committed',
@@ -108,6 +116,7 @@ export function shareConfigsOf(
     queue,
     limits,
     isOrdered,
+    discardsFailures,
     attempts: isSet('share.delivery.count.limit') ? undefined : queue.attempts,
   }
 }

@@ -1,35 +1,62 @@
-// Logs who has configured dead letters for a topic without the Read ACL on it. Kafka and earlier versions allow that,
-// so it is not refused, and the protocol has no way to warn the client (decision 0197). The broker copies a share
-// group's failed records to its dead-letter topic (KIP-1191), so they are exposed to whoever may read that topic.
+// The broker copies a share group's failed records to its dead-letter topic (KIP-1191) without an ACL check, which
+// exposes them to whoever may read that topic. So a change of a group's configs needs Read on each topic whose failed
+// records it sends somewhere new (decision 0197).
 
 import { deadLetterListOf } from '#foundation/base/config/topic/queue-configs.ts'
-import { directsDeadLetters, EXPOSURE_WARNING } from '#foundation/base/features/dead-letter-hazards.ts'
+import { type OverridesChange, overridesAfter } from '#kafka/controller/topic-rules/untied-copies.ts'
+import { GroupError } from '#kafka/groups/group-write-batch.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
-import { ALLOWS_ALL, withoutDenialLogging } from '#foundation/security/acls/authorizer.ts'
-import { principalText } from '#foundation/security/identity/principal.ts'
-import type { RequestContext } from '../../handler.ts'
+import { ALLOWS_ALL, type Requester } from '#foundation/security/acls/authorizer.ts'
 import type { Services } from '../../services.ts'
 
-/** Call it after the changes of the group's configs have taken effect. */
-export async function warnOfExposedRecords(
-  { authorizer, controller, env, share }: Services,
-  context: RequestContext,
-  groupId: string,
-  changes: ReadonlyMap<string, string | null>,
-): Promise<void> {
-  if (authorizer === ALLOWS_ALL || !directsDeadLetters(changes)) return
-  const fields = { group: groupId, principal: principalText(context.principal) }
-  const { errorCode, states } = await share.state.list(groupId)
-  if (errorCode !== ErrorCode.NONE) {
-    env.log.info("a group's topics could not be listed to check the ACLs of the user who set its dead letters", fields)
+type Overrides = ReadonlyMap<string, string | null>
+
+/** It names no topic, because the requester may lack Describe on it. */
+const NEEDS_READ = new GroupError(
+  ErrorCode.TOPIC_AUTHORIZATION_FAILED,
+  "This change needs the Read ACL on each of the group's topics whose failed records it copies to a dead-letter topic.",
+)
+/** Clients retry after this error. */
+const UNCHECKED = new GroupError(
+  ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
+  "The ACLs of the group's topics can't be checked, because a share coordinator is unavailable.",
+)
+
+export async function checkExposedRecords(
+  { authorizer, controller, share }: Pick<Services, 'authorizer' | 'controller' | 'share'>,
+  requester: Requester,
+  change: OverridesChange,
+): Promise<GroupError | undefined> {
+  if (authorizer === ALLOWS_ALL) return undefined
+  const before: Overrides = controller.image.groupConfigs.get(change.name) ?? new Map()
+  const after = overridesAfter(before, change)
+  const [was, willBe] = [routesOf(before), routesOf(after)]
+  const isExposed = (topic: string | undefined): boolean => {
+    const [old, next] = [was(topic), willBe(topic)]
+    const startsCopying = old.copies !== next.copies && next.copies !== 'false'
+    return next.target !== '' && (next.target !== old.target || startsCopying)
   }
-  const read = states
-    .filter(({ topicId }) => share.deadLetterTopicOf({ groupId, topicId }) !== '')
-    .flatMap(({ topicId }) => controller.image.topicsById.get(topicId)?.name ?? [])
-  const listed = [...deadLetterListOf(changes)].flatMap(([source, target]) => (target === '' ? [] : [source]))
-  const topic = [...new Set([...read, ...listed])].find(
-    (name) => !withoutDenialLogging(authorizer).allows(context, AclOperation.read, AclResource.topic, name),
-  )
-  if (topic !== undefined) env.log.warn(EXPOSURE_WARNING, { ...fields, topic })
+  const topics = new Set([...deadLetterListOf(before).keys(), ...deadLetterListOf(after).keys()])
+  if (isExposed(undefined)) {
+    const { errorCode, states } = await share.state.list(change.name)
+    if (errorCode !== ErrorCode.NONE) return UNCHECKED
+    for (const { topicId } of states) {
+      const topic = controller.image.topicsById.get(topicId)
+      if (topic !== undefined) topics.add(topic.name)
+    }
+  }
+  const mayRead = (topic: string): boolean => authorizer.allows(requester, AclOperation.read, AclResource.topic, topic)
+  return [...topics].filter(isExposed).every(mayRead) ? undefined : NEEDS_READ
+}
+
+/**
+ * Returns what a group's own configs say for a topic, or for every topic that they do not list. A value that they leave
+ * to a queue's defaults is undefined.
+ */
+function routesOf(overrides: Overrides) {
+  const listed = deadLetterListOf(overrides)
+  const groupWide = overrides.get('errors.deadletterqueue.topic.name')?.trim()
+  const copies = overrides.get('errors.deadletterqueue.copy.record.enable')?.trim().toLowerCase()
+  return (topic: string | undefined) => ({ target: listed.get(topic ?? '') ?? groupWide, copies })
 }

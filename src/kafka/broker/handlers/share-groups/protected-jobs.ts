@@ -1,10 +1,9 @@
-// Extends deletion protection to requests about share groups (decision 0193). Resetting or deleting a group's offsets,
-// or turning off its dead letters, could let retention delete jobs that have not run or have failed. For a protected
-// queue, such requests are refused. The command line, the HTTP API and the console send these same requests.
+// Extends deletion protection to requests about share groups (decision 0193). Resetting or deleting a group's offsets
+// could let retention delete jobs that have not run or have failed. For a protected queue, such requests are refused.
+// The command line, the HTTP API and the console send these same requests.
 
 import { GROUP_HAS_PROTECTED_JOBS, PROTECTION_CONFIG } from '#foundation/base/config/topic/deletion-protection.ts'
 import { parseOffsetReset } from '#foundation/base/config/group/offset-reset.ts'
-import { deadLetterListOf } from '#foundation/base/config/topic/queue-configs.ts'
 import { ConfigOperation } from '#kafka/controller/commands.ts'
 import type { TopicImage } from '#kafka/controller/metadata/metadata-image.ts'
 import { expiringProtectedQueues } from '#kafka/controller/topic-rules/protection.ts'
@@ -105,41 +104,6 @@ async function checkOffsetChange(
     if (verdicts === undefined || verdicts.includes('unknown')) return UNCHECKED
   }
   return undefined
-}
-
-/**
- * Refuses group configs that turn off the dead letters of a protected queue. Its failed jobs would count as finished.
- */
-export async function checkDeadLettersStayOn(
-  { controller, share }: GuardServices,
-  groupId: string,
-  configs: readonly ConfigChange[],
-): Promise<GroupError | undefined> {
-  const added = configs.filter(
-    ({ configOperation }) => configOperation !== ConfigOperation.delete && configOperation !== ConfigOperation.subtract,
-  )
-  const values = new Map(added.map(({ name, value }) => [name, value]))
-  const isOffForAll = values.get('errors.deadletterqueue.topic.name')?.trim() === ''
-  if (!isOffForAll && ![...deadLetterListOf(values).values()].includes('')) return undefined
-  const { topics, groupConfigs } = controller.image
-  const listed = deadLetterListOf(new Map([...(groupConfigs.get(groupId) ?? []), ...values]))
-  const losing = guardedAmong(controller, [...topics.values()]).filter(
-    ({ id, name }) =>
-      (listed.has(name) ? listed.get(name) === '' : isOffForAll) &&
-      share.deadLetterTopicOf({ groupId, topicId: id }) !== '',
-  )
-  if (losing.length === 0) return undefined
-  if (!losing.some(({ name }) => listed.has(name))) {
-    const { errorCode, states } = await share.state.list(groupId)
-    if (errorCode !== ErrorCode.NONE) return UNCHECKED
-    const read = new Set(states.map(({ topicId }) => topicId))
-    if (!losing.some(({ id }) => read.has(id))) return undefined
-  }
-  return new GroupError(
-    ErrorCode.POLICY_VIOLATION,
-    `Without dead letters, retention would delete the failed jobs of a queue that ${PROTECTION_CONFIG} protects. ` +
-      'To accept that, make this change with "chronik group alter".',
-  )
 }
 
 /** Where a group's start offset is unset, as after a reset to -1, `share.auto.offset.reset` acts like a reset. */

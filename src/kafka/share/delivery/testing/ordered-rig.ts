@@ -30,6 +30,7 @@ const RULES: ShareDeliveryConfig = {
   locksMax: 2000,
   mayRenew: true,
   hasDeadLetterTopic: false,
+  discardsFailures: false,
   backoffMs: 0,
   backoffMaxMs: 60_000,
 }
