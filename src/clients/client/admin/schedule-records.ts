@@ -88,22 +88,34 @@ export async function cancelSchedule(
   place: SchedulePlace,
 ): Promise<CancelResult> {
   const tombstone = cancellationRecordOf(place)
+  const resultOf = await prepareCancellation(cluster, place)
+  // Cancel even an id that is not listed, because an open transaction may be holding it back.
+  await producer.send(tombstone)
+  return resultOf()
+}
+
+/** Call it before a cancellation is sent. The function that it returns gives the result once that is acknowledged. */
+export async function prepareCancellation(
+  cluster: Cluster,
+  place: SchedulePlace,
+  lookupMsMax = LOOKUP_MS_MAX,
+): Promise<() => CancelResult> {
   // The list only improves the result. It needs Read, and every partition loaded, whereas the cancellation needs
   // neither.
   const listed = listSchedules(cluster, place.topic, { id: place.id }).catch((error: unknown) => {
     if (isRequestFailure(error)) return undefined
     throw error
   })
-  const found = await raceTimeout(cluster.env.timers, listed, LOOKUP_MS_MAX)
-  // Cancel even an id that is not listed, because an open transaction may be holding it back.
-  await producer.send(tombstone)
-  if (found === undefined) return 'unknown'
-  const [pending] = found.schedules
-  if (pending === undefined)
-    return found.partitions.some((partition) => partition.heldBackFrom !== null) ? 'unknown' : 'not-pending'
-  // A schedule is `held-back` while a newer record with its id waits for a transaction to end.
-  const isEarly = ['waiting', 'held-back'].includes(pending.state) && pending.dueMs > cluster.env.clock.nowMs()
-  return isEarly ? 'cancelled' : 'was-due'
+  const found = await raceTimeout(cluster.env.timers, listed, lookupMsMax)
+  return () => {
+    if (found === undefined) return 'unknown'
+    const [pending] = found.schedules
+    if (pending === undefined)
+      return found.partitions.some((partition) => partition.heldBackFrom !== null) ? 'unknown' : 'not-pending'
+    // A schedule is `held-back` while a newer record with its id waits for a transaction to end.
+    const isEarly = ['waiting', 'held-back'].includes(pending.state) && pending.dueMs > cluster.env.clock.nowMs()
+    return isEarly ? 'cancelled' : 'was-due'
+  }
 }
 
 function cancellationRecordOf({ topic, id }: SchedulePlace): ProducerRecord {
