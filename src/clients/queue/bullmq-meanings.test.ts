@@ -6,7 +6,6 @@ import { type BullMqCall, refuseAmbiguousPattern } from './bullmq-meanings.ts'
 import { jobIdOfSchedule, jobRecordOf, textHeadersOf } from './job-record.ts'
 import { templateOfRecord } from './job-template.ts'
 import { workerSettingsOf } from './options.ts'
-import { replacementWarning } from './stored-scheduler.ts'
 
 const NOW_MS = 1_800_000_000_500
 const env = { ...new Simulation(1).host('program').boot(), clock: new FakeClock({ nowMs: NOW_MS }) }
@@ -69,17 +68,6 @@ test('a pattern is refused if BullMQ would choose other days', () => {
     assert.throws(() => refuseAmbiguousPattern(`0 9 ${days}`), TypeError, days)
   for (const days of ['* * */2', '* * 1-7', '? * 2#3', '1-31 * 4', '1-30 * *', '13 * FRI'])
     refuseAmbiguousPattern(`0 9 ${days}`)
-})
-
-test('without the option, a jobId replaces another repeating job with a warning', () => {
-  const existing = { key: 'a', name: 'daily', every: 1000, next: 0, iterationCount: 1 }
-  const warningOf = (name: string, every: number) =>
-    replacementWarning(existing, { name, every, hasDefaultName: false })
-  assert.equal(warningOf('daily', 1000), undefined)
-  for (const warning of [warningOf('daily', 2000), warningOf('weekly', 1000), warningOf('weekly', 2000)])
-    assert.match(warning!, /compatibility/)
-  const named = { name: 'weekly', every: 1000, hasDefaultName: false }
-  assert.equal(replacementWarning({ ...existing, name: 'a' }, named), undefined)
 })
 
 test("a worker has BullMQ's defaults only with the option", () => {

@@ -1,6 +1,7 @@
-// Warns if the share group that a `Queue` names has no workers, as when it is misspelled (decision 0171). Its jobs then
+// Notices if the share group that a `Queue` names has no workers, as when it is misspelled (decision 0171). Its jobs then
 // wait for ever. A job can also hold a unique id until that group has finished it, so the broker would drop every later
-// job with the id. The checks run in the background, and delay no call except `close`.
+// job with the id. If the program has named no group and another one reads the queue, such jobs are refused. The
+// other checks run in the background, and only warn.
 
 import { messageOfError } from '#foundation/base/error-text.ts'
 import { fetchAllGroupOffsets } from '#clients/client/admin/all-offsets.ts'
@@ -16,7 +17,11 @@ import { groupProgressOf, type QueueOfGroup } from './job-counts.ts'
 export const ABANDONED_AFTER_MS = 10 * 60_000
 const BETWEEN_CHECKS = { firstMs: 1000, maxMs: 60_000 }
 const CLOSE_WAIT_MS_MAX = 2000
+const ADMISSION = { validMs: 1000, waitMsMax: 2000 }
 const CONSEQUENCE = 'its jobs stay waiting, and their unique ids drop later jobs'
+
+const isOfCluster = (error: unknown): boolean =>
+  [QueueError, KafkaError, RequestError, ClientError].some((kind) => error instanceof kind)
 
 export class GroupWatch {
   readonly #of: QueueOfGroup
@@ -26,6 +31,8 @@ export class GroupWatch {
   /** On the monotonic clock. Infinity during a check, and after the warning. */
   #nextMs = -Infinity
   #checking: Promise<void> | undefined
+  #hasGroupStarted = false
+  #admission: { readonly verdict: Promise<void>; readonly untilMs: number } | undefined
 
   constructor(of: QueueOfGroup, warn: (message: string) => void) {
     this.#of = of
@@ -36,6 +43,38 @@ export class GroupWatch {
   onUse({ holdsId }: { readonly holdsId: boolean }): void {
     this.#holdsIds ||= holdsId
     if (this.#of.cluster.env.clock.monotonicMs() >= this.#nextMs) this.#checking = this.#check()
+  }
+
+  /**
+   * Rejects with QueueError if only other groups read the queue, so that nothing would free a job's unique id. Undefined
+   * once the group is known to read it.
+   */
+  admitUniqueId(): Promise<void> | undefined {
+    if (this.#hasGroupStarted) return undefined
+    const nowMs = this.#of.cluster.env.clock.monotonicMs()
+    if (this.#admission === undefined || nowMs >= this.#admission.untilMs) {
+      this.#admission = { verdict: this.#refuseIfOthersRead(), untilMs: nowMs + ADMISSION.validMs }
+      // A call may fail before it awaits the verdict.
+      void Promise.allSettled([this.#admission.verdict])
+    }
+    return this.#admission.verdict
+  }
+
+  async #refuseIfOthersRead(): Promise<void> {
+    const { cluster, topic, group } = this.#of
+    const findOther = async (): Promise<string | undefined> => {
+      this.#hasGroupStarted = (await groupProgressOf(this.#of)).length > 0
+      return this.#hasGroupStarted ? undefined : this.#otherReader()
+    }
+    const finding = findOther().catch((error: unknown) => {
+      // The call itself reports an outage, and the background check reports a missing ACL.
+      if (isOfCluster(error)) return undefined
+      throw error
+    })
+    const other = await raceTimeout(cluster.env.timers, finding, ADMISSION.waitMsMax)
+    if (other === undefined) return
+    const problem = `group ${other} reads queue ${topic}, but this Queue's default group ${group} does not, so nothing would free the job's unique id`
+    throw new QueueError('refused', `${problem}; give the Queue its workers' group, as in group: '${other}'`)
   }
 
   /** Lets a program that closes its queue at once get the warning too. */
@@ -50,7 +89,7 @@ export class GroupWatch {
       if (isMissingAcl(error) && this.#holdsIds)
         return `can't check that group ${group}, which frees unique ids, has workers; this needs the ACL Describe on the group`
       // The program's own calls report an outage, and a later one starts the next check.
-      if ([QueueError, KafkaError, RequestError, ClientError].some((kind) => error instanceof kind)) return undefined
+      if (isOfCluster(error)) return undefined
       return `can't check group ${group}: ${messageOfError(error)}`
     })
     this.#checking = undefined

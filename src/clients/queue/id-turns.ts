@@ -5,6 +5,8 @@
 export interface IdTurn {
   /** Set if the call must wait. Never rejects. */
   readonly earlier: Promise<unknown> | undefined
+  /** Resolves once this turn and the earlier ones have ended. */
+  readonly ended: Promise<unknown>
   end(): void
 }
 
@@ -20,6 +22,6 @@ export class IdTurns {
     const own = { ended, hasReader: reads || before?.hasReader === true }
     this.#last.set(id, own)
     void ended.then(() => this.#last.get(id) === own && this.#last.delete(id))
-    return { earlier: own.hasReader ? before?.ended : undefined, end: resolve }
+    return { earlier: own.hasReader ? before?.ended : undefined, ended, end: resolve }
   }
 }

@@ -34,29 +34,21 @@ test('the records of jobs keep their keys and headers', () => {
   assert.equal(jobIdOfSchedule(written[4]!.key!), 'once')
 })
 
-test('a jobId that is due at once but is not unique causes a warning, and a bad ttl names the real limit', () => {
+test('a jobId that is due at once is unique, and a bad ttl names the real limit', () => {
   const env = new Simulation(1).host('program').boot()
   const recordOf = (options: object) => jobRecordOf(env, Buffer.from('1'), { jobId: 'a', ...options })
-  for (const options of [{ delay: 0 }, { deduplication: { id: 'd', ttl: 5 } }]) {
-    const { scheduleId, warning } = recordOf(options)
-    assert.equal(scheduleId, 'a')
-    assert.match(warning!, /is not unique/)
-  }
-  for (const options of [
-    {},
-    { delay: 1 },
-    { at: new Date(1.8e12) },
-    { repeat: { every: 100 } },
-    { deduplication: { id: 'd' } },
-  ])
-    assert.equal(recordOf(options).warning, undefined)
+  const isUnique = (options: object) => recordOf(options).features.includes('a unique jobId')
+  const immediate = [{}, { delay: 0 }, { deduplication: { id: 'd' } }, { deduplication: { id: 'd', ttl: 5 } }]
+  assert.ok(immediate.every(isUnique))
+  assert.ok(![{ delay: 1 }, { at: new Date(1.8e12) }, { repeat: { every: 100 } }].some(isUnique))
+  assert.throws(() => recordOf({ repeat: { pattern: '0 9 1-31 * FRI' } }), /run daily/)
   assert.throws(() => recordOf({ deduplication: { id: 'd', ttl: 0 } }), /by default 366 days/)
 })
 
 test('a job has the bytes of its key and headers, which its JSON leaves out', () => {
   const key = Uint8Array.of(0xff)
   const headers = [Uint8Array.of(0xc3, 0x28), null].map((value) => ({ key: Buffer.from('trace'), value }))
-  const record = { topic: 'jobs', partition: 0, offset: 0, timestampMs: 0, deliveryCount: 1, key, headers }
+  const record = { topic: 'jobs', partition: 0, offset: 0, timestampMs: 0, deliveryCount: 1, key, value: null, headers }
   const job = jobOfRecord(record as unknown as Parameters<typeof jobOfRecord>[0], 1, new AbortController().signal)
   assert.deepEqual(job.raw, { key, headers })
   assert.deepEqual([job.key, job.headers], ['\uFFFD', { trace: '' }])

@@ -57,7 +57,6 @@ export interface JobRecord {
   /** Set if the record belongs in the schedule topic. */
   readonly scheduleId: string | undefined
   readonly features: readonly JobFeature[]
-  readonly warning?: string | undefined
 }
 
 export const ADD_USAGE = 'the call is add(data, options); a name goes into options.name'
@@ -133,6 +132,7 @@ export function jobRecordOf(
   // Only the header gets the normalized pattern. A default id hashes the original, so that it is the same in every
   // release.
   const sent = repeat?.pattern === undefined ? undefined : sentPatternOf(repeat.pattern, bullMq !== undefined)
+  if (sent?.problem !== undefined) throw new TypeError(sent.problem)
   headers.push(...timingHeaders(sent ? { ...timing, repeat: { ...repeat, pattern: sent.pattern } } : timing))
   // The broker drops such a job if the stored one with its id is next due at the same time.
   if (timing.yieldsToPending === true) {
@@ -150,22 +150,7 @@ export function jobRecordOf(
   }
   if (defaults.group !== undefined && holdsUniqueId(features))
     headers.push(headerOf(UNIQUE_GROUP_HEADER, defaults.group))
-  return {
-    ...stored,
-    value,
-    headers,
-    features,
-    warning: sent?.warning ?? (bullMq ? undefined : notUniqueWarning(timing, fields)),
-  }
-}
-
-/** These calls look like those with a unique `jobId`, but keep the meaning that they have in 0.5.0. */
-function notUniqueWarning(timing: JobTiming, { jobId, at, delay = 0 }: Record<string, unknown>): string | undefined {
-  if (jobId === undefined || timing.hasUniqueJobId || timing.repeat || at !== undefined || delay !== 0) return undefined
-  return (
-    'with delay: 0 or a deduplication.ttl, a jobId replaces a delayed job, and is not unique. For a unique one, leave them out, ' +
-    "or give the Queue compatibility: 'bullmq'; to replace without this warning, use at: new Date()"
-  )
+  return { ...stored, value, headers, features }
 }
 
 const randomIdOf = (env: ClientEnv): string => Buffer.from(env.random.bytes(RANDOM_ID_BYTES)).toString('hex')
@@ -243,7 +228,7 @@ const IDEMPOTENCY_KEY = {
 
 export function jobOfRecord<Data>(record: ShareConsumerRecord, data: Data, signal: AbortSignal): Job<Data> {
   const headers = textHeadersOf(record.headers)
-  const job = {
+  const job: Omit<Job<Data>, 'idempotencyKey'> = {
     id: jobIdOf(record, headers),
     name: headers[NAME_HEADER],
     repeatJobKey: REPEAT_COUNT_HEADER in headers ? headers[SCHEDULE_ID_HEADER] : undefined,

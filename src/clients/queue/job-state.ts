@@ -36,11 +36,6 @@ export const FINISHED_JOBS_SEARCHED_MAX = 10_000
 /** A dead letter that is older than its job by more than this is of an earlier topic with the same name. */
 const CLOCK_SLACK_MS = 1000
 
-const REUSED_ID_WARNING =
-  'getJobState reports the newest job that has left a trace. The queue has deleted jobs, so if the program uses ids ' +
-  'again, a later job with the id may have ended differently'
-
-type WarningQueue = QueueOfGroup & { readonly warn: (message: string) => void }
 type GroupProgress = Awaited<ReturnType<typeof groupProgressOf>>
 
 interface DeadLetter {
@@ -57,12 +52,12 @@ interface ScheduledJobs {
 }
 
 /** `scheduleKey` is the key that a delayed job with this id has in the schedule topic. */
-export function findJobState(of: WarningQueue, id: string, scheduleKey: Uint8Array): Promise<JobStateOfId> {
+export function findJobState(of: QueueOfGroup, id: string, scheduleKey: Uint8Array): Promise<JobStateOfId> {
   const acls = `Read on topic ${of.topic} and on topic ${scheduleTopicOf(of.topic)}, and Describe on group ${of.group}`
   return needingAcls(acls, stateOfId(of, id, scheduleKey))
 }
 
-async function stateOfId(of: WarningQueue, id: string, scheduleKey: Uint8Array): Promise<JobStateOfId> {
+async function stateOfId(of: QueueOfGroup, id: string, scheduleKey: Uint8Array): Promise<JobStateOfId> {
   const { state: scheduled, dueKey, isPartial } = await findInSchedules(of, id, scheduleKey)
   if (scheduled !== undefined) return scheduled
   const group = await groupProgressOf(of)
@@ -118,7 +113,7 @@ async function findInSchedules(of: QueueOfGroup, id: string, key: Uint8Array): P
 }
 
 /** `trimmed` has the other partitions that may have deleted a newer job with the same id. */
-async function stateOfStoredJob(of: WarningQueue, job: StoredJob, trimmed: readonly number[]): Promise<JobStateOfId> {
+async function stateOfStoredJob(of: QueueOfGroup, job: StoredJob, trimmed: readonly number[]): Promise<JobStateOfId> {
   if (job.isUndecided) return 'unknown'
   const { partition, offset } = job
   const progressNow = () => describeJob(of.cluster, { topic: of.topic, partition, offset, groupId: of.group })
@@ -161,7 +156,7 @@ async function includesLastDeletedJob(of: QueueOfGroup, failures: readonly DeadL
   )
 }
 
-async function stateOfDeletedJob(of: WarningQueue, failures: readonly DeadLetter[]): Promise<JobStateOfId> {
+async function stateOfDeletedJob(of: QueueOfGroup, failures: readonly DeadLetter[]): Promise<JobStateOfId> {
   const [last] = failures.toSorted((a, b) => b.timestampMs - a.timestampMs)
   if (last === undefined) return 'unknown'
   const job = { headers: last.origin.copy?.headers ?? [], timestampMs: last.timestampMs }
@@ -170,10 +165,10 @@ async function stateOfDeletedJob(of: WarningQueue, failures: readonly DeadLetter
 
 /**
  * For a queue that has deleted later jobs. A job with a reusable id comes through the schedule topic, so a later one
- * leaves its record or its tombstone there. Compaction removes both in the end, so this warns when it returns true.
+ * leaves its record or its tombstone there. Compaction removes both in the end, so true is no proof.
  */
 async function seemsLastWithId(
-  of: WarningQueue,
+  of: QueueOfGroup,
   id: string,
   job: Pick<StoredJob, 'headers' | 'timestampMs'>,
 ): Promise<boolean> {
@@ -189,7 +184,6 @@ async function seemsLastWithId(
       if ((isOwnPartition && value !== null) || timestampMs > job.timestampMs + slackMs) return false
     }
   }
-  of.warn(REUSED_ID_WARNING)
   return true
 }
 

@@ -56,8 +56,8 @@ export function jobTimingOf(clock: Clock, fields: Record<string, unknown>): JobT
   const ttlMs = durationArgument('deduplication.ttl', settings['ttl'], 1)
   const [extend, replace] = ['extend', 'replace'].map((name) => flagArgument(`deduplication.${name}`, settings[name]))
   if (!extend && !replace) {
-    if (ttlMs !== undefined) return { jobId, dueMs, deduplication: { id, ttlMs } }
-    return { jobId, dueMs, deduplication: { id }, hasUniqueJobId: jobId !== undefined && dueMs === undefined }
+    const hasUniqueJobId = jobId !== undefined && dueMs === undefined
+    return { jobId, dueMs, deduplication: ttlMs === undefined ? { id } : { id, ttlMs }, hasUniqueJobId }
   }
   if (extend && replace && ttlMs !== undefined && delay === ttlMs && jobId === undefined)
     return { jobId: `debounce:${id}`, dueMs }
@@ -96,7 +96,7 @@ function repeatTimingOf(clock: Clock, fields: Record<string, unknown>, jobId: un
   return { jobId: key, repeat, dueMs: isImmediate ? Math.floor(clock.nowMs()) : undefined }
 }
 
-function dueMsOf(clock: Clock, { delay, at, jobId }: Record<string, unknown>): number | undefined {
+function dueMsOf(clock: Clock, { delay, at }: Record<string, unknown>): number | undefined {
   if (at !== undefined) {
     if (delay !== undefined) throw new TypeError('give delay or at, not both')
     return timeArgument('at', at)
@@ -105,7 +105,7 @@ function dueMsOf(clock: Clock, { delay, at, jobId }: Record<string, unknown>): n
   if (typeof delay !== 'number' || !Number.isFinite(delay) || delay < 0) {
     refuseArgument('delay', delay, 'a number of milliseconds, 0 or more')
   }
-  return delay === 0 && jobId === undefined ? undefined : timeArgument('delay', clock.nowMs() + delay)
+  return delay === 0 ? undefined : timeArgument('delay', clock.nowMs() + delay)
 }
 
 function durationArgument(name: string, value: unknown, min: number): number | undefined {

@@ -12,7 +12,6 @@ import { QueueError, toQueueError, withSecurityHint } from './errors.ts'
 import { IdTurns } from './id-turns.ts'
 import { holdsUniqueId, type JobRecord, jobRecordBytes, RELEASE_HEADERS } from './job-record.ts'
 import type { QueueSettings } from './options.ts'
-import { RemovalWatch } from './removal-watch.ts'
 import type { Sending, Setup, TopicKind } from './sending.ts'
 import { SerializerCalls } from './serializers.ts'
 import {
@@ -33,12 +32,13 @@ export class JobWriter {
   readonly #cluster: Cluster
   readonly #warn: (message: string) => void
   readonly #onUniqueId: () => void
-  readonly #removals: RemovalWatch
   readonly #serializing: SerializerCalls | undefined
   readonly #drained = new Condition()
   /** Keeps a batch within the leader's limit on cron patterns. */
   readonly #repeating = new Limiter(BATCH_PATTERNS_MAX)
   readonly #turns = new IdTurns()
+  /** Resolves once the removals and the admissions of all calls so far have ended. */
+  #barrier: Promise<unknown> = Promise.resolve()
   #producer: Producer | undefined
   /**
    * The set-up of the queue's topic and of its schedule topic. All calls wait for the same promise, which keeps them in
@@ -57,7 +57,6 @@ export class JobWriter {
     this.#cluster = cluster
     this.#warn = warn
     this.#onUniqueId = onUniqueId
-    this.#removals = new RemovalWatch(cluster, scheduleTopicOf(topic), (text) => warn(`queue ${topic}: ${text}`))
     this.#serializing =
       serializer && new SerializerCalls(cluster.env.timers, serializer, topic, cluster.requestTimeoutMs)
   }
@@ -97,7 +96,7 @@ export class JobWriter {
 
   async #write(
     { key, value, headers: own, scheduleId, features }: JobRecord,
-    { revise, releasesWindow = false, warnsOfRelease = false }: Sending,
+    { revise, removal, admission }: Sending,
     serializerHeaders: JobRecord['headers'] = [],
   ): Promise<ProducedRecordMetadata> {
     const headers = serializerHeaders.length === 0 ? own : [...own, ...serializerHeaders]
@@ -107,6 +106,10 @@ export class JobWriter {
     const timestampMs = features.includes('repeat') ? this.#cluster.env.clock.nowMs() : undefined
     const setup = this.setUp(kind)
     const turn = scheduleId === undefined ? undefined : this.#turns.take(scheduleId, revise !== undefined)
+    const awaited = removal === undefined ? admission : turn!.ended
+    if (awaited !== undefined) this.#barrier = Promise.allSettled([this.#barrier, awaited]).then(() => undefined)
+    // Removals don't wait for each other, so that they share requests.
+    const barrier = removal === undefined ? this.#barrier : undefined
     try {
       const ready = await setup
       for (const feature of features) {
@@ -117,14 +120,13 @@ export class JobWriter {
         throw new QueueError('unsupported', problem)
       }
       const write = async (): Promise<ProducedRecordMetadata> => {
+        await Promise.all([barrier, admission])
         if (turn?.earlier !== undefined) await turn.earlier
         const final = revise === undefined ? headers : [...(await revise(scheduleId!)).headers, ...serializerHeaders]
         const send = (some: JobRecord['headers']) =>
           ready.producer.send({ topic, key, value, headers: some, timestampMs })
-        if (!releasesWindow || ready.level < FeatureLevel.JOB_RULES) return send(final)
-        const [release, cancellation] = await Promise.all([send(RELEASE_HEADERS), send(final)])
-        if (warnsOfRelease) await this.#removals.check(release)
-        return cancellation
+        if (removal?.releasesWindow !== true || ready.level < FeatureLevel.JOB_RULES) return send(final)
+        return (await Promise.all([send(RELEASE_HEADERS), send(final)]))[1]
       }
       // While repeating jobs wait for their turn, other schedules must not overtake them.
       const mustWait = kind === 'schedules' && (features.includes('repeat') || !this.#repeating.hasFreeSlot)
@@ -160,7 +162,7 @@ export class JobWriter {
     }
   }
 
-  /** In version 0.4.0, an ordinary topic acknowledges a scheduled job too, but never delivers it. */
+  /** An ordinary topic may acknowledge a scheduled job too, but never delivers it. */
   async #confirmScheduleTopic(): Promise<void> {
     await this.setUp('schedules').catch((error: QueueError) => {
       if (error.code === 'refused') throw error

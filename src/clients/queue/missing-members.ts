@@ -1,5 +1,6 @@
 // The public members and events of BullMQ's Queue, Worker and Job that this library lacks. Using one causes a warning
 // that says what to use instead. It still reads as undefined, so that a program can test for it, or assign its own.
+// Where that would pass for an answer, it throws TypeError instead: a job's outcome, and events that BullMQ would emit.
 // `verify/jobs/bullmq/members.ts` compares these tables with BullMQ's type declarations.
 
 // oxlint-disable-next-line no-restricted-imports -- only a type
@@ -114,6 +115,18 @@ const ADDED_JOB: Table = [
   ['name queueName timestamp attemptsMade repeatJobKey', 'the result of add has only id and data'],
 ]
 
+/** A handler has no use for these, so the error can't fail a job that has had its effect. */
+const REFUSED = new Set([
+  ...['returnvalue', 'failedReason', 'finishedOn'].map((name) => `job.${name}`),
+  ...['waiting', 'removed', 'cleaned'].map((name) => `queue event ${name}`),
+])
+
+function report(member: string, advice: string, warn: Warn, mayThrow = true): void {
+  const message = `BullMQ's ${member} is missing in chronik/queue: ${advice}`
+  if (mayThrow && REFUSED.has(member)) throw new TypeError(message)
+  warn(message)
+}
+
 const entriesOf = (table: Table): (readonly [string, string])[] =>
   table.flatMap(([names, advice]) => names.split(' ').map((name) => [name, advice] as const))
 
@@ -127,7 +140,8 @@ function descriptorsOf(
     {
       configurable: true,
       get() {
-        warn(this, `BullMQ's ${owner}.${name} is missing in chronik/queue: ${advice}`)
+        // A job that has just been added has no outcome, in BullMQ too.
+        report(`${owner}.${name}`, advice, (message) => warn(this, message), table !== ADDED_JOB)
       },
       set(value: unknown) {
         Object.defineProperty(this, name, { value, writable: true, enumerable: true, configurable: true })
@@ -155,7 +169,7 @@ export function warnOfMissingMembers(kind: keyof typeof CLASSES, instance: Event
   Object.defineProperty(instance, WARN, { value: warn })
   instance.on('newListener', (event: string) => {
     const advice = CLASSES[kind].events.get(event)
-    if (advice !== undefined) warn(`BullMQ's ${kind} event ${event} is missing in chronik/queue: ${advice}`)
+    if (advice !== undefined) report(`${kind} event ${event}`, advice, warn)
   })
 }
 

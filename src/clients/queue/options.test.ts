@@ -74,5 +74,4 @@ test('options of a job that are not valid are refused', () => {
   ]
   for (const [options, message] of refused) assert.throws(() => recordOf(options), { name: 'TypeError', message })
   assert.equal(recordOf({ delay: 0 }).scheduleId, undefined)
-  assert.equal(recordOf({ delay: 0, jobId: 'now' }).scheduleId, 'now')
 })

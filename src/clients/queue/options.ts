@@ -33,16 +33,18 @@ export interface CommonQueueSettings {
   readonly topic: string
   readonly connection: Pick<BootstrapOptions, 'bootstrap' | 'clientId' | 'requestTimeoutMs' | 'tls' | 'login'>
   readonly encoding: JobEncoding
+  readonly isEncodingGiven: boolean
   readonly serializer: JobSerializer | undefined
   readonly deserializer: JobDeserializer | undefined
   readonly isLikeBullMq: boolean
-  readonly isOrdered: boolean
+  /** It includes the config that the option `ordering` stands for. */
   readonly topicConfig: Readonly<Record<string, string>>
 }
 
 export interface QueueSettings extends CommonQueueSettings {
   readonly bufferBytes: number
   readonly group: string
+  readonly isGroupGiven: boolean
   /** The defaults for jobs that don't set these options. */
   readonly defaults: AttemptSettings & { readonly group: string }
 }
@@ -110,7 +112,13 @@ export function queueSettingsOf(name: unknown, options: unknown): QueueSettings 
   const bufferBytes = optionalIntegerArgument('bufferBytes', fields['bufferBytes'], 1, Number.MAX_SAFE_INTEGER)
   const common = commonSettingsOf(name, fields)
   const group = fields['group'] === undefined ? common.topic : textArgument('group', fields['group'])
-  return { ...common, group, bufferBytes: bufferBytes ?? BUFFER_BYTES, defaults: { ...defaults, group } }
+  return {
+    ...common,
+    group,
+    isGroupGiven: fields['group'] !== undefined,
+    bufferBytes: bufferBytes ?? BUFFER_BYTES,
+    defaults: { ...defaults, group },
+  }
 }
 
 export function attemptSettingsOf({ attempts, backoff, timeout }: Record<string, unknown>): AttemptSettings {
@@ -185,7 +193,6 @@ function commonSettingsOf(name: unknown, fields: Record<string, unknown>): Commo
     refuseArgument('compatibility', compatibility, "'bullmq'")
   return {
     isLikeBullMq: compatibility === 'bullmq',
-    isOrdered: ordering === 'key',
     topic: topicArgument("the queue's name", name),
     connection: {
       bootstrap: bootstrapOf(fields['bootstrap']),
@@ -196,9 +203,10 @@ function commonSettingsOf(name: unknown, fields: Record<string, unknown>): Commo
     },
     encoding:
       ENCODINGS.find((known) => known === encoding) ?? refuseArgument('encoding', encoding, 'json, text or bytes'),
+    isEncodingGiven: fields['encoding'] !== undefined,
     serializer: withMethod<JobSerializer>('serializer', fields['serializer'], 'serialize'),
     deserializer: withMethod<JobDeserializer>('deserializer', fields['deserializer'], 'deserialize'),
-    topicConfig,
+    topicConfig: ordering === 'key' ? { ...topicConfig, [SHARE_ORDERING_CONFIG]: 'key' } : topicConfig,
   }
 }
 

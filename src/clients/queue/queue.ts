@@ -8,6 +8,8 @@
 import { EventEmitter } from 'node:events'
 import { integerArgument, objectArgument, refuseArgument } from '#foundation/base/arguments.ts'
 import { FeatureLevel } from '#foundation/base/format-level.ts'
+import { scheduleTopicOf } from '#foundation/base/features/schedule-terms.ts'
+import { type CancelResult, prepareCancellation } from '#clients/client/admin/schedule-records.ts'
 import { Cluster } from '#clients/client/cluster.ts'
 import type { ProducedRecordMetadata } from '#clients/client/producer/produce-batch.ts'
 import { Limiter } from '#foundation/env/limiter.ts'
@@ -20,6 +22,7 @@ import { countJobs, jobStatesArgument, type QueueOfGroup, retryFailedJobs } from
 import { encodeJobData } from './job-data.ts'
 import {
   cancellationOf,
+  holdsUniqueId,
   jobIdAt,
   jobIdOfSchedule,
   type JobRecord,
@@ -51,6 +54,9 @@ import type {
 } from './types.ts'
 import type { Revision, Sending, Upsert } from './sending.ts'
 
+/** How many calls of `remove` look up their job at once, and how long that may delay a cancellation. */
+const LOOKUPS = { countMax: 64, waitMsMax: 5000 }
+
 export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
   static {
     declareMissingMembers('queue', this.prototype)
@@ -63,11 +69,11 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
   readonly #limits: QueueLimits
   readonly #group: QueueOfGroup
   readonly #writer: JobWriter
-  /** These two only warn: of a group without workers, and of an inflated job count. */
   readonly #watch: GroupWatch
   readonly #markers: MarkerWatch
   readonly #warnings = new Set<string>()
   readonly #retrying = new Limiter(1)
+  readonly #lookingUp = new Limiter(LOOKUPS.countMax)
   readonly #missingOfAdded = addedJobDescriptorsOf((message) => this.#warn(message))
   #closing: Promise<void> | undefined
 
@@ -91,8 +97,7 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
    * TypeError for data or options that are not valid, and otherwise with QueueError.
    */
   async add(data: Data, options?: JobOptions, ...excess: never[]): Promise<AddedJob<Data>> {
-    const warning = checkAddCall(this.#settings, data, options, excess)
-    if (warning !== undefined) this.#warn(`queue ${this.name}: ${warning}`)
+    checkAddCall(this.#settings, data, options, excess)
     return await this.#add(data, options)
   }
 
@@ -106,22 +111,18 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
       return jobRecordOf(this.#env, value, options, defaults, call)
     }
     const record = recordBeside()
-    if (record.warning !== undefined) this.#warn(`queue ${this.name}: ${record.warning}`)
     const repeat = options?.repeat
     let revise: Revision | undefined
     if (isLikeBullMq && repeat?.every !== undefined && (isUpsert || repeat.key !== undefined))
       revise = async (id) => recordBeside(await this.#schedulerOf(id))
     else if (!isLikeBullMq && repeat !== undefined) {
-      const warn = (message: string): void => this.#warn(`queue ${this.name}: ${message}`)
-      const source = {
-        cluster: this.#cluster,
-        queue: this.name,
-        schedulerOf: (id: string) => this.#schedulerOf(id),
-        warn,
-      }
+      const source = { cluster: this.#cluster, queue: this.name, schedulerOf: (id: string) => this.#schedulerOf(id) }
       revise = schedulerRevision(source, record, options!, upsert)
     }
-    const stored = await this.#send(record, { revise, job: { data } })
+    this.#refuseIfClosed()
+    const admission =
+      holdsUniqueId(record.features) && !this.#settings.isGroupGiven ? this.#watch.admitUniqueId() : undefined
+    const stored = await this.#send(record, { revise, admission, job: { data } })
     const added = { id: record.scheduleId === undefined ? jobIdAt(stored) : jobIdOfSchedule(record.scheduleId), data }
     return isLikeBullMq ? Object.defineProperties(added, this.#missingOfAdded) : added
   }
@@ -174,11 +175,15 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
   }
 
   /**
-   * Cancels the scheduled job with this id, and ends its deduplication window unless `keepDeduplication` is true. If
-   * this resolves before the job is due, the job never runs. It has no effect on a job that is already due, or that
-   * does not exist.
+   * Cancels the delayed job with this id. Resolves with true if that job will never run. With false, no such job was
+   * delayed, so one that is due still runs. Undefined means that the job could not be looked up, as without the Read
+   * ACL; a delayed one is cancelled all the same. Its deduplication id stays taken, unless `keepDeduplication` is false,
+   * which is the default with `compatibility: 'bullmq'`.
    */
-  async remove(jobId: string, options?: { readonly keepDeduplication?: boolean | undefined }): Promise<void> {
+  async remove(
+    jobId: string,
+    options?: { readonly keepDeduplication?: boolean | undefined },
+  ): Promise<boolean | undefined> {
     const { isLikeBullMq } = this.#settings
     // As a callback of `map`, it gets an index.
     const keeps: unknown = typeof options === 'object' ? options?.keepDeduplication : undefined
@@ -186,8 +191,15 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
     const cancellation = cancellationOf(jobId, isLikeBullMq ? JOB_ID_PREFIX : '')
     if (isLikeBullMq && /^(\d+:\d+|repeat:.*:\d+)$/s.test(jobId))
       throw new QueueError('unsupported', `job ${jobId} is in the queue already; remove cancels only delayed jobs`)
-    const warnsOfRelease = keeps === undefined && !isLikeBullMq
-    await this.#send(cancellation, { releasesWindow: keeps !== true, warnsOfRelease })
+    const place = { topic: scheduleTopicOf(this.name), id: cancellation.key! }
+    let resultOf!: () => CancelResult
+    const revise: Revision = async () => {
+      resultOf = await this.#lookingUp.within(() => prepareCancellation(this.#cluster, place, LOOKUPS.waitMsMax))
+      return cancellation
+    }
+    await this.#send(cancellation, { revise, removal: { releasesWindow: !(keeps ?? !isLikeBullMq) } })
+    const result = resultOf()
+    return result === 'unknown' ? undefined : result === 'cancelled'
   }
 
   /** The number of jobs in each of these states, or in all. Counting the failed ones reads the dead-letter topic. */
@@ -201,8 +213,7 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
    */
   async getJobState(id: string): Promise<JobStateOfId> {
     const key = Buffer.from((this.#settings.isLikeBullMq ? JOB_ID_PREFIX : '') + textArgument("the job's id", id))
-    const warn = (message: string): void => this.#warn(`queue ${this.name}: ${message}`)
-    return this.#withGroup('getJobState', (of) => findJobState({ ...of, warn }, id, key), FeatureLevel.UNIQUE_JOBS)
+    return this.#withGroup('getJobState', (of) => findJobState(of, id, key), FeatureLevel.UNIQUE_JOBS)
   }
 
   /** Adds each failed job to the queue again, once, with all its attempts. Resolves with their number. */

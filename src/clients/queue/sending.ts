@@ -9,20 +9,20 @@ export type TopicKind = 'jobs' | 'schedules'
 /** A call of `upsertJobScheduler`. With `hasDefaultName`, the program gave no name, so the id serves as one. */
 export type Upsert = { readonly hasDefaultName: boolean }
 
-/** Reads the stored scheduler, and returns the record to send. It runs after the earlier calls with that id. */
+/** Reads the stored job or scheduler, and returns the record to send. It runs after the earlier calls with that id. */
 export type Revision = (scheduleId: string) => Promise<JobRecord>
 
 export interface Sending {
   /** The data, for a queue with a serializer. */
   readonly job?: { readonly data: unknown }
   readonly revise?: Revision | undefined
-  /**
-   * Whether a cancellation also ends the job's deduplication window. Brokers do that only from `FeatureLevel.JOB_RULES`
-   * on.
-   */
-  readonly releasesWindow?: boolean
-  /** Whether to warn if that has freed a deduplication id. */
-  readonly warnsOfRelease?: boolean
+  /** Set for `remove`. Later calls wait for it, because they may need the ids that it frees. */
+  readonly removal?: {
+    /** Whether it also ends the job's deduplication window. Brokers do that from `FeatureLevel.JOB_RULES` on. */
+    readonly releasesWindow: boolean
+  }
+  /** The record is sent only once this has resolved. Later calls wait for it too, which keeps their order. */
+  readonly admission?: Promise<void> | undefined
 }
 
 export interface Setup extends JobTopic {

@@ -1,4 +1,4 @@
-// Creates the topics of a job queue if they are missing, and warns of configs that would lose jobs. There are three:
+// Creates the topics of a job queue if they are missing, and refuses configs that would lose jobs. There are three:
 // the topic of the jobs, its dead-letter topic, and its schedule topic. Where it can, it makes the first one a queue.
 // The brokers then retry failed jobs with a back-off, and retention spares unfinished ones.
 
@@ -25,19 +25,19 @@ import { retryKafkaRequest } from '#clients/client/retrying.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { isMissingAcl, needingAcls, QueueError } from './errors.ts'
 import type { JobFeature } from './job-record.ts'
-import { collisionWarning, isRedriveTopic, refuseCompanionTopic } from './name-collisions.ts'
+import { isRedriveTopic, refuseCompanionName, refuseCompanionTopic } from './name-collisions.ts'
 import type { CommonQueueSettings } from './options.ts'
 import {
   allowsQueue,
-  conversionWarning,
+  contradictionsOf,
   KEEP_RECORDS,
-  mayBecomeQueue,
-  newQueueDefaults,
-  newQueueWarning,
-  ordinaryTopicWarning,
-  queueWarning,
+  lossyConfigsOf,
+  missingConfigsOf,
+  newTopicConfig,
+  shownConfigs,
+  type StoredTopicConfig,
   type TopicConfig,
-} from './retention-choice.ts'
+} from './topic-config.ts'
 
 export interface QueueSetupContext {
   readonly cluster: Cluster
@@ -55,10 +55,8 @@ export interface JobTopic {
   readonly jobBytesMax: number | undefined
 }
 
-const ORDERED = { [SHARE_ORDERING_CONFIG]: 'key' }
 const JOB_BYTES_CONFIG = 'max.message.bytes'
 const JOB_BYTES_DEFAULT = 1_048_588
-const jobBytesMaxIn = (configs: TopicConfig): number | undefined => Number(configs[JOB_BYTES_CONFIG]) || undefined
 
 /** The feature level from which the brokers support each job option. `QUEUES` also introduces the queue property. */
 const FEATURE_LEVELS: Readonly<Record<JobFeature, number>> = {
@@ -75,7 +73,7 @@ const FEATURE_LEVELS: Readonly<Record<JobFeature, number>> = {
 /** `operation` is the ACL that the client needs on the topic anyway. Throws QueueError. */
 export async function ensureJobTopic(
   context: QueueSetupContext,
-  { topic, topicConfig, isOrdered }: CommonQueueSettings,
+  { topic, topicConfig }: CommonQueueSettings,
   operation: 'Read' | 'Write',
 ): Promise<JobTopic> {
   const { cluster } = context
@@ -83,48 +81,106 @@ export async function ensureJobTopic(
     cluster.anyConnection(),
   )
   const level = isChronik ? await fetchClusterFeatureLevel(cluster) : 0
-  const warn = (message: string | undefined): void => void (message !== undefined && context.warn(message))
+  const isOrdered = topicConfig[SHARE_ORDERING_CONFIG] === 'key'
   const levelProblem = isOrdered ? unsupportedFeatureProblem(topic, { level }, 'ordering') : undefined
   if (levelProblem !== undefined) throw new QueueError('unsupported', levelProblem)
   const wantsQueue = level >= FeatureLevel.QUEUES && allowsQueue(topicConfig)
-  // The reader of another queue's dead letters may start before that queue's workers.
-  const letters = topic.startsWith('dlq.') && QUEUE_DEAD_LETTER_TOPIC_CONFIGS
-  const defaults = wantsQueue ? { ...newQueueDefaults(topicConfig), ...letters } : KEEP_RECORDS
-  if (await createIfMissing(cluster, topic, { ...defaults, ...topicConfig, ...(isOrdered && ORDERED) }, operation)) {
-    warn(collisionWarning(topic, operation, topicConfig))
-    if (wantsQueue) warn((letters ? queueWarning : newQueueWarning)(topic, topicConfig))
-    return {
-      level,
-      isQueue: wantsQueue,
-      isProtected: topicConfig[PROTECTION_CONFIG] === 'true',
-      jobBytesMax: jobBytesMaxIn(topicConfig),
+  const newConfigs = (): TopicConfig => {
+    refuseCompanionName(topic)
+    // The reader of another queue's dead letters may start before that queue's workers.
+    const letters = wantsQueue && topic.startsWith('dlq.') && QUEUE_DEAD_LETTER_TOPIC_CONFIGS
+    return { ...newTopicConfig(topicConfig, wantsQueue), ...letters, ...topicConfig }
+  }
+  if (await createIfMissing(cluster, topic, newConfigs, operation))
+    return jobTopicOf(level, { ...topicConfig, [QUEUE_CONFIG]: String(wantsQueue) })
+  const stored = await topicConfigsOf(cluster, topic)
+  await refuseCompanionTopic(cluster, topic, level, stored?.values)
+  if (stored === undefined) {
+    const requested = Object.keys(topicConfig)
+    const need = 'this needs the ACL DescribeConfigs on the topic'
+    if (requested.length > 0) {
+      const problem = `can't check that topic ${topic} has ${shownConfigs(requested, topicConfig)}`
+      throw new QueueError('unauthorized', `${problem}; ${need}, or leave out topicConfig and ordering`)
     }
+    context.warn(`can't check that the retention of topic ${topic} keeps waiting jobs; ${need}`)
+    return { level, isQueue: level >= FeatureLevel.QUEUES ? undefined : false, jobBytesMax: undefined }
   }
-  const configs = await topicConfigsOf(cluster, topic)
-  await refuseCompanionTopic(cluster, topic, level, configs)
-  warn(collisionWarning(topic, operation, topicConfig, configs))
-  if (isOrdered) await ensureOrdered(context, topic, configs)
-  if (configs === undefined) {
-    const risk = `can't check that the retention of topic ${topic} keeps waiting jobs`
-    context.warn(`${risk}; this needs the ACL DescribeConfigs on the topic`)
-    return { level, isQueue: level >= FeatureLevel.QUEUES ? undefined : false, jobBytesMax: jobBytesMaxIn(topicConfig) }
-  }
-  let isQueue = configs[QUEUE_CONFIG] === 'true'
-  if (isQueue) warn(queueWarning(topic, topicConfig))
-  else {
-    isQueue = wantsQueue && mayBecomeQueue(configs, topicConfig) && (await makeQueue(context, topic))
-    warn((isQueue ? conversionWarning : ordinaryTopicWarning)(topic, configs, topicConfig))
-  }
-  if (isQueue && operation === 'Read') {
-    await untilLeadersAgree(
-      cluster,
-      topic,
-      { type: 'topic', name: topic },
-      ({ name, value }) => name === QUEUE_CONFIG && value !== 'true',
-    )
-  }
-  return { level, isQueue, isProtected: configs[PROTECTION_CONFIG] === 'true', jobBytesMax: jobBytesMaxIn(configs) }
+  const changes = await configureTopic(context, { topic, wantsQueue, operation }, stored, topicConfig)
+  const jobTopic = jobTopicOf(level, { ...stored.values, ...changes })
+  // Leaders apply a topic's configs by their own copies, which may lag.
+  const awaited = Object.keys(changes)
+  if (isOrdered) awaited.push(SHARE_ORDERING_CONFIG)
+  if (jobTopic.isQueue === true && operation === 'Read' && QUEUE_CONFIG in stored.overrides) awaited.push(QUEUE_CONFIG)
+  const isStale = ({ name, source }: ConfigEntry): boolean => awaited.includes(name) && source !== 'topic'
+  if (awaited.length > 0) await untilLeadersAgree(cluster, topic, { type: 'topic', name: topic }, isStale)
+  return jobTopic
 }
+
+function jobTopicOf(level: number, configs: TopicConfig): JobTopic {
+  return {
+    level,
+    isQueue: configs[QUEUE_CONFIG] === 'true',
+    isProtected: configs[PROTECTION_CONFIG] === 'true',
+    jobBytesMax: Number(configs[JOB_BYTES_CONFIG]) || undefined,
+  }
+}
+
+interface TopicUse {
+  readonly topic: string
+  readonly wantsQueue: boolean
+  readonly operation: 'Read' | 'Write'
+}
+
+/**
+ * Gives an existing topic the requested configs, and makes it a queue if it may become one. Returns the configs that it
+ * has set. Throws QueueError.
+ */
+async function configureTopic(
+  { cluster, warn }: QueueSetupContext,
+  { topic, wantsQueue, operation }: TopicUse,
+  stored: StoredTopicConfig,
+  requested: TopicConfig,
+): Promise<TopicConfig> {
+  const contradicted = contradictionsOf(stored, requested)
+  if (contradicted.length > 0) {
+    const [actual, wanted] = [stored.values, requested].map((configs) => shownConfigs(contradicted, configs))
+    const advice = 'change the topic with "chronik topic alter", or change the options topicConfig and ordering'
+    throw new QueueError('refused', `topic ${topic} has ${actual}, but this client asks for ${wanted}; ${advice}`)
+  }
+  const alter = (changes: Record<string, string | null>): Promise<void> =>
+    needingAcls(
+      `AlterConfigs on topic ${topic}, to set ${shownConfigs(Object.keys(withoutNulls(changes)), changes)}`,
+      alterConfig(cluster, { type: 'topic', name: topic }, changes),
+    )
+  const isQueue = stored.values[QUEUE_CONFIG] === 'true'
+  const becomesQueue =
+    wantsQueue && !isQueue && allowsQueue({ ...stored.overrides, 'cleanup.policy': stored.values['cleanup.policy']! })
+  const asQueue = becomesQueue ? { [QUEUE_CONFIG]: 'true' } : {}
+  const missing = missingConfigsOf(stored, requested)
+  const changes = { ...asQueue, ...missing }
+  let refusal = ''
+  try {
+    if (Object.keys(changes).length > 0) await alter(changes)
+    if (isQueue || becomesQueue) return withoutNulls(changes)
+  } catch (error) {
+    // Jobs also run in an ordinary topic.
+    const mayGoOn = error instanceof QueueError && ['unauthorized', 'refused'].includes(error.code)
+    if (!mayGoOn || Object.keys(missing).length > 0) throw error
+    refusal = ` (it can't become a queue: ${error.message})`
+  }
+  const lossy = lossyConfigsOf(stored, requested)
+  if (lossy.length === 0) return withoutNulls(missing)
+  const problem =
+    `topic ${topic} has ${shownConfigs(lossy, stored.values)}, so jobs can be deleted before they have run; ` +
+    `set ${shownConfigs(lossy, KEEP_RECORDS)} on the topic, or confirm its configs in topicConfig${refusal}`
+  if (operation === 'Write') throw new QueueError('refused', problem)
+  // A worker that stopped here would only let more jobs expire.
+  warn(problem)
+  return withoutNulls(missing)
+}
+
+const withoutNulls = (changes: Record<string, string | null>): TopicConfig =>
+  Object.fromEntries(Object.entries(changes).filter((entry): entry is [string, string] => entry[1] !== null))
 
 /** Why a job with this feature would not be treated as its options say. */
 export function unsupportedFeatureProblem(
@@ -163,65 +219,28 @@ export async function untilLeadersAgree(
   })
 }
 
-/** A worker that started first may have created the topic, so an existing one gets the config too. Throws QueueError. */
-async function ensureOrdered(
-  { cluster, warn }: QueueSetupContext,
-  topic: string,
-  configs: TopicConfig | undefined,
-): Promise<void> {
-  if (configs === undefined)
-    return warn(`can't check that topic ${topic} is ordered by key; this needs the ACL DescribeConfigs on the topic`)
-  const resource = { type: 'topic', name: topic } as const
-  if (configs[SHARE_ORDERING_CONFIG] === 'none') {
-    const advice = `set it to key with "chronik topic alter", or leave out the option ordering`
-    throw new QueueError('refused', `topic ${topic} has ${SHARE_ORDERING_CONFIG}=none; ${advice}`)
-  }
-  if (configs[SHARE_ORDERING_CONFIG] === undefined)
-    await needingAcls(`AlterConfigs on topic ${topic}, to order it by key`, alterConfig(cluster, resource, ORDERED))
-  await untilLeadersAgree(
-    cluster,
-    topic,
-    resource,
-    ({ name, value }) => name === SHARE_ORDERING_CONFIG && value !== 'key',
-  )
-}
-
-async function makeQueue({ cluster, warn }: QueueSetupContext, topic: string): Promise<boolean> {
-  try {
-    await alterConfig(cluster, { type: 'topic', name: topic }, { [QUEUE_CONFIG]: 'true' })
-    return true
-  } catch (error) {
-    if (!(error instanceof KafkaError) || error.retriable) throw error
-    const reason = isMissingAcl(error) ? 'this client lacks an ACL for that' : error.message
-    warn(
-      `topic ${topic} is not a queue, so other kinds of workers can skip or drop its jobs; set ${QUEUE_CONFIG}=true on it (${reason})`,
-    )
-    return false
-  }
-}
-
 /**
  * The broker would create it at the first dead letter, but a consumer that comes earlier would create an ordinary
  * topic.
  */
 export async function ensureDefaultDeadLetterTopic(context: QueueSetupContext, queue: string): Promise<void> {
-  const configs = await topicConfigsOf(context.cluster, queue)
-  const name = configs?.[QUEUE_DEAD_LETTER_TOPIC_CONFIG] || defaultDeadLetterTopic(queue)
+  const stored = await topicConfigsOf(context.cluster, queue)
+  const name = stored?.values[QUEUE_DEAD_LETTER_TOPIC_CONFIG] || defaultDeadLetterTopic(queue)
   await ensureDeadLetterTopic(context, name).catch((error: unknown) => {
     if (!isMissingAcl(error)) throw error
   })
 }
 
 /** Throws QueueError. */
-export async function ensureDeadLetterTopic({ cluster, warn }: QueueSetupContext, topic: string): Promise<void> {
-  if (await createIfMissing(cluster, topic, QUEUE_DEAD_LETTER_TOPIC_CONFIGS, 'Write')) return
-  const configs = await topicConfigsOf(cluster, topic)
+export async function ensureDeadLetterTopic({ cluster }: QueueSetupContext, topic: string): Promise<void> {
+  if (await createIfMissing(cluster, topic, () => QUEUE_DEAD_LETTER_TOPIC_CONFIGS, 'Write')) return
+  const configs = (await topicConfigsOf(cluster, topic))?.values
   if (configs?.[TAKES_DEAD_LETTERS_CONFIG] !== 'false') return
   const advice =
     isRedriveTopic(topic, configs) || configs[SCHEDULE_TARGET_CONFIG]
       ? 'it is a companion of another topic, so choose another deadLetterTopic'
       : `set ${TAKES_DEAD_LETTERS_CONFIG}=true on it`
-  warn(`topic ${topic} takes no dead letters, which can stop the queue; ${advice}`)
+  throw new QueueError('refused', `topic ${topic} takes no dead letters, which would stop the queue; ${advice}`)
 }
 
 export function topicExists(cluster: Cluster, name: string): Promise<boolean> {
@@ -245,7 +264,7 @@ export async function ensureScheduledJobTopic(
 async function createIfMissing(
   cluster: Cluster,
   name: string,
-  configs: TopicConfig,
+  configsOf: () => TopicConfig,
   operation: string,
 ): Promise<boolean> {
   const describe = () => describeTopics(cluster, [name])
@@ -253,7 +272,7 @@ async function createIfMissing(
   if (await needingAcls(acl, topicExists(cluster, name))) return false
   // One partition, because all workers then share all jobs. With more, a partition's jobs wait for the workers that it
   // is assigned to.
-  const creating = createTopic(cluster, { name, partitions: 1, configs }, { repeat: true })
+  const creating = createTopic(cluster, { name, partitions: 1, configs: configsOf() }, { repeat: true })
   const isCreated = await needingAcls(`Create on topic ${name}`, succeedsUnless('TOPIC_ALREADY_EXISTS', creating))
   await needingAcls(acl, retryKafkaRequest(cluster, { timeoutMs: cluster.requestTimeoutMs }, describe))
   return isCreated
@@ -269,17 +288,15 @@ async function succeedsUnless(expected: KafkaError['error'], work: Promise<unkno
   }
 }
 
-/** Undefined if the client may not describe them. The queue property and the ordering are left out unless they are set. */
-async function topicConfigsOf(cluster: Cluster, name: string): Promise<TopicConfig | undefined> {
+/** Undefined if the client may not describe them. */
+async function topicConfigsOf(cluster: Cluster, name: string): Promise<StoredTopicConfig | undefined> {
   try {
     // Retry, because the responding node may not know a new topic yet.
     const limits = { timeoutMs: cluster.requestTimeoutMs }
     const entries = await retryKafkaRequest(cluster, limits, () => describeConfig(cluster, { type: 'topic', name }))
-    return Object.fromEntries(
-      entries
-        .filter(({ name, isDefault }) => !isDefault || (name !== QUEUE_CONFIG && name !== SHARE_ORDERING_CONFIG))
-        .map((entry) => [entry.name, entry.value ?? '']),
-    )
+    const configsOf = (some: ConfigEntry[]): TopicConfig =>
+      Object.fromEntries(some.map((entry) => [entry.name, entry.value ?? '']))
+    return { values: configsOf(entries), overrides: configsOf(entries.filter(({ source }) => source === 'topic')) }
   } catch (error) {
     if (isMissingAcl(error)) return undefined
     throw error

@@ -57,7 +57,7 @@ export interface CommonQueueOptions {
   readonly sasl?: QueueSaslOptions | undefined
   /** Default: `chronik-queue`. */
   readonly clientId?: string | undefined
-  /** Default: `json`. */
+  /** Default: `json`. Unless it is given, `add` takes a string with options for BullMQ's `add(name, data)`, and throws. */
   readonly encoding?: JobEncoding | undefined
   /** Replaces `encoding` for the jobs that a Queue adds. A Worker ignores it, so that both can share their options. */
   readonly serializer?: JobSerializer | undefined
@@ -75,7 +75,10 @@ export interface CommonQueueOptions {
    * which this client sets if it is missing. Chronik only.
    */
   readonly ordering?: 'key' | undefined
-  /** Configs for the queue's topic. They apply only if this client creates it. */
+  /**
+   * Configs for the queue's topic. An existing topic gets those that it has not set. If it contradicts one on which jobs
+   * rely, such as the attempts, the client is refused.
+   */
   readonly topicConfig?: Readonly<Record<string, string | number | boolean>> | undefined
 }
 
@@ -147,7 +150,7 @@ export interface DeduplicationOptions {
 
 /** What each job of a scheduler gets. */
 export interface JobTemplate<Data = unknown> {
-  /** Default: the scheduler's id, with a warning. A scheduler that is stored without a name stays without one. */
+  /** Default: the scheduler's id. A scheduler that is stored without a name stays without one. */
   readonly name?: string | undefined
   /** Default: `{}`. */
   readonly data?: Data | undefined
@@ -182,11 +185,11 @@ export interface JobOptions extends DefaultJobOptions {
   /** Runs the job at this time: a Date, epoch milliseconds, or RFC 3339 with an offset. Chronik only. */
   readonly at?: Date | number | string | undefined
   /**
-   * Names the job. Without `delay` or `at`, it is dropped while an unfinished job has the id. With one of them, it
+   * Names the job. Without a `delay` above 0 or `at`, it is dropped while an unfinished job has the id. With one of them, it
    * replaces a job with the id that is not due yet, and `remove` cancels it.
    */
   readonly jobId?: string | undefined
-  /** Like `upsertJobScheduler`. The id is `key` or `jobId`, or else derived from the whole job. */
+  /** Like `upsertJobScheduler`. The id is `key` or `jobId`, or else derived from the whole job. A `jobId` replaces only a scheduler with the same name. */
   readonly repeat?: (RepeatOptions & { readonly key?: string | undefined }) | undefined
   readonly deduplication?: DeduplicationOptions | undefined
 }
@@ -194,6 +197,7 @@ export interface JobOptions extends DefaultJobOptions {
 export interface AddedJob<Data = unknown> {
   /**
    * The `jobId`, which is random for a delayed job without one. Otherwise the deduplication id, or `partition:offset`.
+   * A later job can have the same id.
    */
   readonly id: string
   readonly data: Data
@@ -271,7 +275,7 @@ export interface WorkerCloseOptions {
 
 /** Without a listener, `error` and `warning` become warnings of the process. */
 export interface QueueEventMap {
-  /** A setting can lose or hold up jobs, or a call has another meaning in an earlier release or in BullMQ. */
+  /** Jobs may be held up, a check lacks an ACL, or the program uses a member of BullMQ that the library lacks. */
   warning: [message: string]
 }
 

@@ -8,7 +8,6 @@
 // oxlint-disable-next-line no-restricted-imports -- the public interface is an EventEmitter, which does no I/O
 import { EventEmitter } from 'node:events'
 import { integerArgument, objectArgument, optionalIntegerArgument, refuseArgument } from '#foundation/base/arguments.ts'
-import { messageOfError } from '#foundation/base/error-text.ts'
 import { scheduleTopicOf, SCHEDULING_HEADERS } from '#foundation/base/features/schedule-terms.ts'
 import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { describeJob } from '#clients/client/admin/jobs.ts'
@@ -104,18 +103,13 @@ export class JobWorker<Data = unknown, Result = unknown> extends EventEmitter<Wo
     await this.#setup
   }
 
-  /** How many jobs run at once. Lowering it lets the running jobs finish. */
+  /** How many jobs run at once. Lowering it lets the running jobs finish. An invalid value throws TypeError. */
   get concurrency(): number {
     return this.#concurrency
   }
 
   set concurrency(value: number) {
-    try {
-      this.#concurrency = integerArgument('concurrency', value, 1)
-    } catch (error) {
-      // Up to 0.7.0, any value could be assigned.
-      this.#warn(`${messageOfError(error)}; it stays ${this.#concurrency}`)
-    }
+    this.#concurrency = integerArgument('concurrency', value, 1)
     this.#loop?.setConcurrency(this.#slots)
   }
 

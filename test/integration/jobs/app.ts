@@ -16,9 +16,6 @@ export const CONFIG = {
   'group.share.min.record.lock.duration.ms': '1000',
 }
 
-/** Without it, the client that creates a queue warns that it keeps all jobs. */
-const topicConfig = { 'retention.ms': -1 }
-
 /** A program that uses the library. `events` has what its workers have reported. */
 export class App {
   readonly events: string[] = []
@@ -36,7 +33,7 @@ export class App {
   }
 
   queue(name: string, options: Partial<QueueOptions> = {}): JobQueue {
-    return new JobQueue(this.#env, name, { bootstrap: this.#bootstrap, topicConfig, ...options })
+    return new JobQueue(this.#env, name, { bootstrap: this.#bootstrap, encoding: 'json', ...options })
   }
 
   async add(name: string, ...jobs: unknown[]): Promise<void> {
@@ -46,7 +43,7 @@ export class App {
 
   worker(name: string, handler: JobHandler, options: Partial<WorkerOptions> = {}): JobWorker {
     this.events.length = 0
-    return new JobWorker(this.#env, name, handler, { bootstrap: this.#bootstrap, topicConfig, ...options })
+    return new JobWorker(this.#env, name, handler, { bootstrap: this.#bootstrap, ...options })
       .on('completed', (job) => this.events.push(`completed ${job.data}`))
       .on('failed', (job, error, willRetry) =>
         this.events.push(`${willRetry ? 'retried' : 'dead'} ${job.data}: ${error.message}`),

@@ -54,13 +54,28 @@ test('a producer that may not describe its group adds unique jobs, and is told w
   assert.equal(app.count(/can't check that group blind.*ACL Describe on the group/), 1)
 })
 
-test('a producer that may not read the schedule topic upserts and removes, and is told what it cannot check', async () => {
+test('a producer that may not read the schedule topic upserts and removes, but replaces no scheduler blindly', async () => {
   const { app, allow } = await open('writer')
   for (const topic of ['writer', 'writer-scheduled']) await allow('write', 'topic', topic)
   const queue = app.queue('writer')
   const upsert = queue.upsertJobScheduler('yearly', { pattern: '0 0 1 1 *' })
-  await app.settle(Promise.all([upsert, queue.remove('b'), queue.remove('c'), queue.close()]))
-  assert.equal(app.count(/keepDeduplication.*ACL Read on topic writer-scheduled/), 1)
+  assert.equal((await app.settle(Promise.all([upsert, queue.remove('b')])))[1], undefined)
+  await assert.rejects(app.settle(queue.add(1, { jobId: 'yearly', repeat: { every: 1000 } })), /ACL Read on topic/)
+  await app.settle(queue.close())
+})
+
+test('topicConfig and ordering are refused unless they can be checked, and set if they are missing', async () => {
+  const { app, allow } = await open('configs')
+  await allow('write', 'topic', 'configs')
+  const queues = [{ ordering: 'key' as const }, { topicConfig: { 'chronik.queue.attempts': 1 } }].map((options) =>
+    app.queue('configs', options),
+  )
+  for (const acl of ['DescribeConfigs', 'AlterConfigs']) {
+    for (const queue of queues)
+      await assert.rejects(app.settle(queue.add(1)), { code: 'unauthorized', message: new RegExp(`ACL ${acl} on`) })
+    await allow(acl[0]!.toLowerCase() + acl.slice(1), 'topic', 'configs')
+  }
+  for (const queue of queues) await app.settle(queue.add(1).then(() => queue.close()))
 })
 
 test('a stored scheduler keeps its meaning with Write alone, which reveals no job data', async () => {
@@ -76,7 +91,6 @@ test('a stored scheduler keeps its meaning with Write alone, which reveals no jo
   producer.abort()
   const queue = app.queue('forms')
   for (const key of ['old', 'new', 'old', 'new']) await app.settle(queue.upsertJobScheduler(key, { pattern: daily }))
-  assert.equal(app.count(/keeps its meaning only/), 0)
 
   const connection = await app.settle(app.admin.anyConnection())
   for (const limit of [0, 1]) {

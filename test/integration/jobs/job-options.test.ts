@@ -75,7 +75,7 @@ test('schedulers are listed, replaced and removed, and a duplicate is dropped', 
   await app.settle(Promise.all([queue.close(), worker.close()]))
 })
 
-test("remove frees a job's deduplication id, also after its window was separated, compacted and loaded again", async () => {
+test("remove frees a job's deduplication id only on request, also after its window was separated, compacted and loaded again", async () => {
   const own = new App(await SimCluster.start({ nodes: 1, config: { ...CONFIG, 'log.cleaner.backoff.ms': '500' } }))
   const { cluster } = own
   const compaction = { 'segment.ms': '300', 'min.cleanable.dirty.ratio': '0.01' }
@@ -93,19 +93,28 @@ test("remove frees a job's deduplication id, also after its window was separated
   cluster.kill(1)
   await cluster.boot(1)
   await add('dropped', 1)
-  await own.settle(queue.remove(id))
-  await add('added', 1)
+  const kept = { delay: 600_000, jobId: 'kept', deduplication: { id: 'k', ttl: 9e6 } }
+  await own.settle(queue.add('kept', kept))
+  assert.equal(await own.settle(queue.remove('kept')), true)
+  await own.settle(queue.add('dropped', { ...kept, delay: 1 }))
+  const again = () => queue.add('added', { deduplication: { id: 'w', ttl: 9e6 } })
+  await own.settle(Promise.all([queue.remove(id, { keepDeduplication: false }), again()]))
   await cluster.pass(1000)
   assert.deepEqual(await own.values('q'), ['"added"'])
   await own.settle(queue.close())
 })
 
-test('concurrent repeating jobs with one jobId replace each other in order, with a warning, and list their templates', async () => {
-  const warnings: string[] = []
-  const queue = app.queue('digests').on('warning', (message) => warnings.push(message))
+test('concurrent repeating jobs with one jobId replace only their own scheduler, and list their templates', async () => {
+  const queue = app.queue('digests')
   const add = (name: string, pattern: string) => queue.add({ name }, { name, jobId: 'user', repeat: { pattern } })
-  await app.settle(Promise.all([add('daily', '0 9 1 7 *'), add('weekly', '0 9 2 7 *')]))
-  assert.match(warnings.join(), /replaces another one with its jobId/)
+  const refusal = { code: 'refused', message: /belongs to a scheduler with another name/ }
+  await app.settle(
+    Promise.all([
+      add('weekly', '0 9 1 9 *'),
+      add('weekly', '0 9 2 7 *'),
+      assert.rejects(add('daily', '0 9 1 7 *'), refusal),
+    ]),
+  )
   await app.settle(Promise.all(numbers(500).map((i) => queue.add(i, { delay: 9e6 }))))
   await app.settle(queue.upsertJobScheduler('far behind', { pattern: '0 9 1 8 *' }))
   assert.deepEqual(

@@ -131,22 +131,13 @@ test('add bounds its memory, refuses only the job that is too large, and survive
   assert.deepEqual(await app.values('bounded'), ['7'])
 })
 
-test('configs that lose or hold up jobs stay, and cause warnings', async () => {
+test('configs that the operator has chosen stay, and those that hold up jobs cause warnings', async () => {
   await app.cluster.create('risky', { configs: { 'chronik.queue.enable': 'false' } })
   await app.configureGroup('risky', { 'share.auto.offset.reset': 'latest' })
   const worker = app.worker('risky', () => undefined, { concurrency: 2001 })
   await app.settle(worker.waitUntilReady().then(() => worker.close()))
   await app.add('risky', 1)
-  const expected = [
-    /^warning .*retention.ms=604800000/,
-    /^warning .*reset=latest/,
-    /^warning .*at most 2000 jobs/,
-    /^unheard .*retention/,
-  ]
-  assert.deepEqual(
-    app.events.map((event, i) => expected[i]?.test(event)),
-    [true, true, true, true],
-  )
+  assert.match(app.events.join('\n'), /^warning .*reset=latest.*\nwarning .*at most 2000 jobs.*$/)
 })
 
 test('a scheduled job runs when it is due, unless it is replaced or removed', async () => {
@@ -170,9 +161,16 @@ test('a scheduled job runs when it is due, unless it is replaced or removed', as
     outcomes.flatMap((one, i) => (one.status === 'rejected' ? [i, one.reason.code] : [])),
     [2, 'refused'],
   )
+  assert.deepEqual(
+    outcomes.slice(4),
+    [true, false].map((value) => ({ status: 'fulfilled', value })),
+  )
   await app.until(/^completed kept/)
   assert.deepEqual(runs, [['b', 'kept', 'k', 6]])
-  await app.settle(Promise.all([queue.close(), worker.close()]))
+  await app.settle(worker.close())
+  await app.settle(queue.add('waiting', { jobId: 'c' }))
+  assert.equal(await app.settle(queue.remove('c')), false)
+  await app.settle(queue.close())
 })
 
 test("BullMQ's further arguments are refused, not ignored", async () => {
@@ -201,16 +199,15 @@ test('a scheduled job is refused if an ordinary topic has replaced the schedule 
   await app.settle(queue.close())
 })
 
-test('a worker reports a deleted topic and an ignored due time, also with the longest name', async () => {
+test('a queue refuses a due time, and a worker reports a deleted topic, also with the longest name', async () => {
   const topic = 'x'.repeat(249)
   const worker = app.worker(topic, () => undefined)
   await app.settle(worker.waitUntilReady())
   const producer = new Producer(app.admin)
   const headers = [{ key: Buffer.from('chronik-deliver-at'), value: Buffer.from('2100-01-01T00:00:00Z') }]
-  await app.settle(producer.send({ topic, key: null, value: Buffer.from('1'), headers }))
+  const sending = producer.send({ topic, key: null, value: Buffer.from('1'), headers })
+  await assert.rejects(app.settle(sending), /chronik-deliver-at would have no effect/)
   producer.abort()
-  await app.until(/^completed 1/)
-  assert.equal(app.count(/^warning .* does not delay it/), 1)
   await app.settle(deleteTopic(app.admin, topic))
   await app.until(/^error unavailable topic x+ was deleted/)
   await app.add(topic, 2)

@@ -58,8 +58,7 @@ test('at every start, a scheduler keeps the name and the days that it is stored 
     )
   producer.abort()
   for (const data of [1, 2]) {
-    const warnings: string[] = []
-    const queue = app.queue('starts').on('warning', (message) => warnings.push(message))
+    const queue = app.queue('starts')
     for (const id of ['new', 'upserted']) await app.settle(queue.upsertJobScheduler(id, { pattern }, { data }))
     await app.settle(queue.add(data, { repeat: { pattern, key: 'added' } }))
     await app.settle(queue.upsertJobScheduler('changed', { pattern: '0 9 * * FRI' }, { name: 'weekly', data }))
@@ -75,7 +74,6 @@ test('at every start, a scheduler keeps the name and the days that it is stored 
         changed: ['weekly', '0 9 * * FRI', data],
       },
     )
-    assert.match(warnings.join('\n'), /^.*ran such a pattern daily.*\n.*got no name.*$/)
     await app.settle(queue.close())
   }
 })
@@ -111,9 +109,7 @@ test('a deleted job stays failed while no later job can have had its id', async 
 })
 
 test('a job whose id was used once keeps its state when the queue deletes other jobs', async () => {
-  const { queue, run, states, close } = await open('single', 2)
-  const warnings: string[] = []
-  queue.on('warning', (message) => warnings.push(message))
+  const { run, states, close } = await open('single', 2)
   await run('bad', { key: keyIn(1) })
   await run('bad', { jobId: 'deleted', key: keyIn(1) })
   await run('bad', { jobId: 'delayed', delay: 100, key: keyIn(1) })
@@ -128,7 +124,6 @@ test('a job whose id was used once keeps its state when the queue deletes other 
     await states('deleted', 'delayed', 'throttled', 'failed', 'completed'),
     'failed failed failed failed completed',
   )
-  assert.match(warnings.join(), /if the program uses ids again/)
   await close()
 })
 

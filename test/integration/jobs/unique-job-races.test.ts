@@ -32,13 +32,13 @@ async function open(name: string, options: Partial<QueueOptions> = {}) {
     },
     async stored(): Promise<string> {
       await app.cluster.pass(100)
-      return (await app.settle(readCopies(app.admin, name))).map(({ value }) => JSON.parse(value)).join(' ')
+      return (await app.settle(readCopies(app.admin, name))).map(({ value }) => value.replaceAll('"', '')).join(' ')
     },
   }
 }
 
-test('a job that is removed and added in one batch during its delivery runs once', async () => {
-  const { app, queue, stored } = await open('batched', { compatibility: 'bullmq' })
+test('a job that is removed and added concurrently during its delivery runs once', async () => {
+  const { app, queue, stored } = await open('batched', { compatibility: 'bullmq', encoding: 'text' })
   for (const waitMs of numbers(40).map((i) => 15 + i / 4)) {
     const jobId = `${waitMs}`
     const race = () => app.sleep(waitMs).then(() => Promise.all([queue.remove(jobId), queue.add(jobId, { jobId })]))
@@ -76,7 +76,7 @@ test('before it is applied, a scheduler keeps no job out, and a delayed job has 
 })
 
 test("before it is applied, a job's two windows keep their own ends", async () => {
-  const { app, queue, add, stored, holdBack } = await open('two-ends', { compatibility: 'bullmq' })
+  const { app, queue, add, stored, holdBack } = await open('two-ends', { compatibility: 'bullmq', encoding: 'text' })
   const brief = { deduplication: { id: 'a', ttl: 1 } }
   await add('first', brief)
   await app.cluster.pass(100)

@@ -29,7 +29,7 @@ async function open(name: string, options: Partial<QueueOptions> = {}) {
       app.settle(alterConfig(app.admin, { type: 'topic', name: `${name}-scheduled` }, configs)),
     async stored(): Promise<string> {
       await app.cluster.pass(100)
-      return (await app.settle(readCopies(app.admin, name))).map(({ value }) => JSON.parse(value)).join(' ')
+      return (await app.settle(readCopies(app.admin, name))).map(({ value }) => value.replaceAll('"', '')).join(' ')
     },
   }
 }
@@ -68,7 +68,7 @@ test('an id is taken while its job waits, runs or awaits a retry, and is free in
 })
 
 test('a delayed job holds its ids until it is removed, and a dropped job takes none', async () => {
-  const { app, queue, add, stateOf, stored } = await open('delayed', { compatibility: 'bullmq' })
+  const { app, queue, add, stateOf, stored } = await open('delayed', { compatibility: 'bullmq', encoding: 'text' })
   const both = { ...ONCE, jobId: 'j', delay: 100_000 }
   await add('removed', both)
   await app.cluster.pass(3000)
@@ -76,7 +76,7 @@ test('a delayed job holds its ids until it is removed, and a dropped job takes n
     await add('x', options)
   await add('k', { jobId: 'k' })
   assert.deepEqual([await stateOf('j'), await stateOf('a')], ['delayed', 'unknown'])
-  // These share a batch.
+  // These keep their order.
   await app.settle(Promise.all([queue.remove('j'), queue.add('x', both), queue.remove('j'), queue.add('late', both)]))
   await app.cluster.pass(100_000)
   for (const options of [ONCE, { jobId: 'j' }]) await add('x', options)
@@ -87,7 +87,7 @@ test('a delayed job holds its ids until it is removed, and a dropped job takes n
 })
 
 test('a job that is removed during its delivery either never runs, or keeps its id', async () => {
-  const { app, queue, add, stored } = await open('raced', { compatibility: 'bullmq' })
+  const { app, queue, add, stored } = await open('raced', { compatibility: 'bullmq', encoding: 'text' })
   await add('never', { delay: 1e9 })
   for (const waitMs of numbers(40).map((i) => 15 + i / 4)) {
     const jobId = `${waitMs}`
@@ -119,12 +119,11 @@ test('by default, a delayed jobId replaces its job, and refuses an immediate one
 })
 
 test("only the Queue's group frees an id, and the Queue warns once if that has not started or is abandoned", async () => {
-  const { app, queue, add, stored } = await open('groups')
+  const { app, queue, add, stored } = await open('groups', { group: 'groups' })
   const [poller, later] = [app.queue('groups'), app.queue('groups')]
   const warnings = [queue, poller, later].map((one) => {
     const own: string[] = []
-    // The jobs' data are strings, which has a warning of its own.
-    one.on('warning', (message) => message.includes('add takes a string') || own.push(message))
+    one.on('warning', (message) => own.push(message))
     return own
   })
   const runOnce = async (group: string): Promise<void> => {
@@ -137,10 +136,12 @@ test("only the Queue's group frees an id, and the Queue warns once if that has n
   await runOnce('audit')
   assert.deepEqual(warnings, [[], [], []])
   await add('x', ONCE)
+  const unnamed = app.queue('groups')
+  await assert.rejects(app.settle(unnamed.add('x', ONCE)), { code: 'refused', message: /group: 'audit'/ })
   assert.equal(await app.settle(poller.getJobState('a')), 'waiting')
   await app.settle(poller.close())
   await runOnce('groups')
-  await add('second', ONCE)
+  await app.settle(unnamed.add('second', ONCE).then(() => unnamed.close()))
   await runOnce('audit')
   await app.settle(later.add('x', ONCE))
   await app.cluster.pass(ABANDONED_AFTER_MS)

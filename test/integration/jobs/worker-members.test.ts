@@ -42,9 +42,9 @@ test('concurrency can be lowered during a long poll, and raised again', async ()
   await app.until(/^completed/, 2)
   assert.equal(most, 1)
   worker.concurrency = 3
-  worker.concurrency = 0
+  assert.throws(() => (worker.concurrency = 0), /concurrency must be/)
   await app.until(/^completed/, 9)
-  assert.deepEqual([most, worker.concurrency, app.count(/^warning concurrency must be.*stays 3/)], [3, 3, 1])
+  assert.deepEqual([most, worker.concurrency], [3, 3])
   await app.settle(Promise.all([worker.close(), queue.close()]))
 })
 
@@ -80,6 +80,7 @@ test("a missing member warns once, and remains a program's to test for or to ass
   await app.add('missing', 1, 2)
   const handler = (job: object, ...signals: unknown[]): void => {
     assert.equal(Reflect.get(job, 'updateProgress'), undefined)
+    assert.throws(() => Reflect.get(job, 'returnvalue'), /job\.returnvalue is missing/)
     assert.ok(signals[1] instanceof AbortSignal)
   }
   const worker = Object.assign(app.worker('missing', handler, BULLMQ), { id: 'own' })
@@ -90,25 +91,24 @@ test("a missing member warns once, and remains a program's to test for or to ass
     ['own', 1, 1, 4],
   )
   const queue = app.queue('missing', BULLMQ)
+  assert.throws(() => queue.on('waiting' as 'warning', () => {}), /event waiting is missing/)
   assert.equal(Reflect.get(await app.settle(queue.add(3)), 'waitUntilFinished'), undefined)
   assert.equal(app.count(/job\.waitUntilFinished is missing/), 1)
   await app.settle(Promise.all([queue.close(), worker.close()]))
 })
 
-test("add warns of BullMQ's order of arguments", async () => {
-  const warningsOf = async (options: object, ...call: [unknown, object?]): Promise<number> => {
-    app.events.length = 0
-    const queue = app.queue('signups', options)
-    const added = await app.settle(queue.add(...call))
-    assert.deepEqual(added, { id: added.id, data: call[0] })
-    await app.settle(queue.close())
-    return app.count(/unlike BullMQ's add\(name, data\)/)
+test("add refuses BullMQ's order of arguments", async () => {
+  const add = (options: object, ...call: [unknown, object?]) => {
+    const queue = app.queue('signups', { encoding: undefined, ...options })
+    return app.settle(queue.add(...call).finally(() => queue.close()))
   }
-  for (const options of [{}, BULLMQ])
-    for (const data of [{ jobId: 'a' }, { key: 'k' }, {}]) assert.equal(await warningsOf(options, 'welcome', data), 1)
-  assert.equal(await warningsOf(BULLMQ, 'welcome'), 1)
-  assert.equal(await warningsOf({}, 'welcome'), 0)
-  assert.equal(await warningsOf({ encoding: 'text' }, 'welcome', { key: 'k' }), 0)
+  const refusal = { name: 'TypeError', message: /looks like BullMQ's add\(name, data\)/ }
+  for (const options of [{}, BULLMQ, { ...BULLMQ, encoding: 'json' }])
+    for (const data of [{ jobId: 'a' }, { key: 'k' }, {}]) await assert.rejects(add(options, 'welcome', data), refusal)
+  await assert.rejects(add(BULLMQ, 'welcome'), refusal)
+  await add({}, 'alone')
+  for (const encoding of ['json', 'text']) await add({ encoding }, encoding, { key: 'k' })
+  assert.deepEqual(await app.values('signups'), ['"alone"', '"json"', 'text'])
 })
 
 test('whatever a handler throws or does to its job, the job fails and the next one runs', async () => {
@@ -145,8 +145,8 @@ test('whatever a handler throws or does to its job, the job fails and the next o
 })
 
 test("another queue's schedule topic is refused, even if it replaces the topic of a running worker", async () => {
+  await app.cluster.create('reports-scheduled')
   const early = app.worker('reports-scheduled', () => {})
-  await app.until(/^warning .* schedule topic of reports/)
   await app.settle(early.waitUntilReady())
   const reports = app.queue('reports')
   await assert.rejects(app.settle(reports.add(1, { delay: DAY_MS })), /needs another name/)
@@ -162,7 +162,7 @@ test("another queue's schedule topic is refused, even if it replaces the topic o
   await app.settle(Promise.all([early, late, queue, reports].map((one) => one.close())))
 })
 
-test('a redrive topic is refused, and the other names of companions cause a warning', async () => {
+test("a redrive topic is refused, and so is a new queue with a companion's name", async () => {
   await app.add('mails', 1)
   const failing = app.worker('mails', () => assert.fail('no'), BULLMQ)
   await app.until(/^dead/)
@@ -170,18 +170,15 @@ test('a redrive topic is refused, and the other names of companions cause a warn
   await app.settle(failing.close())
   assert.equal(await app.settle(mails.retryJobs()), 1)
   await app.settle(mails.close())
-  const eventsOf = async (name: string, topicConfig = {}): Promise<string> => {
-    const worker = app.worker(name, () => {}, { topicConfig })
+  const eventsOf = async (name: string): Promise<string> => {
+    const worker = app.worker(name, () => {})
     await app.settle(worker.waitUntilReady().catch((error: Error) => app.events.push(error.message)))
     await app.settle(worker.close())
     return app.events.join('\n')
   }
   assert.match(await eventsOf('dlq.mails-redriven'), /records which jobs of dlq.mails were redriven/)
-  assert.match(await eventsOf('mails-redriven'), /redrive of a queue mails[^]*choose another deadLetterTopic/)
-  assert.doesNotMatch(await eventsOf('dlq.mails'), /also run/)
-  for (const topicConfig of [{ 'errors.deadletterqueue.group.enable': true }, {}]) {
-    const queue = app.queue('dlq.mails', { topicConfig })
-    await app.settle(queue.waitUntilReady().then(() => queue.close()))
-    assert.equal(app.count(/also run the failed jobs of a queue mails/), 1 - Object.keys(topicConfig).length)
-  }
+  for (const name of ['mails-redriven', 'mails-scheduled']) assert.match(await eventsOf(name), /are reserved/)
+  await app.cluster.create('mails-redriven')
+  assert.match(await eventsOf('mails-redriven'), /choose another deadLetterTopic/)
+  assert.doesNotMatch(await eventsOf('dlq.mails'), /^(warning|error)/m)
 })

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { sentPatternOf } from './cron-days.ts'
 
-test("a field that matches every day keeps cron's meaning with a warning, and has BullMQ's with the option", () => {
+test("a field that matches every day is refused unless it begins with a star, and has BullMQ's with the option", () => {
   for (const [days, byDefault, likeBullMq] of [
     ['*/1 * FRI', '* * FRI', '* * FRI'],
     ['1/1 * FRI', '1/1 * FRI', '* * FRI'],
@@ -10,9 +10,9 @@ test("a field that matches every day keeps cron's meaning with a warning, and ha
     ['13 * */1', '13 * *', '13 * *'],
     ['13 * 0-7', '13 * 0-7', '13 * *'],
   ]) {
-    const { pattern, warning } = sentPatternOf(`0 9 ${days}`, false)
+    const { pattern, problem } = sentPatternOf(`0 9 ${days}`, false)
     assert.equal(pattern, `0 9 ${byDefault}`)
-    assert.match(warning!, /daily.*compatibility/)
+    assert.match(problem ?? '', days === byDefault ? /run daily/ : /^$/)
     assert.deepEqual(sentPatternOf(`0 0 9 ${days}`, true), { pattern: `0 0 9 ${likeBullMq}` })
   }
 })

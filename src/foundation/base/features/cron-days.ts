@@ -9,7 +9,8 @@ const WEEKDAY = { index: -1, matchesAll: /^(0-7|(\*|0|0-7)\/1)$/ }
 
 export interface SentPattern {
   readonly pattern: string
-  readonly warning?: string
+  /** Why the library refuses the pattern. */
+  readonly problem?: string
 }
 
 export function sentPatternOf(pattern: string, isLikeBullMq: boolean): SentPattern {
@@ -18,14 +19,10 @@ export function sentPatternOf(pattern: string, isLikeBullMq: boolean): SentPatte
   const [open, other] = [DAY, WEEKDAY].filter(({ index, matchesAll }) => matchesAll.test(fields.at(index)!))
   if (open === undefined || other !== undefined) return { pattern }
   const rewritten = fields.with(open.index, '*').join(' ')
-  if (isLikeBullMq) return { pattern: rewritten }
-  const [written, deciding] = [fields.at(open.index)!, open === DAY ? 'weekday' : 'day']
-  const advice = `Write * instead to let the ${deciding} decide, as compatibility: 'bullmq' does, or * for both to run daily`
+  const written = fields.at(open.index)!
   // Cron itself takes a field that begins with a star for unrestricted.
-  return written.startsWith('*')
-    ? {
-        pattern: rewritten,
-        warning: `${written} in a new scheduler's pattern is stored as *, whereas 0.5.0 ran such a pattern daily. ${advice}`,
-      }
-    : { pattern, warning: `${written} makes a pattern run daily, whatever its ${deciding}. ${advice}` }
+  if (isLikeBullMq || written.startsWith('*')) return { pattern: rewritten }
+  const deciding = open === DAY ? 'weekday' : 'day'
+  const advice = `write * instead to let the ${deciding} decide, or * for both to run daily`
+  return { pattern, problem: `${written} would make "${pattern}" run daily, whatever its ${deciding}; ${advice}` }
 }
