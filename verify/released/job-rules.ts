@@ -34,17 +34,13 @@ async function withQueue(
 ): Promise<void> {
   const warnings: string[] = []
   const env = { ...cluster.env, warn: (text: string) => void warnings.push(text) }
-  const queue = new JobQueue<string>(env, name, { bootstrap })
+  const queue = new JobQueue<string>(env, name, { bootstrap, encoding: 'json' })
   try {
     await use(queue)
   } finally {
     await queue.close()
   }
-  // The jobs' data are strings, which has a warning of its own.
-  assert.deepEqual(
-    warnings.filter((text) => !text.includes('add takes a string')),
-    [],
-  )
+  assert.deepEqual(warnings, [])
 }
 
 /** Takes jobs until `isDone`, rejects those that are named as failed, and returns the data of all. */

@@ -3,7 +3,6 @@
 // has caused the automatic creation of its schedule topic, with default configs.
 
 import {
-  DELIVER_AT_HEADER,
   SCHEDULE_TARGET_CONFIG,
   SCHEDULE_TOPIC_SUFFIX,
   scheduleTopicOf,
@@ -14,20 +13,15 @@ import { openRecordCursor } from '#foundation/records/read.ts'
 import type { ProduceTarget } from './produce.ts'
 
 const NAMES = SCHEDULING_HEADERS.map((name) => Buffer.from(name))
-/**
- * The headers that a queue refuses. The due-time header is exempt, because queues accepted it in version 0.4.0. Their
- * workers warn about it instead.
- */
-const REFUSED_IN_QUEUES = NAMES.filter((name) => name.toString() !== DELIVER_AT_HEADER)
 
 /** The name of a header in this valid batch that only a schedule topic acts on. */
-function schedulingHeaderIn(batch: Uint8Array, names = NAMES): string | undefined {
+function schedulingHeaderIn(batch: Uint8Array): string | undefined {
   const cursor = openRecordCursor(batch, 0, STORED_UNCOMPRESSED_BYTES_MAX)
   let found: Buffer | undefined
   let parts = 0
   const visit = (at: number, length: number): void => {
     if (parts++ % 2 === 1) return
-    found ??= names.find((name) => name.length === length && name.compare(cursor.bytes, at, at + length) === 0)
+    found ??= NAMES.find((name) => name.length === length && name.compare(cursor.bytes, at, at + length) === 0)
   }
   while (cursor.next()) cursor.visitHeaders(visit)
   return found?.toString()
@@ -41,7 +35,7 @@ function schedulingHeaderIn(batch: Uint8Array, names = NAMES): string | undefine
 export function checkMisplacedSchedules(partition: ProduceTarget, batch: Uint8Array): string | undefined {
   const { topic = '', log, config } = partition
   const takesJobs = config['chronik.queue.enable'] && !config['errors.deadletterqueue.group.enable']
-  const ignored = takesJobs ? schedulingHeaderIn(batch, REFUSED_IN_QUEUES) : undefined
+  const ignored = takesJobs ? schedulingHeaderIn(batch) : undefined
   if (ignored !== undefined) {
     return `header ${ignored} would have no effect here; produce the job to a schedule topic, such as ${scheduleTopicOf(topic)}`
   }

@@ -1,5 +1,5 @@
 // Reads the public members and events of Queue, Worker and Job from BullMQ's own type declarations. In `chronik/queue`,
-// each must exist, or cause a warning that names it. An event exists only if it is seen. `main.ts` compares meanings.
+// each must exist, or cause a warning or an error that names it. An event exists only if it is seen. `main.ts` compares meanings.
 
 import assert from 'node:assert/strict'
 import type { EventEmitter } from 'node:events'
@@ -61,11 +61,21 @@ export async function checkMembers(): Promise<string> {
   const options = { bootstrap: 'node-1:9092', compatibility: 'bullmq', topicConfig: { 'retention.ms': -1 } } as const
   const queue = new JobQueue(env, 'members', options)
   const worker = new JobWorker(env, 'members', ({ data }) => assert.ok(data), options)
+  const noteRefusal = <T>(use: () => T): T | undefined => {
+    try {
+      return use()
+    } catch (error) {
+      warnings.push((error as TypeError).message)
+      return undefined
+    }
+  }
   const events = new Map<string, unknown>()
   const emitters = { queue: [queue, 'QueueListener'], worker: [worker, 'WorkerListener'] } as const
   for (const [owner, [emitter, listeners]] of Object.entries(emitters))
     for (const { name } of membersOf(listeners))
-      (emitter as EventEmitter).on(name, (first: unknown) => events.set(`${owner} event ${name}`, first))
+      noteRefusal(() =>
+        (emitter as EventEmitter).on(name, (first: unknown) => events.set(`${owner} event ${name}`, first)),
+      )
   const useAll = async () => {
     const added = await queue.add(true)
     worker.once('failed', () => assert.fail('this becomes an error event'))
@@ -82,7 +92,7 @@ export async function checkMembers(): Promise<string> {
   const verdicts = new Map<string, 'exist' | 'warn' | 'silent'>()
   const judge = (label: string, name: string, exists: () => boolean): void => {
     if (NOT_NEEDED.has(name)) return
-    const doesExist = exists()
+    const doesExist = noteRefusal(exists)
     const warns = warnings.some((message) => message.includes(`${name} is missing`))
     verdicts.set(label, warns ? 'warn' : doesExist ? 'exist' : 'silent')
   }

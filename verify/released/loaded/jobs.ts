@@ -27,6 +27,7 @@ export const JOBS_SETUP = [
 export function connectionTo(site: Site): QueueOptions {
   return {
     bootstrap: site.bootstrap,
+    encoding: 'json',
     tls: { ca: readFileSync(site.file('secure/authority.pem'), 'utf8') },
     sasl: { mechanism: 'SCRAM-SHA-512', username: 'jobs', password: PASSWORD },
   }

@@ -5,6 +5,7 @@
 // Each dead letter is sent once, however often a redrive is repeated, filtered or killed. It is pending until the
 // transaction that sends it marks it as done in a compacted progress topic (`redrive-progress.ts`).
 
+import { DELIVER_AT_HEADER } from '#foundation/base/features/schedule-terms.ts'
 import { messageOfError } from '#foundation/base/error-text.ts'
 import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { redriveTopicOf, retryHeaderProblem } from '#foundation/base/features/queue-terms.ts'
@@ -293,8 +294,9 @@ function withProvenance({ key, value, headers }: RecordContent, from: string): R
   const text = (bytes: Uint8Array | null): string => Buffer.from(bytes ?? []).toString('latin1')
   const kept = headers
     .filter((header) => !name.equals(header.key))
-    // Drop invalid retry headers, which a queue would refuse. They had no effect on the original either.
+    // Drop invalid retry headers and a due time, which a queue would refuse. They had no effect on the original either.
     .filter((header) => retryHeaderProblem(text(header.key), text(header.value)) === undefined)
+    .filter((header) => text(header.key) !== DELIVER_AT_HEADER)
     .map((header) => ({ key: copy(header.key)!, value: copy(header.value) }))
   return { key: copy(key), value: copy(value), headers: [...kept, { key: name, value: Buffer.from(from) }] }
 }
