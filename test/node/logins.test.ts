@@ -78,10 +78,11 @@ test('both clients authenticate with an OAuth token from an identity provider', 
   const bootstrap = await start(t, {
     'sasl.enabled.mechanisms': 'OAUTHBEARER',
     'sasl.oauthbearer.jwks.endpoint.url': `http://127.0.0.1:${port}/keys`,
+    'sasl.oauthbearer.expected.issuer': 'https://id',
     'sasl.oauthbearer.expected.audience': 'kafka',
   })
   const tokenFor = (aud: string): string => {
-    const parts = [{ alg: 'ES256' }, { sub: 'orders', aud, exp: Math.floor(Date.now() / 1000) + 60 }]
+    const parts = [{ alg: 'ES256' }, { iss: 'https://id', sub: 'orders', aud, exp: Math.floor(Date.now() / 1000) + 60 }]
     const text = parts.map((part) => Buffer.from(JSON.stringify(part)).toString('base64url')).join('.')
     const signature = sign('sha256', Buffer.from(text), { key: privateKey, dsaEncoding: 'ieee-p1363' })
     return `${text}.${signature.toString('base64url')}`

@@ -10,7 +10,7 @@ import { addAcls } from '#clients/client/admin/acls.ts'
 import { alterConfig } from '#clients/client/admin/configs.ts'
 import { openCopyWarnings } from '#clients/client/admin/open-copies.ts'
 import { createTopic } from '#clients/client/admin/topics.ts'
-import { IdentityProvider } from '#foundation/env/node/testing/identity-provider.ts'
+import { EXPECTED_TOKEN_CONFIGS, IdentityProvider } from '#foundation/env/node/testing/identity-provider.ts'
 import { syncAcls } from '#side-processes/link/metadata/acls.ts'
 import { aclReachProblem } from '#side-processes/link/metadata/source-acls.ts'
 import { APIS } from '#foundation/protocol/apis.ts'
@@ -33,6 +33,7 @@ const OPTIONS = {
     'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
     'super.users': 'User:ANONYMOUS',
     'sasl.enabled.mechanisms': 'OAUTHBEARER',
+    ...EXPECTED_TOKEN_CONFIGS,
     'sasl.oauthbearer.jwks.endpoint.url': 'https://id/keys',
     'chronik.oauth.groups.claim': 'groups',
     'chronik.metadata.snapshot.records': '1',

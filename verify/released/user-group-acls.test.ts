@@ -13,7 +13,7 @@ import { RawClient } from '#kafka/broker/testing/raw-client.ts'
 import { batchOf, produce } from '#kafka/broker/testing/requests.ts'
 import { addAcls, findAcls, toAclCreation } from '#clients/client/admin/acls.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
-import { IdentityProvider } from '#foundation/env/node/testing/identity-provider.ts'
+import { EXPECTED_TOKEN_CONFIGS, IdentityProvider } from '#foundation/env/node/testing/identity-provider.ts'
 import { syncAcls } from '#side-processes/link/metadata/acls.ts'
 import { APIS } from '#foundation/protocol/apis.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
@@ -42,6 +42,7 @@ const WITH_OAUTH: SimClusterOptions = {
   config: {
     ...NODE.config,
     'sasl.enabled.mechanisms': 'OAUTHBEARER',
+    ...EXPECTED_TOKEN_CONFIGS,
     'sasl.oauthbearer.jwks.endpoint.url': 'https://id/keys',
     'chronik.oauth.groups.claim': 'groups',
   },

@@ -220,7 +220,7 @@ export class Broker {
     }
     this.#listeners = options.listeners.map(({ name, bind, securityProtocol, encryption, plainUsers }) => {
       const credentials = { plainUsers, beginKerberos: options.kerberos?.get(name) }
-      const sasl = protocolUsesSasl(securityProtocol) ? this.logins.add(name) : undefined
+      const sasl = protocolUsesSasl(securityProtocol) ? this.logins.add(name, plainUsers) : undefined
       const beginLogin = sasl && createLoginFactory({ ...logins, ...sasl, ...credentials }, dispatcher)
       const own = { name, bind, encryption, ...this.#throttling.forClients }
       return new ClientListener({ ...shared, ...own, beginLogin })

@@ -20,6 +20,8 @@ const SETTINGS = [
   'ssl.principal.mapping.rules=RULE:^CN=([^,]*).*$/$1/,DEFAULT',
   `sasl.oauthbearer.expected.issuer=${ISSUER}`,
   `sasl.oauthbearer.expected.audience=${AUDIENCE}`,
+  // Each user has a password and a token.
+  'chronik.oauth.shared.names=*',
 ]
 
 export class SecuredNode {

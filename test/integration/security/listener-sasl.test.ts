@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { STANDARD_AUTHORIZER } from '#foundation/base/config/authorization-configs.ts'
 import { describeBrokerConfigs, resolveBrokerConfigs } from '#foundation/base/config/resolve.ts'
 import { RawClient } from '#kafka/broker/testing/raw-client.ts'
-import { IdentityProvider } from '#foundation/env/node/testing/identity-provider.ts'
+import { EXPECTED_TOKEN_CONFIGS, IdentityProvider } from '#foundation/env/node/testing/identity-provider.ts'
 import { Simulation } from '#foundation/env/sim/simulation.ts'
 import { listenerSaslConfigs } from '#foundation/base/config/security/listener-configs.ts'
 import { APIS } from '#foundation/protocol/apis.ts'
@@ -20,7 +20,7 @@ const listener = (name: string, securityProtocol: SecurityProtocol, port = 0) =>
   port,
 })
 
-test('two listeners have their own mechanisms, identity providers, audiences and session lifetimes', async () => {
+test("two listeners have their own mechanisms, identity providers, audiences and session lifetimes, and no token takes another user's name", async () => {
   const simulation = new Simulation(1)
   const [staff, partners] = [new IdentityProvider(), new IdentityProvider()]
   for (const [host, provider] of Object.entries({ staff, partners })) {
@@ -30,9 +30,19 @@ test('two listeners have their own mechanisms, identity providers, audiences and
   const starting = Chronik.start({
     env,
     dataDir: '/data',
-    listeners: [listener('IN', 'SASL_PLAINTEXT', 1), listener('OUT', 'SASL_PLAINTEXT', 2)],
+    listeners: [
+      { ...listener('IN', 'SASL_PLAINTEXT', 1), plainUsers: [{ user: 'listed', password: 'p' }] },
+      listener('OUT', 'SASL_PLAINTEXT', 2),
+    ],
+    firstUser: { name: 'first', password: 'p' },
     config: {
+      'authorizer.class.name': STANDARD_AUTHORIZER,
+      'super.users': 'User:admin;User:operator',
+      'chronik.oauth.shared.names': 'operator',
+      'listener.name.out.chronik.oauth.principal.prefix': 'out:',
+      'listener.name.in.chronik.oauth.groups.claim': 'groups',
       'sasl.enabled.mechanisms': 'OAUTHBEARER,PLAIN',
+      ...EXPECTED_TOKEN_CONFIGS,
       'sasl.oauthbearer.jwks.endpoint.url': 'https://staff/keys',
       'listener.name.out.sasl.enabled.mechanisms': 'OAUTHBEARER',
       'listener.name.out.sasl.oauthbearer.jwks.endpoint.url': 'https://partners/keys',
@@ -43,20 +53,26 @@ test('two listeners have their own mechanisms, identity providers, audiences and
   })
   const node = await simulation.settle(starting)
   const { network } = simulation.host('client').boot()
-  const attempt = async (port: number, provider: IdentityProvider, aud: string) => {
+  const attempt = async (port: number, provider: IdentityProvider, aud: string, user = 'app', groups = ['staff']) => {
     const client = await RawClient.connect(network, port, { host: 'node' })
     const { mechanisms } = await client.send(APIS.SaslHandshake, 1, { mechanism: 'OAUTHBEARER' })
-    const token = provider.tokenFor('app', env.clock.nowMs() + 60_000, { claims: { aud } })
+    const token = provider.tokenFor(user, env.clock.nowMs() + 60_000, { claims: { aud, groups } })
     const authBytes = Buffer.from(`n,,\u0001auth=Bearer ${token}\u0001\u0001`)
     const { errorCode, sessionLifetimeMs } = await client.send(APIS.SaslAuthenticate, 1, { authBytes })
     return errorCode === 0 ? [mechanisms.join(), sessionLifetimeMs === 5_000] : 'refused'
   }
   const outcome = (...args: Parameters<typeof attempt>) => simulation.settle(attempt(...args))
-  assert.deepEqual(await outcome(1, staff, 'wiki'), ['OAUTHBEARER,PLAIN', false])
+  assert.deepEqual(await outcome(1, staff, 'kafka'), ['OAUTHBEARER,PLAIN', false])
   assert.deepEqual(await outcome(2, partners, 'kafka'), ['OAUTHBEARER', true])
   assert.equal(await outcome(2, partners, 'wiki'), 'refused')
   assert.equal(await outcome(2, staff, 'kafka'), 'refused')
   assert.equal(await outcome(1, partners, 'kafka'), 'refused')
+  for (const user of ['admin', 'first', 'listed', 'ANONYMOUS', 'out:app']) {
+    assert.equal(await outcome(1, staff, 'kafka', user), 'refused', user)
+    assert.notEqual(await outcome(2, partners, 'kafka', user), 'refused', user)
+  }
+  assert.equal(await outcome(1, staff, 'kafka', 'app', ['out:admins']), 'refused')
+  assert.notEqual(await outcome(1, staff, 'kafka', 'operator'), 'refused')
   await simulation.settle(node.stop())
 })
 

@@ -15,7 +15,7 @@ import type { Env } from '#foundation/env/env.ts'
 import { NetError } from '#foundation/env/network.ts'
 import { realTime } from '#foundation/env/node/real-time.ts'
 import { sleepFor } from '#foundation/env/retry.ts'
-import { IdentityProvider } from '#foundation/env/node/testing/identity-provider.ts'
+import { EXPECTED_TOKEN_CONFIGS, IdentityProvider } from '#foundation/env/node/testing/identity-provider.ts'
 import { CertificateAuthority } from '#foundation/env/node/tls/certificate-authority.ts'
 import { APIS } from '#foundation/protocol/apis.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
@@ -56,6 +56,7 @@ before(async () => {
       'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
       'super.users': 'User:ANONYMOUS;User:root;Group:sso:admins',
       'sasl.enabled.mechanisms': 'OAUTHBEARER,PLAIN,SCRAM-SHA-256',
+      ...EXPECTED_TOKEN_CONFIGS,
       'sasl.oauthbearer.jwks.endpoint.url': 'https://id/keys',
       'sasl.oauthbearer.clock.skew.seconds': String(SKEW_MS / 1000),
       'listener.name.sso.chronik.oauth.groups.claim': 'groups',

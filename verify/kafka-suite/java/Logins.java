@@ -41,9 +41,17 @@ final class Logins {
     KafkaPrincipalBuilder acceptGateway() throws Exception {
         config.put(prefix + "sasl.enabled.mechanisms", "OAUTHBEARER");
         config.put(prefix + "oauthbearer.connections.max.reauth.ms", "0");
-        config.put(prefix + "sasl.oauthbearer.jwks.endpoint.url", Tokens.jwksUrl());
+        acceptTokens();
         config.put(prefix + "chronik.oauth.groups.claim", Tokens.GROUPS_CLAIM);
         return (KafkaPrincipalBuilder) Class.forName(builder).getConstructor().newInstance();
+    }
+
+    /** As in Kafka, a token may name any user. */
+    private void acceptTokens() throws Exception {
+        config.put(prefix + "sasl.oauthbearer.jwks.endpoint.url", Tokens.jwksUrl());
+        config.put(prefix + "sasl.oauthbearer.expected.issuer", Node.SUITE);
+        config.put(prefix + "sasl.oauthbearer.expected.audience", Node.SUITE);
+        config.put(prefix + "chronik.oauth.shared.names", "*");
     }
 
     void mapCertificates() {
@@ -70,7 +78,7 @@ final class Logins {
         List<String> mechanisms =
             Settings.list(config.getOrDefault(prefix + "sasl.enabled.mechanisms", config.get("sasl.enabled.mechanisms")));
         if (mechanisms.contains("OAUTHBEARER") && config.keySet().stream().noneMatch(name -> name.endsWith("jwks.endpoint.url")))
-            config.put(prefix + "sasl.oauthbearer.jwks.endpoint.url", Tokens.jwksUrl());
+            acceptTokens();
         if (mechanisms.contains("GSSAPI")) acceptKerberos(kafkaConfig);
         if (!mechanisms.contains("PLAIN")) return Map.of();
         List<Map<String, Object>> users = new ArrayList<>();

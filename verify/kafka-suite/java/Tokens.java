@@ -52,7 +52,9 @@ final class Tokens {
         return ISSUED.get(principal);
     }
 
-    static String sign(Map<String, Object> claims) throws Exception {
+    static String sign(Map<String, Object> given) throws Exception {
+        Map<String, Object> claims = new HashMap<>(Map.of("iss", Node.SUITE, "aud", Node.SUITE));
+        claims.putAll(given);
         var header = Map.of("alg", "RS256", "kid", Node.SUITE);
         String signed = encode(Host.JSON.writeValueAsBytes(header)) + "." + encode(Host.JSON.writeValueAsBytes(claims));
         Signature signature = Signature.getInstance("SHA256withRSA");

@@ -11,11 +11,14 @@ import type { JwtValidationRules, VerifiedToken } from '#foundation/security/sas
 import { USER_GROUPS_LEVEL_NEEDED } from '#foundation/security/acls/user-group-acls.ts'
 import type { JwksCache } from './jwks-cache.ts'
 import type { ProviderGroups } from './provider-groups.ts'
+import type { TokenNames } from './taken-names.ts'
 
 export interface AccessTokenServices {
   readonly configs: (mechanism: 'OAUTHBEARER') => BrokerConfigs
   readonly tokenKeys: JwksCache
   readonly providerGroups: Pick<ProviderGroups, 'ofAccessToken' | 'otherNamesOf'>
+  /** See `taken-names.ts`. */
+  readonly takenNameProblem: (names: TokenNames) => string | undefined
 }
 
 /** The node that verifies a token. `image` is a function, because a verification takes time. */
@@ -60,7 +63,7 @@ export function haveSameOAuthProvider(a: BrokerConfigs, b: BrokerConfigs): boole
 }
 
 export async function verifyAccessToken(
-  { configs, tokenKeys, providerGroups }: AccessTokenServices,
+  { configs, tokenKeys, providerGroups, takenNameProblem }: AccessTokenServices,
   { clock, image }: TokenVerifierNode,
   token: string,
   changedRules?: Partial<JwtValidationRules>,
@@ -78,6 +81,8 @@ export async function verifyAccessToken(
   }
   if (verdict === 'unchecked') return unchecked('too many token verifications are queued')
   if (!verdict.ok) return verdict
+  const why = takenNameProblem(verdict)
+  if (why !== undefined) return { ok: false, why }
   // An older node would ignore the groups of a forwarded request, and with them their Denies.
   if (verdict.groups !== undefined && activeFeatureLevelOf(image()) < FeatureLevel.USER_GROUPS) {
     return unchecked(USER_GROUPS_LEVEL_NEEDED)

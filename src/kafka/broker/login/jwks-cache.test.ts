@@ -49,6 +49,7 @@ function world(more: Readonly<Record<string, string>> = {}) {
       env,
       users,
       tokenKeys: keys,
+      takenNameProblem: () => undefined,
       providerGroups: {
         ofAccessToken: () => Promise.resolve({}),
         otherNamesOf: () => [],
@@ -156,20 +157,6 @@ test('without a usable JWKS response, the cached keys stay in use and the log sa
     assert.equal(await simulation.settle(logIn(token())), 'in')
   }
   keys.close()
-})
-
-test('a node warns if it accepts tokens of any issuer or audience', async () => {
-  const open = world()
-  open.keys.start()
-  assert.match(open.lines.join(), /tokens of any issuer or audience are accepted.*missing=issuer,audience/)
-  const narrow = world({
-    'sasl.oauthbearer.expected.issuer': 'https://id',
-    'sasl.oauthbearer.expected.audience': 'kafka',
-  })
-  narrow.keys.start()
-  assert.deepEqual(narrow.lines, [])
-  for (const { keys } of [open, narrow]) keys.close()
-  await Promise.resolve()
 })
 
 test('the JWKS is fetched with the CA, and with the bearer token that its file holds at the time', async () => {

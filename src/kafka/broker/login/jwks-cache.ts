@@ -3,7 +3,6 @@
 // use.
 
 import type { BrokerConfigs } from '#foundation/base/config/broker/broker-configs.ts'
-import { GOOGLE_ISSUER } from '#foundation/base/config/security/http-login-configs.ts'
 import { JWKS_ACCESS_CONFIGS } from '#foundation/base/config/security/authentication-configs.ts'
 import { certificatesIn } from '#foundation/env/certificates.ts'
 import { DiskError } from '#foundation/env/disk.ts'
@@ -47,32 +46,9 @@ export class JwksCache {
     this.#quietLog = new QuietLog({ ...env, intervalMs: LOG_INTERVAL_MS })
   }
 
-  /** Warns about missing settings and preloads the keys. */
+  /** Preloads the keys. */
   start(): void {
-    const configs = this.#configs()
-    if (!configs['sasl.enabled.mechanisms'].includes('OAUTHBEARER')) return
-    const open = [
-      ...(configs['sasl.oauthbearer.expected.issuer'] === '' ? ['issuer'] : []),
-      ...(configs['sasl.oauthbearer.expected.audience'].length + configs['chronik.oauth.client.ids'].length === 0
-        ? ['audience']
-        : []),
-    ]
-    if (open.length > 0) {
-      this.#env.log.warn(
-        'OAuth tokens of any issuer or audience are accepted: set sasl.oauthbearer.expected.issuer and .audience',
-        { missing: open.join() },
-      )
-    }
-    const hasDomain = configs['chronik.oauth.required.claims'].some((claim) => claim.startsWith('hd='))
-    if (configs['sasl.oauthbearer.expected.issuer'] === GOOGLE_ISSUER && !hasDomain) {
-      this.#env.log.warn('every Google account can authenticate: add hd=YOUR-DOMAIN to chronik.oauth.required.claims')
-    }
-    if (configs['chronik.oauth.principal.prefix'] === '' && configs['authorizer.class.name'] !== '') {
-      this.#env.log.warn(
-        'the identity provider can name any user, including superusers: set chronik.oauth.principal.prefix',
-      )
-    }
-    if (this.#url !== '') void this.#read()
+    if (this.#configs()['sasl.enabled.mechanisms'].includes('OAUTHBEARER') && this.#url !== '') void this.#read()
   }
 
   close(): void {

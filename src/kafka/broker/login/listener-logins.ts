@@ -5,8 +5,11 @@ import type { BrokerConfigs } from '#foundation/base/config/broker/broker-config
 import { listenerSaslConfigs } from '#foundation/base/config/security/listener-configs.ts'
 import type { MetadataView } from '#kafka/controller/metadata/metadata-view.ts'
 import { FailedLoginLog } from '#foundation/security/audit.ts'
+import type { PlainLogin } from '#foundation/security/sasl/plain.ts'
+import type { AccessTokenServices } from './access-token.ts'
 import { JwksCache, type JwksCacheEnv } from './jwks-cache.ts'
 import { ProviderGroups, type ProviderGroupsMetadata } from './provider-groups.ts'
+import { takenNameProblem, type TokenNames } from './taken-names.ts'
 
 type Metadata = Pick<MetadataView, 'brokerConfigs' | 'brokerConfigLayers'> & ProviderGroupsMetadata
 
@@ -18,6 +21,7 @@ export interface ListenerSasl {
    * Finds a user's groups at the identity provider across all listeners, so that no listener evades their Deny ACLs.
    */
   readonly providerGroups: ProviderGroups
+  readonly takenNameProblem: AccessTokenServices['takenNameProblem']
   readonly failedLogins: FailedLoginLog
 }
 
@@ -26,17 +30,19 @@ export class ListenerSaslRegistry {
   readonly #metadata: Metadata
   readonly #providerGroups: ProviderGroups
   readonly #listeners = new Map<string, ListenerSasl>()
+  /** The users whose passwords are in a listener's configs. */
+  readonly #plainUsers = new Set<string>()
+  #oauth: readonly BrokerConfigs[] | undefined
 
   constructor(env: JwksCacheEnv, metadata: Metadata) {
     this.#env = env
     this.#metadata = metadata
-    // The OAuth configs are static, and merging them for each token would be slow.
-    let oauth: readonly BrokerConfigs[] | undefined
-    this.#providerGroups = new ProviderGroups(env, metadata, () => (oauth ??= this.#oauthConfigs()))
+    this.#providerGroups = new ProviderGroups(env, metadata, () => this.#oauthConfigs())
   }
 
   /** Called once for each SASL listener, before `start`. */
-  add(listener: string): ListenerSasl {
+  add(listener: string, plainUsers: readonly PlainLogin[] = []): ListenerSasl {
+    for (const { user } of plainUsers) this.#plainUsers.add(user)
     const { staticBroker } = this.#metadata.brokerConfigLayers()
     const configs = listenerSaslConfigs(staticBroker, listener, () => this.#metadata.brokerConfigs())
     const env = { ...this.#env, log: this.#env.log.child({ listener }) }
@@ -45,6 +51,11 @@ export class ListenerSaslRegistry {
       configs,
       tokenKeys,
       providerGroups: this.#providerGroups,
+      takenNameProblem: (names: TokenNames) =>
+        takenNameProblem(names, configs('OAUTHBEARER'), {
+          hasPassword: (user) => this.#metadata.image.users.has(user) || this.#plainUsers.has(user),
+          prefixes: this.#oauthConfigs().map((other) => other['chronik.oauth.principal.prefix']),
+        }),
       failedLogins: new FailedLoginLog(this.#env),
     }
     this.#listeners.set(listener, sasl)
@@ -61,12 +72,14 @@ export class ListenerSaslRegistry {
     for (const { tokenKeys } of this.#listeners.values()) tokenKeys.start()
   }
 
-  #oauthConfigs(): BrokerConfigs[] {
-    return Array.from(this.#listeners.values(), ({ configs }) => configs('OAUTHBEARER')).filter(
+  /** The OAuth configs are static, and merging them for each token would be slow. */
+  #oauthConfigs(): readonly BrokerConfigs[] {
+    this.#oauth ??= Array.from(this.#listeners.values(), ({ configs }) => configs('OAUTHBEARER')).filter(
       (configs) =>
         configs['sasl.enabled.mechanisms'].includes('OAUTHBEARER') &&
         configs['sasl.oauthbearer.jwks.endpoint.url'] !== '',
     )
+    return this.#oauth
   }
 
   close(): void {

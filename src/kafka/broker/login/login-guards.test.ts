@@ -55,6 +55,7 @@ function world() {
     users: () => image,
     configs: () => configs,
     tokenKeys: new JwksCache(env, () => configs),
+    takenNameProblem: () => undefined,
     providerGroups: { ofAccessToken: () => Promise.resolve({}), otherNamesOf: () => [], ofDelegationToken: () => ({}) },
     quietLog: new QuietLog({ ...env, intervalMs: 0 }),
     failedLogins: { record: () => {} },

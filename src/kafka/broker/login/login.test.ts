@@ -14,7 +14,7 @@ import { FrameSplitter } from '#foundation/protocol/frames.ts'
 import { encodeSaslPlainMessage } from '#foundation/security/sasl/plain.ts'
 import { ScramClient } from '#foundation/security/sasl/scram-client.ts'
 import { RecordingAuthorizer } from '../testing/access-rig.ts'
-import { IdentityProvider } from '#foundation/env/node/testing/identity-provider.ts'
+import { EXPECTED_TOKEN_CONFIGS, IdentityProvider } from '#foundation/env/node/testing/identity-provider.ts'
 import { setPasswordChanges, deleteUserChanges } from '../testing/logins.ts'
 import { openBrokerRigForTest } from '../testing/requests.ts'
 import { CONNECTION_DEFAULTS } from '#clients/client/connection-options.ts'
@@ -52,6 +52,7 @@ async function providerRig(t: TestContext) {
   await writeFile(path, provider.published)
   const configs = {
     'sasl.enabled.mechanisms': 'OAUTHBEARER',
+    ...EXPECTED_TOKEN_CONFIGS,
     'sasl.oauthbearer.jwks.endpoint.url': `file://${path}`,
     'sasl.oauthbearer.clock.skew.seconds': '0',
   }

@@ -33,6 +33,7 @@ import {
   type SaslSuccess,
   type SaslStepResult,
 } from './step.ts'
+import type { AccessTokenServices } from './access-token.ts'
 import type { JwksCache } from './jwks-cache.ts'
 import type { ProviderGroups } from './provider-groups.ts'
 
@@ -50,6 +51,7 @@ export interface SaslLoginServices {
   readonly beginKerberos?: SaslExchangeFactory | undefined
   readonly tokenKeys: JwksCache
   readonly providerGroups: Pick<ProviderGroups, 'ofAccessToken' | 'otherNamesOf' | 'ofDelegationToken'>
+  readonly takenNameProblem: AccessTokenServices['takenNameProblem']
   readonly tokenSecrets: TokenSecrets
   readonly quietLog: QuietLog
   /** The audit log. */

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { STANDARD_AUTHORIZER } from '#foundation/base/config/authorization-configs.ts'
 import { listenerSaslConfigs } from '#foundation/base/config/security/listener-configs.ts'
 import { resolveBrokerConfigs } from '#foundation/base/config/resolve.ts'
 import { checkOptions } from '../options.ts'
@@ -74,4 +75,28 @@ test("a second provider inherits the first one's restrictions, but nothing that 
     assert.equal(configs['chronik.oauth.groups.omitted.when.empty'], listener === 'same')
     assert.deepEqual(configs['chronik.oauth.required.claims'], ['hd=a'])
   }
+})
+
+test('a listener with a JWKS needs an issuer and an audience, even if OAUTHBEARER is not enabled yet', () => {
+  const keys = { 'sasl.oauthbearer.jwks.endpoint.url': 'https://id.example.com/keys' }
+  const check = (config: Record<string, string>) => () => checkOptions({ listeners, config: { ...keys, ...config } })
+  assert.throws(check({}), /set sasl.oauthbearer.expected.issuer and sasl.oauthbearer.expected.audience/)
+  const issuer = { 'sasl.oauthbearer.expected.issuer': 'https://accounts.google.com' }
+  assert.throws(check(issuer), /set sasl.oauthbearer.expected.audience/)
+  const both = { ...issuer, 'sasl.oauthbearer.expected.audience': 'kafka', 'sasl.enabled.mechanisms': 'OAUTHBEARER' }
+  assert.throws(check(both), /every Google account/)
+  check({ ...both, 'chronik.oauth.required.claims': 'hd=example.com' })()
+})
+
+test('with ACLs, two providers go without a prefix only if both share all names', () => {
+  const config = {
+    ...CONFIG,
+    'authorizer.class.name': STANDARD_AUTHORIZER,
+    'chronik.oauth.shared.names': '*',
+    'listener.name.scram.sasl.enabled.mechanisms': 'OAUTHBEARER',
+    'listener.name.scram.sasl.oauthbearer.jwks.endpoint.url': 'https://partner.example/keys',
+  }
+  assert.throws(() => checkOptions({ listeners, config }), /listener scram could name the users/)
+  checkOptions({ listeners, config: { ...config, 'listener.name.scram.chronik.oauth.shared.names': '*' } })
+  checkOptions({ listeners, config: { ...config, 'listener.name.scram.chronik.oauth.principal.prefix': 'partner:' } })
 })

@@ -1,4 +1,4 @@
-// Checks the configs of single sign-on against each other and against the listeners.
+// Checks the configs of OAuth and single sign-on against each other and against the listeners.
 
 import {
   GROUPS_CLAIM_CONFIG,
@@ -6,8 +6,13 @@ import {
   PRINCIPAL_PREFIX_CONFIG,
 } from '#foundation/base/config/security/authentication-configs.ts'
 import type { BrokerConfigs } from '#foundation/base/config/broker/broker-configs.ts'
-import { isProtectedUrl } from '#foundation/base/config/security/http-login-configs.ts'
-import { listenerSaslConfigs, parseListenerConfigName } from '#foundation/base/config/security/listener-configs.ts'
+import { SHARED_NAMES_CONFIG, sharesName } from '#foundation/base/config/security/oauth-provider-configs.ts'
+import { GOOGLE_ISSUER, isProtectedUrl } from '#foundation/base/config/security/http-login-configs.ts'
+import {
+  listenerOverrideValue,
+  listenerSaslConfigs,
+  parseListenerConfigName,
+} from '#foundation/base/config/security/listener-configs.ts'
 import { type RawConfigValues, resolveBrokerConfigs } from '#foundation/base/config/resolve.ts'
 import { validateBrokerConfigs } from '#foundation/base/config/validate.ts'
 import { haveSameOAuthProvider } from '#kafka/broker/login/access-token.ts'
@@ -18,21 +23,24 @@ interface Listener {
   readonly securityProtocol?: SecurityProtocol
 }
 
+const MECHANISMS = 'sasl.enabled.mechanisms'
+
 /** Returns each thing that is wrong, and how to fix it. Invalid values are left to `validateBrokerConfigs`. */
 export function oauthConfigProblems(listeners: readonly Listener[], texts: RawConfigValues): string[] {
   const configuredNames = [...texts].filter(([, text]) => text.trim() !== '').map(([name]) => name)
-  if (!configuredNames.some((name) => /\.(oauth|oidc)\./.test(name))) return []
-  const relevant = new Map([...texts].filter(([name]) => /(^|\.)(sasl|oauth|oidc|public)\./.test(name)))
+  if (!configuredNames.some((name) => /\.(oauth|oauthbearer|oidc)\./.test(name))) return []
+  const relevant = new Map([...texts].filter(([name]) => /(^|\.)(sasl|oauth|oidc|public|authorizer)\./.test(name)))
   if (validateBrokerConfigs(relevant) !== undefined) return []
   const node = resolveBrokerConfigs({ staticBroker: relevant })
-  const oauthListeners = new Map(
-    listeners
-      .filter(({ securityProtocol = 'PLAINTEXT' }) => protocolUsesSasl(securityProtocol))
-      .map(({ name }) => [name.toLowerCase(), listenerSaslConfigs(relevant, name, () => node)('OAUTHBEARER')] as const)
-      .filter(
-        ([, configs]) => configs['sasl.enabled.mechanisms'].includes('OAUTHBEARER') && configs[JWKS_URL_CONFIG] !== '',
-      ),
-  )
+  const withKeys = listeners
+    .filter(({ securityProtocol = 'PLAINTEXT' }) => protocolUsesSasl(securityProtocol))
+    .map(({ name }) => [name.toLowerCase(), listenerSaslConfigs(relevant, name, () => node)('OAUTHBEARER')] as const)
+    .filter(([, configs]) => configs[JWKS_URL_CONFIG] !== '')
+  const oauthListeners = new Map(withKeys.filter(([, configs]) => configs[MECHANISMS].includes('OAUTHBEARER')))
+  // A listener without a list of its own gets OAUTHBEARER if somebody adds that to the dynamic config.
+  const tooOpen = withKeys
+    .filter(([name]) => oauthListeners.has(name) || listenerOverrideValue(texts, name, MECHANISMS) === undefined)
+    .map(([name, configs]) => recipientProblem(name, configs))
   const unenforced = configuredNames
     .filter((name) => name.includes('chronik.oauth.'))
     .filter((name) => {
@@ -46,23 +54,47 @@ export function oauthConfigProblems(listeners: readonly Listener[], texts: RawCo
   const lacksClaim = [...oauthListeners]
     .filter(([, configs]) => configs['chronik.oauth.groups.required'] && configs[GROUPS_CLAIM_CONFIG] === '')
     .map(([name]) => `config chronik.oauth.groups.required: listener ${name} has no ${GROUPS_CLAIM_CONFIG}`)
-  const idle = [...oauthListeners].flatMap(([name, configs]) => idleConfigProblems(name, configs))
-  return [...unenforced, ...idle, ...lacksClaim, sharedPrefixProblem(oauthListeners, configuredNames), problem].filter(
-    (problem) => problem !== undefined,
-  )
+  const idle = [...oauthListeners].map(([name, configs]) => idleConfigProblem(name, configs))
+  const names = sharedPrefixProblem(oauthListeners, configuredNames) ?? missingPrefixProblem(oauthListeners)
+  return [...tooOpen, ...unenforced, ...idle, ...lacksClaim, names, problem].filter((problem) => problem !== undefined)
 }
 
-/** Each config has an effect only together with the second. */
-const DEPENDENT_CONFIGS = [
-  ['chronik.oauth.additional.issuers', 'sasl.oauthbearer.expected.issuer'],
-  ['chronik.oauth.client.ids', 'sasl.oauthbearer.expected.issuer'],
-  ['chronik.oauth.application.marker', 'chronik.oauth.application.claims'],
-] as const
+/** A provider signs the tokens of all its applications, and often of all its tenants, with the same keys. */
+function recipientProblem(listener: string, configs: BrokerConfigs): string | undefined {
+  const issuer = configs['sasl.oauthbearer.expected.issuer']
+  const hasAudience =
+    configs['sasl.oauthbearer.expected.audience'].length + configs['chronik.oauth.client.ids'].length > 0
+  const missing = [
+    ...(issuer === '' ? ['sasl.oauthbearer.expected.issuer'] : []),
+    ...(hasAudience ? [] : ['sasl.oauthbearer.expected.audience (or chronik.oauth.client.ids, if tokens have none)']),
+  ]
+  if (missing.length > 0) {
+    return `listener ${listener}: set ${missing.join(' and ')}, or tokens for other applications would be accepted`
+  }
+  const limitsAccounts = configs['chronik.oauth.required.claims'].some((claim) => /^(hd|email|sub)=/.test(claim))
+  if (issuer !== GOOGLE_ISSUER || limitsAccounts) return undefined
+  return `listener ${listener}: add hd=YOUR-DOMAIN to chronik.oauth.required.claims, or every Google account could authenticate`
+}
 
-function idleConfigProblems(listener: string, configs: BrokerConfigs): string[] {
-  return DEPENDENT_CONFIGS.filter(([name, needed]) => configs[name].length > 0 && configs[needed].length === 0).map(
-    ([name, needed]) => `config ${name}: listener ${listener} also needs ${needed}`,
-  )
+function idleConfigProblem(listener: string, configs: BrokerConfigs): string | undefined {
+  const [name, needed] = ['chronik.oauth.application.marker', 'chronik.oauth.application.claims'] as const
+  if (configs[name] === '' || configs[needed].length > 0) return undefined
+  return `config ${name}: listener ${listener} also needs ${needed}`
+}
+
+/** Nothing in a token would tell the users of two providers without a prefix apart. */
+function missingPrefixProblem(listeners: ReadonlyMap<string, BrokerConfigs>): string | undefined {
+  const bare = [...listeners].filter(([, configs]) => configs[PRINCIPAL_PREFIX_CONFIG] === '')
+  for (const [name, configs] of bare) {
+    if (configs['authorizer.class.name'] === '' || sharesName(configs, '*')) continue
+    const [otherName] = bare.find(([, other]) => !haveSameOAuthProvider(configs, other)) ?? []
+    if (otherName === undefined) continue
+    return (
+      `config ${PRINCIPAL_PREFIX_CONFIG}: the provider of listener ${name} could name the users and groups of listener ` +
+      `${otherName}; set listener.name.NAME.${PRINCIPAL_PREFIX_CONFIG} for one of them, or ${SHARED_NAMES_CONFIG}=* for both`
+    )
+  }
+  return undefined
 }
 
 /**
@@ -93,16 +125,8 @@ function sharedPrefixProblem(
 const OAUTH_LISTENER = `a SASL listener with ${JWKS_URL_CONFIG}, and with OAUTHBEARER in sasl.enabled.mechanisms`
 
 function listenerProblem(name: string, configs: BrokerConfigs | undefined): string | undefined {
-  if (name === '') return undefined
-  if (configs === undefined) return `config http.oauth.listener: ${name} is not the name of ${OAUTH_LISTENER}`
-  const hasAudience =
-    configs['sasl.oauthbearer.expected.audience'].length + configs['chronik.oauth.client.ids'].length > 0
-  const missing = [
-    ...(configs['sasl.oauthbearer.expected.issuer'] === '' ? ['sasl.oauthbearer.expected.issuer'] : []),
-    ...(hasAudience ? [] : ['sasl.oauthbearer.expected.audience (or chronik.oauth.client.ids, if tokens have none)']),
-  ]
-  if (missing.length === 0) return undefined
-  return `config http.oauth.listener: set ${missing.join(' and ')}, or tokens for other applications would be accepted`
+  if (name === '' || configs !== undefined) return undefined
+  return `config http.oauth.listener: ${name} is not the name of ${OAUTH_LISTENER}`
 }
 
 function oidcProblem(configName: string, configs: BrokerConfigs | undefined): string | undefined {

@@ -108,13 +108,13 @@ export const saslConfigs = {
   }),
   'sasl.oauthbearer.expected.issuer': stringConfig({
     default: '',
-    documentation: 'The issuer (`iss`) that a token must have. If no issuer is set, tokens of any issuer are accepted.',
+    documentation: 'The issuer (`iss`) that a token must have. A listener with a JWKS needs it.',
   }),
   'sasl.oauthbearer.expected.audience': listConfig({
     default: [],
     documentation:
-      'The audience (`aud`) of a token must include one of the values in this list. If the list is empty, tokens for ' +
-      'any audience are accepted.',
+      'The audience (`aud`) of a token must include one of the values in this list. A listener with a JWKS needs ' +
+      'it, or chronik.oauth.client.ids.',
   }),
   'sasl.oauthbearer.sub.claim.name': stringConfig({
     default: 'sub',
@@ -137,7 +137,7 @@ export const saslConfigs = {
     default: '',
     documentation:
       'A prefix for the user and group names of tokens: with `sso:`, alice becomes `User:sso:alice`. Without a ' +
-      'prefix, the identity provider can name any user of the cluster, including a superuser.',
+      'prefix, a token can name a superuser or a user with a password only if chronik.oauth.shared.names allows it.',
     refuse: (prefix) => (prefix.includes(';') ? 'leave out the semicolon, which separates super.users' : undefined),
   }),
   ...oauthProviderConfigs,

@@ -100,8 +100,8 @@ export const kafkaOnlySecurityConfigs: readonly KafkaOnlyConfig[] = [
   },
   {
     names: ['sasl.oauthbearer.allow.unverified.audience', 'sasl.oauthbearer.allow.unverified.issuer'],
-    why: "a token's audience and issuer are verified if sasl.oauthbearer.expected.audience and sasl.oauthbearer.expected.issuer are set",
-    only: 'true',
+    why: "a token's audience and issuer are always verified; set sasl.oauthbearer.expected.audience and sasl.oauthbearer.expected.issuer",
+    only: 'false',
   },
   { names: ['sasl.oauthbearer.scope.claim.name'], why: 'ACLs decide by the user name and not by scopes, as in Kafka' },
   {

@@ -6,6 +6,11 @@ import { booleanConfig, enumConfig, listConfig, stringConfig } from '../definiti
 export const GROUP_SEPARATORS = ['unknown', 'none', 'comma', 'space'] as const
 export type GroupSeparator = (typeof GROUP_SEPARATORS)[number]
 
+export const SHARED_NAMES_CONFIG = 'chronik.oauth.shared.names'
+
+export const sharesName = (configs: { readonly [SHARED_NAMES_CONFIG]: readonly string[] }, name: string): boolean =>
+  configs[SHARED_NAMES_CONFIG].some((shared) => shared === '*' || shared === name)
+
 export const oauthProviderConfigs = {
   'chronik.oauth.additional.issuers': listConfig({
     default: [],
@@ -67,6 +72,13 @@ export const oauthProviderConfigs = {
       'Claims that never supply the groups claim. A token without the groups claim is refused if it has an overage ' +
       'marker for any other claim, because Microsoft Entra ID can send `groups` as `roles`.',
   }),
+  [SHARED_NAMES_CONFIG]: listConfig({
+    default: [],
+    documentation:
+      'Without chronik.oauth.principal.prefix, a node with ACLs refuses a token whose user is a superuser, has a ' +
+      "password, or is ANONYMOUS, and one whose user or group begins with another listener's prefix. This list has " +
+      'the user and group names that the provider may use nevertheless. With `*`, it may use all.',
+  }),
 }
 
 /** These admit more tokens of one provider, so a listener with another provider does not inherit them. */
@@ -79,4 +91,5 @@ export const PROVIDER_SPECIFIC_CONFIGS = [
   'chronik.oauth.groups.separator',
   'chronik.oauth.groups.omitted.when.empty',
   'chronik.oauth.unused.claims',
+  SHARED_NAMES_CONFIG,
 ] as const satisfies readonly (keyof typeof oauthProviderConfigs)[]

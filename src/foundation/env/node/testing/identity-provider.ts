@@ -2,6 +2,14 @@
 
 import { generateKeyPairSync, type KeyObject, sign } from 'node:crypto'
 
+const [ISSUER, AUDIENCE] = ['https://id', 'kafka']
+
+/** The configs with which a node expects the issuer and audience that the tokens have by default. */
+export const EXPECTED_TOKEN_CONFIGS = {
+  'sasl.oauthbearer.expected.issuer': ISSUER,
+  'sasl.oauthbearer.expected.audience': AUDIENCE,
+}
+
 export class IdentityProvider {
   #keys: { readonly id: string; readonly publicKey: KeyObject; readonly privateKey: KeyObject }[] = []
 
@@ -27,7 +35,7 @@ export class IdentityProvider {
     const { id, privateKey } = this.#keys[0]!
     const text = [
       { alg: 'ES256', kid: id, ...header },
-      { sub: user, exp: Math.floor(endsMs / 1000), ...claims },
+      { iss: ISSUER, aud: AUDIENCE, sub: user, exp: Math.floor(endsMs / 1000), ...claims },
     ]
       .map((part) => Buffer.from(JSON.stringify(part)).toString('base64url'))
       .join('.')

@@ -87,7 +87,14 @@ function startNode(level: number = FeatureLevel.SESSION_GROUP_LISTS) {
   const image = { ...EMPTY_METADATA, clusterId: 'AAECAwQFBgcICQoLDA0ODw', users, features, revocations }
   const calls = { call: () => assert.fail('there is no other node'), handle: () => undefined }
   sso.serve(
-    { of: () => ({ configs: () => CONFIGS, tokenKeys: {} as JwksCache, providerGroups: {} as ProviderGroups }) },
+    {
+      of: () => ({
+        configs: () => CONFIGS,
+        tokenKeys: {} as JwksCache,
+        providerGroups: {} as ProviderGroups,
+        takenNameProblem: () => undefined,
+      }),
+    },
     { image, endSession: () => Promise.resolve(COMMAND_OK) },
     { nodeId: asNodeId(1), calls },
   )
