@@ -62,6 +62,7 @@ before(async () => {
       'listener.name.sso.chronik.oauth.groups.claim': 'groups',
       'listener.name.sso.chronik.oauth.principal.prefix': 'sso:',
       'listener.name.ext.chronik.oauth.principal.prefix': 'ext:',
+      'chronik.oauth.shared.names': 'root',
       'delegation.token.secret.key': TOKEN_KEY,
       'ssl.keystore.type': 'PEM',
       'ssl.keystore.key': own.key,

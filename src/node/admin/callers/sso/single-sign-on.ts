@@ -88,11 +88,11 @@ export class SingleSignOn {
     metadata: Serving['metadata'],
     member: ClusterMember,
   ): void {
-    const { configs, tokenKeys, providerGroups } = listeners.of(this.#options.listener)
+    const { configs, ...services } = listeners.of(this.#options.listener)
     // The OAuth configs are static, and merging a listener's configs for each request would be slow.
     const fixed = configs('OAUTHBEARER')
     const consoleLogin = this.#openConsoleLogin(fixed, metadata, member)
-    this.#serving = { tokens: { configs: () => fixed, tokenKeys, providerGroups }, metadata, consoleLogin }
+    this.#serving = { tokens: { ...services, configs: () => fixed }, metadata, consoleLogin }
   }
 
   close(): void {
