@@ -29,10 +29,13 @@ interface RevocationRequest {
   readonly notBeforeMs?: number
 }
 
-/** Also revokes the user's names under the provider's other prefixes. The report is null on an error. */
+/**
+ * Also revokes the user's names under the provider's other prefixes. With `refusesUnknown`, a name that may be mistyped
+ * gets RESOURCE_NOT_FOUND, because the caller would believe that the person is locked out. The report is null on an error.
+ */
 export async function revokeAndReport(
   controller: MetadataView,
-  request: RevocationRequest,
+  { refusesUnknown, ...request }: RevocationRequest & { readonly refusesUnknown: boolean },
   isUp: (node: NodeId) => boolean,
 ): Promise<CommandResult & { readonly report: RevocationReport | null }> {
   const { user, by } = request
@@ -42,6 +45,15 @@ export async function revokeAndReport(
   const otherNames = request.notBeforeMs === undefined ? [...names.certain] : []
   const refusal = [user, ...otherNames].map((name) => mistakeIn(image, { ...request, user: name })).find(Boolean)
   if (refusal !== undefined) return { ...commandError('INVALID_REQUEST', refusal), report: null }
+  const subject = { user, names, image, superusers: parseSuperusers(controller.brokerConfigs()['super.users']) }
+  const isKnown = [user, ...otherNames].some((name) => isNameKnown(subject, name))
+  const principal = principalText(userPrincipal(user))
+  const misses = principalWarningsAt(controller)(principal)
+  const doubts = [...(misses === undefined ? [] : [misses]), ...(isKnown ? [] : [unknownNameWarning(subject)])]
+  // A repeated request finds the revocation of the first, which may have deleted all that was known of the user.
+  if (refusesUnknown && doubts.length > 0 && !image.revocations.has(user)) {
+    return { ...commandError('RESOURCE_NOT_FOUND', doubts[0]!), report: null }
+  }
   const { revoked, ...result } = await controller.revokeUser(request)
   if (revoked === null) return { ...result, report: null }
   const revocation = { user, notBeforeMs: revoked.notBeforeMs, by }
@@ -56,15 +68,10 @@ export async function revokeAndReport(
     delegationTokens += other.revoked.delegationTokens
   }
   const { accessRules, brokers } = controller.image
-  const principal = principalText(userPrincipal(user))
-  const subject = { user, names, image, superusers: parseSuperusers(controller.brokerConfigs()['super.users']) }
-  const isUnknown =
-    !hadPassword && delegationTokens === 0 && ![user, ...otherNames].some((name) => isNameKnown(subject, name))
-  const misses = hadPassword ? undefined : principalWarningsAt(controller)(principal)
+  const isUnknown = !isKnown && !hadPassword && delegationTokens === 0
   const down = Array.from(brokers.values(), ({ nodeId }) => nodeId).filter((id) => !isUp(id))
   const warnings = [
-    ...(misses === undefined ? [] : [misses]),
-    ...(isUnknown ? [unknownNameWarning(subject)] : []),
+    ...(hadPassword ? [] : doubts),
     ...down.map(
       (id) => `node ${id} can't be reached; if it still runs, it may serve the user until it is stale or back`,
     ),

@@ -95,11 +95,14 @@ test('an ACL for a name without the prefix gets a warning', async () => {
   )
 })
 
-test('a revocation that would miss its user or lock its caller out is refused or warned of', async () => {
+test('a revocation that would miss its user or lock its caller out is refused', async () => {
   for (const user of ['User:sso:root', 'Group:sso:admins', '*', 'admin']) {
     assert.equal((await admin.refused('revokeUser', { body: { user } })).status, 400, user)
   }
-  assert.match((await admin.call('revokeUser', { body: { user: 'root' } })).warnings[0]!, /did you mean sso:root/)
+  const unknown = await admin.refused('revokeUser', { body: { user: 'root' } })
+  assert.match(`${unknown.status} ${unknown.message}`, /^404 nobody was revoked.*did you mean sso:root/)
+  assert.deepEqual((await admin.call('revocations')).revocations, [])
+  assert.equal((await admin.call('revokeUser', { body: { user: 'root', allowUnknown: true } })).isUnknown, true)
   await admin.call('reinstateUser', { body: { user: 'root' } })
   assert.equal((await admin.refused('reinstateUser', { body: { user: 'root' } })).status, 404)
 })

@@ -123,7 +123,7 @@ test("a revocation closes a user's connections, and refuses every ticket until t
 
 test('revoking and reinstating say what happens to Kerberos tickets', async () => {
   const chronik = new SimulatedCliRunner((await kerberosRig()).cluster)
-  assert.match((await chronik.run('user revoke alice')).said, /every Kerberos ticket.*later one.*user reinstate/)
+  assert.match((await chronik.run('user revoke alice --yes')).said, /every Kerberos ticket.*later one.*user reinstate/)
   assert.match((await chronik.run('user reinstate alice')).said, /Kerberos tickets .*accepted again/)
 })
 

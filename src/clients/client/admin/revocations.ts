@@ -26,13 +26,20 @@ export function listRevocations(cluster: Cluster): Promise<readonly NamedRevocat
  * Revokes the user as of now, and deletes the user's password and delegation tokens. With `notBeforeMs`, it instead
  * copies an earlier revocation with that time, and deletes nothing.
  */
-export function revokeUser(cluster: Cluster, user: string, notBeforeMs = -1): Promise<RevocationReport> {
+export const revokeUser = (cluster: Cluster, user: string, notBeforeMs = -1): Promise<RevocationReport> =>
+  revoke(cluster, { user, notBeforeMs, refusesUnknown: false })
+
+/** Like `revokeUser`, but fails with RESOURCE_NOT_FOUND if the name may be mistyped. */
+export const revokeKnownUser = (cluster: Cluster, user: string): Promise<RevocationReport> =>
+  revoke(cluster, { user, notBeforeMs: -1, refusesUnknown: true })
+
+function revoke(
+  cluster: Cluster,
+  request: { readonly user: string; readonly notBeforeMs: number; readonly refusesUnknown: boolean },
+): Promise<RevocationReport> {
   return callController(cluster, true, async (connection) => {
-    const { errorCode, errorMessage, report } = await requireSupport(connection).request(revokeUserApi, () => ({
-      user,
-      notBeforeMs,
-    }))
-    throwIfError(errorCode, `user ${user}`, errorMessage)
+    const { errorCode, errorMessage, report } = await requireSupport(connection).request(revokeUserApi, () => request)
+    throwIfError(errorCode, `user ${request.user}`, errorMessage)
     assert(report !== null, 'a revocation that succeeded has no report')
     return { ...report, warnings: [...report.warnings], otherNames: [...report.otherNames] }
   })

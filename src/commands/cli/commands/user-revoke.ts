@@ -3,7 +3,8 @@
 
 import { Command } from 'commander'
 import { Failure } from '#foundation/base/failure.ts'
-import { listRevocations, reinstateUser, revokeUser } from '#clients/client/admin/revocations.ts'
+import { listRevocations, reinstateUser, revokeKnownUser, revokeUser } from '#clients/client/admin/revocations.ts'
+import { KafkaError } from '#clients/client/client-error.ts'
 import { formatLocalTime } from '#foundation/env/node/dates.ts'
 import type { RevocationReport } from '#foundation/security/identity/revocation.ts'
 import type { CliContext } from '#commands/cli-common/cli-context.ts'
@@ -13,6 +14,7 @@ import {
   withCluster,
 } from '#commands/cli-common/connect/cluster-access.ts'
 import { plural } from '#commands/cli-common/terminal/amounts.ts'
+import { confirm } from '#commands/cli-common/terminal/confirm.ts'
 import { suggestedCommand } from '#commands/cli-common/terminal/suggestion.ts'
 import { textTable } from '#commands/cli-common/terminal/text-table.ts'
 
@@ -36,15 +38,25 @@ function revoke(getContext: () => CliContext): Command {
         'current OAuth tokens and certificates.',
     )
     .argument('<name>', NAME_HELP)
-    .option('-y, --yes', 'do not ask for confirmation in a terminal')
+    .option('-y, --yes', 'do not ask for confirmation, and revoke even a name that the cluster does not know')
     .option('--json', 'print JSON')
-    .action(async (user: string, options: Options) => {
+    .action(async (user: string, options: Options, self: Command) => {
       const context = getContext()
       const question = `Revoke ${user}, and delete any password and delegation tokens of this user? [y/N] `
       // With `stops`, a question that nobody answers in time counts as a no.
       if (options.yes !== true && (await context.ask?.(question, 'stops')) === false)
         throw new Failure('nothing was changed')
-      const result = await withCluster(context, options, (cluster) => revokeUser(cluster, user))
+      const result = await withCluster(context, options, async (cluster) => {
+        if (options.yes === true) return revokeUser(cluster, user)
+        try {
+          return await revokeKnownUser(cluster, user)
+        } catch (error) {
+          if (!(error instanceof KafkaError) || error.error !== 'RESOURCE_NOT_FOUND') throw error
+          context.say(error.explanation)
+        }
+        await confirm(context, { question: `Revoke ${user} anyway?`, command: self, nothing: 'nobody was revoked' })
+        return revokeUser(cluster, user)
+      })
       if (options.json === true) return context.output.write(`${JSON.stringify(result)}\n`)
       for (const line of revocationLines(result, suggestedCommand(context, options, 'acl list --user', user)))
         context.say(line)

@@ -125,6 +125,10 @@ test('a user is added with ACLs and with client config files', async (t) => {
     assert.equal((await as(file, 'consume orders --until-end --group billing')).code, 0)
     assert.match((await as(file, 'produce others', ['a\n'])).said, /TOPIC_AUTHORIZATION_FAILED/)
   }
+  const mistyped = await as(admin, 'user revoke alise')
+  assert.match(`${mistyped.code} ${mistyped.said}`, /^2 .*did you mean alice[^]*nobody was revoked[^]*--yes/)
+  assert.match((await as(admin, 'user revocations')).said, /no user is revoked/)
+  for (const line of ['user revoke carol --yes', 'user revoke carol']) assert.equal((await as(admin, line)).code, 0)
   for (const wrong of ['--allow read', '--topic orders', '--allow fly --topic orders']) {
     assert.equal((await as(admin, `user add bob ${wrong}`)).code, 2, wrong)
   }

@@ -194,6 +194,7 @@ const result = { errorCode: 0, errorMessage: 'm' }
 pin(listRevocationsApi.request, 0, {})
 pin(listRevocationsApi.response, 0, { ...result, revocations: [revocation] })
 pin(revokeUserApi.request, 0, { user: 'a', notBeforeMs: -1 })
+pin(revokeUserApi.request, 0, { user: 'a', notBeforeMs: -1, refusesUnknown: true }, ' of a known user')
 const report = { revocation, hadPassword: true, delegationTokens: 2, acls: 3, warnings: ['w'] }
 pin(revokeUserApi.response, 0, { ...result, report })
 const tagged = { ...report, otherNames: ['c'], isUnknown: true, oauthSkewMs: 30_000 }

@@ -23,7 +23,12 @@ export const revokeUserApi = defineApi({
   name: 'RevokeUser',
   versions: [0, 0],
   /** A negative `notBeforeMs` means now. Any other copies an earlier revocation, and deletes nothing. */
-  request: struct([field('user', string), field('notBeforeMs', int64)]),
+  request: struct([
+    field('user', string),
+    field('notBeforeMs', int64),
+    // A name that may be mistyped gets RESOURCE_NOT_FOUND, and is not revoked.
+    field('refusesUnknown', bool, { tag: 0, default: false }),
+  ]),
   response: struct([
     ...RESULT,
     field(

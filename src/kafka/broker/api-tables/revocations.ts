@@ -45,8 +45,13 @@ function revokeHandler(services: Services): HandlerOf<typeof revokeUserApi> {
   return {
     notes: "Ends a user's sessions, connections and credentials on all nodes.",
     failed: (_request, errorCode) => ({ errorCode, errorMessage: null, report: null }),
-    async handle(context, { user, notBeforeMs }) {
-      const request = { user, by: principalText(context.principal), ...(notBeforeMs >= 0 && { notBeforeMs }) }
+    async handle(context, { user, notBeforeMs, refusesUnknown }) {
+      const request = {
+        user,
+        by: principalText(context.principal),
+        refusesUnknown,
+        ...(notBeforeMs >= 0 && { notBeforeMs }),
+      }
       const result = await revokeAndReport(controller.onBehalfOf(context.caller), request, (node) => cluster.isUp(node))
       audit(services, context, { action: 'user.revoke', user }, result)
       return result

@@ -19,7 +19,12 @@ export const revocationHandlers: Handlers<typeof revocationOperations> = {
   revokeUser: async ({ body }, { admin, controller }, _may, { who }) => {
     checkUnicode(body)
     const isUp = (node: number): boolean => admin.view().nodes.some(({ nodeId, up }) => nodeId === node && up)
-    const result = await revokeAndReport(controller, { user: body.user, by: who.principal ?? '' }, isUp)
+    const request = { user: body.user, by: who.principal ?? '', refusesUnknown: body.allowUnknown !== true }
+    const result = await revokeAndReport(controller, request, isUp)
+    if (result.errorCode === ErrorCode.RESOURCE_NOT_FOUND) {
+      const message = `nobody was revoked; to revoke this name, set allowUnknown: ${result.errorMessage ?? ''}`
+      throw new ApiError('RESOURCE_NOT_FOUND', message, { status: 404 })
+    }
     throwIfCommandFailed(result)
     assert(result.report !== null, 'a revocation that succeeded has no report')
     return result.report

@@ -41,7 +41,12 @@ export const revocationOperations = {
     details:
       "The user's password is deleted, and so are the delegation tokens that the user owns, has requested or may " +
       'renew. OAuth tokens and client certificates that were issued until now are refused; later ones are accepted.',
-    body: userBody,
+    body: z.extend(userBody, {
+      allowUnknown: withDescription(
+        'Revokes the name even if it may be mistyped, because the cluster knows nothing of it.',
+        z.optional(z.boolean()),
+      ),
+    }),
     answer: z.strictObject({
       revocation,
       hadPassword: z.boolean(),
@@ -55,7 +60,14 @@ export const revocationOperations = {
         z.number(),
       ),
     }),
-    errors: ['INVALID_REQUEST', 'POLICY_VIOLATION', 'UNSUPPORTED_VERSION', 'NO_LEADER', 'TIMED_OUT'],
+    errors: [
+      'INVALID_REQUEST',
+      'RESOURCE_NOT_FOUND',
+      'POLICY_VIOLATION',
+      'UNSUPPORTED_VERSION',
+      'NO_LEADER',
+      'TIMED_OUT',
+    ],
   },
   reinstateUser: {
     method: 'POST',
