@@ -1,4 +1,4 @@
-// Upgrades simulated clusters of 0.5.0 and 0.6.0, and checks that the same clients have access at every step (decision 0190).
+// Upgrades simulated clusters of 0.5.0 and 0.6.0, and checks which clients have access at every step (decision 0190).
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -49,6 +49,7 @@ const aclOf = (principal: string, permission: number, resourceName: string): Acl
   resourceName,
 })
 const DENY = aclOf('Group:guests', Permission.deny, 'pay')
+const BEFORE_STRICT = { min: 1, max: FeatureLevel.SAFE_DEFAULTS - 1 }
 const provider = new IdentityProvider()
 
 let hostCount = 0
@@ -112,7 +113,7 @@ async function assertReach(cluster: SimCluster, reach: AclReach): Promise<void> 
 }
 
 for (const reach of ['direct', 'copies', 'strict'] as const) {
-  test(`the reach ${reach} outlasts a rolling upgrade, its automatic finalization and restarts`, async () => {
+  test(`the reach ${reach} outlasts a rolling upgrade, and its automatic finalization makes it strict`, async () => {
     const { v05, v06, today } = await start(3)
     if (reach !== 'direct') await replace(v05, v06)
     if (reach === 'strict') await finalize(v06)
@@ -121,9 +122,9 @@ for (const reach of ['direct', 'copies', 'strict'] as const) {
       today.configs.set(id, { 'chronik.upgrade.delay.ms': '0' })
       await replace(reach === 'direct' ? v05 : v06, today, [id])
     }
-    await today.until('it is finalized', () => today.node(1).admin.view().level!.inForce >= FeatureLevel.ACL_REACH)
+    await today.until('it is finalized', () => today.node(1).admin.view().level!.inForce >= FeatureLevel.SAFE_DEFAULTS)
     await replace(today, today)
-    await assertReach(today, reach)
+    await assertReach(today, 'strict')
   })
 }
 
@@ -180,6 +181,7 @@ test('a controller without the evidence of 0.6.0 learns it from a follower', asy
   await replace(v05, v06, [3])
   v06.kill(3)
   for (const id of [1, 2]) v05.kill(id)
+  for (const id of today.ids) today.levels.set(id, BEFORE_STRICT)
   await today.boot(1, 2)
   await today.boot(3)
   await finalize(today)
@@ -208,14 +210,19 @@ test('the automatic upgrade waits for the last node of 0.6.0 while a group has a
   const view = () => today.node(1).admin.view()
   assert.deepEqual([view().controller.leader === 3, view().level!.inForce], [false, 22])
   await replace(v06, today, [3])
-  await today.until('it is finalized', () => view().level!.inForce >= FeatureLevel.ACL_REACH)
-  await assertReach(today, 'copies')
+  await today.until('it is finalized', () => view().level!.inForce >= FeatureLevel.SAFE_DEFAULTS)
+  await assertReach(today, 'strict')
 })
 
-test('only setting the config changes the reach, and that needs Alter on the cluster', async () => {
+test('a reach that was set outlasts the upgrade, and setting it needs Alter on the cluster', async () => {
   const { v05, today } = await start()
+  today.levels.set(1, BEFORE_STRICT)
   await replace(v05, today)
   await assert.rejects(setReach(today, 'strict'), /chronik cluster upgrade/)
+  await finalize(today)
+  await setReach(today, 'direct')
+  today.levels.clear()
+  await replace(today, today)
   await finalize(today)
   assert.match(today.node(1).admin.view().acls!.warning, /chronik\.acl\.reach=strict/)
   assert.match((await today.settle(openCopyWarnings(clientOf(today), [DENY]))).join(), /^dlq\.pay .* stay readable/)
@@ -236,6 +243,18 @@ test('only setting the config changes the reach, and that needs Alter on the clu
     await assertReach(today, reach)
   }
   assert.match((await describe(today, tool, 'dlq.pay')).errorMessage!, /"Group:\(hidden\) deny all topic pay"/)
+})
+
+test('a reach that an earlier upgrade has only kept ends with the next one', async () => {
+  const { v05, today } = await start()
+  today.levels.set(1, BEFORE_STRICT)
+  await replace(v05, today)
+  await finalize(today)
+  today.levels.clear()
+  await replace(today, today)
+  await assertReach(today, 'direct')
+  await finalize(today)
+  await assertReach(today, 'strict')
 })
 
 test("a node's own configuration can only make the cluster strict", async () => {

@@ -1,10 +1,16 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asNodeId } from '#foundation/base/brand.ts'
-import { aclReachOf } from '#foundation/base/features/acl-reach.ts'
+import { ACL_REACH, aclReachOf } from '#foundation/base/features/acl-reach.ts'
 import { FeatureLevel, SUPPORTED_FEATURE_LEVELS } from '#foundation/base/format-level.ts'
 import { FakeClock } from '#foundation/env/testing/fake-clock.ts'
-import { NodeAclReach, waitForAclReachEvidence } from './acl-reach.ts'
+import {
+  aclReachRecord,
+  endsInheritedAclReach,
+  NodeAclReach,
+  strictAclReachRecords,
+  waitForAclReachEvidence,
+} from './acl-reach.ts'
 import { bootstrapMetadataRecords, initialAclReachRecords } from './forming.ts'
 import { applyRecord, EMPTY_METADATA } from './metadata/metadata-state.ts'
 
@@ -51,4 +57,18 @@ test('a starting node waits for the build of a connected peer, but not for ever'
     await time.advance(waitMs)
     assert.equal(isDone, true)
   }
+})
+
+test('the level of the safe defaults ends a narrow reach, unless the config has chosen it', () => {
+  const kept = [...bootstrapMetadataRecords('c', members, 36), aclReachRecord('direct')].reduce(
+    applyRecord,
+    EMPTY_METADATA,
+  )
+  const configured = (value: string) => applyRecord(kept, { type: 'brokerConfig', broker: '', name: ACL_REACH, value })
+  const ends = [kept, configured('current'), configured('direct')].map((image) =>
+    endsInheritedAclReach(image, FeatureLevel.SAFE_DEFAULTS),
+  )
+  assert.deepEqual(ends, [true, true, false])
+  assert.equal(endsInheritedAclReach(kept, FeatureLevel.SAFE_DEFAULTS - 1), false)
+  assert.equal(aclReachOf(strictAclReachRecords(kept).reduce(applyRecord, kept).features), 'strict')
 })

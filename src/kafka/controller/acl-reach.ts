@@ -14,6 +14,7 @@ import {
   type AclReach,
   aclReachOf,
   alwaysCoversCopies,
+  storedAclReachOf,
   STRICT_REACH_LEVEL,
 } from '#foundation/base/features/acl-reach.ts'
 import { CHRONIK_FEATURE_NAME, FeatureLevel } from '#foundation/base/format-level.ts'
@@ -98,6 +99,19 @@ export async function waitForAclReachEvidence(
 /** Whether raising the feature level to `level` makes the ACLs strict, unless their reach is stored first. */
 export const wouldWidenAclReach = (image: Image, reach: AclReach, level: number): boolean =>
   reach !== 'strict' && activeFeatureLevelOf(image) < STRICT_REACH_LEVEL && level >= STRICT_REACH_LEVEL
+
+/**
+ * Whether raising the feature level to `level` replaces a reach that the cluster has only kept from an earlier version.
+ * A reach that somebody chose is in the cluster's configs too.
+ */
+export function endsInheritedAclReach(image: Image & Pick<MetadataImage, 'brokerConfigs'>, level: number): boolean {
+  if (level < FeatureLevel.SAFE_DEFAULTS || activeFeatureLevelOf(image) >= FeatureLevel.SAFE_DEFAULTS) return false
+  return !narrows(image.brokerConfigs.get('') ?? new Map<string, string>())
+}
+
+/** The records that make a cluster strict at a feature level of at least `STRICT_REACH_LEVEL`. */
+export const strictAclReachRecords = ({ features }: Image): MetadataRecord[] =>
+  (storedAclReachOf(features) ?? 'strict') === 'strict' ? [] : [aclReachRecord('strict')]
 
 /** The records for a validated change of the cluster-wide configs. Deleting the config leaves the reach as it is. */
 export function configuredAclReachRecords(wanted: ReadonlyMap<string, string | null>): MetadataRecord[] {

@@ -55,7 +55,7 @@ export class FeatureLevelUpgrader {
   #checkUpgrade(): void {
     const { env, controller, nodeId, buildOf } = this.#options
     this.#timer = env.timers.after(CHECK_INTERVAL_MS, () => this.#checkUpgrade())
-    // The reach is stored, so that an upgrade does not change who has access.
+    // The reach is stored, so that replacing the nodes does not change who has access.
     controller.storeAclReach()
     const { image, knownLevels } = controller
     if (activeFeatureLevelOf(image) >= knownLevels.max) return

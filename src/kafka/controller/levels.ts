@@ -14,7 +14,7 @@ import {
 import { KAFKA_FEATURES } from '#foundation/base/kafka-features.ts'
 import { json } from '#foundation/protocol/json.ts'
 import type { CommandDecision } from '#log/replicated-log/state-machine.ts'
-import { aclReachRecord, wouldWidenAclReach } from './acl-reach.ts'
+import { aclReachRecord, endsInheritedAclReach, strictAclReachRecords, wouldWidenAclReach } from './acl-reach.ts'
 import {
   type CommandContext,
   type CommandResult,
@@ -96,7 +96,7 @@ export const featureCommands = {
 }
 
 function decideUpdateFeatures(
-  state: Nodes,
+  state: Nodes & Pick<MetadataImage, 'brokerConfigs'>,
   updates: readonly FeatureUpdate[],
   { buildOf, aclReach }: CommandContext,
 ): CommandDecision<MetadataRecord, CommandResult> {
@@ -112,13 +112,16 @@ function decideUpdateFeatures(
     if (update.feature === CHRONIK_FEATURE_NAME) level = Math.max(level, update.maxVersionLevel)
   }
   if (level === present) return { changes: [], response: COMMAND_OK }
-  // Store the reach, so that the upgrade does not widen it. But a node of 0.6.0 takes the widest reach whatever is
+  const raise: MetadataRecord = { type: 'level', level }
+  if (endsInheritedAclReach(state, level))
+    return { changes: [...strictAclReachRecords(state), raise], response: COMMAND_OK }
+  // Store the reach, so that a lower level does not widen it. But a node of 0.6.0 takes the widest reach whatever is
   // stored, and the others must agree with it.
   const keepsReach =
     wouldWidenAclReach(state, aclReach, level) &&
     whyLevelUpgradeBlocked(state, FeatureLevel.ACL_REACH, buildOf) === undefined
   const kept = keepsReach ? [aclReachRecord(aclReach)] : []
-  return { changes: [...kept, { type: 'level', level }], response: COMMAND_OK }
+  return { changes: [...kept, raise], response: COMMAND_OK }
 }
 
 function refusalOf(

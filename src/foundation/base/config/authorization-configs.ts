@@ -39,7 +39,7 @@ export const authorizationConfigs = {
     documentation:
       'What ACLs deny beyond what they name. With direct, nothing. With copies, a denial also covers the copies of a ' +
       "topic or subject. With strict, a group's Deny also covers credentials without that group. With current, or if " +
-      'the config is deleted, the cluster keeps its reach, which is strict in a new cluster. Setting it also needs ' +
+      'the config is deleted, the cluster keeps its reach, which is strict unless another was set. Setting it also needs ' +
       'Alter on the cluster.',
   }),
 }

@@ -1,5 +1,5 @@
 // The reach of a cluster's ACLs: what they deny beyond the resources and principals that they name. Versions differ in
-// it, and an upgrade must not change who has access, so the metadata records it (decision 0190).
+// it, and all nodes must enforce the same one, so the metadata records it (decision 0190).
 //
 // It is stored as a feature, because every released version keeps an unknown feature in its snapshots and backups.
 //
@@ -70,11 +70,11 @@ export function aclReachStatus(
 
 function aclReachWarning(reach: Exclude<AclReach, 'strict'>, level: number): string {
   const copies = reach === 'direct' ? "a topic's Deny does not cover its dead-letter and schedule topics, and " : ''
-  const first = level < FeatureLevel.ACL_REACH ? 'finalize the upgrade and ' : ''
-  return (
-    `ACLs have the reach of an earlier version: ${copies}a group's Deny does not cover credentials without that group. ` +
-    `For the stricter reach, ${first}run ${commandFor('strict')} (${MANUAL}).`
-  )
+  const remedy =
+    level < FeatureLevel.SAFE_DEFAULTS
+      ? `Finalizing the upgrade makes it strict, unless ${ACL_REACH} is set`
+      : `To change that, run ${commandFor('strict')}`
+  return `The reach of the ACLs is ${reach}: ${copies}a group's Deny does not cover credentials without that group. ${remedy} (${MANUAL}).`
 }
 
 /** Says what happens to ACLs that are copied from a cluster with another reach. */
