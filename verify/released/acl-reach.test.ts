@@ -272,19 +272,19 @@ test("a node's own configuration can only make the cluster strict", async () => 
   await assertReach(today, 'strict')
 })
 
-test('a restore gives only an unused cluster the reach of the backup, and a link warns', async () => {
+test("a restore and a link report a narrower reach, and don't apply it", async () => {
   const { v05, today } = await start()
   await replace(v05, today)
   const source = await BackedUpCluster.of(today)
   await today.settle(source.backup().once(), 60_000)
   const backup = await copyBackupStore(source)
-  for (const isInUse of [false, true]) {
+  for (const isChosen of [false, true]) {
     const target = await SimCluster.start({ ...OPTIONS, seed: 2 })
-    if (isInUse) await target.create('own')
+    if (isChosen) await setReach(target, 'direct')
     const run = await newRestoreRun(target, backup)
     const { leftOut } = await target.settle(run.run(await target.settle(run.plan())), 60_000)
-    assert.equal(target.node(1).admin.view().acls?.reach, isInUse ? undefined : 'direct')
-    assert.equal(leftOut.join().includes(`${ACL_REACH}=direct`), isInUse)
+    assert.equal(target.node(1).admin.view().acls?.reach, isChosen ? 'direct' : undefined)
+    assert.equal(leftOut.join().includes(`${ACL_REACH}=direct`), !isChosen)
   }
   const destination = await SimCluster.start({ ...OPTIONS, simulation: today.simulation, hostPrefix: 'new' })
   const clusters = { source: clientOf(today), destination: clientOf(destination) }

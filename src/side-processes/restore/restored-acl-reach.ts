@@ -1,7 +1,14 @@
 // Gives the target cluster of a restore the reach of the backed-up ACLs (`base/features/acl-reach.ts`). A target that
-// is in use, has ACLs or has chosen `strict` keeps its own.
+// is in use or has ACLs keeps its own. So does one with a wider reach, because a backup does not show whether anybody
+// chose the narrower one.
 
-import { ACL_REACH, aclReachDifference, aclReachOf, storedAclReachOf } from '#foundation/base/features/acl-reach.ts'
+import {
+  ACL_REACH,
+  ACL_REACHES,
+  aclReachDifference,
+  aclReachOf,
+  storedAclReachOf,
+} from '#foundation/base/features/acl-reach.ts'
 import { readAcls } from '#clients/client/admin/acls.ts'
 import { alterConfig } from '#clients/client/admin/configs.ts'
 import { fetchClusterFeatures } from '#clients/client/admin/feature-level.ts'
@@ -18,8 +25,7 @@ export async function restoreAclReach(
 ): Promise<string[]> {
   if (accessRules.size === 0) return []
   const source = storedAclReachOf(features)
-  const targetFeatures = await fetchClusterFeatures(cluster)
-  const target = aclReachOf(targetFeatures)
+  const target = aclReachOf(await fetchClusterFeatures(cluster))
   if (source === target) return []
   // The backups of 0.5.0 and 0.6.0 look alike, and a guess could open the copies of a denied topic.
   if (source === undefined) {
@@ -34,8 +40,8 @@ export async function restoreAclReach(
     const present = await readAcls(cluster)
     // Without an authorizer, the ACLs themselves are reported as left out.
     if (present === undefined) return []
-    const hasChosenStrict = storedAclReachOf(targetFeatures) === 'strict'
-    if (isInUse || present.length > 0 || hasChosenStrict) return [difference]
+    const narrows = ACL_REACHES.indexOf(source) < ACL_REACHES.indexOf(target)
+    if (isInUse || present.length > 0 || narrows) return [difference]
     await alterConfig(cluster, { type: 'broker', name: '' }, { [ACL_REACH]: source })
     return []
   } catch (error) {

@@ -27,3 +27,14 @@ test("the upgrade that applies a group's Deny to tokens without groups warns of 
   }
   assert.doesNotMatch(await upgradeFrom(FeatureLevel.REVOCATIONS, false), /warnings/)
 })
+
+test('the upgrade that ends an inherited reach says so', async () => {
+  const image = { features: new Map(), brokerConfigs: new Map(), accessRules: { size: 1 } }
+  const value = { before: FeatureLevel.SAFE_DEFAULTS - 1, level: FeatureLevel.SAFE_DEFAULTS }
+  const here = {
+    admin: { upgrade: () => Promise.resolve({ ok: true, value }) },
+    controller: { image, aclReach: 'direct' },
+  }
+  const args = [{ body: { dryRun: true } }, here] as unknown as Parameters<typeof clusterHandlers.upgrade>
+  assert.match(JSON.stringify(await clusterHandlers.upgrade(...args)), /strict instead of direct/)
+})

@@ -3,6 +3,7 @@
 // are left.
 
 import { FeatureLevel } from '#foundation/base/format-level.ts'
+import { endsInheritedAclReach } from '#kafka/controller/acl-reach.ts'
 import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '#foundation/security/acls/acl-operations.ts'
 import { providerListenersOf, unknownGroupsWarning } from '#foundation/security/identity/provider-listeners.ts'
 import { ApiError } from '../../errors.ts'
@@ -43,11 +44,16 @@ export const clusterHandlers: Handlers<typeof clusterOperations> = {
   },
 
   upgrade: async ({ body: { dryRun } }, context) => {
+    const { controller } = context
+    const { image, aclReach } = controller
     const done = unwrapAdminResult(await context.admin.upgrade({ dryRun }))
+    if (endsInheritedAclReach(image, done.level) && aclReach !== 'strict' && image.accessRules.size > 0) {
+      const warning = `at the new feature level, the reach of the ACLs is strict instead of ${aclReach}, so users may lose access (docs/operations/acls.md#the-reach-of-acls)`
+      return { ...done, warnings: [warning] }
+    }
     // From `FeatureLevel.REVOCATIONS` on, a user group's Deny can also cover OAuth tokens that name no groups. That is
     // called the `strict` reach of ACLs, and an upgrade that turns it on warns of it.
     if (done.before >= FeatureLevel.REVOCATIONS || done.level < FeatureLevel.REVOCATIONS) return done
-    const { controller } = context
     if (done.level >= FeatureLevel.ACL_REACH && controller.aclReach !== 'strict') return done
     const listeners = providerListenersOf(controller.brokerConfigLayers().staticBroker)
     const warning = unknownGroupsWarning(listeners, controller.image.accessRules.groupsWithDeny)
