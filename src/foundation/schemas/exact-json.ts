@@ -41,21 +41,30 @@ export function isJsonNumberText(text: string): boolean {
   return NUMBER.exec(text)?.[0] === text
 }
 
+interface ParseOptions {
+  readonly comments?: boolean
+  readonly depthMax?: number
+  /** Refuses a duplicated key and an unpaired surrogate. */
+  readonly isStrict?: boolean
+}
+
 /** Throws InvalidSchemaError for malformed JSON. If a key is duplicated, the last value wins. */
-export function parseExactJson(text: string, options: { comments?: boolean; depthMax?: number } = {}): ExactJson {
-  return new JsonParser(text, options.comments ?? false, options.depthMax ?? SCHEMA_LIMITS.depthMax).document()
+export function parseExactJson(text: string, options: ParseOptions = {}): ExactJson {
+  return new JsonParser(text, options).document()
 }
 
 class JsonParser {
   readonly #text: string
   readonly #comments: boolean
   readonly #depthMax: number
+  readonly #isStrict: boolean
   #at = 0
 
-  constructor(text: string, comments: boolean, depthMax: number) {
+  constructor(text: string, { comments = false, depthMax = SCHEMA_LIMITS.depthMax, isStrict = false }: ParseOptions) {
     this.#depthMax = depthMax
     this.#text = text
     this.#comments = comments
+    this.#isStrict = isStrict
   }
 
   document(): ExactJson {
@@ -90,6 +99,7 @@ class JsonParser {
     do {
       if (this.#peek() !== '"') this.#expected('a key in double quotes')
       const key = this.#string()
+      if (this.#isStrict && object.has(key)) this.#fail(`the key ${quoteExcerpt(key)} is repeated`)
       if (!this.#accept(':')) this.#expected('":"')
       this.#peek()
       const offset = this.#at
@@ -119,7 +129,9 @@ class JsonParser {
         this.#at = ESCAPE.lastIndex
       } else this.#at += 1
     }
-    return JSON.parse(this.#text.slice(start, ++this.#at)) as string
+    const string = JSON.parse(this.#text.slice(start, ++this.#at)) as string
+    if (this.#isStrict && !string.isWellFormed()) this.#fail('a string has an unpaired surrogate')
+    return string
   }
 
   #accept(char: string): boolean {

@@ -1,7 +1,6 @@
 // `chronik produce --schema`: encodes the JSON or CSV of keys and values with registered schemas, and puts the schema
 // id before them.
 
-import { keepFieldWarning } from '#foundation/schemas/records/codec.ts'
 import { Failure, usageError } from '#foundation/base/failure.ts'
 import { parseWholeNumber } from '#foundation/base/parse-options.ts'
 import type { RecordToEncode, RecordCodecResult } from '#foundation/schemas/records/batches.ts'
@@ -41,20 +40,12 @@ export class ProduceSchemaEncoder implements InputEncoder {
   readonly #schemas: RecordSchemaResolver
   readonly #targets: readonly Target[]
   readonly #kind: InputFormat['kind']
-  readonly #context: CliContext
-  readonly #warnings = new Map<string, string>()
 
-  private constructor(
-    context: CliContext,
-    schemas: RecordSchemaResolver,
-    targets: Target[],
-    kind: InputFormat['kind'],
-  ) {
+  private constructor(schemas: RecordSchemaResolver, targets: Target[], kind: InputFormat['kind']) {
     this.parts = targets.map(({ part }) => part)
     this.#schemas = schemas
     this.#targets = targets
     this.#kind = kind
-    this.#context = context
   }
 
   static async open(
@@ -82,7 +73,7 @@ export class ProduceSchemaEncoder implements InputEncoder {
       }
       targets.push({ part, subject, schema, message })
     }
-    return new ProduceSchemaEncoder(context, schemas, targets, kind)
+    return new ProduceSchemaEncoder(schemas, targets, kind)
   }
 
   async *encode(records: readonly InputRecord[]): AsyncGenerator<readonly InputRecord[]> {
@@ -120,10 +111,6 @@ export class ProduceSchemaEncoder implements InputEncoder {
         return new Failure(
           `line ${record.line}: the ${part} does not match ${subject} version ${schema.version}: ${result.error}${advice}`,
         )
-      }
-      for (const [path, warning] of result.warnings ?? []) {
-        if (keepFieldWarning(this.#warnings, part + path, warning))
-          this.#context.say(`warning: line ${record.line}: ${warning}`)
       }
       batch[index] = {
         ...record,

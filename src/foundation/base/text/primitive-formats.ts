@@ -1,6 +1,8 @@
 // Encodes and decodes keys and values in the formats of Kafka's standard serializers, such as LongSerializer. The bytes
 // do not identify the serializer, so the user specifies the format. The console also uses this file.
 
+import { DECIMAL_NUMBER, roundedAs, shortestFloat } from './float-digits.ts'
+
 export const PRIMITIVE_FORMATS = [
   'string',
   'int16',
@@ -38,7 +40,6 @@ interface Serde {
 
 const UUID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i
 const A_UUID = 'a UUID such as 123e4567-e89b-12d3-a456-426614174000'
-const DECIMAL = /^[+-]?(\d+(\.\d*)?|\.\d+)(e[+-]?\d+)?$/i
 const NOT_FINITE = /^(NaN|-?Infinity)$/
 
 const viewOf = (bytes: Uint8Array): DataView => new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
@@ -81,20 +82,12 @@ function floating(size: 4 | 8): Serde {
     },
     encode: (text) => {
       const value = size === 4 ? Math.fround(Number(text)) : Number(text)
-      if (!NOT_FINITE.test(text) && !(DECIMAL.test(text) && Number.isFinite(value))) return undefined
+      if (!NOT_FINITE.test(text) && !(DECIMAL_NUMBER.test(text) && Number.isFinite(value))) return undefined
       const bytes = new Uint8Array(size)
       if (size === 4) viewOf(bytes).setFloat32(0, value)
       else viewOf(bytes).setFloat64(0, value)
       return bytes
     },
-  }
-}
-
-/** Returns the shortest decimal that rounds to the same 32-bit float, such as 0.1 for 0.10000000149011612. */
-function shortestFloat(value: number): number {
-  for (let digits = 1; ; digits++) {
-    const rounded = Number(value.toPrecision(digits))
-    if (Math.fround(rounded) === value) return rounded
   }
 }
 
@@ -157,5 +150,10 @@ export function decodePrimitive(bytes: Uint8Array, wanted: BinaryFormat): Decode
 /** Returns the encoded bytes, or an error message. */
 export function encodePrimitive(text: string, format: BinaryFormat): Uint8Array | string {
   const { encode, expected } = SERDES[format]
-  return encode(text.trim()) ?? `is not a valid ${format}: expected ${expected}`
+  const trimmed = text.trim()
+  const bytes = encode(trimmed)
+  if (bytes === undefined) return `is not a valid ${format}: expected ${expected}`
+  const isDecimal = (format === 'float' || format === 'double') && !NOT_FINITE.test(trimmed)
+  const rounded = isDecimal ? roundedAs(format, trimmed) : undefined
+  return rounded === undefined ? bytes : `would be rounded to ${rounded} as a ${format}; write that if it is meant`
 }

@@ -26,8 +26,8 @@ export function avroCodec(source: SchemaWithReferences): RecordCodec {
       const bytes = isRaw ? new BinaryWriter().sint32(payload.length).raw(payload).finish() : payload
       return { json: decoder.decode(root, bytes) }
     },
-    encode(value, _message, warn) {
-      const bytes = encodeAvro(root, value, bare, warn)
+    encode(value, _message, checksTimes = false) {
+      const bytes = encodeAvro(root, value, bare, checksTimes)
       return isRaw ? bytes.subarray(bytes.length - new BinaryReader(bytes).sint32()) : bytes
     },
     check: isRaw ? () => undefined : avroChecker(root),

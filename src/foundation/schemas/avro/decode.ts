@@ -1,6 +1,7 @@
 // Decodes binary Avro to JSON text. `read.ts` parses the bytes, and passes each value to the callbacks (the sink) here.
 
 import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
+import { shortestFloat } from '#foundation/base/text/float-digits.ts'
 import { decimalTextOfBytes } from '../decimals.ts'
 import type { JsonKind } from '../records/codec.ts'
 import { AvroCursor } from './cursor.ts'
@@ -160,15 +161,6 @@ export function avroBytesPrinter(type: AvroType): (bytes: Buffer, start: number,
   const logical = bytesLogicalType(type)
   return (bytes, start, end) =>
     JSON.stringify(logical?.print(bytes.subarray(start, end)) ?? bytes.toString('latin1', start, end))
-}
-
-/** Returns the shortest decimal that round-trips as a float: 0.1 rather than 0.10000000149011612. */
-export function shortestFloat(float: number): number {
-  for (let digits = 1; digits <= 9 && float !== 0; digits++) {
-    const rounded = Number(float.toPrecision(digits))
-    if (Math.fround(rounded) === float) return rounded
-  }
-  return float
 }
 
 export function printFloat(value: number): string {

@@ -3,12 +3,12 @@
 // A wrapped union value names its branch, as in `{"long": 1}`, and a bare one does not.
 
 import { BinaryWriter } from '@bufbuild/protobuf/wire'
+import { shortestFloat } from '#foundation/base/text/float-digits.ts'
 import { parseDecimal, twosComplementBytes } from '../decimals.ts'
 import { quoteExcerpt, SchemaTraversalBudget } from '../errors.ts'
 import { jsonIntegerAsBigInt, type ExactJson, ExactJsonNumber, ExactJsonObject, printExactJson } from '../exact-json.ts'
 import { SCHEMA_LIMITS } from '../limits.ts'
-import { jsonKindOf, InvalidRecordError, type OnFieldWarning, RECORD_DEPTH_MAX } from '../records/codec.ts'
-import { shortestFloat } from './decode.ts'
+import { jsonKindOf, InvalidRecordError, RECORD_DEPTH_MAX, refuseRounding } from '../records/codec.ts'
 import { avroJsonKinds, UnwrappedUnionBranches } from './json-kinds.ts'
 import { avroDecimalDigits, bytesLogicalType, integerLogicalType, isVariableScaleDecimal } from './logical-types.ts'
 import {
@@ -19,7 +19,7 @@ import {
   type AvroUnion,
   isAvroNamedType,
 } from './types.ts'
-import { unlikelyTimeWarning } from './unlikely-times.ts'
+import { miscountedTimeProblem } from './unlikely-times.ts'
 
 /**
  * A function that writes one encoded value. Protobuf's `BinaryWriter` is used because its sint64, float and double
@@ -35,7 +35,7 @@ interface Place {
    */
   readonly isDefault: boolean
   readonly takesWholeFloats?: boolean | undefined
-  readonly warn?: OnFieldWarning | undefined
+  readonly checksTimes?: boolean
 }
 
 /** The steps that each value of a record adds to the budget, enough for the branches of a wide union. */
@@ -49,13 +49,18 @@ export function encodeAvro(
   type: AvroType,
   value: ExactJson,
   bare: UnwrappedUnionBranches,
-  warn?: OnFieldWarning,
+  checksTimes: boolean,
 ): Uint8Array {
   const stepsMax = SCHEMA_LIMITS.stepsMax + STEPS_PER_VALUE * countValues(value)
   const plan = (takesWholeFloats: boolean): Write => {
     // A level of the record may take one step for a union and one for its branch.
     const budget = new SchemaTraversalBudget({ stepsMax, depthMax: 2 * (RECORD_DEPTH_MAX + 1) })
-    return new AvroEncoder(bare, budget).plan(type, value, { path: '', isDefault: false, takesWholeFloats, warn })
+    return new AvroEncoder(bare, budget).plan(type, value, {
+      path: '',
+      isDefault: false,
+      takesWholeFloats,
+      checksTimes,
+    })
   }
   try {
     return written(plan(false))
@@ -205,7 +210,7 @@ function lostDigits({ kind }: AvroType, value: ExactJson): number {
 function scalar(
   type: AvroType,
   value: ExactJson,
-  { path, isDefault, takesWholeFloats, warn }: Place,
+  { path, isDefault, takesWholeFloats, checksTimes }: Place,
 ): Write | undefined {
   const text = typeof value === 'string' ? value : undefined
   switch (type.kind) {
@@ -221,8 +226,9 @@ function scalar(
       const integer = isWholeFloat ? parseDecimal(value.text, 0)?.unscaled : jsonIntegerAsBigInt(number, bits)
       if (integer === undefined || BigInt.asIntN(bits, integer) !== integer) return undefined
       return (writer) => {
-        const message = parsed === undefined ? unlikelyTimeWarning(type, integer) : undefined
-        if (message !== undefined) warn?.(path, message)
+        // Checked only when writing, so that a union does not choose another branch because of it.
+        const problem = parsed === undefined && checksTimes === true ? miscountedTimeProblem(type, integer) : undefined
+        if (problem !== undefined) throw new InvalidRecordError(problem, path)
         writer.sint64(integer)
       }
     }
@@ -235,6 +241,7 @@ function scalar(
           ? Number.isFinite(kind === 'float' ? Math.fround(number) : number)
           : /^(NaN|-?Infinity)$/.test(text ?? '')
       if (!fits && !(isDefault && Number.isFinite(number))) return undefined
+      if (value instanceof ExactJsonNumber && !isDefault) refuseRounding(kind, value.text, path)
       return (writer) => writer[kind](kind === 'float' ? Math.fround(number) : number)
     }
     case 'string':

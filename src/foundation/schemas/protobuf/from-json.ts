@@ -14,10 +14,12 @@ import {
 } from '@bufbuild/protobuf'
 import { reflect, type ReflectMessage } from '@bufbuild/protobuf/reflect'
 import { isWrapperDesc } from '@bufbuild/protobuf/wkt'
+import { DECIMAL_NUMBER } from '#foundation/base/text/float-digits.ts'
+import { parseIsoDate } from '../avro/time-text.ts'
 import { parseDecimal } from '../decimals.ts'
 import { quoteExcerpt } from '../errors.ts'
 import { type ExactJson, ExactJsonNumber, ExactJsonObject, jsonIntegerAsBigInt, toPlainJson } from '../exact-json.ts'
-import { InvalidRecordError } from '../records/codec.ts'
+import { InvalidRecordError, refuseRounding } from '../records/codec.ts'
 import { PROTO_DEPTH_MAX } from './cursor.ts'
 import { wrapProtobufErrors } from './read-message.ts'
 import { ANY, hasOwnJsonForm, JSON_TYPES, TEXT_TYPES, typeInUrl } from './well-known.ts'
@@ -38,7 +40,7 @@ const FLOAT_MAX = 2 ** 128 - 2 ** 104
 export function encodeProtobufJson(registry: Registry, type: DescMessage, json: ExactJson): Uint8Array {
   return wrapProtobufErrors(() => {
     const input = new LibraryInput(registry)
-    const prepared = input.message(type, json, (root) => root)
+    const prepared = input.message(type, json, (root) => root, '')
     const message = fromJson(type, prepared, { registry, recursionLimit: PROTO_DEPTH_MAX })
     for (const [locate, fields] of input.patches) Object.assign(locate(reflect(type, message, false)).message, fields)
     return toBinary(type, message)
@@ -53,9 +55,14 @@ class LibraryInput {
     this.#registry = registry
   }
 
-  message(type: DescMessage, json: ExactJson, locate: Locate): JsonValue {
-    if (isWrapperDesc(type)) return scalar(type.fields[0].scalar, json)
-    if (JSON_TYPES.has(type.typeName)) return toPlainJson(json) as JsonValue
+  /** `path` is the field's name, for errors. */
+  message(type: DescMessage, json: ExactJson, locate: Locate, path: string): JsonValue {
+    if (isWrapperDesc(type)) return scalar(type.fields[0].scalar, json, path)
+    if (JSON_TYPES.has(type.typeName)) {
+      refuseRoundedNumbers(json, path)
+      return toPlainJson(json) as JsonValue
+    }
+    if (typeof json === 'string') refuseInvalidTime(type, json, path)
     if (!(json instanceof ExactJsonObject)) return untyped(json)
     if (hasOwnJsonForm(type)) {
       const fields = locate && (type.typeName === ANY ? this.#any(json) : ordinaryForm(type, json))
@@ -75,9 +82,10 @@ class LibraryInput {
 
   #field(field: DescField | DescExtension, json: ExactJson, parent: Locate): JsonValue {
     const value = (item: ExactJson, key: unknown): JsonValue => {
-      if (field.message === undefined) return scalar(field.scalar, item)
-      if (parent === undefined || field.kind === 'extension') return this.message(field.message, item, undefined)
-      return this.message(field.message, item, (root) => childOf(parent(root), field, key))
+      if (field.message === undefined) return scalar(field.scalar, item, field.name)
+      if (parent === undefined || field.kind === 'extension')
+        return this.message(field.message, item, undefined, field.name)
+      return this.message(field.message, item, (root) => childOf(parent(root), field, key), field.name)
     }
     if (field.fieldKind === 'list') return Array.isArray(json) ? json.map(value) : untyped(json)
     if (field.fieldKind !== 'map') return value(json, undefined)
@@ -91,7 +99,10 @@ class LibraryInput {
     const type = typeInUrl(this.#registry, url)
     if (type !== undefined) {
       const members = new ExactJsonObject([...json].filter(([key]) => key !== '@type'))
-      const content = hasOwnJsonForm(type) && value !== undefined ? value : members
+      const isWrapped = hasOwnJsonForm(type) && value !== undefined
+      if (isWrapped && members.size > 1)
+        throw new InvalidRecordError(`an Any of ${type.typeName} has only "@type" and "value"`)
+      const content = isWrapped ? value : members
       const typeUrl = url.includes('/') ? url : `type.googleapis.com/${url}`
       return { typeUrl, value: encodeProtobufJson(this.#registry, type, content) }
     }
@@ -129,10 +140,30 @@ function childOf(parent: ReflectMessage, field: DescField, key: unknown): Reflec
   return parent.get(field).get(typed) as ReflectMessage
 }
 
-function scalar(type: ScalarType | undefined, json: ExactJson): JsonValue {
+/** A Struct or a Value holds every number as a double. */
+function refuseRoundedNumbers(json: ExactJson, path: string): void {
+  if (json instanceof ExactJsonNumber) refuseRounding('double', json.text, path)
+  else if (Array.isArray(json) || json instanceof ExactJsonObject)
+    for (const [key, member] of json.entries()) refuseRoundedNumbers(member, `${path}.${key}`)
+}
+
+/** The library would take February 30 for a day in March, and ignore any text after a duration. */
+function refuseInvalidTime({ typeName }: DescMessage, text: string, path: string): void {
+  const isInvalid =
+    typeName === 'google.protobuf.Timestamp'
+      ? parseIsoDate(text.slice(0, 10)) === undefined
+      : typeName === 'google.protobuf.Duration' && !/^-?\d+(?:\.\d{1,9})?s$/.test(text)
+  if (isInvalid) throw new InvalidRecordError(`${quoteExcerpt(text)} is not a valid ${typeName}`, path)
+}
+
+function scalar(type: ScalarType | undefined, json: ExactJson, path: string): JsonValue {
   const text = json instanceof ExactJsonNumber ? json.text : typeof json === 'string' ? json : ''
   const integer = INTEGERS_64.has(type) ? parseDecimal(text, 0)?.unscaled : undefined
   if (integer !== undefined) return String(integer)
+  if (type !== ScalarType.STRING && type !== ScalarType.BYTES && DECIMAL_NUMBER.test(text)) {
+    // The library reads every other number through a double, and would take 1.00000000000000000001 for an integer.
+    refuseRounding(type === ScalarType.FLOAT ? 'float' : 'double', text, path)
+  }
   // The largest float is usually printed as 3.4028235e38, which is a little more than that.
   const float = type === ScalarType.FLOAT ? Math.fround(Number(text)) : 0
   return Math.abs(float) === FLOAT_MAX ? float : untyped(json)

@@ -9,13 +9,11 @@ import {
   parseRecordJson,
   type RecordCodec,
   InvalidRecordError,
-  keepFieldWarning,
-  withFieldPath,
 } from './codec.ts'
 import { loadRecordCodec } from './load-codec.ts'
 
 export type RecordCodecResult<T> =
-  | { readonly ok: true; readonly value: T; readonly warnings?: ReadonlyMap<string, string> }
+  | { readonly ok: true; readonly value: T }
   | { readonly ok: false; readonly error: string }
 
 /** JSON text, or the cells of a CSV row by column name. */
@@ -65,17 +63,11 @@ export class RecordCodecRunner {
     const codec = await this.#codec(schema)
     const valueOf = (input: RecordToEncode) =>
       typeof input === 'string'
-        ? parseRecordJson(input)
+        ? parseRecordJson(input, '', schema.type !== 'JSON')
         : csvRowToJsonObject(input, (name) => codec.fieldKinds(name, message))
     // Copy each result into its own buffer. Posting a view of Node's shared buffer pool to the main thread would copy
     // the whole pool.
-    return inputs.map((input) => {
-      const warnings = new Map<string, string>()
-      const warn = (path: string, reason: string): boolean =>
-        keepFieldWarning(warnings, path, withFieldPath(reason, path))
-      const result = attempt(() => new Uint8Array(codec.encode(valueOf(input), message, warn)))
-      return result.ok && warnings.size > 0 ? { ...result, warnings } : result
-    })
+    return inputs.map((input) => attempt(() => new Uint8Array(codec.encode(valueOf(input), message, true))))
   }
 
   async #codec(schema: SchemaWithReferences): Promise<RecordCodec> {

@@ -1,5 +1,6 @@
 // The interface that each format's record codec implements, and the helpers that the codecs share.
 
+import { type FloatKind, roundedAs } from '#foundation/base/text/float-digits.ts'
 import { type ExactJson, ExactJsonNumber, ExactJsonObject, isJsonNumberText, parseExactJson } from '../exact-json.ts'
 import { InvalidSchemaError } from '../errors.ts'
 
@@ -18,7 +19,8 @@ export interface DecodedRecord {
  */
 export interface RecordCodec {
   decode(payload: Uint8Array): DecodedRecord
-  encode(value: ExactJson, message: string | undefined, warn?: OnFieldWarning): Uint8Array
+  /** `checksTimes` is for a user's input: it refuses a bare number that gives an unlikely date or time. */
+  encode(value: ExactJson, message: string | undefined, checksTimes?: boolean): Uint8Array
   /**
    * Returns undefined for a valid payload, without building output. Throws InvalidSchemaError if `whyUncheckable` gives
    * a reason. A schema's patterns can take any time, so call it only in a worker.
@@ -46,19 +48,6 @@ export function recordProblem(reason: string, path = ''): RecordProblem {
   return { path: shorten(path.replace(/^\./, '')), reason: shorten(reason) }
 }
 
-/** Called for a value that is valid, but probably not what was meant. */
-export type OnFieldWarning = (path: string, reason: string) => void
-
-/** The most fields that a record, a request or a command warns of. */
-const WARNED_FIELDS_MAX = 10
-
-/** Keeps the first warning of each field, by its path. Returns whether this one was kept. */
-export function keepFieldWarning(warnings: Map<string, string>, path: string, warning: string): boolean {
-  if (warnings.has(path) || warnings.size >= WARNED_FIELDS_MAX) return false
-  warnings.set(path, warning)
-  return true
-}
-
 export const withFieldPath = (reason: string, path: string): string =>
   path === '' ? reason : `field ${path.replace(/^\./, '')}: ${reason}`
 
@@ -67,6 +56,14 @@ export class InvalidRecordError extends Error {
   constructor(reason: string, path = '') {
     super(withFieldPath(reason, path))
   }
+}
+
+/** Throws InvalidRecordError if a float or a double would change a digit of the decimal `text`. */
+export function refuseRounding(kind: FloatKind, text: string, path: string): void {
+  const rounded = roundedAs(kind, text)
+  if (rounded === undefined) return
+  const advice = 'write that if it is meant, or keep the digits in a string or an exact type'
+  throw new InvalidRecordError(`a ${kind} would round ${text.slice(0, 100)} to ${rounded}; ${advice}`, path)
 }
 
 /** The maximum nesting depth of an Avro or JSON record. Jackson has the same limit. */
@@ -81,9 +78,10 @@ export function jsonKindOf(value: ExactJson): JsonKind {
   return value === null ? 'null' : typeof value === 'string' ? 'string' : 'boolean'
 }
 
-export function parseRecordJson(text: string, path = ''): ExactJson {
+/** `isStrict` refuses what a binary format can't keep: a repeated key, and half of a surrogate pair. */
+export function parseRecordJson(text: string, path = '', isStrict = false): ExactJson {
   try {
-    return parseExactJson(text, { depthMax: RECORD_DEPTH_MAX })
+    return parseExactJson(text, { depthMax: RECORD_DEPTH_MAX, isStrict })
   } catch (error) {
     if (!(error instanceof InvalidSchemaError)) throw error
     throw new InvalidRecordError(`invalid JSON: ${error.message}`, path)
@@ -110,7 +108,7 @@ export function csvRowToJsonObject(
       else if (kinds.includes('string') && !kinds.includes('number')) object.set(name, '')
     } else if (kinds.includes('number') && isJsonNumberText(trimmed)) object.set(name, new ExactJsonNumber(trimmed))
     else if (kinds.includes('boolean') && /^(true|false)$/i.test(trimmed)) object.set(name, /^t/i.test(trimmed))
-    else if (opens('object', '{') || opens('array', '[')) object.set(name, parseRecordJson(text, name))
+    else if (opens('object', '{') || opens('array', '[')) object.set(name, parseRecordJson(text, name, true))
     else object.set(name, text)
   }
   return object

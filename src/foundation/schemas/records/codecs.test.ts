@@ -215,20 +215,53 @@ it('survives a short run of the fuzzer', () => {
   assert(fuzzer.counts.accepted > 0 && fuzzer.counts.refused > 0)
 })
 
-it('warns of a bare number that gives an unlikely date or time', async () => {
+async function problemOf(schema: SchemaWithReferences, input: RecordToEncode): Promise<string> {
+  const [result] = unwrapSchemaResult(await codecs.encode(schema, [input]))
+  return result!.ok ? '' : result!.error
+}
+
+it('refuses a bare number that gives an unlikely date or time', async () => {
   for (const [type, logicalType, text, expected] of [
     ['int', 'date', '46085', /^field at: .* 2096-03-05, but a spreadsheet means 2026-03-04/],
     ['int', 'date', '20260304', /out of range/],
     ['int', 'time-millis', '930', /00:00:00\.930/],
     ['long', 'timestamp-millis', '1772582400', /stored as 1970-/],
+    ['long', 'timestamp-millis', '1772582400000000', /out of range/],
     ['long', 'local-timestamp-micros', '1772582400000', /stored as 1970-/],
     ['long', 'timestamp-millis', '1772582400000', /^$/],
+    ['long', 'timestamp-millis', '9223372036854775807', /^$/],
     ['int', 'date', '20516', /^$/],
     ['int', 'date', '2096-03-05', /^$/],
   ] as const) {
     const schema = source('AVRO', recordOf(['at', ['null', { type, logicalType }]]))
-    const [result] = unwrapSchemaResult(await codecs.encode(schema, [cells({ at: text })]))
-    assert.ok(result?.ok)
-    assert.match(result.warnings?.get('.at') ?? '', expected)
+    assert.match(await problemOf(schema, cells({ at: text })), expected)
+  }
+})
+
+it('refuses JSON that the encoding would change', async () => {
+  const imports = ['struct', 'timestamp', 'duration', 'any'].map((name) => `import "google/protobuf/${name}.proto";`)
+  const protobuf = source(
+    'PROTOBUF',
+    `syntax = "proto3"; ${imports.join('')} message M { float f = 1; double d = 2; int64 l = 3; google.protobuf.Struct s = 4;
+      google.protobuf.Timestamp t = 5; google.protobuf.Duration span = 6; google.protobuf.Any any = 7; }`,
+  )
+  const avro = source('AVRO', recordOf(['f', ['null', 'float']], ['d', ['null', 'double']], ['s', ['null', 'string']]))
+  for (const schema of [protobuf, avro]) {
+    assert.match(await problemOf(schema, '{"f":16777217}'), /^field f: a float would round 16777217 to 16777216/)
+    assert.match(await problemOf(schema, '{"d":9007199254740993}'), /^field d: a double would round/)
+    assert.match(await problemOf(schema, '{"d":1,"d":2}'), /"d" is repeated/)
+    assert.match(await problemOf(schema, '{"s":"\\ud83d"}'), /unpaired surrogate/)
+    assert.equal(await problemOf(schema, '{"f":0.1,"d":0.10000000000000001}'), '')
+  }
+  for (const [json, expected] of [
+    ['{"s":{"ids":[1,9007199254740993]}}', /^field s.ids.1: a double would round .* to 9007199254740992/],
+    ['{"s":{"n":1e999}}', /to Infinity/],
+    ['{"l":9007199254740993.5}', /^field l: /],
+    ['{"t":"2026-02-30T00:00:00Z"}', /^field t: .* not a valid/],
+    ['{"span":"1s 500ms"}', /^field span: .* not a valid/],
+    ['{"any":{"@type":"x/google.protobuf.Duration","value":"1s","more":1}}', /has only "@type" and "value"/],
+    ['{"s":{"id":"9007199254740993","n":1.5e300},"l":9007199254740993,"t":"2024-02-29T00:00:00Z"}', /^$/],
+  ] as const) {
+    assert.match(await problemOf(protobuf, json), expected)
   }
 })
