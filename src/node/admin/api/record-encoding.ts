@@ -1,7 +1,6 @@
 // Turns the key and value of a produce request into bytes: as given, in a primitive format, or with a schema of the
 // registry.
 
-import { keepFieldWarning } from '#foundation/schemas/records/codec.ts'
 import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { PLAIN_JSON_SUBJECT_CONFIG } from '#foundation/base/config/broker/schema-registry-configs.ts'
 import { encodePrimitive } from '#foundation/base/text/primitive-formats.ts'
@@ -59,7 +58,6 @@ export class RecordEncoder {
   readonly #schemas = new Map<RecordPart, Promise<SubjectSchema>>()
   /** The parts that were written without a schema, and whether the topic has a subject for them. */
   readonly #expectsSchema = new Map<RecordPart, boolean>()
-  readonly #fieldWarnings = new Map<string, string>()
 
   /** Throws ApiError. */
   constructor(context: ApiContext, requester: Requester | undefined, topic: string, encoding: Encoding) {
@@ -85,7 +83,6 @@ export class RecordEncoder {
         `the ${part} was written without a schema, although the subject ${this.#topic}-${part} exists, so its consumers may fail on it; ` +
         `give ${part}Schema to encode it, or ${part}Format to write it as it is`,
     )
-    warnings.push(...this.#fieldWarnings.values())
     return warnings.length > 0 ? { warnings } : {}
   }
 
@@ -141,7 +138,6 @@ export class RecordEncoder {
     if (!job.ok) throw bad(`cannot encode with ${subject}: ${job.problem.message}`)
     const result = job.value.find(({ ok }) => ok) ?? job.value.at(-1)!
     if (!result.ok) throw bad(`the ${part} does not match ${subject} version ${schema.version}: ${result.error}`)
-    for (const [path, warning] of result.warnings ?? []) keepFieldWarning(this.#fieldWarnings, part + path, warning)
     return frameWithSchemaId(schema.id, result.value)
   }
 }

@@ -3,7 +3,8 @@
 
 import { isUtf8 } from 'node:buffer'
 import { type DescEnum, ScalarType } from '@bufbuild/protobuf'
-import { printFloat, shortestFloat } from '#foundation/schemas/avro/decode.ts'
+import { shortestFloat } from '#foundation/base/text/float-digits.ts'
+import { printFloat } from '#foundation/schemas/avro/decode.ts'
 import { type ProtoCursor, WIRE } from '#foundation/schemas/protobuf/cursor.ts'
 import { InvalidRecordError } from '#foundation/schemas/records/codec.ts'
 import type { ColumnBuffer } from '../buffer.ts'
