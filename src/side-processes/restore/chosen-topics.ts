@@ -1,10 +1,15 @@
 // Chooses the topics that a restore creates, and adapts their settings from the backup to the target cluster.
 
 import { PROTECTED_DEFAULTS_CONFIG } from '#foundation/base/config/topic/deletion-protection.ts'
+import { formerSourcesIn } from '#foundation/base/config/topic/former-sources.ts'
 import { scheduleTargetOf } from '#foundation/base/config/topic/schedule-configs.ts'
 import type { TopicConfigName } from '#foundation/base/config/topic/topic-configs.ts'
 import { conventionalCompanionName } from '#foundation/base/features/companion-topics.ts'
-import { DEAD_LETTER_PREFIX_CONFIG, QUEUE_DEAD_LETTER_TOPIC_CONFIG } from '#foundation/base/features/queue-terms.ts'
+import {
+  DEAD_LETTER_PREFIX_CONFIG,
+  FORMER_SOURCES_CONFIG,
+  QUEUE_DEAD_LETTER_TOPIC_CONFIG,
+} from '#foundation/base/features/queue-terms.ts'
 import { SCHEDULE_PAUSED_CONFIG, SCHEDULE_TARGET_CONFIG } from '#foundation/base/features/schedule-terms.ts'
 import { isTopicIncludedInBackup } from '#kafka/controller/internal-topics.ts'
 import { companionTopicsIn } from '#kafka/controller/metadata/companions-of-image.ts'
@@ -36,14 +41,16 @@ export interface TopicToRestore {
 export const TRANSACTION_MODES = ['cut', 'latest'] as const
 export type TransactionMode = (typeof TRANSACTION_MODES)[number]
 
+/** What happens to records that retention would delete right after the restore. */
+export const EXPIRED_CHOICES = ['keep', 'delete'] as const
+
 /** What the operator asked for. */
 export interface RestoreTopicSelection {
   /**
-   * The topics to restore, by their names in the backup. Undefined restores all, plus users, ACLs, quotas and configs.
+   * The topics to restore with their companions, by their names in the backup. Undefined restores all, plus users,
+   * ACLs, quotas and configs.
    */
   readonly topics: readonly string[] | undefined
-  /** Adds the schedule, dead-letter and redrive topics of `topics`. */
-  readonly includesCompanions?: boolean | undefined
   /** New names, by name in the backup. */
   readonly renames?: ReadonlyMap<string, string> | undefined
   readonly replicationFactor?: number | undefined
@@ -51,8 +58,13 @@ export interface RestoreTopicSelection {
   readonly transactions?: TransactionMode | undefined
   /** Also restores the users, ACLs and quotas that the target has had and no longer has. */
   readonly restoresRemoved?: boolean | undefined
-  /** A topic or group that would be skipped is an error instead. */
-  readonly isStrict?: boolean | undefined
+  /** Without a choice, a restore of such records is refused. */
+  readonly expired?: (typeof EXPIRED_CHOICES)[number] | undefined
+  readonly withoutCredentials?: boolean | undefined
+  /** Leaves out a topic that already exists, and the offsets of a group that is in use, instead of failing. */
+  readonly skipsExisting?: boolean | undefined
+  readonly skipsAclCheck?: boolean | undefined
+  readonly skipsTombstoneCheck?: boolean | undefined
   readonly skipsSpaceCheck?: boolean | undefined
   readonly skipsSchemaCheck?: boolean | undefined
   /** Set on every restored topic, in place of the backup's values. */
@@ -60,6 +72,9 @@ export interface RestoreTopicSelection {
 }
 
 type BackupTopics = Pick<MetadataState, 'topics' | 'brokers' | 'groupConfigs' | 'brokerConfigs'>
+
+export const isRenamed = ({ name, formerName }: Pick<TopicToRestore, 'name' | 'formerName'>): boolean =>
+  name !== formerName
 
 /** `nodes` is the target's node count. `problems` lists why the choice cannot be carried out. */
 export function chooseTopics(
@@ -110,23 +125,40 @@ export function chooseTopics(
   return { chosen, problems }
 }
 
-/** With `includesCompanions`, a companion that has the conventional name follows the new name of its owner. */
-function namesOf(
-  metadata: BackupTopics,
-  { topics, renames: requestedRenames, includesCompanions }: RestoreTopicSelection,
-) {
+/** Adds the companions. One that has the conventional name follows the new name of its owner. */
+function namesOf(metadata: BackupTopics, { topics, renames: requestedRenames }: RestoreTopicSelection) {
   const [wanted, renames] = [topics && new Set(topics), new Map(requestedRenames)]
-  if (wanted === undefined || includesCompanions !== true) return { wanted, renames }
   const companions = companionTopicsIn(metadata)
   const prefix = metadata.brokerConfigs.get('')?.get(DEAD_LETTER_PREFIX_CONFIG)
-  for (const { topic, role, owner } of [...wanted].flatMap((name) => companions.companionsOf(name))) {
-    wanted.add(topic)
+  for (const { topic, role, owner } of [...(wanted ?? renames.keys())].flatMap((name) =>
+    companions.companionsOf(name),
+  )) {
+    wanted?.add(topic)
     const renamed = renames.get(owner)
     if (renamed === undefined || renames.has(topic) || topic !== conventionalCompanionName(role, owner, prefix))
       continue
     renames.set(topic, conventionalCompanionName(role, renamed, prefix))
   }
   return { wanted, renames }
+}
+
+/**
+ * Lists the old name of each renamed topic among its former sources, so that the Deny ACLs of that name cover it. So it
+ * does with the sources of a renamed companion, except those whose own renamed copy covers it.
+ */
+export function withFormerNames(metadata: BackupTopics, topics: readonly TopicToRestore[]): TopicToRestore[] {
+  const companions = companionTopicsIn(metadata)
+  const renamed = new Set(topics.filter(isRenamed).map(({ formerName }) => formerName))
+  return topics.map((topic) => {
+    if (!isRenamed(topic)) return topic
+    const sources = new Set([
+      ...formerSourcesIn(metadata.topics.get(topic.formerName)?.configs),
+      ...companions.sourcesOf(topic.formerName).filter((source) => !renamed.has(source)),
+      topic.formerName,
+    ])
+    sources.delete(topic.name)
+    return withConfigs(topic, { [FORMER_SOURCES_CONFIG]: [...sources].join() })
+  })
 }
 
 function renamedDeadLetterTopic(

@@ -110,7 +110,7 @@ test('missing records after the cut need a choice, unless they were all in abort
   }
 })
 
-test('records that were missed around the cut cause a warning if transactions may have used them', async () => {
+test('records that were missed around the cut need a choice if transactions may have used them', async () => {
   const plain = (from: number, missed = 0) => testRecordRange(from, from + 1, { partition: 1, missed, logStart: from })
   const purged = (from: number) => testRecordRange(from, from, { partition: 1, missed: 3, logStart: from })
   const compacted = { ...testRecordRange(3, 4, { partition: 1, logStart: 1 }), from: 2 }
@@ -127,7 +127,7 @@ test('records that were missed around the cut cause a warning if transactions ma
     'a gap before the cut': [[plain(0), plain(4, 3)], [plain(5)], false],
     'an old gap, and compaction': [[purged(1), plain(1)], [compacted], false],
   } as const
-  for (const [name, [before, since, isWarned]] of Object.entries(cases)) {
+  for (const [name, [before, since, isDoubtful]] of Object.entries(cases)) {
     const backup = new CutBackup()
     backup.cut(0)
     for (const range of [transaction(0), ...before]) backup.take(range)
@@ -137,9 +137,37 @@ test('records that were missed around the cut cause a warning if transactions ma
     backup.take(since[0])
     await backup.write()
     for (const range of since.slice(1)) backup.take(range)
-    const { outcome, text } = await choose(await backup.write())
-    assert.deepEqual([outcome, /around the cut, records of orders-1/.test(text)], [1, isWarned], name)
+    const view = await backup.write()
+    const { outcome, text } = await choose(view)
+    assert.deepEqual(
+      [outcome, /around the cut, records of orders-1/.test(text)],
+      [isDoubtful ? 'refused' : 1, isDoubtful],
+      name,
+    )
+    assert.equal((await choose(view, { mode: 'cut' })).outcome, 1, name)
   }
+})
+
+test('compaction around the cut needs a choice if it may have removed the markers of a transaction', async () => {
+  const backup = new CutBackup()
+  backup.cut(0)
+  backup.take(transaction(0))
+  backup.take(testRecordRange(1, 2, { partition: 1, missed: 1, logStart: 1 }))
+  await backup.write()
+  await backup.time.advance(1000)
+  backup.cut(1)
+  backup.take({ ...testRecordRange(3, 4, { partition: 1, logStart: 1 }), from: 2 })
+  const view = await backup.write()
+  const refusalsWith = async (configs: Record<string, string>) => {
+    const { topicsById } = await view.metadata()
+    const topic = { ...topicsById.get(TOPIC_ID)!, configs: new Map(Object.entries(configs)) }
+    return (await chooseCut(view, { topicsById: topicsById.with(TOPIC_ID, topic) }, ALL)).refusals.join()
+  }
+  assert.equal(await refusalsWith({ 'cleanup.policy': 'compact' }), '')
+  assert.match(
+    await refusalsWith({ 'cleanup.policy': 'compact', 'delete.retention.ms': '100' }),
+    /around the cut, records of orders-1 .*--transactions cut/,
+  )
 })
 
 test('a resumed restore keeps the cut of its first run', async () => {

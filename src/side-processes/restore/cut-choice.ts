@@ -6,6 +6,7 @@ import { type BackupCut, findCut } from '#side-processes/backup/cuts/find-cut.ts
 import { isDamagedBackupError } from '#side-processes/backup/object-footer.ts'
 import type { PointInTimeBackupView } from '#side-processes/backup/open-backup.ts'
 import { FeatureLevel } from '#foundation/base/format-level.ts'
+import { topicConfigs } from '#foundation/base/config/topic/topic-configs.ts'
 import { OFFSETS_TOPIC } from '#kafka/controller/metadata/metadata-image.ts'
 import type { MetadataState } from '#kafka/controller/metadata/metadata-state.ts'
 import { batchPositionsIn } from '#foundation/records/batch-header.ts'
@@ -17,6 +18,8 @@ import { namesOf } from './plan-warnings.ts'
 
 /** An older cut aborts so many acknowledged commits that the operator must ask for it. */
 const CUT_AGE_MS_MAX = 60_000
+/** Compaction keeps a marker for `delete.retention.ms`. One that stays this long after the cut is in the backup. */
+const MARKER_RETENTION_MS_MIN = 3_600_000
 /** Each read holds a record range in memory. */
 const READS_AT_ONCE = 8
 
@@ -99,21 +102,16 @@ export async function chooseCut(
   if (staysInPart && mode === undefined && earlierCuts.length === 0 && active.size > 0) {
     return { ...uncut, warnings: hasTransactions ? [SAME_CLUSTER] : [] }
   }
-  const objections = [...mixed(cut.id), ...objectionsTo(cut, backup, metadata, topicIds)]
+  const doubts = isInvolved ? [...partial, ...doubtsAbout(cut, backup, metadata, topicIds)] : []
+  const objections = [...mixed(cut.id), ...objectionsTo(cut, backup, metadata, topicIds), ...doubts]
   const refusals = mode === undefined && objections.length > 0 ? [...objections, CHOICE] : []
   const lastPieces = [...transactionalTopics].filter(([id]) => active.has(id) && topicIds.has(id))
   const copied = (await findCopiedTopics(backup, lastPieces)).map((id) => metadata.topicsById.get(id)!.name).sort()
-  const doubtful = isInvolved ? restoredPartitionNames(cut.doubtfulGaps, metadata, topicIds) : []
-  // The cut does not cover these, but no other choice is plainly better.
-  const limits = [
-    ...partial,
-    ...(copied.length === 0
+  // The cut does not cover these, and no other choice does.
+  const limits =
+    copied.length === 0
       ? []
-      : [`a link or a restore was writing to ${namesOf(copied)}, whose last transactions the cut does not cover`]),
-    ...(doubtful.length === 0
-      ? []
-      : [`around the cut, records of ${namesOf(doubtful)} were deleted or lost, and the backup lacks them: ${DOUBT}`]),
-  ]
+      : [`a link or a restore was writing to ${namesOf(copied)}, whose last transactions the cut does not cover`]
   const otherTopics = [...new Set(isInvolved ? [...transactionalTopics.keys(), ...cut.inputTopics] : [])]
     .flatMap((id) => (topicIds.has(id) ? [] : (metadata.topicsById.get(id)?.name ?? [])))
     .sort()
@@ -154,6 +152,35 @@ function objectionsTo(
     )
   }
   return objections
+}
+
+/**
+ * The backup drops a cut for missing records only where it has seen transactions. It may have missed the first ones of
+ * a partition: retention deletes them, and compaction removes their records and, after `delete.retention.ms`, their
+ * markers.
+ */
+function doubtsAbout(
+  cut: BackupCut,
+  backup: PointInTimeBackupView,
+  metadata: Metadata,
+  topicIds: ReadonlySet<string>,
+): string[] {
+  const mayLackMarkers = ({ topicId }: BackupCut['gaps'][number]): boolean => {
+    const valueOf = (name: 'cleanup.policy' | 'delete.retention.ms'): string =>
+      metadata.topicsById.get(topicId)?.configs.get(name) ??
+      backup.topicDefaults?.get(name) ??
+      String(topicConfigs[name].default)
+    const isShort = Number(valueOf('delete.retention.ms')) < cut.ageMs + MARKER_RETENTION_MS_MIN
+    return isShort && valueOf('cleanup.policy').includes('compact')
+  }
+  const compacted = [...cut.since.values()].filter((partition) => partition.hasHole && mayLackMarkers(partition))
+  const gaps = new Set(cut.gaps)
+  const doubtful = new Set([...cut.doubtfulGaps, ...compacted.filter((partition) => !gaps.has(partition))])
+  const names = restoredPartitionNames([...doubtful], metadata, topicIds)
+  if (names.length === 0) return []
+  return [
+    `around the cut, records of ${namesOf(names)} were deleted, compacted or lost, and the backup lacks them: ${DOUBT}`,
+  ]
 }
 
 const restoredPartitionNames = (

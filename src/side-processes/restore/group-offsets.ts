@@ -18,7 +18,7 @@ import { resetShareOffsets } from '#clients/client/share/admin-share-offsets.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { ZERO_UUID } from '#foundation/protocol/schema.ts'
 import { copiedStateBelow } from '#foundation/protocol/share-state-port.ts'
-import type { TopicToRestore } from './chosen-topics.ts'
+import { isRenamed, type TopicToRestore } from './chosen-topics.ts'
 import { TopicNotRestored } from './restore-failures.ts'
 import { forEachPipelined } from './pipelined.ts'
 
@@ -30,7 +30,7 @@ interface TopicOffsets extends Pick<GroupOffsetsToRestore, 'group' | 'isShareGro
 
 type RestoredTopic = Pick<TopicToRestore, 'name' | 'formerName' | 'formerId'>
 
-/** Errors that skip one group without failing the restore, mapped to the reason shown to the operator. */
+/** Errors that `skipsExisting` lets skip one group, mapped to the reason shown to the operator. */
 const REFUSALS: ReadonlyMap<number, string> = new Map([
   [ErrorCode.UNKNOWN_MEMBER_ID, 'has active members'],
   [ErrorCode.NON_EMPTY_GROUP, 'has active members'],
@@ -84,18 +84,34 @@ export async function shareGroupsByTopic(
   return groups
 }
 
+/**
+ * A worker's default group has the name of its topic. So that it runs no finished job again, the default group of a
+ * renamed topic gets the progress of the old one.
+ */
+function offsetsOfRenamedDefaultGroups(
+  offsets: readonly TopicOffsets[],
+  topics: readonly RestoredTopic[],
+): TopicOffsets[] {
+  const byTopic = Map.groupBy(offsets, ({ topic }) => topic)
+  return topics.filter(isRenamed).flatMap(({ name, formerName }) => {
+    const groups = byTopic.get(name) ?? []
+    const former = groups.find(({ group, isShareGroup }) => isShareGroup && group === formerName)
+    return former === undefined || groups.some(({ group }) => group === name) ? [] : [{ ...former, group: name }]
+  })
+}
+
 export class GroupOffsetsRestorer {
   readonly #cluster: Cluster
-  /** If true, a refused group fails the topic, so that another run can restore its offsets. */
-  readonly #isStrict: boolean
+  /** If false, a refused group fails the topic, so that another run can restore its offsets. */
+  readonly #skipsExisting: boolean
   readonly #byTopic: ReadonlyMap<string, readonly TopicOffsets[]>
   readonly #coordinators = new Map<string, Coordinator>()
   readonly #restored = new Set<string>()
   /** The reason for each group whose offsets the cluster rejected, such as "has active members". */
   readonly refused = new Map<string, string>()
 
-  private constructor(cluster: Cluster, offsets: readonly TopicOffsets[], isStrict: boolean) {
-    this.#isStrict = isStrict
+  private constructor(cluster: Cluster, offsets: readonly TopicOffsets[], skipsExisting: boolean) {
+    this.#skipsExisting = skipsExisting
     this.#cluster = cluster
     this.#byTopic = Map.groupBy(offsets, ({ topic }) => topic)
   }
@@ -104,11 +120,15 @@ export class GroupOffsetsRestorer {
     backup: Pick<PointInTimeBackupView, 'committedOffsets'>,
     cluster: Cluster,
     topics: readonly RestoredTopic[],
-    isStrict = false,
+    skipsExisting: boolean,
   ): Promise<GroupOffsetsRestorer> {
     const offsets: TopicOffsets[] = []
     for await (const groupOffsets of readBackedUpGroupOffsets(backup, topics)) offsets.push(groupOffsets)
-    return new GroupOffsetsRestorer(cluster, offsets, isStrict)
+    return new GroupOffsetsRestorer(
+      cluster,
+      [...offsets, ...offsetsOfRenamedDefaultGroups(offsets, topics)],
+      skipsExisting,
+    )
   }
 
   /** The number of groups whose offsets were restored. */
@@ -147,8 +167,8 @@ export class GroupOffsetsRestorer {
         if (!(error instanceof KafkaError) || error.retriable) throw error
         const reason = REFUSALS.get(error.code)
         if (reason === undefined) errors.push(error.message)
-        else if (this.#isStrict) errors.push(`group ${group} ${reason}`)
-        else this.refused.set(group, reason)
+        else if (this.#skipsExisting) this.refused.set(group, reason)
+        else errors.push(`group ${group} ${reason}: stop and delete it, or omit its offsets with --skip-existing`)
       }
     })
     if (errors.length === 0) return

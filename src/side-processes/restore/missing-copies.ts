@@ -38,6 +38,8 @@ export interface MissingCopies {
    * be checked.
    */
   readonly problems: readonly string[]
+  /** False if a partition could not be checked, so that another attempt may recover more. */
+  readonly isComplete: boolean
 }
 
 interface Missing {
@@ -60,7 +62,7 @@ export async function rescheduleMissingCopies(
   endOf: CopiedEndOf,
 ): Promise<MissingCopies> {
   const problems: string[] = []
-  let [rescheduled, lost] = [0, 0]
+  let [rescheduled, lost, isComplete] = [0, 0, true]
   for (let partition = 0; partition < partitions; partition++) {
     try {
       const missing = await findMissing(cluster, { topic, partition }, endOf)
@@ -74,11 +76,12 @@ export async function rescheduleMissingCopies(
       }
     } catch (error) {
       if (![KafkaError, RequestError, ClientError, BadBatchError].some((type) => error instanceof type)) throw error
+      isComplete = false
       problems.push(`${topic}-${partition} could not be checked for missing copies: ${messageOfError(error)}`)
     }
   }
   if (lost > NAMED_MAX) problems.push(`the copies of ${lost - NAMED_MAX} more schedules of ${topic} are missing`)
-  return { rescheduled, problems }
+  return { rescheduled, problems, isComplete }
 }
 
 export const rescheduledMessage = (count: number): string =>

@@ -1,8 +1,9 @@
-// Before a restore, finds the topics that reject invalid payloads but whose subject the registry will lack. The restore
-// itself is not validated, so without a warning the operator would learn of it only from the refused producers.
+// Before a restore, finds the topics that need a subject which the registry will lack: to validate their payloads, or
+// to decode plain JSON for their Iceberg table.
 
 import type { PointInTimeBackupView } from '#side-processes/backup/open-backup.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
+import { ICEBERG_MODE_CONFIG } from '#foundation/base/config/topic/iceberg-configs.ts'
 import { type PayloadScope, rejectingScopesOf } from '#foundation/base/features/payload-rules.ts'
 import { SCHEMAS_TOPIC } from '#foundation/base/topic-names.ts'
 import { isLiveVersion } from '#kafka/schema-registry/commands/context.ts'
@@ -10,7 +11,7 @@ import { RegistryTable } from '#kafka/schema-registry/state/table.ts'
 import { contextOfSubject, joinSubject, qualifySubject, splitSubject } from '#kafka/schema-registry/subjects.ts'
 import { followedSubject } from '#kafka/schema-registry/validation/subject-names.ts'
 import type { BackupScanOptions } from './backup-scan.ts'
-import type { TopicToRestore } from './chosen-topics.ts'
+import { isRenamed, type TopicToRestore } from './chosen-topics.ts'
 import type { RestorePlanWarning } from './plan-warnings.ts'
 import {
   backedUpBatches,
@@ -23,13 +24,14 @@ import {
 type Options = BackupScanOptions & { readonly cluster: Cluster }
 
 /** `topics` are those that the restore will write. Changes nothing. Throws ObjectStoreError. */
-export async function missingSubjectWarnings(
+export async function checkSubjects(
   options: Options,
   backup: PointInTimeBackupView,
   topics: readonly TopicToRestore[],
-): Promise<RestorePlanWarning[]> {
+): Promise<{ readonly warnings: RestorePlanWarning[]; readonly refusals: string[] }> {
   const scopes = topics.flatMap(({ name, configs }) => rejectingScopesOf(name, new Map(Object.entries(configs))))
-  if (scopes.length === 0) return []
+  const tables = topics.filter((topic) => isRenamed(topic) && topic.configs[ICEBERG_MODE_CONFIG]?.trim() === 'schema')
+  if (scopes.length + tables.length === 0) return { warnings: [], refusals: [] }
   const restored = topics.find(({ name }) => name === SCHEMAS_TOPIC)
   let table = new RegistryTable()
   let failure = {}
@@ -41,12 +43,22 @@ export async function missingSubjectWarnings(
     if (!isUnreadableRegistry(error)) throw error
     failure = { unreadable: error.message }
   }
-  return scopes.flatMap((scope) => {
+  // The restore itself is not validated, so the operator would otherwise learn of this only from the refused producers.
+  const warnings = scopes.flatMap((scope): RestorePlanWarning[] => {
     const subject = missingSubjectOf(table, scope)
     return subject === undefined
       ? []
       : [{ kind: 'missing-subject', topic: scope.topic, field: scope.field, subject, ...failure }]
   })
+  const refusals = tables.flatMap(({ name, formerName }) => {
+    const hasJsonSchema = table.versions(`${formerName}-value`).some(({ schemaType }) => schemaType === 'JSON')
+    if (!hasJsonSchema || table.versions(`${name}-value`).length > 0) return []
+    return [
+      `the Iceberg table of ${name} needs the JSON Schema of ${formerName}-value in the subject ${name}-value: ` +
+        `register it there first, or restore without a table with --topic-config ${ICEBERG_MODE_CONFIG}=off`,
+    ]
+  })
+  return { warnings, refusals }
 }
 
 /** Where the subject depends on the record's name, any subject that could be one is enough. */

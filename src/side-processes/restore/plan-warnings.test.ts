@@ -1,10 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { EMPTY_METADATA } from '#kafka/controller/metadata/metadata-state.ts'
-import { type AclBinding, PatternType } from '#foundation/security/acls/acl-binding.ts'
-import { AclResource } from '#foundation/security/acls/acl-operations.ts'
-import { chooseTopics } from './chosen-topics.ts'
-import type { EffectiveConfigs } from './effective-configs.ts'
+import { chooseTopics, withFormerNames } from './chosen-topics.ts'
 import { restorePlanWarnings } from './plan-warnings.ts'
 import type { TopicImage } from '#kafka/controller/metadata/metadata-image.ts'
 
@@ -19,67 +16,20 @@ const backedUp = Object.entries({
   return all.with(name, topic as unknown as TopicImage)
 }, EMPTY_METADATA.topics)
 
-test('warnings name a renamed topic whose Iceberg subject or ACLs change, and a queue without its companions', async () => {
-  const topic = (name: string, mode: string) => ({
-    name,
-    formerName: 'orders',
-    formerId: 'id',
-    formerReplicationFactor: 1,
-    partitions: 1,
-    replicationFactor: 1,
-    configs: { 'chronik.iceberg.mode': mode },
-  })
-  const warnings = await restorePlanWarnings({
-    backup: { partitions: async () => new Map(), restoredBytes: async () => new Map(), topicDefaults: undefined },
-    metadata: { ...EMPTY_METADATA, topics: backedUp },
-    present: new Set(['dlq.jobs-redriven']),
-    acls: [{ resourceType: AclResource.topic, patternType: PatternType.prefixed, resourceName: 'raw-' } as AclBinding],
-    topics: [
-      topic('orders', 'schema'),
-      topic('raw-copy', 'raw'),
-      topic('copy', 'schema'),
-      { ...topic('jobs', 'off'), formerName: 'jobs', configs: { 'chronik.queue.enable': 'true' } },
-    ],
-    effective: { isAssumed: () => false, valueOf: () => '-1' } as unknown as EffectiveConfigs,
-    shareGroups: new Map(),
-    nodes: 1,
-    nowMs: 0,
-  })
-  assert.deepEqual(warnings, [
-    { topic: 'raw-copy', kind: 'renamed-acls', formerName: 'orders' },
-    { topic: 'copy', kind: 'renamed-table', formerName: 'orders' },
-    {
-      topic: 'jobs',
-      kind: 'without-companion',
-      companion: { topic: 'dlq.jobs', role: 'dead-letter', owner: 'jobs' },
-      isRenamed: false,
-    },
-    {
-      topic: 'jobs',
-      kind: 'without-companion',
-      companion: { topic: 'later', role: 'schedule', owner: 'jobs' },
-      isRenamed: false,
-    },
-  ])
-})
-
-test('companions are restored on request, and follow the new name of their queue, with a warning', async () => {
-  const choice = { topics: ['jobs'], renames: new Map([['jobs', 'old']]), includesCompanions: true }
+test('companions follow the new name of their queue, and stay under the Denies of the old names', async () => {
+  const choice = { topics: ['jobs'], renames: new Map([['jobs', 'old']]) }
   const { chosen, problems } = chooseTopics({ ...EMPTY_METADATA, topics: backedUp }, choice, 1)
   const configs = Object.fromEntries(chosen.map(({ name, configs: own }) => [name, own]))
   assert.deepEqual([Object.keys(configs).toSorted(), problems], [['dlq.old', 'dlq.old-redriven', 'later', 'old'], []])
   assert.equal(configs['later']!['chronik.schedule.target.topic'], 'old')
   assert.equal(configs['old']!['chronik.queue.dead.letter.topic'], 'dlq.old')
-  const warnings = await restorePlanWarnings({
-    backup: { partitions: async () => new Map(), restoredBytes: async () => new Map(), topicDefaults: undefined },
-    metadata: { ...EMPTY_METADATA, topics: backedUp },
-    present: new Set(),
-    acls: [],
-    topics: chosen,
-    effective: { isAssumed: () => false, valueOf: () => '-1' } as unknown as EffectiveConfigs,
-    shareGroups: new Map(),
-    nodes: 1,
-    nowMs: 0,
-  })
+  const metadata = { ...EMPTY_METADATA, topics: backedUp }
+  const sourcesOf = (topics: typeof chosen) =>
+    withFormerNames(metadata, topics).flatMap((topic) => topic.configs['chronik.former.sources'] ?? [])
+  assert.deepEqual(sourcesOf(chosen).toSorted(), ['dlq.jobs', 'dlq.jobs-redriven', 'jobs'])
+  assert.deepEqual(sourcesOf(chosen.filter(({ name }) => name === 'dlq.old')), ['jobs,dlq.jobs'])
+  const backup = { partitions: async () => new Map(), topicDefaults: undefined }
+  const effective = { isAssumed: () => false }
+  const warnings = await restorePlanWarnings({ backup, metadata, topics: chosen, effective, nodes: 1 })
   assert.deepEqual(warnings, [{ topic: 'old', kind: 'renamed-queue', formerName: 'jobs', deadLetterTopic: 'dlq.old' }])
 })

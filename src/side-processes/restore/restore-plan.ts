@@ -11,24 +11,31 @@ import { KafkaError } from '#clients/client/client-error.ts'
 import type { Cluster, ClusterInfo } from '#clients/client/cluster.ts'
 import { retryKafkaRequest } from '#clients/client/retrying.ts'
 import { SCHEMAS_TOPIC } from '#foundation/base/topic-names.ts'
+import { findInternalTopic } from '#kafka/controller/internal-topics.ts'
 import type { MetadataState } from '#kafka/controller/metadata/metadata-state.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import type { SecretSealer } from '#foundation/security/crypto/sealed.ts'
+import { topicsLackingTombstones } from '#side-processes/backup/topic-cleanup.ts'
+import { aclRefusals, credentialRefusals } from './access-checks.ts'
 import { type AccessPlan, NO_ACCESS_CHANGES, planAccess } from './access-history.ts'
 import {
   type TopicToRestore,
   chooseTopics,
   type RestoreTopicSelection,
   withConfigs,
+  withFormerNames,
   withoutOptionalFeatures,
 } from './chosen-topics.ts'
 import { withCompactionMark } from './compaction/topic-compaction.ts'
 import { chooseCut, type CutChoice } from './cut-choice.ts'
-import { listGroupsAhead, shareGroupsByTopic } from './group-offsets.ts'
+import { groupWideDeadLetterTopics } from './dead-letter-routes.ts'
+import { classifyExistingTopics } from './existing-topics.ts'
+import { planRetention } from './expiring-records.ts'
+import { listGroupsAhead } from './group-offsets.ts'
 import { EffectiveConfigs } from './effective-configs.ts'
-import { describeRestoreStates, createRestoreTopics, withCutId } from './target-topics.ts'
-import { missingSubjectWarnings } from './missing-subjects.ts'
-import { type RestorePlanWarning, restorePlanWarnings } from './plan-warnings.ts'
+import { createRestoreTopics, withCutId } from './target-topics.ts'
+import { checkSubjects } from './missing-subjects.ts'
+import { namesOf, type RestorePlanWarning, restorePlanWarnings } from './plan-warnings.ts'
 import { authorizationProblems, findClusterLimitProblems } from './preflight.ts'
 import {
   aclLevelRequirements,
@@ -68,8 +75,10 @@ export interface RestorePlan {
    * deleting its config `chronik.restoring`.
    */
   readonly complete: readonly TopicToRestore[]
-  /** Topics that are not restored because the cluster has other topics with their names. */
+  /** Topics that `skipsExisting` leaves out, because the cluster has other topics with their names. */
   readonly skipped: readonly TopicToRestore[]
+  /** The retention limits that `expired: 'keep'` switches off, by topic name. */
+  readonly keptBy: ReadonlyMap<string, TopicToRestore['configs']>
   /** True if the cluster has topics that this restore did not create. */
   readonly isInUse: boolean
   /** The users, ACLs and quotas to add, and those that stay out because an operator has removed them. */
@@ -110,126 +119,78 @@ export async function planRestore(options: RestorePlanOptions): Promise<RestoreP
   const there = await retryKafkaRequest(cluster, { timeoutMs }, () => cluster.refresh('all'))
   const denied = await authorizationProblems(cluster)
   if (denied.length > 0) throw new RestoreRefused(denied)
-  const { nodes, wanted, begun, complete, skipped, conflicts, transactions } = await planTopics(
-    options,
-    metadata,
-    there,
-  )
+  const level = await fetchClusterFeatureLevel(cluster)
+  const { nodes, wanted, existing, transactions } = await planTopics(options, { metadata, there, level })
+  const { begun, complete, skipped } = existing
   const backup = transactions.cut === undefined ? options.backup : options.backup.withCut(transactions.cut)
   const effective = await EffectiveConfigs.read(cluster, backup.topicDefaults, metadata)
-  const { missing, refusals, leftOut } = await validate(cluster, wanted, effective)
+  const validated = await validate(cluster, wanted, effective)
   const resumed = await planResumedConfigs(cluster, options, { begun, complete })
-  leftOut.push(...resumed.leftOut)
-  const hasWork = wanted.length + begun.length + complete.length > 0
-  // A name conflict is an error for explicitly requested topics, unless an earlier run restored the topics and only its
-  // cleanup is left.
-  const isTidying = complete.length > 0 && begun.length === 0 && wanted.length === 0
-  // `restoresRemoved` also brings back the users, ACLs and quotas that the target has had and no longer has.
-  const { restoresRemoved = false } = options
+  const isFull = options.topics === undefined
   const isSameCluster = there.clusterId === backup.clusterId
-  const access =
-    options.topics === undefined
-      ? await planAccess(cluster, metadata, {
-          isSameCluster,
-          isEmpty: there.topics.every(({ internal }) => internal),
-          restoresRemoved,
-        })
-      : NO_ACCESS_CHANGES
-  // Users are missing after a restore without the key, for example.
-  const addsAccess = access.added.some(({ kind }) => kind === 'user' || restoresRemoved)
-  // With `isStrict`, a topic that would be skipped is an error.
-  const maySkip = options.isStrict !== true && (options.topics === undefined ? hasWork || addsAccess : isTidying)
-  const level = await fetchClusterFeatureLevel(cluster)
-  const groupConfigs = options.topics === undefined ? [...metadata.groupConfigs.values()] : []
+  const isEmpty = there.topics.every(({ internal }) => internal)
+  const access = isFull
+    ? await planAccess(cluster, metadata, { isSameCluster, isEmpty, restoresRemoved: options.restoresRemoved === true })
+    : NO_ACCESS_CHANGES
+  const groupConfigs = isFull ? [...metadata.groupConfigs.values()] : []
   const requirements = [
     ...(await restoreLevelRequirements(backup, [...begun, ...wanted], groupConfigs)),
-    ...aclLevelRequirements(options.topics === undefined ? restoredAclsOf(metadata).acls : []),
-    ...(options.topics === undefined && metadata.revocations.size > 0 ? [REVOCATIONS_LEVEL_REQUIREMENT] : []),
+    ...aclLevelRequirements(isFull ? restoredAclsOf(metadata).acls : []),
+    ...(isFull && metadata.revocations.size > 0 ? [REVOCATIONS_LEVEL_REQUIREMENT] : []),
   ]
-  const clusterWide = options.topics === undefined ? metadata.brokerConfigs.get('') : undefined
+  const topics = [...resumed.topics, ...validated.missing]
+  const facts = { backup, metadata, effective, topics, isSameCluster, level, nodes, nowMs: cluster.env.clock.nowMs() }
+  const retention = await planRetention(options, facts)
   const reasons = [
     ...describeUnmetFeatureLevels(requirements, level),
     ...(access.refusal === undefined ? [] : [access.refusal]),
-    ...conflicts,
+    ...existing.refusals,
     ...transactions.refusals,
-    ...(maySkip ? [] : nameConflicts(options, skipped, wanted)),
-    ...refusals,
+    ...validated.refusals,
     ...resumed.refusals,
-    ...(await findClusterLimitProblems(cluster, there, wanted, clusterWide)),
+    ...(await findClusterLimitProblems(cluster, there, wanted, isFull ? metadata.brokerConfigs.get('') : undefined)),
+    ...(await credentialRefusals(options, facts)),
+    ...(await aclRefusals(options, facts)),
+    ...(await tombstoneRefusals(options, facts)),
+    ...retention.refusals,
   ]
   if (reasons.length > 0) throw new RestoreRefused(reasons)
+  const keptBy = retention.configs
+  const missing = validated.missing.map((topic) => withConfigs(topic, keptBy.get(topic.name) ?? {}))
+  const configChanges = new Map(resumed.changes)
+  for (const { name } of begun.filter((topic) => keptBy.has(topic.name)))
+    configChanges.set(name, { ...configChanges.get(name), ...keptBy.get(name) })
   const records = await planRecords(options, { backup, metadata, effective, missing, begun, complete }, resumed.topics)
   // The state topic is where restores record which users, ACLs and quotas the cluster has had.
   const own = new Set([RESTORE_STATE_TOPIC, ...[...begun, ...complete].map(({ name }) => name)])
-  const isInUse = there.topics.some(({ name, internal }) => !internal && !own.has(name))
-  const warnings = await restorePlanWarnings({
-    backup,
-    metadata,
-    topics: [...resumed.topics, ...missing],
-    present: presentTopics(options, there, [...complete, ...skipped]),
-    acls: [...metadata.accessRules],
-    shareGroups: await shareGroupsByTopic(backup, [...begun, ...missing].filter(isRenamed)),
-    effective,
-    nodes,
-    nowMs: cluster.env.clock.nowMs(),
-  })
-  const bytes = await backupRecordSizes(backup)
-  const topics = { missing: records.missing, begun, configChanges: resumed.changes, complete, skipped }
-  const hasTransactions = requirements.some((requirement) => requirement.level === FeatureLevel.TRANSACTIONS)
-  const staleness = {
+  const surviving = existing.surviving.map(({ name }) => `topic ${name}, which this cluster still has`)
+  return {
+    ...{ backup, transactions, metadata, begun, complete, skipped, configChanges, keptBy, access, level, effective },
+    ...records,
     stale: await listStaleItems(backup),
     holdsOffsetsBack: backup.holdsOffsetsBack,
-    groupsAhead: await listGroupsAhead(backup, [...begun, ...missing]),
-  }
-  return {
-    backup,
-    transactions,
-    metadata,
-    ...topics,
-    ...staleness,
-    access,
-    isInUse,
-    lacksRegistry: options.topics === undefined && !isSameCluster && !hasRegistry(metadata, there),
-    level,
-    hasTransactions,
-    effective,
-    bytes,
-    space: records.space,
-    warnings: [...warnings, ...records.warnings],
-    leftOut,
+    groupsAhead: await listGroupsAhead(backup, topics),
+    isInUse: there.topics.some(({ name, internal }) => !internal && !own.has(name)),
+    lacksRegistry: isFull && !isSameCluster && !hasRegistry(metadata, there),
+    hasTransactions: requirements.some((requirement) => requirement.level === FeatureLevel.TRANSACTIONS),
+    bytes: await backupRecordSizes(backup),
+    warnings: [...(await restorePlanWarnings(facts)), ...records.warnings],
+    leftOut: [...validated.leftOut, ...resumed.leftOut, ...surviving],
   }
 }
 
-/** A topic's `former` name and id are those in the backup. */
-const isRenamed = ({ name, formerName }: TopicToRestore): boolean => name !== formerName
-
-/** A deleted queue usually leaves its companions behind, so only a topic that was asked for by name is in conflict. */
-function nameConflicts(
-  { topics, isStrict }: RestoreTopicSelection,
-  skipped: readonly TopicToRestore[],
-  wanted: readonly TopicToRestore[],
-): string[] {
-  const conflicts = skipped
-    .filter(({ formerName }) => isStrict === true || topics?.includes(formerName) !== false)
-    .map((topic) => `topic ${topic.name} already exists: ${nameConflictAdvice(topic)}`)
-  const companions = wanted.filter(({ formerName }) => topics?.includes(formerName) === false)
-  // A renamed queue's schedule topic gets its new target only if both are restored together.
-  if (conflicts.length === 0 || companions.length === 0 || [...skipped, ...companions].some(isRenamed)) return conflicts
-  const options = companions.map(({ name }) => `--topic ${name}`).join(' ')
-  return [...conflicts, `to restore only the companion topics that the cluster lacks, name them instead: ${options}`]
-}
-
-/**
- * The topics that the cluster already has, by their names in the backup. With renames, only `found` counts, because an
- * existing companion still belongs to the old name.
- */
-function presentTopics(
-  { renames }: RestoreTopicSelection,
-  there: ClusterInfo,
-  found: readonly TopicToRestore[],
-): Set<string> {
-  const existing = (renames?.size ?? 0) === 0 ? there.topics.map(({ name }) => name) : []
-  return new Set([...existing, ...found.map(({ formerName }) => formerName)])
+async function tombstoneRefusals(
+  { skipsTombstoneCheck }: RestoreTopicSelection,
+  { backup, metadata, topics }: Pick<RestorePlan, 'backup' | 'metadata'> & { topics: readonly TopicToRestore[] },
+): Promise<string[]> {
+  if (skipsTombstoneCheck === true) return []
+  const stored = await backup.partitions(new Set(topics.map(({ formerId }) => formerId)))
+  const names = topicsLackingTombstones(backup, metadata, stored.values())
+  if (names.length === 0) return []
+  return [
+    `deleted keys of ${namesOf(names)} may return, because compaction overtook the backup: ` +
+      'choose another --copy or an earlier --at, or accept that with --skip-tombstone-check',
+  ]
 }
 
 /**
@@ -242,13 +203,11 @@ async function planRecords(
 ) {
   const topics = [...plan.begun, ...plan.missing]
   const restoresRegistry = [...topics, ...plan.complete].some(({ name }) => name === SCHEMAS_TOPIC)
-  const { conflicts, warnings } = await checkSchemaIds(options, plan, restoresRegistry ? [] : topics)
-  if (conflicts.size > 0) {
-    throw new RestoreRefused([
-      ...Array.from(conflicts, ([name, why]) => `topic ${name}: ${why}`),
-      SCHEMA_CONFLICT_ADVICE,
-    ])
-  }
+  const schemas = restoresRegistry ? undefined : await checkSchemaIds(options, plan, topics)
+  const conflicts = Array.from(schemas?.conflicts ?? [], ([name, why]) => `topic ${name}: ${why}`)
+  if (conflicts.length > 0) throw new RestoreRefused([...conflicts, SCHEMA_CONFLICT_ADVICE])
+  const subjects = await checkSubjects(options, plan.backup, [...resumed, ...plan.missing])
+  if (subjects.refusals.length > 0) throw new RestoreRefused(subjects.refusals)
   const space = await planSpace(options, { ...plan, begun: resumed })
   if (space.shortage.length > 0 && options.skipsSpaceCheck !== true) throw new RestoreRefused(space.shortage)
   const missing = plan.missing.map((topic) => {
@@ -256,79 +215,53 @@ async function planRecords(
     const compaction = space.compactions.get(topic.formerId)
     return compaction === undefined ? topic : withCompactionMark(topic, compaction)
   })
-  const subjects = await missingSubjectWarnings(options, plan.backup, [...resumed, ...plan.missing])
-  return { missing, space, warnings: [...warnings, ...subjects] }
+  return { missing, space, warnings: [...(schemas?.warnings ?? []), ...subjects.warnings] }
 }
 
 const hasRegistry = ({ topics }: MetadataState, there: ClusterInfo): boolean =>
   topics.has(SCHEMAS_TOPIC) || there.topics.some(({ name }) => name === SCHEMAS_TOPIC)
 
 /** Chooses the topics, and the one cut that serves them all. `wanted` are those that do not exist yet. */
-async function planTopics(options: RestorePlanOptions, metadata: MetadataState, there: ClusterInfo) {
+async function planTopics(
+  options: RestorePlanOptions,
+  { metadata, there, level }: Pick<RestorePlan, 'metadata' | 'level'> & { readonly there: ClusterInfo },
+) {
   const { cluster, backup, transactions: mode } = options
+  const selection = { ...options, topics: await withNeededTopics(options, metadata) }
   // Count the nodes in replica lists too, because the Metadata response lists only the nodes that are up.
   const placed = there.topics.flatMap(({ partitions }) => partitions.flatMap((partition) => partition.replicas))
   const brokers = new Set([...there.nodes.map(({ id }) => id), ...placed]).size
-  const existing = new Set(there.topics.map(({ name }) => name))
-  const sample = chooseTopics(metadata, options, brokers).chosen.find(({ name }) => !existing.has(name))
+  const names = new Set(there.topics.map(({ name }) => name))
+  const sample = chooseTopics(metadata, selection, brokers).chosen.find(({ name }) => !names.has(name))
   const nodes = sample === undefined ? brokers : await replicationFactorMax(cluster, sample, brokers)
-  const { chosen, problems } = chooseTopics(metadata, options, nodes)
+  const { chosen: plain, problems } = chooseTopics(metadata, selection, nodes)
   if (problems.length > 0) throw new RestoreRefused(problems)
-  const { earlierCuts, ...found } = await classify(
-    cluster,
-    chosen.filter(({ name }) => existing.has(name)),
-  )
+  const chosen = level >= FeatureLevel.FORMER_SOURCES ? withFormerNames(metadata, plain) : plain
+  const existing = await classifyExistingTopics(options, { metadata, there, chosen })
+  const { begun, complete, earlierCuts } = existing
   const absent = await withRaisedFactors(
     cluster,
-    chosen.filter(({ name }) => !existing.has(name)),
+    chosen.filter(({ name }) => !names.has(name)),
   )
   // A run that restores no records needs no decision.
-  const concerned = absent.length + found.begun.length === 0 ? [] : [...absent, ...found.begun, ...found.complete]
+  const concerned = absent.length + begun.length === 0 ? [] : [...absent, ...begun, ...complete]
   const topicIds = new Set(concerned.map(({ formerId }) => formerId))
   const isSameCluster = there.clusterId === backup.clusterId
   const transactions = await chooseCut(backup, metadata, { mode, topicIds, earlierCuts, isSameCluster })
   const { cut } = transactions
-  return {
-    nodes,
-    ...found,
-    transactions,
-    wanted: absent.map((topic) => (cut === undefined ? topic : withCutId(topic, cut.id))),
-  }
+  const wanted = absent.map((topic) => (cut === undefined ? topic : withCutId(topic, cut.id)))
+  return { nodes, existing, transactions, wanted }
 }
 
-/**
- * What an operator can do about a topic whose name is taken. It never advises a deletion: a finished restore leaves no
- * mark on its topics, so this may be one of them, with newer records that no backup has.
- */
-export function nameConflictAdvice({ name, formerName }: TopicToRestore): string {
-  const other = name === formerName ? `${name}-restored` : `${name}-2`
-  const otherwise =
-    name === SCHEMAS_TOPIC
-      ? "this cluster's schema registry has been written to, so its ids may conflict with the backup's: restore into a new cluster"
-      : `restore it under another name (--topic ${formerName} --rename ${formerName}=${other}), or see ` +
-        'docs/reference/restore.md#topics-that-already-exist'
-  return `if an earlier restore completed it, nothing is left to do. Otherwise ${otherwise}`
-}
-
-/** Sorts topics whose names already exist by whether they came from this backup, and how far their restore got. */
-async function classify(cluster: Cluster, topics: readonly TopicToRestore[]) {
-  const made = await describeRestoreStates(
-    cluster,
-    topics.map(({ name }) => name),
-  )
-  const [begun, complete, skipped]: [TopicToRestore[], TopicToRestore[], TopicToRestore[]] = [[], [], []]
-  const conflicts: string[] = []
-  for (const topic of topics) {
-    const { formerId = '', isRestoring = false } = made.get(topic.name) ?? {}
-    if (formerId === topic.formerId) (isRestoring ? begun : complete).push(topic)
-    else if (isRestoring) {
-      conflicts.push(
-        `topic ${topic.name} is being restored from another backup: finish that restore, or delete the topic`,
-      )
-    } else skipped.push(topic)
-  }
-  const earlierCuts = [...begun, ...complete].map(({ name }) => made.get(name)!.cutId)
-  return { begun, complete, skipped, conflicts, earlierCuts }
+/** Adds to the named topics those that hold their failed records and their schemas, without being companions. */
+async function withNeededTopics(
+  { topics, backup, skipsSchemaCheck }: RestorePlanOptions,
+  metadata: MetadataState,
+): Promise<readonly string[] | undefined> {
+  if (topics === undefined) return undefined
+  const needsRegistry = skipsSchemaCheck !== true && findInternalTopic(metadata, SCHEMAS_TOPIC) !== undefined
+  const letters = await groupWideDeadLetterTopics({ backup, metadata }, topics)
+  return [...topics, ...letters, ...(needsRegistry ? [SCHEMAS_TOPIC] : [])]
 }
 
 /** Asks the cluster whether it would create the topics, and retries rejected ones without tiered storage or Iceberg. */

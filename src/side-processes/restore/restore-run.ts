@@ -8,7 +8,7 @@
 //
 // A restore keeps no local state. A new run resumes from the topics' configs and log end offsets. In a plan, `missing`
 // topics are still to be created, `begun` ones were partly restored by an earlier run, and `complete` ones are already
-// open. With `isStrict`, a topic or group that would be skipped is an error.
+// open.
 
 import type { PointInTimeBackupView } from '#side-processes/backup/open-backup.ts'
 import { StoreRetrier } from '#side-processes/backup/store-retrier.ts'
@@ -30,7 +30,7 @@ import { EffectiveConfigs } from './effective-configs.ts'
 import { TopicSetRestorer } from './restore-batch.ts'
 import type { TransactionAbortedByRestore } from './finish-topic.ts'
 import { restoreDeadLetterRoutes } from './dead-letter-routes.ts'
-import { restoreGroupConfigs } from './group-configs.ts'
+import { chooseGroupConfigs, restoreGroupConfigs } from './group-configs.ts'
 import { GroupOffsetsRestorer } from './group-offsets.ts'
 import { deleteRestoredFromConfig, createRestoreTopics } from './target-topics.ts'
 import { forEachPipelined } from './pipelined.ts'
@@ -53,13 +53,20 @@ export interface RestoreOptions extends RestoreTopicSelection, Pick<SpacePlanOpt
   readonly memoryBytes?: number
   /**
    * True for a trial restore, whose topics are then compared with the backup. It must not append delayed records
-   * (schedules) again.
+   * (schedules) again. It makes the `TRIAL_CHOICES`.
    */
   readonly isDrill?: boolean
   readonly suggest?: SuggestCommand
 }
 
 const MEMORY_BYTES = 128 * 1024 * 1024
+/** The choices of a restore whose result no application uses. */
+export const TRIAL_CHOICES: Partial<RestoreTopicSelection> = {
+  expired: 'delete',
+  withoutCredentials: true,
+  skipsAclCheck: true,
+  skipsTombstoneCheck: true,
+}
 
 /** Thrown when the restore was interrupted by `end`. */
 export class RestoreEnded extends Error {
@@ -87,9 +94,7 @@ export interface RestoredCluster {
   readonly aborted: readonly TransactionAbortedByRestore[]
   /** Undefined if only some topics were requested. */
   readonly settings: RestoredSettings | undefined
-  /** Topics that were not restored because the cluster has other topics with their names. */
-  readonly skipped: readonly TopicToRestore[]
-  /** Groups whose offsets the cluster refused. */
+  /** Groups whose offsets the cluster refused, and `skipsExisting` left out. */
   readonly skippedGroups: readonly string[]
   readonly leftOut: readonly string[]
   /** What the operator must know about the restored schedule topics. */
@@ -148,7 +153,8 @@ export class RestoreRun {
       this.#scannedBytes += bytes
       if (this.#reason !== undefined) throw this.#reason
     }
-    return { memoryBytes: MEMORY_BYTES, ...this.#options, persist: this.#retrier.persist, onScanned }
+    const choices = this.#options.isDrill === true ? TRIAL_CHOICES : {}
+    return { memoryBytes: MEMORY_BYTES, ...choices, ...this.#options, persist: this.#retrier.persist, onScanned }
   }
 
   /**
@@ -172,7 +178,7 @@ export class RestoreRun {
    * RestoreIncomplete.
    */
   async run(plan: RestorePlan): Promise<RestoredCluster> {
-    const { cluster, topics: names, isStrict = false } = this.#options
+    const { cluster, topics: names, skipsExisting = false } = this.#options
     const { backup, metadata, begun, complete } = plan
     for (const failure of plan.space.failures) this.#failures.push(failure)
     const missing = withoutFailed(plan.missing, this.#failures)
@@ -184,7 +190,7 @@ export class RestoreRun {
       (configs?.configs ?? 0) === 0
         ? plan.effective
         : await EffectiveConfigs.read(cluster, backup.topicDefaults, metadata)
-    const taken = await this.#create(
+    await this.#create(
       // Pinned configs are overrides that keep the old cluster's defaults.
       missing.map((topic) => withConfigs(topic, effective.pinned(topic))),
       plan,
@@ -192,20 +198,25 @@ export class RestoreRun {
     // Restore group configs after the topics, which they may name, and before clients can authenticate and join the
     // groups.
     const groupsLeftOut: string[] = []
-    const groupConfigs = names === undefined ? await restoreGroupConfigs(cluster, metadata, groupsLeftOut) : 0
+    const chosenConfigs = await chooseGroupConfigs(this.#options, plan, [...begun, ...missing, ...complete])
+    const notes = { leftOut: groupsLeftOut, failures: this.#failures }
+    const groupConfigs = await restoreGroupConfigs(cluster, chosenConfigs, notes)
     const settings =
       configs === undefined ? undefined : await restoreSecuritySettings(cluster, plan, configs, this.#failures)
-    const created = withoutFailed(missing, this.#failures).filter(({ name }) => !taken.has(name))
-    const topics = [...(await this.#resume(plan)), ...created]
+    const topics = [...(await this.#resume(plan)), ...withoutFailed(missing, this.#failures)]
     this.#topics = topics.length
     // A route is a share group's config that names its dead-letter topic.
     groupsLeftOut.push(
       ...(await restoreDeadLetterRoutes(this.#options, plan, [...topics, ...complete], names === undefined)),
     )
-    const positions = await GroupOffsetsRestorer.of(backup, cluster, topics, isStrict)
+    const positions = await GroupOffsetsRestorer.of(backup, cluster, topics, skipsExisting)
     for (const round of splitIntoRestoreRounds(topics, plan.bytes)) await this.#fill(round, plan, positions)
     const done = withoutFailed(topics, this.#failures)
     const { refused } = positions
+    const { isDrill, suggest } = this.#options
+    const schedules =
+      isDrill === true ? undefined : await finishRestoredSchedules(cluster, plan, [...done, ...complete], suggest)
+    this.#failures.push(...(schedules?.failures ?? []))
     const restored = {
       topics: done.length,
       partitions: done.reduce((sum, result) => sum + result.partitions, 0),
@@ -214,18 +225,7 @@ export class RestoreRun {
       groupConfigs,
       aborted: this.#aborted,
       settings,
-      schedules:
-        this.#options.isDrill === true
-          ? []
-          : await finishRestoredSchedules(
-              cluster,
-              backup,
-              metadata,
-              [...done, ...complete],
-              plan.level,
-              this.#options.suggest,
-            ),
-      skipped: [...plan.skipped, ...missing.filter(({ name }) => taken.has(name))],
+      schedules: schedules?.notes ?? [],
       skippedGroups: [...refused.keys()].sort(),
       leftOut: [
         ...plan.leftOut,
@@ -251,24 +251,19 @@ export class RestoreRun {
     this.#round?.end(this.#reason)
   }
 
-  /**
-   * Returns the names of the topics that are skipped because a client that is still running has created them since the
-   * plan was made.
-   */
-  async #create(topics: readonly TopicToRestore[], plan: RestorePlan): Promise<ReadonlySet<string>> {
-    const { cluster, topics: names, isStrict = false } = this.#options
-    const refusals = await createRestoreTopics(cluster, topics)
-    const taken = new Set<string>()
+  /** A running client may have created a topic, or the registry, since the plan was made. */
+  async #create(topics: readonly TopicToRestore[], plan: RestorePlan): Promise<void> {
+    const refusals = await createRestoreTopics(this.#options.cluster, topics)
     for (const { topic, error } of refusals) {
-      if (names === undefined && !isStrict && error.error === 'TOPIC_ALREADY_EXISTS') taken.add(topic.name)
-      else this.#failures.push({ what: `topic ${topic.name}`, error })
+      const isTaken = error.error === 'TOPIC_ALREADY_EXISTS'
+      const taken = new TopicNotRestored('a client has just created it; the next run lists your choices')
+      this.#failures.push({ what: `topic ${topic.name}`, error: isTaken ? taken : error })
     }
-    if (!refusals.some(({ topic }) => topic.name === SCHEMAS_TOPIC)) return taken
-    const left = withoutFailed([...plan.begun, ...topics], this.#failures).filter(({ name }) => !taken.has(name))
+    if (!refusals.some(({ topic }) => topic.name === SCHEMAS_TOPIC)) return
+    const left = withoutFailed([...plan.begun, ...topics], this.#failures)
     for (const [name, why] of (await checkSchemaIds(this.#planOptions, plan, left)).conflicts) {
       this.#failures.push({ what: `topic ${name}`, error: new TopicNotRestored(`${why}; ${SCHEMA_CONFLICT_ADVICE}`) })
     }
-    return taken
   }
 
   #findUnresumable(

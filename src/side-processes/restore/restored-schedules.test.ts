@@ -26,10 +26,11 @@ test('restored schedules get a warning below level 22, and until those of an ear
   ] as const) {
     backup.take(piece)
     const view = await backup.write()
-    const notes = await finishRestoredSchedules({} as Cluster, view, await view.metadata(), [topic], 22)
+    const source = { backup: view, metadata: await view.metadata() }
+    const { notes } = await finishRestoredSchedules({} as Cluster, { ...source, level: 22 }, [topic])
     assert.equal(notes.join().includes('check the overdue ones'), warns)
     assert.doesNotMatch(notes.join(), /repeating schedule/)
-    const older = await finishRestoredSchedules({} as Cluster, view, await view.metadata(), [topic], 21)
-    assert.match(older.join(), /orders: below feature level 22, .* repeating schedule/)
+    const older = await finishRestoredSchedules({} as Cluster, { ...source, level: 21 }, [topic])
+    assert.match(older.notes.join(), /orders: below feature level 22, .* repeating schedule/)
   }
 })

@@ -10,6 +10,7 @@ import type { MetadataImage } from '#kafka/controller/metadata/metadata-image.ts
 import type { TopicToRestore } from './chosen-topics.ts'
 import { type CopiedEndOf, rescheduledMessage, rescheduleMissingCopies } from './missing-copies.ts'
 import { REPEATING_SCHEDULES_WARNING } from './required-level.ts'
+import { type RestoreFailure, TopicNotRestored } from './restore-failures.ts'
 
 /** Formats a command for the restored cluster, in double quotes. */
 export type SuggestCommand = (words: string, ...operands: readonly string[]) => string
@@ -21,13 +22,20 @@ export type SuggestCommand = (words: string, ...operands: readonly string[]) => 
  */
 export async function finishRestoredSchedules(
   cluster: Cluster,
-  backup: Pick<PointInTimeBackupView, 'partitions'>,
-  metadata: Pick<MetadataImage, 'topics' | 'topicsById'>,
+  {
+    backup,
+    metadata,
+    level,
+  }: {
+    readonly backup: Pick<PointInTimeBackupView, 'partitions'>
+    readonly metadata: Pick<MetadataImage, 'topics' | 'topicsById'>
+    readonly level: number
+  },
   restored: readonly TopicToRestore[],
-  level: number,
   suggest: SuggestCommand = (words) => `"chronik ${words}"`,
-): Promise<string[]> {
+): Promise<{ readonly notes: string[]; readonly failures: RestoreFailure[] }> {
   const notes: string[] = []
+  const failures: RestoreFailure[] = []
   for (const { name: topic, formerId, partitions, configs } of restored) {
     const target = configs[SCHEDULE_TARGET_CONFIG] ?? ''
     if (target === '') continue
@@ -44,11 +52,14 @@ export async function finishRestoredSchedules(
     }
     const endOf = await copiedEndsOfTarget(backup, metadata, formerId)
     if (endOf === undefined) continue
-    const { rescheduled, problems } = await rescheduleMissingCopies(cluster, { topic, partitions }, endOf)
+    const { rescheduled, problems, isComplete } = await rescheduleMissingCopies(cluster, { topic, partitions }, endOf)
     if (rescheduled > 0) notes.push(`${topic}: ${rescheduledMessage(rescheduled)}`)
     notes.push(...problems)
+    if (isComplete) continue
+    const error = new TopicNotRestored('it could not be checked for delivered jobs that the backup lacks')
+    failures.push({ what: `topic ${topic}`, error })
   }
-  return notes
+  return { notes, failures }
 }
 
 /**

@@ -1,6 +1,6 @@
 // Before a restore, finds the topics whose records carry a schema id that means something else in the target cluster's
-// registry. Consumers would decode those records with the wrong schema, often without an error. The backup's pieces are
-// scanned only if the two registries disagree about some id.
+// registry, or that it lacks and may give to another schema. Consumers would decode those records with the wrong
+// schema, often without an error. The backup's pieces are scanned only if the two registries disagree about some id.
 
 import { type PointInTimeBackupView, readRangeWithCrc } from '#side-processes/backup/open-backup.ts'
 import { RequestError } from '#clients/client/client-error.ts'
@@ -13,6 +13,7 @@ import type { MetadataState } from '#kafka/controller/metadata/metadata-state.ts
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { ProtocolError } from '#foundation/protocol/errors.ts'
 import { BadBatchError, dataRecordsIn } from '#foundation/records/read.ts'
+import { isLiveVersion } from '#kafka/schema-registry/commands/context.ts'
 import { contentDigest } from '#kafka/schema-registry/content.ts'
 import type { SubjectVersion } from '#kafka/schema-registry/model.ts'
 import { decodeRegistryRecord } from '#kafka/schema-registry/state/records.ts'
@@ -24,15 +25,17 @@ import type { UndecodedRecord } from '#foundation/schemas/records/framing.ts'
 import type { SchemaWithReferences } from '#foundation/schemas/schema.ts'
 import { type BackupScanOptions, batchesOf, scanNewestFirst } from './backup-scan.ts'
 import type { RestoreTopicSelection, TopicToRestore } from './chosen-topics.ts'
-import type { RestorePlanWarning } from './plan-warnings.ts'
+import { namesOf, type RestorePlanWarning } from './plan-warnings.ts'
 import { isPerItemRestoreError } from './restore-failures.ts'
 import { SchemaIdEvidence } from './schema-id-evidence.ts'
 
 export const SCHEMA_CONFLICT_ADVICE =
-  'consumers could decode these records with the wrong schema: restore into a cluster whose registry is still empty, and run ' +
-  '"chronik apply" afterwards; if the consumers use another registry, --skip-schema-check restores anyway'
+  'consumers could decode records with the wrong schema, or not at all. Restore into a new cluster, on ports that running clients ' +
+  'do not use, or import missing schemas first (docs/reference/restore.md#schema-ids). If the consumers use another registry, ' +
+  '--skip-schema-check restores anyway'
 
-interface Options extends BackupScanOptions, Pick<RestoreTopicSelection, 'skipsSchemaCheck'> {
+interface Options
+  extends BackupScanOptions, Pick<RestoreTopicSelection, 'topics' | 'skipsExisting' | 'skipsSchemaCheck'> {
   readonly cluster: Cluster
 }
 
@@ -55,7 +58,9 @@ export async function checkSchemaIds(
 ): Promise<SchemaCheck> {
   const { cluster } = options
   const registryId = metadata.topics.get(SCHEMAS_TOPIC)?.id
-  if (registryId === undefined || topics.length === 0 || options.skipsSchemaCheck === true) return NO_SCHEMA_CONFLICTS
+  const needsAll = options.topics === undefined && options.skipsExisting !== true
+  if (registryId === undefined || (topics.length === 0 && !needsAll) || options.skipsSchemaCheck === true)
+    return NO_SCHEMA_CONFLICTS
   const targetId = await findTargetRegistry(cluster)
   let [source, target] = [new RegistryTable(), new RegistryTable()]
   try {
@@ -63,10 +68,10 @@ export async function checkSchemaIds(
     if (targetId !== undefined) target = await registryTableOf(targetBatches(cluster))
   } catch (error) {
     if (!isUnreadableRegistry(error)) throw error
-    // No conflict is possible if the target has no registry, or has the one that was backed up.
-    if (targetId === undefined || targetId === registryId) return NO_SCHEMA_CONFLICTS
-    const reason = `${SCHEMAS_TOPIC} can't be read in the backup or in this cluster (${error.message})`
-    return { conflicts: new Map(), warnings: [{ topic: SCHEMAS_TOPIC, kind: 'unchecked-schemas', reason }] }
+    // No conflict is possible if the target has the registry that was backed up.
+    if (targetId === registryId) return NO_SCHEMA_CONFLICTS
+    const reason = `it can't be read in the backup or in this cluster (${error.message})`
+    return { conflicts: new Map([[SCHEMAS_TOPIC, reason]]), warnings: [] }
   }
   const named = Map.groupBy(
     versionsIn(source),
@@ -76,26 +81,41 @@ export async function checkSchemaIds(
     versionsIn(target).filter((version) => hasOtherMeaning(source, target, version)),
     ({ id }) => id,
   )
+  // The target has deleted a retired id on purpose, and never assigns it again.
+  const isAbsent = ({ subject, id }: SubjectVersion): boolean =>
+    target.withId(contextOfSubject(subject), id).length === 0 &&
+    target.retiredDigest(contextOfSubject(subject), id) === undefined
+  const absent = Map.groupBy(versionsIn(source).filter(isAbsent), ({ id }) => id)
   const problemOf: IdProblem = ({ formerName }, id) => {
     // A record does not name its context, so all count unless the topic's own subjects have the id.
-    const found = differing.get(id)?.find(({ subject }) => {
-      const contexts =
-        named
-          .get(formerName)
-          ?.filter((version) => version.id === id)
-          .map((version) => contextOfSubject(version.subject)) ?? []
-      return contexts.length === 0 || contexts.includes(contextOfSubject(subject))
-    })
-    return found && `which is another schema in this cluster (version ${found.version} of ${found.subject})`
+    const mayBeMeant = ({ subject }: SubjectVersion): boolean => {
+      const own = named.get(formerName)?.filter((version) => version.id === id) ?? []
+      return own.length === 0 || own.some((version) => contextOfSubject(version.subject) === contextOfSubject(subject))
+    }
+    const [other, lacking] = [differing.get(id)?.find(mayBeMeant), absent.get(id)?.find(mayBeMeant)]
+    if (other !== undefined)
+      return `which is another schema in this cluster (version ${other.version} of ${other.subject})`
+    return lacking && `which this cluster's registry lacks (version ${lacking.version} of ${lacking.subject})`
   }
-  const isAbsent = ({ subject, id }: SubjectVersion): boolean =>
-    target.withId(contextOfSubject(subject), id).length === 0
-  const { conflicts, warnings } =
-    differing.size === 0 ? NO_SCHEMA_CONFLICTS : await findUses(options, { backup, source, topics }, problemOf)
-  const missing = topics
-    .filter(({ formerName }) => named.get(formerName)?.some(isAbsent))
-    .map(({ name }) => ({ topic: name, kind: 'missing-schemas' }) as const)
-  return { conflicts, warnings: [...warnings, ...missing] }
+  const uses =
+    differing.size + absent.size === 0
+      ? NO_SCHEMA_CONFLICTS
+      : await findUses(options, { backup, source, topics }, problemOf)
+  const lacking = needsAll ? subjectsLacking(source, target) : []
+  if (lacking.length === 0) return uses
+  const reason =
+    `this cluster has a registry of its own, without the backup's versions of ${namesOf(lacking)} ` +
+    '(--skip-existing does without those that no record needs)'
+  return { ...uses, conflicts: new Map([...uses.conflicts, [SCHEMAS_TOPIC, reason]]) }
+}
+
+/** The source's subjects that have a live version whose id the target's subject lacks, or has for another schema. */
+function subjectsLacking(source: RegistryTable, target: RegistryTable): string[] {
+  const isPresent = ({ subject, id }: SubjectVersion): boolean =>
+    target.versions(subject).some((version) => version.id === id && !hasOtherMeaning(source, target, version))
+  return [...source.subjectsFrom('')].filter(
+    (subject) => !source.versions(subject).filter(isLiveVersion).every(isPresent),
+  )
 }
 
 export const isUnreadableRegistry = (error: unknown): error is Error =>
@@ -161,7 +181,7 @@ export async function registryTableOf(batches: AsyncIterable<Uint8Array>): Promi
 
 /** Yields a topic's batches from the backup. `persist` retries a read while the object store is unavailable. */
 export async function* backedUpBatches(
-  { store, persist, onScanned }: Options,
+  { store, persist, onScanned }: BackupScanOptions,
   backup: PointInTimeBackupView,
   topicId: string,
 ): AsyncGenerator<Uint8Array> {

@@ -55,7 +55,7 @@ export interface SpacePlan {
   /** An estimate for the node that gets the most, without tiered topics. */
   readonly neededBytes: number
   readonly smallestDisk: TargetDisk | undefined
-  /** Why the restore can't fit, and what to do. Empty if it may fit. */
+  /** Why the restore can't fit without a loss, and what to do. Empty if it may fit. */
   readonly shortage: readonly string[]
 }
 
@@ -116,11 +116,22 @@ export async function planSpace(
 
   const shortage = findDiskShortage(topics.flatMap(logsOf), disks)
   const whole = topics.filter((topic) => compactor.isCompacted(topic) && !outcomes.has(topic.formerId))
+  const { compactions, failures } = splitOutcomes(topics, outcomes)
+  const lossy = missing.filter(({ formerId }) =>
+    [...(compactions.get(formerId)?.partitions.values() ?? [])].some(({ unreadTombstones }) => unreadTombstones > 0),
+  )
+  const unread =
+    `lagging groups of ${namesOf(lossy.map(({ name }) => name))} would miss deletions, whose tombstones do not fit on the disks: ` +
+    'add disk space, or give --skip-space-check and rebuild the state of those groups'
   return {
-    ...splitOutcomes(topics, outcomes),
+    compactions,
+    failures,
     neededBytes: neededBy(topics),
     smallestDisk: disks[0],
-    shortage: shortage === undefined ? [] : [shortage, ...adviceFor(whole, new Set(begun))],
+    shortage: [
+      ...(lossy.length === 0 ? [] : [unread]),
+      ...(shortage === undefined ? [] : [shortage, ...adviceFor(whole, new Set(begun))]),
+    ],
   }
 }
 

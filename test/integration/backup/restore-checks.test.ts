@@ -1,10 +1,14 @@
-// Tests that a restore fits its disks, gives readers time to see deletions, and refuses schema ids with another meaning.
+// Tests that a restore fits its disks, gives readers time to see deletions, and refuses to omit, lose or expose records.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { BackupCut } from '#side-processes/backup/cuts/find-cut.ts'
 import type { MemoryStore } from '#side-processes/backup/testing/memory-store.ts'
 import { restoreJson } from '#commands/cli/backup/restore-report.ts'
+import { STANDARD_AUTHORIZER } from '#foundation/base/config/authorization-configs.ts'
+import { ACL_OPERATIONS, PatternType, Permission } from '#foundation/security/acls/acl-binding.ts'
+import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
+import { addAcls } from '#clients/client/admin/acls.ts'
 import { Producer } from '#clients/client/producer/producer.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { fetch } from '#foundation/protocol/messages/fetch.ts'
@@ -19,6 +23,7 @@ import { SimCluster } from '#node/server/testing/sim-cluster.ts'
 
 type Options = Parameters<typeof newRestoreRun>[2]
 const STATE = { topic: 'state', partition: 0 }
+const TAKEN = { topic: 'taken', partition: 0 }
 const COMPACTED = { 'cleanup.policy': 'compact' }
 const SMALL_JOURNAL = { storage: { journalFileBytes: 128 * 1024, journalBytesMax: 512 * 1024 } }
 
@@ -96,13 +101,14 @@ test('tombstones that the old cluster served long enough are left out only if th
 
   // The recent tombstone expires too.
   await source.pass(6000)
-  const withGroupAt = async (offset: number) => {
+  const withGroupAt = async (offset: number, options: Options = {}) => {
     await source.settle(commitGroupOffset(world.client(), `at-${offset}`, STATE, offset))
-    const { plan } = await planned(await smallCluster(1), await backUp(world))
+    const { plan } = await planned(await smallCluster(1), await backUp(world), options)
     return restoreJson(undefined, plan, { leftOut: [], failures: [] })
   }
   assert.match(await withGroupAt(77), /"tombstones":38,"unreadTombstones":0/)
-  assert.match(await withGroupAt(1), /lagging groups of state miss up to 41 deletions/)
+  await assert.rejects(withGroupAt(1), /lagging groups of state would miss deletions/)
+  assert.match(await withGroupAt(1, { skipsSpaceCheck: true }), /lagging groups of state miss up to 41 deletions/)
 })
 
 test('a compacted restore resumes from a backup that has grown, but not from an earlier time or with other rules', async () => {
@@ -224,7 +230,10 @@ test('schema ids that mean something else stop a restore before it changes anyth
   await source.settle(producer.send({ topic: 'counter', key: null, value: int64(0x01_80_80_80) }))
   const store = await backUp(await BackedUpCluster.of(source))
   const target = await withSchemas(2, 'refunded', 'ordered', 'same')
-  await assert.rejects(planned(target, store), /topic ordered: .* id 1, which is another .*version 1 of refunded-value/)
+  await assert.rejects(
+    planned(target, store),
+    /topic ordered: .* id 1, which is another .*version 1 of refunded-value.*without the backup's versions of ordered-value, refunded-value \(/s,
+  )
   for (const topic of ['ordered', 'keyed', 'headed', 'short']) {
     await assert.rejects(
       planned(target, store, { topics: [topic], renames: new Map([[topic, 'x']]) }),
@@ -238,7 +247,7 @@ test('schema ids that mean something else stop a restore before it changes anyth
   })
   const warningsOf = async (options: Options) =>
     (await planned(target, store, options)).plan.warnings.map(({ kind }) => kind)
-  assert.deepEqual(await warningsOf({ topics: ['same'], cluster: denied }), ['unchecked-schemas'])
+  await assert.rejects(warningsOf({ topics: ['same'], cluster: denied }), /__chronik_schemas: it can't be read/)
   for (const topic of ['integers', 'binary', 'counter']) {
     assert.deepEqual(await warningsOf({ topics: [topic] }), ['doubtful-schemas'], topic)
   }
@@ -247,34 +256,108 @@ test('schema ids that mean something else stop a restore before it changes anyth
   assert.equal((await restore(target, store, { topics: ['ordered'], skipsSchemaCheck: true })).topics, 1)
 
   const empty = await withSchemas(3)
-  const { plan } = await planned(empty, store, { topics: ['ordered', 'plain'] })
-  assert.deepEqual(plan.warnings, [{ topic: 'ordered', kind: 'missing-schemas' }])
   const overtaken = await planned(empty, store)
   await new RegistryClient(empty).register('late', avroRecordSchemaRequestBody('Late'))
   await assert.rejects(overtaken.run(), /topic ordered: its records have schema id 1/)
+  await assert.rejects(
+    planned(empty, store, { topics: ['same'], renames: new Map([['same', 'x']]) }),
+    /schema id 3, which this cluster's registry lacks/,
+  )
+
+  const unused = await withSchemas(4)
+  await restore(unused, store, { topics: ['ordered'] })
+  await new RegistryClient(unused).register('late', avroRecordSchemaRequestBody('Late'))
+  assert.equal((await restore(unused, store, { topics: ['same'] })).topics, 1, 'the first restore brought all ids')
 })
 
-test('a skipped topic or group shows in the JSON output, and fails a strict restore', async () => {
+test('a topic or group that exists fails a restore, and the way out that it names works', async () => {
   const source = await SimCluster.start({ nodes: 1 })
   for (const topic of ['state', 'taken']) await source.create(topic)
+  await source.settle(writeBatch(newClient(source), TAKEN, ['old']))
   await source.settle(commitGroupOffset(newClient(source), 'busy', STATE, 0))
   const store = await backUp(await BackedUpCluster.of(source))
   const target = await SimCluster.start({ nodes: 1, seed: 2 })
   await target.create('taken')
-  await assert.rejects(planned(target, store, { isStrict: true }), /topic taken already exists/)
+  await target.settle(writeBatch(newClient(target), TAKEN, ['new']))
+  await assert.rejects(planned(target, store), /topic taken already exists.*--rename taken=taken-restored\n/s)
   const cluster = newClient(target)
   rewriteResponses(cluster, offsetCommit, (response) => {
     Object.assign(response.topics[0]!.partitions[0]!, { errorCode: ErrorCode.UNKNOWN_MEMBER_ID })
     return response
   })
   const topics = ['state']
-  await assert.rejects(restore(target, store, { cluster, topics, isStrict: true }), /group busy has active members/)
+  await assert.rejects(restore(target, store, { cluster, topics }), /group busy has active members/)
   const reportOf = async (options: Options) => {
     const { plan, run } = await planned(target, store, options)
     const report = JSON.parse(restoreJson(await run(), plan, { leftOut: [], failures: [] })) as Record<string, unknown>
     return ['ok', 'isComplete', 'skipped', 'skippedGroups'].map((name) => report[name])
   }
-  assert.deepEqual(await reportOf({ cluster, topics }), [true, false, [], ['busy']])
-  assert.deepEqual(await reportOf({ renames: new Map([['state', 'a']]) }), [true, false, ['taken'], []])
-  assert.deepEqual(await reportOf({ topics, renames: new Map([['state', 'b']]), isStrict: true }), [true, true, [], []])
+  const skipsExisting = true
+  assert.deepEqual(await reportOf({ cluster, topics, skipsExisting }), [true, false, [], ['busy']])
+  assert.deepEqual(await reportOf({ renames: new Map([['state', 'a']]), skipsExisting }), [true, false, ['taken'], []])
+  const renames = new Map(Object.entries({ state: 'b', taken: 'taken-restored' }))
+  assert.deepEqual(await reportOf({ renames }), [true, true, [], []])
+  const valuesOf = async (topic: string) =>
+    (await target.settle(dumpLog(cluster, { topic, partition: 0 }))).records.map(({ value }) => value)
+  assert.deepEqual([await valuesOf('taken'), await valuesOf('taken-restored')], [['new'], ['old']])
+})
+
+test('retention deletes no restored record unless the operator has chosen that', async () => {
+  const source = await SimCluster.start({ nodes: 1 })
+  const limits = {
+    state: { 'retention.ms': '30000' },
+    large: { 'retention.bytes': '10' },
+    queue: { 'retention.ms': '1', 'chronik.queue.enable': 'true' },
+    recent: {},
+  }
+  const producer = new Producer(newClient(source), { lingerMs: 0 })
+  for (const [topic, configs] of Object.entries(limits)) {
+    await source.create(topic, { configs })
+    await source.settle(producer.send({ topic, key: null, value: Buffer.from('v') }))
+  }
+  const store = await backUp(await BackedUpCluster.of(source))
+  const target = await SimCluster.start({ nodes: 1, seed: 2, config: { 'log.retention.check.interval.ms': '1000' } })
+  await target.pass(40_000)
+  const expired = undefined
+  await assert.rejects(planned(target, store, { expired }), {
+    message: /^topic state: retention.ms=30000 .*\ntopic large: retention.bytes=10 .*\nchoose: .*$/,
+  })
+  await planned(target, store, { expired, topicConfigs: { 'retention.ms': '5', 'retention.bytes': '5' } })
+  const first = { expired: 'delete', topics: ['state'], cluster: clientFailingWrite(target, 1) } as const
+  await assert.rejects(restore(target, store, first), /INVALID_REQUEST/)
+  const { plan, run } = await planned(target, store, { expired: 'keep' })
+  assert.deepEqual(Object.fromEntries(plan.keptBy), {
+    state: { 'retention.ms': '-1' },
+    large: { 'retention.bytes': '-1' },
+  })
+  await run()
+  await target.pass(5000)
+  assert.equal((await target.settle(dumpLog(newClient(target), STATE))).records.length, 1)
+})
+
+test('a restore escapes no Deny, and omits neither ACLs nor credentials unasked', async () => {
+  const config = { 'authorizer.class.name': STANDARD_AUTHORIZER, 'allow.everyone.if.no.acl.found': 'true' }
+  const source = await SimCluster.start({ nodes: 1, config })
+  await source.create('payroll')
+  await source.settle(writeBatch(newClient(source), { topic: 'payroll', partition: 0 }, ['secret']))
+  const all = { resourceType: AclResource.topic, resourceName: '*', patternType: PatternType.literal, host: '*' }
+  const allow = { ...all, principal: 'User:ANONYMOUS', operation: ACL_OPERATIONS['all']!, permission: Permission.allow }
+  const prefix = { resourceName: 'pay', patternType: PatternType.prefixed }
+  const deny = { ...allow, ...prefix, operation: AclOperation.read, permission: Permission.deny }
+  const others = [
+    { ...allow, principal: 'User:ada' },
+    { ...deny, principal: 'User:bob' },
+  ]
+  await source.settle(addAcls(newClient(source), [allow, ...others]))
+  const store = await backUp(await BackedUpCluster.of(source))
+  await source.settle(addAcls(newClient(source), [deny]))
+  const checked = { skipsAclCheck: false, withoutCredentials: false }
+  const single = { ...checked, topics: ['payroll'] }
+  await restore(source, store, { ...single, renames: new Map([['payroll', 'copy']]) })
+  const copy = { topic: 'copy', partition: 0 }
+  await assert.rejects(source.settle(dumpLog(newClient(source), copy)), /AUTHORIZATION_FAILED|error 29/)
+
+  const open = await SimCluster.start({ nodes: 1, seed: 2 })
+  await assert.rejects(planned(open, store, checked), /its ACLs name: ada\..*\n.* no authorizer.*\n.*--skip-acl-check/)
+  await assert.rejects(planned(open, store, single), /would not cover topic payroll/)
 })

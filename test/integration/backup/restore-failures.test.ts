@@ -82,8 +82,8 @@ test('damaged records and a refused group fail only their topics, and another ru
   await cluster.stop(1)
   cluster.configs.delete(1)
   await cluster.boot(1)
-  const { topics, skipped } = await restore(cluster, await backupOfThree())
-  assert.deepEqual([topics, skipped, await stillRestoring(cluster, client)], [2, [], []])
+  const { topics } = await restore(cluster, await backupOfThree())
+  assert.deepEqual([topics, await stillRestoring(cluster, client)], [2, []])
   assert.equal((await cluster.settle(readLog(client, 'a'))).batches.length, 3)
 })
 

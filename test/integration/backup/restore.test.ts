@@ -22,7 +22,7 @@ import { produce } from '#foundation/protocol/messages/produce.ts'
 import { buildBatch } from '#foundation/records/build.ts'
 import { setProducer } from '#foundation/records/rewrite.ts'
 import { EffectiveConfigs } from '#side-processes/restore/effective-configs.ts'
-import { RestoreEnded } from '#side-processes/restore/restore-run.ts'
+import { RestoreEnded, RestoreIncomplete } from '#side-processes/restore/restore-run.ts'
 import { SecretSealer, WrongKey } from '#foundation/security/crypto/sealed.ts'
 import { BackedUpCluster } from '#node/server/testing/backed-up.ts'
 import { copyBackupStore, readLog, newRestoreRun } from '#node/server/testing/restored.ts'
@@ -307,7 +307,7 @@ test('one topic is restored to a point in time, and the rest of the cluster with
     const filled = cluster.client()
     assert.equal((await cluster.settle(readLog(filled, 'orders'))).end, end)
     assert.deepEqual(await cluster.settle(listUsers(filled)), [])
-    const all = await newRestoreRun(cluster, store, { sealer })
+    const all = await newRestoreRun(cluster, store, { sealer, skipsExisting: true })
     const { missing, skipped } = await cluster.settle(all.plan())
     assert.deepEqual([missing, skipped].map(namesOf), [['other'], ['orders']])
     const named = await newRestoreRun(cluster, store, { topics: ['orders', 'other'] })
@@ -357,17 +357,24 @@ test('restored topics keep their effective retention and get replicas, and exist
   const cluster = await SimCluster.start({ seed: 2, config: { 'log.cleanup.policy': 'compact' } })
   await cluster.create('taken')
   await cluster.pass(20_000)
-  const run = await newRestoreRun(cluster, store)
+  const unchosen = await newRestoreRun(cluster, store, { expired: undefined })
+  await assert.rejects(
+    cluster.settle(unchosen.plan()),
+    /topic taken already exists.*\ntopic short: retention.ms=1000 would delete about 100% .*\nchoose: --expired keep/s,
+  )
+  const run = await newRestoreRun(cluster, store, { skipsExisting: true })
   const plan = await cluster.settle(run.plan())
   assert.deepEqual(namesOf(plan.skipped), ['taken'])
-  assert.deepEqual(
-    plan.warnings.map(({ topic, kind }) => `${topic} ${kind}`),
-    ['short expired'],
-  )
   await cluster.create('late')
-  const { leftOut, skipped } = await cluster.settle(run.run(plan), 60_000)
-  assert.deepEqual(namesOf(skipped), ['taken', 'late'])
+  const incomplete = await cluster.settle(run.run(plan), 60_000).catch((error: unknown) => error)
+  assert.ok(incomplete instanceof RestoreIncomplete)
+  assert.match(incomplete.message, /^topic late: a client has just created it/)
+  const { leftOut } = incomplete.restored
+  const again = await newRestoreRun(cluster, store)
+  await assert.rejects(cluster.settle(again.plan()), /--rename taken=taken-restored --rename late=late-restored/)
   assert.match(leftOut.join(), /log.retention.bytes=99999, which would change the existing topics/)
+  const last = await newRestoreRun(cluster, store, { skipsExisting: true })
+  await cluster.settle(last.run(await cluster.settle(last.plan())))
   const client = cluster.client()
   const setOn = async (name: string): Promise<string[]> => {
     const configs = await cluster.settle(describeConfig(client, { type: 'topic', name }))

@@ -1,11 +1,10 @@
 // A group's own dead-letter topic after a restore of single topics, a failover, a promotion and the group's deletion, and what a
-// restore of single topics advises.
+// restore brings back of a queue.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { STANDARD_AUTHORIZER } from '#foundation/base/config/authorization-configs.ts'
 import { DEAD_LETTER_TOPICS_CONFIG } from '#foundation/base/features/queue-terms.ts'
-import { restorePlanText } from '#commands/cli/backup/restore-report.ts'
 import { addAcls } from '#clients/client/admin/acls.ts'
 import { describeConfig } from '#clients/client/admin/configs.ts'
 import { deleteGroup } from '#clients/client/admin/groups.ts'
@@ -67,7 +66,7 @@ async function restorer(old: App) {
   const restore = async (options: Partial<RestoreOptions>) => {
     const run = await newRestoreRun(app.cluster, copy, options)
     const plan = await app.settle(run.plan())
-    return { planned: restorePlanText(plan, []), leftOut: (await app.settle(run.run(plan))).leftOut.join('\n') }
+    return { leftOut: (await app.settle(run.run(plan))).leftOut.join('\n') }
   }
   return { app, restore }
 }
@@ -76,7 +75,7 @@ test("a restore of single topics carries a group's dead-letter topic, or says ho
   const old = await start()
   for (const name of ['own', 'set', 'denied', 'alone', 'renamed']) await seed(old, name)
   const { app, restore } = await restorer(old)
-  const whole = (name: string) => restore({ topics: [name], includesCompanions: true })
+  const whole = (name: string) => restore({ topics: [name] })
 
   await app.configureGroup('own', { [DEAD_LETTER_TOPICS_CONFIG]: 'other:dlq.other' })
   assert.equal((await whole('own')).leftOut, '')
@@ -95,11 +94,11 @@ test("a restore of single topics carries a group's dead-letter topic, or says ho
   assert.match((await whole('denied')).leftOut, /needs the ACLs AlterConfigs on the group.*=denied:dlq.my-denied/)
   assert.equal(await jobsOf(app, 'denied'), LOST)
 
-  assert.match((await restore({ topics: ['alone'] })).leftOut, /\(dlq.my-alone is not part of this restore\)/)
   assert.match((await restore({ topics: ['dlq.my-alone'] })).leftOut, /=alone:dlq.my-alone alone"$/)
   assert.equal(await entriesOf(app, 'alone'), '')
 
-  await restore({ topics: ['renamed'], includesCompanions: true, renames: new Map([['renamed', 'new']]) })
+  await restore({ topics: ['renamed'], renames: new Map([['renamed', 'new']]) })
+  assert.equal(await entriesOf(app, 'new'), 'new:dlq.my-renamed')
   assert.equal(await entriesOf(app, 'renamed'), 'new:dlq.my-renamed')
 })
 
@@ -108,26 +107,25 @@ test("a queue's group keeps the dead-letter topic that it has for all topics", a
   await seed(old, 'wide')
   await old.configureGroup('wide', { [GROUP_WIDE]: 'dlq.my-wide', [DEAD_LETTER_TOPICS_CONFIG]: '' })
   const { app, restore } = await restorer(old)
-  await restore({ topics: ['wide', 'dlq.my-wide'] })
+  await restore({ topics: ['wide'] })
   assert.equal(await jobsOf(app, 'wide'), FOUND)
 })
 
-test('a restore names the group of a renamed queue, and its advice for companions works', async () => {
+test('a queue gets its companions back, and a renamed one runs no finished job again', async () => {
   const old = await start()
   await seed(old, 'q', {})
-  await seed(old, 'named', { group: 'workers' })
+  await old.add('q', 'waiting')
   const { app, restore } = await restorer(old)
-  const renames = new Map(['q', 'named'].map((name) => [name, `${name}2`]))
-  const renamed = await restore({ topics: ['q', 'named'], renames, includesCompanions: true })
-  assert.match(renamed.planned, /warning: the progress in q2 stays with share group q: .* group: 'q', or/)
-  assert.doesNotMatch(renamed.planned, /the progress in named2/)
-
-  const { planned } = await restore({ topics: ['q'] })
-  assert.match(planned, /add --with-companions, or restore it afterwards with --topic dlq.q alone/)
-  assert.doesNotMatch(planned, /the progress in/)
-  await assert.rejects(restore({ topics: ['q'], includesCompanions: true }), /name them instead: --topic dlq.q$/)
-  await restore({ topics: ['dlq.q'] })
+  await restore({ topics: ['q'] })
   assert.equal(await jobsOf(app, 'q'), FOUND)
+  await assert.rejects(restore({ topics: undefined }), /dlq.q already exists.*this cluster's: --rename q=q-restored\n/s)
+
+  await restore({ renames: new Map([['q', 'q-restored']]) })
+  const ran: unknown[] = []
+  const worker = app.worker('q-restored', ({ data }: Job) => void ran.push(data))
+  await app.until(/^completed/, 1)
+  await app.settle(worker.close())
+  assert.deepEqual(ran, ['waiting'])
 })
 
 test("a link carries a group's dead-letter topic, or the failover says how to set it", async () => {

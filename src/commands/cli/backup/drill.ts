@@ -25,8 +25,6 @@ export interface DrillOptions {
   readonly backup: PointInTimeBackupView
   /** Undefined restores all. */
   readonly topics: readonly string[] | undefined
-  /** Also restores the topics that hold data of the chosen ones, such as their dead letters and delayed records. */
-  readonly includesCompanions?: boolean | undefined
   readonly transactions?: TransactionMode | undefined
 }
 
@@ -92,7 +90,7 @@ export async function runDrill(context: BackupCliContext, options: DrillOptions)
 
 async function restoreAndCheck(
   { storeEnv: env }: BackupCliContext,
-  { store, backup, topics: chosen, includesCompanions, transactions }: DrillOptions,
+  { store, backup, topics: chosen, transactions }: DrillOptions,
   { cluster, dataDir, signal }: { readonly cluster: Cluster; readonly dataDir: string; readonly signal: AbortSignal },
 ): Promise<DrillResult> {
   const throwIfEnded = (): void => {
@@ -111,12 +109,13 @@ async function restoreAndCheck(
     // The sealer decrypts users' credentials, which a drill does not restore.
     sealer: undefined,
     topics,
-    includesCompanions,
     transactions,
     topicConfigs: TOPIC_CONFIGS,
     isDrill: true,
     // The drill checks the free space itself, because its advice differs.
     skipsSpaceCheck: true,
+    // Nothing decodes the records.
+    skipsSchemaCheck: true,
   })
   signal.addEventListener('abort', () => restore.end())
   throwIfEnded()
@@ -154,10 +153,7 @@ async function restoreAndCheck(
     groups,
     abortedTransactions: aborted.reduce((sum, { commits = 1 }) => sum + commits, 0),
     cut: summarizeCut(plan.transactions.cut),
-    warnings: [
-      ...cutWarningsOf(plan.transactions),
-      ...plan.warnings.filter(({ kind }) => kind === 'without-companion').flatMap(planWarningLines),
-    ],
+    warnings: cutWarningsOf(plan.transactions),
     restoreMs,
     stale: chosen === undefined ? plan.stale : await staleAmong(plan),
     problems: [

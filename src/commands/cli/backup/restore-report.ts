@@ -10,10 +10,9 @@ import { formatLocalTime } from '#foundation/env/node/dates.ts'
 import type { TopicToRestore } from '#side-processes/restore/chosen-topics.ts'
 import { cutWarningsOf } from '#side-processes/restore/cut-choice.ts'
 import type { TransactionAbortedByRestore } from '#side-processes/restore/finish-topic.ts'
-import { companionContents } from '#foundation/base/features/companion-topics.ts'
 import { namesOf, type RestorePlanWarning } from '#side-processes/restore/plan-warnings.ts'
 import type { RestoreFailure } from '#side-processes/restore/restore-failures.ts'
-import { nameConflictAdvice, type RestorePlan } from '#side-processes/restore/restore-plan.ts'
+import type { RestorePlan } from '#side-processes/restore/restore-plan.ts'
 import type { RestoredCluster } from '#side-processes/restore/restore-run.ts'
 import { bytesText, plural } from '#commands/cli-common/terminal/amounts.ts'
 import { cutLines, otherTopicsLines, summarizeCut } from './cut-report.ts'
@@ -129,7 +128,7 @@ export function restoreSummaryText(restored: RestoredCluster, plan: RestorePlan,
     ...tableLines(plan),
     ...(plan.lacksRegistry ? [NO_REGISTRY] : []),
     ...accessLines(plan),
-    ...warningLines({ ...plan, skipped: restored.skipped }),
+    ...warningLines(plan),
     ...abortedTransactionLines(restored.aborted, plan),
   ])
 }
@@ -154,7 +153,7 @@ export function restoreJson(
   // `copy` names what is restored: one full backup with its increments.
   const { copy, clusterId, recordsUpToMs: upToMs } = plan.backup
   const planned = [...plan.begun, ...plan.missing]
-  const skipped = restored?.skipped ?? plan.skipped
+  const { skipped } = plan
   const skippedGroups = restored?.skippedGroups ?? null
   const report = {
     ok: failures.length === 0,
@@ -176,7 +175,7 @@ export function restoreJson(
     compacted: summarizeCompactions(plan),
     disk: { neededBytes: plan.space.neededBytes, availableBytes: plan.space.smallestDisk?.availableBytes ?? null },
     leftOut: [...(restored ?? plan).leftOut, ...leftOut],
-    warnings: [...tableLines(plan), ...accessLines(plan), ...warningLines({ ...plan, skipped })].map((line) =>
+    warnings: [...tableLines(plan), ...accessLines(plan), ...warningLines(plan)].map((line) =>
       line.replace(/^warning: /, ''),
     ),
     problems: failures.map(({ what, error }) => `${what}: ${error.message}`),
@@ -240,6 +239,7 @@ function warningLines({
   transactions,
   warnings,
   skipped,
+  keptBy,
   stale,
   holdsOffsetsBack,
   groupsAhead,
@@ -249,11 +249,14 @@ function warningLines({
 }: RestorePlan): string[] {
   const named = (kind: RestorePlanWarning['kind']): string[] =>
     warnings.filter((warning) => warning.kind === kind).map(({ topic }) => topic)
-  const [unknown, single, schemaless] = [named('unknown-retention'), named('one-replica'), named('missing-schemas')]
+  const [unknown, single] = [named('unknown-retention'), named('one-replica')]
   const mayFillDisk = space.neededBytes > (space.smallestDisk?.availableBytes ?? Infinity)
   const lines = [
-    ...skipped.map(
-      (topic) => `topic ${topic.name} is NOT restored, because it already exists: ${nameConflictAdvice(topic)}`,
+    ...skipped.map(({ name }) => `topic ${name} is NOT restored, because it already exists`),
+    ...Array.from(
+      keptBy,
+      ([name, configs]) =>
+        `${name} gets ${configsText(configs)}, and grows until you set a limit with "chronik topic alter"`,
     ),
     ...(mayFillDisk ? [`the restore may have to wait for ${diskSpaceText({ space })}`] : []),
     ...summarizeCompactions({ begun, missing, space })
@@ -263,12 +266,6 @@ function warningLines({
           `lagging groups of ${topic} miss up to ${plural(unreadTombstones, 'deletion')} for lack of disk space: ` +
           'rebuild their state, or restore onto larger disks',
       ),
-    ...(schemaless.length === 0
-      ? []
-      : [
-          `this cluster's registry lacks schema ids of ${namesOf(schemaless)}, and may give them to other schemas: ` +
-            'restore or import the schemas before any are registered (docs/reference/restore.md#schema-ids)',
-        ]),
     ...cutWarningsOf(transactions),
     ...otherTopicsLines(transactions, backup),
     ...staleLines(stale),
@@ -292,9 +289,6 @@ function warningLines({
 export function planWarningLines(warning: RestorePlanWarning): string[] {
   if (warning.kind === 'lacking-tombstones') return [lackingTombstonesText(warning.topic)]
   if (warning.kind === 'doubtful-schemas') return [`topic ${warning.topic}: ${warning.doubt}`]
-  if (warning.kind === 'unchecked-schemas') {
-    return [`schema ids are not checked, and may mean other schemas here, because ${warning.reason}`]
-  }
   if (warning.kind === 'missing-subject') {
     const { topic, field, subject, unreadable } = warning
     const lacks = unreadable === undefined ? 'lacks' : `may lack (${unreadable})`
@@ -303,42 +297,10 @@ export function planWarningLines(warning: RestorePlanWarning): string[] {
         `restored, but producers are refused until the schema is registered or chronik.${field}.payload.validation is warn or off`,
     ]
   }
-  if (warning.kind === 'expired') {
-    return [
-      `at least ${bytesText(warning.bytes)} of ${warning.topic} are past its retention.ms and will be deleted after the restore ` +
-        `(${warning.keptBy.map((config) => `--topic-config ${config}`).join(' ')} keeps them)`,
-    ]
-  }
-  if (warning.kind === 'renamed-table') {
-    return [
-      `the Iceberg table of ${warning.topic} decodes plain JSON with ${warning.topic}-value, not ${warning.formerName}-value: ` +
-        'register the JSON Schema there before the restore ends, or the rows have no fields until "chronik iceberg rewrite" decodes ' +
-        'them again (--topic-config chronik.iceberg.mode=off restores without a table)',
-    ]
-  }
-  if (warning.kind === 'without-companion') {
-    const { topic, companion, isRenamed } = warning
-    const later = isRenamed
-      ? `with another new name once ${topic} exists`
-      : `or restore it afterwards with --topic ${companion.topic} alone`
-    return [`${companion.topic} is left out, but has ${companionContents(companion)}: add --with-companions, ${later}`]
-  }
-  if (warning.kind === 'renamed-group') {
-    const { topic, formerName } = warning
-    return [
-      `the progress in ${topic} stays with share group ${formerName}: give each Worker and Queue of ${topic} the option ` +
-        `group: '${formerName}', or they use group ${topic}, in which all finished jobs run again`,
-    ]
-  }
   // A queue is a topic of jobs for a share group. To redrive its dead letters is to send them back to it.
   if (warning.kind === 'renamed-queue') {
     const { topic, formerName, deadLetterTopic } = warning
     return [`the dead letters in ${deadLetterTopic} still name ${formerName}: redrive them with --to ${topic}`]
-  }
-  if (warning.kind === 'renamed-acls') {
-    return [
-      `other ACLs match ${warning.topic} than ${warning.formerName}, so other users may be able to read it: check "chronik acl list"`,
-    ]
   }
   if (warning.kind !== 'lost-records') return []
   return [

@@ -1,6 +1,6 @@
 // `chronik backup drill`: proves that a backup can be restored, and reports how old its data is.
 
-import { Command } from 'commander'
+import { Command, Option } from 'commander'
 import { Failure } from '#foundation/base/failure.ts'
 import { parsePositiveNumber } from '#foundation/base/parse-options.ts'
 import {
@@ -20,11 +20,6 @@ import { bytesText, plural, timeLeftText } from '#commands/cli-common/terminal/a
 interface Flags extends BackupCopyOptions {
   readonly topic?: readonly string[]
   readonly transactions?: string
-  /**
-   * Also restores each topic's companions. Its schedule topic holds delayed records, its dead-letter topic failed ones,
-   * and its redrive topic notes which of those were sent back.
-   */
-  readonly withCompanions?: boolean
   readonly maxAgeSeconds?: string
   readonly json?: boolean
 }
@@ -53,8 +48,12 @@ Example:
 export function backupDrillCommand(getContext: () => BackupCliContext): Command {
   return addTransactionsOption(addBackupCopyOptions(addBackupNameOption(addStoreOptions(new Command('drill')))))
     .description('Restores topics into a temporary local node, checks them, and reports their age.')
-    .option('--topic <name>', 'restore only this topic; repeatable (default: all)', collectRepeatedOption)
-    .option('--with-companions', 'with --topic, also restore its schedule, dead-letter and redrive topics')
+    .option(
+      '--topic <name>',
+      'restore only this topic and its companions; repeatable (default: all)',
+      collectRepeatedOption,
+    )
+    .addOption(new Option('--with-companions', 'the default').hideHelp())
     .option('--max-age-seconds <seconds>', 'fail if the backup is further behind than this')
     .option('--json', 'print one JSON object')
     .addHelpText('after', helpEnd)
@@ -73,13 +72,7 @@ async function run(context: BackupCliContext, options: Flags): Promise<void> {
     withBackupCopy(context, { store, options }, async (backup) => {
       const { copy, clusterId, recordsUpToMs: upToMs } = backup
       const ageMs = Math.max(0, context.env.clock.nowMs() - upToMs)
-      const result = await runDrill(context, {
-        store,
-        backup,
-        topics,
-        transactions,
-        includesCompanions: options.withCompanions,
-      })
+      const result = await runDrill(context, { store, backup, topics, transactions })
       const tooOld =
         ageMs > ageMsMax
           ? [`the data is ${timeLeftText(ageMs / 1000)} old, and --max-age-seconds is ${maxAgeSeconds}`]

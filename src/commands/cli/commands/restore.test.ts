@@ -54,43 +54,45 @@ test('a second cluster gets the data of the first, and existing data is not over
 
   const early = await atNew('restore --store STORE --at 2020-01-01')
   assert.deepEqual([early.code, /no complete backup cluster as of 2020/.test(early.said)], [1, true])
-  const earliest = await atNew(`restore --store STORE --dry-run ${suggestedAt(early)}`)
+  const earliest = await atNew(`restore --store STORE --key-file KEY --dry-run ${suggestedAt(early)}`)
   assert.deepEqual([earliest.code, /in the future/.test(earliest.said)], [0, false])
-  const future = await atNew('restore --store STORE --dry-run --at 2999-01-01')
+  const future = await atNew('restore --store STORE --key-file KEY --dry-run --at 2999-01-01')
   assert.deepEqual([future.code, /2999-01-01 .* is in the future/.test(future.said)], [0, true])
   const shut = await atNew('restore --store STORE --key-file OTHER')
   assert.deepEqual([shut.code, /encrypted with a different one/.test(shut.said)], [1, true])
-  const dry = await atNew('restore --store STORE --dry-run')
+  const keyless = await atNew('restore --store STORE')
+  assert.deepEqual([keyless.code, /give --key-file, or --without-credentials/.test(keyless.said)], [1, true])
+  const dry = await atNew('restore --store STORE --without-credentials --dry-run')
   assert.match(
     dry.out,
     /^orders: 2 partitions, 1 replica, cleanup.policy=delete, retention.ms=604800000, retention.bytes=-1\n\d+ bytes in 1 topic\n/,
   )
   assert.match(
     dry.out,
-    /topic\nleft out: users' credentials, because no --key-file was given: .*\nthe backup has no schemas: .*\n$/,
+    /topic\nleft out: users' credentials, which a run with --key-file .*\nthe backup has no schemas: .*\n$/,
   )
   assert.doesNotMatch((await atNew('topic list')).out, /orders/)
 
-  const restored = await atNew('restore --store STORE')
+  const restored = await atNew('restore --store STORE --without-credentials --strict')
   assert.equal(restored.code, 0, restored.said)
   assert.match(restored.out, /^topics +1, with 2 partitions\nrecords +\d+ bytes\ngroups +0\nusers +0\n/)
-  const withKey = await atNew('restore --store STORE --key-file KEY')
-  assert.match(withKey.out, /^topics +0,.*\nusers +1\n.*topic orders .* if an earlier restore completed it/s)
+  const withKey = await atNew('restore --store STORE --key-file KEY --skip-existing')
+  assert.match(withKey.out, /^topics +0,.*\nusers +1\n.*topic orders is NOT restored/s)
   assert.doesNotMatch(withKey.out, /delete/)
   const records = await atNew('consume orders --until-end')
   assert.deepEqual(records.out.trim().split('\n').toSorted(), ['1', '2', '3'])
   const again = await atNew('restore --store STORE --key-file KEY')
   assert.deepEqual([again.code, /nothing was restored:\ntopic orders already exists/.test(again.said)], [1, true])
-  assert.match(again.said, /if an earlier restore completed it, nothing is left to do/)
+  assert.match(again.said, /if an earlier restore completed them, nothing is left to do/)
   assert.doesNotMatch(again.said, /delete/)
   const renamed = await atNew(
-    'restore --store STORE --topic orders --rename orders=copy --topic-config retention.ms=-1',
+    'restore --store STORE --topic orders --with-companions --rename orders=copy --topic-config retention.ms=-1',
   )
   assert.equal(renamed.code, 0, renamed.said)
   assert.doesNotMatch(renamed.out, /schemas/)
   assert.equal((await atNew('consume copy --until-end')).out.length, records.out.length)
   const twice = await atNew('restore --store STORE --topic orders --rename orders=copy')
-  assert.match(twice.said, /topic copy already exists: .*--rename orders=copy-2\)/)
+  assert.match(twice.said, /topic copy already exists\n.*--rename orders=orders-restored\n/s)
   for (const wrong of ['--rename orders', '--topic-config chronik.restoring=false', '--replication-factor 0']) {
     assert.equal((await atNew(`restore --store STORE ${wrong}`)).code, 2, wrong)
   }
@@ -167,7 +169,10 @@ test('a repeated restore brings back a removed user and quota only when asked to
     }
     assert.doesNotMatch(`${(await at('user list')).out}${(await at('quota list')).out}`, /bob/)
   }
-  assert.match((await atNew(`restore ${backup} --restore-removed`)).out, /\nusers +1\nACLs +0\nquotas +1\n/)
+  assert.match(
+    (await atNew(`restore ${backup} --restore-removed --skip-existing`)).out,
+    /\nusers +1\nACLs +0\nquotas +1\n/,
+  )
   assert.equal((await atNew(`restore ${backup} --restore-removed --topic clicks`)).code, 2)
 })
 
@@ -181,6 +186,6 @@ test('the command that resumes restored schedules names the new cluster', async 
     const { code, said } = await atOld(line)
     assert.equal(code, 0, said)
   }
-  const { said, out } = await atNew('restore --store STORE --name mails --topic mails --topic mails-later')
+  const { said, out } = await atNew('restore --store STORE --name mails --topic mails')
   assert.ok(`${said}${out}`.includes(`chronik.schedule.paused --bootstrap ${newBootstrap}"`), said)
 })

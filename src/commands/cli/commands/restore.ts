@@ -1,11 +1,12 @@
 // `chronik restore`: restores a backup into a running cluster.
 
-import { Command } from 'commander'
+import { Command, Option } from 'commander'
 import type { PointInTimeBackupView } from '#side-processes/backup/open-backup.ts'
 import { Failure, usageError } from '#foundation/base/failure.ts'
 import { parseWholeNumber } from '#foundation/base/parse-options.ts'
 import { formatLocalTime } from '#foundation/env/node/dates.ts'
 import {
+  EXPIRED_CHOICES,
   RESTORED_FROM_CONFIG_NAME,
   RESTORING_CONFIG_NAME,
   type RestoreTopicSelection,
@@ -48,18 +49,17 @@ import {
 
 interface Flags extends BackupCopyOptions, KafkaConnectionOptions {
   readonly topic?: readonly string[]
-  /**
-   * Also restores each topic's companions. Its schedule topic holds delayed records, its dead-letter topic failed ones,
-   * and its redrive topic notes which of those were sent back.
-   */
-  readonly withCompanions?: boolean
   readonly rename?: readonly string[]
   readonly replicationFactor?: string
   readonly topicConfig?: readonly string[]
   readonly restoreRemoved?: boolean
   readonly latestOffsets?: boolean
   readonly transactions?: string
-  readonly strict?: boolean
+  readonly expired?: RestoreTopicSelection['expired']
+  readonly withoutCredentials?: boolean
+  readonly skipExisting?: boolean
+  readonly skipAclCheck?: boolean
+  readonly skipTombstoneCheck?: boolean
   readonly skipSpaceCheck?: boolean
   readonly skipSchemaCheck?: boolean
   readonly dryRun?: boolean
@@ -70,8 +70,8 @@ const PROGRESS_INTERVAL_MS = 10_000
 
 const helpEnd = `
 The cluster may have other addresses and another number of nodes than the one that was backed up. Topics keep their offsets and their
-effective retention. A topic that already exists is never changed: it is skipped with a warning. Producers can write to a topic once it is
-complete. Every transaction is whole or absent: those that had not committed at the backup's last consistent cut are aborted and
+effective retention. Producers can write to a topic once it is complete. A restore that would omit, expose or soon lose records is refused,
+and lists your choices. Every transaction is whole or absent: those that had not committed at the backup's last consistent cut are aborted and
 listed. If the restore is interrupted, run the same command again to resume it.
 
 Examples:
@@ -83,8 +83,11 @@ export function command(getContext: () => BackupCliContext = tunedBackupCliConte
   const restore = addBackupNameAndKeyOptions(addStoreOptions(addKafkaConnectionOptions(new Command('restore'))))
   return addTransactionsOption(addBackupCopyOptions(restore))
     .description('Restores a backup into a running cluster.')
-    .option('--topic <name>', 'restore only this topic and its committed offsets; repeatable', collectRepeatedOption)
-    .option('--with-companions', 'with --topic, also restore its schedule, dead-letter and redrive topics')
+    .option(
+      '--topic <name>',
+      'restore only this topic, with its companions, groups and schemas; repeatable',
+      collectRepeatedOption,
+    )
     .option('--rename <old=new>', 'restore a topic under another name; repeatable', collectRepeatedOption)
     .option(
       '--replication-factor <number>',
@@ -96,14 +99,25 @@ export function command(getContext: () => BackupCliContext = tunedBackupCliConte
       'if partitions are stale in the backup, take the latest group offsets anyway; an application that writes to them may skip input',
     )
     .option('--restore-removed', 'also bring back the users, ACLs and quotas that were removed from this cluster')
-    .option('--strict', 'fail instead of skipping a topic that already exists, or a group that is in use')
+    .addOption(
+      new Option(
+        '--expired <keep|delete>',
+        'if retention would delete restored records at once: switch it off for their topics, or let it',
+      ).choices(EXPIRED_CHOICES),
+    )
+    .addOption(new Option('--without-credentials', "leave out the users' credentials").conflicts('keyFile'))
+    .option('--skip-existing', 'leave out a topic that already exists, and the offsets of a group that is in use')
+    .option('--skip-acl-check', 'restore topics even if this cluster would not enforce their ACLs')
+    .option('--skip-tombstone-check', 'restore compacted topics even if deleted keys may return')
     .option('--skip-space-check', 'start even if the records do not fit on the disks, and wait while one is full')
     .option(
       '--skip-schema-check',
-      "restore records even if their schema ids mean other schemas in this cluster's registry",
+      "restore records even if this cluster's registry lacks their schema ids, or has other schemas for them",
     )
     .option('--dry-run', "print the plan, with each topic's replicas and retention, and change nothing")
     .option('--json', 'print one JSON object')
+    .addOption(new Option('--with-companions', 'the default').hideHelp())
+    .addOption(new Option('--strict', 'the default').hideHelp().conflicts('skipExisting'))
     .addHelpText('after', helpEnd)
     .action((options: Flags) => run(getContext(), options))
 }
@@ -141,8 +155,11 @@ function choiceOf(options: Flags): RestoreTopicSelection {
     throw usageError('--restore-removed: a restore with --topic restores no users, ACLs or quotas')
   const transactions = parseTransactionsOption(options.transactions)
   const checks = {
-    includesCompanions: options.withCompanions,
-    isStrict: options.strict,
+    expired: options.expired,
+    withoutCredentials: options.withoutCredentials,
+    skipsExisting: options.skipExisting,
+    skipsAclCheck: options.skipAclCheck,
+    skipsTombstoneCheck: options.skipTombstoneCheck,
     skipsSpaceCheck: options.skipSpaceCheck,
     skipsSchemaCheck: options.skipSchemaCheck,
   }
@@ -161,7 +178,7 @@ async function restoreWith(context: BackupCliContext, options: RestoreOptions, f
   try {
     plan = await restore.plan().finally(startProgressReports(context, () => planningLines(restore.progress)))
     const lacksKey = sealer === undefined && backup.hasSecrets && topics === undefined
-    const users = lacksKey ? ["users' credentials, because no --key-file was given: a run with it adds them"] : []
+    const users = lacksKey ? ["users' credentials, which a run with --key-file and --skip-existing adds"] : []
     if (isDryRun) {
       if (!isJson) await context.output.write(restorePlanText(plan, users))
       if (!isJson) context.say(diskSpaceText(plan))

@@ -22,7 +22,7 @@ import {
 import { isFillerAt } from '#foundation/records/filler.ts'
 import { remapRestoredProducerIds } from '#foundation/records/restored-producer-ids.ts'
 import type { RestoreOptions } from '#side-processes/restore/restore-run.ts'
-import { RestoreRun } from '#side-processes/restore/restore-run.ts'
+import { RestoreRun, TRIAL_CHOICES } from '#side-processes/restore/restore-run.ts'
 import type { BackedUpCluster } from './backed-up.ts'
 import { rewriteResponses } from './linked.ts'
 import type { SimCluster } from './sim-cluster.ts'
@@ -58,7 +58,7 @@ class SlowStore extends MemoryStore {
   }
 }
 
-/** Starts a new restore process, killing the previous one. */
+/** Starts a new restore process, killing the previous one. It makes the `TRIAL_CHOICES` that `options` does not undo. */
 export async function newRestoreRun(
   cluster: SimCluster,
   copy: MemoryStore,
@@ -72,7 +72,8 @@ export async function newRestoreRun(
   const backup = await PointInTimeBackupView.open(copy, { backup: 'test', atMs: options.atMs })
   if (backup === undefined) throw new Error('there is no backup')
   const client = cluster.client(env)
-  return new RestoreRun({ env, cluster: client, store, backup, sealer: undefined, topics: undefined, ...options })
+  const defaults = { ...TRIAL_CHOICES, sealer: undefined, topics: undefined }
+  return new RestoreRun({ env, cluster: client, store, backup, ...defaults, ...options })
 }
 
 /** A client on a host of its own, so that a test can have several. */

@@ -1,0 +1,102 @@
+// Refuses a restore that would open records to users whom the ACLs keep out, or leave the applications without their
+// credentials.
+
+import type { PointInTimeBackupView } from '#side-processes/backup/open-backup.ts'
+import { aclReachOf, storedAclReachOf } from '#foundation/base/features/acl-reach.ts'
+import { FeatureLevel } from '#foundation/base/format-level.ts'
+import { readAcls } from '#clients/client/admin/acls.ts'
+import { fetchClusterFeatures } from '#clients/client/admin/feature-level.ts'
+import { unmatchedUserGroupWarnings } from '#clients/client/admin/user-groups.ts'
+import { listUsers } from '#clients/client/admin/users.ts'
+import type { Cluster } from '#clients/client/cluster.ts'
+import type { MetadataState } from '#kafka/controller/metadata/metadata-state.ts'
+import { type AclBinding, formatAclBinding, Permission } from '#foundation/security/acls/acl-binding.ts'
+import { AclResource } from '#foundation/security/acls/acl-operations.ts'
+import { aclCoversName } from '#foundation/security/acls/acl-overlap.ts'
+import type { SecretSealer } from '#foundation/security/crypto/sealed.ts'
+import { isRenamed, type RestoreTopicSelection, type TopicToRestore } from './chosen-topics.ts'
+import { namesOf } from './plan-warnings.ts'
+import { restoredAclsOf } from './restored-acls.ts'
+
+interface Options extends RestoreTopicSelection {
+  readonly cluster: Cluster
+  readonly backup: Pick<PointInTimeBackupView, 'hasSecrets'>
+  readonly sealer: SecretSealer | undefined
+}
+
+interface Facts {
+  readonly metadata: MetadataState
+  /** The topics that the restore will write. */
+  readonly topics: readonly TopicToRestore[]
+  /** True if the target is the cluster that was backed up. What it lacks of the backup's ACLs was removed on purpose. */
+  readonly isSameCluster: boolean
+  readonly level: number
+}
+
+const isDeny = ({ permission }: AclBinding): boolean => permission === Permission.deny
+const isTopicDeny = (acl: AclBinding): boolean => isDeny(acl) && acl.resourceType === AclResource.topic
+
+/** Throws KafkaError, RequestError. */
+export async function credentialRefusals(options: Options, { metadata, isSameCluster }: Facts): Promise<string[]> {
+  const { topics, withoutCredentials, backup, sealer, cluster } = options
+  if (topics !== undefined || withoutCredentials === true) return []
+  if (backup.hasSecrets) {
+    return sealer === undefined
+      ? ["the users' credentials in the backup are encrypted: give --key-file, or --without-credentials to omit them"]
+      : []
+  }
+  // Such a backup does not list the users, but its ACLs name them. `*` and ANONYMOUS have no credentials, and a name
+  // with `=` is a certificate's.
+  const named = [...metadata.accessRules].flatMap(
+    (acl) => (isDeny(acl) ? undefined : /^User:(?!\*$|ANONYMOUS$)([^=]+)$/.exec(acl.principal)?.[1]) ?? [],
+  )
+  if (named.length === 0 || isSameCluster) return []
+  const present = new Set((await listUsers(cluster)).map(({ name }) => name))
+  const absent = [...new Set(named)].filter((name) => !present.has(name)).toSorted()
+  if (absent.length === 0) return []
+  return [
+    `the backup has no credentials, and this cluster lacks the users that its ACLs name: ${namesOf(absent)}. ` +
+      'Give --without-credentials, and afterwards create those who need a password with "chronik user add"',
+  ]
+}
+
+/** Throws KafkaError, RequestError. */
+export async function aclRefusals(options: Options, facts: Facts): Promise<string[]> {
+  if (options.skipsAclCheck === true) return []
+  const problems = await findUnenforcedAcls(options, facts)
+  return problems.length === 0 ? [] : [...problems, 'to restore without that protection, give --skip-acl-check']
+}
+
+async function findUnenforcedAcls({ cluster, topics: names }: Options, facts: Facts): Promise<string[]> {
+  const { metadata, topics, isSameCluster, level } = facts
+  const backedUp = isSameCluster ? [] : restoredAclsOf(metadata).acls
+  if (backedUp.length === 0 && !topics.some(isRenamed)) return []
+  const restored = names === undefined ? backedUp : []
+  const own = await readAcls(cluster)
+  if (own === undefined && restored.length > 0) {
+    return ['the backup has ACLs, but this cluster has no authorizer: set authorizer.class.name on its nodes']
+  }
+  const denies = [...(own ?? []), ...restored].filter(isTopicDeny)
+  // A full restore gives a new cluster the reach of the backup's ACLs.
+  const reaches = [aclReachOf(await fetchClusterFeatures(cluster)), restored[0] && storedAclReachOf(metadata.features)]
+  const coversCopies = level >= FeatureLevel.FORMER_SOURCES && !reaches.includes('direct')
+  const expected = [...(own ?? []), ...backedUp].filter(isTopicDeny)
+  const escapes = topics.flatMap((topic) => {
+    const { name, formerName } = topic
+    if (names === undefined && !isRenamed(topic)) return []
+    const covering = denies.filter(
+      (acl) => aclCoversName(acl, name) || (coversCopies && aclCoversName(acl, formerName)),
+    )
+    const escaped = expected.filter(
+      (acl) => aclCoversName(acl, formerName) && !covering.some((other) => deniesTheSame(acl, other)),
+    )
+    return [...new Set(escaped.map(formatAclBinding))].map(
+      (acl) => `the ACL "${acl}" would not cover topic ${name}: add it for that topic with "chronik acl add"`,
+    )
+  })
+  const unmatched = await unmatchedUserGroupWarnings(cluster, restored.filter(isDeny))
+  return [...escapes, ...unmatched.map((reason) => `a Deny for a user group would have no effect, because ${reason}`)]
+}
+
+const deniesTheSame = (a: AclBinding, b: AclBinding): boolean =>
+  a.principal === b.principal && a.host === b.host && a.operation === b.operation

@@ -1,0 +1,113 @@
+// Decides what a restore does about a topic whose name the target already has. It never writes to a topic that clients
+// have written to, and it omits none unless the operator asks for that. A topic's `former` name and id are those in the
+// backup.
+
+import { conventionalCompanionName } from '#foundation/base/features/companion-topics.ts'
+import { DEAD_LETTER_PREFIX_CONFIG } from '#foundation/base/features/queue-terms.ts'
+import { SCHEDULE_TARGET_CONFIG } from '#foundation/base/features/schedule-terms.ts'
+import { SCHEMAS_TOPIC } from '#foundation/base/topic-names.ts'
+import type { Cluster, ClusterInfo } from '#clients/client/cluster.ts'
+import { companionTopicsIn } from '#kafka/controller/metadata/companions-of-image.ts'
+import type { MetadataState } from '#kafka/controller/metadata/metadata-state.ts'
+import { isRenamed, type RestoreTopicSelection, type TopicToRestore } from './chosen-topics.ts'
+import { describeRestoreStates } from './target-topics.ts'
+
+export interface ExistingTopics {
+  /** An earlier run has started to restore these. */
+  readonly begun: TopicToRestore[]
+  /** An earlier run has completed these, or an operator has opened them to clients. */
+  readonly complete: TopicToRestore[]
+  /** The cluster has other topics with these names, and the operator has chosen to leave them. */
+  readonly skipped: TopicToRestore[]
+  /** The cluster still has these very companions, so they need no restore. */
+  readonly surviving: TopicToRestore[]
+  /** The cut with which an earlier run created each of its topics. */
+  readonly earlierCuts: string[]
+  readonly refusals: string[]
+}
+
+interface Facts {
+  readonly metadata: MetadataState
+  readonly there: ClusterInfo
+  readonly chosen: readonly TopicToRestore[]
+}
+
+/** Changes nothing. Throws KafkaError, RequestError. */
+export async function classifyExistingTopics(
+  options: RestoreTopicSelection & { readonly cluster: Cluster },
+  facts: Facts,
+): Promise<ExistingTopics> {
+  const ids = new Map(facts.there.topics.map(({ name, topicId }) => [name, topicId]))
+  const existing = facts.chosen.filter(({ name }) => ids.has(name))
+  const states = await describeRestoreStates(
+    options.cluster,
+    existing.map(({ name }) => name),
+  )
+  const found: ExistingTopics = { begun: [], complete: [], skipped: [], surviving: [], earlierCuts: [], refusals: [] }
+  const conflicts: TopicToRestore[] = []
+  const renamed = new Set(facts.chosen.filter(isRenamed).map(({ name }) => name))
+  for (const topic of existing) {
+    const { name, formerName } = topic
+    const { formerId = '', cutId = '', isRestoring = false } = states.get(name) ?? {}
+    const isNamed = options.topics?.includes(formerName)
+    // A surviving schedule topic delivers to the old name.
+    const isNeededByCopy = renamed.has(topic.configs[SCHEDULE_TARGET_CONFIG] ?? '')
+    if (formerId === topic.formerId) {
+      found[isRestoring ? 'begun' : 'complete'].push(topic)
+      found.earlierCuts.push(cutId)
+    } else if (isRestoring) {
+      found.refusals.push(
+        `topic ${name} is being restored from another backup: finish that restore, or delete the topic`,
+      )
+    } else if (name === SCHEMAS_TOPIC && isNamed !== true) {
+      // The registries are compared instead (schema-conflicts.ts).
+      if (options.skipsExisting === true && isNamed === undefined) found.skipped.push(topic)
+    } else if (isNamed === false && ids.get(name) === topic.formerId && !isNeededByCopy) found.surviving.push(topic)
+    else (options.skipsExisting === true ? found.skipped : conflicts).push(topic)
+  }
+  found.refusals.push(...conflictRefusals(conflicts, facts))
+  return found
+}
+
+/**
+ * Never advises a deletion. The topic may have acknowledged records that no backup has, and a running client would
+ * create it again at once.
+ */
+function conflictRefusals(conflicts: readonly TopicToRestore[], facts: Facts): string[] {
+  if (conflicts.length === 0) return []
+  const renames = suggestedRenames(
+    conflicts.filter(({ name }) => name !== SCHEMAS_TOPIC),
+    facts,
+  )
+  return [
+    ...conflicts.map(({ name }) => `topic ${name} already exists`),
+    'if an earlier restore completed them, nothing is left to do. Otherwise choose (docs/reference/restore.md#topics-that-already-exist):',
+    ...(renames.length === 0 ? [] : [`  to get the backup's records beside this cluster's: ${renames.join(' ')}`]),
+    "  to do without the backup's records of these topics: --skip-existing",
+    '  to get them under their own names: keep the clients out, and restore into a cluster without these topics',
+  ]
+}
+
+/** A companion with the conventional name is renamed with its owner. */
+function suggestedRenames(conflicts: readonly TopicToRestore[], { metadata, there, chosen }: Facts): string[] {
+  const companions = companionTopicsIn(metadata)
+  const prefix = metadata.brokerConfigs.get('')?.get(DEAD_LETTER_PREFIX_CONFIG)
+  const restored = new Set(chosen.map(({ formerName }) => formerName))
+  const taken = new Set([...there.topics, ...chosen].map(({ name }) => name))
+  const rootOf = (name: string): string => {
+    const followed = companions
+      .ownersOf(name)
+      .find(({ topic, role, owner }) => topic === name && name === conventionalCompanionName(role, owner, prefix))
+    return followed !== undefined && restored.has(followed.owner) ? rootOf(followed.owner) : name
+  }
+  const isFree = (name: string): boolean =>
+    [
+      name,
+      ...(['schedule', 'dead-letter'] as const).map((role) => conventionalCompanionName(role, name, prefix)),
+    ].every((candidate) => !taken.has(candidate))
+  return Array.from(new Set(conflicts.map(({ formerName }) => rootOf(formerName))), (root) => {
+    let name = `${root}-restored`
+    for (let number = 2; !isFree(name); number++) name = `${root}-restored-${number}`
+    return `--rename ${root}=${name}`
+  })
+}
