@@ -52,5 +52,9 @@ test('a directory of level 21 delivers its pending schedule, and no other', asyn
     ['delivered', 'pending'],
   )
   const missing = await cluster.settle(rescheduleMissingCopies(client, { topic: SCHEDULED, partitions: 1 }, () => 0))
-  assert.deepEqual(missing, { rescheduled: 2, problems: [] }, 'the stored tombstone names its copy, like the new one')
+  assert.deepEqual(
+    missing,
+    { rescheduled: 2, problems: [], isComplete: true },
+    'the stored tombstone names its copy, like the new one',
+  )
 })

@@ -178,7 +178,8 @@ async function checkBackup(
     storeConfigs(root),
   )
   try {
-    await runOrThrow(CURRENT_EXECUTABLE, ['restore', '--bootstrap', node.bootstrap, ...backupArguments(place.root)])
+    const restore = ['restore', '--expired', 'keep', '--bootstrap', node.bootstrap]
+    await runOrThrow(CURRENT_EXECUTABLE, [...restore, ...backupArguments(place.root)])
     assert.deepEqual(await describeSecurity(node.cluster), stores.security)
     const backedUp = records.filter(({ topic, partition, offset }) =>
       stores.backedUp.some(

@@ -65,6 +65,8 @@ const ADAPTED: readonly [RegExp, string][] = [
     `--copy "$(chronik backup list --store backups | grep -oE '[0-9]{14}-[0-9a-f]{12}' | sort | sed -n 1p)"`,
   ],
   [/^(chronik restore .*--at) \S+/, '$1 now'],
+  // The test restores into the cluster that it backed up, which still has most topics.
+  [/^chronik restore .*--key-file .*/, '$& --skip-existing'],
   // Pass --yes, because the test has no terminal to answer the confirmation prompt.
   [/^chronik (acl remove|quota remove|user delete) .*/, '$& --yes'],
   [/^chronik user add prometheus .*/, 'openssl rand -hex 16 > prometheus-password && $&'],

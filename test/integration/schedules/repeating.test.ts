@@ -128,7 +128,7 @@ test('a missing copy of an occurrence or of a deduplicated schedule is pending a
   await pause(true)
   for (const rescheduled of [2, 0]) {
     const result = await cluster.settle(rescheduleMissingCopies(client, { topic: SCHEDULED, partitions: 1 }, () => 0))
-    assert.deepEqual(result, { rescheduled, problems: [] })
+    assert.deepEqual(result, { rescheduled, problems: [], isComplete: true })
   }
   const { overdue, repeating } = await cluster.settle(listSchedules(client, SCHEDULED))
   assert.deepEqual({ overdue, repeating }, { overdue: 2, repeating: 1 })

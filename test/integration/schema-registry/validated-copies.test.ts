@@ -154,8 +154,11 @@ test('a restore brings back invalid records and schedules, and names the subject
   assert.deepEqual(await probe(whole, 'orders2'), VALIDATES)
 
   const empty = await SimCluster.start({ nodes: 1 })
-  assert.deepEqual(await restore(empty, { topics: ['orders'], includesCompanions: true }), ['orders order'])
-  assert.deepEqual(await restore(empty, { topics: ['framed'], topicConfigs: { [MODE]: 'warn' } }), [])
+  assert.deepEqual(await restore(empty, { topics: ['orders'], skipsSchemaCheck: true }), ['orders order'])
+  assert.deepEqual(
+    await restore(empty, { topics: ['framed'], skipsSchemaCheck: true, topicConfigs: { [MODE]: 'warn' } }),
+    [],
+  )
   await deliver(empty)
   assert.deepEqual(await valuesOf(empty, 'orders'), [BAD, GOOD, '[]'])
   assert.match((await probe(empty, 'orders'))[0]!, /the subject order .* has no version/)

@@ -2,7 +2,6 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { planWarningLines } from '#commands/cli/backup/restore-report.ts'
 import { SimulatedCliRunner } from '#commands/cli/testing/sim-commands.ts'
 import { alterConfig, describeConfig } from '#clients/client/admin/configs.ts'
 import { PREVIEWED_TOPICS_MAX } from '#clients/client/admin/deletion-preview.ts'
@@ -191,14 +190,10 @@ test('a restore keeps the defaults that the protection recorded, and says how to
   const restored = await SimCluster.start({ nodes: 1, seed: 2, config })
   await restored.pass(60_000)
   const copy = await copyBackupStore(world)
-  const { warnings } = await restored.settle((await newRestoreRun(restored, copy)).plan())
-  assert.match(
-    warnings
-      .filter(({ kind }) => kind === 'expired')
-      .flatMap(planWarningLines)
-      .join('\n'),
-    /^at least .* of open .*\(--topic-config retention.ms=-1 \S+ retention.bytes=-1 \S+ cleanup.policy=delete keeps them\)$/,
-  )
+  const unchosen = await newRestoreRun(restored, copy, { expired: undefined })
+  await assert.rejects(restored.settle(unchosen.plan()), {
+    message: /^topic open: retention.ms=1 and retention.bytes=1 would delete .*\nchoose: .*$/,
+  })
   const run = await newRestoreRun(restored, copy, { topics: ['ledger'], renames: new Map([['ledger', 'l3']]) })
   await restored.settle(run.run(await restored.settle(run.plan())), 60_000)
   const { client, logStart } = toolsOf(restored)

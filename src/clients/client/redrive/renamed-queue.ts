@@ -1,7 +1,7 @@
 // Keeps a redrive from writing to the wrong topic after a restore. If a queue was restored under a new name, its dead
 // letters still name the old topic, which may be in use.
 //
-// Nothing records the renaming, but a restore keeps offsets. So this checks whether the queue that owns the dead-letter
+// A restore keeps offsets. So this checks whether the queue that owns the dead-letter
 // topic has the failed job at the dead letter's original offset.
 
 import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
@@ -39,7 +39,11 @@ export class RenamedQueueCheck {
     const ofGroup = await unlessUnknown(deadLetterTopicsBySource(this.#cluster, this.#groupId))
     if (ofGroup?.get(origin.topic) === letters) return undefined
     const companions = await readCompanionTopics(this.#cluster, [letters])
-    if (companions.sourcesOf(letters).includes(origin.topic)) return undefined
+    // A renamed queue has its old name among its sources, which makes it a source of the dead letters too.
+    const isFormerName = companions
+      .ownersOf(letters)
+      .some(({ owner }) => companions.sourcesOf(owner).includes(origin.topic))
+    if (!isFormerName && companions.sourcesOf(letters).includes(origin.topic)) return undefined
     for (const { topic, owner } of companions.ownersOf(letters)) {
       if (topic !== letters || !companions.isQueue(owner) || !(await this.#hasHad(owner, origin, job))) continue
       return (
