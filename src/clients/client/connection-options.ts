@@ -16,6 +16,8 @@ export interface ConnectionOptions {
   readonly tls?: ConnectTls | undefined
   /** If absent, the client does not authenticate with SASL. */
   readonly login?: ClientLogin | undefined
+  /** For a node's client: the requester whose ACLs apply (`encodeRequester`). A request can override it. */
+  readonly onBehalfOf?: string | undefined
 }
 
 export const CONNECTION_DEFAULTS: ConnectionOptions = {
@@ -30,4 +32,5 @@ export interface RequestOptions {
   readonly timeoutMs?: number
   /** The highest API version to use, for when later versions require data that the caller does not have. */
   readonly versionMax?: number
+  readonly onBehalfOf?: string | undefined
 }

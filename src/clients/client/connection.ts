@@ -4,7 +4,7 @@
 // behind it.
 
 import { messageOfError } from '#foundation/base/error-text.ts'
-import { CHRONIK_FEATURE_NAME } from '#foundation/base/format-level.ts'
+import { CHRONIK_FEATURE_NAME, FeatureLevel } from '#foundation/base/format-level.ts'
 import type { Connection, NetAddress } from '#foundation/env/network.ts'
 import type { Timer } from '#foundation/env/env.ts'
 import { VERSION } from '#foundation/base/version.ts'
@@ -208,7 +208,7 @@ export class BrokerConnection {
     options: RequestOptions = {},
   ): Promise<Response> {
     const version = this.#negotiatedVersion(api, options)
-    const frame = await this.#exchange(api, version, body(version), options.timeoutMs)
+    const frame = await this.#exchange(api, version, body(version), options)
     const answer = this.#decoded(() => decodeResponse(api, version, frame).body)
     const { throttleTimeMs: waitMs = 0 } = answer as { readonly throttleTimeMs?: number }
     if (waitMs > 0) this.#throttle(waitMs)
@@ -297,20 +297,22 @@ export class BrokerConnection {
     api: Api<Request, Input, Response, ResponseInput>,
     version: number,
     body: Input,
-    timeoutMs?: number,
+    options?: RequestOptions,
   ): Promise<Uint8Array> {
-    return this.#submit(api, version, body, { answered: true, timeoutMs })
+    return this.#submit(api, version, body, { answered: true, ...options })
   }
 
   #submit<Request, Input, Response, ResponseInput>(
     api: Api<Request, Input, Response, ResponseInput>,
     version: number,
     body: Input,
-    options: { readonly answered: boolean; readonly timeoutMs?: number | undefined },
+    options: RequestOptions & { readonly answered: boolean },
   ): Promise<Uint8Array> {
     const correlationId = this.#nextCorrelationId
     this.#nextCorrelationId = correlationId === 0x7fff_ffff ? 1 : correlationId + 1
-    const header = { correlationId, clientId: this.#options.clientId }
+    const onBehalfOf =
+      this.#levelMax >= FeatureLevel.SAFE_DEFAULTS ? (options.onBehalfOf ?? this.#options.onBehalfOf) : undefined
+    const header = { correlationId, clientId: this.#options.clientId, onBehalfOf }
     const chunks = encodeRequest(api, version, header, body)
     return new Promise((resolve, reject) => {
       const pending: Pending = {

@@ -13,6 +13,11 @@ export interface RequestHeader {
   readonly apiVersion: number
   readonly correlationId: number
   readonly clientId: string | null
+  /**
+   * Chronik's own tagged field, in which a node names the HTTP caller whose ACLs apply to the request. Only flexible
+   * versions can have it.
+   */
+  readonly onBehalfOf?: string | undefined
 }
 
 export interface RequestFrame {
@@ -51,12 +56,13 @@ export function readRequestHeader(reader: Reader): RequestHeader {
   const length = reader.int16()
   if (length < -1) reader.fail(`client id of length ${length}`)
   const clientId = length === -1 ? null : reader.string(length)
-  if (apiVersion >= info.flexibleSince) skipTaggedFields(reader)
-  return { apiKey, apiVersion, correlationId, clientId }
+  const header = { apiKey, apiVersion, correlationId, clientId }
+  const onBehalfOf = apiVersion >= info.flexibleSince ? readTaggedFields(reader) : undefined
+  return onBehalfOf === undefined ? header : { ...header, onBehalfOf }
 }
 
 export function encodeRequestHeader(writer: Writer, header: RequestHeader): void {
-  const { apiKey, apiVersion, correlationId, clientId } = header
+  const { apiKey, apiVersion, correlationId, clientId, onBehalfOf } = header
   writer.field = 'request header'
   writer.int16(apiKey)
   writer.int16(apiVersion)
@@ -65,7 +71,14 @@ export function encodeRequestHeader(writer: Writer, header: RequestHeader): void
   else writer.string(clientId, false)
   const info = apiInfo(apiKey)
   if (info === undefined) writer.fail(`unknown api key ${apiKey}`)
-  if (apiVersion >= info.flexibleSince) writer.unsignedVarint(0)
+  const isFlexible = apiVersion >= info.flexibleSince
+  if (isFlexible) writer.unsignedVarint(onBehalfOf === undefined ? 0 : 1)
+  if (onBehalfOf === undefined) return
+  const bytes = Buffer.from(onBehalfOf)
+  if (!isFlexible || bytes.length > ON_BEHALF_OF_BYTES_MAX) writer.fail('the caller does not fit into it')
+  writer.unsignedVarint(ON_BEHALF_OF_TAG)
+  writer.unsignedVarint(bytes.length)
+  writer.bytes(bytes)
 }
 
 export interface ResponseFrame {
@@ -84,7 +97,7 @@ export function decodeResponseHeader(
   const reader = new Reader(frame)
   reader.field = 'response header'
   const correlationId = reader.int32()
-  if (hasTaggedResponseHeader(request)) skipTaggedFields(reader)
+  if (hasTaggedResponseHeader(request)) readTaggedFields(reader)
   return { correlationId, body: reader.rest() }
 }
 
@@ -117,8 +130,14 @@ function hasTaggedResponseHeader(request: { readonly apiKey: number; readonly ap
  */
 const TAGGED_FIELD_BYTES_MAX = 4096
 
-/** Skips a header's tagged fields, none of which are known. KIP-482 requires ascending tags. */
-function skipTaggedFields(reader: Reader): void {
+const UTF8 = new TextDecoder()
+const ON_BEHALF_OF_TAG = 10_000
+/** A user may have 200 groups, each with a name of 1,000 characters. */
+const ON_BEHALF_OF_BYTES_MAX = 1024 * 1024
+
+/** Returns `onBehalfOf`, and skips a header's other tagged fields. KIP-482 requires ascending tags. */
+function readTaggedFields(reader: Reader): string | undefined {
+  let onBehalfOf: string | undefined
   const count = reader.unsignedVarint()
   if (count * 2 > reader.remaining) reader.fail(`${count} tagged fields`)
   let previous = -1
@@ -127,7 +146,10 @@ function skipTaggedFields(reader: Reader): void {
     if (tag <= previous) reader.fail(`tag ${tag} after tag ${previous}`)
     previous = tag
     const size = reader.unsignedVarint()
-    if (size > TAGGED_FIELD_BYTES_MAX) reader.fail(`tagged field of ${size} bytes`)
-    reader.skip(size)
+    const isKnown = tag === ON_BEHALF_OF_TAG
+    if (size > (isKnown ? ON_BEHALF_OF_BYTES_MAX : TAGGED_FIELD_BYTES_MAX)) reader.fail(`tagged field of ${size} bytes`)
+    if (isKnown) onBehalfOf = UTF8.decode(reader.bytes(size))
+    else reader.skip(size)
   }
+  return onBehalfOf
 }

@@ -89,6 +89,14 @@ test('a request header can be decoded for an unknown version, but not for an unk
   assert.throws(() => decodeRequestHeader(unknown), ProtocolError)
 })
 
+test("a node names a request's caller in tag 10000 of the header, and never sends the request without it", () => {
+  const header = { correlationId: 1, clientId: null, onBehalfOf: 'é' }
+  const frame = Buffer.from(frameOf(encodeRequest(metadata, 13, header, { topics: null })))
+  assert.match(frame.toString('hex'), /^0003000d00000001ffff01904e02c3a9/)
+  assert.equal(decodeRequestHeader(frame).header.onBehalfOf, 'é')
+  assert.throws(() => encodeRequest(metadata, 8, header, { topics: null }), EncodeError)
+})
+
 test('a tagged field of a request header may be unknown, but not large', () => {
   const withField = (bytes: number): Buffer => {
     const writer = new Writer()

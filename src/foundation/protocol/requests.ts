@@ -1,6 +1,6 @@
 // Encodes and decodes complete request and response frames: an int32 size, a header and a body.
 
-import { decodeResponseHeader, encodeRequestHeader, encodeResponseHeader } from './headers.ts'
+import { decodeResponseHeader, encodeRequestHeader, encodeResponseHeader, type RequestHeader } from './headers.ts'
 import type { MessageFormat } from './message.ts'
 import { Writer } from './writer.ts'
 
@@ -18,7 +18,7 @@ interface Responses<Response, Input> {
 export function encodeRequest<Request, Input>(
   api: Requests<Request, Input>,
   version: number,
-  header: { readonly correlationId: number; readonly clientId: string | null },
+  header: Omit<RequestHeader, 'apiKey' | 'apiVersion'>,
   body: Input,
 ): Uint8Array[] {
   const writer = beginFrame()

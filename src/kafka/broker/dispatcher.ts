@@ -14,7 +14,9 @@ import { decodeApiKeyAndVersion, readRequestHeader, type RequestHeader } from '#
 import type { MessageFormat } from '#foundation/protocol/message.ts'
 import { Reader } from '#foundation/protocol/reader.ts'
 import { encodeResponse } from '#foundation/protocol/requests.ts'
-import { allowsOnCluster, type Authorizer } from '#foundation/security/acls/authorizer.ts'
+import { allowsOnCluster, type Authorizer, type Requester } from '#foundation/security/acls/authorizer.ts'
+import { decodeRequester } from '#foundation/security/acls/relayed-requester.ts'
+import { isNodePrincipal } from '#foundation/security/identity/principal.ts'
 import type { RequiredPermissions } from '#foundation/security/acls/acl-operations.ts'
 import { withExplainedDenials } from './explained-denials.ts'
 import {
@@ -310,6 +312,8 @@ export class Dispatcher {
   readonly #log: Logger
   readonly #metrics: RequestMetrics | undefined
   readonly #isStale: () => boolean
+  /** Successive requests are often for the same caller, which may have hundreds of groups. */
+  #lastRelayed: { readonly text: string; readonly requester: Requester } | undefined
 
   constructor(options: {
     readonly apis: readonly ServedApi[]
@@ -368,14 +372,16 @@ export class Dispatcher {
       return { answer: CLOSE, accepted: true, counted: undefined, elements: 0 }
     }
     const known = api !== undefined
+    const relayed = this.#relayedRequester(header, from)
     const context = {
       // KIP-511: an ApiVersions request of an unknown version gets a version 0 response, whatever its body.
       version: known ? header.apiVersion : 0,
       versionSupported: known,
       clientId,
-      principal: from.principal,
+      principal: (relayed ?? from).principal,
       listener: from.listener,
-      clientHost: from.clientHost,
+      clientHost: (relayed ?? from).clientHost,
+      via: relayed?.via,
       login: from.login,
       caller: from.caller,
       charge: from.limits?.charge(clientId, header.apiKey === PRODUCE_KEY ? frame.length : 0),
@@ -405,6 +411,13 @@ export class Dispatcher {
     // Clients prefer an open connection for their next Metadata request, so they would never ask another node.
     const isLast = isStale && header.apiKey === API_KEYS.Metadata.key && answer !== undefined
     return { answer: isLast ? { ...answer, isLast } : answer, accepted, counted, elements: reader.elements }
+  }
+
+  /** The caller for whom a node makes the request (law R19 in docs/laws.md). Any other client acts only as itself. */
+  #relayedRequester({ onBehalfOf: text }: RequestHeader, { principal }: RequestOrigin): Requester | undefined {
+    if (text === undefined || !isNodePrincipal(principal)) return undefined
+    if (this.#lastRelayed?.text !== text) this.#lastRelayed = { text, requester: decodeRequester(text) }
+    return this.#lastRelayed.requester
   }
 
   /** Undefined for ApiVersions in a version that is not served. */

@@ -4,37 +4,17 @@ import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { defineRpc } from '#log/peers/define-rpc.ts'
 import { jsonBody, jsonBodyFor } from '#log/peers/rpc-bodies.ts'
 import { json } from '#foundation/protocol/json.ts'
-import type { Requester } from '#foundation/security/acls/authorizer.ts'
+import { relayedRequester } from '#foundation/security/acls/relayed-requester.ts'
 import { REGISTRY_COMMANDS, type RegistryCommand } from './commands/commands.ts'
 
-const { number, object, optional, string } = json
-
-const requester = object({
-  // A principal's groups are sent only from feature level USER_GROUPS on. A leader of an older release would ignore the
-  // Deny ACLs of those groups.
-  principal: object({
-    type: string,
-    name: string,
-    isByToken: optional(json.oneOf(true)),
-    groups: optional(json.array(string)),
-    // These describe groups that the credential omits, but whose Deny ACLs apply. They appear from feature level
-    // REVOCATIONS on.
-    otherGroups: optional(json.array(string)),
-    hasUnknownGroups: optional(json.oneOf(true)),
-    unknownGroupPrefixes: optional(json.array(string)),
-  }),
-  clientHost: string,
-  listener: string,
-  /** The interface through which the request arrived, for the audit log. */
-  via: optional(string),
-}) as json.Type<Requester>
+const { number, object, string } = json
 
 const argsByKind = Object.fromEntries(Object.entries(REGISTRY_COMMANDS).map(([kind, { args }]) => [kind, args]))
 
 const call = object({
   command: json.variants(argsByKind) as json.Type<RegistryCommand>,
   /** The requester, authenticated by the node that forwards. */
-  asker: requester,
+  asker: relayedRequester,
   /** How much longer the forwarding node will wait. */
   timeoutMs: number,
 })

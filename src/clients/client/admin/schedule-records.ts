@@ -84,7 +84,7 @@ export type CancelResult = 'cancelled' | 'was-due' | 'not-pending' | 'unknown'
 /** Throws ClientError, KafkaError, RequestError, ProduceError. */
 export async function cancelSchedule(
   cluster: Cluster,
-  producer: Producer,
+  producer: Pick<Producer, 'send'>,
   place: SchedulePlace,
 ): Promise<CancelResult> {
   const tombstone = cancellationRecordOf(place)

@@ -137,6 +137,8 @@ export class ProduceSender {
   async #request(node: NodeInfo, batches: readonly ProduceBatch[], settle: Settle): Promise<void> {
     // Take the ids first: while the connection opens, a name may pass to a topic for which the batches were not made.
     const ids = this.#topicIds(batches)
+    // So may the producer to another requester, once the batches have been sent elsewhere.
+    const onBehalfOf = this.#options.onBehalfOf?.()
     const connection = await this.#cluster.connectionTo(node)
     const body = (): Parameters<typeof produce.request.encode>[0] => ({
       transactionalId: this.#transaction?.transactionalId ?? null,
@@ -150,6 +152,7 @@ export class ProduceSender {
         this.#transaction?.produceVersionMax ?? Infinity,
       ),
       timeoutMs: this.#options.requestTimeoutMs + ANSWER_GRACE_MS,
+      onBehalfOf,
     }
     if (this.#options.acks === 0) {
       await connection.send(produce, body, limits)

@@ -2,12 +2,15 @@
 
 export class ProducerBuffer {
   readonly #bytesMax: number
+  readonly #shared: ProducerBuffer | undefined
   #bytes = 0
   #roomWaiters: (() => void)[] = []
   #emptyWaiters: (() => void)[] = []
 
-  constructor(bytesMax: number) {
+  /** The bytes must also fit into `shared`. */
+  constructor(bytesMax: number, shared?: ProducerBuffer) {
     this.#bytesMax = bytesMax
+    this.#shared = shared
   }
 
   get bytes(): number {
@@ -20,11 +23,13 @@ export class ProducerBuffer {
    */
   take(bytes: number): boolean {
     if (this.#bytes > 0 && this.#bytes + bytes > this.#bytesMax) return false
+    if (this.#shared?.take(bytes) === false) return false
     this.#bytes += bytes
     return true
   }
 
   release(bytes: number): void {
+    this.#shared?.release(bytes)
     this.#bytes -= bytes
     if (this.#bytes === 0) this.#emptyWaiters = wake(this.#emptyWaiters)
     if (this.#hasRoom) this.#roomWaiters = wake(this.#roomWaiters)

@@ -5,6 +5,7 @@ import type { Codec } from '#foundation/records/codecs.ts'
 import type { TopicPartition } from '../partition-offsets.ts'
 import { narrowJitter, type BackoffPolicy } from '#foundation/env/retry.ts'
 import type { ProduceError, ProducerIdentity } from './produce-batch.ts'
+import type { ProducerBuffer } from './producer-buffer.ts'
 
 export interface ProducerOptions {
   readonly acks: 'all' | 1 | 0
@@ -39,6 +40,10 @@ export interface ProducerOptions {
   readonly isolatesRefusals: boolean
   /** For a producer inside a node, which knows each topic's partition count without a request. 0 if it has none. */
   readonly partitionCountOf?: (topic: string) => number
+  /** For a producer inside a node: the requester of the buffered records. It may change only while there are none. */
+  readonly onBehalfOf?: () => string
+  /** A further limit, on the bytes that several producers buffer together. */
+  readonly sharedBuffer?: ProducerBuffer
 }
 
 /**

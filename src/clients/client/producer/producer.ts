@@ -51,7 +51,7 @@ export class Producer {
     const merged = { ...PRODUCER_DEFAULTS, ...options }
     this.#options = { ...merged, idempotent: merged.idempotent && merged.acks === 'all' }
     this.#cluster = cluster
-    this.#buffer = new ProducerBuffer(this.#options.bufferBytes)
+    this.#buffer = new ProducerBuffer(this.#options.bufferBytes, this.#options.sharedBuffer)
     this.#placement = new RecordPartitioner(cluster, this.#options, {
       placed: (topic, partition, item) => this.#append(this.#queue(topic, partition), item),
       changed: () => this.#pump(),

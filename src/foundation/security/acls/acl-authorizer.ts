@@ -84,6 +84,14 @@ interface Verdict {
 const ALLOWED: Verdict = { isAllowed: true, group: undefined }
 const DENIED: Verdict = { isAllowed: false, group: undefined }
 
+/** IdempotentWrite only obtains a producer id. */
+const READ_ONLY_OPERATIONS: ReadonlySet<AclOperation> = new Set([
+  AclOperation.describe,
+  AclOperation.describeConfigs,
+  AclOperation.read,
+  AclOperation.idempotentWrite,
+])
+
 /** A dummy resource name, which `allowsAny` uses to evaluate wildcard ACLs and `allow.everyone.if.no.acl.found`. */
 const ANY_NAME = 'hardcode'
 
@@ -171,7 +179,9 @@ export class AclAuthorizer implements Authorizer {
 
   #verdict(requester: Requester, operation: AclOperation, resource: AclResource, name: string | null): Verdict {
     const { superusers, allowsSubnets, supportsGroups, seenGroupsOf } = this.#options
-    if (isNodePrincipal(requester.principal)) return ALLOWED
+    if (isNodePrincipal(requester.principal)) {
+      return requester.principal.isReadOnly === true && !READ_ONLY_OPERATIONS.has(operation) ? DENIED : ALLOWED
+    }
     const principal = principalText(requester.principal)
     if (superusers.has(principal)) return ALLOWED
     const rules = this.#options.rules()

@@ -15,7 +15,7 @@ export interface Requester {
    */
   readonly listener: string
   /** The interface used, for the audit log. Defaults to the Kafka protocol. */
-  readonly via?: RequestEntryPoint
+  readonly via?: RequestEntryPoint | undefined
   /** Written by the authorizer, for the audit log: the `Group:` principals whose ACLs have allowed this request. */
   allowedThrough?: readonly string[] | undefined
   /**
@@ -41,6 +41,9 @@ export interface ExplainedDenial {
  * configuration.
  */
 export type RequestEntryPoint = 'kafka' | 'http' | 'console' | 'node'
+
+/** In a broker: whether a node makes the request for the HTTP API, which itself audits it and counts its traffic. */
+export const isRelayed = ({ via }: Pick<Requester, 'via'>): boolean => via === 'http' || via === 'console'
 
 /** Makes synchronous authorization decisions, cheap enough to run for each of a request's thousands of partitions. */
 export interface Authorizer {

@@ -16,6 +16,8 @@ export interface Principal extends HiddenGroups {
   readonly name: string
   /** Set if the client authenticated with a delegation token, in which case it may not create further tokens. */
   readonly isByToken?: true
+  /** Set if a node has given up its permission to change anything (`readOnlyNodePrincipal`). */
+  readonly isReadOnly?: true
   /** The user's groups, as its identity provider named them at this authentication. Absent if there are none. */
   readonly groups?: readonly string[]
 }
@@ -42,6 +44,9 @@ export function nodePrincipal(nodeId: number): Principal {
   return { type: NODE, name: String(nodeId) }
 }
 const NODE = 'Node'
+
+/** A node that may only describe and read, for work of the HTTP API that is no single caller's. */
+export const readOnlyNodePrincipal = (nodeId: number): Principal => ({ ...nodePrincipal(nodeId), isReadOnly: true })
 
 export const isNodePrincipal = ({ type }: Principal): boolean => type === NODE
 

@@ -6,6 +6,7 @@ import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import type { ResponseInputOf } from '#foundation/protocol/message.ts'
 import type { fetch } from '#foundation/protocol/messages/fetch.ts'
 import { HTTP_RECEIVER_CLIENT_ID } from '#foundation/protocol/share-state-port.ts'
+import { isRelayed } from '#foundation/security/acls/authorizer.ts'
 import { isNodePrincipal } from '#foundation/security/identity/principal.ts'
 import { INLINE_BYTES_MAX } from '#foundation/protocol/writer.ts'
 import { countDataRecords } from '#foundation/records/count-records.ts'
@@ -104,7 +105,8 @@ export class FetchResponseBuilder {
     let records = 0
     // An HTTP receiver consumes from a share group over HTTP. A node fetches a whole batch for each receiver, which may
     // get only one record. Those records count when they are acquired.
-    const isForReceiver = isNodePrincipal(this.#context.principal) && this.#context.clientId === HTTP_RECEIVER_CLIENT_ID
+    const isFromNode = isNodePrincipal(this.#context.principal) || isRelayed(this.#context)
+    const isForReceiver = isFromNode && this.#context.clientId === HTTP_RECEIVER_CLIENT_ID
     if (!isForReceiver) for (const chunk of chunks) records += countDataRecords(chunk)
     partition.traffic.fetchedBytes += bytes
     this.#trafficSlot ??= this.#traffic.currentSlot()

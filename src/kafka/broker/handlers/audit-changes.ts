@@ -4,6 +4,7 @@ import { configValueForAuditLog } from '#foundation/base/config/security/audited
 import { ResourceType } from '#kafka/controller/commands.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { type AuditActor, type AuditAction, auditChange, truncateForAudit } from '#foundation/security/audit.ts'
+import { isRelayed } from '#foundation/security/acls/authorizer.ts'
 import { isNodePrincipal } from '#foundation/security/identity/principal.ts'
 import type { Services } from '../services.ts'
 import { BROKER_LOGGER } from './broker-loggers.ts'
@@ -53,7 +54,7 @@ export function auditRequestItems(
 ): void {
   // Skip requests from nodes: they act for HTTP API callers, and the HTTP API audits those changes under the caller's
   // name.
-  if (isNodePrincipal(actor.principal)) return
+  if (isNodePrincipal(actor.principal) || isRelayed(actor)) return
   const [action, message, name] = CHANGES[change]
   for (const [outcome, code] of OUTCOMES) {
     const items = asked.filter(([, errorCode]) => errorCode === code).map(([text]) => text)

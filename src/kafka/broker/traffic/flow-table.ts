@@ -10,6 +10,7 @@
 import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { RATE_WINDOW_SECONDS, RateCounter } from '#foundation/base/metrics/rate-counter.ts'
 import type { Clock } from '#foundation/env/env.ts'
+import type { Requester } from '#foundation/security/acls/authorizer.ts'
 import type { Principal } from '#foundation/security/identity/principal.ts'
 
 /** A longer client id is cut, so that a few ids can't fill the table. */
@@ -17,8 +18,7 @@ export const CLIENT_ID_LENGTH_MAX = 256
 /** The memory of a flow without its names, if it shares no map of the index with another flow. */
 const FLOW_BYTES = 900
 
-export interface TrafficClient {
-  readonly principal: Principal
+export interface TrafficClient extends Pick<Requester, 'principal' | 'via'> {
   readonly clientId: string | null
 }
 

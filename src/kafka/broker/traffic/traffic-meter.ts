@@ -6,13 +6,14 @@ import { flowTableBytesMaxOf } from '#foundation/base/memory-budget.ts'
 import { RateCounter, rateSlotAt } from '#foundation/base/metrics/rate-counter.ts'
 import type { Clock } from '#foundation/env/env.ts'
 import { countDataRecords } from '#foundation/records/count-records.ts'
+import { isRelayed } from '#foundation/security/acls/authorizer.ts'
 import { isNodePrincipal } from '#foundation/security/identity/principal.ts'
 import type { Partition } from '#kafka/partition/partition.ts'
 import { FlowTable, type TrafficClient } from './flow-table.ts'
 
 /** A node's own requests serve HTTP callers, whom the HTTP API counts under their own principals. */
 const isListed = (client: TrafficClient | undefined): client is TrafficClient =>
-  client !== undefined && !isNodePrincipal(client.principal)
+  client !== undefined && !isNodePrincipal(client.principal) && !isRelayed(client)
 
 export class TrafficMeter {
   readonly producers: FlowTable

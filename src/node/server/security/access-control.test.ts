@@ -9,7 +9,7 @@ import { FakeLogger } from '#foundation/env/testing/fake-logger.ts'
 import { PatternType, Permission } from '#foundation/security/acls/acl-binding.ts'
 import { AclIndex } from '#foundation/security/acls/acl-index.ts'
 import { ALLOWS_ALL, type Requester, withoutDenialLogging } from '#foundation/security/acls/authorizer.ts'
-import { nodePrincipal } from '#foundation/security/identity/principal.ts'
+import { nodePrincipal, readOnlyNodePrincipal } from '#foundation/security/identity/principal.ts'
 import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
 import { createAuthorizer } from './access-control.ts'
 
@@ -52,6 +52,14 @@ test('until the ACLs are loaded, only superusers and nodes are allowed', () => {
   )
   const node = { ...requesterOf(''), principal: nodePrincipal(2) }
   assert.equal(authorizer.allows(node, AclOperation.alter, AclResource.cluster, 'c'), true)
+  const readOnly = { ...node, principal: readOnlyNodePrincipal(2) }
+  const allowed = Object.entries(AclOperation).filter(([, id]) =>
+    authorizer.allows(readOnly, id, AclResource.topic, 't'),
+  )
+  assert.deepEqual(
+    allowed.map(([name]) => name),
+    ['read', 'describe', 'describeConfigs', 'idempotentWrite'],
+  )
 })
 
 test('a denial is logged once a minute, and checks that reject no request are never logged', () => {
