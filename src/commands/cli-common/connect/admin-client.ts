@@ -477,8 +477,8 @@ function wasConnected({ code }: NetError): boolean {
 function outcomeOf({ status, body }: HttpAnswer, address: Address): Outcome {
   const value = tryParseJson(body)
   if (typeof value !== 'object' || value === null) throw notChronikFailure(address)
-  if (status === 200) return { kind: 'answer', value }
-  const { error } = value as { readonly error?: Partial<ErrorBody> }
+  const { error, ...result } = value as { readonly error?: Partial<ErrorBody> }
+  if (status === 200 || error?.code === 'INCOMPLETE') return { kind: 'answer', value: status === 200 ? value : result }
   if (error?.code === undefined || error.message === undefined) throw notChronikFailure(address)
   return { kind: 'error', error: { ...error, code: error.code, message: error.message } }
 }

@@ -3,6 +3,8 @@
 import { MEMORY_BUDGET_BYTES_MIN, MemoryBudget } from '#foundation/base/memory-budget.ts'
 import { Metrics } from '#foundation/base/metrics/registry.ts'
 import type { SimHost } from '#foundation/env/sim/sim-host.ts'
+import { ANONYMOUS } from '#foundation/security/identity/principal.ts'
+import { HTTP_LISTENER } from '#node/admin/callers/credentials.ts'
 import { apiErrorOfClientError } from '#node/admin/api/client-errors.ts'
 import { handlers } from '#node/admin/api/handlers.ts'
 import type { OperationResponse } from '#node/admin/api/operation.ts'
@@ -77,14 +79,13 @@ export class NodeApis {
       query: parseRequestQuery(operation.query, request),
       body: parseRequestBody(operation.body, request),
     }
-    const meter = new QuotaMeter(undefined, { type: 'User', name: 'ANONYMOUS' }, operation.quota)
+    const meter = new QuotaMeter(undefined, ANONYMOUS, operation.quota)
     const handle = handlers[name] as (...args: unknown[]) => Promise<OperationResponse<Operations[Name]>>
     const silence = this.#world.sleep(RESPONSE_MS_MAX).then(() => new ApiError('NOT_READY', 'no response'))
+    const requester = { principal: ANONYMOUS, clientHost: '', listener: HTTP_LISTENER }
+    const { context } = this.#clients.get(host.name)!.context.onBehalfOf!(requester, undefined)
     try {
-      return await Promise.race([
-        handle(input, this.#clients.get(host.name)!.context, () => true, { holds: true }, meter),
-        silence,
-      ])
+      return await Promise.race([handle(input, context, () => true, { holds: true }, meter), silence])
     } catch (error) {
       const refusal = error instanceof ApiError ? error : apiErrorOfClientError(error)
       if (refusal === undefined) throw error
