@@ -14,12 +14,23 @@ const WARNINGS_MAX = 10
 export class ApiError extends Error {
   readonly status: number
   readonly code: string
+  /** The operation's result, if part of its work may have been done. */
+  readonly result: object | undefined
 
-  constructor(status: number, code: string, message: string) {
+  constructor(status: number, code: string, message: string, result?: object) {
     super(message)
     this.status = status
     this.code = code
+    this.result = result
   }
+}
+
+/** The result of a request, also if it reports a partial failure. The caller must show that failure. */
+export function partialResultOf<Result>(request: Promise<Result>): Promise<Result> {
+  return request.catch((error: unknown) => {
+    if (error instanceof ApiError && error.result !== undefined) return error.result as Result
+    throw error
+  })
 }
 
 /** A form validation error, displayed like an error from the node. */
@@ -135,7 +146,8 @@ async function refusalOf(answer: Response): Promise<ApiError> {
       | { error: { code: string; message: string } }
       | { error_code: number; message: string }
     if ('error_code' in body) return new ApiError(answer.status, String(body.error_code), body.message)
-    return new ApiError(answer.status, body.error.code, body.error.message)
+    const { error, ...result } = body
+    return new ApiError(answer.status, error.code, error.message, Object.keys(result).length > 0 ? result : undefined)
   } catch {
     return new ApiError(answer.status, 'OTHER', text.slice(0, 300) || `status ${answer.status}`)
   }

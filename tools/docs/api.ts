@@ -79,6 +79,8 @@ const intro = [
   "  status. Errors from the Kafka protocol have Kafka's name as their code. `TIMED_OUT` means that the outcome of the request is",
   '  unknown. A node that is starting or has [stale metadata](../operations/health.md#stale-metadata) responds with status 503 and',
   '  `NOT_READY`; ask another node. The operations below do not list `UNKNOWN_TOPIC_OR_PARTITION`, `NO_LEADER` and `TIMED_OUT`.',
+  '- **Partial failures**: a change gets a 2xx status only if all of it was done. If only part of it was, as with the error',
+  '  `INCOMPLETE`, the response has the fields of the usual result beside `error`.',
   '- **Pages**: if a response has the field `next`, pass its value as the `after` parameter to get the next page; `next` is null on the',
   '  last page. The parameter `limit` is the maximum number of entries in a response.',
   '- **Names** in a path are percent-encoded. A path cannot hold an empty name, `.` or `..`: for such a name, write `-` in the path and',

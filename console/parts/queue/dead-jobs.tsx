@@ -2,7 +2,7 @@
 
 import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
-import { ApiError } from '../../api/client.ts'
+import { ApiError, partialResultOf } from '../../api/client.ts'
 import type { DeadLetterRow, DeadLetters, RedrivePreview } from '../../api/types.ts'
 import { useApp } from '../../live/app.ts'
 import { href } from '../../live/route.ts'
@@ -142,7 +142,9 @@ function RedriveDialog(props: {
     let sent = 0
     try {
       for (;;) {
-        const result = await api.send('POST', '/groups/{id}/redrive', { ...request, from, until, execute: true })
+        const result = await partialResultOf(
+          api.send('POST', '/groups/{id}/redrive', { ...request, from, until, execute: true }),
+        )
         sent += sentBy(result)
         const failed = result.failed > 0 ? ` ${count(result.failed)} could not be sent.` : ''
         if (result.isComplete) return done.say(`Redrove ${pluralize(sent, 'job')}.${failed}`)

@@ -1,7 +1,7 @@
 // Sends a stored message again: as it is or edited, to its own topic or another one.
 
 import { useState } from 'preact/hooks'
-import { type Api, ApiError, invalidInputError } from '../../api/client.ts'
+import { type Api, ApiError, invalidInputError, partialResultOf } from '../../api/client.ts'
 import type { RecordRow } from '../../api/types.ts'
 import { useApp } from '../../live/app.ts'
 import type { RecordSearch } from '../../live/records.ts'
@@ -188,13 +188,13 @@ async function produce(
   name: string,
   body: Exclude<ReturnType<typeof produceBodyOf>, string>,
 ): Promise<string> {
-  const { results, warnings = [] } = await api
-    .send('POST', '/topics/{name}/records/batch', { name, ...body })
-    .catch((error: unknown) => {
-      // The node reports its own timeouts in the results. These are failures on the way, or of a proxy.
-      const isUnknown = error instanceof ApiError && (error.status === 0 || error.status >= 500)
-      throw isUnknown ? new ApiError(error.status, error.code, `${MAY_BE_STORED} ${error.message}`) : error
-    })
+  const { results, warnings = [] } = await partialResultOf(
+    api.send('POST', '/topics/{name}/records/batch', { name, ...body }),
+  ).catch((error: unknown) => {
+    // The node reports its own timeouts in the results. These are failures on the way, or of a proxy.
+    const isUnknown = error instanceof ApiError && (error.status === 0 || error.status >= 500)
+    throw isUnknown ? new ApiError(error.status, error.code, `${MAY_BE_STORED} ${error.message}`) : error
+  })
   const { status, partition, offset, code = 'OTHER', message } = results[0]!
   if (status === 'unknown') throw new ApiError(504, code, `${MAY_BE_STORED} The cause: ${message}`)
   if (status === 'refused') throw new ApiError(400, code, `Not sent: ${message}`)

@@ -6,6 +6,7 @@ import { type Probe, waitFor } from '../../../harness/wait.ts'
 import { ApiCaller } from '#node/admin/testing/call-api.ts'
 import { HANG_MS } from '#foundation/env/node/testing/event-loop.ts'
 import { freePorts } from '#foundation/env/node/testing/free-ports.ts'
+import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
 import type { Requester, Authorizer } from '#foundation/security/acls/authorizer.ts'
 import { principalText } from '#foundation/security/identity/principal.ts'
 import { Chronik } from '#node/server/chronik.ts'
@@ -13,10 +14,11 @@ import { Chronik } from '#node/server/chronik.ts'
 const IDS = [1, 2, 3]
 const nodes = new Map<number, Chronik>()
 
-/** The principals that sent requests to the brokers. */
+/** Who has asked the brokers to write a topic or to read a group. */
 const requesters = new Set<string>()
-const note = ({ principal, listener }: Requester): boolean => {
-  if (listener !== 'HTTP') requesters.add(principalText(principal))
+const note = ({ principal, clientHost, listener }: Requester, operation: AclOperation, resource: AclResource): true => {
+  const isChange = resource === AclResource.group ? operation === AclOperation.read : operation === AclOperation.write
+  if (listener !== 'HTTP' && isChange) requesters.add(`${principalText(principal)} at ${clientHost}`)
   return true
 }
 const authorizer: Authorizer = { allows: note, allowsAny: note }
@@ -130,6 +132,6 @@ async function readStream(id: number): Promise<{ text: () => string; close: () =
   }
 }
 
-test('the API calls other nodes as a node, so listeners may require authentication', () => {
-  assert.deepEqual([...requesters].toSorted(), ['Node:1', 'Node:2', 'Node:3'])
+test('every node authorizes a change with the principal and the host of its HTTP caller', () => {
+  assert.deepEqual([...requesters], ['User:ANONYMOUS at 127.0.0.1'])
 })

@@ -107,8 +107,9 @@ test('a redrive stops at its preview, and reads and writes only what its caller 
   }
   denied = 'secret'
   await add('dlq.failing', [letter('failing', 2)])
-  assert.equal((await api.call('redrive', asked({ until, where: ['n=2'], execute: true }))).original, 1)
-  const rest = await api.call('redrive', asked({ until, to: 'failing', execute: true }))
+  const first = await api.partlyFailed('redrive', asked({ until, where: ['n=2'], execute: true }))
+  assert.deepEqual([first.status, first.code, first.result.original], [409, 'INCOMPLETE', 1])
+  const { result: rest } = await api.partlyFailed('redrive', asked({ until, to: 'failing', execute: true }))
   assert.deepEqual(
     rest.letters.map(({ value, outcome }) => [value, outcome]),
     [
@@ -132,11 +133,11 @@ test('one bad record stops no other, and the others keep their order', async () 
     { key: 'k', value: '', partition: 1 },
   ]
   const good = (i: number) => ({ key: `k${i}`, value: 'x'.repeat(i === 0 ? 150_000 : 1) })
-  const { results, stored, refused } = await add(
-    'mixed',
-    [...bad, bad[0]!].flatMap((record, i) => [record, good(i)]),
-  )
-  assert.deepEqual([stored, refused], [5, 5])
+  const addSome = (records: readonly object[]) =>
+    api.partlyFailed('produceBatch', { params: { name: 'mixed' }, body: { records } })
+  const { status, code, result } = await addSome([...bad, bad[0]!].flatMap((record, i) => [record, good(i)]))
+  const { results, stored, refused } = result
+  assert.deepEqual([status, code, stored, refused], [400, 'INVALID_RECORD', 5, 5])
   assert.deepEqual(
     results.map(({ code, offset }) => code ?? offset),
     [
@@ -155,7 +156,7 @@ test('one bad record stops no other, and the others keep their order', async () 
   await api.call('produce', { params: { name: 'mixed' }, body: good(0) })
   // These fill several batches, which are in flight together.
   const many = Array.from({ length: 900 }, (_, i) => ({ key: i % 3 === 0 ? null : 'k', value: 'x'.repeat(1_000) }))
-  const offsets = (await add('mixed', many)).results.flatMap(({ offset }) => offset ?? [])
+  const offsets = (await addSome(many)).result.results.flatMap(({ offset }) => offset ?? [])
   assert.deepEqual(
     offsets,
     Array.from({ length: 600 }, (_, i) => 6 + i),

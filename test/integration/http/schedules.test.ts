@@ -60,16 +60,17 @@ test('a full schedule topic refuses the new ids of a list, but not its cancellat
   }
   await api.call('createTopic', { body: { name: 'full', partitions: 1, configs } })
   const headers = [{ key: 'chronik-deliver-at', value: String(Date.now() + 9e6) }]
-  const produce = async (records: readonly object[]) =>
-    (await api.call('produceBatch', { params: { name: 'full' }, body: { records } })).results.map(({ code }) => code)
-  await produce([{ key: 'a', value: 'x', headers }])
+  const batchOf = (records: readonly object[]) => ({ params: { name: 'full' }, body: { records } })
+  await api.call('produceBatch', batchOf([{ key: 'a', value: 'x', headers }]))
   const added = ['b', 'c'].map((key) => ({ key, value: 'x', headers }))
-  assert.deepEqual(await produce([...added, { key: 'bad', value: 'x' }, { key: 'a', value: null }]), [
-    'POLICY_VIOLATION',
-    'POLICY_VIOLATION',
-    'INVALID_RECORD',
-    undefined,
-  ])
+  const records = [...added, { key: 'bad', value: 'x' }, { key: 'a', value: null }]
+  const { status, message, result } = await api.partlyFailed('produceBatch', batchOf(records))
+  assert.equal(status, 400)
+  assert.match(message, /^record 0: .*; 1 of 4 records were stored$/)
+  assert.deepEqual(
+    result.results.map(({ code }) => code),
+    ['POLICY_VIOLATION', 'POLICY_VIOLATION', 'INVALID_RECORD', undefined],
+  )
 })
 
 test('schedules are delivered, listed in pages, replaced and cancelled', async () => {

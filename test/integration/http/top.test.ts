@@ -31,7 +31,7 @@ test("produce, browse and receive count for their caller, who needs an ACL to se
   const params = { name: 'jobs' }
   await api.call('createTopic', { body: { ...params, partitions: 1 } })
   await api.call('produce', { params, body: { value: 'a' } })
-  await api.call('produceBatch', {
+  await api.partlyFailed('produceBatch', {
     params,
     body: { records: [{ value: 'b' }, { value: 'c' }, { value: 'refused', partition: 9 }] },
   })

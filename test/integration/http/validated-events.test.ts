@@ -3,10 +3,12 @@
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { createCommandRunner } from '#commands/cli/testing/run-command.ts'
+import { DEAD_LETTER_TOPICS_CONFIG, TAKES_DEAD_LETTERS_CONFIG } from '#foundation/base/features/queue-terms.ts'
 import { callHttp } from '#foundation/env/node/http/http-client.ts'
 import { eventually, HANG_MS } from '#foundation/env/node/testing/event-loop.ts'
 import { REGISTRY_PATH } from '#node/admin/api-path.ts'
 import { RECORD_ERRORS_MAX } from '#foundation/records/validate.ts'
+import { ApiCaller } from '#node/admin/testing/call-api.ts'
 import { type EventsNode, startEventsNode } from './events-node.ts'
 
 const headers = { 'content-type': 'application/x-ndjson' }
@@ -27,6 +29,32 @@ before(async () => {
   await eventually(async () => (await node.post({ topic: 'first', body: '{}' })).status === 201)
 })
 after(() => node.stop())
+
+test("the broker applies its rules to an HTTP caller, who has none of a node's exemptions", async () => {
+  await node.create('pay', { configs })
+  await node.create('dlq.pay', { configs: { [TAKES_DEAD_LETTERS_CONFIG]: 'true' } })
+  await node.create('__chronik_link')
+  await node.api.call('createUser', { body: { name: 'eve', password: 'password' } })
+  const grant = (permission: string, operation: string, name: string) => {
+    const acl = { principal: 'User:eve', host: '127.0.0.1', permission, operation, resource: 'topic', name }
+    return node.api.call('createAcl', { body: { acl: { ...acl, prefix: false } } })
+  }
+  await grant('allow', 'all', '*')
+  const eve = new ApiCaller(node.http, { authorization: `Basic ${btoa('eve:password')}` })
+  const params = { name: 'pay' }
+  const schedule = { delayMs: 1e9, value: '{"amount":1}' }
+  await eve.call('schedule', { params, body: schedule })
+  const exempt = { ...schedule, value: 'garbage', headers: [{ key: 'chronik-redelivery', value: '' }] }
+  assert.equal((await eve.refused('schedule', { params, body: exempt })).code, 'INVALID_RECORD')
+  await node.api.call('schedule', { params, body: exempt })
+  const toStateTopic = { params: { name: '__chronik_link' }, body: { value: '' } }
+  assert.equal((await eve.refused('produce', toStateTopic)).status, 403)
+  const tie = { set: { [DEAD_LETTER_TOPICS_CONFIG]: 'pay:dlq.pay' } }
+  await node.api.call('changeGroupConfigs', { params: { id: 'workers' }, body: tie })
+  await grant('deny', 'read', 'pay')
+  const untie = { params: { name: 'dlq.pay' }, body: { unset: [TAKES_DEAD_LETTERS_CONFIG] } }
+  assert.match((await eve.refused('changeTopicConfigs', untie)).message, /needs the Read ACL on dlq\.pay/)
+})
 
 test('a refused line is named with its field, and fails no other line or request', async () => {
   const topic = 'mixed'

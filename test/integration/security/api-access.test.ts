@@ -1,8 +1,11 @@
 // Tests that the HTTP API checks the permissions that its operations declare, and rejects unauthorized callers. Its own requests to
-// the broker are made as a node.
+// the broker have the caller's ACLs, or can change nothing.
 
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
+import { deleteTopic } from '#clients/client/admin/topics.ts'
+import { Cluster } from '#clients/client/cluster.ts'
+import { nodeEnv } from '#foundation/env/node/node-env.ts'
 import type { Operation } from '#node/admin/api/operation.ts'
 import { type OperationName, operations } from '#node/admin/api/operations.ts'
 import { ApiCaller } from '#node/admin/testing/call-api.ts'
@@ -12,6 +15,8 @@ import {
   AclResource,
   type PerResourcePermissions,
 } from '#foundation/security/acls/acl-operations.ts'
+import { encodeRequester } from '#foundation/security/acls/relayed-requester.ts'
+import { nodePrincipal } from '#foundation/security/identity/principal.ts'
 import { Chronik } from '#node/server/chronik.ts'
 
 /** Allows nodes everything, and other principals what the test specifies. */
@@ -21,7 +26,8 @@ class Guard implements Authorizer {
   may: (resource: AclResource, name: string) => boolean = () => true
 
   allows(requester: Requester, operation: AclOperation, resource: AclResource, name: string): boolean {
-    this.principals.add(`${requester.principal.type} at ${requester.listener}`)
+    const { type, isReadOnly } = requester.principal
+    this.principals.add(`${isReadOnly ? 'read-only ' : ''}${type} at ${requester.listener}`)
     if (requester.principal.type === 'Node') return true
     this.asked.add(`${resource}:${operation}`)
     return this.may(resource, name)
@@ -143,8 +149,18 @@ test('lists and details show only what the caller may describe, and other checks
   })
 })
 
-test("the API's requests to the broker are made as the node, not as an unauthenticated client", async () => {
+test("none of the API's requests to the broker has had a node's permissions", async () => {
   authorizer.may = () => true
   await api.call('records', { params: { name: 'open' } })
-  assert.deepEqual([...authorizer.principals].toSorted(), ['Node at PLAINTEXT', 'User at HTTP'])
+  const expected = ['User at HTTP', 'User at PLAINTEXT', 'read-only Node at PLAINTEXT']
+  assert.deepEqual([...authorizer.principals].toSorted(), expected)
+})
+
+test("a Kafka client can't act on behalf of another principal", async (t) => {
+  authorizer.may = () => false
+  const onBehalfOf = encodeRequester({ principal: nodePrincipal(1), clientHost: '', listener: '' })
+  const bootstrap = [{ host: '127.0.0.1', port: node.listeners[0]!.advertisedPort }]
+  const client = new Cluster(nodeEnv(), { bootstrap, onBehalfOf })
+  t.after(() => client.close())
+  await assert.rejects(deleteTopic(client, 'hidden'), { error: 'TOPIC_AUTHORIZATION_FAILED' })
 })

@@ -1,11 +1,6 @@
-// Authorizes HTTP API requests with the same ACLs and the same authorizer as Kafka protocol requests.
+// Checks the ACLs that an HTTP operation declares, with the same authorizer as Kafka protocol requests. Further rules
+// belong in the broker, which authorizes the handler's requests as the caller's (law R19 in docs/laws.md).
 
-import { isLinkStagingTopic } from '#foundation/base/features/link-status.ts'
-import { scheduleTargetOf } from '#foundation/base/config/topic/schedule-configs.ts'
-import type { MetadataImage } from '#kafka/controller/metadata/metadata-image.ts'
-import type { MetadataView } from '#kafka/controller/metadata/metadata-view.ts'
-import { missingAclForConfigs } from '#kafka/controller/topic-rules/acls.ts'
-import { type OverridesChange, untiedCopyDenial } from '#kafka/controller/topic-rules/untied-copies.ts'
 import { aclOperationName } from '#foundation/security/acls/acl-binding.ts'
 import { type Requester, type Authorizer, withoutDenialLogging } from '#foundation/security/acls/authorizer.ts'
 import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '#foundation/security/acls/acl-operations.ts'
@@ -37,15 +32,7 @@ export class HandlerAuthorizer {
     this.#caller = caller
   }
 
-  /**
-   * `isDeniedAsCopy` is true if a topic's own ACLs let the caller read it, but those of a topic whose records it has
-   * copies of don't.
-   */
-  readonly may: IsAuthorized = Object.assign((...question: Parameters<IsAuthorized>) => this.#allows(...question), {
-    isDeniedAsCopy: (topic: string) => this.#caller.authorizer.isDeniedAsCopy?.(this.#caller.requester, topic) === true,
-  })
-
-  #allows(operation: AclOperation, resource: AclResource, name: string): boolean {
+  readonly may: IsAuthorized = (operation, resource, name) => {
     const { requester, authorizer } = this.#caller
     if (withoutDenialLogging(authorizer).allows(requester, operation, resource, name)) return true
     this.#lastDenied = [operation, resource, name]
@@ -116,54 +103,8 @@ export function requirePermission(may: IsAuthorized, ...permission: Parameters<I
 
 /** As in Kafka, Create on the cluster is enough. Throws ApiError. */
 export function requireCreateOnTopic(may: IsAuthorized, topic: string): void {
-  // The exception is a cluster link's staging topic, which holds records of any topic that the link copies.
-  if (!isLinkStagingTopic(topic) && may(AclOperation.create, AclResource.cluster, CLUSTER_RESOURCE_NAME)) return
+  if (may(AclOperation.create, AclResource.cluster, CLUSTER_RESOURCE_NAME)) return
   requirePermission(may, AclOperation.create, AclResource.topic, topic)
-}
-
-/** Throws ApiError unless the caller may send the topic's records where the configs say. */
-export function requireAclsForConfigs(
-  controller: MetadataView,
-  may: IsAuthorized,
-  topic: string,
-  configs: Iterable<[string, string]>,
-): void {
-  const entries = Array.from(configs, ([name, value]) => ({ name, value }))
-  const missing = missingAclForConfigs(controller, { name: topic, configs: entries }, (operation, name) =>
-    may(operation, AclResource.topic, name),
-  )
-  if (missing !== undefined) throw authorizationError(missing.operation, AclResource.topic, missing.topic)
-}
-
-/**
- * Throws ApiError if the change would let the caller read a denied topic's records through a topic that holds copies of
- * them, such as its dead-letter topic.
- */
-export function requireCopiesStayDenied(
-  controller: MetadataView,
-  { isDeniedAsCopy }: IsAuthorized,
-  resource: Pick<OverridesChange, 'type' | 'name'>,
-  changes: Readonly<Record<string, string | null>>,
-): void {
-  const configs = Object.entries(changes).map(([name, value]) => ({ name, value }))
-  // A change unties a copy if it ends the relation by which the source's Deny covers that copy.
-  const denial =
-    isDeniedAsCopy && untiedCopyDenial(controller, { ...resource, configs, replacesAll: false }, isDeniedAsCopy)
-  if (denial !== undefined) throw new ApiError('TOPIC_AUTHORIZATION_FAILED', denial)
-}
-
-/**
- * A schedule topic delivers its records to a target topic later, so producing to it also needs Write on the target.
- * Call this before producing for a caller, because the node's own client has every permission. Throws ApiError.
- */
-export function requireWriteOnScheduleTarget(
-  may: IsAuthorized,
-  { topics }: Pick<MetadataImage, 'topics'>,
-  topic: string,
-): void {
-  const configs = topics.get(topic)?.configs
-  const target = configs === undefined ? '' : scheduleTargetOf(configs)
-  if (target !== '') requirePermission(may, AclOperation.write, AclResource.topic, target)
 }
 
 /** Throws ApiError if the caller's authentication has ended since the request began. */

@@ -68,10 +68,14 @@ export interface ApiContext {
   /** Loads the query code on first use. */
   readonly sql: () => Promise<Pick<SqlService, 'run'>>
   /**
-   * A context whose changes of the metadata fail once the caller is revoked or deleted. Call `close` when the request is
-   * done. Absent while the node has no controller.
+   * The context of one request, whose Kafka client has the requester's ACLs. With `caller`, its changes of the metadata
+   * fail once that caller is revoked or deleted. Call `close` when the request is done. Absent while the node has no
+   * controller.
    */
-  readonly onBehalfOf?: (caller: CommandCaller) => { readonly context: ApiContext; close(): void }
+  readonly onBehalfOf?: (
+    requester: Requester,
+    caller: CommandCaller | undefined,
+  ) => { readonly context: ApiContext; close(): void }
 }
 
 /** Runs `scan` once `scans` has a free slot. */
@@ -173,10 +177,14 @@ export function startupApiContext(there: Pick<ApiContext, 'losses' | 'timers'>, 
   }
 }
 
-/** A client of this node's own listener. */
+/** A client of the cluster's brokers (law R19 in docs/laws.md). */
 export interface LocalKafkaClient {
+  /** The brokers authorize its requests with the caller's ACLs. In a context without a caller, it is `readOnly`. */
   readonly cluster: Cluster
-  readonly producer: Producer
+  /** Produces with the caller's ACLs. */
+  readonly producer: Pick<Producer, 'send'>
+  /** May describe and read everything, so the handler must remove from its results what the caller may not see. */
+  readonly readOnly: Cluster
   /** Returns undefined if the node is down or unknown. */
   addressOf(nodeId: number): NetAddress | undefined
 }

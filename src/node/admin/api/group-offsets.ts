@@ -80,7 +80,7 @@ function otherPartitions({ admin }: ApiContext, listed: readonly TopicPartition[
 }
 
 async function shareRows(context: ApiContext, { groupId }: DescribedGroup): Promise<OffsetRow[]> {
-  const known = await findShareOffsets(context.kafka.cluster, groupId)
+  const known = await findShareOffsets(context.kafka.readOnly, groupId)
   const progress = [...known, ...otherPartitions(context, known).map(emptyShareProgress)]
   const ends = await fetchHighWatermarks(context, progress)
   return progress.map(({ topic, partition, startOffset, lag, ...figures }) => ({

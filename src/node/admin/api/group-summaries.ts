@@ -149,7 +149,7 @@ async function fetchProgress(
   const asked = Array.from(byNode, async ([nodeId, ids]) => {
     const node = context.kafka.addressOf(nodeId)
     return (
-      node && fetchProgressAtNode(context.kafka.cluster, node, ids, { lane: 'progress', timeoutMs: NODE_QUERY_MS_MAX })
+      node && fetchProgressAtNode(context.kafka.readOnly, node, ids, { lane: 'progress', timeoutMs: NODE_QUERY_MS_MAX })
     )
   })
   return new Map((await Promise.all(asked)).flatMap((found) => [...(found ?? [])]))

@@ -255,7 +255,7 @@ async function byLeader<Asked extends TopicPartition>(
   return leaders
 }
 
-/** Sends a request to one node. Returns undefined if the node is down, times out or returns an error. */
+/** Sends a request to one node, as `kafka.readOnly`. Returns undefined if the node is down, times out or returns an error. */
 export async function askNode<T>(
   { kafka }: ApiContext,
   nodeId: number,
@@ -264,7 +264,7 @@ export async function askNode<T>(
 ): Promise<T | undefined> {
   const address = kafka.addressOf(nodeId)
   if (address === undefined) return undefined
-  const { cluster } = kafka
+  const cluster = kafka.readOnly
   return raceTimeout(cluster.env.timers, cluster.connectionTo(address).then(ask), timeoutMs).catch((error: unknown) => {
     if (isNodeQueryFailure(error)) return undefined
     throw error

@@ -90,11 +90,7 @@ export interface PathResourcePermission {
 }
 
 /** Returns whether the caller is authorized. Handlers use it for resources that the path does not name. */
-export interface IsAuthorized {
-  (operation: AclOperation, resource: AclResource, name: string): boolean
-  /** Whether the topic's own ACLs let the caller read it, but those of a topic whose records it has copies of don't. */
-  readonly isDeniedAsCopy?: (topic: string) => boolean
-}
+export type IsAuthorized = (operation: AclOperation, resource: AclResource, name: string) => boolean
 
 export interface OidcLoginOptions {
   readonly returnTo?: string | undefined

@@ -22,7 +22,8 @@ import type { ApiContext } from './context.ts'
 import { chunkedJsonResponse } from './json.ts'
 import { parseRequestBody, parseRequestQuery, rawRequestBody } from './input.ts'
 import type { IsAuthorized, Method, Operation, CallerIdentity } from './operation.ts'
-import { operations } from './operations.ts'
+import { type OperationName, operations } from './operations.ts'
+import { partialFailures } from './partial-failures.ts'
 import { pathParams } from './path-params.ts'
 import { QuotaMeter } from './quota-meter.ts'
 
@@ -46,6 +47,7 @@ interface Served {
     meter: QuotaMeter,
     requester: Caller['requester'],
   ) => unknown
+  readonly failureOf: ((result: never, input: never) => ApiError | undefined) | undefined
 }
 
 export type Router = (request: HttpRequest, context: ApiContext, caller: Caller) => Promise<HttpResponse>
@@ -82,9 +84,10 @@ function hint({ status, code, message }: ApiError, { visit, requester }: Caller)
 
 function routesOf(): readonly Route[] {
   const paths = new Map<string, Map<Method, Served>>()
-  for (const [name, operation] of Object.entries(operations)) {
+  for (const name of Object.keys(operations) as OperationName[]) {
+    const operation: Operation = operations[name]
     const byMethod = getOrInsert(paths, operation.path, () => new Map<Method, Served>())
-    byMethod.set(operation.method, { operation, handle: handlers[name as keyof typeof handlers] })
+    byMethod.set(operation.method, { operation, handle: handlers[name], failureOf: partialFailures[name] })
   }
   return [...paths].map(([path, byMethod]) => ({ segments: path.split('/'), byMethod }))
 }
@@ -103,7 +106,7 @@ async function answer(
   const method = request.method === 'HEAD' ? 'GET' : request.method
   const served = route.byMethod.get(method as Method)
   if (served === undefined) return methodNotAllowed(route)
-  const { operation, handle } = served
+  const { operation, handle, failureOf } = served
   const { params, query } = pathParams(route.segments, segments, request.query)
   const meter = new QuotaMeter(caller.quotas, caller.requester.principal, operation.quota)
   // Charge the quota before authorizing, as for Kafka requests, because denied requests also cost time.
@@ -119,9 +122,8 @@ async function answer(
     auditHttpRequest(log, caller.requester, { operation, ...input, outcome, answer })
   const asked = new HandlerAuthorizer(caller)
   const { principal } = caller.requester
-  const own = mayChangeMetadata(operation)
-    ? context.onBehalfOf?.({ principal, holds: () => caller.visit.holds })
-    : undefined
+  const commandCaller = mayChangeMetadata(operation) ? { principal, holds: () => caller.visit.holds } : undefined
+  const own = context.onBehalfOf?.(caller.requester, commandCaller)
   let value: unknown
   try {
     value = await handle(
@@ -136,8 +138,9 @@ async function answer(
     const refusal = refusalOf(error)
     const isRejected = refusal !== undefined && (refusal.status < 500 || refusal.code === 'NOT_READY')
     if (isRejected) meter.refund()
-    if (refusal?.status === 403) asked.logDenial()
-    else audit(isRejected ? 'failed' : 'unknown')
+    if (refusal?.status !== 403) audit(isRejected ? 'failed' : 'unknown')
+    // A broker logs its own denials.
+    else if (refusal === error) asked.logDenial()
     throw error
   } finally {
     own?.close()
@@ -145,6 +148,12 @@ async function answer(
   audit('done', value)
   // A scan may have waited for its turn, and then read records that were produced after a revocation.
   if (operation.method === 'GET') requireLogin(caller.visit)
+  const failure = failureOf?.(value as never, input as never)
+  if (failure !== undefined) {
+    const { code, message, headers } = failure
+    const result = { error: { code, message }, ...(value as object) }
+    return meter.charged({ ...(await chunkedJsonResponse(failure.status, result, new Turns(context.timers))), headers })
+  }
   const status = operation.status ?? 200
   if (status === 204) {
     const warnings = operation.warnsInHeader ? (value as readonly string[]) : []
@@ -163,7 +172,7 @@ async function answer(
   return operation.streamsBytes ? response : meter.charged(response)
 }
 
-/** The operations that only move records are too frequent to get a context of their own. */
+/** The operations that only move records are too frequent to get a connection for controller commands. */
 const mayChangeMetadata = ({ method, quota }: Operation): boolean =>
   method !== 'GET' && quota !== 'produce' && quota !== 'fetch'
 

@@ -23,6 +23,9 @@ import { type RecordJson, recordJson } from '../api/record-json.ts'
 import { ApiError } from '../errors.ts'
 import type { AcknowledgedReceipt } from './acknowledge.ts'
 import { RECEIVE_BYTES_MAX } from './limits.ts'
+import type { Requester } from '#foundation/security/acls/authorizer.ts'
+import { encodeRequester } from '#foundation/security/acls/relayed-requester.ts'
+import { clusterOnBehalfOf } from '../api/caller-cluster.ts'
 import type { QueueMembership } from './queue-membership.ts'
 import { encodeReceipt, newHolder } from './receipt.ts'
 
@@ -35,6 +38,8 @@ export interface ReceiveRequest {
   readonly signal: AbortSignal
   /** Called before each acquisition. It throws if the caller may no longer receive. */
   readonly admit: () => void
+  /** The brokers authorize the reading of the records with its ACLs. Absent only in tests. */
+  readonly requester?: Requester | undefined
 }
 
 export interface ReceivedRecord extends RecordJson {
@@ -219,7 +224,10 @@ export class Receive {
    * not reached.
    */
   async #read(acquired: Acquired, unsent: Map<number, number>, skipped: AcknowledgedReceipt[]): Promise<void> {
-    const { cluster, lane, addressOf } = this.#services
+    const { lane, addressOf } = this.#services
+    const { requester } = this.#request
+    const shared = this.#services.cluster
+    const cluster = requester === undefined ? shared : clusterOnBehalfOf(shared, encodeRequester(requester))
     const { topic, topicId } = this.#membership.queue
     const { leader, holder } = acquired
     for (const { partition, leaderEpoch, bytes: fetchBytes, spans } of acquired.partitions) {

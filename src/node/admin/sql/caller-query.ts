@@ -1,5 +1,5 @@
-// Runs one SQL query on behalf of an HTTP caller. The node's Kafka client bypasses ACLs and quotas, so both are applied
-// here.
+// Runs one SQL query on behalf of an HTTP caller. Its Kafka client has the caller's ACLs, and the caller's quotas are
+// applied here.
 
 import type { BrokerConfigs } from '#foundation/base/config/broker/broker-configs.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
@@ -49,7 +49,7 @@ export interface SqlServiceParts {
   /** Starts the restricted child process in which a query runs. */
   readonly processes: ConfinedProcesses
   /** Each query has its own client, so that it shares neither cached metadata nor a connection with other requests. */
-  readonly openClient: () => Cluster
+  readonly openClient: (requester: Requester) => Cluster
   readonly runQuery: (context: QueryContext, request: QueryRequest, listener: QueryListener) => Promise<QuerySummary>
 }
 
@@ -89,7 +89,7 @@ export class CallerQuery {
     const onRows = (found: readonly Row[]): void => {
       for (const row of found) rows.push(row)
     }
-    const cluster = openClient()
+    const cluster = openClient(this.#caller.requester)
     try {
       const summary = await runQuery(this.#context(cluster, otherFields), request, { onRows })
       // The query may have computed for a long time since its last fetch.

@@ -56,6 +56,19 @@ export class ApiCaller {
     return { status, ...error }
   }
 
+  /** Fails unless the response has an error status and the operation's result. */
+  async partlyFailed<Name extends OperationName>(
+    name: Name,
+    asked: Asked,
+  ): Promise<ApiErrorReply & { readonly result: OperationResponse<Operations[Name]> }> {
+    const operation: Operation = operations[name]
+    const { status, body } = await this.#send(operation, asked)
+    assert.ok(status >= 400, `${name} did not fail: ${body}`)
+    const { error, ...result } = JSON.parse(body) as { error: { code: string; message: string } }
+    assert.deepEqual(operation.answer!.safeParse(result).error?.issues, undefined, body)
+    return { status, ...error, result: result as OperationResponse<Operations[Name]> }
+  }
+
   #send({ method, path }: Operation, { params = {}, query = {}, body }: Asked): Promise<HttpAnswer> {
     const filled = path.replaceAll(/\{(\w+)\}/g, (_, name: string) =>
       encodeURIComponent(params[name] ?? assert.fail(`${path} needs ${name}`)),

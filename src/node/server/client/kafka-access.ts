@@ -14,13 +14,14 @@ import type { SqlService } from '#node/admin/sql/sql-service.ts'
 import { Tails, type TailsOptions } from '#node/admin/tail/tails.ts'
 import type { NodeMonitoring } from '#node/admin/watch/node-monitoring.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
-import { Producer } from '#clients/client/producer/producer.ts'
+import { CallerProducers } from '#node/admin/api/caller-producers.ts'
+import { clusterOnBehalfOf } from '#node/admin/api/caller-cluster.ts'
 import type { MetadataView } from '#kafka/controller/metadata/metadata-view.ts'
 import { Limiter } from '#foundation/env/limiter.ts'
-import type { NetAddress } from '#foundation/env/network.ts'
 import { NodeClient, type NodeClientOptions, NODE_CLIENT_TIMEOUT_MS } from './node-client.ts'
 import type { CommandCaller } from '#kafka/controller/command-caller.ts'
-import { withOverrides } from '#foundation/base/with-overrides.ts'
+import type { Requester } from '#foundation/security/acls/authorizer.ts'
+import { encodeRequester } from '#foundation/security/acls/relayed-requester.ts'
 
 /** The limit on concurrent record scans, each of which may hold tens of megabytes. */
 const SCANS_MAX = 2
@@ -45,13 +46,17 @@ export interface LazyAdminKafkaClientOptions extends NodeClientOptions {
   readonly cleaner?: ApiContext['cleaner']
 }
 
-export class LazyAdminKafkaClient implements LocalKafkaClient {
+const refuseToProduce = (): never => {
+  throw new Error('only a caller can produce')
+}
+
+export class LazyAdminKafkaClient {
   readonly #options: LazyAdminKafkaClientOptions
   readonly #client: NodeClient
   readonly #iceberg: IcebergTables
   readonly #scans = new Limiter(SCANS_MAX)
-  #cluster: Cluster | undefined
-  #producer: Producer | undefined
+  readonly #readOnly: Cluster
+  readonly #producers: CallerProducers
   #sql: SqlService | undefined
   #tails: Tails | undefined
   #isClosed = false
@@ -59,6 +64,16 @@ export class LazyAdminKafkaClient implements LocalKafkaClient {
   constructor(options: LazyAdminKafkaClientOptions) {
     this.#options = options
     this.#client = new NodeClient(options)
+    this.#readOnly = this.#client.open('chronik-api')
+    this.#producers = new CallerProducers(this.#readOnly, {
+      lingerMs: 0,
+      deliveryTimeoutMs: NODE_CLIENT_TIMEOUT_MS,
+      requestTimeoutMs: NODE_CLIENT_TIMEOUT_MS,
+      autoCreateTopics: false,
+      // A caller's requests share batches, so a refused record must not fail the others in its batch.
+      isolatesRefusals: true,
+      partitionCountOf: (topic) => options.admin.partitionCount(topic),
+    })
     this.#iceberg = new IcebergTables(options.controller, options.env.clock)
   }
 
@@ -84,53 +99,44 @@ export class LazyAdminKafkaClient implements LocalKafkaClient {
       cleaner,
       timers,
       isClosing: () => this.#isClosed,
-      kafka: this,
+      kafka: this.#clientOf(this.#readOnly, refuseToProduce),
       watch,
       feed,
       reports,
       scans,
       registry,
-      onBehalfOf: (caller) => this.#onBehalfOf(caller, context),
+      onBehalfOf: (requester, caller) => this.#onBehalfOf(requester, caller, context),
     }
     return context
   }
 
-  #onBehalfOf(caller: CommandCaller, shared: ApiContext): { readonly context: ApiContext; close(): void } {
+  #onBehalfOf(
+    requester: Requester,
+    caller: CommandCaller | undefined,
+    shared: ApiContext,
+  ): { readonly context: ApiContext; close(): void } {
+    const encoded = encodeRequester(requester)
+    const home = caller && this.#client.withCommandsOf(caller, this.#readOnly)
+    const kafka = this.#clientOf(clusterOnBehalfOf(home?.cluster ?? this.#readOnly, encoded), (record) =>
+      this.#producers.send(encoded, record),
+    )
+    const close = (): void => home?.close()
+    if (caller === undefined) return { context: { ...shared, kafka }, close }
     const controller = shared.controller.onBehalfOf(caller)
-    const admin = this.#options.admin.withController(controller)
-    const client = this.#client.onBehalfOf(caller, this.cluster)
-    const kafka = withOverrides<LocalKafkaClient>(this, { cluster: client.cluster })
-    return { context: { ...shared, controller, admin, kafka }, close: () => client.close() }
+    return { context: { ...shared, controller, admin: this.#options.admin.withController(controller), kafka }, close }
   }
 
-  get cluster(): Cluster {
-    this.#cluster ??= this.#client.open('chronik-api')
-    return this.#cluster
-  }
-
-  get producer(): Producer {
-    this.#producer ??= new Producer(this.cluster, {
-      lingerMs: 0,
-      deliveryTimeoutMs: NODE_CLIENT_TIMEOUT_MS,
-      requestTimeoutMs: NODE_CLIENT_TIMEOUT_MS,
-      autoCreateTopics: false,
-      // All callers share this producer's batches, so a refused record must not fail the others in its batch.
-      isolatesRefusals: true,
-      partitionCountOf: (topic) => this.#options.admin.partitionCount(topic),
-    })
-    return this.#producer
-  }
-
-  addressOf(nodeId: number): NetAddress | undefined {
-    return this.#client.addressOf(nodeId)
+  #clientOf(cluster: Cluster, send: LocalKafkaClient['producer']['send']): LocalKafkaClient {
+    const addressOf = (nodeId: number) => this.#client.addressOf(nodeId)
+    return { cluster, readOnly: this.#readOnly, producer: { send }, addressOf }
   }
 
   /** Resolves when the processes of all queries have ended. */
   async close(): Promise<void> {
     this.#isClosed = true
     this.#tails?.close()
-    this.#producer?.abort()
-    this.#cluster?.close()
+    this.#producers.abort()
+    this.#readOnly.close()
     await this.#sql?.close()
   }
 
@@ -138,7 +144,7 @@ export class LazyAdminKafkaClient implements LocalKafkaClient {
     const { env, controller, registry, sqlMetrics: metrics } = this.#options
     const { openSqlService } = await import('../admin/open-sql.ts')
     if (this.#isClosed) throw new ApiError('NOT_READY', 'the node is stopping')
-    const openClient = () => this.#client.open('chronik-sql')
+    const openClient = (requester: Requester) => this.#client.open('chronik-sql', requester)
     this.#sql ??= openSqlService({ env, config: controller.brokerConfigs(), metrics, registry, openClient })
     return this.#sql
   }

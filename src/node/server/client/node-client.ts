@@ -1,5 +1,6 @@
 // The Kafka client with which a node calls its cluster's brokers, including itself. It connects as a node, bypassing
-// listener authentication, and reaches itself without a socket.
+// listener authentication, and reaches itself without a socket. It never has a node's permissions: a request has those
+// of an HTTP caller, or may only describe and read (law R19 in docs/laws.md).
 
 import type { ClusterAdmin } from '#node/admin/cluster-admin.ts'
 import { assert } from '#foundation/base/assert.ts'
@@ -13,6 +14,9 @@ import type { InternalConnector } from './internal-connector.ts'
 import type { NodeListener } from '../metadata/registration.ts'
 import type { CommandCaller } from '#kafka/controller/command-caller.ts'
 import { withOverrides } from '#foundation/base/with-overrides.ts'
+import type { Requester } from '#foundation/security/acls/authorizer.ts'
+import { encodeRequester } from '#foundation/security/acls/relayed-requester.ts'
+import { readOnlyNodePrincipal } from '#foundation/security/identity/principal.ts'
 
 export const NODE_CLIENT_TIMEOUT_MS = 5_000
 const CONNECT_MS_MAX = 1_000
@@ -37,16 +41,16 @@ export class NodeClient {
     this.#listener = listener
   }
 
-  /** The caller must close the client. */
-  open(clientId: string): Cluster {
-    return this.#open(clientId, this.#network(this.#options.env.network))
+  /** Without `requester`, the client may only describe and read. The caller must close it. */
+  open(clientId: string, requester?: Requester): Cluster {
+    return this.#open(clientId, this.#network(this.#options.env.network), requester)
   }
 
   /**
    * A view of `shared` that sends the requests for the controller on behalf of `caller`. They always go through this
    * node, because no other node can check the caller's credential.
    */
-  onBehalfOf(caller: CommandCaller, shared: Cluster): { readonly cluster: Cluster; close(): void } {
+  withCommandsOf(caller: CommandCaller, shared: Cluster): { readonly cluster: Cluster; close(): void } {
     const { env, own } = this.#options
     const home = this.#open(shared.connectionOptions.clientId, {
       listen: (address, accept, options) => env.network.listen(address, accept, options),
@@ -56,7 +60,7 @@ export class NodeClient {
     return { cluster, close: () => home.close() }
   }
 
-  #open(clientId: string, network: Network): Cluster {
+  #open(clientId: string, network: Network, requester = this.#readOnly): Cluster {
     return new Cluster(
       { ...this.#options.env, network },
       {
@@ -64,6 +68,7 @@ export class NodeClient {
         // Requests that any node can serve go to this node first.
         homeFirst: true,
         clientId,
+        onBehalfOf: encodeRequester(requester),
         requestTimeoutMs: NODE_CLIENT_TIMEOUT_MS,
         connectTimeoutMs: CONNECT_MS_MAX,
       },
@@ -76,6 +81,10 @@ export class NodeClient {
     const node = admin.view().nodes.find((node) => node.nodeId === nodeId)
     const address = node?.kafka[this.#listener.name]
     return node?.up === true && address !== undefined ? parseHostPort(address) : undefined
+  }
+
+  get #readOnly(): Requester {
+    return { principal: readOnlyNodePrincipal(this.#options.nodeId), clientHost: '', listener: this.#listener.name }
   }
 
   get #own(): NetAddress {

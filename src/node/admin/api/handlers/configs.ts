@@ -1,7 +1,5 @@
 // Handlers that describe and alter configs.
 
-import { deadLetterTopicsIn } from '#foundation/base/config/topic/queue-configs.ts'
-import { ACL_REACH } from '#foundation/base/features/acl-reach.ts'
 import { alterConfig, type ConfigResource } from '#clients/client/admin/configs.ts'
 import { type DeletionPreview, previewConfigChange } from '#clients/client/admin/deletion-preview.ts'
 import { throwIfError } from '#clients/client/client-error.ts'
@@ -13,9 +11,8 @@ import { ConfigSource, configTypeIds } from '#foundation/base/config/resolve.ts'
 import { topicConfigs } from '#foundation/base/config/topic/topic-configs.ts'
 import type { ResponseOf } from '#foundation/protocol/message.ts'
 import { describeConfigs } from '#foundation/protocol/messages/describe-configs.ts'
-import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '#foundation/security/acls/acl-operations.ts'
+import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
 import { ApiError } from '../../errors.ts'
-import { requireAclsForConfigs, requireCopiesStayDenied, requirePermission } from '../access.ts'
 import type { Handlers, ApiContext } from '../context.ts'
 import { compareByCodeUnit } from '../../names.ts'
 import type { IsAuthorized, OperationResponse } from '../operation.ts'
@@ -29,9 +26,6 @@ export const configHandlers: Handlers<typeof configOperations> = {
   topicConfigs: ({ params: { name } }, context) => ofTopic(context, name),
 
   changeTopicConfigs: async ({ params: { name }, body }, context, may) => {
-    requireAclsForConfigs(context.controller, may, name, Object.entries(body.set ?? {}))
-    // The change must not let the caller read a denied topic's records in a copy, such as its dead-letter topic.
-    requireCopiesStayDenied(context.controller, may, { type: 'topic', name }, changesOf(body))
     const told = await alterWithPreview(context, { type: 'topic', name }, body, may)
     return { ...(await ofTopic(context, name)), ...told }
   },
@@ -39,10 +33,6 @@ export const configHandlers: Handlers<typeof configOperations> = {
   groupConfigs: ({ params: { id } }, context) => ofGroup(context, id),
 
   changeGroupConfigs: async ({ params: { id }, body }, context, may) => {
-    const entries = Object.entries(body.set ?? {}).map(([name, value]) => ({ name, value }))
-    for (const topic of deadLetterTopicsIn(entries))
-      requirePermission(may, AclOperation.write, AclResource.topic, topic)
-    requireCopiesStayDenied(context.controller, may, { type: 'group', name: id }, changesOf(body))
     const told = await alterWithPreview(context, { type: 'group', name: id }, body, may)
     return { ...(await ofGroup(context, id)), ...told }
   },
@@ -51,10 +41,6 @@ export const configHandlers: Handlers<typeof configOperations> = {
 
   changeConfigs: async ({ body }, context, may) => {
     const { node } = body
-    // This config decides what ACLs deny beyond what they name, so changing it needs the same ACL as changing them.
-    if (body.set?.[ACL_REACH] !== undefined) {
-      requirePermission(may, AclOperation.alter, AclResource.cluster, CLUSTER_RESOURCE_NAME)
-    }
     if (node !== undefined) addressOf(context, node)
     const resource = { type: 'broker', name: node === undefined ? '' : String(node) } as const
     const told = await alterWithPreview(context, resource, body, may)
@@ -67,14 +53,15 @@ export const configHandlers: Handlers<typeof configOperations> = {
  * the user should confirm it, which a caller can find out first with `dryRun`.
  */
 async function alterWithPreview(
-  { kafka: { cluster }, controller }: ApiContext,
+  { kafka: { cluster, readOnly }, controller }: ApiContext,
   resource: ConfigResource,
   body: Parameters<typeof changesOf>[0] & { readonly dryRun?: boolean | undefined },
   may: IsAuthorized,
 ): Promise<Partial<DeletionPreview>> {
   const changes = changesOf(body)
   const isVisible = (topic: string): boolean => may(AclOperation.describe, AclResource.topic, topic)
-  const preview = await previewConfigChange(cluster, resource, changes, isVisible)
+  const mayRead = (topic: string): boolean => may(AclOperation.read, AclResource.topic, topic)
+  const preview = await previewConfigChange(readOnly, resource, changes, isVisible, mayRead)
   const topic = resource.type === 'topic' ? controller.image.topics.get(resource.name) : undefined
   const isUnprotecting = changes[PROTECTION_CONFIG] === null && topic !== undefined && isProtected(topic.configs)
   const notes = isUnprotecting ? [`topic ${resource.name}: without ${PROTECTION_CONFIG}, it can be deleted`] : []

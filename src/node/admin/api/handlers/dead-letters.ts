@@ -1,25 +1,25 @@
-// Handlers that count a group's dead letters and redrive them. The node's Kafka client has every permission, so the
-// handlers check the caller's ACLs for each topic themselves. A compacted progress topic (`redriveTopicOf`) records
+// Handlers that count a group's dead letters and redrive them. A compacted progress topic (`redriveTopicOf`) records
 // which dead letters were sent. A queue has a dead-letter topic of its own.
 
 import { isOrderedByKey } from '#foundation/base/config/topic/ordering-configs.ts'
 import { redriveOrderWarning } from '#foundation/base/features/order-terms.ts'
-import { QUEUE_CONFIG, redriveTopicOf } from '#foundation/base/features/queue-terms.ts'
+import { QUEUE_CONFIG } from '#foundation/base/features/queue-terms.ts'
 import { deadLetterTopicsFor } from '#clients/client/redrive/dead-letter-topics.ts'
 import type { RecordContent } from '#clients/client/redrive/dead-letter.ts'
 import type { DeadLetter } from '#clients/client/redrive/dead-letter-scan.ts'
 import { countPendingDeadLetters } from '#clients/client/redrive/pending-dead-letters.ts'
-import { Redrive, transactionalIdOf } from '#clients/client/redrive/redrive.ts'
+import { Redrive } from '#clients/client/redrive/redrive.ts'
 import { findGroup } from '#clients/client/admin/groups.ts'
 import { Deadline } from '#foundation/env/retry.ts'
 import { contentBytes } from '#foundation/records/content-bytes.ts'
 import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
 import { ApiError } from '../../errors.ts'
-import { requireCreateOnTopic, requirePermission } from '../access.ts'
+import { requirePermission } from '../access.ts'
 import type { ApiContext, Handlers } from '../context.ts'
 import { parseCondition } from '../field-condition.ts'
 import { FieldFilter } from '../field-filter.ts'
 import { requirePartitionsExist } from '../leaders.ts'
+import { authorizeRedriveForOlderNodes, authorizeWriteForOlderNodes } from '../older-nodes.ts'
 import type { IsAuthorized, OperationInput, OperationResponse } from '../operation.ts'
 import {
   DEAD_LETTER_COUNT_MS_MAX,
@@ -31,7 +31,6 @@ import {
 import type { QuotaMeter } from '../quota-meter.ts'
 import { bytesJson } from '../record-json.ts'
 import { offsetsText, parseOffsets } from '../record-pages.ts'
-import { checkProduceTopic } from './produce.ts'
 import type { CallerTraffic } from '../../traffic/cluster-traffic.ts'
 
 type Operations = typeof deadLetterOperations
@@ -123,7 +122,11 @@ async function deadLetterTopicOf(
   may: IsAuthorized,
   groupId: string,
 ): Promise<string> {
-  const all = await deadLetterTopicsFor(kafka.cluster, groupId, controller.image.groupConfigs.get(groupId) ?? new Map())
+  const all = await deadLetterTopicsFor(
+    kafka.readOnly,
+    groupId,
+    controller.image.groupConfigs.get(groupId) ?? new Map(),
+  )
   const existing = all.filter((topic) => admin.partitionCount(topic) > 0)
   if (existing.length <= 1) return existing[0] ?? all[0] ?? ''
   const shown = existing.filter((topic) => may(AclOperation.read, AclResource.topic, topic))
@@ -133,11 +136,9 @@ async function deadLetterTopicOf(
   )
 }
 
-function requireReadOfDeadLetters({ admin }: ApiContext, may: IsAuthorized, topic: string): void {
+function requireReadOfDeadLetters(context: ApiContext, may: IsAuthorized, topic: string, execute = false): void {
   requirePermission(may, AclOperation.read, AclResource.topic, topic)
-  const progressTopic = redriveTopicOf(topic)
-  if (admin.partitionCount(progressTopic) > 0)
-    requirePermission(may, AclOperation.read, AclResource.topic, progressTopic)
+  authorizeRedriveForOlderNodes(context, may, topic, execute)
 }
 
 function authorizeRedrive(
@@ -147,24 +148,17 @@ function authorizeRedrive(
 ): void {
   if (from === '') throw new ApiError('BAD_REQUEST', `the group has no ${TOPIC_CONFIG}; give "from"`)
   if (to === from) throw new ApiError('BAD_REQUEST', '"to" names the dead-letter topic itself')
-  requireReadOfDeadLetters(context, may, from)
+  requireReadOfDeadLetters(context, may, from, execute)
   requirePartitionsExist(context, from, [])
   if (to !== undefined) requireWrite(context, may, to)
-  if (!execute) return
-  const progressTopic = redriveTopicOf(from)
-  requirePermission(may, AclOperation.write, AclResource.transactionalId, transactionalIdOf(from))
-  requirePermission(may, AclOperation.read, AclResource.topic, progressTopic)
-  if (context.admin.partitionCount(progressTopic) > 0) return requireWrite(context, may, progressTopic)
-  requirePermission(may, AclOperation.write, AclResource.topic, progressTopic)
-  requireCreateOnTopic(may, progressTopic)
 }
 
 function requireWrite(context: ApiContext, may: IsAuthorized, topic: string): void {
   requirePermission(may, AclOperation.write, AclResource.topic, topic)
-  checkProduceTopic(context, may, topic)
+  authorizeWriteForOlderNodes(context, may, topic)
 }
 
-/** Checks the caller's ACLs for each topic, because a dead letter's headers may name any topic. */
+/** A dead letter's headers may name any topic. A preview writes nothing, so no broker would deny it. */
 function denialOf(context: ApiContext, may: IsAuthorized, topic: string, access: 'read' | 'write'): string | undefined {
   try {
     if (access === 'read') requirePermission(may, AclOperation.read, AclResource.topic, topic)
@@ -220,7 +214,7 @@ async function deliveryWarnings(
   const seesAborted =
     !followsQueues &&
     controller.groupConfigs(groupId)['share.isolation.level'] === 'read_uncommitted' &&
-    (await findGroup(kafka.cluster, groupId))?.type === 'share'
+    (await findGroup(kafka.readOnly, groupId))?.type === 'share'
   const twice =
     'If a transaction of the redrive is aborted, this group may get its records twice. ' +
     'Set share.isolation.level to read_committed to prevent that.'

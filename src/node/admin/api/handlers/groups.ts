@@ -6,6 +6,7 @@
 import { assert } from '#foundation/base/assert.ts'
 import { deleteGroup, findGroup } from '#clients/client/admin/groups.ts'
 import { offsetAfterReset, type OffsetResetTarget } from '#clients/client/admin/offset-reset.ts'
+import { groupDeletionWarnings, shareResetWarnings } from '#clients/client/admin/protected-job-warnings.ts'
 import { Coordinator } from '#clients/client/coordinator.ts'
 import { commitOffsets, fetchCommitted, NON_MEMBER_COMMITTER } from '#clients/client/consumer/group-offsets.ts'
 import { clientPartitionKey, type TopicPartition } from '#clients/client/partition-offsets.ts'
@@ -60,17 +61,20 @@ export const groupHandlers: Handlers<Operations> = {
 
   group: ({ params: { id } }, context, may) => detailOf(context, id, may),
 
-  deleteGroup: async ({ params: { id } }, { kafka }) => {
+  deleteGroup: async ({ params: { id } }, { kafka }, may) => {
+    const isVisible = (topic: string): boolean => may(AclOperation.describe, AclResource.topic, topic)
+    const warnings = await groupDeletionWarnings(kafka.readOnly, id, isVisible)
     await deleteGroup(kafka.cluster, id)
+    return warnings
   },
 
   resetOffsets: async ({ params: { id }, body }, context, may) => {
     if (!may(AclOperation.read, AclResource.topic, body.topic)) {
       throw authorizationError(AclOperation.read, AclResource.topic, body.topic)
     }
-    const { cluster } = context.kafka
+    const { cluster, readOnly } = context.kafka
     const coordinator = new Coordinator(cluster, id)
-    const group = await findGroup(context.kafka.cluster, id, coordinator)
+    const group = await findGroup(readOnly, id)
     if (group !== undefined && group.members.length > 0) {
       throw new ApiError('NON_EMPTY_GROUP', `group ${id} has members; stop its consumers before resetting its offsets`)
     }
@@ -84,7 +88,7 @@ export const groupHandlers: Handlers<Operations> = {
     const timeoutMs = cluster.requestTimeoutMs
     const isShare = group?.type === 'share'
     const current = isShare
-      ? (await findShareOffsets(cluster, id)).map((partition) => ({ ...partition, offset: partition.startOffset }))
+      ? (await findShareOffsets(readOnly, id)).map((partition) => ({ ...partition, offset: partition.startOffset }))
       : await fetchCommitted(coordinator, id, wanted, timeoutMs)
     const before = new Map(current.map((partition) => [clientPartitionKey(partition), partition.offset]))
     const targets = await targetsOf(context, wanted, body.to)
@@ -99,7 +103,8 @@ export const groupHandlers: Handlers<Operations> = {
       from: before.get(clientPartitionKey(at)) ?? null,
       to: offset,
     }))
-    return { offsets }
+    const warnings = isShare && dryRun ? await shareResetWarnings(readOnly, offsets) : []
+    return { offsets, ...(warnings.length > 0 && { warnings }) }
   },
 }
 
@@ -141,14 +146,14 @@ async function readersOf(
 const COMMITTED_AT_ONCE = 500
 
 async function detailOf(context: ApiContext, id: string, may: IsAuthorized): Promise<GroupDetail> {
-  const coordinator = new Coordinator(context.kafka.cluster, id)
-  const group = await findGroup(context.kafka.cluster, id, coordinator)
+  const coordinator = new Coordinator(context.kafka.readOnly, id)
+  const group = await findGroup(context.kafka.readOnly, id, coordinator)
   if (group === undefined) throw new ApiError('GROUP_ID_NOT_FOUND', `there is no group ${id}`)
   const visible = <T extends { readonly topic: string }>(list: readonly T[]): T[] =>
     list.filter(({ topic }) => mayDescribeTopic(may, topic))
   const [rows, progress] = await Promise.all([
     offsetRowsOf(context, group, coordinator),
-    fetchGroupProgress(context.kafka.cluster, id, { lane: 'progress', includeHistory: true }),
+    fetchGroupProgress(context.kafka.readOnly, id, { lane: 'progress', includeHistory: true }),
   ])
   // A group whose members crash before their first commit has neither offsets nor, most of the time, an assignment.
   const isInCrashLoop = rows.length === 0 && progress?.partitions.some(({ status }) => status === 'stuck') === true

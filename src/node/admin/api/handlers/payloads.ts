@@ -20,9 +20,8 @@ export const payloadHandlers: Handlers<typeof payloadOperations> = {
       return { topics: [], nodes: [], missingNodes: [], warnings: [] }
     }
     const expectedNodes = context.admin.view().nodes.map(({ nodeId }) => nodeId)
-    // The node's own client may see everything.
     const maySeeConfigs = (name: string): boolean => may(AclOperation.describeConfigs, AclResource.topic, name)
-    const report = await fetchPayloadReport(context.kafka.cluster, { topic, expectedNodes, maySeeConfigs })
+    const report = await fetchPayloadReport(context.kafka.readOnly, { topic, expectedNodes, maySeeConfigs })
     const visible = report.topics
       .filter((found) => mayDescribeTopic(may, found.topic))
       .map((found) => (may(AclOperation.read, AclResource.topic, found.topic) ? found : withoutReason(found)))

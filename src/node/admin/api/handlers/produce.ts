@@ -1,15 +1,14 @@
 // Handlers for producing one record or a list.
 
-import { isLinkOrRestoreStateTopic } from '#foundation/base/features/link-status.ts'
 import { ProduceError } from '#clients/client/producer/produce-batch.ts'
 import type { ProducerRecord } from '#clients/client/producer/record-partitioner.ts'
 import { Turns } from '#foundation/env/turns.ts'
 import { contentBytes } from '#foundation/records/content-bytes.ts'
 import { ApiError } from '../../errors.ts'
-import { requireWriteOnScheduleTarget } from '../access.ts'
 import { apiErrorOfClientError } from '../client-errors.ts'
 import type { ApiContext, Handlers } from '../context.ts'
 import { requirePartitionsExist } from '../leaders.ts'
+import { authorizeWriteForOlderNodes } from '../older-nodes.ts'
 import type { IsAuthorized, OperationResponse } from '../operation.ts'
 import type { produceOperations } from '../operations/produce.ts'
 import { RecordEncoder } from '../record-encoding.ts'
@@ -53,15 +52,9 @@ export const produceHandlers: Handlers<typeof produceOperations> = {
   },
 }
 
-/**
- * Throws ApiError unless the node's client may produce to the topic for a caller that has Write on it. A schedule topic
- * delivers its records to a target topic later, so it also needs Write on that. A state topic is where a cluster link
- * or a restore remembers what it has copied.
- */
+/** Throws ApiError. */
 export function checkProduceTopic(context: ApiContext, may: IsAuthorized, topic: string): void {
-  requireWriteOnScheduleTarget(may, context.controller.image, topic)
-  if (isLinkOrRestoreStateTopic(topic))
-    throw new ApiError('BAD_REQUEST', `only a cluster link or a restore writes to ${topic}`)
+  authorizeWriteForOlderNodes(context, may, topic)
   requirePartitionsExist(context, topic, [])
 }
 

@@ -53,7 +53,8 @@ export const queueHandlers: Handlers<Operations> = {
     // Aborted when the caller disconnects, its login (`visit`) ends, or the response is sent.
     const signal = visit.watchExchange()
     if (signal === undefined) throw bad('receiving needs an HTTP connection')
-    const { records, bytes, warnings } = await (await context.queues()).receive({ groupId, ...body, signal, admit })
+    const queues = await context.queues()
+    const { records, bytes, warnings } = await queues.receive({ groupId, ...body, signal, admit, requester })
     if (signal.aborted) requireLogin(visit)
     meter.fetched(bytes)
     context.traffic.ofCaller(requester).fetched(body.topic, { bytes, records: records.length })

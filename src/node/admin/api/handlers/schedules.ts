@@ -1,5 +1,4 @@
-// Handlers for scheduled delivery. The node's Kafka client has every permission, so the handlers check the caller's
-// ACLs on both topics themselves. A schedule with `repeat` is delivered periodically, and one with `deduplication`
+// Handlers for scheduled delivery. A schedule with `repeat` is delivered periodically, and one with `deduplication`
 // makes the broker drop further schedules with the same deduplication id for a while.
 
 import { scheduleTargetOf } from '#foundation/base/config/topic/schedule-configs.ts'
@@ -17,15 +16,15 @@ import { Turns } from '#foundation/env/turns.ts'
 import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
 import { contentBytes } from '#foundation/records/content-bytes.ts'
 import { ApiError } from '../../errors.ts'
-import { requireCreateOnTopic, requirePermission } from '../access.ts'
+import { requirePermission } from '../access.ts'
 import { type ApiContext, catchUpMetadata, type Handlers } from '../context.ts'
 import { requirePartitionsExist } from '../leaders.ts'
 import type { OperationInput } from '../operation.ts'
 import type { scheduleOperations } from '../operations/schedules.ts'
+import { authorizeWriteForOlderNodes } from '../older-nodes.ts'
 import { RecordEncoder } from '../record-encoding.ts'
 import { bytesJson, decodeRequestBytes, type RequestBytes } from '../record-json.ts'
 import { mayDescribeTopic } from '../visible.ts'
-import { checkProduceTopic } from './produce.ts'
 
 type Operations = typeof scheduleOperations
 
@@ -83,7 +82,7 @@ export const scheduleHandlers: Handlers<Operations> = {
     const { topic, target, exists } = resolve(context, name)
     const { cluster, producer } = context.kafka
     requirePermission(may, AclOperation.write, AclResource.topic, topic)
-    checkProduceTopic(context, may, exists ? topic : target)
+    authorizeWriteForOlderNodes(context, may, exists ? topic : target)
     const dueMs = dueMsOf(body, cluster.env.clock.nowMs())
     const timing = { dueMs, repeat: body.repeat, deduplication: body.deduplication }
     // Refuse both options until the cluster's feature level shows that all nodes support them.
@@ -92,11 +91,7 @@ export const scheduleHandlers: Handlers<Operations> = {
     const id = body.id === undefined ? randomScheduleId(cluster.env.random) : idOf(body.id)
     const encoder = new RecordEncoder(context, requester, target, body)
     const record = scheduleRecordOf({ topic, id }, timing, await encoder.encode(body))
-    if (!exists) {
-      requireCreateOnTopic(may, topic)
-      requirePermission(may, AclOperation.read, AclResource.topic, topic)
-      await ensureScheduleTopic(cluster, target)
-    }
+    if (!exists) await ensureScheduleTopic(cluster, target)
     await producer.send(record)
     context.traffic.ofCaller(requester).produced(topic, { bytes: contentBytes(record), records: 1 })
     const image = context.controller.image.topics.get(topic)
@@ -109,7 +104,7 @@ export const scheduleHandlers: Handlers<Operations> = {
     const { topic, exists } = resolve(context, name)
     requirePermission(may, AclOperation.write, AclResource.topic, topic)
     if (!exists && !(await existsAfterCatchUp(context, name))) return { result: 'not-pending' }
-    checkProduceTopic(context, may, topic)
+    authorizeWriteForOlderNodes(context, may, topic)
     const result = await cancelSchedule(context.kafka.cluster, context.kafka.producer, { topic, id: idOf(body.id) })
     return { result: may(AclOperation.read, AclResource.topic, topic) ? result : 'unknown' }
   },

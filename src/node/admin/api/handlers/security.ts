@@ -62,7 +62,7 @@ export const securityHandlers: Handlers<Operations> = {
     const unmatchable = unmatchableAclProblem(binding)
     if (unmatchable !== undefined) throw new ApiError('INVALID_REQUEST', unmatchable)
     // Warns if a Deny leaves the topic's records readable in a copy, such as its dead-letter topic.
-    const warnings = await openCopyWarnings(kafka.cluster, [binding])
+    const warnings = await openCopyWarnings(kafka.readOnly, [binding])
     await addAcls(kafka.cluster, [binding])
     const unmatched = principalWarningsAt(controller)(binding.principal)
     if (unmatched !== undefined) warnings.unshift(unmatched)

@@ -10,6 +10,7 @@ import { isLinked, linkedTopicReadOnlyMessage } from '#foundation/base/features/
 import { twoReplicasWarnings } from '#foundation/base/two-replicas.ts'
 import { streamsTopicWarnings } from '#clients/client/admin/streams-warnings.ts'
 import { createTopic, deleteRecordsBefore, deleteTopic, increasePartitionCount } from '#clients/client/admin/topics.ts'
+import { deadLetterDeletionWarnings } from '#clients/client/admin/unprotected-dead-letters.ts'
 import { KafkaError } from '#clients/client/client-error.ts'
 import { clientPartitionKey } from '#clients/client/partition-offsets.ts'
 import { internalTopicSpec } from '#kafka/controller/internal-topics.ts'
@@ -25,7 +26,7 @@ import {
 import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
 import { ApiError } from '../../errors.ts'
 import { ElectionGrace } from '../../survival/election-grace.ts'
-import { requireAclsForConfigs, requireCreateOnTopic } from '../access.ts'
+import { requireCreateOnTopic } from '../access.ts'
 import type { Handlers, ApiContext } from '../context.ts'
 import {
   allPartitions,
@@ -71,7 +72,6 @@ export const topicHandlers: Handlers<typeof topicOperations> = {
       const message = `${name} is an internal topic; the cluster creates it with the right configs when it is needed`
       throw new ApiError('INVALID_TOPIC_EXCEPTION', message)
     }
-    requireAclsForConfigs(context.controller, may, name, Object.entries(configs ?? {}))
     // `meter.mutates` charges the caller's quota for partition mutations. A second call corrects the total.
     meter.mutates(partitions ?? 1)
     await createTopic(context.kafka.cluster, {
@@ -89,7 +89,11 @@ export const topicHandlers: Handlers<typeof topicOperations> = {
 
   deleteTopic: async ({ params: { name } }, { admin, kafka, controller }, may, _visit, meter) => {
     meter.mutates(admin.partitionCount(name))
-    const warnings = await streamsTopicWarnings(kafka.cluster, 'delete', [name], (group) => maySeeTopology(may, group))
+    const isVisible = (topic: string): boolean => may(AclOperation.describe, AclResource.topic, topic)
+    const warnings = await deadLetterDeletionWarnings(kafka.readOnly, [name], isVisible)
+    warnings.push(
+      ...(await streamsTopicWarnings(kafka.readOnly, 'delete', [name], (group) => maySeeTopology(may, group))),
+    )
     const { topics, webhooks } = controller.image
     if (webhooks.has(topics.get(name)?.id ?? '')) warnings.push(webhookDeletionWarning(name))
     await deleteTopic(kafka.cluster, name)
@@ -104,7 +108,7 @@ export const topicHandlers: Handlers<typeof topicOperations> = {
     const topic = context.controller.image.topics.get(name)
     const warning =
       topic && addedPartitionsWarning(name, topicConfigTextsIn(context.controller.topicConfigLayers(topic)))
-    const warnings = await streamsTopicWarnings(context.kafka.cluster, 'add-partitions', [name], (group) =>
+    const warnings = await streamsTopicWarnings(context.kafka.readOnly, 'add-partitions', [name], (group) =>
       maySeeTopology(may, group),
     )
     if (warning !== undefined) warnings.unshift(warning)

@@ -137,7 +137,7 @@ async function transactionsOf(
 
 async function existing(context: ApiContext, id: string): Promise<TransactionDescription> {
   const mayExist = id !== '' && transactionStatePartitionCount(context) > 0
-  const found = mayExist ? await findTransaction(context.kafka.cluster, id) : undefined
+  const found = mayExist ? await findTransaction(context.kafka.readOnly, id) : undefined
   if (found !== undefined) return found
   throw new ApiError('TRANSACTIONAL_ID_NOT_FOUND', `there is no transactional id ${id}`)
 }

@@ -484,6 +484,6 @@ export const clusterOperations = {
         z.array(z.strictObject({ ...partitionName, why: z.string() })),
       ),
     }),
-    errors: ['NO_LEADER'],
+    errors: ['INCOMPLETE', 'NO_LEADER'],
   },
 } as const satisfies Readonly<Record<string, Operation>>

@@ -83,6 +83,7 @@ export const deadLetterOperations = {
     details: [
       'It works as [`chronik group redrive`](../guides/queues.md#redriving-dead-letters) does, and needs the same ACLs.',
       `One request works for at most ${REDRIVE_MS_MAX / 1000} s. Repeating it continues, and sends no record twice.`,
+      'With `execute`, the error `INCOMPLETE` has status 503 if the request stopped early, and otherwise 409 if a dead letter has failed.',
     ].join('\n'),
     body: z.strictObject({
       from,
@@ -126,6 +127,6 @@ export const deadLetterOperations = {
       ),
       warnings: z.array(z.string()),
     }),
-    errors: ['UNKNOWN_TOPIC_OR_PARTITION', 'PRODUCER_FENCED', 'TIMED_OUT'],
+    errors: ['UNKNOWN_TOPIC_OR_PARTITION', 'INCOMPLETE', 'PRODUCER_FENCED', 'TIMED_OUT'],
   },
 } as const satisfies Readonly<Record<string, Operation>>

@@ -103,7 +103,8 @@ export const produceOperations = {
     subject: 'Records',
     summary: 'Produces a list of records',
     details: [
-      'Each record is stored or refused on its own, so **check the counts in the response**: the status is 200 even if some fail.',
+      'Status 200 means that every record is durable. Each is stored or refused on its own, so an error response has these results too.',
+      'Its status is 504 if an outcome is unknown, and 503 if a retry could store more. Send only the records that failed again.',
       `The stored records of a partition keep their order. ${SIZES}`,
       '',
       'A key, value or header value is a string, `{"base64": "…"}`, `{"text": "…"}` or null. Give a JSON value as a string, which is',
@@ -132,6 +133,6 @@ export const produceOperations = {
       ),
       warnings: encodingWarningsField,
     }),
-    errors: ['UNKNOWN_TOPIC_OR_PARTITION'],
+    errors: ['UNKNOWN_TOPIC_OR_PARTITION', 'INVALID_RECORD', 'MESSAGE_TOO_LARGE', 'TIMED_OUT'],
   },
 } as const satisfies Readonly<Record<string, Operation>>

@@ -94,5 +94,6 @@ export const scrubOperations = {
       'already running a requested pass continues it. The response does not wait for the passes.',
     body: z.strictObject({}),
     answer: scrubStatus,
+    errors: ['INCOMPLETE'],
   },
 } as const satisfies Readonly<Record<string, Operation>>

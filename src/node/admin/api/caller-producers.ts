@@ -1,0 +1,61 @@
+// The producers of a node's HTTP callers (decision 0239). A broker authorizes a batch as a whole, so callers can't share
+// one. A caller has a producer only while its records are in flight. The next caller takes it over with its producer
+// id, so the brokers' producer state grows with the concurrent callers, not with all callers.
+
+import type { Cluster } from '#clients/client/cluster.ts'
+import { type ProducedRecordMetadata, ProduceError } from '#clients/client/producer/produce-batch.ts'
+import { ProducerBuffer } from '#clients/client/producer/producer-buffer.ts'
+import { PRODUCER_DEFAULTS, type ProducerOptions } from '#clients/client/producer/producer-options.ts'
+import { Producer } from '#clients/client/producer/producer.ts'
+import type { ProducerRecord } from '#clients/client/producer/record-partitioner.ts'
+import { HTTP_CONNECTIONS_MAX } from '#foundation/env/http.ts'
+
+/** Each connection can have another caller. */
+export const PRODUCING_CALLERS_MAX = HTTP_CONNECTIONS_MAX
+
+interface Lease {
+  readonly producer: Producer
+  caller: string
+}
+
+export class CallerProducers {
+  readonly #cluster: Cluster
+  readonly #options: Partial<ProducerOptions>
+  /** By caller, the oldest lease first. */
+  readonly #leases = new Map<string, Lease>()
+  #isAborted = false
+
+  /** `options.bufferBytes` limits the records of all callers together. */
+  constructor(cluster: Cluster, options: Partial<ProducerOptions>) {
+    this.#cluster = cluster
+    const sharedBuffer = new ProducerBuffer(options.bufferBytes ?? PRODUCER_DEFAULTS.bufferBytes)
+    this.#options = { ...options, sharedBuffer }
+  }
+
+  /** See `Producer.send`. `caller` is the result of `encodeRequester`. */
+  send(caller: string, record: ProducerRecord): Promise<ProducedRecordMetadata> {
+    if (this.#isAborted) return Promise.reject(new ProduceError('refused', 'the node is stopping'))
+    const lease = this.#leases.get(caller) ?? this.#lease(caller)
+    if (lease !== undefined) return lease.producer.send(record)
+    const message = `${PRODUCING_CALLERS_MAX} other callers have records in flight on this node; try again`
+    return Promise.reject(new ProduceError('refused', message))
+  }
+
+  abort(): void {
+    this.#isAborted = true
+    for (const { producer } of this.#leases.values()) producer.abort()
+  }
+
+  #lease(caller: string): Lease | undefined {
+    const idle = [...this.#leases.values()].find(({ producer }) => producer.bufferedBytes === 0)
+    if (idle !== undefined) this.#leases.delete(idle.caller)
+    else if (this.#leases.size >= PRODUCING_CALLERS_MAX) return undefined
+    const lease: Lease = idle ?? {
+      producer: new Producer(this.#cluster, { ...this.#options, onBehalfOf: () => lease.caller }),
+      caller,
+    }
+    lease.caller = caller
+    this.#leases.set(caller, lease)
+    return lease
+  }
+}
