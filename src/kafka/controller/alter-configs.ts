@@ -62,6 +62,7 @@ import {
   protectedDefaultsChange,
 } from './topic-rules/protection.ts'
 import { featureLevelProblem, topicConfigProblem } from './topic-rules/validate.ts'
+import { webhookTopicConfigs } from '#foundation/base/config/topic/webhook-configs.ts'
 import { listsGssapi } from '#foundation/base/config/security/kerberos-configs.ts'
 
 /** Types other than those of `ResourceType` are answered with INVALID_REQUEST. */
@@ -141,6 +142,7 @@ export function decideAlterConfigs(
     // those ACLs by omitting it.
     for (const name of current.keys()) if (name !== FORMER_SOURCES_CONFIG) wanted.set(name, null)
     if (asksForProtection(current)) wanted.delete(PROTECTION_CONFIG)
+    for (const name of Object.keys(webhookTopicConfigs)) wanted.delete(name)
     for (const { name, value } of resource.configs) {
       if (value === null) return commandError('INVALID_CONFIG', `Null value not supported for ${name}.`)
       wanted.set(name, value)

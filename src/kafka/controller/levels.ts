@@ -26,6 +26,7 @@ import {
 } from './commands.ts'
 import { activeFeatureLevelOf, type MetadataImage } from './metadata/metadata-image.ts'
 import type { MetadataRecord } from './metadata/metadata-records.ts'
+import { signatureRequiredRecord } from './webhook-commands.ts'
 
 /** Returns what a node reports about its process, or undefined if it is not connected or has not reported yet. */
 export type NodeBuildLookup = (node: NodeId) =>
@@ -96,7 +97,7 @@ export const featureCommands = {
 }
 
 function decideUpdateFeatures(
-  state: Nodes & Pick<MetadataImage, 'brokerConfigs'>,
+  state: MetadataImage,
   updates: readonly FeatureUpdate[],
   { buildOf, aclReach }: CommandContext,
 ): CommandDecision<MetadataRecord, CommandResult> {
@@ -112,16 +113,18 @@ function decideUpdateFeatures(
     if (update.feature === CHRONIK_FEATURE_NAME) level = Math.max(level, update.maxVersionLevel)
   }
   if (level === present) return { changes: [], response: COMMAND_OK }
-  const raise: MetadataRecord = { type: 'level', level }
+  const marksWebhooks = present < FeatureLevel.SAFE_DEFAULTS && level >= FeatureLevel.SAFE_DEFAULTS
+  const marks = marksWebhooks ? [...state.webhooks.keys()].map(signatureRequiredRecord) : []
+  const raise: MetadataRecord[] = [{ type: 'level', level }, ...marks]
   if (endsInheritedAclReach(state, level))
-    return { changes: [...strictAclReachRecords(state), raise], response: COMMAND_OK }
+    return { changes: [...strictAclReachRecords(state), ...raise], response: COMMAND_OK }
   // Store the reach, so that a lower level does not widen it. But a node of 0.6.0 takes the widest reach whatever is
   // stored, and the others must agree with it.
   const keepsReach =
     wouldWidenAclReach(state, aclReach, level) &&
     whyLevelUpgradeBlocked(state, FeatureLevel.ACL_REACH, buildOf) === undefined
   const kept = keepsReach ? [aclReachRecord(aclReach)] : []
-  return { changes: [...kept, raise], response: COMMAND_OK }
+  return { changes: [...kept, ...raise], response: COMMAND_OK }
 }
 
 function refusalOf(

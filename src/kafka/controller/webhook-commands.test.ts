@@ -1,7 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
+import { SIGNATURE_REQUIRED_CONFIG, WEBHOOK_PARAMETERS_CONFIG } from '#foundation/base/config/topic/webhook-configs.ts'
+import { CHRONIK_FEATURE_NAME, FeatureLevel } from '#foundation/base/format-level.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
+import { ResourceType } from './commands.ts'
+import { UpgradeType } from './levels.ts'
 import { encodeMetadataRecord, isSecretRecord, type MetadataRecord } from './metadata/metadata-records.ts'
 import { applyRecord } from './metadata/metadata-state.ts'
 import { LoglessController } from './testing/logless-controller.ts'
@@ -36,4 +39,19 @@ test('a deleted topic leaves no secret behind, and a dump hides the record', asy
   assert.equal(commands.state.webhooks.size, 1)
   assert.equal(applyRecord(commands.state, { type: 'topicDeleted', topicId: ID }).webhooks.size, 0)
   assert.ok(isSecretRecord(encodeMetadataRecord({ type: 'webhook', topicId: ID, webhook: null })))
+})
+
+test("an upgrade marks the topics with an earlier secret, and a tool that replaces all configs can't open them", async () => {
+  const commands = controllerWith(FeatureLevel.SAFE_DEFAULTS - 1, topic)
+  const configs = () => Object.fromEntries(commands.state.topics.get('hooks')!.configs)
+  await commands.setWebhook(SET)
+  assert.deepEqual(configs(), {})
+  const upgrade = { feature: CHRONIK_FEATURE_NAME, upgradeType: UpgradeType.upgrade }
+  await commands.updateFeatures([{ ...upgrade, maxVersionLevel: FeatureLevel.SAFE_DEFAULTS }])
+  assert.deepEqual(configs(), { [SIGNATURE_REQUIRED_CONFIG]: 'true' })
+  for (const parameters of ['key=first', 'key=second'])
+    await commands.pinWebhookParameters({ topic: 'hooks', parameters })
+  const replaced = { resourceType: ResourceType.topic, resourceName: 'hooks', configs: [] }
+  assert.equal((await commands.alterConfigs([replaced]))[0]!.errorCode, ErrorCode.NONE)
+  assert.deepEqual(configs(), { [SIGNATURE_REQUIRED_CONFIG]: 'true', [WEBHOOK_PARAMETERS_CONFIG]: 'key=first' })
 })

@@ -2,6 +2,11 @@
 // an unknown outcome.
 
 import { scheduleTargetOf } from '#foundation/base/config/topic/schedule-configs.ts'
+import {
+  SIGNATURE_REQUIRED_CONFIG,
+  WEBHOOK_PARAMETERS_CONFIG,
+  webhookParametersProblem,
+} from '#foundation/base/config/topic/webhook-configs.ts'
 import { isLinkOrRestoreStateTopic, isLinkStagingTopic } from '#foundation/base/features/link-status.ts'
 import { CHRONIK_FEATURE_NAME, FeatureLevel } from '#foundation/base/format-level.ts'
 import { json } from '#foundation/protocol/json.ts'
@@ -21,6 +26,7 @@ import {
   type MetadataDecision,
 } from './commands.ts'
 import { activeFeatureLevelOf, type TopicImage } from './metadata/metadata-image.ts'
+import type { MetadataRecord } from './metadata/metadata-records.ts'
 import type { MetadataState } from './metadata/metadata-state.ts'
 import { webhookRecordFields } from './records/webhook.ts'
 
@@ -72,6 +78,36 @@ export const webhookCommands = {
         return onlyPrevious ? { ...before, previous: null } : null
       }),
   }),
+  /** Stores the parameters of a signed post, unless the topic has some. So of two first posts, one decides. */
+  pinWebhookParameters: defineCommand({
+    ...COMMON,
+    since: FeatureLevel.SAFE_DEFAULTS,
+    // A node that lacks the parameters runs this command itself.
+    waitsForAllNodes: () => false,
+    args: json.tuple(json.object({ topic: json.string, parameters: json.string })),
+    decide: (state, [{ topic: name, parameters: value }]) => {
+      const topic = state.topics.get(name)
+      if (topic === undefined || !state.webhooks.has(topic.id)) return { changes: [], response: noWebhook(name) }
+      const problem = webhookParametersProblem(value)
+      if (problem !== undefined) return { changes: [], response: commandError('INVALID_REQUEST', problem) }
+      const pin: MetadataRecord = { type: 'topicConfig', topicId: topic.id, name: WEBHOOK_PARAMETERS_CONFIG, value }
+      const isPinned = (topic.configs.get(WEBHOOK_PARAMETERS_CONFIG) ?? '').trim() !== ''
+      return { changes: [...(isPinned ? [] : [pin]), ...marksOf(state, topic)], response: COMMAND_OK }
+    },
+  }),
+}
+
+export const signatureRequiredRecord = (topicId: string): MetadataRecord => ({
+  type: 'topicConfig',
+  topicId,
+  name: SIGNATURE_REQUIRED_CONFIG,
+  value: 'true',
+})
+
+/** A topic that has had a secret goes on refusing unsigned posts without it. */
+function marksOf(state: MetadataState, { id, configs }: TopicImage): MetadataRecord[] {
+  const isMarked = configs.get(SIGNATURE_REQUIRED_CONFIG) === 'true'
+  return isMarked || activeFeatureLevelOf(state) < FeatureLevel.SAFE_DEFAULTS ? [] : [signatureRequiredRecord(id)]
 }
 
 /** `change` returns the topic's new webhook, null to remove it, or an error. */
@@ -90,7 +126,10 @@ function decideWebhook(
   const after = change(state.webhooks.get(topic.id), topic)
   if (after !== null && 'errorCode' in after) return refuse(after)
   return {
-    changes: [{ type: 'webhook', topicId: topic.id, webhook: after && webhookRecordFields(after) }],
+    changes: [
+      { type: 'webhook', topicId: topic.id, webhook: after && webhookRecordFields(after) },
+      ...marksOf(state, topic),
+    ],
     response: COMMAND_OK,
   }
 }

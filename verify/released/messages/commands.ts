@@ -112,6 +112,7 @@ const laterCommands: { readonly [Name in LaterCommand]: readonly Exchange<Name>[
   rememberDeniedGroups: [[[{ user: 'alice', groups: ['g'], issuedMs: LARGE }], COMMAND_OK]],
   setWebhook: [[[{ topic: 't', secret: 's', by: 'User:admin', scheme: 'stripe' }], COMMAND_OK]],
   rotateWebhook: [[[{ topic: 't', secret: 's', by: 'User:admin', overlapMs: 1000 }], COMMAND_OK]],
+  pinWebhookParameters: [[[{ topic: 't', parameters: 'keyPointer=/id' }], COMMAND_OK]],
   removeWebhook: [[[{ topic: 't', onlyPrevious: true }], COMMAND_OK]],
   alterClientQuotas: [
     [

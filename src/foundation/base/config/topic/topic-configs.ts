@@ -20,6 +20,7 @@ import { leaderRackConfigs } from './leader-rack-configs.ts'
 import { formerSourcesConfigs } from './former-sources.ts'
 import { limitTopicConfigs } from './limit-configs.ts'
 import { orderingTopicConfigs } from './ordering-configs.ts'
+import { webhookTopicConfigs } from './webhook-configs.ts'
 import { queueTopicConfigs } from './queue-configs.ts'
 import { throttledReplicasConfig } from '../broker/reassignment-configs.ts'
 import { scheduleTopicConfigs } from './schedule-configs.ts'
@@ -288,6 +289,7 @@ export const topicConfigs = {
   ...queueTopicConfigs,
   ...limitTopicConfigs,
   ...orderingTopicConfigs,
+  ...webhookTopicConfigs,
   ...formerSourcesConfigs,
   ...leaderRackConfigs,
   ...deletionProtectionConfigs,

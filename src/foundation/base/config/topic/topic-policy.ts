@@ -112,6 +112,7 @@ const SCHEDULE = { ...PLAIN, level: FeatureLevel.SCHEDULES } as const
 const QUEUE = { ...PLAIN, level: FeatureLevel.QUEUES, link: 'once' } as const
 const LIMIT = { ...PLAIN, level: FeatureLevel.QUEUE_LIMITS } as const
 const PROTECTION = { ...PLAIN, level: FeatureLevel.DELETION_PROTECTION } as const
+const WEBHOOK = { ...PLAIN, level: FeatureLevel.SAFE_DEFAULTS, file: 'explicit' } as const
 
 export const topicPolicies = {
   'cleanup.policy': { ...PLAIN, deletion: GAINS_POLICY, safer: common },
@@ -222,6 +223,10 @@ export const topicPolicies = {
   // Each cluster lifts its own protection, and a prune never does.
   'chronik.deletion.protection': { ...PROTECTION, link: 'once', file: 'explicit' },
   'chronik.deletion.protection.defaults': { ...PROTECTION, link: 'never', file: 'transient' },
+
+  // A prune must not open a topic to unsigned posts or to replays.
+  'chronik.webhook.signature.required': WEBHOOK,
+  'chronik.webhook.parameters': WEBHOOK,
 
   'chronik.leader.racks': { ...PLAIN, level: FeatureLevel.RACKS, link: 'never' },
   'chronik.restored.from': RESTORE,
