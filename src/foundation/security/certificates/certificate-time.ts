@@ -1,5 +1,6 @@
 // Parses the times of a certificate's validity.
 
+import { X509Certificate } from 'node:crypto'
 import { parsePointInTime } from '#foundation/base/text/point-in-time.ts'
 
 const MONTHS = ['Jan', 'Feb', 'Mar', 'Apr', 'May', 'Jun', 'Jul', 'Aug', 'Sep', 'Oct', 'Nov', 'Dec']
@@ -14,4 +15,15 @@ export function certificateTimeMs(text: string): number | undefined {
   const date = `${year}-${padded(MONTHS.indexOf(month) + 1)}-${padded(day)}T${time}Z`
   const found = parsePointInTime(date, { nowMs: undefined, offsetMs: () => 0 })
   return found.ok ? found.timeMs : undefined
+}
+
+/** Parsing a certificate takes longer than a small request, and a connection's requests share their certificate. */
+const expiries = new WeakMap<Uint8Array, number>()
+
+/** The first time at which the certificate, in DER, is not valid any more. Its validity includes its last second. */
+export function certificateExpiryMs(certificate: Uint8Array): number {
+  const expiryMs =
+    expiries.get(certificate) ?? (certificateTimeMs(new X509Certificate(certificate).validTo) ?? -Infinity) + 1_000
+  expiries.set(certificate, expiryMs)
+  return expiryMs
 }

@@ -16,6 +16,7 @@ import {
   isCredentialRevoked,
   type Revocations,
 } from '#foundation/security/identity/revocation.ts'
+import { certificateExpiryMs } from '#foundation/security/certificates/certificate-time.ts'
 import { ApiError } from '../errors.ts'
 import { isFromLocalProxy } from '../request-guard.ts'
 import { poll, sleepFor } from '#foundation/env/retry.ts'
@@ -247,15 +248,19 @@ export class HttpAuthenticator {
     return this.#options.offersHttps === true && encrypted !== true && !isLoopback(remoteHost)
   }
 
-  /** Throws ApiError if the certificate is revoked. */
+  /** Throws ApiError if the certificate is revoked, or has expired since the TLS handshake. */
   #identifyCertificate(request: HttpRequest, principal: Principal, certificate: Uint8Array): IdentifiedCaller {
+    const expiresMs = certificateExpiryMs(certificate)
+    const hasExpired = (): boolean => this.#options.env.clock.nowMs() >= expiresMs
     const holds = (): boolean => {
       const revocations = this.#options.revocations()
-      return revocations === undefined || !isCertificateRevoked(revocations, principal, certificate)
+      return !hasExpired() && (revocations === undefined || !isCertificateRevoked(revocations, principal, certificate))
     }
     if (holds()) return { principal, by: 'certificate', holds }
-    this.#audit(request, { mechanism: 'TLS', user: principal.name, reason: CREDENTIAL_REVOKED })
-    throw new ApiError('UNAUTHORIZED', `authentication failed: ${CREDENTIAL_REVOKED}`)
+    const reason = hasExpired() ? 'the client certificate has expired' : CREDENTIAL_REVOKED
+    this.#audit(request, { mechanism: 'TLS', user: principal.name, reason })
+    // A renewed certificate takes a new handshake.
+    throw new ApiError('UNAUTHORIZED', `authentication failed: ${reason}`, { headers: { connection: 'close' } })
   }
 
   /** Throws ApiError. As on the Kafka listeners, only the log says why a ticket is refused. */
