@@ -208,6 +208,7 @@ test('bad input is refused before the stream begins, and an id of another topic 
   const refusal = async (target: string, id?: string) => (await tail(target, id)).refusal()
   assert.match(await refusal('absent'), /^404 /)
   assert.match(await refusal('one?partition=1'), /^404 .* partition 0 alone/)
+  assert.match(await refusal(`one?time=${Date.now() + 3_600_000}`), /^503 .* ahead of the node's clock/)
   assert.match(await refusal('one?offset=1&time=1'), /^400 .* exclude each other/)
   assert.match(await refusal('one?jsonValue=1'), /^400 .* needs jsonPath/)
   for (const id of ['abc', '0:-1', '0:1,', `0:${2n ** 63n}`])

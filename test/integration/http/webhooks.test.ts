@@ -14,6 +14,11 @@ import { callHttp } from '#foundation/env/node/http/http-client.ts'
 import { HANG_MS } from '#foundation/env/node/testing/event-loop.ts'
 import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
 import { WEBHOOK_SCHEMES, type WebhookScheme } from '#foundation/security/webhooks/webhook.ts'
+import {
+  SIGNATURE_REQUIRED_CONFIG,
+  WEBHOOK_PARAMETERS_CONFIG,
+  WEBHOOK_PARAMETERS_LENGTH_MAX,
+} from '#foundation/base/config/topic/webhook-configs.ts'
 import { API_PATH } from '#node/admin/api-path.ts'
 import { ApiCaller } from '#node/admin/testing/call-api.ts'
 import { type EventPost, signatureHeaders } from '#node/admin/testing/post-events.ts'
@@ -116,6 +121,50 @@ test('the signature covers the compressed body, and the quota counts the decompr
   assert.equal((await deliver(topic, FIRST, how)).status, 429)
 })
 
+test('the first signed post fixes the key and the headers, so that a replay cannot choose them', async () => {
+  const topic = 'pinned'
+  await createWithSecret(topic)
+  const statusOf = async (query: string, headers = {}) => (await deliver(topic, FIRST, { query, headers })).status
+  assert.equal(await statusOf('keyPointer=/mistyped'), 400)
+  assert.equal(await statusOf('keyPointer=%2Fid'), 201)
+  const cloudEvent = { 'ce-specversion': '1.0', 'ce-id': '1', 'ce-source': 's', 'ce-type': 't', 'ce-partitionkey': 'x' }
+  const replays = ['key=x', 'keyPointer=/id&headers=x-role', 'keyPointer=/id&keyOptional=true']
+  for (const query of replays) assert.equal(await statusOf(query, { 'x-role': 'admin' }), 400, query)
+  assert.equal(await statusOf('', cloudEvent), 400)
+  assert.deepEqual([await statusOf('keyPointer=/id'), await statusOf('')], [201, 201])
+  const setParameters = (text: string) => ({
+    params: { name: topic },
+    body: { set: { [WEBHOOK_PARAMETERS_CONFIG]: text } },
+  })
+  for (const text of ['keypointer=/id', `key=${'k'.repeat(WEBHOOK_PARAMETERS_LENGTH_MAX)}`]) {
+    assert.equal((await node.api.refused('changeTopicConfigs', setParameters(text))).status, 400)
+  }
+  await node.api.call('changeTopicConfigs', setParameters('cloudEvents=true'))
+  assert.equal(await statusOf('', cloudEvent), 201)
+  assert.deepEqual(
+    (await node.read(topic)).map(({ key }) => key),
+    ['evt_1', 'evt_1', 'evt_1', 'x'],
+  )
+})
+
+test('of two first posts with other parameters, only one is stored', async () => {
+  await createWithSecret('raced')
+  const replies = await Promise.all(['key=a', 'key=b'].map((query) => deliver('raced', FIRST, { query })))
+  assert.deepEqual(replies.map(({ status }) => status).toSorted(), [201, 400])
+})
+
+test('a topic that has lost its secret, and a copy with its configs, refuse unsigned posts', async () => {
+  await createWithSecret('original')
+  const { configs } = await node.api.call('topic', { params: { name: 'original' } })
+  await node.create('copy', { configs })
+  await node.api.call('removeWebhook', { body: { topic: 'original' } })
+  for (const topic of ['original', 'copy']) {
+    assert.match((await node.post({ topic, body: BODY })).text, /UNAUTHORIZED.*chronik webhook set/)
+  }
+  await node.api.call('changeTopicConfigs', { params: { name: 'copy' }, body: { unset: [SIGNATURE_REQUIRED_CONFIG] } })
+  assert.equal((await node.post({ topic: 'copy', body: BODY })).status, 201)
+})
+
 test('a replay cannot have a signed document split into its lines', async () => {
   const topic = 'indented'
   await createWithSecret(topic)
@@ -214,7 +263,7 @@ test('the commands set, rotate, list and remove secrets', async () => {
   assert.deepEqual(await statusesOf(topic, all), [401, 401, 201])
   const generated = (await run(`set ${topic} --scheme github --generate`)).out.trim()
   assert.deepEqual(await statusesOf(topic, [THIRD, generated]), [401, 201])
-  assert.match((await run(`remove ${topic}`)).said, /^removed .*\n.* unsigned posts/)
+  assert.match((await run(`remove ${topic}`)).said, /^removed the webhook secrets of rotated$/)
   assert.deepEqual(await statusesOf(topic, [generated]), [401])
   assert.doesNotMatch((await run('list --json')).out, /rotated/)
 })

@@ -123,7 +123,7 @@ function list(getContext: () => Context): Command {
 
 function remove(getContext: () => Context): Command {
   return addAdminConnectionOptions(new Command('remove'))
-    .description("Removes a topic's webhook secrets, so that signed requests are refused.")
+    .description("Removes a topic's webhook secrets, so that signed requests are refused. Unsigned ones stay refused.")
     .argument('<topic>', 'the name of the topic')
     .option('--previous', 'remove only the secret that a rotation has replaced')
     .action(async (topic: string, options: AdminConnectionOptions & { readonly previous?: boolean }) => {
@@ -132,7 +132,6 @@ function remove(getContext: () => Context): Command {
       const client = await AdminClient.open(context, options)
       await client.change('webhooks/remove', { topic, onlyPrevious }, { isRepeatable: onlyPrevious })
       context.say(onlyPrevious ? `${topic} accepts only its current secret` : `removed the webhook secrets of ${topic}`)
-      if (!onlyPrevious) context.say('if anonymous callers may write to it, it now accepts their unsigned posts')
     })
 }
 

@@ -1,13 +1,20 @@
 // Handlers that store posted events, and manage the webhook secrets with which senders sign them.
 
 import { type ProducedRecordMetadata, ProduceError } from '#clients/client/producer/produce-batch.ts'
+import { SIGNATURE_REQUIRED_CONFIG, WEBHOOK_PARAMETERS_CONFIG } from '#foundation/base/config/topic/webhook-configs.ts'
+import { FeatureLevel } from '#foundation/base/format-level.ts'
+import { ErrorCode } from '#foundation/protocol/error-codes.ts'
+import { isWebhookPrincipal } from '#foundation/security/identity/principal.ts'
+import { activeFeatureLevelOf, type TopicImage } from '#kafka/controller/metadata/metadata-image.ts'
 import { Turns } from '#foundation/env/turns.ts'
 import { contentBytes } from '#foundation/records/content-bytes.ts'
 import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
 import { livePreviousSecretOf } from '#foundation/security/webhooks/webhook.ts'
 import { ApiError } from '../../errors.ts'
 import { failureOfEvents } from '../../events/event-failures.ts'
-import { postedEventsOf } from '../../events/posted-events.ts'
+import { isBinaryCloudEvent } from '../../events/event-headers.ts'
+import { type EventOptions, postedEventsOf } from '../../events/posted-events.ts'
+import { type SignedParameters, signedParametersOf, signedParametersText } from '../../events/signed-parameters.ts'
 import { throwIfCommandFailed } from '../../scaling/results.ts'
 import { requireLogin, requirePermission } from '../access.ts'
 import { type ApiContext, catchUpMetadata, type Handlers } from '../context.ts'
@@ -17,6 +24,11 @@ import { checkProduceTopic } from './produce.ts'
 
 type WebhookRow = OperationResponse<(typeof postEventOperations)['setWebhook']>
 
+const SIGN = 'this topic has a webhook secret: sign the request, or authenticate'
+const SET_SECRET =
+  `this topic takes only signed or authenticated posts (${SIGNATURE_REQUIRED_CONFIG}), but has no webhook secret; ` +
+  'run "chronik webhook set"'
+
 export const postEventHandlers: Handlers<typeof postEventOperations> = {
   postEvents: async ({ params: { name: topic }, query, body }, context, may, visit, meter, requester) => {
     // A 404 tells a sender not to try again, and another node may just have created the topic.
@@ -25,12 +37,18 @@ export const postEventHandlers: Handlers<typeof postEventOperations> = {
     const { topics, webhooks } = context.controller.image
     const image = topics.get(topic)!
     const topicId = image.id
+    const configs = context.controller.topicConfigs(image)
     // Where anonymous callers may write, a forger could otherwise just leave the signature out.
-    if (visit.who.by === 'nothing' && webhooks.has(topicId)) {
-      throw new ApiError('UNAUTHORIZED', 'this topic has a webhook secret: sign the request, or authenticate')
+    if (visit.who.by === 'nothing' && (webhooks.has(topicId) || configs[SIGNATURE_REQUIRED_CONFIG])) {
+      throw new ApiError('UNAUTHORIZED', webhooks.has(topicId) ? SIGN : SET_SECRET)
     }
-    const recordBytesMax = context.controller.topicConfigs(image)['max.message.bytes']
-    const events = await postedEventsOf(body, { ...query, recordBytesMax }, new Turns(context.timers))
+    const recordBytesMax = configs['max.message.bytes']
+    const eventsOf = (parameters: Omit<EventOptions, 'recordBytesMax'>) =>
+      postedEventsOf(body, { ...parameters, recordBytesMax }, new Turns(context.timers))
+    const isSigned = requester !== undefined && isWebhookPrincipal(requester.principal)
+    const events = await (isSigned
+      ? withSignedParameters(context, image, { ...query, cloudEvents: isBinaryCloudEvent(body.headers) }, eventsOf)
+      : eventsOf(query))
     meter.expanded(events.reduce((bytes, event) => bytes + contentBytes(event), 0) - body.bytes.length)
     const { cluster, producer } = context.kafka
     // The producer refuses a record for any topic id but the one that it knows.
@@ -84,6 +102,30 @@ export const postEventHandlers: Handlers<typeof postEventOperations> = {
     throwIfCommandFailed(await context.controller.removeWebhook(body))
     return { webhook: rowOf(context, body.topic) ?? null }
   },
+}
+
+/** Calls `parse` with the topic's parameters. If it has none, it gets those of this post, unless `parse` rejects. */
+async function withSignedParameters<Events>(
+  { controller }: ApiContext,
+  topic: TopicImage,
+  asked: SignedParameters,
+  parse: (parameters: SignedParameters) => Promise<Events>,
+): Promise<Events> {
+  const configs = controller.topicConfigs(topic)
+  const stored = configs[WEBHOOK_PARAMETERS_CONFIG]
+  const used = signedParametersOf(stored, asked)
+  const events = await parse(used)
+  const isComplete = stored !== '' && configs[SIGNATURE_REQUIRED_CONFIG]
+  if (isComplete || activeFeatureLevelOf(controller.image) < FeatureLevel.SAFE_DEFAULTS) return events
+  const parameters = signedParametersText(used)
+  const { errorCode } = await controller.pinWebhookParameters({ topic: topic.name, parameters })
+  const now = controller.image.topicsById.get(topic.id)
+  const pinned = now && controller.topicConfigs(now)[WEBHOOK_PARAMETERS_CONFIG]
+  if (errorCode !== ErrorCode.NONE || !pinned) {
+    throw new ApiError('NOT_READY', `the topic's ${WEBHOOK_PARAMETERS_CONFIG} could not be stored; try again`)
+  }
+  // Another post may have been first.
+  return pinned === parameters ? events : parse(signedParametersOf(pinned, asked))
 }
 
 function tooLarge(bytesMax: number): Promise<never> {
