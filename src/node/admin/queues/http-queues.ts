@@ -3,7 +3,7 @@
 // node.
 //
 // This file owns the node's group memberships and the memory of unsent responses. The HTTP handlers check ACLs and
-// quotas.
+// quotas, and the records are read with the caller's ACLs.
 
 import type { NodeId } from '#foundation/base/brand.ts'
 import { scheduleTargetOf } from '#foundation/base/config/topic/schedule-configs.ts'
