@@ -121,7 +121,7 @@ function defaultEncoding(search: RecordSearch, part: KeyOrValue, expected: Expec
 
 /**
  * The encoding fields of the produce request. Plain text is sent as an explicit format only if this dialog has already
- * warned about a schema. Otherwise the format is omitted, so that the node can return its own warning.
+ * warned about a schema. Otherwise the format is omitted, so that the node can refuse it.
  */
 function encodingFields(part: KeyOrValue, encoding: Encoding, expected: Expected | undefined): object {
   const { subject, message } = expected ?? {}

@@ -23,11 +23,7 @@ export function ProduceDialog(props: {
   const [isTombstone, setTombstone] = useState(false)
   const encodings = useEncodings(search)
   const produce = async (): Promise<void> => {
-    const {
-      partition,
-      offset,
-      warnings = [],
-    } = await api.send('POST', '/topics/{name}/records', {
+    const { partition, offset } = await api.send('POST', '/topics/{name}/records', {
       name: topic,
       ...(chosen === '' ? {} : { partition: Number(chosen) }),
       key: key === '' ? null : key,
@@ -35,7 +31,7 @@ export function ProduceDialog(props: {
       headers,
       ...encodings.requestFields,
     })
-    done.say([`Produced to partition ${partition} at offset ${offset}.`, ...warnings].join(' Warning: '))
+    done.say(`Produced to partition ${partition} at offset ${offset}.`)
     onWritten()
   }
   return (

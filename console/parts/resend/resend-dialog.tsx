@@ -188,15 +188,15 @@ async function produce(
   name: string,
   body: Exclude<ReturnType<typeof produceBodyOf>, string>,
 ): Promise<string> {
-  const { results, warnings = [] } = await partialResultOf(
-    api.send('POST', '/topics/{name}/records/batch', { name, ...body }),
-  ).catch((error: unknown) => {
-    // The node reports its own timeouts in the results. These are failures on the way, or of a proxy.
-    const isUnknown = error instanceof ApiError && (error.status === 0 || error.status >= 500)
-    throw isUnknown ? new ApiError(error.status, error.code, `${MAY_BE_STORED} ${error.message}`) : error
-  })
+  const { results } = await partialResultOf(api.send('POST', '/topics/{name}/records/batch', { name, ...body })).catch(
+    (error: unknown) => {
+      // The node reports its own timeouts in the results. These are failures on the way, or of a proxy.
+      const isUnknown = error instanceof ApiError && (error.status === 0 || error.status >= 500)
+      throw isUnknown ? new ApiError(error.status, error.code, `${MAY_BE_STORED} ${error.message}`) : error
+    },
+  )
   const { status, partition, offset, code = 'OTHER', message } = results[0]!
   if (status === 'unknown') throw new ApiError(504, code, `${MAY_BE_STORED} The cause: ${message}`)
   if (status === 'refused') throw new ApiError(400, code, `Not sent: ${message}`)
-  return [`Sent to ${name}, partition ${partition}, offset ${offset}.`, ...warnings].join(' Warning: ')
+  return `Sent to ${name}, partition ${partition}, offset ${offset}.`
 }

@@ -79,7 +79,7 @@ export function produceBodyOf(
     if (draft[part].edit?.encoding === 'topic-schema') {
       problems.push(`This topic has no schema for ${part}s. Select another encoding.`)
     }
-    // If the dialog knows the topic's schema, it has already warned. Otherwise the node may do so.
+    // If the dialog knows the topic's schema, it has already warned. Otherwise the node may refuse the text.
     return schemas[part] === undefined ? {} : { [`${part}Format`]: 'string' }
   }
   const record = {

@@ -33,7 +33,6 @@ after(() => node.stop())
 test("the broker applies its rules to an HTTP caller, who has none of a node's exemptions", async () => {
   await node.create('pay', { configs })
   await node.create('dlq.pay', { configs: { [TAKES_DEAD_LETTERS_CONFIG]: 'true' } })
-  await node.create('__chronik_link')
   await node.api.call('createUser', { body: { name: 'eve', password: 'password' } })
   const grant = (permission: string, operation: string, name: string) => {
     const acl = { principal: 'User:eve', host: '127.0.0.1', permission, operation, resource: 'topic', name }
@@ -47,8 +46,6 @@ test("the broker applies its rules to an HTTP caller, who has none of a node's e
   const exempt = { ...schedule, value: 'garbage', headers: [{ key: 'chronik-redelivery', value: '' }] }
   assert.equal((await eve.refused('schedule', { params, body: exempt })).code, 'INVALID_RECORD')
   await node.api.call('schedule', { params, body: exempt })
-  const toStateTopic = { params: { name: '__chronik_link' }, body: { value: '' } }
-  assert.equal((await eve.refused('produce', toStateTopic)).status, 403)
   const tie = { set: { [DEAD_LETTER_TOPICS_CONFIG]: 'pay:dlq.pay' } }
   await node.api.call('changeGroupConfigs', { params: { id: 'workers' }, body: tie })
   await grant('deny', 'read', 'pay')

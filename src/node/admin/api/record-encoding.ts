@@ -24,6 +24,7 @@ import type { produceOperations } from './operations/produce.ts'
 import {
   decodeRequestBytes,
   decodeRequestRecordHeaders,
+  plainTextOf,
   type RequestBytes,
   type RequestRecordHeader,
 } from './record-json.ts'
@@ -42,10 +43,8 @@ export interface RequestRecord {
 
 type SubjectSchema = Awaited<ReturnType<typeof schemaOfSubject>>
 
-/**
- * The timeout for checking whether the topic has a subject. It is short, because the result is only used for a warning.
- */
-const WARNING_MS_MAX = 1000
+/** The timeout for checking whether the topic has a subject. */
+const SUBJECT_CHECK_MS_MAX = 1000
 
 const bad = (message: string): ApiError => new ApiError('BAD_REQUEST', message)
 
@@ -56,7 +55,7 @@ export class RecordEncoder {
   readonly #topic: string
   readonly #encoding: Encoding
   readonly #schemas = new Map<RecordPart, Promise<SubjectSchema>>()
-  /** The parts that were written without a schema, and whether the topic has a subject for them. */
+  /** The parts that came without a schema, and whether the topic has a subject for them. */
   readonly #expectsSchema = new Map<RecordPart, boolean>()
 
   /** Throws ApiError. */
@@ -74,16 +73,6 @@ export class RecordEncoder {
         if (subject === undefined && encoding[field] !== undefined) throw bad(`${field} needs ${part}Schema`)
       }
     }
-  }
-
-  /** The response's field, if the records so far deserve a warning. */
-  get warnings(): { readonly warnings?: string[] } {
-    const warnings = RECORD_PARTS.filter((part) => this.#expectsSchema.get(part) === true).map(
-      (part) =>
-        `the ${part} was written without a schema, although the subject ${this.#topic}-${part} exists, so its consumers may fail on it; ` +
-        `give ${part}Schema to encode it, or ${part}Format to write it as it is`,
-    )
-    return warnings.length > 0 ? { warnings } : {}
   }
 
   /** Throws ApiError. */
@@ -108,15 +97,24 @@ export class RecordEncoder {
         const encoded = encodePrimitive(textOf(bytes, part), format)
         if (typeof encoded === 'string') throw bad(`the ${part} ${encoded}`)
         record[part] = encoded
-      } else if (format === undefined && !this.#expectsSchema.has(part) && !hasSchemaIdFraming(record, part)) {
-        const isMeant = part === 'value' && takesPlainJson(this.#context, topic)
-        this.#expectsSchema.set(
-          part,
-          !isMeant && (await hasSubject(this.#context, this.#requester, `${topic}-${part}`)),
-        )
+      } else if (format === undefined && !base64 && !hasSchemaIdFraming(record, part)) {
+        const expectsSchema = this.#expectsSchema.get(part) ?? (await this.#findWhetherExpectsSchema(part))
+        if (expectsSchema && plainTextOf(bytes) !== undefined) {
+          throw bad(
+            `the ${part} is plain text, but the subject ${topic}-${part} exists, so consumers may fail on it; ` +
+              `give ${part}Schema to encode it, or "${part}Format": "string" to write it as it is`,
+          )
+        }
       }
     }
     return { topic, ...(partition === undefined ? {} : { partition }), ...record }
+  }
+
+  async #findWhetherExpectsSchema(part: RecordPart): Promise<boolean> {
+    const isPlain = part === 'value' && takesPlainJson(this.#context, this.#topic)
+    const expects = !isPlain && (await hasSubject(this.#context, this.#requester, `${this.#topic}-${part}`))
+    this.#expectsSchema.set(part, expects)
+    return expects
   }
 
   async #withSchema(part: RecordPart, subject: string, text: string): Promise<Uint8Array> {
@@ -188,7 +186,7 @@ async function hasSubject(context: ApiContext, requester: Requester | undefined,
       throw error
     }
   }
-  return (await raceTimeout(timers, list(), WARNING_MS_MAX))?.includes(subject) === true
+  return (await raceTimeout(timers, list(), SUBJECT_CHECK_MS_MAX))?.includes(subject) === true
 }
 
 function takesPlainJson({ controller }: ApiContext, topic: string): boolean {

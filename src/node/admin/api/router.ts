@@ -3,6 +3,7 @@
 import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import type { Logger } from '#foundation/env/env.ts'
 import type { HttpRequest, HttpResponse } from '#foundation/env/http.ts'
+import { ALLOWS_ALL } from '#foundation/security/acls/authorizer.ts'
 import type { AuditOutcome } from '#foundation/security/audit.ts'
 import { API_PATH } from '../api-path.ts'
 import { Turns } from '#foundation/env/turns.ts'
@@ -123,7 +124,7 @@ async function answer(
   const asked = new HandlerAuthorizer(caller)
   const { principal } = caller.requester
   const commandCaller = mayChangeMetadata(operation) ? { principal, holds: () => caller.visit.holds } : undefined
-  const own = context.onBehalfOf?.(caller.requester, commandCaller)
+  const own = context.onBehalfOf?.(relayedRequesterOf(operation, caller), commandCaller)
   let value: unknown
   try {
     value = await handle(
@@ -171,6 +172,10 @@ async function answer(
   const response = { status, contentType: text, headers, body: content }
   return operation.streamsBytes ? response : meter.charged(response)
 }
+
+/** Callers share batches only if a broker can't tell them apart. Without ACLs, it has no use for their addresses. */
+const relayedRequesterOf = ({ quota }: Operation, { requester, authorizer }: Caller): Caller['requester'] =>
+  quota === 'produce' && authorizer === ALLOWS_ALL ? { ...requester, clientHost: '' } : requester
 
 /** The operations that only move records are too frequent to get a connection for controller commands. */
 const mayChangeMetadata = ({ method, quota }: Operation): boolean =>

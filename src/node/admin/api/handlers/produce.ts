@@ -1,5 +1,6 @@
 // Handlers for producing one record or a list.
 
+import { isLinkOrRestoreStateTopic } from '#foundation/base/features/link-status.ts'
 import { ProduceError } from '#clients/client/producer/produce-batch.ts'
 import type { ProducerRecord } from '#clients/client/producer/record-partitioner.ts'
 import { Turns } from '#foundation/env/turns.ts'
@@ -22,7 +23,7 @@ export const produceHandlers: Handlers<typeof produceOperations> = {
     const record = await encoder.encode(body)
     const { partition, offset, timestampMs } = await context.kafka.producer.send(record)
     context.traffic.ofCaller(requester).produced(topic, { bytes: contentBytes(record), records: 1 })
-    return { partition, offset, timestampMs, ...encoder.warnings }
+    return { partition, offset, timestampMs }
   },
 
   produceBatch: async ({ params: { name: topic }, body }, context, may, _visit, _meter, requester) => {
@@ -42,19 +43,15 @@ export const produceHandlers: Handlers<typeof produceOperations> = {
       if (!('status' in record) && results[i]!.status === 'stored') bytes += contentBytes(record)
     }
     context.traffic.ofCaller(requester).produced(topic, { bytes, records: count('stored') })
-    return {
-      stored: count('stored'),
-      refused: count('refused'),
-      unknown: count('unknown'),
-      results,
-      ...encoder.warnings,
-    }
+    return { stored: count('stored'), refused: count('refused'), unknown: count('unknown'), results }
   },
 }
 
-/** Throws ApiError. */
+/** Throws ApiError. A state topic is where a cluster link or a restore remembers what it has copied. */
 export function checkProduceTopic(context: ApiContext, may: IsAuthorized, topic: string): void {
   authorizeWriteForOlderNodes(context, may, topic)
+  if (isLinkOrRestoreStateTopic(topic))
+    throw new ApiError('BAD_REQUEST', `only a cluster link or a restore writes to ${topic}`)
   requirePartitionsExist(context, topic, [])
 }
 

@@ -96,7 +96,7 @@ export const scheduleHandlers: Handlers<Operations> = {
     context.traffic.ofCaller(requester).produced(topic, { bytes: contentBytes(record), records: 1 })
     const image = context.controller.image.topics.get(topic)
     const isPaused = image !== undefined && context.controller.topicConfigs(image)[SCHEDULE_PAUSED_CONFIG]
-    const warnings = [...(encoder.warnings.warnings ?? []), ...(isPaused ? [noDeliveryWarning(topic, 'paused')] : [])]
+    const warnings = isPaused ? [noDeliveryWarning(topic, 'paused')] : []
     return { topic, id: bytesJson(id), ...(dueMs !== undefined && { dueMs }), ...(warnings.length > 0 && { warnings }) }
   },
 

@@ -25,7 +25,8 @@ export const encodingFields = {
     z.optional(textField(1000)),
   ),
   valueFormat: primitiveFormatField(
-    "Encodes the value as one of Kafka's standard serializers does. With `string`, it is written as it is.",
+    "Encodes the value as one of Kafka's standard serializers does. With `string`, it is written as it is. " +
+      'Text with neither a schema nor a format is refused if the registry has the subject `TOPIC-value`.',
   ),
   keySchema: withDescription('As `valueSchema`. A string key needs no quotes.', z.optional(textField(1000))),
   keyVersion: withDescription('As `valueVersion`.', z.optional(integerField(1))),
@@ -36,12 +37,6 @@ export const encodingFields = {
 const partition = withDescription(
   'By default, the partition is chosen by the record key.',
   z.optional(nodeIdOrPartitionField()),
-)
-
-const encodingWarningsField = withDescription(
-  'Present if the key or value was written with neither a schema nor a format, although the registry has the subject ' +
-    '`TOPIC-key` or `TOPIC-value`.',
-  z.optional(z.array(z.string())),
 )
 
 export const requestBytesField = () =>
@@ -85,12 +80,7 @@ export const produceOperations = {
       ),
       ...encodingFields,
     }),
-    answer: z.strictObject({
-      partition: nodeIdOrPartitionField(),
-      offset: integerField(),
-      timestampMs: z.int(),
-      warnings: encodingWarningsField,
-    }),
+    answer: z.strictObject({ partition: nodeIdOrPartitionField(), offset: integerField(), timestampMs: z.int() }),
     status: 201,
     errors: ['UNKNOWN_TOPIC_OR_PARTITION', 'INVALID_RECORD', 'MESSAGE_TOO_LARGE', 'TIMED_OUT'],
   },
@@ -131,7 +121,6 @@ export const produceOperations = {
           }),
         ),
       ),
-      warnings: encodingWarningsField,
     }),
     errors: ['UNKNOWN_TOPIC_OR_PARTITION', 'INVALID_RECORD', 'MESSAGE_TOO_LARGE', 'TIMED_OUT'],
   },

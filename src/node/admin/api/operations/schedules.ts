@@ -126,10 +126,7 @@ export const scheduleOperations = {
       topic: z.string(),
       id: jsonBytesSchema,
       dueMs: withDescription('Absent if the request gave no time.', z.optional(integerField())),
-      warnings: withDescription(
-        'Present if the schedule topic is paused, or a registered schema was not used.',
-        z.optional(z.array(z.string())),
-      ),
+      warnings: withDescription('Present if the schedule topic is paused.', z.optional(z.array(z.string()))),
     }),
     status: 201,
     errors: ['UNKNOWN_TOPIC_OR_PARTITION', 'INVALID_RECORD', 'MESSAGE_TOO_LARGE', 'POLICY_VIOLATION', 'TIMED_OUT'],
