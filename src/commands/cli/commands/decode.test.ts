@@ -144,7 +144,8 @@ test('plain text for a topic with a schema gets a warning, and the HTTP API enco
     })
     return answer.text()
   }
-  assert.match(await post({ value }), /"warnings":.*typed-value exists/)
+  assert.match(await post({ value }), /BAD_REQUEST.*typed-value exists/)
+  assert.doesNotMatch(await post({ value, valueFormat: 'string' }), /error/)
   const valueSchema = 'typed-value'
   assert.match(await post({ value: '{"id":"x"}', valueSchema }), /BAD_REQUEST.*does not match/)
   assert.match(await post({ value, key: '1.5', keyFormat: 'int64' }), /BAD_REQUEST.*not a valid int64/)
