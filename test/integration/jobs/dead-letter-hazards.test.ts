@@ -69,6 +69,37 @@ test("a change that copies failed records somewhere new needs Read on the group'
   await alter('payroll', { [TOPIC]: '' })
 })
 
+test('a worker with only Read runs on a queue, and refuses an ordinary topic until its group is configured', async () => {
+  const { app } = await start()
+  const shell = new SimulatedCliRunner(app.cluster)
+  await shell.out('topic create queue -c chronik.queue.enable=true')
+  for (const topic of ['queue', 'plain']) await shell.out(`produce ${topic}`, { input: 'job\n' })
+  await shell.out('consume plain --share ready --max 1')
+  const rule = {
+    principal: 'User:ANONYMOUS',
+    host: '*',
+    patternType: PatternType.literal,
+    permission: Permission.allow,
+  }
+  const resources = [
+    [AclResource.topic, 'queue'],
+    [AclResource.group, 'g'],
+    [AclResource.group, 'ready'],
+  ] as const
+  const acls = resources.map(([resourceType, resourceName]) => ({
+    ...rule,
+    resourceType,
+    resourceName,
+    operation: AclOperation.read,
+  }))
+  await app.settle(addAcls(app.admin, acls))
+  assert.equal(await shell.out('consume queue --share g --until-end'), 'job\n')
+  const { code, said } = await shell.run('consume plain --share g --until-end')
+  assert.equal(code, 1)
+  assert.match(said, /^topic plain is not a queue, .* AlterConfigs .* set chronik.queue.enable=true/)
+  await shell.out('consume plain --share ready --until-end')
+})
+
 test('a new queue gets neither the delayed, the repeating nor the failed jobs of a deleted one', async () => {
   const { app } = await start()
   const old = app.queue('mails')

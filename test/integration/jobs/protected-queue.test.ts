@@ -148,6 +148,20 @@ test('retention keeps a failed job without a safe dead letter, unless the group 
   for (const { queue, isKept } of cases) assert.deepEqual(await app.values(queue), isKept ? ['job'] : [], queue)
 })
 
+test('deadLetterTopic: null ends with the option', async () => {
+  const { app } = await start(1)
+  for (const [job, options] of [
+    ['discarded', { deadLetterTopic: null }],
+    ['kept', {}],
+  ] as const) {
+    await app.add('mails', job)
+    const worker = app.worker('mails', () => Promise.reject(new Error('bad')), { attempts: 1, ...options })
+    await app.until(/^dead/)
+    await app.settle(worker.close())
+  }
+  assert.deepEqual(await app.values('dlq.mails'), ['"kept"'])
+})
+
 test("Chronik's programs lift the protection by deleting it only if their version knows it", async () => {
   const { app, alterAsTool } = await start(1)
   for (const [version, stays] of [

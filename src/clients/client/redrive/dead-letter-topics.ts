@@ -49,15 +49,29 @@ export function deadLetterTopicsBySource(cluster: Cluster, groupId: string): Pro
 }
 
 /** The group need not exist. Empty if it has none for the topic, and on Kafka. Throws KafkaError, RequestError. */
-export function deadLetterTopicOfSource(cluster: Cluster, groupId: string, topicName: string): Promise<string> {
+export async function deadLetterTopicOfSource(cluster: Cluster, groupId: string, topicName: string): Promise<string> {
+  return (await describeShareSource(cluster, groupId, topicName)).deadLetterTopic
+}
+
+/** Like `deadLetterTopicOfSource`, and also whether the broker reports a queue. It needs no DescribeConfigs. */
+export function describeShareSource(
+  cluster: Cluster,
+  groupId: string,
+  topicName: string,
+): Promise<{ readonly deadLetterTopic: string; readonly isQueue: boolean }> {
+  const none = { deadLetterTopic: '', isQueue: false }
   return new Coordinator(cluster, groupId).call({ timeoutMs: cluster.requestTimeoutMs }, async (connection) => {
-    if (!connection.isChronik) return ''
+    if (!connection.isChronik) return none
     const { groups } = await connection.request(describeShareGroupOffsets, () => ({
       groups: [{ groupId, topics: [{ topicName, partitions: [0] }] }],
     }))
-    const { errorCode, errorMessage, topics } = groups[0]!
-    if (errorCode === ErrorCode.GROUP_ID_NOT_FOUND) return ''
+    const {
+      errorCode,
+      errorMessage,
+      topics: [topic],
+    } = groups[0]!
+    if (errorCode === ErrorCode.GROUP_ID_NOT_FOUND) return none
     throwIfError(errorCode, `offsets of share group ${groupId}`, errorMessage)
-    return topics[0]?.partitions[0]?.deadLetterTopic ?? ''
+    return { deadLetterTopic: topic?.partitions[0]?.deadLetterTopic ?? '', isQueue: topic?.isQueue === true }
   })
 }

@@ -78,21 +78,18 @@ test('a verdict that comes after another worker has finished the record is not r
   )
 })
 
-test('records produced after a worker has announced its start are delivered', async () => {
-  await cluster.create('late', { partitions: 2 })
-  await chronik.out('produce late', { input: 'old\n' })
-  await chronik.out('group reset-offsets old --share --topic jobs --to-latest --execute')
-  const { timers } = cluster.simulation.host('script').boot()
-  for (const group of ['fresh', 'old']) {
-    const worker = chronik.start(`consume late --share ${group} --max 1`)
-    for (let ms = 0; worker.said.length === 0; ms++) {
-      assert.ok(ms < 5000)
-      await cluster.settle(sleepFor(timers, 1))
-    }
-    assert.match(worker.said[0]!, /has not read late .*reset-offsets --topic late --to-earliest/)
-    await chronik.out('produce late', { input: 'new\n' })
-    assert.equal((await worker.result()).out, 'new\n')
-  }
+test('on an ordinary topic, a worker runs the waiting records, and keeps those that fail in a dead-letter topic', async () => {
+  for (const topic of ['orders', 'refunds']) await chronik.out(`produce ${topic}`, { input: `${topic}\n` })
+  const { clock } = cluster.simulation.host('script').boot()
+  const startedMs = clock.monotonicMs()
+  const startJob = () => ({ exit: Promise.resolve({ code: 1, signal: null }), kill: () => undefined })
+  await chronik.out('consume orders refunds --share fresh --until-end --exec fail', { startJob })
+  assert.ok(clock.monotonicMs() - startedMs >= 500 + 1000 + 2000 + 4000)
+  for (const topic of ['orders', 'refunds'])
+    assert.equal(await chronik.out(`consume dlq.${topic} --until-end`), `${topic}\n`)
+  assert.equal(await chronik.out('consume orders --share printing --until-end'), 'orders\n')
+  await chronik.out('group alter recent --config share.auto.offset.reset=latest')
+  assert.equal(await chronik.out('consume orders --share recent --until-end'), '')
 })
 
 test('a worker whose program cannot be run acquires no record', async () => {
@@ -105,21 +102,23 @@ test('a worker whose program cannot be run acquires no record', async () => {
   assert.match(ambiguous.said, /^-n follows --exec/)
 })
 
-test('archived records and a missing dead-letter topic are reported', async () => {
+test('archived records and an unusable dead-letter topic are reported', async () => {
   await chronik.out('group reset-offsets picky --share --topic jobs --to-earliest --execute')
   const startJob = () => ({ exit: Promise.resolve({ code: 65, signal: null }), kill: () => undefined })
+  await chronik.out('group alter picky --config chronik.share.dead.letter.topics=jobs:')
   await chronik.out('consume jobs --share picky --max 1 --exec reject', { startJob })
   assert.match(await chronik.out('group describe picky'), / archived +dead-lettered\n.* 1 +0\n$/)
-  const alter = 'group alter picky --config errors.deadletterqueue.topic.name=dlq.picky'
-  assert.match((await chronik.run(alter)).said, /warning: topic dlq.picky does not exist/)
+  await cluster.create('dlq.picky')
+  const alter =
+    'group alter picky -c errors.deadletterqueue.topic.name=dlq.picky --reset-config chronik.share.dead.letter.topics'
+  assert.match((await chronik.run(alter)).said, /warning: topic dlq.picky takes no dead letters/)
+  await chronik.out('topic alter dlq.picky -c errors.deadletterqueue.group.enable=true -c max.message.bytes=10')
   const worker = chronik.start('consume jobs --share picky --until-end --exec reject', { startJob })
   await cluster.settle(sleepFor(cluster.simulation.host('operator').boot().timers, 3000))
-  const reason = /can't be written: Topic dlq.picky does not exist/
+  const reason = /can't be written: Topic dlq.picky did not take/
   assert.equal(worker.said.filter((line) => reason.test(line)).length, 1)
   assert.match(await chronik.out('group describe picky'), reason)
-  await cluster.create('dlq.picky')
-  assert.match((await chronik.run(alter)).said, /warning: topic dlq.picky takes no dead letters/)
-  await chronik.out('group alter picky --reset-config errors.deadletterqueue.topic.name')
+  await chronik.out('topic alter dlq.picky --reset-config max.message.bytes')
   assert.equal((await worker.result()).code, 0)
 })
 

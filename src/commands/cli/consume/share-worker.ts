@@ -9,6 +9,8 @@ import { clientPartitionKey, type TopicPartition } from '#clients/client/partiti
 import { findShareOffsets } from '#clients/client/share/admin-share-offsets.ts'
 import type { ShareConsumerRecord } from '#clients/client/share/share-consumer.ts'
 import { type ShareTask, type ShareVerdict, ShareWorkLoop } from '#clients/client/share/share-work-loop.ts'
+import { QueueError } from '#clients/queue/errors.ts'
+import { prepareShareGroup } from '#clients/queue/share-group.ts'
 import type { ChildExit } from '#foundation/env/node/processes/child-process.ts'
 import type { RunningJob } from '#foundation/env/node/processes/run-job.ts'
 import { REPEAT_MS } from '#foundation/env/node/processes/signals.ts'
@@ -17,7 +19,7 @@ import { plural } from '#commands/cli-common/terminal/amounts.ts'
 import type { ConsumePlan, ShareConsumeSettings } from './consume-plan.ts'
 import type { CliContext } from '#commands/cli-common/cli-context.ts'
 import type { PrintedRecord } from '../record-text.ts'
-import { type ShareGroupNoticeOptions, ShareGroupNotices } from './share-group-notices.ts'
+import { isNewGroup, newGroupNote } from '../notes/creation-notes.ts'
 
 /**
  * The exit code with which a program rejects a record: EX_DATAERR of sysexits.h, which shells and crashes do not
@@ -34,22 +36,23 @@ export interface ShareWorkerOptions {
   readonly plan: ConsumePlan
   readonly share: ShareConsumeSettings
   readonly partitions: readonly TopicPartition[]
-  readonly startEarliest: ShareGroupNoticeOptions['startEarliest']
 }
 
 export class ShareWorker {
   readonly #options: ShareWorkerOptions
   readonly #loop: ShareWorkLoop
-  readonly #notices: ShareGroupNotices
+  /** Why dead letters can't be written. Each reason is reported once. */
+  readonly #reportedReasons = new Set<string>()
   readonly #counts = { accept: 0, release: 0, reject: 0 }
   #unconfirmed = 0
+  /** Cleared once the user has been told. */
+  #isNewGroup = false
   #job: RunningJob | undefined
   #stoppedAtMs: number | undefined
 
   constructor(options: ShareWorkerOptions) {
     const { cluster, plan, share, partitions } = options
     this.#options = options
-    this.#notices = new ShareGroupNotices({ ...options, groupId: share.groupId })
     const { command } = share
     this.#loop = new ShareWorkLoop(cluster, {
       groupId: share.groupId,
@@ -65,14 +68,15 @@ export class ShareWorker {
   }
 
   async run(): Promise<void> {
-    const { context, plan, share } = this.#options
+    const { context, cluster, plan, share } = this.#options
     // Check the program first, or each start of a misconfigured worker would use up one delivery attempt of a record.
     if (share.command !== undefined) {
       const { program } = share.command
       const problem = await context.programProblem(program)
       if (problem !== undefined) throw cannotRun(program, problem)
     }
-    if (!plan.quiet) await this.#notices.findNewTopics()
+    this.#isNewGroup = !plan.quiet && (await isNewGroup(cluster, share.groupId))
+    await this.#prepareGroup()
     const off = context.onStop(() => this.#stop())
     try {
       await this.#loop.run()
@@ -84,10 +88,22 @@ export class ShareWorker {
     }
   }
 
+  async #prepareGroup(): Promise<void> {
+    const { context, cluster, share, partitions } = this.#options
+    const warn = (message: string): void => context.say(`warning: ${message}`)
+    try {
+      for (const topic of new Set(partitions.map(({ topic }) => topic)))
+        await prepareShareGroup({ cluster, warn }, share.groupId, topic)
+    } catch (error) {
+      throw error instanceof QueueError ? new Failure(error.message, { cause: error }) : error
+    }
+  }
+
   async #afterPoll(count: number): Promise<void> {
-    const { context, plan } = this.#options
+    const { context, plan, share } = this.#options
     const isDone = count === 0 && plan.untilEnd && (await this.#isDrained())
-    await this.#notices.announceStart()
+    if (this.#isNewGroup) context.say(newGroupNote('created', 'share', share.groupId))
+    this.#isNewGroup = false
     if (isDone || context.output.isClosed) this.#loop.stop()
   }
 
@@ -188,9 +204,13 @@ export class ShareWorker {
    * lag.
    */
   async #isDrained(): Promise<boolean> {
-    const { cluster, share, partitions } = this.#options
+    const { context, cluster, share, partitions } = this.#options
     const offsets = await findShareOffsets(cluster, share.groupId)
-    this.#notices.reportDeadLetters(offsets)
+    for (const { deadLetterError: reason } of offsets) {
+      if (reason === null || this.#reportedReasons.has(reason)) continue
+      this.#reportedReasons.add(reason)
+      context.say(`warning: waiting for dead letters that can't be written: ${reason}`)
+    }
     const lags = new Map(offsets.map((offset) => [clientPartitionKey(offset), offset.lag]))
     return partitions.every((partition) => lags.get(clientPartitionKey(partition)) === 0)
   }

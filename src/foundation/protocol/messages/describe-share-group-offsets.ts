@@ -47,6 +47,8 @@ const responseTopic = struct([
   field('topicName', string),
   field('topicId', uuid),
   field('partitions', array(responsePartition)),
+  // For a topic that the request names: whether it is a queue. A worker may lack the ACL to read that config.
+  field('isQueue', bool, { tag: 10_000, default: false }),
 ])
 
 const responseGroup = struct([

@@ -31,7 +31,7 @@ export class DescribeShareGroupOffsetsHandler extends BrokerHandler<Request, Res
     'and say why dead letters cannot be written (10004). Further ones give the offset below which the group skipped records (10005), ' +
     'the records that await a retry (10006), the dead-letter topic (10007), the state that backups and links copy (10008), ' +
     'the offset after the last failed record without a copy (10009), an offset above all failed records (10010), ' +
-    'and a digest of them (10011).'
+    'and a digest of them (10011). A tagged field of each topic that the request names says whether it is a queue (10000).'
 
   async handle(context: RequestContext, request: Request): Promise<Response> {
     // Drop repeated requests for all topics of a group, so that a small request cannot produce a huge response.
@@ -111,6 +111,7 @@ export class DescribeShareGroupOffsetsHandler extends BrokerHandler<Request, Res
     return topics.map(({ topicName, topicId, partitions, image, error }) => ({
       topicName,
       topicId,
+      isQueue: image !== undefined && share.configsOf({ groupId, topicId }).queue !== undefined,
       partitions: partitions.map((partitionIndex) => {
         const partition = figures.get(`${topicId}-${partitionIndex}`)
         if (partition !== undefined) return withState(partition)
