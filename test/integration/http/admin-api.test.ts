@@ -7,10 +7,6 @@ import { join } from 'node:path'
 import { after, before, describe, test } from 'node:test'
 import type { OperationName } from '#node/admin/api/operations.ts'
 import { ApiCaller } from '#node/admin/testing/call-api.ts'
-import { parseAddresses } from '#foundation/base/parse-options.ts'
-import { Cluster } from '#clients/client/cluster.ts'
-import { nodeEnv } from '#foundation/env/node/node-env.ts'
-import { resetShareOffsets } from '#clients/client/share/admin-share-offsets.ts'
 import { Chronik } from '#node/server/chronik.ts'
 
 const reports = mkdtempSync(join(tmpdir(), 'chronik-reports-'))
@@ -336,30 +332,4 @@ test('a change of configs says what it deletes, and a protected topic refuses ev
   const told = await api.call('changeGroupConfigs', { ...group, body: { unset: [config], dryRun: true } })
   assert.match(told.warnings?.join() ?? '', /may no longer be copied to a dead-letter topic/)
   assert.equal(told.configs.find(({ name }) => name === config)?.value, 'true')
-})
-
-test('a dry run warns that a protected queue may refuse the reset, and deletions warn in a header', async () => {
-  const topic = 'payouts'
-  const configs = { 'chronik.queue.enable': 'true', 'retention.ms': '1000', 'chronik.deletion.protection': 'true' }
-  await api.call('createTopic', { body: { name: topic, partitions: 1, configs } })
-  await produce(topic, {})
-  const client = new Cluster(nodeEnv(), { bootstrap: parseAddresses(node.bootstrap, 'the node') })
-  await resetShareOffsets(client, 'payers', [{ topic, partition: 0, offset: 0 }]).finally(() => client.close())
-  const warningsOf = async (to: 'earliest' | 'latest') =>
-    (await api.call('resetOffsets', { params: { id: 'payers' }, body: { topic, to, dryRun: true } })).warnings
-  assert.equal(await warningsOf('earliest'), undefined)
-  assert.match(String(await warningsOf('latest')), /payouts is protected/)
-
-  await api.call('createTopic', {
-    body: { name: 'dlq.all', configs: { 'errors.deadletterqueue.group.enable': 'true' } },
-  })
-  await api.call('changeGroupConfigs', {
-    params: { id: 'payers' },
-    body: { set: { 'errors.deadletterqueue.topic.name': 'dlq.all' } },
-  })
-  for (const path of ['topics/dlq.all', 'groups/payers']) {
-    const { status, headers } = await fetch(`http://127.0.0.1:${node.http!.port}/api/v1/${path}`, { method: 'DELETE' })
-    assert.equal(status, 204)
-    assert.match(String(headers.get('chronik-warning')), /protected (topic|queue) payouts/)
-  }
 })

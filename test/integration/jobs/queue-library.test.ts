@@ -281,10 +281,8 @@ test('a missing ACL is named, and the worker starts once it is granted', async (
     message: /ACL Read on topic q$/,
   })
   await allow('topic', 'read')
-  for (const name of ['Read', 'DescribeConfigs', 'AlterConfigs']) {
-    await secured.until(new RegExp(`^error unauthorized .*ACL ${name} on group q`))
-    await allow('group', name[0]!.toLowerCase() + name.slice(1))
-  }
+  await secured.until(/^error unauthorized .*ACL Read on group q/)
+  await allow('group', 'read')
   await secured.until(/^completed waiting/)
   await secured.settle(worker.close())
 })

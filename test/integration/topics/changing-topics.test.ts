@@ -312,8 +312,6 @@ test('consume --share gets the records of added and recreated partitions', async
   await write(['old'])
   await prints(process, ['added', 'old'])
   await recreate(1)
-  // The group starts at the end of a topic that it has not read before.
-  await cluster.pass(12_000)
   await write(numbered('new', 0, 3))
   await prints(process, numbered('new', 0, 3))
 })

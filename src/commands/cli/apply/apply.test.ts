@@ -374,18 +374,6 @@ test("a default that has drifted from the cluster's own export is reported, and 
   assert.match(said, /log.retention.hours has no effect while log.retention.ms is set/)
 })
 
-test("a plan warns if a group's own dead-letter topic will lack the protection of a queue", async () => {
-  const { run, applies } = await start()
-  const queue = 'topics: { pay: { config: { chronik.queue.enable: true, chronik.deletion.protection: true } } }'
-  const group = 'groups: { a: { config: { errors.deadletterqueue.topic.name: dlq.all } } }'
-  const warns = async (topics: string) =>
-    (await run('apply a.yaml', `${group}\n${topics}`)).said.includes('in dlq.all are not protected')
-  assert.deepEqual([await warns(''), await warns(queue)], [false, true])
-  await applies(queue)
-  const letters = 'topics: { dlq.all: { config: { chronik.deletion.protection: true } } }'
-  assert.deepEqual([await warns(''), await warns(letters)], [true, false])
-})
-
 test('an export changes the settings of a registry with other subjects, with a warning', async () => {
   const source = await start()
   await source.applies(`registry: { compatibility: NONE, mode: READONLY }

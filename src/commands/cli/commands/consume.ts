@@ -187,12 +187,7 @@ async function run(context: CliContext, plan: ConsumePlan, options: ConsumeOptio
     })
     const { share } = plan
     if (share !== undefined) {
-      const startEarliest = (names: readonly string[]): string => {
-        const named = names.map((name) => `--topic ${name}`).join(' ')
-        const reset = `group reset-offsets ${named} --to-earliest --execute`
-        return suggestedCommand(context, options, reset, share.groupId)
-      }
-      return new ShareWorker({ context, cluster, plan, share, partitions, startEarliest }).run()
+      return new ShareWorker({ context, cluster, plan, share, partitions }).run()
     }
     if (plan.group !== undefined && !plan.quiet && (await isNewGroup(cluster, plan.group))) {
       context.say(newGroupNote('creating', 'consumer', plan.group))

@@ -193,9 +193,8 @@ export const topicOperations = {
     subject: 'Topics',
     summary: 'Deletes a topic with all its records',
     details:
-      'Its `companions` stay, and each needs a request of its own. Describe the topic first to find them. ' +
-      'The response header `Chronik-Warning` says if a streams group used it, ' +
-      'or if a group sent the failed jobs of a protected topic to it.',
+      'Its delayed and repeating records are deleted too. Its `companions` stay, and each needs a request of its own. ' +
+      'Describe the topic first to find them. The response header `Chronik-Warning` says if a streams group used it.',
     warnsInHeader: true,
     status: 204,
     errors: [...UNKNOWN, 'POLICY_VIOLATION'],
