@@ -65,6 +65,7 @@ test('bytes survive exactly, and a stale receipt gets 409 without failing the ot
       ],
     },
   ]
+  await api.call('changeGroupConfigs', asGroup('exact', { set: { 'chronik.share.dead.letter.topics': 'exact:' } }))
   assert.equal((await add('exact', records)).stored, 3)
   const received = await receive('exact')
   assert.deepEqual(
@@ -222,13 +223,6 @@ test("a queue lists its jobs, takes a job back, and stores a job's error and hea
     { offset: 2, deliveryCount: 1, idempotencyKey: received[2]!.idempotencyKey },
   ])
 
-  const warnings = async () => (await api.call('listQueues', {})).queues[0]!.warnings.join()
-  await api.call('changeGroupConfigs', { params, body: { set: { 'chronik.share.dead.letter.topics': `${topic}:` } } })
-  assert.equal(await warnings(), '')
-  const set = { 'chronik.deletion.protection': 'true' }
-  await api.call('changeTopicConfigs', { params: { name: topic }, body: { set } })
-  assert.match(await warnings(), /^Group .*retention deletes its failed jobs/)
-
   denied = params.id
   assert.deepEqual((await api.call('listQueues', {})).queues[0]?.groups, [])
   denied = topic
@@ -252,6 +246,19 @@ test("a queue lists its jobs, takes a job back, and stores a job's error and hea
     refusals.map(({ status }) => status),
     [403, 403, 403, 403],
   )
+})
+
+test("on an ordinary topic, the first receive gives the group a dead-letter topic, with the caller's ACLs", async () => {
+  await api.call('createTopic', { body: { name: 'plain' } })
+  await add('plain', [{ value: 'a' }])
+  denied = 'dlq.plain'
+  const { status, message } = await api.refused('receive', asGroup('plain', { topic: 'plain' }))
+  denied = ''
+  assert.equal(status, 403)
+  assert.match(message, /^topic plain is not a queue/)
+  const [record] = await receive('plain')
+  await api.call('acknowledge', asGroup('plain', { reject: [record!.receipt] }))
+  assert.deepEqual((await receive('dlq.plain', { waitMs: 20_000 }))[0]?.value, { text: 'a' })
 })
 
 test('ACLs apply to both calls, also if they end during a long poll; a disconnect costs no attempt', async () => {

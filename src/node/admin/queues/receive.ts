@@ -173,7 +173,9 @@ export class Receive {
         membership: this.#membership.id,
         maxRecords: limit,
         maxBytes: RECEIVE_BYTES_MAX,
-        startsAtEarliest: controller.image.groupConfigs.get(groupId)?.has('share.auto.offset.reset') !== true,
+        // The leader's copy of the group's configs may lag.
+        startsAtEarliest:
+          (controller.image.groupConfigs.get(groupId)?.get('share.auto.offset.reset') ?? 'earliest') === 'earliest',
       })
       if (response === undefined) {
         void this.#undo({ leader, holder }, new Map(partitions.map((partition) => [partition, 0])))

@@ -11,6 +11,7 @@ import { ApiError, type ApiErrorCode } from '../../errors.ts'
 import type { AcknowledgedReceipt, AcknowledgeResult } from '../../queues/acknowledge.ts'
 import { ACKNOWLEDGED_RECEIPTS_MAX } from '../../queues/limits.ts'
 import { decodeReceipt } from '../../queues/receipt.ts'
+import { prepareReceivingGroup } from '../../queues/receiving-group.ts'
 import { requireLogin, requirePermission } from '../access.ts'
 import { type ApiContext, catchUpMetadata, type Handlers } from '../context.ts'
 import type { OperationInput } from '../operation.ts'
@@ -50,6 +51,7 @@ export const queueHandlers: Handlers<Operations> = {
     }
     admit()
     checkGroupId(groupId)
+    await prepareReceivingGroup(context, groupId, body.topic)
     // Aborted when the caller disconnects, its login (`visit`) ends, or the response is sent.
     const signal = visit.watchExchange()
     if (signal === undefined) throw bad('receiving needs an HTTP connection')

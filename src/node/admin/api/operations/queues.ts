@@ -34,6 +34,7 @@ export const queueOperations = {
       'It may hold fewer than are waiting.',
       '',
       'The first receive creates the group. Unless the group has set `share.auto.offset.reset`, it starts at the earliest record.',
+      'On a topic that is not a queue, it also gives the group a back-off and a dead-letter topic, which needs further ACLs.',
       'See [queues over HTTP](http-queues.md).',
     ].join('\n'),
     body: z.strictObject({
