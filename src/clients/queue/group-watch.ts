@@ -73,8 +73,9 @@ export class GroupWatch {
     })
     const other = await raceTimeout(cluster.env.timers, finding, ADMISSION.waitMsMax)
     if (other === undefined) return
-    const problem = `group ${other} reads queue ${topic}, but this Queue's default group ${group} does not, so nothing would free the job's unique id`
-    throw new QueueError('refused', `${problem}; give the Queue its workers' group, as in group: '${other}'`)
+    const problem = `group ${other} reads queue ${topic}, but this Queue's default group ${group} does not`
+    const advice = `give the Queue its workers' group, as in group: '${other}'`
+    throw new QueueError('refused', `${problem}, so nothing would free the job's unique id; ${advice}`)
   }
 
   /** Lets a program that closes its queue at once get the warning too. */

@@ -116,7 +116,7 @@ const ADDED_JOB: Table = [
 ]
 
 /** A handler has no use for these, so the error can't fail a job that has had its effect. */
-const REFUSED = new Set([
+const REFUSED: ReadonlySet<string> = new Set([
   ...['returnvalue', 'failedReason', 'finishedOn'].map((name) => `job.${name}`),
   ...['waiting', 'removed', 'cleaned'].map((name) => `queue event ${name}`),
 ])

@@ -189,7 +189,10 @@ export interface JobOptions extends DefaultJobOptions {
    * replaces a job with the id that is not due yet, and `remove` cancels it.
    */
   readonly jobId?: string | undefined
-  /** Like `upsertJobScheduler`. The id is `key` or `jobId`, or else derived from the whole job. A `jobId` replaces only a scheduler with the same name. */
+  /**
+   * Like `upsertJobScheduler`. The id is `key` or `jobId`, or else derived from the whole job. A `jobId` replaces only a
+   * scheduler with the same name.
+   */
   readonly repeat?: (RepeatOptions & { readonly key?: string | undefined }) | undefined
   readonly deduplication?: DeduplicationOptions | undefined
 }
