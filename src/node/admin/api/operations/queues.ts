@@ -56,7 +56,8 @@ export const queueOperations = {
             receipt: withDescription('Names this delivery when you acknowledge it.', z.string()),
             deliveryCount: withDescription('1 for the first delivery.', integerField(1)),
             idempotencyKey: withDescription(
-              'The value to deduplicate by: the same in every delivery of this job, also after a redrive, a restore or a failover, and unique within its topic.',
+              'The value to deduplicate by: the same in every delivery of this job, ' +
+                'also after a redrive, a restore or a failover, and unique within its topic.',
               z.string(),
             ),
             ...storedRecordFields,
