@@ -93,7 +93,7 @@ test('one login serves the Kafka protocol, the HTTP API and the registry', async
   assert.equal(await run('acl add --user-group sso:guests --deny all --topic t'), '0 added 1 ACL')
   assert.match(
     await run('acl add --user-group guests --deny all --topic t'),
-    /Group:guests matches nobody: every group begins with Group:sso:/,
+    /^2 .*Group:guests matches nobody: every group begins with Group:sso:[^]*no ACL was added/,
   )
   assert.match(await run('acl list --user-group sso:staff'), /Group:sso:staff +\* +allow/)
   writeFileSync(`${sso.directory}/sasl`, 'security.protocol=SASL_PLAINTEXT\nsasl.mechanism=OAUTHBEARER')

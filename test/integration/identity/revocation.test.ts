@@ -78,7 +78,7 @@ test('a 403 for a token without groups names the ACL and the setting, and not th
   assert.doesNotMatch(text, /contractors/)
 })
 
-test('an ACL for a name without the prefix gets a warning', async () => {
+test('an ACL for a name without the prefix gets a warning, and a Deny needs force', async () => {
   const create = (principal: string) =>
     admin.call('createAcl', { body: { acl: { ...ACL, principal, permission: 'allow' } } })
   assert.match((await create('User:alice')).warnings![0]!, /did you mean sso:alice/)
@@ -93,6 +93,9 @@ test('an ACL for a name without the prefix gets a warning', async () => {
     warnings.map((line) => line.split(' ')[0]),
     ['User:alice'],
   )
+  const acl = { ...ACL, principal: 'User:alice', permission: 'deny' }
+  assert.match((await admin.refused('createAcl', { body: { acl } })).message, /did you mean sso:alice.*set force/)
+  await admin.call('createAcl', { body: { acl, force: true } })
 })
 
 test('a revocation that would miss its user or lock its caller out is refused', async () => {

@@ -2,7 +2,8 @@
 // warn of ACLs that match nobody.
 
 import { GROUPS_CLAIM_CONFIG } from '#foundation/base/config/security/authentication-configs.ts'
-import type { AclBinding } from '#foundation/security/acls/acl-binding.ts'
+import { type AclBinding, Permission } from '#foundation/security/acls/acl-binding.ts'
+import { type KnownPrincipals, riskyAclProblem } from '#foundation/security/acls/risky-acl.ts'
 import { INACTIVE_HOST_PREFIX } from '#foundation/security/acls/subnet-acls.ts'
 import { isUserGroupAcl } from '#foundation/security/acls/user-group-acls.ts'
 import {
@@ -53,6 +54,33 @@ export async function aclPrincipalWarnings(
     // Most clusters have no provider, so a caller who may not read the configs is told only if the ACLs suggest one.
     if (!active.some(isUserGroupAcl)) return []
     return [`the groups' names could not be compared with the cluster's configs: ${error.message}`]
+  }
+}
+
+/** The distinct results of `riskyAclProblem`. `newUsers` are as for `aclPrincipalWarnings`. Throws RequestError. */
+export async function riskyAclProblems(
+  cluster: Cluster,
+  acls: readonly AclBinding[],
+  newUsers: Iterable<string> = [],
+): Promise<string[]> {
+  const hasDeny = acls.some(({ permission }) => permission === Permission.deny)
+  const known = hasDeny ? await describeKnownPrincipals(cluster, newUsers) : undefined
+  return [...new Set(acls.flatMap((acl) => riskyAclProblem(acl, known) ?? []))]
+}
+
+async function describeKnownPrincipals(
+  cluster: Cluster,
+  newUsers: Iterable<string>,
+): Promise<KnownPrincipals | undefined> {
+  try {
+    const names = await describeUserGroupNames(cluster)
+    if (names === undefined) return undefined
+    const users = new Set([...newUsers, ...(await listUsers(cluster)).map(({ name }) => name)])
+    return { names, hasPassword: (user) => users.has(user) }
+  } catch (error) {
+    // A caller who may add ACLs need not be allowed to read the configs. `aclPrincipalWarnings` reports that.
+    if (error instanceof KafkaError) return undefined
+    throw error
   }
 }
 

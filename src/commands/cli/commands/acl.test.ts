@@ -73,6 +73,10 @@ test('an incomplete or invalid ACL is rejected with a hint at the right options'
     'add --webhook * --deny write --topic t': /name one topic/,
     'add --user a --deny read --topic ord*': /would match no topic/,
     'add --user a --deny read --topic * --prefix': /would match no topic/,
+    'add --user a --deny read --group billing*': /billing\* is not a wildcard[^]*no ACL was added.*--force/,
+    'add --user sso:* --deny read --topic t': /User:sso:\* is not a wildcard/,
+    'add --user User:a --deny read --topic t': /two types of principal/,
+    'add --user a --allow read --topic t --host 10.1.2.3/8': /would allow its whole subnet/,
     'remove --yes': /select the ACLs/,
   }
   for (const [args, wanted] of Object.entries(cases)) {
@@ -88,9 +92,9 @@ test('a name that is probably a mistake is added with a warning', async () => {
   assert.match(said, /warning: \* in billing\* is not a wildcard/)
 })
 
-test('a subnet with host bits is added with a warning', async () => {
+test('a subnet with host bits is added with --force', async () => {
   const { said } = await run(
-    'acl add --user dan --allow read --topic t --host 10.1.2.3/8 --host 10.0.0.0/8 --host ::1/128',
+    'acl add --user dan --allow read --topic t --host 10.1.2.3/8 --host 10.0.0.0/8 --host ::1/128 --force',
   )
   assert.deepEqual(said.split('\n'), [
     'warning: 10.1.2.3/8 matches its whole subnet; for one address, leave out the prefix length',

@@ -5,7 +5,7 @@ import { coveringDenyNotes } from '#clients/client/admin/acl-reach-notes.ts'
 import { addAcls, findAcls, removeAcls } from '#clients/client/admin/acls.ts'
 import { briefly } from '#clients/client/admin/deletion-amounts.ts'
 import { openCopyWarnings } from '#clients/client/admin/open-copies.ts'
-import { aclPrincipalWarnings } from '#clients/client/admin/user-groups.ts'
+import { aclPrincipalWarnings, riskyAclProblems } from '#clients/client/admin/user-groups.ts'
 import {
   type AclBinding,
   type AclBindingFilter,
@@ -106,8 +106,9 @@ function add(getContext: () => CliContext): Command {
       'allow write on --topic and --transactional-id, and read on a --group whose offsets it commits',
     )
     .option('--consumer', 'allow read on --topic and --group')
+    .option('--force', 'add even a Deny that probably misses its target, or an Allow for a subnet with host bits')
     .addHelpText('after', `\nOperations: ${Object.keys(ACL_OPERATIONS).join(', ')}`)
-    .action(async (options: AclCommandOptions) => {
+    .action(async (options: AclCommandOptions & { readonly force?: boolean }) => {
       const grants =
         options.producer === true || options.consumer === true ? roleGrants(options) : listedGrants(options)
       const principals = principalsOf(options)
@@ -121,6 +122,9 @@ function add(getContext: () => CliContext): Command {
       const context = getContext()
       checkNewAcls(rules, (text) => context.say(text))
       await withCluster(context, options, async (cluster) => {
+        const risks = options.force === true ? [] : await riskyAclProblems(cluster, rules)
+        if (risks.length > 0)
+          throw usageError([...risks, 'no ACL was added; if you mean it so, add --force'].join('\n'))
         for (const warning of await aclPrincipalWarnings(cluster, rules)) context.say(`warning: ${warning}`)
         // A Deny on a topic may leave copies of its records readable, as in a dead-letter topic.
         for (const warning of await openCopyWarnings(cluster, rules)) context.say(`warning: ${warning}`)

@@ -5,7 +5,8 @@ import { addAcls, findAcls, removeAcls } from '#clients/client/admin/acls.ts'
 import { openCopyWarnings } from '#clients/client/admin/open-copies.ts'
 import { alterQuotas, listQuotas } from '#clients/client/admin/quotas.ts'
 import { listUsers, removeUser, setPassword } from '#clients/client/admin/users.ts'
-import { principalWarningsAt } from '#kafka/controller/metadata/principal-warnings.ts'
+import { knownPrincipalsAt, principalWarningsAt } from '#kafka/controller/metadata/principal-warnings.ts'
+import { riskyAclProblem } from '#foundation/security/acls/risky-acl.ts'
 import {
   type AclBinding,
   aclOperationName,
@@ -61,6 +62,8 @@ export const securityHandlers: Handlers<Operations> = {
     const binding = bindingOf(body.acl)
     const unmatchable = unmatchableAclProblem(binding)
     if (unmatchable !== undefined) throw new ApiError('INVALID_REQUEST', unmatchable)
+    const risk = body.force === true ? undefined : riskyAclProblem(binding, knownPrincipalsAt(controller))
+    if (risk !== undefined) throw new ApiError('INVALID_REQUEST', `${risk}; if you mean it so, set force`)
     // Warns if a Deny leaves the topic's records readable in a copy, such as its dead-letter topic.
     const warnings = await openCopyWarnings(kafka.readOnly, [binding])
     await addAcls(kafka.cluster, [binding])

@@ -124,7 +124,13 @@ export const securityOperations = {
     details:
       'Creating an ACL that already exists changes nothing. The response holds the ACL as it is stored, with an IPv6 ' +
       'address written in full.',
-    body: z.strictObject({ acl }),
+    body: z.strictObject({
+      acl,
+      force: withDescription(
+        'Creates even a Deny that probably misses its target, or an Allow for a subnet with host bits.',
+        z.optional(z.boolean()),
+      ),
+    }),
     answer: z.strictObject({
       acl,
       warnings: withDescription(
