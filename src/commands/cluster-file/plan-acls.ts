@@ -4,7 +4,7 @@
 import { readAcls } from '#clients/client/admin/acls.ts'
 import { fetchClusterFeatureLevel } from '#clients/client/admin/feature-level.ts'
 import { openCopyWarnings } from '#clients/client/admin/open-copies.ts'
-import { aclPrincipalWarnings } from '#clients/client/admin/user-groups.ts'
+import { aclPrincipalWarnings, riskyAclProblems } from '#clients/client/admin/user-groups.ts'
 import {
   ACL_OPERATION_ALL,
   ACL_WILDCARD,
@@ -63,6 +63,7 @@ export async function planAcls(context: PlanContext, deletedTopics: ReadonlySet<
   for (const acl of removed) plan.add('delete', 'acl', formatAclBinding(acl))
   await checkAdditions(context, missing)
   for (const warning of await aclPrincipalWarnings(cluster, added, spec.users.keys())) plan.warnings.add(warning)
+  for (const risk of await riskyAclProblems(cluster, added, spec.users.keys())) plan.needs('open-access', risk)
   // The old ACLs are removed only after the new ones are added.
   if (added.length > 0) requireWithinBrokerLimit(context, 'chronik.acls.max', existing.length + added.length)
   const before = aclIndexAfter(AclIndex.EMPTY, { action: 'add', acls: existing })

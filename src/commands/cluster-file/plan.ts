@@ -6,7 +6,7 @@ import type { ErrorName } from '#foundation/protocol/error-codes.ts'
 
 /**
  * A `lockout` takes away the caller's own access. `open-access` removes a resource's last ACL, which opens it to
- * everybody.
+ * everybody, or adds an ACL that probably leaves more access than it should.
  */
 export const APPLY_CONSENTS = [
   'topic-deletion',

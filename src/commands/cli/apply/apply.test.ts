@@ -57,6 +57,7 @@ test('a file is planned, executed, checked and exported, and the export makes an
   )
   await refuses(`schemas: { new: { schema: ${record('New', 'Unknown')} } }`, /a.yaml:1: new: invalid schema/)
   await refuses('acls: [{ principal: User:a, deny: read, topic: a* }]', /would match no topic/)
+  await refuses('acls: [{ principal: User:a, deny: read, group: a* }]', /--allow open-access/)
   await refuses('topics: {}', /jobs would be deleted, but it is the target of topic later/, '--prune topics:jobs')
   await refuses('topics: {}', /of queue jobs[^]*of group workers/, '--prune topics:dlq.jobs')
   await refuses('schemas: {}', /but job references it/, '--prune schemas:money')
