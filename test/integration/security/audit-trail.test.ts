@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { describeConfig } from '#clients/client/admin/configs.ts'
 import { Metrics } from '#foundation/base/metrics/registry.ts'
 import { batchOf, fetchRequest, produce } from '#kafka/broker/testing/requests.ts'
 import { Simulation } from '#foundation/env/sim/simulation.ts'
@@ -42,6 +43,9 @@ test('the audit topic records who changed what, whichever node got the request',
   })
   await cluster.create('orders')
   await cluster.until('the topic is there', () => cluster.leaderOf('audit') !== undefined)
+  const own = await cluster.settle(describeConfig(cluster.client(), { type: 'topic', name: 'audit' }))
+  const valueOf = (config: string) => own.find(({ name }) => name === config)?.value
+  assert.deepEqual([valueOf('retention.ms'), valueOf('retention.bytes')], ['-1', String(1024 ** 3)])
   const rule = {
     resourceType: 2,
     resourceName: 'secret',

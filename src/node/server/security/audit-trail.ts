@@ -17,6 +17,16 @@ const DELIVERY_MS_MAX = 600_000
 const LINGER_MS = 100
 /** How long to wait for a flush when the node stops. */
 const FLUSH_MS_MAX = 1_000
+/** An investigation can begin months later, so only the topic's size limits its records. -1 means the broker's default. */
+const TOPIC_SPEC = {
+  numPartitions: -1,
+  replicationFactor: -1,
+  assignments: [],
+  configs: [
+    { name: 'retention.ms', value: '-1' },
+    { name: 'retention.bytes', value: String(1024 ** 3) },
+  ],
+}
 
 interface Open {
   readonly cluster: Cluster
@@ -63,7 +73,7 @@ export class AuditTrail {
     let creating: Promise<unknown> | undefined
     this.#write = (value) => {
       if (!controller.image.topics.has(topic)) {
-        creating ??= controller.autoCreateTopics([topic]).finally(() => (creating = undefined))
+        creating ??= controller.createTopics([{ ...TOPIC_SPEC, name: topic }]).finally(() => (creating = undefined))
       }
       producer.send({ topic, key: null, value }).catch(() => this.#dropped.add())
     }
