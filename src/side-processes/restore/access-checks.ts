@@ -2,7 +2,7 @@
 // credentials.
 
 import type { PointInTimeBackupView } from '#side-processes/backup/open-backup.ts'
-import { aclReachOf, storedAclReachOf } from '#foundation/base/features/acl-reach.ts'
+import { aclReachOf } from '#foundation/base/features/acl-reach.ts'
 import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { readAcls } from '#clients/client/admin/acls.ts'
 import { fetchClusterFeatures } from '#clients/client/admin/feature-level.ts'
@@ -77,9 +77,8 @@ async function findUnenforcedAcls({ cluster, topics: names }: Options, facts: Fa
     return ['the backup has ACLs, but this cluster has no authorizer: set authorizer.class.name on its nodes']
   }
   const denies = [...(own ?? []), ...restored].filter(isTopicDeny)
-  // A full restore gives a new cluster the reach of the backup's ACLs.
-  const reaches = [aclReachOf(await fetchClusterFeatures(cluster)), restored[0] && storedAclReachOf(metadata.features)]
-  const coversCopies = level >= FeatureLevel.FORMER_SOURCES && !reaches.includes('direct')
+  const coversCopies =
+    level >= FeatureLevel.FORMER_SOURCES && aclReachOf(await fetchClusterFeatures(cluster)) !== 'direct'
   const expected = [...(own ?? []), ...backedUp].filter(isTopicDeny)
   const escapes = topics.flatMap((topic) => {
     const { name, formerName } = topic

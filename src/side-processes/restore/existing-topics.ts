@@ -2,14 +2,17 @@
 // have written to, and it omits none unless the operator asks for that. A topic's `former` name and id are those in the
 // backup.
 
+import type { PointInTimeBackupView } from '#side-processes/backup/open-backup.ts'
 import { conventionalCompanionName } from '#foundation/base/features/companion-topics.ts'
 import { DEAD_LETTER_PREFIX_CONFIG } from '#foundation/base/features/queue-terms.ts'
 import { SCHEDULE_TARGET_CONFIG } from '#foundation/base/features/schedule-terms.ts'
 import { SCHEMAS_TOPIC } from '#foundation/base/topic-names.ts'
 import type { Cluster, ClusterInfo } from '#clients/client/cluster.ts'
+import { findOffsets } from '#clients/client/partition-offsets.ts'
 import { companionTopicsIn } from '#kafka/controller/metadata/companions-of-image.ts'
 import type { MetadataState } from '#kafka/controller/metadata/metadata-state.ts'
 import { isRenamed, type RestoreTopicSelection, type TopicToRestore } from './chosen-topics.ts'
+import { namesOf } from './plan-warnings.ts'
 import { describeRestoreStates } from './target-topics.ts'
 
 export interface ExistingTopics {
@@ -67,6 +70,32 @@ export async function classifyExistingTopics(
   }
   found.refusals.push(...conflictRefusals(conflicts, facts))
   return found
+}
+
+/**
+ * A topic that an earlier run has opened to clients takes no more records from a backup. It may lack some, if that run
+ * had an earlier time or an operator opened it too soon. Throws ObjectStoreError, KafkaError, RequestError.
+ */
+export async function shortTopicRefusals(
+  cluster: Cluster,
+  backup: Pick<PointInTimeBackupView, 'partitions'>,
+  complete: readonly TopicToRestore[],
+): Promise<string[]> {
+  if (complete.length === 0) return []
+  const names = new Map(complete.map(({ formerId, name }) => [formerId, name]))
+  const wanted = Array.from(
+    (await backup.partitions(new Set(names.keys()))).values(),
+    ({ topicId, partition, next }) => ({ topic: names.get(topicId)!, partition, next, at: 'end' as const }),
+  )
+  const present = wanted.filter(({ topic, partition }) => partition < (cluster.topic(topic)?.partitions.length ?? 0))
+  const ends = await findOffsets(cluster, present)
+  const whole = new Set(present.filter(({ next }, i) => ends[i]!.offset >= next))
+  const short = new Set(wanted.filter((log) => !whole.has(log)).map(({ topic }) => topic))
+  if (short.size === 0) return []
+  return [
+    `an earlier run restored ${namesOf([...short])} with fewer records than this one would: give that run's --copy and --at, ` +
+      'restore them under other names with --rename, or leave them as they are with --skip-existing',
+  ]
 }
 
 /**

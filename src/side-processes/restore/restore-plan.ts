@@ -29,7 +29,7 @@ import {
 import { withCompactionMark } from './compaction/topic-compaction.ts'
 import { chooseCut, type CutChoice } from './cut-choice.ts'
 import { groupWideDeadLetterTopics } from './dead-letter-routes.ts'
-import { classifyExistingTopics } from './existing-topics.ts'
+import { classifyExistingTopics, shortTopicRefusals } from './existing-topics.ts'
 import { planRetention } from './expiring-records.ts'
 import { listGroupsAhead } from './group-offsets.ts'
 import { EffectiveConfigs } from './effective-configs.ts'
@@ -145,6 +145,7 @@ export async function planRestore(options: RestorePlanOptions): Promise<RestoreP
     ...describeUnmetFeatureLevels(requirements, level),
     ...(access.refusal === undefined ? [] : [access.refusal]),
     ...existing.refusals,
+    ...(options.skipsExisting === true ? [] : await shortTopicRefusals(cluster, backup, complete)),
     ...transactions.refusals,
     ...validated.refusals,
     ...resumed.refusals,

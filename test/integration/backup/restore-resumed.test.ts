@@ -6,7 +6,7 @@ import { BackupFollower } from '#side-processes/backup/backup-follower.ts'
 import { ContinuousPartition } from '#side-processes/backup/continuity.ts'
 import { BackupPositions } from '#side-processes/backup/positions.ts'
 import type { MemoryStore } from '#side-processes/backup/testing/memory-store.ts'
-import { describeConfig } from '#clients/client/admin/configs.ts'
+import { alterConfig, describeConfig } from '#clients/client/admin/configs.ts'
 import { deleteRecordsBefore, deleteTopic } from '#clients/client/admin/topics.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { fetch } from '#foundation/protocol/messages/fetch.ts'
@@ -66,6 +66,16 @@ test('a backup that has grown continues a topic, and one with another history do
   await assert.rejects((await planned((await backedUp('xqz')).store)).run(), /restored other records/)
   await (await planned((await backedUp('xyz')).store)).run()
   assert.equal((await settle(readLog(client, 'a'))).batches.length, 3)
+})
+
+test('a topic that was opened to clients with fewer records than the backup has does not count as restored', async () => {
+  const { store } = await backedUp('x')
+  const { client, settle, planned } = await interrupted(store)
+  await settle(alterConfig(client, { type: 'topic', name: 'a' }, { 'chronik.restoring': null }))
+  assert.equal((await planned(store)).plan.complete.length, 1)
+  const grown = (await backedUp('xy')).store
+  await assert.rejects(planned(grown), /an earlier run restored a with fewer records/)
+  await (await planned(grown, { skipsExisting: true })).run()
 })
 
 test('a resumed restore applies --topic-config, refuses a bad one, and names what it leaves out', async () => {
