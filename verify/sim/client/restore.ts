@@ -11,7 +11,8 @@ export async function restoreOnce(
   options: RestoreOptions,
   { names, isRepeated }: { readonly names: readonly string[]; readonly isRepeated: boolean },
 ): Promise<void> {
-  const run = new RestoreRun({ ...options, isDrill: true })
+  // The backup may have grown since an earlier attempt completed a topic.
+  const run = new RestoreRun({ ...options, isDrill: true, skipsExisting: isRepeated })
   try {
     await run.run(await run.plan())
   } catch (error) {
