@@ -193,28 +193,3 @@ test('a value that the query does not get as it was written is reported', async 
   const avro = await askEngine({ u }, "SELECT d.old, _kafka_key_fields FROM u WHERE _kafka_value LIKE '%d%'")
   assert.match(avro.warnings.join('\n'), /has bytes.*\n.*NULL for keys.*\n.*"d.old" of u was renamed to "young"/)
 })
-
-test('a UTC offset that a TIMESTAMP ignores is reported', async () => {
-  const time = "'2027-01-02 10:33:02.413+05:30'"
-  const ignoring = [
-    `timestamp ${time}`,
-    "'2027-01-02T10:33:02-08'::DATETIME",
-    "TRY_CAST('2027-01-02 10:33:02+0030' AS TIMESTAMP_MS)",
-    "CAST('2027-01-02 10:33:02+01:00' AS TIMESTAMP WITHOUT TIME ZONE)",
-    "'2027-01-02 10:33:02+02:00'::TIMESTAMP(3)",
-    "'2027-01-02 10:33:02+03:00'::TIMESTAMP_NS",
-  ]
-  const harmless = [
-    "timestamp '2027-01-02 10:33:02+00:00'",
-    "timestamp '2027-01-02'",
-    "timestamptz '2027-01-02 10:33:02+04'",
-  ]
-  const { rows, warnings } = await askEngine(
-    TOPICS,
-    `SELECT ${[...ignoring, ...harmless].map((one) => `hour(${one})`).join()}`,
-  )
-  assert.deepEqual(rows, [['10', '10', '10', '10', '10', '10', '10', '0', '6']])
-  assert.deepEqual(warnings, [
-    `A TIMESTAMP has no time zone, so the UTC offset of ${time} and of 5 more is ignored. Write TIMESTAMPTZ ${time}`,
-  ])
-})

@@ -6,11 +6,11 @@
 import type { DuckDBConnection, DuckDBPreparedStatement } from '@duckdb/node-api'
 import type { ParentPipe } from '#foundation/env/confined-process.ts'
 import type { EngineJob, FromEngine, ToEngine } from '../engine-messages.ts'
+import { QueryError } from '../result.ts'
 import { quoteString } from '../sql-text.ts'
 import { hasTemplates, printWithTemplates } from '../typing/templates.ts'
 import { openLockedDatabase } from './database.ts'
 import { explainEngineError, unknownTopicError } from './errors.ts'
-import { ignoredOffsetWarnings } from './pasted-times.ts'
 import { ResultSender } from './result-sender.ts'
 import { resultColumnsOf, streamRows, writeResultAsParquet } from './results.ts'
 import { RunnerLink } from './runner-link.ts'
@@ -63,7 +63,6 @@ class Execution {
   readonly #parts: ExecutionParts
   /** The topics whose whole range was surveyed. */
   readonly #surveyed = new Set<string>()
-  #warnings: string[] = []
   #prepared: DuckDBPreparedStatement | undefined
 
   constructor(parts: ExecutionParts) {
@@ -108,13 +107,12 @@ class Execution {
   async #runOnce(isProvisional: boolean): Promise<void> {
     const { connection, link, views, statement, job } = this.#parts
     const { tree } = views.type(statement)
-    this.#warnings = ignoredOffsetWarnings(statement.tree)
     // A name that was resolved to an outer query's column would change its meaning if any record had such a field.
     if (isProvisional && !job.explain) this.#surveyTopics(({ use }) => use.hasOuterName)
     const sender = new ResultSender({
       link,
       job,
-      report: () => ({ counts: link.counts, warnings: [...this.#warnings, ...views.warnings()] }),
+      report: () => ({ counts: link.counts, warnings: views.warnings() }),
       isProvisional,
       confirmFields: this.#fieldConfirmation(),
     })
@@ -148,18 +146,18 @@ class Execution {
       if (sql === job.sql) throw error
       if (sql === statement.sql || !isBinderError(error)) throw withoutPosition(error)
       await this.#reset()
-      for (const { use } of views.sources) use.hasUntypedUse = true
       await views.create(connection, sender)
       const reason = firstLineOf(error)
-      const prepared = await connection.prepare(statement.sql).catch((own: unknown) => {
+      this.#prepared = await connection.prepare(statement.sql).catch((own: unknown) => {
         // The original SQL may fail merely because it lacks our conversions. Report its error only if it is the same
         // one, because its position then refers to the user's text.
         throw statement.sql === job.sql && firstLineOf(own) === reason ? own : withoutPosition(error)
       })
-      this.#warnings.push(
-        `The query ran as it was written, so JSON and times were compared as text. With their types it fails: ${reason}`,
+      throw new QueryError(
+        'invalid-query',
+        'The query would compare numbers, times or JSON as text, because it is invalid with their types. Cast each ' +
+          `such field to the type that you mean, as in …::DOUBLE or …::VARCHAR.\n${reason}`,
       )
-      return { sql: statement.sql, prepared }
     }
   }
 

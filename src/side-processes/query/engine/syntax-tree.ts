@@ -46,6 +46,9 @@ export interface SqlNode {
   readonly query?: SqlNode | null
   readonly function?: SqlNode
   readonly source?: SqlNode
+  readonly aggregates?: readonly SqlNode[]
+  readonly unpivot_names?: readonly string[]
+  readonly pivots?: readonly object[]
   readonly join_type?: string
   readonly ref_type?: string
   readonly using_columns?: readonly string[]

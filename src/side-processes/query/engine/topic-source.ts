@@ -23,7 +23,7 @@ import type { EngineJob } from '../engine-messages.ts'
 import { QueryError } from '../result.ts'
 import { dottedNameWarnings } from '../typing/dotted-names.ts'
 import { TopicUse } from '../typing/field.ts'
-import { observeColumn, weighTimes } from '../typing/observe.ts'
+import { observeColumn, weighStrings } from '../typing/observe.ts'
 import type { SeenValues } from '../typing/seen-values.ts'
 import { LatestGaps } from './latest-gaps.ts'
 import { RecordFeed, type RunnerLink } from './runner-link.ts'
@@ -166,7 +166,7 @@ export class TopicSource {
       if (++count >= recordsMax) break
     }
     observe()
-    weighTimes(use.columns)
+    weighStrings(use.columns)
   }
 
   startScan(projection: readonly number[]): SourceScan {
@@ -217,7 +217,7 @@ export class TopicSource {
     }
     if (scan.rowCount === 0) this.completeScans++
     this.#observe(scan, state.projection)
-    weighTimes(this.use.columns)
+    weighStrings(this.use.columns)
   }
 
   #append(state: SourceScan, record: LogRecord, mayReplan: boolean): string | undefined {

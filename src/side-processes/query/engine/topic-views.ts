@@ -11,8 +11,9 @@ import type { TopicTable } from '../columns/topic-table.ts'
 import type { EngineJob } from '../engine-messages.ts'
 import { QueryError } from '../result.ts'
 import { quoteIdentifier } from '../sql-text.ts'
-import { fieldText } from '../typing/conversions.ts'
+import { fieldText } from '../typing/lineage.ts'
 import { type TypedStatement, typeStatement } from '../typing/queries.ts'
+import { hasAny, Seen } from '../typing/seen-values.ts'
 import { boundsOfTopic, TIME_KEYWORDS } from './pushdown.ts'
 import type { RunnerLink } from './runner-link.ts'
 import type { SqlStatement } from './statement.ts'
@@ -135,6 +136,8 @@ export class TopicViews {
           run.onChunk()
           source.fill(state, run.mayReplan)
           this.#checkChoices(source, state, run)
+          const refusal = this.#typed!.conversions.refusal()
+          if (refusal !== undefined) throw new QueryError('query-failed', refusal)
           writeChunk(state.scan, chunk)
         } catch (error) {
           this.failure ??= { error }
@@ -151,10 +154,14 @@ export class TopicViews {
     )
     if (stale === undefined) return
     if (mayReplan) throw new StalePlan(source, feed)
-    const path = quoteExcerpt(stale.lineage.fields[0]!.path).slice(1, -1)
+    const [field] = stale.lineage.fields
+    const path = quoteExcerpt(field!.path).slice(1, -1)
+    const { facts = 0, otherText } = field!.seen ?? {}
+    const isStray = otherText !== undefined && hasAny(facts, Seen.mostlyNumbers | Seen.mostlyTimes)
     throw new QueryError(
       'query-failed',
       `${fieldText(stale.lineage)} has a type of value in partition ${feed.partition} that the earlier records lacked. ` +
+        (isStray ? `Its strings include ${quoteExcerpt(otherText)}. ` : '') +
         `Say which type it has, as in TRY_CAST(${path} AS DOUBLE) or TRY_CAST(${path} AS TIMESTAMPTZ).`,
     )
   }

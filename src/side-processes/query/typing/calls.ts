@@ -2,14 +2,13 @@
 // that they hold. It also finds the result's lineage. Conversions are chosen by the facts about the lineage's fields.
 
 import { foldName, type SqlNode } from '../engine/syntax-tree.ts'
-import { expectsQuotes, sortOperands } from './comparisons.ts'
+import { expectsQuotes, isNumeric, sortKeyOf } from './comparisons.ts'
 import type { Conversions } from './conversions.ts'
-import { type FunctionKind, functionKindOf } from './function-kinds.ts'
+import { type FunctionKind, functionKindOf, ordersArguments } from './function-kinds.ts'
 import {
   computedLineage,
   elementLineage,
   examine,
-  type FieldLineage,
   jsonLineage,
   type Lineage,
   lineageOfFields,
@@ -18,7 +17,7 @@ import {
   textLineage,
   useWhole,
 } from './lineage.ts'
-import { hasAny, hasOnly, Seen } from './seen-values.ts'
+import { hasAny, Seen } from './seen-values.ts'
 import { constantOf, fromTemplate, type Operand } from './templates.ts'
 
 export interface CallContext {
@@ -42,6 +41,8 @@ const PASSING_KINDS: ReadonlySet<FunctionKind | undefined> = new Set([
   'byMinOrMax',
 ] as const)
 
+/** The functions with which a query removes grouping marks, currencies and spaces from numbers in strings. */
+const EDITS_NUMBERS = /^([lr]?trim|(regexp_)?replace|translate)$/
 const KEEPS_NUMBER_TYPE = /^([-+*%@]|sum|abs|round|trunc)$/
 
 function withArguments(call: SqlNode, nodes: readonly SqlNode[]): SqlNode {
@@ -65,6 +66,10 @@ export function typedCall(context: CallContext, call: SqlNode, operands: readonl
   const each = (convert: (operand: Operand) => Operand): Operand => result(operands.map(convert), computed)
   if (first === undefined) return result([])
   if (!PASSING_KINDS.has(kind)) for (const { lineage } of operands) examine(lineage)
+  if (EDITS_NUMBERS.test(name) && !expectsQuotes(operands)) {
+    const texts = operands.map((operand) => conversions.fromJson(textOf(operand), 'text'))
+    return result(texts, editedLineage(conversions, texts[0]!.lineage))
+  }
   switch (kind) {
     case 'extractsJson':
     case 'extractsText': {
@@ -79,7 +84,7 @@ export function typedCall(context: CallContext, call: SqlNode, operands: readonl
       return each((operand) => conversions.textToNumber(conversions.fromJson(operand, 'number')))
     case 'takesNumbersOrTimes':
       return each((operand) =>
-        conversions.textToTime(conversions.textToNumber(conversions.fromJson(operand, 'ordered'))),
+        conversions.textToTime(conversions.textToNumber(conversions.fromJson(operand, 'ordered'), true)),
       )
     case 'takesTimes':
       return each((operand) => conversions.textToTime(conversions.fromJson(operand, 'any')))
@@ -113,17 +118,14 @@ export function typedCall(context: CallContext, call: SqlNode, operands: readonl
     case 'minOrMax':
       return minOrMax(conversions, call, first, rest)
     case 'byMinOrMax': {
-      const by = rest.slice(0, 1).map((operand) => sortKeyOf(conversions, operand))
+      const by = rest.slice(0, 1).map((operand) => withSortKey(conversions, operand))
       const lineage = rest.length > 1 ? ({ kind: 'list', element: first.lineage } as const) : first.lineage
       return result([first, ...by, ...rest.slice(1)], lineage)
     }
     case 'leastOrGreatest':
       return leastOrGreatest(conversions, call, operands)
-    case 'sortsValues': {
-      const sorted = conversions.fromJson(first, 'ordered')
-      conversions.warnOfTextOrder(sorted.lineage, name)
-      return result([sorted, ...rest])
-    }
+    case 'sortsValues':
+      return result([conversions.toOrderedValue(first), ...rest])
     case 'takesListOrText':
       return result([conversions.toList(first, false), ...rest.map((operand) => conversions.fromJson(operand, 'any'))])
     case undefined:
@@ -131,7 +133,7 @@ export function typedCall(context: CallContext, call: SqlNode, operands: readonl
     default: {
       const list = conversions.toList(first, true)
       const element = elementLineage(list.lineage)
-      if (kind === 'sortsList') conversions.warnOfTextOrder(element, name)
+      if (kind === 'sortsList' || aggregatesByOrder(name, rest)) conversions.refuseTextOrder(element, name)
       const lineages = {
         unnests: element,
         mapsList: { kind: 'list', element: rest[0]?.lineage },
@@ -220,42 +222,43 @@ export function extraction(
   return { node, lineage: isText ? { ...end, form: 'extracted' } : end }
 }
 
-function sortKeyOf(conversions: Conversions, operand: Operand): Operand {
-  const text = textLineage(operand.lineage)
-  if (text !== undefined) warnOfIgnoredText(conversions, text)
-  return { node: sortOperands(conversions, conversions.fromJson(operand, 'ordered'))[0]!, lineage: undefined }
+/** As in `list_aggregate(prices, 'max')`. */
+const aggregatesByOrder = (name: string, [aggregate]: readonly Operand[]): boolean =>
+  name.includes('aggr') && ordersArguments(foldName(constantOf(aggregate?.node)?.text))
+
+function editedLineage(conversions: Conversions, lineage: Lineage): Lineage {
+  const text = textLineage(lineage)
+  const isNumbers = (seen: number): boolean => hasAny(seen, Seen.mostlyNumbers) && !hasAny(seen, Seen.mostlyTimes)
+  return text && conversions.choose(text, isNumbers, () => true) ? { ...text, isEdited: true } : undefined
 }
 
-function warnOfIgnoredText(conversions: Conversions, text: FieldLineage): void {
-  if (conversions.choose(text, (seen) => hasAny(seen, Seen.mostlyTimes))) conversions.warnOfOtherText(text)
-  const isMixed = (seen: number): boolean => hasAny(seen, Seen.number) && !hasOnly(seen, Seen.number | Seen.numberText)
-  conversions.warnIf(text, isMixed, () => 'was compared as a number, and values that are no numbers counted as NULL.')
+function withSortKey(conversions: Conversions, operand: Operand): Operand {
+  const { node, lineage } = conversions.fromJson(operand, 'ordered')
+  return { node: fromTemplate(sortKeyOf(conversions, lineage) ?? '$1', node), lineage: undefined }
 }
 
-/** The result keeps its spelling: it is the text of the earliest or latest time. */
+/** The result keeps its spelling: it is the text of the least or greatest time or number. */
 function minOrMax(conversions: Conversions, call: SqlNode, operand: Operand, rest: readonly Operand[]): Operand {
   const { node, lineage: own } = conversions.fromJson(operand, 'ordered')
   const others = rest.map((operand) => operand.node)
   const plain = withArguments(call, [node, ...others])
   const lineage: Lineage = rest.length === 0 ? own : { kind: 'list', element: own }
-  const text = textLineage(own)
-  const key = text && conversions.sortKey(text)
+  const key = sortKeyOf(conversions, own)
   if (key === undefined) return { node: plain, lineage }
-  warnOfIgnoredText(conversions, text!)
   const name = `arg_${foldName(call.function_name)}`
   const byKey = withArguments({ ...call, function_name: name, qualified_name: { path: [name] } }, [
     node,
     fromTemplate(key, node),
     ...others,
   ])
-  return { node: fromTemplate('coalesce($1, $2)', byKey, plain), lineage }
+  return { node: byKey, lineage }
 }
 
 function leastOrGreatest(conversions: Conversions, call: SqlNode, inputs: readonly Operand[]): Operand {
-  const operands = inputs.map((operand) => conversions.fromJson(operand, 'ordered'))
+  const values = inputs.map((operand) => conversions.fromJson(operand, 'ordered'))
+  const operands = values.some(isNumeric) ? values.map((value) => conversions.textToNumber(value)) : values
   const lineage = mergedLineage(operands.map((operand) => operand.lineage))
-  const text = textLineage(lineage)
-  const key = text && conversions.sortKey(text)
+  const key = sortKeyOf(conversions, lineage)
   if (key === undefined)
     return {
       node: withArguments(
@@ -264,7 +267,6 @@ function leastOrGreatest(conversions: Conversions, call: SqlNode, inputs: readon
       ),
       lineage,
     }
-  warnOfIgnoredText(conversions, text!)
   const keyed = `CASE WHEN ${key} IS NOT NULL THEN struct_pack(k := ${key}, v := $1) END`
   const node = withArguments(
     call,

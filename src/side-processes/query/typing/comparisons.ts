@@ -5,15 +5,37 @@
 // non-text type that a path into JSON was given. `Wanted` says what an operand that is JSON of mixed types must become.
 // With `ordered` it becomes a number if any of its values is one, and with `any` only if all are.
 
+import { quoteExcerpt } from '#foundation/schemas/errors.ts'
 import { isJson } from '../columns/json/cursor.ts'
 import { survivesDouble } from '../columns/numbers.ts'
-import type { SqlNode } from '../engine/syntax-tree.ts'
-import { type Conversions, factsOf, instantTemplate, timeTemplate, UNWRAPPED, type Wanted } from './conversions.ts'
-import { examine, type FieldLineage, jsonLineage, mergedLineage, textLineage, useWhole } from './lineage.ts'
+import { foldName, type SqlNode } from '../engine/syntax-tree.ts'
+import {
+  checkedTimeTemplate,
+  type Conversions,
+  factsOf,
+  instantTemplate,
+  timeTemplate,
+  UNWRAPPED,
+  type Wanted,
+} from './conversions.ts'
+import { functionKindOf } from './function-kinds.ts'
+import {
+  examine,
+  type FieldLineage,
+  jsonLineage,
+  type Lineage,
+  mergedLineage,
+  textLineage,
+  useWhole,
+} from './lineage.ts'
+import { NUMBERS, TEXT_ADVICE, WORDS_AND_NUMBERS_KEY } from './number-templates.ts'
 import { hasAny, hasOnly, isTimeText, Seen, SeenValues } from './seen-values.ts'
 import { type Constant, constantOf, fromTemplate, type Operand } from './templates.ts'
 
 const NUMBER = /^-?\d+(\.\d+)?$/
+/** Numbers of one length, with at least these digits, may be postcodes or dates such as 20260302. */
+const CODE_DIGITS_MIN = 5
+const NUMBER_TYPE = /INT(?!ERVAL)|DOUBLE|FLOAT|REAL|DECIMAL|NUMERIC/i
 /** The start of an ISO 8601 time, such as `2026-03`. */
 const TIME_PREFIX = String.raw`^\d{4}(-\d\d(-\d\d([T ]\d\d)?)?)?$`
 const SQL_TIME = /^\d{4}[-/]\d\d?[-/]\d\d?([T ]\d\d?:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d(:?\d\d)?| [A-Z][\w/]+)?)?$/
@@ -39,6 +61,16 @@ export const isNumeric = (operand: Operand): boolean =>
     hasAny(factsOf(operand.lineage), Seen.number)) ||
   kindsOf(operand).some((kind) => /INT|DOUBLE|FLOAT|DECIMAL/.test(kind))
 
+/** To test such a number for equality with text, DuckDB would round the text to the number's type. */
+function isComputedNumber({ node, lineage }: Operand): boolean {
+  const name = foldName(node.function_name)
+  return (
+    NUMBER_TYPE.test(node.type_expr?.type_name ?? '') ||
+    (functionKindOf(name) === 'takesNumbers' && name !== 'to_timestamp') ||
+    (lineage?.kind === 'field' && lineage.form === 'computed' && hasAny(factsOf(lineage), NUMBERS))
+  )
+}
+
 function wantedBy(operands: readonly Operand[], constants: readonly Constant[], isOrdering: boolean): Wanted {
   if (operands.some(isNumeric)) return 'number'
   if (constants.some(({ kind }) => kind === 'boolean')) return 'boolean'
@@ -54,7 +86,8 @@ export function comparedOperands(conversions: Conversions, inputs: readonly Oper
   if (expectsQuotes(inputs) || (inputs.some(({ lineage }) => jsonLineage(lineage)) && constants.some(isJsonConstant))) {
     return inputs.map((operand) => (operand.untyped ?? operand).node)
   }
-  if (inputs.some(({ lineage }) => lineage?.kind === 'struct')) return comparedRows(conversions, inputs, isOrdering)
+  if (inputs.some(({ lineage }) => lineage?.kind === 'struct' || (isOrdering && lineage?.kind === 'list')))
+    return comparedRows(conversions, inputs, isOrdering)
   const wanted = wantedBy(inputs, constants, isOrdering)
   if (wanted === 'any' && constants.length === inputs.length - 1)
     return inputs.map((operand) => spelledLike(constants, operand))
@@ -62,21 +95,57 @@ export function comparedOperands(conversions: Conversions, inputs: readonly Oper
   const nodes = operands.map(({ node }) => node)
   const text = textLineage(mergedLineage(operands.map(({ lineage }) => textLineage(lineage))))
   if (text === undefined || wanted === 'boolean') return nodes
-  if (wanted === 'number') return operands.map((operand) => conversions.textToNumber(operand, true).node)
+  if (wanted === 'number' || operands.some(isComputedNumber))
+    return operands.map((operand) => conversions.textToNumber(operand).node)
   const times = isOrdering || operands.some(isTemporal) ? orderedTimes : equalTimes
   const converted = times(conversions, operands, constants, text)
   if (converted !== undefined || !isOrdering) return converted ?? nodes
-  if (wanted === 'text') {
-    if (constants.some((constant) => /\d/.test(constant.text))) conversions.warnOfOtherTimes(text)
-    return nodes
-  }
-  if (conversions.choose(text, (seen) => hasAny(seen, Seen.number))) {
-    const numbers = operands.map((operand) => conversions.fromJson(asJsonText(operand), 'number'))
-    return numbers.map(({ node }) => (constantOf(node) === undefined ? node : fromTemplate(constantOf(node)!.text)))
-  }
-  conversions.warnOfUntypedText(text)
+  if (wanted !== 'text') return orderedNumbers(conversions, operands, constants, text) ?? nodes
+  const bound = constants.find((constant) => /\d/.test(constant.text))?.text
+  if (bound === undefined) return nodes
+  conversions.refuseOtherTimes(text)
+  conversions.refuseIf(
+    text,
+    (seen) => hasAny(seen, Seen.number | Seen.mostlyNumbers | Seen.mostlyTimes),
+    () =>
+      `has numbers or times, which cannot be compared with ${quoteExcerpt(bound)}. Write a number as 1200.5, and a ` +
+      `time as '2026-03-02 10:00'. For Unix seconds, use to_timestamp(…). ${TEXT_ADVICE}`,
+  )
   return nodes
 }
+
+/** For `<` and the like, if all constants are numbers in quotes. Returns undefined if the text has no numbers. */
+function orderedNumbers(
+  conversions: Conversions,
+  operands: readonly Operand[],
+  constants: readonly Constant[],
+  text: FieldLineage,
+): SqlNode[] | undefined {
+  const digits = (): number => text.fields[0]!.seen?.wholeDigits ?? 0
+  const otherLength = (): Constant | undefined => constants.find(({ text }) => text.split('.')[0]!.length !== digits())
+  if (conversions.holdsNumbers(text)) {
+    const isPrefix = (): boolean => digits() >= CODE_DIGITS_MIN && (otherLength()?.text.length ?? Infinity) < digits()
+    conversions.refuseIf(
+      text,
+      (seen) => !hasAny(seen, Seen.number | Seen.fraction | Seen.unevenNumberText) && isPrefix(),
+      () =>
+        `has strings of ${digits()} digits, so ${quoteExcerpt(otherLength()!.text)} may be a number or the start of ` +
+        `a code. Write a number without quotes. ${TEXT_ADVICE}`,
+    )
+    return operands.map((operand) => {
+      const constant = constantOf(operand.node)
+      return constant === undefined ? conversions.textToNumber(operand).node : fromTemplate(constant.text)
+    })
+  }
+  conversions.refuseOtherTimes(text)
+  const isUneven = (seen: number): boolean =>
+    hasAny(seen, Seen.unevenNumberText) || (hasAny(seen, Seen.numberText) && otherLength() !== undefined)
+  if (!areAllText(operands) || !conversions.choose(text, isUneven)) return undefined
+  return operands.map(({ node }) => fromTemplate(WORDS_AND_NUMBERS_KEY, node))
+}
+
+const areAllText = (operands: readonly Operand[]): boolean =>
+  operands.every(({ node, lineage }) => textLineage(lineage) ?? constantOf(node))
 
 /** For an equality with numbers in quotes. A string in JSON must have a constant's text, and a number its value. */
 function spelledLike(constants: readonly Constant[], { node, lineage }: Operand): SqlNode {
@@ -97,23 +166,9 @@ function factsOfConstants(constants: readonly Constant[]): number {
 function comparedRows(conversions: Conversions, rows: readonly Operand[], isOrdering: boolean): SqlNode[] {
   for (const { lineage } of rows) {
     useWhole(lineage)
-    for (const field of isOrdering && lineage?.kind === 'struct' ? lineage.members : []) {
-      const text = textLineage(field.lineage) ?? jsonLineage(field.lineage)
-      const problem = 'has numbers or times, which a comparison of rows compares as text. Cast them first.'
-      if (text !== undefined)
-        conversions.warnIf(
-          text,
-          (seen) => hasAny(seen, Seen.mostlyTimes | Seen.number),
-          () => problem,
-        )
-    }
+    if (isOrdering) conversions.refuseTextOrder(lineage, 'a comparison of rows or lists')
   }
   return rows.map(({ node }) => node)
-}
-
-function asJsonText(operand: Operand): Operand {
-  const lineage = textLineage(operand.lineage)
-  return lineage ? { node: fromTemplate('to_json($1)', operand.node), lineage: { ...lineage, form: 'json' } } : operand
 }
 
 function orderedTimes(
@@ -123,31 +178,11 @@ function orderedTimes(
   text: FieldLineage,
 ): SqlNode[] | undefined {
   const bounds = constants.map((constant) => constant.text)
-  if (!bounds.every((bound) => SQL_TIME.test(bound) || new RegExp(TIME_PREFIX).test(bound))) {
-    if (!bounds.some((bound) => /^\d{4}\D/.test(bound))) return undefined
-    const problem = 'has times, but was compared as text, because the other side is no ISO 8601 time.'
-    conversions.warnIf(
-      text,
-      (seen) => hasAny(seen, Seen.time),
-      () => problem,
-    )
-    return undefined
-  }
+  if (!bounds.every((bound) => SQL_TIME.test(bound) || new RegExp(TIME_PREFIX).test(bound))) return undefined
   const isCertain = operands.some(isTemporal) || bounds.some((bound) => SQL_TIME.test(bound))
   const isTimes = (seen: number): boolean => hasAny(seen, isCertain ? Seen.time : Seen.mostlyTimes)
-  const time = conversions.choose(text, (seen) => (isTimes(seen) ? timeTemplate(seen) : undefined))
-  if (time === undefined) {
-    const problem =
-      'has numbers, and was compared with a time as text. If they are Unix seconds, use to_timestamp(…::DOUBLE).'
-    if (isCertain)
-      conversions.warnIf(
-        text,
-        (seen) => hasAny(seen, Seen.number | Seen.numberText),
-        () => problem,
-      )
-    return undefined
-  }
-  conversions.warnOfOtherText(text)
+  const time = conversions.choose(text, (seen) => (isTimes(seen) ? checkedTimeTemplate(seen, text) : undefined))
+  if (time === undefined) return undefined
   const hasNanoseconds = conversions.choose(
     text,
     (seen) => hasAny(seen | factsOfConstants(constants), Seen.nanoseconds),
@@ -166,8 +201,7 @@ function equalTimes(
   constants: readonly Constant[],
   text: FieldLineage,
 ): SqlNode[] | undefined {
-  const areAllText = operands.every(({ node, lineage }) => textLineage(lineage) ?? constantOf(node))
-  if (!areAllText || (constants.length > 0 && !constants.some((constant) => isTimeText(constant.text))))
+  if (!areAllText(operands) || (constants.length > 0 && !constants.some((constant) => isTimeText(constant.text))))
     return undefined
   const key = conversions.choose(text, (seen) => {
     if (!hasAny(seen, Seen.time)) return undefined
@@ -177,20 +211,24 @@ function equalTimes(
   return key === undefined ? undefined : operands.map(({ node }) => fromTemplate(key, node))
 }
 
-/**
- * Returns the expressions to sort by in place of the operand. Numbers and times come first, and then any other values
- * as text.
- */
+/** Returns the expressions to sort by in place of the operand. Values without a sort key come last, as text. */
 export function sortOperands(conversions: Conversions, operand: Operand): SqlNode[] {
   const json = jsonLineage(operand.lineage)
-  const isMixed = (seen: number): boolean => hasAny(seen, Seen.number) && !hasOnly(seen, Seen.number | Seen.numberText)
+  const isMixed = (seen: number): boolean => hasAny(seen, Seen.number) && !hasOnly(seen, NUMBERS)
   const { node, lineage } = conversions.fromJson(
     operand,
     json && conversions.choose(json, isMixed) ? 'text' : 'ordered',
   )
+  const key = sortKeyOf(conversions, lineage, true)
+  if (key === undefined) return [node]
+  const hasOthers = conversions.choose(textLineage(lineage)!, (seen) => !hasOnly(seen, NUMBERS | Seen.emptyText))
+  const others = hasOthers && key !== WORDS_AND_NUMBERS_KEY ? [`CASE WHEN ${key} IS NULL THEN $1 END`] : []
+  return [key, ...others].map((template) => fromTemplate(template, node))
+}
+
+/** Like `Conversions.sortKey`, for a value of any type. The members of a row or list can get no key. */
+export function sortKeyOf(conversions: Conversions, lineage: Lineage, keepsOthers = false): string | undefined {
+  if (lineage?.kind !== 'field') conversions.refuseTextOrder(lineage, 'the order of rows or lists')
   const text = textLineage(lineage)
-  const key = text && conversions.sortKey(text)
-  return key === undefined
-    ? [node]
-    : [fromTemplate(key, node), fromTemplate(`CASE WHEN ${key} IS NULL THEN $1 END`, node)]
+  return text && conversions.sortKey(text, keepsOthers)
 }

@@ -3,17 +3,23 @@
 // overturn it and the query must start again.
 
 import { quoteExcerpt } from '#foundation/schemas/errors.ts'
-import { columnOption } from '../columns/messages.ts'
-import { quoteString } from '../sql-text.ts'
 import {
   elementLineage,
   type FieldLineage,
-  fieldsIn,
+  fieldText,
   jsonLineage,
+  leavesOf,
   type Lineage,
-  lineageOfFields,
   textLineage,
 } from './lineage.ts'
+import {
+  failureTemplate,
+  numberOfTextTemplate,
+  NUMBERS,
+  numberType,
+  TEXT_ADVICE,
+  WORDS_AND_NUMBERS_KEY,
+} from './number-templates.ts'
 import { hasAny, hasOnly, hasValue, Seen, SEEN_STRING } from './seen-values.ts'
 import { fromTemplate, type Operand } from './templates.ts'
 
@@ -32,15 +38,7 @@ const AS_STRING = "($1 ->> '$')"
 /** `->>` would reformat numbers and objects. */
 const AS_TEXT = `CASE WHEN starts_with($1, '"') THEN $1 ->> '$' ELSE nullif(CAST($1 AS VARCHAR), 'null') END`
 export const UNWRAPPED = String.raw`regexp_replace(${AS_TEXT}, '^\{"(?:int|long|float|double)":(.*)\}$', '\1')`
-const NUMBERS = Seen.number | Seen.numberText
 const WARNINGS_MAX = 10
-
-const numberType = (seen: number): string =>
-  hasAny(seen, Seen.fraction) || !hasAny(seen, NUMBERS)
-    ? 'DOUBLE'
-    : hasAny(seen, Seen.beyondBigint)
-      ? 'HUGEINT'
-      : 'BIGINT'
 
 /** The type that all values have, if there is one. */
 function scalarType(seen: number): string | undefined {
@@ -59,6 +57,17 @@ export function timeTemplate(seen: number): string {
   return `TRY_CAST(${hasAny(seen, Seen.looseTime) ? text : '$1'} AS TIMESTAMPTZ)`
 }
 
+/** Like `timeTemplate`, but a time in another format fails the query. Text such as `n/a` is no time, and is NULL. */
+export function checkedTimeTemplate(seen: number, lineage: FieldLineage): string {
+  if (hasOnly(seen, Seen.time | Seen.emptyText)) return timeTemplate(seen)
+  const advice =
+    'Convert other formats with strptime, and Unix seconds with to_timestamp, or use TRY_CAST(… AS TIMESTAMPTZ) to ' +
+    `skip such values. ${TEXT_ADVICE}`
+  const time = String.raw`CASE WHEN regexp_matches($1, '^\d{4}[-/]') THEN ${timeTemplate(seen)} END`
+  const failure = failureTemplate(lineage, 'time', 'to_json($1)', advice)
+  return `coalesce(${time}, CASE WHEN regexp_matches($1, '[1-9]') THEN ${failure} END)`
+}
+
 /**
  * Turns the template of a time into that of a value that sorts like it. TIMESTAMP_NS would lack the years before 1678.
  */
@@ -67,14 +76,16 @@ export function instantTemplate(time: string, seen: number): string {
   return hasAny(seen, Seen.nanoseconds) ? `(epoch_us(${time})::HUGEINT * 1000 + ${nanoseconds})` : time
 }
 
-export const fieldText = ({ fields: [field] }: FieldLineage): string =>
-  `The field ${quoteExcerpt(field!.path)} of ${field!.use.topic}`
+const isNumbers = (seen: number): boolean =>
+  hasAny(seen, Seen.number | Seen.mostlyNumbers) && !hasAny(seen, Seen.mostlyTimes)
+const isUnevenTimes = (seen: number): boolean => hasAny(seen, Seen.mostlyTimes) && hasAny(seen, Seen.unevenTime)
 
 export const factsOf = ({ fields }: FieldLineage): number => fields.reduce((facts, field) => facts | field.facts(), 0)
 
 export class Conversions {
   readonly choices: Choice[] = []
   readonly #warnings: (() => string | undefined)[] = []
+  readonly #refusals: (() => string | undefined)[] = []
 
   /** `choose` gets the bits of `Seen`. */
   choose<Result extends string | boolean | undefined>(
@@ -91,6 +102,17 @@ export class Conversions {
   warnIf(lineage: FieldLineage, applies: (seen: number) => boolean, problem: () => string): void {
     for (const field of lineage.fields) field.watch()
     this.#warnings.push(() => (applies(factsOf(lineage)) ? `${fieldText(lineage)} ${problem()}` : undefined))
+  }
+
+  /** The query fails as soon as `applies` holds for what has been seen. */
+  refuseIf(lineage: FieldLineage, applies: (seen: number) => boolean, problem: () => string): void {
+    // This has the sample read, because the first chunk alone may not show what most values are.
+    factsOf(lineage)
+    this.#refusals.push(() => (applies(factsOf(lineage)) ? `${fieldText(lineage)} ${problem()}` : undefined))
+  }
+
+  refusal(): string | undefined {
+    return this.#refusals.map((refusal) => refusal()).find((message) => message !== undefined)
   }
 
   warnings(): string[] {
@@ -163,109 +185,89 @@ export class Conversions {
   }
 
   /**
-   * Casts text to a number if all its values are numbers, or with `isRequired` if any is. Returns any other operand as
-   * it is.
+   * Converts text to a number if any of its strings is one, or with `mayBeTime` if most of them are. Returns any other
+   * operand as it is.
    */
-  textToNumber(operand: Operand, isRequired = false): Operand {
+  textToNumber(operand: Operand, mayBeTime = false): Operand {
     const lineage = textLineage(operand.lineage)
     if (lineage === undefined) return operand
-    const type = this.choose(lineage, (seen) =>
-      hasAny(seen, NUMBERS) && (isRequired || hasOnly(seen, NUMBERS)) ? numberType(seen) : undefined,
-    )
-    return type === undefined ? operand : this.#converted(operand, lineage, `CAST($1 AS ${type})`)
+    const template = this.choose(lineage, (seen) => {
+      const hasNumbers = hasAny(seen, NUMBERS | Seen.formattedNumber) || seen === Seen.emptyText
+      return hasNumbers && !(mayBeTime && hasAny(seen, Seen.mostlyTimes))
+        ? numberOfTextTemplate(seen, lineage)
+        : undefined
+    })
+    return template === undefined ? operand : this.#converted(operand, lineage, template)
   }
 
   /** Converts text that has times, and returns any other operand as it is. */
   textToTime(operand: Operand): Operand {
     const lineage = textLineage(operand.lineage)
     const template =
-      lineage && this.choose(lineage, (seen) => (hasAny(seen, Seen.time) ? timeTemplate(seen) : undefined))
-    if (template === undefined) return operand
-    this.warnOfOtherText(lineage!)
-    return { node: fromTemplate(template, operand.node), lineage: undefined }
+      lineage &&
+      this.choose(lineage, (seen) => (hasAny(seen, Seen.time) ? checkedTimeTemplate(seen, lineage) : undefined))
+    return template === undefined ? operand : { node: fromTemplate(template, operand.node), lineage: undefined }
+  }
+
+  /** Whether the text is ordered as numbers. */
+  holdsNumbers(lineage: FieldLineage): boolean {
+    return this.choose(lineage, isNumbers)
+  }
+
+  /** For a construct that orders its operand and takes no sort key. Converts JSON and text to what they hold. */
+  toOrderedValue(operand: Operand): Operand {
+    const value = this.fromJson(operand, 'ordered')
+    const text = textLineage(value.lineage)
+    if (text === undefined) return value
+    if (this.holdsNumbers(text)) return this.textToNumber(value)
+    this.refuseOtherTimes(text)
+    return this.choose(text, isUnevenTimes) ? this.textToTime(value) : value
   }
 
   /**
-   * If the text has times or numbers, returns the template of a value that sorts as they do. It is NULL for other text.
+   * If the text has times or numbers, returns the template of a value that sorts as they do. It is NULL for an empty
+   * string. With `keepsOthers`, it is also NULL for the other values of JSON that has numbers.
    */
-  sortKey(lineage: FieldLineage): string | undefined {
+  sortKey(lineage: FieldLineage, keepsOthers = false): string | undefined {
     const key = this.choose(lineage, (seen) => {
-      if (hasAny(seen, Seen.mostlyTimes)) return instantTemplate(timeTemplate(seen), seen)
-      return hasAny(seen, Seen.number) ? `TRY_CAST($1 AS ${numberType(seen)})` : undefined
+      if (hasAny(seen, Seen.mostlyTimes)) return instantTemplate(checkedTimeTemplate(seen, lineage), seen)
+      if (!isNumbers(seen)) return hasAny(seen, Seen.unevenNumberText) ? WORDS_AND_NUMBERS_KEY : undefined
+      const isMixedJson = !hasAny(seen, Seen.mostlyNumbers | Seen.formattedNumber)
+      return keepsOthers && isMixedJson ? `TRY_CAST($1 AS ${numberType(seen)})` : numberOfTextTemplate(seen, lineage)
     })
-    if (key?.endsWith('DOUBLE)') === true) this.#warnOfRounding(lineage)
-    if (key === undefined) this.warnOfUntypedText(lineage)
-    else this.#warnOfNumbersAmongTimes(lineage, Seen.mostlyTimes)
+    if (key !== undefined && key !== WORDS_AND_NUMBERS_KEY) this.#warnOfRounding(lineage)
+    else this.refuseOtherTimes(lineage)
     return key
   }
 
-  warnOfOtherText(lineage: FieldLineage): void {
-    const example = (): string | undefined =>
-      lineage.fields.map(({ seen }) => seen?.notATime).find((text) => text !== undefined)
-    this.warnIf(
+  /** For text that is ordered as it is. Nothing tells the day from the month in 01/02/2026. */
+  refuseOtherTimes(lineage: FieldLineage): void {
+    const example = (): string => lineage.fields.map(({ seen }) => seen?.otherTime).find(Boolean)!
+    this.refuseIf(
       lineage,
-      (seen) => hasAny(seen, Seen.time) && example() !== undefined,
-      () => `was compared as a time, and text that is no ISO 8601 time, such as ${quoteExcerpt(example()!)}, was NULL.`,
-    )
-    this.#warnOfNumbersAmongTimes(lineage, Seen.time)
-  }
-
-  /** The numbers may be Unix times, but we can't convert them without knowing their unit. */
-  #warnOfNumbersAmongTimes(lineage: FieldLineage, times: number): void {
-    this.warnIf(
-      lineage,
-      (seen) => hasAny(seen, times) && hasAny(seen, Seen.number),
+      (seen) => hasAny(seen, Seen.mostlyOtherTimes),
       () =>
-        'was compared as a time, and its numbers were NULL. If they are Unix seconds, use ' +
-        "coalesce(to_timestamp(TRY_CAST(… AS DOUBLE)), TRY_CAST(… ->> '$' AS TIMESTAMPTZ)).",
+        `has times that are not ISO 8601, such as ${quoteExcerpt(example())}, so their order is unknown. ` +
+        `Give their format, as in strptime(…, '%d.%m.%Y'). ${TEXT_ADVICE}`,
     )
   }
 
-  /** For text that is ordered as it is. */
-  warnOfUntypedText(lineage: FieldLineage): void {
-    this.warnOfOtherTimes(lineage)
-    this.#warnOfNumberText(lineage)
-  }
-
-  warnOfOtherTimes(lineage: FieldLineage): void {
-    const example = (): string | undefined => lineage.fields.map(({ seen }) => seen?.otherTime).find(Boolean)
-    this.warnIf(
-      lineage,
-      () => example() !== undefined,
-      () =>
-        `has times that are not ISO 8601, such as ${quoteExcerpt(example()!)}, and was compared as text. Convert it with strptime.`,
-    )
-  }
-
-  /** For the constructs that cannot be given a sort key. `what` names one. */
-  warnOfTextOrder(lineage: Lineage, what: string): void {
+  /** For the constructs that order values, and whose operands cannot be converted. `what` names one. */
+  refuseTextOrder(lineage: Lineage, what: string): void {
     const isMisordered = (seen: number): boolean =>
-      hasAny(seen, Seen.number) ||
-      hasAny(seen, Seen.unevenTime) ||
-      (hasOnly(seen, Seen.numberText) && hasAny(seen, Seen.unevenNumberText))
-    const isTyped = lineage?.kind === 'field' && (lineage.form === 'typed' || lineage.form === 'computed')
-    for (const field of isTyped ? [] : fieldsIn(lineage)) {
-      if (!field.isJson && field.type?.kind !== 'VARCHAR') continue
-      this.warnIf(
-        lineageOfFields([field])!,
-        (seen) => field.seen!.wasSought && (isMisordered(seen) || field.seen!.otherTime !== undefined),
-        () => `has numbers or times, which ${what} compares as text. Cast them first.`,
+      hasAny(seen, Seen.number | Seen.mostlyOtherTimes) ||
+      isUnevenTimes(seen) ||
+      (isNumbers(seen) && (hasAny(seen, Seen.unevenNumberText) || !hasOnly(seen, Seen.numberText)))
+    for (const leaf of leavesOf(lineage)) {
+      if ((textLineage(leaf) ?? jsonLineage(leaf)) === undefined) continue
+      // A construct such as COLUMNS picks its own columns, of which only the scanned ones count.
+      const isScanned = (): boolean => leaf.fields.some(({ seen }) => seen?.wasSought === true)
+      this.refuseIf(
+        leaf,
+        (seen) => isScanned() && isMisordered(seen),
+        () => `has numbers or times, which ${what} would compare as text. Cast it to their type first. ${TEXT_ADVICE}`,
       )
     }
-  }
-
-  /** Such strings may be amounts, but also codes or versions, so their order is not changed. */
-  #warnOfNumberText(lineage: FieldLineage): void {
-    this.warnIf(
-      lineage,
-      (seen) => hasOnly(seen, Seen.numberText) && hasAny(seen, Seen.unevenNumberText),
-      () => {
-        const { type, path } = lineage.fields[0]!
-        const option =
-          type === undefined || path.startsWith('_kafka_') ? '' : `, or give ${columnOption(path, 'DOUBLE')}`
-        return `has numbers in strings, which were compared as text: "9" after "10". Cast it to a number or to VARCHAR${option}`
-      },
-    )
   }
 
   #converted({ node }: Operand, lineage: FieldLineage, template: string): Operand {
@@ -276,7 +278,7 @@ export class Conversions {
 
   #warnOfRounding(lineage: FieldLineage): void {
     const isRounded = (seen: number): boolean =>
-      hasAny(seen, Seen.beyondDouble | Seen.beyondBigint) && hasAny(seen, Seen.fraction)
+      hasAny(seen, Seen.beyondDouble | Seen.beyondBigint) && numberType(seen) === 'DOUBLE'
     this.warnIf(lineage, isRounded, () => 'has numbers with more digits than a DOUBLE holds, which were rounded.')
   }
 }
@@ -288,18 +290,17 @@ export class Conversions {
 function numberTemplate(seen: number, lineage: FieldLineage): string {
   const text = hasAny(seen, Seen.wrappedNumber) ? UNWRAPPED : AS_STRING
   if (hasOnly(seen, NUMBERS)) return `CAST(${text} AS ${numberType(seen)})`
-  const failure = failureTemplate(lineage, 'number', 'DOUBLE')
+  const failure = jsonFailureTemplate(lineage, 'number', 'DOUBLE')
   const number = `CASE WHEN json_type($1) <> 'BOOLEAN' THEN TRY_CAST(${text} AS ${numberType(seen)}) END`
   return `CASE WHEN ${text} IS NOT NULL THEN coalesce(${number}, ${failure}) END`
 }
 
 function booleanTemplate(lineage: FieldLineage): string {
-  const failure = failureTemplate(lineage, 'boolean', 'BOOLEAN')
+  const failure = jsonFailureTemplate(lineage, 'boolean', 'BOOLEAN')
   return `CASE WHEN ${AS_STRING} IS NOT NULL THEN coalesce(TRY_CAST(${AS_STRING} AS BOOLEAN), ${failure}) END`
 }
 
-function failureTemplate(lineage: FieldLineage, wanted: Wanted, type: string): string {
-  const before = `${fieldText(lineage)} is used as a ${wanted}, but has the value `
-  const after = `. Use TRY_CAST(… AS ${type}) to skip such values, or (… ->> '$') to compare it as text.`
-  return `error(${quoteString(before)} || left(CAST($1 AS VARCHAR), 60) || ${quoteString(after)})`
+function jsonFailureTemplate(lineage: FieldLineage, wanted: Wanted, type: string): string {
+  const advice = `Use TRY_CAST(… AS ${type}) to skip such values, or …::VARCHAR to compare it as text.`
+  return failureTemplate(lineage, wanted, '$1', advice)
 }

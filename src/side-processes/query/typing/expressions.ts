@@ -3,16 +3,17 @@
 // are converted with SQL templates. Each result has a lineage. Uses are also reported to `unproven`, which warns if a
 // result may depend on a type that was inferred from other records.
 
-import { foldName, selectNode, type SqlNode, type SqlOrder } from '../engine/syntax-tree.ts'
+import { foldName, selectNode, type SqlNode, sqlNodesIn, type SqlOrder } from '../engine/syntax-tree.ts'
 import { QueryError } from '../result.ts'
 import { alternatives, type CallContext, extraction, typedCall } from './calls.ts'
 import { comparedOperands, sortOperands } from './comparisons.ts'
-import { type Conversions, fieldText } from './conversions.ts'
-import { functionKindOf, isAggregateFunction } from './function-kinds.ts'
+import type { Conversions } from './conversions.ts'
+import { functionKindOf, isAggregateFunction, ordersArguments } from './function-kinds.ts'
 import {
   elementLineage,
   examine,
   fieldsIn,
+  fieldText,
   jsonLineage,
   type Lineage,
   memberLineage,
@@ -23,6 +24,7 @@ import {
 import { type Relation, Scope, useAllColumns } from './scope.ts'
 import { hasAny, Seen } from './seen-values.ts'
 import { constantOf, fromTemplate, mapExpressions, type Operand } from './templates.ts'
+import { checkedZonelessCast, withOffsetsKept } from './time-offsets.ts'
 import type { UnprovenUses } from './unproven.ts'
 
 export interface StatementContext {
@@ -81,10 +83,17 @@ export class ExpressionTyper {
   useUntyped(relation: Relation, what: string): void {
     useAllColumns(relation)
     for (const { lineage } of relation.columns) {
-      if (jsonLineage(lineage) === undefined) this.#conversions.warnOfTextOrder(textLineage(lineage), what)
       this.#unproven.untyped(lineage, what)
       for (const { use } of fieldsIn(lineage)) use.hasUntypedUse = true
     }
+  }
+
+  /** For operands that are ordered. COLUMNS stands for expressions that we don't see, so they get no sort key. */
+  checkOrderedColumns(operands: readonly SqlNode[]): void {
+    if (!sqlNodesIn(operands).some((node) => node.class === 'STAR' && node.columns === true)) return
+    if (operands.some(({ class: kind }) => kind === 'CAST')) return
+    for (const { lineage } of this.scope.sources.flatMap(({ columns }) => columns))
+      this.#conversions.refuseTextOrder(textLineage(lineage) ?? jsonLineage(lineage), 'an expression over COLUMNS')
   }
 
   /**
@@ -162,7 +171,8 @@ export class ExpressionTyper {
 
   #compared(operands: readonly Operand[], isOrdering: boolean): SqlNode[] {
     this.#unproven.compared(operands, isOrdering)
-    return comparedOperands(this.#conversions, operands, isOrdering)
+    if (isOrdering) this.checkOrderedColumns(operands.map(({ node }) => node))
+    return comparedOperands(this.#conversions, withOffsetsKept(operands), isOrdering)
   }
 
   #alternatives(nodes: readonly SqlNode[], what: string): Operand[] {
@@ -253,7 +263,7 @@ export class ExpressionTyper {
     if (type !== 'json') {
       const isColumn = jsonLineage(operand.lineage)?.isExplicit !== true
       const converted = isText && isColumn ? this.#conversions.fromJson(operand, 'text') : operand
-      const cast = { ...node, child: converted.node }
+      const cast = { ...node, child: checkedZonelessCast(this.#conversions, type, converted) }
       if (!isColumn || !jsonLineage(converted.lineage) || !SCALAR_TYPE.test(type))
         return { node: cast, lineage: undefined }
       // DuckDB is stricter with a string in JSON than with text, and TRY_CAST would hide that.
@@ -331,6 +341,7 @@ export class ExpressionTyper {
       } else operands.push(this.typed(expression))
     }
     this.#unproven.called(call, operands)
+    if (ordersArguments(name)) this.checkOrderedColumns(operands.map((operand) => operand.node))
     const result = typedCall(this.#calls, call, operands)
     const isAggregate = call.class === 'FUNCTION' && isAggregateFunction(name) && result.lineage?.kind === 'field'
     return isAggregate ? { node: result.node, lineage: { ...result.lineage, isAggregate } } : result
@@ -346,12 +357,12 @@ export class ExpressionTyper {
     return orders.flatMap((order) => {
       const operand = this.typed(order.expression)
       this.#unproven.ordered(operand.lineage, 'ORDER BY')
+      this.checkOrderedColumns([operand.node])
       const hasDistance = /EXPR_\w+_RANGE/.test(`${call.start} ${call.end}`)
       if (!hasDistance && (call.class !== 'FUNCTION' || !/^(quantile|percentile|mode)/.test(name))) {
         return sortOperands(conversions, operand).map((expression) => ({ ...order, expression }))
       }
-      const value = conversions.fromJson(operand, 'ordered')
-      if (!hasDistance) conversions.warnOfTextOrder(value.lineage, name)
+      const value = name === 'mode' ? conversions.fromJson(operand, 'ordered') : conversions.toOrderedValue(operand)
       return { ...order, expression: (hasDistance ? conversions.textToTime(value) : value).node }
     })
   }

@@ -56,7 +56,7 @@ const PATTERNS: Readonly<Record<FunctionKind, string>> = {
   unnests: 'unnest|unlist',
   mapsList: '(list_|array_)?(transform|apply)',
   keepsList: '(list_|array_)?filter|(list|array)_(distinct|reverse|slice|concat|cat)|map_values',
-  sortsList: '(list|array)_(sort|reverse_sort|min|max|median)',
+  sortsList: '(list|array)_(sort|reverse_sort|grade_up|min|max|median)',
   takesList: '(list|array)_.*|reduce|flatten',
   takesListOrText: 'len|length|contains',
 }
@@ -67,6 +67,9 @@ const KINDS = Object.entries(PATTERNS).map(
 
 export const functionKindOf = (name: string): FunctionKind | undefined =>
   KINDS.find(([, pattern]) => pattern.test(name))?.[0]
+
+export const ordersArguments = (name: string): boolean =>
+  /^(minOrMax|byMinOrMax|leastOrGreatest|sortsValues|sortsList)$/.test(functionKindOf(name) ?? '')
 
 const AGGREGATE =
   /^(?:any_value|arbitrary|first|last|mode|min|max|arg_?(?:min|max).*|(?:min|max)_by|median|quantile.*)$/

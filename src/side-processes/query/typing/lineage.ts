@@ -2,6 +2,7 @@
 // and text to the type of their values, even behind aliases and subqueries. An undefined lineage means that the source
 // is unknown.
 
+import { quoteExcerpt } from '#foundation/schemas/errors.ts'
 import { foldName } from '../engine/syntax-tree.ts'
 import type { TopicField } from './field.ts'
 
@@ -19,7 +20,12 @@ export interface FieldLineage {
   readonly isExplicit?: boolean
   /** True if the expression has an aggregate function. */
   readonly isAggregate?: boolean
+  /** True for numbers in strings that went through `replace` or `trim`, so that the facts miss their spelling. */
+  readonly isEdited?: boolean
 }
+
+export const fieldText = ({ fields: [field] }: FieldLineage): string =>
+  `The field ${quoteExcerpt(field!.path)} of ${field!.use.topic}`
 
 export interface NamedLineage {
   readonly name: string
@@ -90,7 +96,8 @@ export function mergedLineage(all: readonly Lineage[]): Lineage {
     const mixed = forms.has('json') ? 'json' : isText || forms.has('extracted') ? 'extracted' : 'typed'
     const fields = [...new Set(known.flatMap((lineage) => lineage.fields))]
     const isAggregate = known.some((lineage) => lineage.isAggregate === true)
-    return { ...known[0]!, fields, form: forms.size === 1 ? known[0]!.form : mixed, isAggregate }
+    const isEdited = known.some((lineage) => lineage.isEdited === true)
+    return { ...known[0]!, fields, form: forms.size === 1 ? known[0]!.form : mixed, isAggregate, isEdited }
   }
   if (known.some(({ kind }) => kind === 'list'))
     return { kind: 'list', element: mergedLineage(known.map(elementLineage)) }

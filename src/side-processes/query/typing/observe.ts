@@ -45,7 +45,7 @@ function observeCells(field: TopicField, buffer: ColumnBuffer, rows: number): vo
       observeJson(field, field.seen, cursor.start(bytes))
       continue
     }
-    if (field.seen?.needsText(bytes[0] ?? 0) === true) {
+    if (field.seen?.needsText(bytes[0]) === true) {
       field.seen.addString(utf8Text(bytes, 0, Math.min(bytes.length, TEXT_BYTES_MAX)))
     } else field.seen?.addOtherString()
     if (hasPaths && isJson(bytes)) observeJson(field, undefined, cursor.start(bytes))
@@ -70,7 +70,8 @@ function observeJson(field: TopicField, seen: SeenValues | undefined, cursor: Js
   } else if (first === QUOTE) {
     if (cursor.bytes[start + 1] === OPEN_BRACE || cursor.bytes[start + 1] === OPEN_BRACKET)
       seen.hasJsonText ||= isJson(Buffer.from(cursor.unescape(start)))
-    if (seen.needsText(cursor.bytes[start + 1]!)) seen.addString(cursor.unescape(start).slice(0, TEXT_BYTES_MAX))
+    const firstByte = cursor.at - start > 2 ? cursor.bytes[start + 1] : undefined
+    if (seen.needsText(firstByte)) seen.addString(cursor.unescape(start).slice(0, TEXT_BYTES_MAX))
     else seen.addOtherString()
   } else if (first === OPEN_BRACE) {
     const mayWrap = isShort && (seen.facts & Seen.object) === 0
@@ -102,13 +103,13 @@ function observeMembers({ children }: TopicField, cursor: JsonCursor): void {
 }
 
 /**
- * Decides for each observed field whether most of its strings are times. Call it after the whole sample, and after each
+ * Decides for each observed field whether its strings are mostly times or numbers. Call it after the whole sample, and after each
  * chunk of a scan.
  */
-export function weighTimes(fields: Iterable<TopicField | undefined>): void {
+export function weighStrings(fields: Iterable<TopicField | undefined>): void {
   for (const field of fields) {
     if (field?.isObserved !== true) continue
-    field.seen?.weighTimes()
-    weighTimes([field.element, ...field.children.values()])
+    field.seen?.weigh()
+    weighStrings([field.element, ...field.children.values()])
   }
 }

@@ -137,10 +137,7 @@ test('clauses with rules of their own survive the rewrite', async () => {
     'SELECT percentile_disc(0.1) WITHIN GROUP (ORDER BY data.amount DESC), mode() WITHIN GROUP (ORDER BY data.state) FROM t':
       '100 open',
   })
-  assert.match(
-    (await askEngine({ t: LOG }, "SELECT max(COLUMNS('ts')) FROM t")).warnings.join(),
-    /"ts" of t .* COLUMNS compares as text/,
-  )
+  await assert.rejects(askEngine({ t: LOG }, "SELECT max(COLUMNS('ts')) FROM t"), /"ts" of t .* COLUMNS would compare/)
 })
 
 test('nanoseconds count, also beside the year 1', () =>
@@ -158,19 +155,11 @@ test('nanoseconds count, also beside the year 1', () =>
   ))
 
 test('what cannot be typed is reported', async () => {
-  const t = topicOfValues([
-    '{"ts":"2026-03-02","p":"9.5","d":{"Total":1,"l":[1,2],"big":0.12345678901234567891},"v":1}',
-    { ts: 'n/a', p: '100', d: [], v: 'x' },
-  ])
+  const t = topicOfValues(['{"d":{"Total":1,"l":[1,2],"big":0.12345678901234567891}}', { d: [] }])
   for (const [sql, warning] of [
-    ["SELECT ts FROM t WHERE ts > '2026-01-01'", /"ts" of t was compared as a time.*"n\/a", was NULL/],
-    ['SELECT max(p) FROM t', /"p" of t has numbers in strings.*--column p=DOUBLE/],
     ['SELECT d.total FROM t', /"d.total" of t is in no record.*did you mean "Total"/],
     ['SELECT d.l[1] FROM t', /"d.l" of t is JSON, whose indexes count from 1/],
     ['SELECT d.big FROM t', /"d.big" of t has numbers .* rounded/],
-    ['SELECT median(p) FROM t', /median compares as text/],
-    ["SELECT 1 FROM t WHERE (ts, 1) > ('2026-03-02 00:00', 1)", /a comparison of rows compares as text/],
-    ['SUMMARIZE SELECT v FROM t', /"v" is JSON of mixed types/],
   ] as const) {
     assert.match((await askEngine({ t }, sql)).warnings.join('\n'), warning, sql)
   }
@@ -203,7 +192,7 @@ test('a value that is no boolean fails with the name of its field, and with reme
   })
 })
 
-test('times that are compared as text, or not at all, are reported', async () => {
+test('times that would be compared as text, or not at all, fail the query', async () => {
   const others = [
     '28/Feb/2026:10:00:00 +0000',
     'Sat, 28 Feb 2026 10:00:00 GMT',
@@ -220,10 +209,16 @@ test('times that are compared as text, or not at all, are reported', async () =>
     { ...row, v: '7.0.2007', mixed: TIMES[1] },
   ])
   const topics = { t, u: topicOfValues([{ at: '2026-03-02T09:00:00Z', mixed: 1 }, { mixed: true }]) }
+  for (const i of others.keys()) await assert.rejects(askEngine({ t }, `SELECT max(f${i}) FROM t`), /not ISO 8601/)
+  for (const [where, message] of [
+    ["f0 >= '2026-03-02'", /"f0".*strptime/],
+    ["unix < '2026-03-02'", /"unix".*to_timestamp/],
+    ["mixed < '2026-04-01'", /"mixed" of t is used as a time, but has the value "1772445600"/],
+  ] as const) {
+    await assert.rejects(askEngine({ t }, `SELECT 1 FROM t WHERE ${where}`), message)
+  }
   for (const [sql, warnings] of [
-    [`SELECT max(text), max(v), ${others.map((_, i) => `max(f${i})`).join()} FROM t`, others.map(() => /not ISO 8601/)],
-    ["SELECT 1 FROM t WHERE f0 >= '2026-03-02' AND unix < '2026-03-02'", [/"f0".*strptime/, /"unix".*to_timestamp/]],
-    ["SELECT 1 FROM t WHERE mixed < '2026-04-01'", [/its numbers were NULL/]],
+    ['SELECT max(text), max(v) FROM t', []],
     ['SELECT 1 FROM t JOIN u USING ("at", mixed)', [/several spellings/, /"mixed" of t .* USING/]],
     ['SELECT 1 FROM t JOIN t b USING ("at")', []],
   ] as const) {

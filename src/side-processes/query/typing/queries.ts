@@ -18,7 +18,9 @@ import {
   membersOf,
   mergedLineage,
   type NamedLineage,
+  textLineage,
 } from './lineage.ts'
+import { pivoted, summarized } from './reshaping.ts'
 import { type Relation, Scope, type Source, useAllColumns } from './scope.ts'
 import { constantOf, fromTemplate, hasTemplates, mapExpressions, type Operand } from './templates.ts'
 import { UnprovenUses } from './unproven.ts'
@@ -216,12 +218,16 @@ class QueryTyper implements StatementContext {
     const sorted = (order: SqlOrder): SqlOrder[] => {
       const column = selectedBy(order.expression)
       if (column !== undefined && column.node === undefined) {
-        this.conversions.warnOfTextOrder(column.lineage, 'this ORDER BY')
+        this.conversions.refuseTextOrder(column.lineage, 'this ORDER BY')
         return [order]
       }
-      if (isPartial && constantOf(order.expression) !== undefined) {
-        for (const source of typer.scope.sources) typer.useUntyped(source, 'an ORDER BY of an unknown position')
+      const isAll = order.expression.class === 'STAR'
+      if (isAll || (isPartial && constantOf(order.expression) !== undefined)) {
+        const what = 'an ORDER BY of an unknown position'
+        for (const source of typer.scope.sources) typer.useUntyped(source, what)
+        for (const { lineage } of selected) this.conversions.refuseTextOrder(textLineage(lineage), what)
       }
+      if (!isAll || order.expression.expr) typer.checkOrderedColumns([order.expression])
       const operand: Operand =
         column === undefined ? typer.typed(order.expression) : { node: column.node!, lineage: column.lineage }
       this.unproven.ordered(operand.lineage, 'ORDER BY')
@@ -286,14 +292,15 @@ class QueryTyper implements StatementContext {
       }
       case 'SHOW_REF': {
         const { node, relation } = this.query(table.query!, scope)
-        if (table.show_type === 'SUMMARY') typer.useUntyped(relation, 'SUMMARIZE')
-        return add({ ...table, query: node }, UNKNOWN)
+        const query = table.show_type === 'SUMMARY' ? summarized(this, typer, node, relation) : node
+        return add({ ...table, query }, UNKNOWN)
       }
       case 'PIVOT': {
         const inner = new ExpressionTyper(this, new Scope(scope))
         const { table: source, relation } = this.#table(table.source!, inner)
         typer.useUntyped(relation, 'PIVOT')
-        return add({ ...table, source }, UNKNOWN)
+        const { aggregates, columns } = pivoted(this, inner, table, relation)
+        return add({ ...table, source, aggregates }, { columns, topics: [], isPartial: true })
       }
       default:
         return add(
@@ -326,6 +333,9 @@ class QueryTyper implements StatementContext {
       const pair = sides.flatMap((side) => findNamed(side.columns, name) ?? [])
       if (pair.length === 2) this.unproven.matched(mergedLineage(pair.map(({ lineage }) => lineage)), 'USING')
     }
+    // The last column of USING is an inequality.
+    for (const name of join.ref_type === 'ASOF' ? (join.using_columns?.slice(-1) ?? []) : [])
+      for (const side of sides) this.conversions.refuseTextOrder(findNamed(side.columns, name)?.lineage, 'USING')
     if (join.join_type === 'SEMI' || join.join_type === 'ANTI') {
       sources.length = leftSources
       return { table, relation: left.relation }

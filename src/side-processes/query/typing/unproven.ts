@@ -343,7 +343,7 @@ export class UnprovenUses {
 const isTextType = (type: object = {}): boolean =>
   'type_name' in type && /^(varchar|text|string)$/i.test(String(type.type_name))
 
-const returnsText = ({ node, lineage }: Operand): boolean =>
+export const returnsText = ({ node, lineage }: Operand): boolean =>
   textLineage(lineage) !== undefined ||
   constantOf(node)?.kind === 'text' ||
   isTextType(node.type_expr) ||
