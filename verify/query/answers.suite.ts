@@ -5,8 +5,6 @@ import { chmodSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync }
 import path from 'node:path'
 import { test } from 'node:test'
 import { DuckDBInstance } from '@duckdb/node-api'
-import { Producer } from '#clients/client/producer/producer.ts'
-import { TransactionalProducer } from '#clients/client/transactions/transactional-producer.ts'
 import type { QueryProgress, QueryRequest } from '#side-processes/query/query.ts'
 import { queryAnswer } from '#side-processes/query/testing/query-answer.ts'
 import { LARGE_RECORDS, MIB, startQueryFixture, writeTopic } from './fixture.ts'
@@ -44,21 +42,6 @@ test('a field named like a time keyword is not taken for the time', async () => 
   await writeTopic(cluster, 'clock', 1, ['{"current_timestamp":"2001-01-01"}'])
   const sql = 'SELECT count(*) FROM clock WHERE _kafka_timestamp > current_timestamp::TIMESTAMPTZ'
   assert.deepEqual((await ask(sql)).rows, (await ask({ sql, pushdown: false })).rows)
-})
-
-test('an open transaction holds the range back, and is reported', async () => {
-  await writeTopic(cluster, 'open', 1, ['{"a":1}'])
-  const record = { topic: 'open', key: null, value: Buffer.from('{"a":2}') }
-  const [writer, plain] = [new TransactionalProducer(cluster, { transactionalId: 'open' }), new Producer(cluster)]
-  await writer.init()
-  await writer.begin()
-  await writer.send(record)
-  await plain.send(record)
-  const { rows, heldBack } = await ask('SELECT a FROM open')
-  writer.close()
-  await plain.close()
-  assert.deepEqual(rows, [['1']])
-  assert.deepEqual(heldBack, [{ topic: 'open', partition: 0, lastStableOffset: 1, highWatermark: 3 }])
 })
 
 test('only the row limit truncates', async () => {

@@ -126,7 +126,7 @@ async function fill(cluster: Cluster, topic: TestTopic, random: Prng, nowMs: num
   if (writer !== undefined) {
     await writer.begin()
     await round(writer, ROUNDS)
-    await round(plain, ROUNDS + 1)
+    committed.push(...(await round(plain, ROUNDS + 1)))
     writer.close()
   }
   await plain.close()
@@ -135,7 +135,7 @@ async function fill(cluster: Cluster, topic: TestTopic, random: Prng, nowMs: num
 
 const placeOf = ({ partition, offset }: { partition: number; offset: number }): string => `${partition}@${offset}`
 
-/** The records among `written` that a consumer gets. Fails if it gets any other. */
+/** The records among `written` that a consumer gets, or that an open transaction keeps from it. Fails if it gets any other. */
 async function dump(cluster: Cluster, topic: TestTopic, written: readonly Written[]): Promise<Written[]> {
   const byPlace = new Map(written.map((record) => [placeOf(record), record]))
   const records: Written[] = []
@@ -155,6 +155,7 @@ async function dump(cluster: Cluster, topic: TestTopic, written: readonly Writte
       }
       offset = fetched.next ?? offset
     }
+    records.push(...written.filter((record) => record.partition === partition && record.offset >= end!.offset))
   }
   return records
 }

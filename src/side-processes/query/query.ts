@@ -163,7 +163,7 @@ export interface OffsetRange {
   readonly end: number
 }
 
-/** A partition whose range ends below the high watermark, because a transaction is still open. */
+/** A partition with an open transaction. The query has left out its records, and read the committed ones after them. */
 export interface HeldBackPartition {
   readonly topic: string
   readonly partition: number

@@ -117,17 +117,9 @@ async function printRanges(context: SqlCliContext, format: ResultFormat, { range
 }
 
 function report(context: SqlCliContext, options: QueryCommandOptions, job: QueryJob, summary: QuerySummary): void {
-  const { warnings, heldBack, undecodable, undecodableRecords } = summary
+  const { warnings, undecodable, undecodableRecords } = summary
   for (const warning of warnings) context.say(`warning: ${warning}`)
   if (summary.rowCount === 0 && job.warningIfEmpty !== undefined) context.say(`warning: ${job.warningIfEmpty}`)
-  const [held, ...others] = heldBack
-  if (held !== undefined) {
-    const more = others.length > 0 ? ` and in ${plural(others.length, 'other partition')}` : ''
-    context.say(
-      `warning: an open transaction hides the later records in ${held.topic}-${held.partition} from offset ` +
-        `${held.lastStableOffset}${more} (${suggestedCommand(context, options, 'transaction list')} shows it)`,
-    )
-  }
   for (const { topic, partition, offset, error } of undecodable) {
     context.say(`warning: cannot decode the record at ${topic}-${partition} offset ${offset}: ${error}`)
   }
@@ -148,5 +140,6 @@ function summaryText({ request, noun }: QueryJob, summary: QuerySummary): string
   const scanned = scannedRecords === 0 ? '' : ` from ${plural(scannedRecords, 'record')} (${bytesText(fetchedBytes)})`
   const binary =
     summary.binaryRecords === 0 ? '' : `; ${plural(summary.binaryRecords, 'record')} could not be read as text`
-  return `${plural(rowCount, noun)}${written}${scanned} in ${(elapsedMs / 1000).toFixed(1)} s${binary}`
+  const open = summary.heldBack.length === 0 ? '' : '; records in open transactions do not count'
+  return `${plural(rowCount, noun)}${written}${scanned} in ${(elapsedMs / 1000).toFixed(1)} s${binary}${open}`
 }

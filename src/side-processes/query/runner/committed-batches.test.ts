@@ -10,6 +10,7 @@ import {
 import { buildBatch } from '#foundation/records/build.ts'
 import { buildMarker } from '#foundation/records/markers.ts'
 import { type RangeCursor, takeCommittedBatches } from './committed-batches.ts'
+import { UNCOMMITTED_TRANSACTIONS_MAX, UnstableTail } from './unstable-tail.ts'
 
 /** Offsets 0-1 and 5-8 are committed, 2-3 are aborted, and 4 is the marker. */
 function log(): Uint8Array {
@@ -65,4 +66,14 @@ test('an old message format is an error', () => {
   const bytes = log()
   bytes[MAGIC_FIELD_POS] = 1
   assert.throws(() => take(0, 9, bytes), { code: 'query-failed', message: /before Kafka 0\.11/ })
+})
+
+test('the transactions behind an open one are limited', () => {
+  const tail = new UnstableTail(2)
+  const bytes = log()
+  const [plain, data] = summarizeBatches(bytes).map((batch) => batch.bytes) as [number, number]
+  for (let i = 0; i < UNCOMMITTED_TRANSACTIONS_MAX; i++) for (const at of [plain, plain + data]) tail.add(bytes, at)
+  assert.equal(tail.uncommittedFrom(4).length, UNCOMMITTED_TRANSACTIONS_MAX)
+  assert.equal(tail.uncommittedFrom(5).length, 0)
+  assert.throws(() => tail.add(bytes, plain), /open or aborted transactions follow the open transaction at offset 2/)
 })

@@ -8,6 +8,7 @@ import { findWrongCrc } from '#foundation/records/batch-crcs.ts'
 import * as header from '#foundation/records/batch-header.ts'
 import type { BatchRun } from '../engine-messages.ts'
 import { QueryError } from '../result.ts'
+import type { UnstableTail } from './unstable-tail.ts'
 
 export interface RangeCursor {
   readonly partition: number
@@ -16,7 +17,13 @@ export interface RangeCursor {
   readonly end: number
   /** How much more may be read, if the range is only sampled to infer columns. */
   readonly budget: { records: number; bytes: number } | undefined
+  /** Set if the range may reach beyond the last stable offset. */
+  readonly tail?: UnstableTail | undefined
+  /** True for the pass that shows the batches to `tail`, and takes none. */
+  readonly fillsTail?: boolean | undefined
 }
+
+export const isInTail = ({ next, tail }: RangeCursor): boolean => tail !== undefined && next >= tail.start
 
 export interface FetchedPiece {
   readonly run: BatchRun
@@ -30,9 +37,9 @@ export function takeCommittedBatches(
   cursor: RangeCursor,
   { bytes, aborted }: FetchedBatches,
 ): FetchedPiece | undefined {
-  const { partition, next: from, end, budget } = cursor
+  const { partition, next: from, end, budget, tail, fillsTail = false } = cursor
   const recordsMax = budget?.records
-  const filter = new AbortedBatchFilter(aborted)
+  const filter = new AbortedBatchFilter([...aborted, ...(tail?.uncommittedFrom(from) ?? [])])
   const spans: { from: number; to: number }[] = []
   for (let at = 0; cursor.next < end;) {
     if (at + header.MAGIC_FIELD_POS < bytes.length && header.magicAt(bytes, at) !== header.MAGIC_V2) {
@@ -42,7 +49,8 @@ export function takeCommittedBatches(
     const length = header.completeBatchSizeAt(bytes, at)
     if (length === undefined) break
     const after = header.nextOffsetAt(bytes, at)
-    const isData = !filter.isAborted(bytes, at) && !header.isControlAt(bytes, at)
+    if (fillsTail && header.baseOffsetAt(bytes, at) < end) tail!.add(bytes, at)
+    const isData = !fillsTail && !filter.isAborted(bytes, at) && !header.isControlAt(bytes, at)
     if (isData && after > from && header.baseOffsetAt(bytes, at) < end) {
       const last = spans.at(-1)
       if (last?.to === at) last.to += length

@@ -57,7 +57,10 @@ export class QuerySession {
       case 'list-topics':
         return { reply: await this.#topics.readable() }
       case 'plan':
-        this.#plans.set(call.topic, await planTopic(this.#topics, call.topic, call.bounds, this.#pushdown))
+        this.#plans.set(
+          call.topic,
+          await planTopic(this.#topics, this.#fetcher, call.topic, call.bounds, this.#pushdown),
+        )
         return { reply: null }
       case 'versions':
         this.#topics.authorized(call.topic)
@@ -96,11 +99,10 @@ export class QuerySession {
     await this.#fetcher.confirmPositions()
   }
 
-  /** `heldBack` lists the partitions whose range ends below the high watermark because of an open transaction. */
   summary(): Pick<QuerySummary, 'ranges' | 'heldBack' | 'fetchedBytes'> {
     const plans = [...this.#plans.values()]
     return {
-      ranges: plans.flatMap(({ ranges }) => ranges),
+      ranges: plans.flatMap(({ ranges }) => ranges.map(({ tail: _, ...range }) => range)),
       heldBack: plans.flatMap(({ heldBack }) => heldBack),
       fetchedBytes: this.#fetcher.fetchedBytes,
     }

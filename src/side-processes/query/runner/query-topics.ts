@@ -7,6 +7,7 @@ import type { TopicInfo } from '#clients/client/cluster.ts'
 import type { Isolation } from '#clients/client/consumer/consumer-options.ts'
 import { findOffsets, type FoundOffset } from '#clients/client/partition-offsets.ts'
 import { retryKafkaRequest } from '#clients/client/retrying.ts'
+import { sleepFor } from '#foundation/env/retry.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { listOffsets } from '#foundation/protocol/messages/list-offsets.ts'
 import type { UnknownTopic } from '../engine-messages.ts'
@@ -91,6 +92,11 @@ export class QueryTopics {
     } catch (error) {
       throw asQueryError(error, `the topic ${topic}`)
     }
+  }
+
+  /** Ends early if the query does. */
+  pause(delayMs: number): Promise<void> {
+    return sleepFor(this.#context.cluster.env.timers, delayMs, this.#signal)
   }
 
   async canFindMaxTimestamp(): Promise<boolean> {

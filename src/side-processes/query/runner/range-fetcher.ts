@@ -21,7 +21,7 @@ import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { countDataRecords } from '#foundation/records/count-records.ts'
 import type { QueryContext } from '../query.ts'
 import { QueryError } from '../result.ts'
-import { type FetchedPiece, type RangeCursor, takeCommittedBatches } from './committed-batches.ts'
+import { type FetchedPiece, isInTail, type RangeCursor, takeCommittedBatches } from './committed-batches.ts'
 import type { QueryTopics } from './query-topics.ts'
 import { ReadPositions } from './read-positions.ts'
 
@@ -150,7 +150,7 @@ export class RangeFetcher {
     }
     const stopWatch = watchLeaders(cluster, node, { waiting: () => wanted, moved })
     const limits: SessionFetchLimits = {
-      isolation: 'read_committed',
+      isolation: cursors.every(isInTail) ? 'read_uncommitted' : 'read_committed',
       isSessionless: true,
       fetchWaitMs: FETCH_WAIT_MS,
       fetchBytesMin: 1,

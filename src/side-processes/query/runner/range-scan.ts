@@ -2,10 +2,10 @@
 // with the work of the engine.
 
 import { Condition } from '#foundation/env/condition.ts'
-import type { FetchedPiece, RangeCursor } from './committed-batches.ts'
+import { type FetchedPiece, isInTail, type RangeCursor } from './committed-batches.ts'
 import type { RangeFetcher } from './range-fetcher.ts'
 
-export interface RangeToScan {
+export interface RangeToScan extends Pick<RangeCursor, 'tail' | 'fillsTail'> {
   readonly partition: number
   readonly start: number
   readonly end: number
@@ -35,7 +35,7 @@ export class RangeScan {
     this.#topic = topic
     this.#cursors = ranges
       .filter(({ start, end }) => start < end)
-      .map(({ partition, start, end, budget }) => ({ partition, next: start, end, budget: budget && { ...budget } }))
+      .map(({ start, budget, ...range }) => ({ ...range, next: start, budget: budget && { ...budget } }))
   }
 
   /** Resolves to the next pieces, or to none once every range has been read to its end. */
@@ -65,7 +65,7 @@ export class RangeScan {
     }
   }
 
-  /** Fetches for the first idle cursor, and for others with the same leader. Returns false if no cursor is idle. */
+  /** Fetches for the first idle cursor, and for others with the same leader and isolation level. Returns false if no cursor is idle. */
   #startFetch(): boolean {
     const idle = this.#cursors.filter((cursor) => !this.#fetching.has(cursor))
     if (idle.length === 0) return false
@@ -75,6 +75,7 @@ export class RangeScan {
     for (const cursor of idle) {
       if (group.size === PARTITIONS_PER_FETCH_MAX) break
       if (group.has(cursor.partition) || this.#fetcher.leaderId(this.#topic, cursor.partition) !== leader) continue
+      if (isInTail(cursor) !== isInTail(idle[0]!)) continue
       group.set(cursor.partition, cursor)
       this.#fetching.add(cursor)
     }

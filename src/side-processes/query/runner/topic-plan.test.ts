@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { QueryTopics } from './query-topics.ts'
+import type { RangeFetcher } from './range-fetcher.ts'
 import { planTopic } from './topic-plan.ts'
 
 interface Broker {
@@ -27,7 +28,13 @@ async function startOn({ newest, uncommittedMatch = -1 }: Broker): Promise<numbe
     canFindMaxTimestamp: () => Promise.resolve(newest !== undefined),
     offsets,
   }
-  const { ranges } = await planTopic(topics as unknown as QueryTopics, 't', { timestampMsMin: 5000 }, true)
+  const { ranges } = await planTopic(
+    topics as unknown as QueryTopics,
+    {} as RangeFetcher,
+    't',
+    { timestampMsMin: 5000 },
+    true,
+  )
   return ranges[0]?.start
 }
 

@@ -3,10 +3,14 @@
 import type { ScanBounds } from '../engine-messages.ts'
 import type { HeldBackPartition, OffsetRange } from '../query.ts'
 import type { QueryTopics } from './query-topics.ts'
-import type { RangeToScan } from './range-scan.ts'
+import type { RangeFetcher } from './range-fetcher.ts'
+import { RangeScan, type RangeToScan } from './range-scan.ts'
+import { UnstableTail } from './unstable-tail.ts'
+
+type PlannedRange = OffsetRange & Pick<RangeToScan, 'tail'>
 
 export interface TopicPlan {
-  readonly ranges: readonly OffsetRange[]
+  readonly ranges: readonly PlannedRange[]
   readonly heldBack: readonly HeldBackPartition[]
   readonly sample: readonly RangeToScan[]
 }
@@ -15,6 +19,10 @@ export interface TopicPlan {
 const SAMPLE_RECORDS = 1_000
 const SAMPLE_BYTES = 16 * 1024 * 1024
 const PARTITION_SAMPLE_RECORDS_MIN = 10
+
+/** A producer learns of its commit before the markers are written, so a query waits this long for them. */
+const MARKER_WAIT_MS = 1_000
+const MARKER_POLL_MS = 100
 
 /** ListOffsets' special timestamp for the record with the highest timestamp (KIP-734). */
 const MAX_TIMESTAMP = -3
@@ -25,6 +33,7 @@ const MAX_TIMESTAMP = -3
  */
 export async function planTopic(
   topics: QueryTopics,
+  fetcher: RangeFetcher,
   topic: string,
   bounds: ScanBounds,
   pushdown: boolean,
@@ -34,24 +43,24 @@ export async function planTopic(
   const isSelected = (partition: number): boolean =>
     partition >= partitionMin && partition <= partitionMax && bounds.partitions?.includes(partition) !== false
 
-  const whole = await wholeRanges(topics, topic, pushdown ? all.filter(isSelected) : all)
+  const whole = await committedRanges(topics, fetcher, topic, pushdown ? all.filter(isSelected) : all)
   const selected = whole.filter(({ partition }) => isSelected(partition))
   const narrowed = await narrow(topics, topic, selected, bounds)
   const ranges = pushdown ? narrowed : whole
 
-  const partitions = whole.map(({ partition }) => partition)
-  const highWatermarks = await topics.offsets(topic, partitions, 'end', 'read_uncommitted')
-  const heldBack = await heldBackPartitions(topics, topic, whole, highWatermarks)
+  const heldBack = whole.flatMap(({ partition, end, tail }) =>
+    tail === undefined ? [] : { topic, partition, lastStableOffset: tail.start, highWatermark: end },
+  )
 
   // The newest records are always sampled, so that an empty range has the topic's columns too.
   const isNothingSelected = !selected.some(hasOffsets) && selected.length < all.length
-  const newest = isNothingSelected ? await wholeRanges(topics, topic, all) : selected
+  const newest = isNothingSelected ? await stableRanges(topics, topic, all) : selected
   return { ranges, heldBack, sample: sampleOf(narrowed.filter(hasOffsets), newest.filter(hasOffsets)) }
 }
 
 const hasOffsets = ({ start, end }: OffsetRange): boolean => start < end
 
-async function wholeRanges(topics: QueryTopics, topic: string, partitions: readonly number[]): Promise<OffsetRange[]> {
+async function stableRanges(topics: QueryTopics, topic: string, partitions: readonly number[]): Promise<OffsetRange[]> {
   const starts = await topics.offsets(topic, partitions, 'beginning')
   const ends = await topics.offsets(topic, partitions, 'end')
   return ends.map(({ partition, offset }, i) => ({
@@ -62,39 +71,44 @@ async function wholeRanges(topics: QueryTopics, topic: string, partitions: reado
   }))
 }
 
-/**
- * Finds the partitions in which an open transaction hides records. The last stable offset is read a second time,
- * because the high watermark may be above the first reading merely through new records.
- */
-async function heldBackPartitions(
+/** Ranges that hold every record that was committed when the query began, even behind an open transaction. */
+async function committedRanges(
   topics: QueryTopics,
+  fetcher: RangeFetcher,
   topic: string,
-  whole: readonly OffsetRange[],
-  highWatermarks: readonly { readonly offset: number }[],
-): Promise<HeldBackPartition[]> {
-  const behind = whole
-    .map(({ partition, end }, i) => ({
-      topic,
-      partition,
-      lastStableOffset: end,
-      highWatermark: highWatermarks[i]!.offset,
-    }))
-    .filter(({ lastStableOffset, highWatermark }) => lastStableOffset < highWatermark)
-  const stableNow = await topics.offsets(topic, partitionsOf(behind), 'end')
-  return behind.filter(({ lastStableOffset }, i) => stableNow[i]!.offset === lastStableOffset)
+  partitions: readonly number[],
+): Promise<PlannedRange[]> {
+  const highWatermarks = () => topics.offsets(topic, partitions, 'end', 'read_uncommitted')
+  const written = await highWatermarks()
+  const isBehind = ({ end }: OffsetRange, i: number): boolean => end < written[i]!.offset
+  let stable = await stableRanges(topics, topic, partitions)
+  for (let waitedMs = 0; waitedMs < MARKER_WAIT_MS && stable.some(isBehind); waitedMs += MARKER_POLL_MS) {
+    await topics.pause(MARKER_POLL_MS)
+    stable = await stableRanges(topics, topic, partitions)
+  }
+  if (!stable.some(isBehind)) return stable
+  // A transaction that began below the last stable offset has its marker below a high watermark that is read later.
+  const ends = await highWatermarks()
+  const ranges: PlannedRange[] = stable.map((range, i) =>
+    isBehind(range, i) ? { ...range, end: ends[i]!.offset, tail: new UnstableTail(range.end) } : range,
+  )
+  const tails = ranges.flatMap((range) => (range.tail ? { ...range, start: range.tail.start, fillsTail: true } : []))
+  const scan = new RangeScan(fetcher, topic, tails)
+  while ((await scan.next()).length > 0);
+  return ranges
 }
 
 async function narrow(
   topics: QueryTopics,
   topic: string,
-  whole: readonly OffsetRange[],
+  whole: readonly PlannedRange[],
   { offsetMin = 0, offsetMax = Infinity, timestampMsMin = 0 }: ScanBounds,
-): Promise<OffsetRange[]> {
+): Promise<PlannedRange[]> {
   // ListOffsets gives negative timestamps other meanings.
   const firsts = timestampMsMin > 0 ? await firstOffsetsSince(topics, topic, whole, timestampMsMin) : []
-  return whole.map(({ partition, ...range }, i) => {
+  return whole.map((range, i) => {
     const end = Math.max(range.start, Math.min(range.end, offsetMax + 1))
-    return { topic, partition, start: Math.min(end, Math.max(range.start, offsetMin, firsts[i] ?? 0)), end }
+    return { ...range, start: Math.min(end, Math.max(range.start, offsetMin, firsts[i] ?? 0)), end }
   })
 }
 
@@ -105,12 +119,12 @@ async function firstOffsetsSince(
   ranges: readonly OffsetRange[],
   timestampMs: number,
 ): Promise<number[]> {
-  const found = await topics.offsets(topic, partitionsOf(ranges), { timestampMs })
+  const found = await topics.offsets(topic, partitionsOf(ranges), { timestampMs }, 'read_uncommitted')
   // Apache Kafka searches only the first segment whose highest timestamp is large enough. If that record lies below the
   // log start, it reports no offset although later segments may match.
   const doubtful = ranges.filter((range, i) => found[i]!.offset < 0 && range.start > 0 && hasOffsets(range))
   const matching = await mayHaveRecordsSince(topics, topic, partitionsOf(doubtful), timestampMs)
-  // The match may also be a record beyond the last stable offset, or one that has just arrived.
+  // The match may also be a record that has just arrived.
   const again = await topics.offsets(topic, matching, { timestampMs }, 'read_uncommitted')
   return ranges.map(({ partition, start, end }, i) => {
     if (found[i]!.offset >= 0) return found[i]!.offset
