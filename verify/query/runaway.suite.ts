@@ -47,7 +47,7 @@ const GREEDY_RUNAWAYS: readonly Runaway[] = [
   ['a huge cell', "SELECT repeat('x', 40000000)", 'result'],
   ['the largest rows', 'SELECT repeat(chr(1), 690000) || range FROM range(20)', 'result'],
   ['a huge result', "SELECT repeat('x', 5000) || range FROM range(1000000000)", 'result'],
-  ['the largest result', "SELECT repeat('x', 1600) || range FROM range(1000000000)", 'truncated'],
+  ['the largest result', "SELECT repeat('x', 1600) || range FROM range(1000000000)", 'rows'],
 ]
 const GREEDY_NODE = 3
 const GREEDY_TIMEOUT_MS = 240_000
@@ -88,7 +88,7 @@ after(async () => {
   rmSync(directory, { recursive: true })
 })
 
-/** Returns the exceeded limit, `truncated`, or any other response as it came. */
+/** Returns the exceeded limit, or any other response as it came. */
 async function outcomeOf(id: number, query: string, signal?: AbortSignal): Promise<string> {
   const response = await fetch(`http://127.0.0.1:${nodes.httpPort(id)}/api/v1/sql`, {
     method: 'POST',
@@ -97,8 +97,8 @@ async function outcomeOf(id: number, query: string, signal?: AbortSignal): Promi
     signal: signal ?? null,
   })
   const text = await response.text()
-  const { error, truncated } = JSON.parse(text) as { error?: { limit?: string }; truncated?: boolean }
-  return truncated === true ? 'truncated' : (error?.limit ?? text.slice(0, 1000))
+  const { error } = JSON.parse(text) as { error?: { limit?: string } }
+  return error?.limit ?? text.slice(0, 1000)
 }
 
 /** Returns '' if the process has ended. */

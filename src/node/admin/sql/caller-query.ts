@@ -24,7 +24,7 @@ import type { QuotaMeter } from '../api/quota-meter.ts'
 import type { UnframedRequest } from '../api/unframed-fields.ts'
 import { ApiError } from '../errors.ts'
 import { CallerSchemas, type SqlRegistry } from './caller-schemas.ts'
-import { apiErrorOfQueryError, withHttpAdvice } from './query-errors.ts'
+import { apiErrorOfQueryError, rowLimitError, undecodableError, withHttpAdvice } from './query-errors.ts'
 import type { SqlMetrics } from './sql-metrics.ts'
 import type { CallerTraffic } from '../traffic/cluster-traffic.ts'
 
@@ -94,6 +94,8 @@ export class CallerQuery {
       const summary = await runQuery(this.#context(cluster, otherFields), request, { onRows })
       // The query may have computed for a long time since its last fetch.
       this.#checkCaller()
+      if (limit === undefined && summary.truncated) throw rowLimitError(summary.rowCount)
+      if (summary.undecodableRecords > 0 && !revealsErrors(sql, summary)) throw undecodableError(summary, this.#schemas)
       const { rowCount: _, elapsedMs, ...rest } = summary
       return { ...rest, rows, warnings: rest.warnings.map(withHttpAdvice), elapsedMs: Math.round(elapsedMs) }
     } catch (error) {
@@ -144,6 +146,10 @@ export class CallerQuery {
     this.#schemas.checkStillAuthorized()
   }
 }
+
+/** Whether the caller has dealt with undecodable records, or sees them. A filter on a field drops them unseen. */
+const revealsErrors = (sql: string, { columns }: QuerySummary): boolean =>
+  /\b_kafka_error\b/i.test(sql) || (columns.some(({ name }) => name === '_kafka_error') && !/\bwhere\b/i.test(sql))
 
 const processMemoryBytesOf = (config: BrokerConfigs): number =>
   config['chronik.sql.memory.bytes'] + config['chronik.sql.process.overhead.bytes']

@@ -1,6 +1,7 @@
 // Maps the errors of a SQL query to errors of the HTTP API. The *engine* is the child process that runs the query in
 // DuckDB.
 
+import type { QuerySummary } from '#side-processes/query/query.ts'
 import type { QueryError, QueryErrorCode } from '#side-processes/query/result.ts'
 import { ApiError, type ApiErrorCode } from '../errors.ts'
 
@@ -44,6 +45,28 @@ export function withHttpAdvice(message: string): string {
     })
 }
 
+export function rowLimitError(rowsMax: number): ApiError {
+  const message =
+    `The result has more than ${rowsMax} rows. Narrow the query, or give "limit" to get the first rows.\n` +
+    limitAdvice('chronik.sql.result.rows.max')
+  return new ApiError('QUERY_LIMIT_EXCEEDED', message, { more: { limit: 'rows' } })
+}
+
+export function undecodableError(
+  { undecodable: [first], undecodableRecords }: QuerySummary,
+  { wasDenied }: { readonly wasDenied: boolean },
+): ApiError {
+  const { topic, partition, offset, error } = first!
+  const message =
+    `The result would lack the fields of records that could not be decoded (${undecodableRecords}), as in topic ` +
+    `${topic}, partition ${partition}, offset ${offset}: ${error}\n` +
+    'WHERE _kafka_error IS NULL leaves them out, and IS NOT NULL lists them.'
+  return new ApiError('QUERY_FAILED', message + (wasDenied ? SCHEMA_DENIED : ''))
+}
+
+const limitAdvice = (config: string): string =>
+  `The node's config ${config} sets this limit, which does not apply to chronik sql.`
+
 export function apiErrorOfQueryError(error: QueryError, { wasSchemaDenied }: { wasSchemaDenied: boolean }): ApiError {
   const { code, limit } = MAPPINGS[error.code]
   if (limit === undefined) {
@@ -53,6 +76,6 @@ export function apiErrorOfQueryError(error: QueryError, { wasSchemaDenied }: { w
     )
   }
   const [name, config] = limit
-  const message = `${error.message}\nThe node's config ${config} sets this limit, which does not apply to chronik sql.`
+  const message = `${error.message}\n${limitAdvice(config)}`
   return new ApiError(code, message, { more: { limit: name } })
 }

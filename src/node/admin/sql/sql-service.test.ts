@@ -63,11 +63,11 @@ function setUp(registry = registryWith('"long"')) {
     runQuery,
   })
   /** Sends a request. `outcome` is `OK` or the error's code and message, and aborting `exchange` closes the connection. */
-  const ask = async (name: string, limit?: number) => {
+  const ask = async (name: string, limit?: number, query = "SELECT 'personal data'") => {
     const exchange = new AbortController()
     const visit = { holds: true, watchExchange: () => exchange.signal }
     const result = service.run(
-      { query: "SELECT 'personal data'", limit },
+      { query, limit },
       {
         requester: { principal: { type: 'User', name }, clientHost: '127.0.0.1', listener: 'HTTP' },
         may: (_operation, _resource, resource) => !denied.has(resource),
@@ -101,6 +101,25 @@ test('a node runs two queries at a time, and a principal one', async () => {
     started.map(({ context }) => context.processes.availableMemoryBytes() / MIB),
     [1000, 232],
   )
+})
+
+test('a result that lacks rows or fields is an error, unless the request provides for that', async () => {
+  const { started, ask } = setUp()
+  const damaged = { undecodableRecords: 1, undecodable: [{ topic: 't', partition: 0, offset: 7, error: 'no JSON' }] }
+  const shown = { ...damaged, columns: [{ name: '_kafka_error', type: 'VARCHAR', kind: 'text' as const }] }
+  for (const [query, limit, summary, expected] of [
+    ['FROM t', undefined, { truncated: true }, /^QUERY_LIMIT_EXCEEDED: .*"limit"/],
+    ['FROM t', 5, { truncated: true }, /^OK/],
+    ['SELECT sum(n) FROM t', undefined, damaged, /^QUERY_FAILED: .*offset 7: no JSON/],
+    ['SELECT sum(n) FROM t WHERE _kafka_error IS NULL', undefined, damaged, /^OK/],
+    ['FROM t', undefined, shown, /^OK/],
+    ['FROM t WHERE n > 1', undefined, shown, /^QUERY_FAILED/],
+  ] as const) {
+    const { outcome, exchange } = await ask('alice', limit, query)
+    started.at(-1)!.resolve({ ...SUMMARY, ...summary })
+    assert.match(await outcome, expected, query)
+    exchange.abort()
+  }
 })
 
 test('a disconnect cancels the query, and its slot goes to one waiting request', async () => {

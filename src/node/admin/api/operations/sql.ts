@@ -37,7 +37,7 @@ const request = z.strictObject({
   ...unframedFields(),
   explain: withDescription('Returns the columns and the offset ranges, but no rows.', z.optional(z.boolean())),
   limit: withDescription(
-    'The maximum number of rows, if it is below `chronik.sql.result.rows.max`.',
+    'Truncates the result to this many rows, or to `chronik.sql.result.rows.max` if that is lower. Without it, a longer result is an error.',
     z.optional(integerField(1)),
   ),
 })
@@ -60,19 +60,20 @@ const result = z.strictObject({
     'One array of cells for each row. Every cell is text or null, so that 64-bit integers and decimals stay exact in any JSON parser.',
     z.array(z.array(z.nullable(z.string()))),
   ),
-  truncated: withDescription('Whether the row limit cut the result short.', z.boolean()),
+  truncated: withDescription('Whether `limit` cut the result short.', z.boolean()),
   ranges: withDescription(
     'The offsets that the query covers, from `start` up to but not including `end`.',
     z.array(z.strictObject({ ...partitionFields(), start: integerField(), end: integerField() })),
   ),
   heldBack: withDescription(
-    'The partitions whose range ends below the high watermark, because a transaction is open.',
+    'The partitions with an open transaction. Its records do not count, but the committed records after them do.',
     z.array(z.strictObject({ ...partitionFields(), lastStableOffset: integerField(), highWatermark: integerField() })),
   ),
   scannedRecords: integerField(),
   fetchedBytes: integerField(),
   undecodableRecords: withDescription(
-    'The number of scanned records that could not be decoded. Their fields are null, and `_kafka_error` says why.',
+    'The number of scanned records that could not be decoded. Their fields are null, and `_kafka_error` says why. ' +
+      'Such a record is an error, unless the query names that column, or shows it and has no `WHERE`.',
     integerField(),
   ),
   undecodable: withDescription(
@@ -110,10 +111,10 @@ export const sqlOperations = {
     subject: 'SQL',
     summary: 'Runs a query over topics',
     details:
-      'The node must have `chronik.sql.enable=true`. The response is the complete result or an error; only the row ' +
-      'limit truncates. Closing the connection cancels the query. The caller needs Read on each topic, and on the ' +
+      'The node must have `chronik.sql.enable=true`. The response is the complete result or an error; only ' +
+      '`limit` truncates. Closing the connection cancels the query. The caller needs Read on each topic, and on the ' +
       "subjects of its schemas. Fetched bytes count against the caller's `consumer_byte_rate`. " +
-      '`QUERY_LIMIT_EXCEEDED` has the field `limit`: `time`, `memory` or `result`.',
+      '`QUERY_LIMIT_EXCEEDED` has the field `limit`: `time`, `memory`, `rows` or `result`.',
     body: request,
     answer: result,
     errors: [
