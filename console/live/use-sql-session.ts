@@ -5,10 +5,16 @@ import { useApp } from './app.ts'
 import { SqlSession } from './sql-session.ts'
 import { settled } from './use-api-query.ts'
 
+/** With a limit, the node truncates a long result and does not refuse it. The page says so. */
+const ANY_ROW_LIMIT = 2 ** 31 - 1
+
 export function useSqlSession(): SqlSession {
   const { api } = useApp()
   const session = useMemo(
-    () => new SqlSession((request, signal) => settled(api.send('POST', '/sql', request, signal))),
+    () =>
+      new SqlSession((request, signal) =>
+        settled(api.send('POST', '/sql', { limit: ANY_ROW_LIMIT, ...request }, signal)),
+      ),
     [api],
   )
   useLayoutEffect(() => () => session.stop(), [session])

@@ -17,8 +17,8 @@ export function ResultNotes({ result }: { readonly result: SqlResult }) {
     <>
       {heldBack.length > 0 && (
         <WarningBanner>
-          An <a href={href(['transactions'])}>open transaction</a> holds back newer records, which this result leaves
-          out:{' '}
+          An <a href={href(['transactions'])}>open transaction</a> has records that are not committed yet, which this
+          result leaves out:{' '}
           {heldBack
             .slice(0, PARTITIONS_SHOWN)
             .map(

@@ -248,7 +248,7 @@ async function warnings({ console, cluster }: ConsoleFixture): Promise<void> {
     await producer.begin()
     // The value names a schema that the registry lacks.
     await producer.send({ topic, key: null, value: Buffer.from([0, 0, 1, 2, 3, 2]) })
-    await run(console, `SELECT id FROM ${topic} ORDER BY _kafka_offset`)
+    await run(console, `SELECT id FROM ${topic} ORDER BY _kafka_offset, _kafka_error`)
     await showsResult(console, [['1']])
     await console.shows('leaves out: undecided partition 0 from offset 1.')
     await producer.commit()
