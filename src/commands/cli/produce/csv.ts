@@ -12,7 +12,7 @@ export interface CsvRow {
 const CELL_LENGTH_MAX = 16 * 1024 * 1024
 
 export class CsvParser {
-  readonly #delimiter: string
+  readonly delimiter: string
   #cells: string[] = []
   /** The text so far of a quoted cell that continues on the next line. */
   #open: string | undefined
@@ -20,14 +20,14 @@ export class CsvParser {
   #line = 0
 
   constructor(delimiter: string) {
-    this.#delimiter = delimiter
+    this.delimiter = delimiter
   }
 
   /** Returns the row that ends on this line (counted from 1), or undefined inside a quoted cell. Throws `Failure`. */
   push(text: string, line: number): CsvRow | undefined {
     if (this.#open === undefined) this.#line = line
     if (this.#open === undefined && !text.includes('"')) {
-      return { line, cells: text.split(this.#delimiter).map((cell) => cell.trim()) }
+      return { line, cells: text.split(this.delimiter).map((cell) => cell.trim()) }
     }
     let at = 0
     if (this.#open !== undefined) {
@@ -55,11 +55,11 @@ export class CsvParser {
       this.#openedAt = line
       return this.#quoted(text, quote.lastIndex, '', line)
     }
-    const next = text.indexOf(this.#delimiter, at)
+    const next = text.indexOf(this.delimiter, at)
     const end = next < 0 ? text.length : next
     // A quote inside an unquoted cell is literal, as in 5" pipes.
     this.#cells.push(text.slice(at, end).trim())
-    return end + this.#delimiter.length
+    return end + this.delimiter.length
   }
 
   /** Like `#cell`, for a quoted cell. `from` is the index after the opening quote. */
@@ -81,7 +81,7 @@ export class CsvParser {
   }
 
   #closed(text: string, at: number, cell: string, line: number): number {
-    const next = text.indexOf(this.#delimiter, at)
+    const next = text.indexOf(this.delimiter, at)
     const end = next < 0 ? text.length : next
     const rest = text.slice(at, end).trim()
     if (rest !== '') {
@@ -92,7 +92,7 @@ export class CsvParser {
       )
     }
     this.#cells.push(cell)
-    return end + this.#delimiter.length
+    return end + this.delimiter.length
   }
 
   #neverClosed(): Failure {

@@ -129,6 +129,34 @@ test('ambiguous input is rejected with its line number', () => {
   }
 })
 
+test('1.200 is refused if it may mean 1200, and --decimal-mark settles it', () => {
+  const late = `item\tcount\tprice\nM5\t1.200\t1\n${'M6\t2.500\t2\n'.repeat(40)}M7\t3.000\t2,10 €`
+  for (const text of [
+    'item;count\nM5;1.200',
+    'item;count;no\nM5;1.200;1.1\nM6;2,5;1.2',
+    'item,count,price\nM5,1.200,"1,50"',
+    'count\n1.200\n950',
+    late,
+  ]) {
+    assert.throws(() => read(text), { message: /^line 2: 1.200 in column count may mean 1200 or 1.2\. / }, text)
+    assert.match(read(text, { decimalMark: ',' }).values[0]!, /"count":"1200"/)
+    assert.match(read(text, { decimalMark: '.' }).values[0]!, /"count":"1.200"/)
+  }
+  for (const text of [
+    'item,count\nM5,1.200\nM6,950',
+    'item;count\nM5;1.200\nM6;0.125',
+    'item;count;price\nM5;1.200;$1,200.50',
+    'item\tcount\nM5\t1.200\nM6\t2.500',
+  ]) {
+    assert.match(read(text).values[0]!, /"count":"1.200"/, text)
+  }
+  const { values, keys } = read('a;b;c;d;e\n1.200;-1.200,50;01.02.2024;="1.200";1 200', {
+    decimalMark: ',',
+    keyColumn: 'a',
+  })
+  assert.deepEqual([values, keys], [['{"a":"1200","b":"-1200.50","c":"01.02.2024","d":"1.200","e":"1200"}'], ['1.200']])
+})
+
 test('any cell content survives a round trip', async () => {
   const cell = fc.oneof(
     fc.string({ unit: 'grapheme' }),

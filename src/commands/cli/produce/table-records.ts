@@ -14,6 +14,7 @@ import {
   csvRowPreview,
   type TableShape,
 } from './table-layout.ts'
+import { type DecimalMark, DecimalMarkCheck, withDecimalPoint } from './table-numbers.ts'
 
 export interface CsvInputFormat extends RecordDefaults {
   /** The name of the column that holds the record keys. */
@@ -26,6 +27,8 @@ export interface CsvInputFormat extends RecordDefaults {
    * Every row up to this line, which may be Infinity, is data. If absent, a row that looks like a footer is rejected.
    */
   readonly lastLine?: number | undefined
+  /** With a comma, numbers are stored with a decimal point. If absent, a number with two meanings is rejected. */
+  readonly decimalMark?: DecimalMark | undefined
 }
 
 /**
@@ -64,6 +67,7 @@ export class CsvRecordReader {
   #named: ReadonlySet<number> = new Set()
   #key: Column | undefined
   #shape: TableShape | undefined
+  #decimalMarks: DecimalMarkCheck | undefined
   /** The last row: none yet, data, or an empty row after data. */
   #previous: 'none' | 'data' | 'gap' = 'none'
 
@@ -100,6 +104,8 @@ export class CsvRecordReader {
     this.#columns = columnsOf(header)
     this.#named = new Set(this.#columns.map(({ index }) => index))
     this.#key = this.#keyColumn(header)
+    if (this.#format.decimalMark === undefined)
+      this.#decimalMarks = new DecimalMarkCheck(this.#rows.delimiter, this.#columns)
     const names = this.#columns.map(({ name }) => name).join(', ')
     const at = rows.indexOf(header)
     for (const row of rows.slice(0, at).filter((row) => !isBlankRow(row))) {
@@ -171,7 +177,7 @@ export class CsvRecordReader {
   }
 
   #recordsOf(rows: readonly (CsvRow | undefined)[]): readonly ProducerRecord[] {
-    return rows.flatMap((row) => {
+    const records = rows.flatMap((row) => {
       if (row === undefined) return []
       if (isBlankRow(row)) {
         if (this.#previous === 'data') this.#previous = 'gap'
@@ -181,21 +187,25 @@ export class CsvRecordReader {
         checkIsDataRow(row, this.#shape, this.#previous === 'gap')
       }
       this.#previous = 'data'
+      this.#decimalMarks?.add(row)
       return [encodeKeyAndValueFormats(this.#recordOf(row), row.line, this.#format)]
     })
+    this.#decimalMarks?.check()
+    return records
   }
 
   #recordOf(row: CsvRow): ProducerRecord {
-    const { topic, partition, headers } = this.#format
+    const { topic, partition, headers, decimalMark } = this.#format
     const stray = strayOf(row, this.#named)
     if (stray !== undefined) throw unnamed(stray)
     const key = this.#key === undefined ? undefined : unwrapped(row.cells[this.#key.index] ?? '')
     if (this.#key !== undefined && key === '') {
       throw new Failure(`line ${row.line}: the key column ${this.#key.name} is empty`)
     }
+    const valueOf = (cell = ''): string => unwrapped(decimalMark === ',' ? withDecimalPoint(cell) : cell)
     // Build the JSON by hand, because an object would reorder numeric column names to the front.
     const fields = this.#columns.map(
-      ({ name, index }) => `${JSON.stringify(name)}:${JSON.stringify(unwrapped(row.cells[index] ?? ''))}`,
+      ({ name, index }) => `${JSON.stringify(name)}:${JSON.stringify(valueOf(row.cells[index]))}`,
     )
     return {
       topic,
