@@ -54,6 +54,7 @@ interface Flags extends EncodingOptions, FormatOptions, SchedulingOptions {
   readonly delimiter?: string
   readonly headerLine?: string
   readonly lastLine?: string
+  readonly decimalMark?: string
   readonly trim?: boolean
   readonly encoding?: string
   readonly partition?: string
@@ -135,6 +136,7 @@ export function command(getContext: () => CliContext = realCliContext): Command 
     .option('--delimiter <character>', 'with --csv: the field delimiter (default: detected)')
     .option('--header-line <number>', 'with --csv: the line with the column names (default: detected)')
     .option('--last-line <number>', 'with --csv: the last line of the table, or end')
+    .option('--decimal-mark <character>', 'with --csv: "," stores 1.200,50 as 1200.50, and "." keeps every cell')
     .addOption(createRegistryOption())
     .option('--schema <subject>', "encode the values with this subject's schema")
     .option('--schema-version <number>', 'with --schema: the version (default: latest)')
@@ -308,8 +310,8 @@ function formatOf(topic: string, options: Flags): InputFormat {
     if (json) throw usageError(`with --json, the key is the "key" field; omit ${option}`)
     if (csv) throw usageError(`with --csv, use --key-column instead of ${option}`)
   }
-  if (!csv && (keyColumn ?? delimiter ?? headerLine ?? lastLine) !== undefined)
-    throw usageError('--key-column, --delimiter, --header-line and --last-line need --csv')
+  if (!csv && (keyColumn ?? delimiter ?? headerLine ?? lastLine ?? options.decimalMark) !== undefined)
+    throw usageError('--key-column, --delimiter, --header-line, --last-line and --decimal-mark need --csv')
   if (keySeparator === '') throw usageError('--key-separator is empty')
   if (delimiter !== undefined && delimiter.length !== 1) throw usageError('--delimiter must be a single character')
   if ((json || csv) && trim) throw usageError('--json and --csv already trim white space; omit --trim')
@@ -330,7 +332,7 @@ function formatOf(topic: string, options: Flags): InputFormat {
     whole: options.whole ?? (tombstone && key !== undefined),
     keyColumn,
     delimiter,
-    ...tableLinesOf(options),
+    ...tableOptionsOf(options),
     trim: trim || (kind === undefined && (options.schema !== undefined || hasBinaryValues)),
     ...((keyFormat ?? valueFormat) !== undefined && { formats: { key: keyFormat, value: valueFormat } }),
     encoding,
@@ -342,13 +344,16 @@ function formatOf(topic: string, options: Flags): InputFormat {
   }
 }
 
-function tableLinesOf(options: Flags): Pick<InputFormat, 'headerLine' | 'lastLine'> {
+function tableOptionsOf(options: Flags): Pick<InputFormat, 'headerLine' | 'lastLine' | 'decimalMark'> {
+  const { decimalMark } = options
+  if (decimalMark !== undefined && decimalMark !== ',' && decimalMark !== '.')
+    throw usageError('--decimal-mark must be "," or "."')
   const headerLine =
     options.headerLine === undefined ? undefined : parseWholeNumber(options.headerLine, '--header-line', 1)
-  if (options.lastLine === undefined) return { headerLine }
+  if (options.lastLine === undefined) return { headerLine, decimalMark }
   const lastLine =
     options.lastLine === 'end' ? Infinity : parseWholeNumber(options.lastLine, '--last-line', headerLine ?? 1)
-  return { headerLine, lastLine }
+  return { headerLine, lastLine, decimalMark }
 }
 
 async function produceLines(context: CliContext, cluster: Cluster, options: Flags, format: InputFormat): Promise<void> {
