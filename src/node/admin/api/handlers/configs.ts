@@ -60,8 +60,7 @@ async function alterWithPreview(
 ): Promise<Partial<DeletionPreview>> {
   const changes = changesOf(body)
   const isVisible = (topic: string): boolean => may(AclOperation.describe, AclResource.topic, topic)
-  const mayRead = (topic: string): boolean => may(AclOperation.read, AclResource.topic, topic)
-  const preview = await previewConfigChange(readOnly, resource, changes, isVisible, mayRead)
+  const preview = await previewConfigChange(readOnly, resource, changes, isVisible)
   const topic = resource.type === 'topic' ? controller.image.topics.get(resource.name) : undefined
   const isUnprotecting = changes[PROTECTION_CONFIG] === null && topic !== undefined && isProtected(topic.configs)
   const notes = isUnprotecting ? [`topic ${resource.name}: without ${PROTECTION_CONFIG}, it can be deleted`] : []

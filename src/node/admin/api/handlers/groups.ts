@@ -6,7 +6,6 @@
 import { assert } from '#foundation/base/assert.ts'
 import { deleteGroup, findGroup } from '#clients/client/admin/groups.ts'
 import { offsetAfterReset, type OffsetResetTarget } from '#clients/client/admin/offset-reset.ts'
-import { groupDeletionWarnings, shareResetWarnings } from '#clients/client/admin/protected-job-warnings.ts'
 import { Coordinator } from '#clients/client/coordinator.ts'
 import { commitOffsets, fetchCommitted, NON_MEMBER_COMMITTER } from '#clients/client/consumer/group-offsets.ts'
 import { clientPartitionKey, type TopicPartition } from '#clients/client/partition-offsets.ts'
@@ -61,11 +60,8 @@ export const groupHandlers: Handlers<Operations> = {
 
   group: ({ params: { id } }, context, may) => detailOf(context, id, may),
 
-  deleteGroup: async ({ params: { id } }, { kafka }, may) => {
-    const isVisible = (topic: string): boolean => may(AclOperation.describe, AclResource.topic, topic)
-    const warnings = await groupDeletionWarnings(kafka.readOnly, id, isVisible)
+  deleteGroup: async ({ params: { id } }, { kafka }) => {
     await deleteGroup(kafka.cluster, id)
-    return warnings
   },
 
   resetOffsets: async ({ params: { id }, body }, context, may) => {
@@ -103,8 +99,7 @@ export const groupHandlers: Handlers<Operations> = {
       from: before.get(clientPartitionKey(at)) ?? null,
       to: offset,
     }))
-    const warnings = isShare && dryRun ? await shareResetWarnings(readOnly, offsets) : []
-    return { offsets, ...(warnings.length > 0 && { warnings }) }
+    return { offsets }
   },
 }
 

@@ -10,7 +10,6 @@ import { isLinked, linkedTopicReadOnlyMessage } from '#foundation/base/features/
 import { twoReplicasWarnings } from '#foundation/base/two-replicas.ts'
 import { streamsTopicWarnings } from '#clients/client/admin/streams-warnings.ts'
 import { createTopic, deleteRecordsBefore, deleteTopic, increasePartitionCount } from '#clients/client/admin/topics.ts'
-import { deadLetterDeletionWarnings } from '#clients/client/admin/unprotected-dead-letters.ts'
 import { KafkaError } from '#clients/client/client-error.ts'
 import { clientPartitionKey } from '#clients/client/partition-offsets.ts'
 import { internalTopicSpec } from '#kafka/controller/internal-topics.ts'
@@ -89,11 +88,7 @@ export const topicHandlers: Handlers<typeof topicOperations> = {
 
   deleteTopic: async ({ params: { name } }, { admin, kafka, controller }, may, _visit, meter) => {
     meter.mutates(admin.partitionCount(name))
-    const isVisible = (topic: string): boolean => may(AclOperation.describe, AclResource.topic, topic)
-    const warnings = await deadLetterDeletionWarnings(kafka.readOnly, [name], isVisible)
-    warnings.push(
-      ...(await streamsTopicWarnings(kafka.readOnly, 'delete', [name], (group) => maySeeTopology(may, group))),
-    )
+    const warnings = await streamsTopicWarnings(kafka.readOnly, 'delete', [name], (group) => maySeeTopology(may, group))
     const { topics, webhooks } = controller.image
     if (webhooks.has(topics.get(name)?.id ?? '')) warnings.push(webhookDeletionWarning(name))
     await deleteTopic(kafka.cluster, name)
