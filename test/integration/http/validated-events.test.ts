@@ -46,6 +46,7 @@ test("the broker applies its rules to an HTTP caller, who has none of a node's e
   const exempt = { ...schedule, value: 'garbage', headers: [{ key: 'chronik-redelivery', value: '' }] }
   assert.equal((await eve.refused('schedule', { params, body: exempt })).code, 'INVALID_RECORD')
   await node.api.call('schedule', { params, body: exempt })
+  await eve.call('changeTopicConfigs', { params, body: { set: { 'retention.ms': '86400000' } } })
   const tie = { set: { [DEAD_LETTER_TOPICS_CONFIG]: 'pay:dlq.pay' } }
   await node.api.call('changeGroupConfigs', { params: { id: 'workers' }, body: tie })
   await grant('deny', 'read', 'pay')

@@ -68,14 +68,15 @@ const FOLLOWS_ITS_SOURCE =
 
 /**
  * Previews a change of the configs of a topic, a group or a node, or of the cluster's defaults. If it may delete
- * something, the cluster validates it first. `isVisible` keeps the names and sizes of topics from the caller. Throws
- * KafkaError, RequestError.
+ * something, it is validated first, through `validator`, which must be authorized for it. `isVisible` keeps the names and
+ * sizes of topics from the caller. Throws KafkaError, RequestError.
  */
 export async function previewConfigChange(
   cluster: Cluster,
   resource: ConfigResource,
   changed: Readonly<Record<string, string | null>>,
   isVisible: (topic: string) => boolean = () => true,
+  validator = cluster,
 ): Promise<DeletionPreview> {
   const changes: Changes = new Map(Object.entries(changed))
   if (resource.type === 'group') return previewGroupChange(cluster, resource.name, changes)
@@ -92,7 +93,7 @@ export async function previewConfigChange(
   // The reach of ACLs is what they deny beyond what they name, such as the copies of a denied topic.
   const ofReach = isTopic ? [] : await aclReachChangeWarnings(cluster, changes)
   notes.push(...ofReach)
-  if (mayDelete || ofReach.length > 0) await alterConfig(cluster, resource, changed, { validateOnly: true })
+  if (mayDelete || ofReach.length > 0) await alterConfig(validator, resource, changed, { validateOnly: true })
   if (!mayDelete) return { warnings: notes, needsConsent: false }
   const { topics, unknown } = isTopic
     ? await endangeredByOverrides(cluster, resource.name, changes)

@@ -60,7 +60,7 @@ async function alterWithPreview(
 ): Promise<Partial<DeletionPreview>> {
   const changes = changesOf(body)
   const isVisible = (topic: string): boolean => may(AclOperation.describe, AclResource.topic, topic)
-  const preview = await previewConfigChange(readOnly, resource, changes, isVisible)
+  const preview = await previewConfigChange(readOnly, resource, changes, isVisible, cluster)
   const topic = resource.type === 'topic' ? controller.image.topics.get(resource.name) : undefined
   const isUnprotecting = changes[PROTECTION_CONFIG] === null && topic !== undefined && isProtected(topic.configs)
   const notes = isUnprotecting ? [`topic ${resource.name}: without ${PROTECTION_CONFIG}, it can be deleted`] : []
