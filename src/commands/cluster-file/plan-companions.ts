@@ -69,6 +69,13 @@ export class PlannedCompanions {
       if (companion.role === 'schedule' || going.has(companion.topic)) continue
       plan.warnings.add(`${companion.topic} stays, although it has ${companionContents(companion)}, which is deleted`)
     }
+    for (const { topic, role, owner } of this.#present.leftOutOf(pruned)) {
+      const isRetargeted = role === 'schedule' && this.#companions.ownersOf(topic)[0]?.owner !== owner
+      if (!isRetargeted || !pruned.has(owner)) continue
+      plan.problems.push(
+        `--prune topics: deleting ${owner} would empty ${topic} before that has its new target; first apply without --prune`,
+      )
+    }
     for (const name of [...pruned].filter((topic) => APPLICATION_TOPIC.test(topic))) {
       plan.warnings.add(
         `${name} looks like an internal topic of a Kafka Streams application, which loses state without it; ` +
@@ -104,16 +111,5 @@ export class PlannedCompanions {
   /** Whether a prune must leave the override, because a new topic would get it too. */
   isImplied(name: string, key: string, value: string | undefined): boolean {
     return this.#deadLetterTopics.has(name) && QUEUE_DEAD_LETTER_TOPIC_CONFIGS[key] === value
-  }
-
-  /** For an existing topic: warns if dead letters expire by a default that nobody has chosen for them. */
-  checkRetention(name: string, entries: readonly ConfigEntry[], { at, config }: DeclaredTopic): void {
-    if (!this.#deadLetterTopics.has(name)) return
-    for (const { name: key, value, isDefault } of entries) {
-      if (!/^retention\.(ms|bytes)$/.test(key) || !isDefault || config.has(key) || Number(value) < 0) continue
-      this.#context.plan.warnings.add(
-        `${at}: the failed jobs in ${name} expire by the default ${key} of ${value}; -1 keeps them`,
-      )
-    }
   }
 }

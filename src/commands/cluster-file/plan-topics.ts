@@ -228,7 +228,6 @@ export class DeclaredTopicPlanner {
       this.#references.beforeChange.set(name, overrides)
     }
     this.#references.addTopic(name, new Map([...overrides, ...changes]))
-    companions.checkRetention(name, entries, declared)
     const after = this.#checkRetention(name, entries, changes)
     if (companions.protectionChangeOf(name) === 'keeps') this.#checkStepsUnderProtection(name, entries, changes)
     const details = [

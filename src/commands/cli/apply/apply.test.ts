@@ -181,7 +181,8 @@ test('a prune keeps a queue and its companions together, and a declared dead-let
   assert.deepEqual(await names(), ['dlq.jobs', 'dlq.jobs-redriven', 'jobs', 'later'])
   await refuses(queue, /later is deleted with .* the delayed and repeating jobs of jobs/, '--prune topics:later')
   await applies('topics: { dlq.jobs: { config: { retention.ms: null } } }', '--allow shorter-retention')
-  assert.match(await applies('topics: { dlq.jobs: }'), /the failed jobs in dlq.jobs expire by the default retention.ms/)
+  const retargeted = `topics:\n  other:\n${compacted('later', ', chronik.schedule.target.topic: other')}`
+  await refuses(retargeted, /deleting jobs would empty later/, '--prune topics:jobs --allow topic-deletion')
   const said = await applies('topics: {}', '--prune topics:jobs --prune topics:later --allow topic-deletion')
   assert.match(said, /dlq.jobs stays, although it has the failed jobs of jobs/)
   await applies('topics: {}', prune)
