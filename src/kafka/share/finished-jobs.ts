@@ -44,7 +44,7 @@ export function finishedJobsOf(
   if (uncopied !== undefined) {
     const job = `the job at offset ${uncopied.totals.uncopiedBelow - 1} failed in group ${uncopied.groupId}`
     return none(
-      `${job}, and no dead letter has a copy of it that is as safe; reset the group's offsets to run it again, or delete the records up to it`,
+      `${job}, and no dead letter has a safe copy; reset the group to run it again, or delete the records up to it`,
       true,
     )
   }

@@ -56,7 +56,10 @@ test("a change that copies failed records somewhere new needs Read on the group'
   const pattern = { resourceType: AclResource.topic, resourceName: 'payroll', patternType: PatternType.literal }
   const rule = { principal: 'User:ANONYMOUS', host: '*', operation: AclOperation.describe }
   await app.settle(addAcls(app.admin, [{ ...pattern, ...rule, permission: Permission.allow }]))
+  const ofGroup = { resourceType: AclResource.group, resourceName: 'foreign', operation: AclOperation.alterConfigs }
+  await app.settle(addAcls(app.admin, [{ ...pattern, ...rule, ...ofGroup, permission: Permission.allow }]))
   for (const [group, changes] of [
+    ['foreign', { [TOPIC]: 'dlq.open' }],
     ['payroll', { [TOPIC]: 'dlq.open' }],
     ['payroll', { [COPY]: 'true' }],
     ['payroll', { [COPY]: null }],
@@ -67,6 +70,7 @@ test("a change that copies failed records somewhere new needs Read on the group'
   await alter('payroll', { [TOPIC]: 'dlq.first', 'share.delivery.count.limit': '3' })
   await alter('listed', { [TOPIC]: 'dlq.other' })
   await alter('payroll', { [TOPIC]: '' })
+  await alter('foreign', { [LIST]: 'other:dlq.open' })
 })
 
 test('a worker with only Read runs on a queue, and refuses an ordinary topic until its group is configured', async () => {

@@ -3,11 +3,12 @@
 // records it sends somewhere new (decision 0197).
 
 import { deadLetterListOf } from '#foundation/base/config/topic/queue-configs.ts'
+import { DEAD_LETTER_TOPICS_CONFIG } from '#foundation/base/features/queue-terms.ts'
 import { type OverridesChange, overridesAfter } from '#kafka/controller/topic-rules/untied-copies.ts'
 import { GroupError } from '#kafka/groups/group-write-batch.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
-import { ALLOWS_ALL, type Requester } from '#foundation/security/acls/authorizer.ts'
+import { ALLOWS_ALL, type Requester, withoutDenialLogging } from '#foundation/security/acls/authorizer.ts'
 import type { Services } from '../../services.ts'
 
 type Overrides = ReadonlyMap<string, string | null>
@@ -15,7 +16,8 @@ type Overrides = ReadonlyMap<string, string | null>
 /** It names no topic, because the requester may lack Describe on it. */
 const NEEDS_READ = new GroupError(
   ErrorCode.TOPIC_AUTHORIZATION_FAILED,
-  "This change needs the Read ACL on each of the group's topics whose failed records it copies to a dead-letter topic.",
+  "This change needs the Read ACL on each of the group's topics whose failed records it copies to a dead-letter topic. " +
+    `If the group has not started, name its topics in ${DEAD_LETTER_TOPICS_CONFIG}.`,
 )
 /** Clients retry after this error. */
 const UNCHECKED = new GroupError(
@@ -45,6 +47,12 @@ export async function checkExposedRecords(
       const topic = controller.image.topicsById.get(topicId)
       if (topic !== undefined) topics.add(topic.name)
     }
+    // A user who may not join the group configures it for others, who may begin with any topic.
+    if (
+      states.length === 0 &&
+      !withoutDenialLogging(authorizer).allows(requester, AclOperation.read, AclResource.group, change.name)
+    )
+      for (const { name, isInternal } of controller.image.topics.values()) if (!isInternal) topics.add(name)
   }
   const mayRead = (topic: string): boolean => authorizer.allows(requester, AclOperation.read, AclResource.topic, topic)
   return [...topics].filter(isExposed).every(mayRead) ? undefined : NEEDS_READ
