@@ -34,7 +34,7 @@ export function declareLinkMetrics(
     'gauge',
     {
       name: 'chronik_link_metadata_failing',
-      help: '1 if the last attempt to copy groups, acls, quotas or schemas failed, wholly or in part',
+      help: '1 if the last attempt to copy this part of the metadata failed, wholly or in part',
       labels: ['part'],
     },
     () => Array.from(failing(), ([part, isFailing]) => ({ labels: [part], value: Number(isFailing) })),

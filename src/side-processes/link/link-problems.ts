@@ -18,6 +18,22 @@ const STALE_MS = 90_000
 /** The log field for a problem's name, where it is not the kind. */
 const LOG_FIELDS: Partial<Record<LinkProblemKind, string>> = { config: 'topic', transaction: 'partition' }
 
+/** What has rounds of its own, but is reported under another kind, because the kinds are stored. */
+const KINDS_OF_SUBPARTS = {
+  selection: 'topic',
+  'queue-configs': 'config',
+  'group-configs': 'group',
+  revocations: 'acl',
+} as const satisfies Record<string, LinkProblemKind>
+
+export type LinkPart = LinkProblemKind | keyof typeof KINDS_OF_SUBPARTS
+
+const isSubpart = (part: LinkPart): part is keyof typeof KINDS_OF_SUBPARTS => Object.hasOwn(KINDS_OF_SUBPARTS, part)
+const kindOf = (part: LinkPart): LinkProblemKind => (isSubpart(part) ? KINDS_OF_SUBPARTS[part] : part)
+
+/** `promote` looks for this message in the stored reports, so it must not change. */
+export const skippedMessage = (option: string): string => `not copied (${option})`
+
 interface Part {
   problems: readonly LinkProblem[]
   /** Why the last round ended early. */
@@ -31,7 +47,7 @@ export class LinkProblems {
   readonly #log: Logger
   /** The warnings about each command-line option. */
   readonly #ofOptions = new Map<string, readonly LinkProblem[]>()
-  readonly #parts = new Map<LinkProblemKind, Part>()
+  readonly #parts = new Map<LinkPart, Part>()
   /** Since when topic discovery has been failing. It runs most often, so it is the first to notice a lost source. */
   #outage: { readonly sinceMs: number; readonly reason: string } | undefined
 
@@ -49,13 +65,13 @@ export class LinkProblems {
    * Records a round that read the source at `asOfMs` (monotonic, or -Infinity if it has not read everything yet). Logs
    * new problems.
    */
-  copied(kind: LinkProblemKind, problems: readonly LinkProblem[], asOfMs: number): void {
+  copied(kind: LinkPart, problems: readonly LinkProblem[], asOfMs: number): void {
     const part = this.#partOf(kind)
     const known = new Set(part.problems.map((problem) => JSON.stringify(problem)))
     for (const problem of problems) {
       if (known.has(JSON.stringify(problem))) continue
-      const item = problem.name === null ? {} : { [LOG_FIELDS[kind] ?? kind]: problem.name }
-      this.#log.warn(`${LINK_PROBLEM_KIND_TITLES[kind]}: ${problem.message}`, item)
+      const item = problem.name === null ? {} : { [LOG_FIELDS[problem.kind] ?? problem.kind]: problem.name }
+      this.#log.warn(`${LINK_PROBLEM_KIND_TITLES[problem.kind]}: ${problem.message}`, item)
     }
     part.problems = problems
     part.failure = undefined
@@ -66,8 +82,8 @@ export class LinkProblems {
   }
 
   /** Records that the operator excluded this kind of metadata with the command-line `option`. */
-  skipped(kind: LinkProblemKind, option: string): void {
-    this.warnOfOption(option, kind, [`not copied (${option})`])
+  skipped(kind: LinkPart, option: string): void {
+    this.warnOfOption(option, kindOf(kind), [skippedMessage(option)])
   }
 
   /** Replaces the warnings about the command-line `option`. */
@@ -78,22 +94,23 @@ export class LinkProblems {
     )
   }
 
-  failed(kind: LinkProblemKind, error: unknown): void {
+  failed(kind: LinkPart, error: unknown): void {
     const reason = messageOfError(error)
     this.#partOf(kind).failure = reason
     if (kind === 'topic') this.#outage ??= { sinceMs: this.#clock.monotonicMs(), reason }
   }
 
-  isFailing(kind: LinkProblemKind): boolean {
+  isFailing(kind: LinkPart): boolean {
     const part = this.#parts.get(kind)
     return part?.failure !== undefined || (part?.problems ?? []).some(({ severity }) => severity === 'error')
   }
 
   get all(): LinkProblem[] {
     const found = [...this.#parts].flatMap(([kind, part]) => {
-      const message = this.#whyStale(part)
-      if (message === undefined) return part.problems
-      return [{ kind, severity: 'error', name: null, message } as const, ...part.problems]
+      const reason = this.#whyStale(part)
+      if (reason === undefined) return part.problems
+      const message = isSubpart(kind) ? `${kind}: ${reason}` : reason
+      return [{ kind: kindOf(kind), severity: 'error', name: null, message } as const, ...part.problems]
     })
     return [...found, ...[...this.#ofOptions.values()].flat()]
   }
@@ -108,7 +125,7 @@ export class LinkProblems {
     return `stale since ${copied.text}: ${reason ?? 'a round is under way'}`
   }
 
-  #partOf(kind: LinkProblemKind): Part {
+  #partOf(kind: LinkPart): Part {
     return getOrInsert(this.#parts, kind, () => ({ problems: [], failure: undefined, copied: undefined }))
   }
 }

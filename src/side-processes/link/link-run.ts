@@ -136,6 +136,7 @@ export class RunningClusterLink {
    * the destination. Those keep their routes.
    */
   copyRoutes(committed: readonly GroupCommittedOffsets[]): Promise<void> {
+    if (this.#options.copiesRoutes === false) return Promise.resolve()
     const { skipped } = this.offsets.outcome
     const groups = committed.filter(({ group }) => this.#options.includesGroup(group) && !skipped.has(group))
     return this.routes.copy(groups, (topic) => this.copier.topics.has(topic))

@@ -40,6 +40,8 @@ export interface LinkOptions {
   readonly includesGroup: (groupId: string) => boolean
   /** If false, the source's groups are not even listed. Default: true. */
   readonly copiesGroups?: boolean
+  /** If false, the groups' dead-letter topics are not copied. Default: true. */
+  readonly copiesRoutes?: boolean
   /**
    * Returns a plan for each topic by name, or a string that says why it cannot be linked. Topics left out are requested
    * again.
@@ -93,7 +95,7 @@ export interface PromoteOptions extends LinkOptions {
 export type FailoverOptions = Pick<LinkOptions, 'destination' | 'includesTopic' | 'transactions'>
 
 export interface PromotionObstacle {
-  readonly kind: 'written' | 'open-transaction' | 'consumed' | 'behind' | 'stopped' | 'not-linked'
+  readonly kind: 'written' | 'open-transaction' | 'consumed' | 'behind' | 'stopped' | 'not-linked' | 'not-selected'
   readonly topic: string
   /** Null if the obstacle concerns the whole topic. */
   readonly partition: number | null

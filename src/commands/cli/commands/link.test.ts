@@ -60,6 +60,8 @@ test('check, start, verify, promote and failover, with ACLs and schemas', async 
   assert.match(await run(`link promote ${from} --yes`, { exit: 2 }), /give --from-registry/)
   for (const command of [source.run, run]) await command('topic create taken --partitions 1')
   assert.match(await run(`link promote ${all} --yes`, { exit: 1 }), /taken: not linked/)
+  await run('topic delete taken --yes')
+  assert.match(await run(`link promote ${all} --yes`, { exit: 1 }), /taken: in the source, but never linked/)
   await source.run('topic delete taken --yes')
   const promote = `link promote ${all} --topic ord* --quiet-seconds 0.01`
   await run(promote, { answer: false, exit: 1 })
@@ -118,7 +120,7 @@ test('what cannot be linked is refused with the reason', async (t) => {
     [`start --from ${node.bootstrap}`]: /the same cluster/,
     [`start ${from} --rate 50`]: /--rate: 50 is not a rate/,
     [`check ${from} --topic .*`]: /regular expressions are not supported/,
-    [`check ${from} --skip users`]: /not one of groups, acls/,
+    [`check ${from} --skip users`]: /not one of groups, /,
   })) {
     assert.match(await run(`link ${line}`, { exit: 2 }), message)
   }
@@ -210,46 +212,43 @@ for (const command of ['failover', 'promote']) {
   })
 }
 
-test('a promotion warns of a registry that was not copied, and of a group that the source has deleted', async (t) => {
+test('a registry must be copied or skipped, and a promotion copies what changed after the link stopped', async (t) => {
   const [source, { run }] = [
     await side(t, { 'offsets.topic.num.partitions': '1' }),
-    await side(t, { 'offsets.topic.num.partitions': '1' }),
+    await side(t, { 'offsets.topic.num.partitions': '1', 'chronik.quotas.max': '1' }),
   ]
   const from = `--from ${source.node.bootstrap}`
   await source.run('topic create a --partitions 1')
   await source.run('schema register a-value - --type avro', { input: ['"int"'] })
   for (const group of ['deleted', 'kept'])
     await source.run(`group reset-offsets ${group} --topic a --to-latest --execute`)
-  await run(`link start ${from} --json`, { stopWhen: (line) => /"groups":2/.test(line) })
-  assert.match(await run('link status'), /seems to have a schema registry/)
+  for (const command of ['check', 'start'])
+    assert.match(await run(`link ${command} ${from}`, { exit: 1 }), /seems to have a schema registry/)
+  await run(`link start ${from} --skip schemas --json`, { stopWhen: (line) => /"groups":2/.test(line) })
   await source.run('group delete deleted --yes')
-  assert.match(
-    await run(`link promote ${from} --quiet-seconds 0.01 --yes`),
-    /seems to have a schema registry[^]*delete them here too: deleted\n/,
-  )
+  await source.run('group alter kept --config share.isolation.level=read_committed')
+  await source.run('user add mallory --password-file -', { input: ['password\n'] })
+  await source.run('user revoke mallory --yes')
+  for (const user of ['a', 'b']) await source.run(`quota set --user ${user} --produce 1000`)
+  const promote = `link promote ${from} --quiet-seconds 0.01 --yes`
+  assert.match(await run(promote, { exit: 1 }), /--skip quotas[^]*chronik.quotas.max/)
+  assert.match(await run(`${promote} --skip quotas`), /delete them here too: deleted\n/)
+  assert.match(await run('group configs kept'), /share.isolation.level\W+read_committed/)
+  assert.match(await run('user revocations'), /mallory/)
 })
 
-test('every command names the companions that a queue leaves behind', async (t) => {
+test('a queue is linked, promoted and failed over with its companions', async (t) => {
   const [source, { run }] = [await side(t, {}), await side(t, {})]
   const from = `--from ${source.node.bootstrap}`
-  await source.run('topic create mails --partitions 1 --config chronik.queue.enable=true')
-  await source.run('topic create dlq.mails --partitions 1 --config errors.deadletterqueue.group.enable=true')
+  await source.run('topic create dlq.shared --partitions 1 --config errors.deadletterqueue.group.enable=true')
+  const queue = '--config chronik.queue.enable=true --config chronik.queue.dead.letter.topic=dlq.shared'
+  for (const name of ['mails', 'alerts']) await source.run(`topic create ${name} --partitions 1 ${queue}`)
   await source.run('produce mails --delay 1h', { input: ['later\n'] })
-  const check = `link check ${from} --topic mails`
-  assert.match(
-    await run(check, { exit: 1 }),
-    /not copied: dlq.mails, [^]*mails-scheduled is not selected, and has 1 pending/,
-  )
-  assert.match(await run(`${check} --exclude *-scheduled`), /not copied: mails-scheduled, [^]*No problems/)
-  assert.doesNotMatch(await run(`link check ${from} --topic *mails*`), /not copied/)
-  await run(`link start ${from} --topic mails,dlq.mails --json`, {
-    stopWhen: (line) => /"topics":2.*"following"/.test(line),
+  assert.match(await run(`link check ${from} --topic mails`), /3 topics/)
+  assert.match(await run(`link check ${from} --topic mails --exclude *-scheduled`), /2 topics/)
+  await run(`link start ${from} --topic mails,alerts --json`, {
+    stopWhen: (line) => /"topics":4.*"following"/.test(line),
   })
-  const promoted = await run(`link promote ${from} --topic mails --yes --quiet-seconds 0.01`)
-  assert.match(promoted, /still linked and read-only: dlq.mails, which has the failed jobs of mails/)
-  assert.match(promoted, /never linked: mails-scheduled/)
-
-  await source.run('produce alerts --delay 1h', { input: ['later\n'] })
-  await run(`link start ${from} --topic alerts* --json`, { stopWhen: (line) => /"topics":2.*"following"/.test(line) })
-  assert.match(await run(`link check ${from} --topic alerts`), /No problems/)
+  assert.match(await run(`link promote ${from} --topic alerts --yes`, { exit: 1 }), /dlq.shared: it also serves mails/)
+  assert.match(await run('link failover --topic mails --yes'), /Promoted 3 topics: dlq.shared, mails, mails-scheduled/)
 })

@@ -17,7 +17,7 @@ import {
   type LinkCommandOptions,
   type LinkCliContext,
   type LinkDataKind,
-  topicFilter,
+  topicPatternsOf,
   unmatchedPatternWarnings,
   unmatchedTopicPatternWarnings,
   warnOfUnmatchedPatterns,
@@ -36,7 +36,7 @@ import {
   sumOf,
   formatTopicPartitionCounts,
 } from './report.ts'
-import { uncopiedRegistryWarnings } from './schemas.ts'
+import { uncopiedRegistryProblem } from './schemas.ts'
 
 const NOUNS: readonly (readonly [LinkDataKind, string])[] = [
   ['groups', 'group'],
@@ -49,14 +49,12 @@ export function linkCheckAction(context: LinkCliContext, options: LinkCommandOpt
   return withBothClusters(context, options, async (scope) => {
     const checker = new LinkCheck(scope)
     const topics = await checker.topics()
-    // Schedule topics hold delayed records until they are due.
-    await checker.schedules((topic) => !topicFilter({ exclude: options.exclude ?? [] })(topic))
     for (const text of await unmatchedTopicPatternWarnings(options, 'topic', scope.source)) checker.problem(text)
     for (const text of await unmatchedTopicPatternWarnings(options, 'exclude', scope.source)) checker.warn(text)
     const groups = isDataKindCopied(options, 'groups') ? await checker.groups() : null
     // Cuts are the consistent sets of committed transactions that let a failover keep each transaction whole.
     await checker.cuts(groups !== null)
-    const counts: Record<LinkDataKind, number | null> = { groups, acls: null, quotas: null, schemas: null }
+    const counts: Partial<Record<LinkDataKind, number | null>> = { groups, acls: null, quotas: null, schemas: null }
     for (const part of metadataKindsToSync(options)) {
       try {
         const { count, problems, refusal } = await syncLinkMetadata(context, options, scope, { part, dryRun: true })
@@ -74,7 +72,8 @@ export function linkCheckAction(context: LinkCliContext, options: LinkCommandOpt
     const leftover = await leftoverUsersProblem(options, scope)
     if (leftover !== undefined) checker.problem(leftover)
     for (const warning of await findUserMismatchWarnings(scope)) checker.warn(warning)
-    for (const warning of await uncopiedRegistryWarnings(options, scope)) checker.warn(warning)
+    const registry = await uncopiedRegistryProblem(options, scope)
+    if (registry !== undefined) checker.problem(registry)
     const { findings } = checker
     const { problem: problems = [], warning: warnings = [] } = Object.groupBy(findings, ({ severity }) => severity)
     const size = topics.some(({ bytes }) => bytes === null)
@@ -86,7 +85,7 @@ export function linkCheckAction(context: LinkCliContext, options: LinkCommandOpt
         sumOf(topics, ({ records }) => records),
         'record',
       )}${size}`,
-      ...NOUNS.flatMap(([part, noun]) => (counts[part] === null ? [] : plural(counts[part], noun))),
+      ...NOUNS.flatMap(([part, noun]) => (typeof counts[part] === 'number' ? plural(counts[part], noun) : [])),
     ]
     const { sourceClusterId } = scope
     await printLinkResult(
@@ -119,10 +118,10 @@ const ADVICE: Readonly<Partial<Record<LinkState, string>>> = {
 }
 
 export function linkStatusAction(context: LinkCliContext, options: LinkCommandOptions): Promise<void> {
-  const includesTopic = topicFilter(options)
+  const { isMatched, isExcluded } = topicPatternsOf(options)
   return withDestinationCluster(context, options, async (destination) => {
     const { topics: all, reports } = await readLinkStates(destination)
-    const links = all.filter(({ name }) => includesTopic(name))
+    const links = all.filter(({ name }) => isMatched(name) && !isExcluded(name))
     const problems = currentLinkProblems(reports, all, context.env.clock.nowMs())
     const unreported = linkSourcesWithoutReport(links.filter(isLinked), reports)
     for (const option of ['topic', 'exclude'] as const)

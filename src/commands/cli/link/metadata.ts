@@ -1,20 +1,23 @@
-// Runs one sync of the metadata that a cluster link copies beside topics and group offsets: ACLs, quotas or schemas.
+// Runs one sync of the metadata that a cluster link copies beside topics and group offsets, such as ACLs.
 // What a sync may change depends on which topics are still linked and which are promoted. Once all are promoted, the
 // link is complete and changes nothing.
 
 import { Failure } from '#foundation/base/failure.ts'
-import { isLinkReportLive, type LinkProblemKind } from '#foundation/base/features/link-report.ts'
+import { isLinkReportLive } from '#foundation/base/features/link-report.ts'
 import { LinkPhase } from '#foundation/base/features/topic-link.ts'
 import { escapeControlCharacters } from '#foundation/base/text/visible-text.ts'
 import { listTopics } from '#clients/client/admin/topics.ts'
 import { ClientError, KafkaError, RequestError } from '#clients/client/client-error.ts'
 import { ProduceError } from '#clients/client/producer/produce-batch.ts'
 import { LinkCompletionDetector } from '#side-processes/link/link-completion.ts'
+import type { LinkPart } from '#side-processes/link/link-problems.ts'
 import { describeLinks, readLinkStates } from '#side-processes/link/link-state.ts'
 import { type LinkedTopic, LinkError } from '#side-processes/link/link-types.ts'
 import { syncAcls } from '#side-processes/link/metadata/acls.ts'
+import { syncGroupConfigs, syncQueueConfigs } from '#side-processes/link/metadata/configs.ts'
 import { findLeftoverUsers } from '#side-processes/link/metadata/fail-back.ts'
 import { syncQuotas } from '#side-processes/link/metadata/quotas.ts'
+import { syncRevocations } from '#side-processes/link/metadata/revocations.ts'
 import type { LinkScope, LinkMetadataSyncOptions, LinkMetadataSyncResult } from '#side-processes/link/metadata/scope.ts'
 import { BadBatchError } from '#foundation/records/read.ts'
 import { isDataKindCopied, type LinkCommandOptions, type LinkCliContext, type LinkDataKind } from './options.ts'
@@ -23,16 +26,20 @@ import { endRegistryImportMode, syncSchemas } from './schemas.ts'
 
 export type LinkMetadataKind = Exclude<LinkDataKind, 'groups'>
 
-export const LINK_SYNC_PROBLEM_KINDS: Readonly<Record<LinkDataKind, LinkProblemKind>> = {
+export const LINK_SYNC_PROBLEM_KINDS: Readonly<Record<LinkDataKind, LinkPart>> = {
   groups: 'group',
+  'group-configs': 'group-configs',
+  'queue-configs': 'queue-configs',
   acls: 'acl',
+  revocations: 'revocations',
   quotas: 'quota',
   schemas: 'schema',
 }
 
 export function metadataKindsToSync(options: LinkCommandOptions): LinkMetadataKind[] {
   const schemas = options.fromRegistry === undefined ? [] : (['schemas'] as const)
-  return (['acls', 'quotas', ...schemas] as const).filter((part) => isDataKindCopied(options, part))
+  const parts = ['acls', 'revocations', 'quotas', 'group-configs', 'queue-configs', ...schemas] as const
+  return parts.filter((part) => isDataKindCopied(options, part))
 }
 
 const OPERATING_ERRORS = [Failure, LinkError, KafkaError, RequestError, ClientError, ProduceError, BadBatchError]
@@ -68,10 +75,7 @@ const NOTHING: LinkMetadataSyncResult = { count: 0, problems: [] }
 /** Thrown if topics were promoted (made writable) during a metadata sync, so that the sync starts over. */
 class PromotedDuringSync extends Error {}
 
-/**
- * Syncs one kind of metadata (ACLs, quotas or schemas) once, unless the link is complete. Throws operational errors as
- * Failure.
- */
+/** Syncs one kind of metadata once, unless the link is complete. Throws operational errors as Failure. */
 export async function syncLinkMetadata(
   context: LinkCliContext,
   flags: LinkCommandOptions,
@@ -114,8 +118,14 @@ export async function syncLinkMetadata(
       namesPending,
       beforeChange,
     }
-    if (part === 'acls')
+    if (part === 'acls') {
+      // A new topic may inherit denials, which the round must know.
+      await scope.topicSelection?.refresh()
       return await syncAcls(scope, { ...round, newTopics, isResuming: options.isStarting === true && !endsOnRefusal })
+    }
+    if (part === 'revocations') return await syncRevocations(scope, round)
+    if (part === 'group-configs') return await syncGroupConfigs(scope, round)
+    if (part === 'queue-configs') return await syncQueueConfigs(scope, round)
     if (part === 'quotas') return await syncQuotas(scope, round)
     try {
       return await syncSchemas(context, flags, scope, { ...round, dryRun: dryRun || isFinished })
@@ -154,6 +164,6 @@ export async function leftoverUsersProblem(options: LinkCommandOptions, scope: L
 }
 
 export function metadataSyncFailure(part: LinkMetadataKind, reason: string, cause?: unknown): Failure {
-  const name = part === 'acls' ? 'ACLs' : part
+  const name = part === 'acls' ? 'ACLs' : part.replace('-', ' ')
   return new Failure(`${name} can't be copied (--skip ${part} leaves them out): ${reason}`, { cause })
 }

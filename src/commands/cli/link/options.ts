@@ -12,6 +12,7 @@ import { Cluster } from '#clients/client/cluster.ts'
 import { retryKafkaRequest } from '#clients/client/retrying.ts'
 import { LinkError, type TransactionsMode } from '#side-processes/link/link-types.ts'
 import type { LinkScope } from '#side-processes/link/metadata/scope.ts'
+import { type TopicPatterns, TopicSelection } from '#side-processes/link/topic-selection.ts'
 import { fetch } from '#foundation/protocol/messages/fetch.ts'
 import { describeCluster } from '#foundation/protocol/messages/describe-cluster.ts'
 import { describeLinksApi } from '#foundation/protocol/messages/link.ts'
@@ -44,10 +45,13 @@ export interface LinkCommandOptions extends KafkaConnectionOptions, AdminConnect
   readonly json?: boolean
 }
 
-const PARTS = ['groups', 'acls', 'quotas', 'schemas'] as const
+const PARTS = ['groups', 'group-configs', 'queue-configs', 'acls', 'revocations', 'quotas', 'schemas'] as const
 export type LinkDataKind = (typeof PARTS)[number]
 
-export const isDataKindCopied = ({ skip = [] }: LinkCommandOptions, part: LinkDataKind): boolean => !skip.includes(part)
+export const isDataKindCopied = ({ skip = [] }: LinkCommandOptions, part: LinkDataKind): boolean =>
+  !skip.includes(part) && !(part === 'group-configs' && skip.includes('groups'))
+
+export type SelectedLinkScope = LinkScope & { readonly topicSelection: TopicSelection }
 
 export function addLinkSourceOptions(command: Command): Command {
   return command
@@ -62,7 +66,7 @@ export function addLinkTopicOptions(command: Command): Command {
   return addKafkaConnectionOptions(command)
     .option(
       '--topic <pattern>',
-      'only these topics; * matches any text; repeatable (default: all)',
+      'only these topics and their companions; * matches any text; repeatable (default: all)',
       collectRepeatedOption,
     )
     .option('--exclude <pattern>', 'leave out these topics; repeatable', collectRepeatedOption)
@@ -105,9 +109,12 @@ function addParts(text: string, before: readonly LinkDataKind[] = []): LinkDataK
   return [...before, ...parts]
 }
 
-export function topicFilter({ topic = ['*'], exclude = [] }: LinkCommandOptions): (name: string) => boolean {
+export function topicPatternsOf({ topic = ['*'], exclude = [] }: LinkCommandOptions): TopicPatterns {
   const [included, excluded] = [patternOf(topic, '--topic'), patternOf(exclude, '--exclude')]
-  return (name) => !isLinkOrRestoreStateTopic(name) && included.test(name) && !excluded.test(name)
+  return {
+    isMatched: (name) => included.test(name),
+    isExcluded: (name) => isLinkOrRestoreStateTopic(name) || excluded.test(name),
+  }
 }
 
 /** Hashes the topic selection. The hash does not depend on the order of the patterns. */
@@ -205,9 +212,9 @@ export function withDestinationCluster<T>(
 export async function withBothClusters<T>(
   context: LinkCliContext,
   options: LinkCommandOptions,
-  action: (scope: LinkScope) => Promise<T>,
+  action: (scope: SelectedLinkScope) => Promise<T>,
 ): Promise<T> {
-  const includesTopic = topicFilter(options)
+  const patterns = topicPatternsOf(options)
   const config = await readSourceClientConfig(context, options)
   const from = options.from ?? config?.bootstrap
   if (from === undefined) throw usageError('name the source cluster with --from host:port')
@@ -240,11 +247,14 @@ export async function withBothClusters<T>(
         )
       }
       const includesGroup = (): boolean => isDataKindCopied(options, 'groups')
+      const topicSelection = new TopicSelection(source, patterns)
+      await topicSelection.refresh()
       return action({
         source,
         destination,
         sourceClusterId,
-        includesTopic,
+        topicSelection,
+        includesTopic: topicSelection.includes,
         includesGroup,
         selection: selectionOf(options),
       })

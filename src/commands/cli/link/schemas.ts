@@ -35,15 +35,17 @@ const NOT_RESERVED =
   "warning: at this cluster's feature level, a new schema may get an id that the source has assigned since the last copy, and " +
   'records with that id would be decoded wrongly; run "chronik schema import" before producers start'
 const NOT_COPIED =
-  "the source seems to have a schema registry; --from-registry URL copies its schemas into this cluster's registry, " +
-  'which otherwise gives their ids to other schemas'
+  'the source seems to have a schema registry, and the registry here would give its ids to other schemas: ' +
+  'copy it with --from-registry URL, or give --skip schemas if the clients keep using it'
 
-/** Warns if the source has a registry, and the user has neither named nor skipped it. Throws the client's errors. */
-export async function uncopiedRegistryWarnings(options: LinkCommandOptions, { source }: LinkScope): Promise<string[]> {
-  if (options.fromRegistry !== undefined || !isDataKindCopied(options, 'schemas')) return []
-  return (await listTopics(source)).some(({ name }) => name === '_schemas' || name === SCHEMAS_TOPIC)
-    ? [NOT_COPIED]
-    : []
+/** Says if the source has a registry that the user has neither named nor skipped. Throws the client's errors. */
+export async function uncopiedRegistryProblem(
+  options: LinkCommandOptions,
+  { source }: LinkScope,
+): Promise<string | undefined> {
+  if (options.fromRegistry !== undefined || !isDataKindCopied(options, 'schemas')) return undefined
+  const hasRegistry = (await listTopics(source)).some(({ name }) => name === '_schemas' || name === SCHEMAS_TOPIC)
+  return hasRegistry ? NOT_COPIED : undefined
 }
 
 /** Opens the source's registry. Its credentials and TLS settings use the property names of Confluent's serializers. */

@@ -1,9 +1,10 @@
 // `chronik link start`: runs a cluster link, which copies topics and group offsets from another cluster. This file adds
-// the loops that sync ACLs, quotas and schemas and print the progress. `AclGate` delays each new topic until its ACLs
+// the loops that sync the other metadata and print the progress. `AclGate` delays each new topic until its ACLs
 // are copied.
 
 import { Condition } from '#foundation/env/condition.ts'
 import { Failure } from '#foundation/base/failure.ts'
+import type { LinkProblem } from '#foundation/base/features/link-report.ts'
 import { Metrics } from '#foundation/base/metrics/registry.ts'
 import { createLogger } from '#foundation/env/node/logger.ts'
 import { AclGate } from '#side-processes/link/copy/acl-gate.ts'
@@ -30,12 +31,13 @@ import {
   isDataKindCopied,
   type LinkCommandOptions,
   type LinkCliContext,
+  type SelectedLinkScope,
   unmatchedTopicPatternWarnings,
   warnOfUnmatchedPatterns,
   withBothClusters,
 } from './options.ts'
 import { PROGRESS_INTERVAL_MS, LinkProgressReport } from './progress.ts'
-import { uncopiedRegistryWarnings } from './schemas.ts'
+import { uncopiedRegistryProblem } from './schemas.ts'
 
 export interface LinkStartOptions extends LinkCommandOptions {
   readonly rate?: string
@@ -43,6 +45,8 @@ export interface LinkStartOptions extends LinkCommandOptions {
 }
 
 const METADATA_INTERVAL_MS = 5_000
+/** Longer, because such a round reads the configs of all linked topics in both clusters. */
+const QUEUE_CONFIGS_INTERVAL_MS = 30_000
 /**
  * The pause between metadata syncs is this multiple of the last sync's duration (within limits), to reduce load on a
  * large registry.
@@ -61,6 +65,7 @@ export function linkOptionsOf(context: LinkCliContext, options: LinkCommandOptio
     ...scope,
     log,
     copiesGroups: isDataKindCopied(options, 'groups'),
+    copiesRoutes: isDataKindCopied(options, 'group-configs'),
     planTopics: (topics) => planner.plan(topics),
   }
 }
@@ -69,11 +74,12 @@ export function linkStartAction(context: LinkCliContext, flags: LinkStartOptions
   const bytesPerSecondMax = parseRate(flags.rate ?? 'off', '--rate') ?? undefined
   return withBothClusters(context, flags, async (scope) => {
     await warnOfUnmatchedPatterns(context, flags, scope.source)
-    // Only a new link is refused for users that the source may have deleted. A link that already copies must be able to
-    // restart.
+    // Only a new link is refused for what it would leave out. A link that already copies must be able to restart.
     const isNew = (await listTopicsByLinkPhase(scope)).linked.length === 0
-    const leftover = isNew ? await leftoverUsersProblem(flags, scope) : undefined
-    if (leftover !== undefined) throw new Failure(leftover)
+    const refusal = isNew
+      ? ((await leftoverUsersProblem(flags, scope)) ?? (await uncopiedRegistryProblem(flags, scope)))
+      : undefined
+    if (refusal !== undefined) throw new Failure(refusal)
     const options = linkOptionsOf(context, flags, scope)
     // A source topic is shadowed if a different topic in the destination has its name.
     for (const { topic, message } of (await findUncopiedSourceData(scope)).shadowed)
@@ -90,7 +96,6 @@ export function linkStartAction(context: LinkCliContext, flags: LinkStartOptions
       return result
     }
     for (const part of flags.skip ?? []) link.problems.skipped(LINK_SYNC_PROBLEM_KINDS[part], `--skip ${part}`)
-    link.problems.warnOfOption('--from-registry', 'schema', await uncopiedRegistryWarnings(flags, scope))
     const followed = isDataKindCopied(flags, 'groups') ? [...parts, 'groups' as const] : parts
     const metrics = new Metrics()
     declareLinkMetrics(
@@ -105,10 +110,22 @@ export function linkStartAction(context: LinkCliContext, flags: LinkStartOptions
     const listener = await serveMetrics(context, flags, metrics)
     const loops = new Loops(context, link)
     try {
+      const noteFailure = (part: LinkMetadataKind, error: unknown): Failure => {
+        if (!(error instanceof Failure)) throw error
+        link.problems.failed(LINK_SYNC_PROBLEM_KINDS[part], error.cause ?? error)
+        return error
+      }
       // Sync metadata before copying any record, so that no copied topic is readable without its ACLs.
       for (const part of parts) {
-        const { refusal } = await sync(part, { isStarting: true })
-        if (part === 'acls' && refusal !== undefined) throw metadataSyncFailure(part, refusal)
+        const protectsCopies = part === 'acls' || (part === 'revocations' && isNew)
+        try {
+          const { refusal } = await sync(part, { isStarting: true })
+          if (protectsCopies && refusal !== undefined) throw metadataSyncFailure(part, refusal)
+        } catch (error) {
+          // Records must not wait for configs, whose absence blocks only the promotion.
+          if (protectsCopies || part === 'quotas' || part === 'schemas') throw error
+          noteFailure(part, error)
+        }
       }
       for (const part of parts) {
         let logged: string | undefined
@@ -118,18 +135,16 @@ export function linkStartAction(context: LinkCliContext, flags: LinkStartOptions
             await (gate === undefined ? sync(part) : gate.round((newTopics) => sync(part, { newTopics })))
             logged = undefined
           } catch (error) {
-            if (!(error instanceof Failure)) throw error
-            link.problems.failed(LINK_SYNC_PROBLEM_KINDS[part], error.cause ?? error)
-            if (!loops.isOver && error.message !== logged) options.log.warn(`${error.message}; retrying`)
-            logged = error.message
+            const { message } = noteFailure(part, error)
+            if (!loops.isOver && message !== logged) options.log.warn(`${message}; retrying`)
+            logged = message
           }
         }
-        loops.every(METADATA_INTERVAL_MS, round, () => gate?.isRoundDue === true)
+        const intervalMs = part === 'queue-configs' ? QUEUE_CONFIGS_INTERVAL_MS : METADATA_INTERVAL_MS
+        loops.every(intervalMs, round, () => gate?.isRoundDue === true)
       }
-      if (flags.topic !== undefined || flags.exclude !== undefined) {
-        await noteUnmatchedPatterns(flags, scope, link)
-        loops.every(METADATA_INTERVAL_MS, () => noteUnmatchedPatterns(flags, scope, link))
-      }
+      await checkSelection(flags, scope, link)
+      loops.every(METADATA_INTERVAL_MS, () => checkSelection(flags, scope, link))
       const report = new LinkProgressReport(context, flags)
       loops.every(PROGRESS_INTERVAL_MS, () => report.show(link.progress))
       options.log.info('the link is running', { source: scope.sourceClusterId })
@@ -145,13 +160,29 @@ export function linkStartAction(context: LinkCliContext, flags: LinkStartOptions
   })
 }
 
-/** Stores the patterns that match no topic as problems, so that `link status` shows a mistyped one. */
-async function noteUnmatchedPatterns(
+/**
+ * Selects new companions, and stores what the options leave out as problems: a companion that the link can't see, a
+ * registry that the source has begun to use, and a pattern that matches no topic, which may be mistyped.
+ */
+async function checkSelection(
   options: LinkCommandOptions,
-  { source }: LinkScope,
-  { problems }: RunningClusterLink,
+  scope: SelectedLinkScope,
+  { problems, completion }: RunningClusterLink,
 ): Promise<void> {
+  const { source, topicSelection } = scope
+  if (completion.isComplete) return
   try {
+    const startMs = source.env.clock.monotonicMs()
+    await topicSelection.refresh()
+    const found = topicSelection.hidden.map(({ topic: name, message }): LinkProblem => ({
+      kind: 'topic',
+      severity: 'error',
+      name,
+      message,
+    }))
+    const registry = await uncopiedRegistryProblem(options, scope)
+    if (registry !== undefined) found.push({ kind: 'schema', severity: 'error', name: null, message: registry })
+    problems.copied('selection', found, startMs)
     for (const option of ['topic', 'exclude'] as const)
       problems.warnOfOption(`--${option}`, 'topic', await unmatchedTopicPatternWarnings(options, option, source))
   } catch (error) {

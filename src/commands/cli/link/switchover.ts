@@ -1,15 +1,14 @@
 // The commands that make a cluster link's read-only topics writable. `chronik link promote` first waits until the
 // source is idle and fully copied. `chronik link failover` does not contact the source, and reports what may be
-// missing. This file confirms the action, syncs the last metadata, and prints the outcome.
+// missing. This file confirms the action, and prints the outcome.
 //
 // The link's process regularly stores a report of its problems, and the next one is due within `leaseMs`.
 
 import type { Command } from 'commander'
-import { Failure, usageError } from '#foundation/base/failure.ts'
+import { Failure } from '#foundation/base/failure.ts'
 import { parsePositiveNumber } from '#foundation/base/parse-options.ts'
 import {
   isLinkReportLive,
-  type LinkProblem,
   type LinkReport,
   distinctLinkProblems,
   linkSourcesWithoutReport,
@@ -18,7 +17,7 @@ import { linkStatusOf } from '#foundation/base/features/link-status.ts'
 import { escapeControlCharacters } from '#foundation/base/text/visible-text.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
 import { findUserMismatchWarnings } from '#side-processes/link/inspect/check.ts'
-import { findGroupsOnlyInDestination, findUncopiedSourceData } from '#side-processes/link/inspect/left-behind.ts'
+import { findUncopiedSourceData } from '#side-processes/link/inspect/left-behind.ts'
 import {
   isExpectedLinkError,
   type LinkedTopic,
@@ -27,32 +26,29 @@ import {
   PromotionRefused,
   PromotionUnfinished,
 } from '#side-processes/link/link-types.ts'
-import { readLinkState } from '#side-processes/link/metadata/state-topic.ts'
-import type { LinkScope } from '#side-processes/link/metadata/scope.ts'
 import { failover, promote } from '#side-processes/link/promotion.ts'
 import { plural } from '#commands/cli-common/terminal/amounts.ts'
 import { formatTimeToSecond } from '../backup/backup-copy.ts'
 import { confirm } from '#commands/cli-common/terminal/confirm.ts'
+import { leftoverUsersProblem, listTopicsByLinkPhase } from './metadata.ts'
 import {
-  type LinkMetadataKind,
-  leftoverUsersProblem,
-  metadataKindsToSync,
-  metadataSyncFailure,
-  syncLinkMetadata,
-  listTopicsByLinkPhase,
-} from './metadata.ts'
-import {
-  isDataKindCopied,
   type LinkCommandOptions,
   type LinkCliContext,
-  topicFilter,
+  topicPatternsOf,
   warnOfUnmatchedPatterns,
   withBothClusters,
   withDestinationCluster,
 } from './options.ts'
 import {
+  copyMetadata,
+  findUnselectedTopics,
+  followedParts,
+  leftoverOffsetWarnings,
+  NOTHING,
+  skippedByLink,
+} from './promotion-checks.ts'
+import {
   linkNoticeWithoutTopic,
-  groupLinkProblems,
   linkNoticesWithSeverity,
   unknownLinkStatusWarning,
   formatNameList,
@@ -62,11 +58,11 @@ import {
   formatLinkNotices,
   sumOf,
 } from './report.ts'
-import { isRegistryInImportMode, endRegistryImportMode, uncopiedRegistryWarnings } from './schemas.ts'
+import { isRegistryInImportMode, endRegistryImportMode, uncopiedRegistryProblem } from './schemas.ts'
 import { linkOptionsOf } from './start.ts'
 import { failoverCaution, transactionParagraphs } from './transactions.ts'
-import { leftCompanionWarnings } from '#side-processes/link/inspect/left-companions.ts'
-import { describeLinks, readLinkStates } from '#side-processes/link/link-state.ts'
+import { TopicSelection } from '#side-processes/link/topic-selection.ts'
+import { readLinkStates } from '#side-processes/link/link-state.ts'
 import { isLinked, reportedLinkLag, LinkPhase } from '#foundation/base/features/topic-link.ts'
 
 export interface SwitchoverOptions extends LinkCommandOptions {
@@ -75,8 +71,6 @@ export interface SwitchoverOptions extends LinkCommandOptions {
   readonly quietSeconds: string
 }
 
-const NOTHING = 'nothing was promoted'
-
 const ADVICE: Readonly<Record<PromotionObstacle['kind'], string>> = {
   written: "Stop the source's producers.",
   'open-transaction': 'Wait until the open transactions commit or time out.',
@@ -84,7 +78,8 @@ const ADVICE: Readonly<Record<PromotionObstacle['kind'], string>> = {
   behind: 'Wait until "chronik link status" shows no lag.',
   stopped:
     'A stopped topic may hold records that the source has lost: keep it with "chronik link failover --topic NAME", or --exclude it.',
-  'not-linked': 'Leave topics that are not linked to this source out with --exclude.',
+  'not-linked': 'Link the missing topics with "chronik link start", or leave them out with --topic or --exclude.',
+  'not-selected': 'Promote the topics of an application together, or leave some behind with --exclude.',
 }
 
 /**
@@ -101,29 +96,30 @@ export function promoteAction(context: LinkCliContext, options: SwitchoverOption
   const timeoutMs = parsePositiveNumber(options.wait, '--wait') * 1000 + quietMs
   return withBothClusters(context, options, async (scope) => {
     await warnOfUnmatchedPatterns(context, options, scope.source)
-    const { linked } = await listTopicsByLinkPhase(scope)
-    const chosen = linked.filter(scope.includesTopic)
-    const parts = chosen.length === 0 ? [] : await followedParts(options, scope)
-    // A source topic is shadowed if a different topic here has its name. `late` lists the promoted partitions that have
-    // uncopied records in the source.
-    const { notLinked, shadowed, late } = await findUncopiedSourceData(scope)
-    if (chosen.length > 0 && shadowed.length > 0) await refuse(context, options, new PromotionRefused(shadowed))
-    // In a link back into a former source, leftover users are those that the new source may have deleted since.
-    const leftover = chosen.length === 0 ? undefined : await leftoverUsersProblem(options, scope)
-    if (leftover !== undefined) throw new Failure(`${NOTHING}: ${leftover}`)
+    const phases = await listTopicsByLinkPhase(scope)
+    const chosen = phases.linked.filter(scope.includesTopic)
+    const skipped = await skippedByLink(scope)
+    const parts = chosen.length === 0 ? [] : await followedParts(options, scope, skipped)
+    // `late` lists the promoted partitions that have uncopied records in the source.
+    const { notLinked, obstacles, late } = await findUncopiedSourceData(scope)
+    if (chosen.length > 0) {
+      const missing = [...obstacles, ...(await findUnselectedTopics(options, scope, phases))]
+      if (missing.length > 0) await refuse(context, options, new PromotionRefused(missing))
+      // In a link back into a former source, leftover users are those that the new source may have deleted since.
+      const problem =
+        (await leftoverUsersProblem(options, scope)) ??
+        (skipped('schemas') ? undefined : await uncopiedRegistryProblem(options, scope))
+      if (problem !== undefined) throw new Failure(`${NOTHING}: ${problem}`)
+    }
     const chosenNames = new Set(chosen)
     const chosenScope = { ...scope, includesTopic: (name: string) => chosenNames.has(name) }
     const notes =
       chosen.length === 0
         ? []
-        : [
-            ...(await findUserMismatchWarnings(scope)),
-            ...(await uncopiedRegistryWarnings(options, scope)),
-            ...(await leftoverOffsetWarnings(options, chosenScope)),
-            ...(await leftCompanionWarnings(scope.source, chosen, await describeLinks(scope.destination))),
-          ].map(linkNoticeWithoutTopic)
+        : [...(await findUserMismatchWarnings(scope)), ...(await leftoverOffsetWarnings(options, chosenScope))].map(
+            linkNoticeWithoutTopic,
+          )
     if (options.yes !== true && chosen.length > 0) {
-      if (notLinked.length > 0) context.say(`warning: never linked: ${formatNameList(notLinked)}`)
       const expected = await copyMetadata(context, options, chosenScope, { parts, dryRun: true })
       for (const { message } of [...notes, ...expected]) context.say(`warning: ${escapeControlCharacters(message)}`)
       await confirm(context, {
@@ -137,6 +133,7 @@ export function promoteAction(context: LinkCliContext, options: SwitchoverOption
     let metadataNotes: LinkNotice[] = []
     const result = await promote({
       ...linkOptionsOf(context, options, scope),
+      copiesRoutes: parts.includes('group-configs'),
       quietMs,
       timeoutMs,
       // Runs once the copy has caught up, before any topic becomes writable.
@@ -163,20 +160,6 @@ export function promoteAction(context: LinkCliContext, options: SwitchoverOption
   })
 }
 
-async function leftoverOffsetWarnings(options: LinkCommandOptions, scope: LinkScope): Promise<string[]> {
-  try {
-    const groups = isDataKindCopied(options, 'groups') ? await findGroupsOnlyInDestination(scope) : []
-    if (groups.length === 0) return []
-    return [
-      'these groups resume at offsets that the source does not have; ' +
-        `if they were deleted there, delete them here too: ${formatNameList(groups)}`,
-    ]
-  } catch (error) {
-    if (!isExpectedLinkError(error)) throw error
-    return [`groups may have offsets here that the source has deleted; they could not be compared: ${error.message}`]
-  }
-}
-
 /**
  * Returns the partial result of a `PromotionUnfinished` error, so that completed work can be reported. Rethrows other
  * errors.
@@ -184,55 +167,6 @@ async function leftoverOffsetWarnings(options: LinkCommandOptions, scope: LinkSc
 function unlessUnfinished(error: unknown): PromotionResult {
   if (error instanceof PromotionUnfinished) return error.result
   throw error
-}
-
-/**
- * Syncs the kinds of metadata in `parts`, and only compares the other kinds. Returns warnings about remaining
- * differences from the source.
- */
-async function copyMetadata(
-  context: LinkCliContext,
-  options: LinkCommandOptions,
-  scope: LinkScope,
-  { parts, dryRun }: { readonly parts: readonly LinkMetadataKind[]; readonly dryRun: boolean },
-): Promise<LinkNotice[]> {
-  const found: LinkProblem[] = []
-  const remarks = (options.skip ?? []).map((part) => linkNoticeWithoutTopic(`${part} were not copied (--skip ${part})`))
-  for (const part of metadataKindsToSync(options)) {
-    const isCopied = parts.includes(part)
-    try {
-      const round = { part, dryRun: dryRun || !isCopied, namesPending: !isCopied }
-      const { problems, refusal } = await syncLinkMetadata(context, options, scope, round)
-      if (isCopied && refusal !== undefined) throw metadataSyncFailure(part, refusal)
-      found.push(...problems)
-    } catch (error) {
-      if (isCopied || !(error instanceof Failure)) throw error
-      remarks.push(linkNoticeWithoutTopic(error.message))
-    }
-  }
-  const all = groupLinkProblems(found)
-  return [...linkNoticesWithSeverity(all, 'error'), ...linkNoticesWithSeverity(all, 'warning'), ...remarks]
-}
-
-/**
- * Returns the kinds of metadata that the running link copied. Promotion syncs only these, so the user need not
- * repeat --skip.
- */
-async function followedParts(options: LinkCommandOptions, scope: LinkScope): Promise<LinkMetadataKind[]> {
-  if (
-    options.fromRegistry === undefined &&
-    isDataKindCopied(options, 'schemas') &&
-    (await isRegistryInImportMode(scope))
-  ) {
-    throw usageError(
-      `${NOTHING}: the link copies schemas, so give --from-registry to copy the last ones, or --skip schemas`,
-    )
-  }
-  const parts: LinkMetadataKind[] = []
-  for (const part of metadataKindsToSync(options)) {
-    if (part === 'schemas' || !(await readLinkState(scope, part === 'acls' ? 'acl' : 'quota')).isEmpty) parts.push(part)
-  }
-  return parts
 }
 
 async function refuse(context: LinkCliContext, options: LinkCommandOptions, error: unknown): Promise<never> {
@@ -244,14 +178,14 @@ async function refuse(context: LinkCliContext, options: LinkCommandOptions, erro
 }
 
 export function failoverAction(context: LinkCliContext, options: SwitchoverOptions, command: Command): Promise<void> {
-  const includesTopic = topicFilter(options)
+  const patterns = topicPatternsOf(options)
   return withDestinationCluster(context, options, async (destination) => {
     const { topics, reports } = await readLinkStates(destination)
+    const selection = new TopicSelection(destination, patterns)
+    const includesTopic = selection.includes
+    const left = options.topic === undefined ? [] : await selectCompanions(selection)
     const chosen = topics.filter((link) => isLinked(link) && includesTopic(link.name))
     const unknown = unknownMetadata(chosen, reports, context.env.clock.nowMs())
-    const isPartial = chosen.length > 0 && topics.some((link) => isLinked(link) && !includesTopic(link.name))
-    const names = chosen.map(({ name }) => name)
-    const left = (isPartial ? await leftCompanionWarnings(destination, names, topics) : []).map(linkNoticeWithoutTopic)
     if (options.yes !== true && chosen.length > 0) {
       const sources = new Set(chosen.map(({ sourceClusterId }) => sourceClusterId))
       const problems = distinctLinkProblems(reports.filter(({ sourceClusterId }) => sources.has(sourceClusterId)))
@@ -282,6 +216,18 @@ export function failoverAction(context: LinkCliContext, options: SwitchoverOptio
       })
     })
   })
+}
+
+/** Returns a failure as a notice, because it must not stop a failover. */
+async function selectCompanions(selection: TopicSelection): Promise<LinkNotice[]> {
+  try {
+    await selection.refresh()
+    return []
+  } catch (error) {
+    if (!isExpectedLinkError(error)) throw error
+    const message = `schedule and dead-letter topics could not be listed, and may stay linked (${error.message}); repeat this command`
+    return [linkNoticeWithoutTopic(message)]
+  }
 }
 
 /** Only the run that promotes a topic can report what it lacks, so the first Ctrl-C does not end that run. */

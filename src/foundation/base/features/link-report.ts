@@ -66,7 +66,7 @@ const OTHER_REASONS = "other reasons, which the link's log gives"
 export const LINK_PROBLEM_KIND_TITLES: Readonly<Record<string, string>> = {
   topic: 'topics',
   config: 'topic configs',
-  group: 'group offsets',
+  group: 'groups',
   acl: 'ACLs',
   quota: 'quotas',
   schema: 'schemas',

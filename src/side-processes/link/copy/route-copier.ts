@@ -38,7 +38,7 @@ export class DeadLetterRouteCopier {
 
   get problems(): LinkProblem[] {
     return [...this.#results].flatMap(([name, { message }]) =>
-      message === undefined ? [] : { kind: 'group', severity: 'warning', name, message: `not copied: ${message}` },
+      message === undefined ? [] : { kind: 'group', severity: 'error', name, message: `not copied: ${message}` },
     )
   }
 
@@ -91,7 +91,8 @@ export class DeadLetterRouteCopier {
       const own = deadLetterTopicOfQueue(route.topic, configs)
       const isDefault = own === route.deadLetterTopic
       if (isDefault && !presentRoutes.has(route.topic)) return []
-      return { ...route, isQueue: own !== undefined, isDefault }
+      // The link also copies the group's other configs, on which the dead letters of an ordinary topic depend.
+      return { ...route, isQueue: true, isDefault }
     })
     return routes.length === 0 ? undefined : addDeadLetterRoutes(destination, group, routes)
   }

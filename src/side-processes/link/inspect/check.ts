@@ -5,8 +5,6 @@ import { payloadValidationConfigOf } from '#foundation/base/config/broker/schema
 import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { isLinked, isLinkStoppedPermanently } from '#foundation/base/features/topic-link.ts'
 import { readAcls } from '#clients/client/admin/acls.ts'
-import { listAllGroups } from '#clients/client/admin/groups.ts'
-import { listSchedules } from '#clients/client/admin/schedules.ts'
 import { createTopic, listTopics } from '#clients/client/admin/topics.ts'
 import { listUsers } from '#clients/client/admin/users.ts'
 import { ClientError, KafkaError, RequestError, throwIfError } from '#clients/client/client-error.ts'
@@ -21,17 +19,16 @@ import { fetchClusterFeatureLevel } from '#clients/client/admin/feature-level.ts
 import { readAllSourceGroupOffsets } from '../copy/source-groups.ts'
 import { listTopicsAwaitingLeaders } from '../copy/source-topics.ts'
 import { LINK_COMPLETE_ADVICE, LinkCompletionDetector } from '../link-completion.ts'
-import { describeLinks, readLinkStates } from '../link-state.ts'
+import { readLinkStates } from '../link-state.ts'
 import { LinkError, type DestinationTopicSettings } from '../link-types.ts'
 import type { LinkClusters, LinkScope } from '../metadata/scope.ts'
 import { TopicPlanner } from '../metadata/topic-planner.ts'
 import { readStoredBatches } from '#clients/client/consumer/stored-batches.ts'
 import { findFailBack } from '../metadata/fail-back.ts'
-import { groupConfigWarnings, streamsGroupWarnings } from './group-warnings.ts'
-import { findUnselectedCompanions } from './left-companions.ts'
 import { mapConcurrently } from './map-concurrently.ts'
 import { checkCapacity } from './capacity.ts'
 import { findGroupsLackingReadAcl, findTopicsLackingWriteAcl } from './permissions.ts'
+import { findUnselectedStreamsTopics } from './streams-topics.ts'
 
 export interface LinkCheckFinding {
   /** A problem prevents something from being linked. A warning names what will differ in the destination. */
@@ -89,6 +86,7 @@ export class LinkCheck {
       )
     } else await this.#permissions(topics)
     if (topics.length === 0) this.warn("the source has no matching topic that the link's user may describe")
+    for (const { topic, message } of this.#scope.topicSelection?.hidden ?? []) this.problem(message, topic)
     const plans = await new TopicPlanner(this.#scope).plan(topics)
     const sizes = await refusalOr(describePartitionSizes(source, topics.flatMap(availablePartitions)), (why) =>
       this.warn(`the sizes are not known: ${why}`),
@@ -125,26 +123,6 @@ export class LinkCheck {
     return checked
   }
 
-  /**
-   * Reports unselected schedule topics, which hold the delayed jobs of a selected topic, if they have pending jobs.
-   * Skips those that the operator has excluded or that another link copies.
-   */
-  async schedules(isExcluded: (topic: string) => boolean): Promise<void> {
-    const { source, destination, includesTopic } = this.#scope
-    for (const { topic, role, selected } of await findUnselectedCompanions(source, includesTopic)) {
-      if (role !== 'schedule' || isExcluded(topic)) continue
-      const listed = await refusalOr(listSchedules(source, topic, { limit: 0 }), (why) => this.warn(why, topic))
-      if (listed === undefined || listed.pending === 0) continue
-      const links = await refusalOr(describeLinks(destination), (why) => this.warn(why, topic))
-      if (links?.some((link) => link.name === topic && isLinked(link)) === true) continue
-      const advice = `add --topic ${topic}, or --exclude ${topic} to leave them behind`
-      this.problem(
-        `${topic} is not selected, and has ${listed.pending} pending schedule(s) for it: ${advice}`,
-        selected,
-      )
-    }
-  }
-
   /** How many groups have offsets in the chosen topics. */
   async groups(): Promise<number> {
     const { source, destination, includesGroup, includesTopic } = this.#scope
@@ -160,21 +138,9 @@ export class LinkCheck {
     )
     for (const group of denied ?? [])
       this.problem(`group ${group}: the link's user lacks the Read ACL on it in this cluster`)
-    const unselected = new Set(all?.committed.filter(({ topics }) => topics.length > 0).map(({ group }) => group))
-    for (const group of groups) unselected.delete(group)
-    if (all !== undefined) {
-      await refusalOr(
-        this.#groupSettings((group) => includesGroup(group) && !unselected.has(group)),
-        (why) => this.warn(`the types and configs of the source's groups are not known: ${why}`),
-      )
-    }
+    for (const { topic, message } of all === undefined ? [] : await findUnselectedStreamsTopics(this.#scope))
+      this.problem(message, topic)
     return groups.length
-  }
-
-  async #groupSettings(isSelected: (groupId: string) => boolean): Promise<void> {
-    const groups = (await listAllGroups(this.#scope.source)).filter(({ groupId }) => isSelected(groupId))
-    for (const warning of await streamsGroupWarnings(this.#scope, groups)) this.warn(warning)
-    for (const warning of await groupConfigWarnings(this.#scope, groups, isSelected)) this.warn(warning)
   }
 
   /**

@@ -17,12 +17,16 @@ import { hasOnlyMarkers } from './only-markers.ts'
 
 export interface UncopiedSourceData {
   readonly notLinked: readonly string[]
-  /** Topics in `notLinked` whose name belongs to a different topic in the destination. */
+  /** Why each topic in `notLinked` keeps the others from being promoted. */
+  readonly obstacles: readonly PromotionObstacle[]
+  /** The `obstacles` of topics whose name belongs to a different topic in the destination. */
   readonly shadowed: readonly PromotionObstacle[]
   /** Partitions of promoted topics that have records in the source which were never copied. */
   readonly late: readonly PromotionObstacle[]
 }
 
+const SHADOWED =
+  'not linked, because this cluster has another topic of that name; to link it, delete it here and lose its records'
 const UNCHECKED = 'it has no leader in the source, so late writes are not known'
 
 export const lateWritesMessage = (copiedEnd: number, sourceEnd: number): string =>
@@ -70,13 +74,16 @@ export async function findUncopiedSourceData({
     const { topic, partition, from, to } = range
     return [{ kind: 'written', topic, partition, message: lateWritesMessage(from, to) }]
   })
-  const message =
-    'not linked, because this cluster has another topic of that name; to link it, delete it here and lose its records'
+  const obstacles = notLinked.map((topic): PromotionObstacle => ({
+    kind: 'not-linked',
+    topic,
+    partition: null,
+    message: existing.has(topic) ? SHADOWED : 'in the source, but never linked',
+  }))
   return {
     notLinked,
-    shadowed: notLinked
-      .filter((topic) => existing.has(topic))
-      .map((topic) => ({ kind: 'not-linked', topic, partition: null, message })),
+    obstacles,
+    shadowed: obstacles.filter(({ topic }) => existing.has(topic)),
     late: [...late.flat(), ...unknown],
   }
 }

@@ -45,7 +45,7 @@ interface AclsAfterSync {
  */
 export function planPlaceholderAcls(
   { absent, remaining, placeholders }: AclsAfterSync,
-  { includesTopic }: LinkScope,
+  { includesTopic, topicSelection }: LinkScope,
   { promoted, linked = [], hasOtherLinks = false }: LinkMetadataSyncOptions,
 ): Record<'needed' | 'obsolete', AclBinding[]> {
   const isIn = (acls: readonly AclBinding[], acl: AclBinding): boolean => acls.some((other) => aclContains(other, acl))
@@ -54,8 +54,11 @@ export function planPlaceholderAcls(
   const kept = placeholders.filter(
     (acl) => hasOtherLinks || (!isIn(remaining, acl) && (isIn(absent, acl) || aclConcernsTopics(acl, promoted))),
   )
+  // A dead-letter topic without ACLs is closed only by those of its queue, which may not be selected.
+  const guardsCopy = (topic: string): boolean =>
+    includesTopic(topic) || linked.includes(topic) || topicSelection?.isInheritedFrom(topic) === true
   const patterns = absent.flatMap((acl): AclBinding[] => {
-    if (isAclOnOneTopic(acl) && !includesTopic(acl.resourceName) && !linked.includes(acl.resourceName)) return []
+    if (isAclOnOneTopic(acl) && !guardsCopy(acl.resourceName)) return []
     if (!aclConcernsTopics(acl, promoted)) return [acl]
     return linked
       .filter((topic) => isAclOnTopics(acl) && aclCovers(acl, topic))

@@ -39,6 +39,7 @@ import { aclConcernsTopics, aclCovers, aclsOverlap, isAclOnOneTopic, isAclOnTopi
 import { isPlaceholderAcl, mayAllowEveryone, planPlaceholderAcls } from './acl-placeholders.ts'
 import { changeInBatches, type ChangeBatchSender } from './batch-changes.ts'
 import { judgeLeftoverAllows } from './fail-back.ts'
+import { allowsEveryone, findOpenTopics } from './open-topics.ts'
 import { readLinkState } from './state-topic.ts'
 import {
   type LinkScope,
@@ -165,20 +166,32 @@ async function syncOnce(
   const resolved = await withAclHint('Describe on the source cluster', resolveSourceAcls(scope, stored))
   const source = resolved.acls
   const { problems } = differences
-  const wanted = wantedOf(resolved, scope, differences)
   const present = await withAclHint('Describe on this cluster', readAcls(scope.destination))
+  const inDestination = new Set(present?.map(keyOf))
+  // A write fence that names topics, and is older than the link, freezes them for good.
+  const isNewLink = options.linked?.length === 0 && options.promoted.length === 0
+  const isFreeze = (acl: AclBinding): boolean =>
+    inDestination.has(keyOf(acl)) || (isNewLink && acl.resourceName !== ACL_WILDCARD)
+  const wanted = wantedOf(resolved, scope, differences, (acl) => isWriteFence(acl) && !isFreeze(acl))
   if (present === undefined) {
-    if (wanted.length === 0 && differences.refusal === undefined) return { count: 0, problems }
+    const isUnrestricted = wanted.length === 0 && differences.refusal === undefined
+    if (isUnrestricted && (await allowsEveryone(scope.source, 'the source cluster'))) return { count: 0, problems }
     throw new LinkError(
-      'the source has ACLs and this cluster has no authorizer, so every client could read the copies; ' +
+      'the source enforces ACLs and this cluster has no authorizer, so every client could read the copies; ' +
         'set authorizer.class.name here (docs/operations/acls.md)',
     )
   }
   // The reach (`chronik.acl.reach`) says what a Deny covers beyond what it names, such as a topic's dead letters.
   const reachProblem = wanted.length === 0 ? undefined : await aclReachProblem(scope)
-  if (reachProblem !== undefined) problems.push({ kind: 'acl', severity: 'warning', name: null, message: reachProblem })
+  const open = await findOpenTopics(scope, options, [...wanted, ...present])
+  for (const problem of [...(reachProblem === undefined ? [] : [reachProblem]), ...open]) {
+    problems.push(problem)
+    // A link that already copies must be able to restart.
+    if (problem.severity !== 'error' || options.isResuming === true) continue
+    differences.refusal ??= problem.name === null ? problem.message : `topic ${problem.name}: ${problem.message}`
+  }
   const recorded = await readLinkState(scope, 'acl')
-  const [inSource, inDestination] = [new Set(source.map(keyOf)), new Set(present.map(keyOf))]
+  const inSource = new Set(source.map(keyOf))
   const missing = wanted.filter((acl) => !inDestination.has(keyOf(acl)))
   const extra = present.filter((acl) => !inSource.has(keyOf(acl)))
   const placeholders = extra.filter(isPlaceholderAcl).filter((acl) => recorded.has(keyOf(acl)))
@@ -211,6 +224,7 @@ async function syncOnce(
   const count = wanted.length - missing.length + copied.length
   const unfollowed = [...[...withheld].filter(restricts), ...differences.unenforced]
   const heldTopics = topicsToHold(options.newTopics ?? [], unfollowed, present)
+  for (const { name, message } of open) if (options.newTopics?.includes(name!) === true) heldTopics.set(name!, message)
   return { count, problems, refusal: differences.refusal, ...(heldTopics.size > 0 ? { heldTopics } : {}) }
 }
 
@@ -245,7 +259,7 @@ function topicsToHold(
   topics: readonly string[],
   unfollowed: readonly AclBinding[],
   present: readonly AclBinding[],
-): ReadonlyMap<string, string> {
+): Map<string, string> {
   if (topics.length === 0) return new Map()
   return new Map(
     unfollowed.filter(isAclOnTopics).flatMap((acl) => {
@@ -340,7 +354,12 @@ function withheldOf(
   return new Set([...restrictions, ...grants])
 }
 
-function wantedOf(resolved: SourceAcls, { includesTopic }: LinkScope, differences: Differences): AclBinding[] {
+function wantedOf(
+  resolved: SourceAcls,
+  { includesTopic }: LinkScope,
+  differences: Differences,
+  isLeftOut: (acl: AclBinding) => boolean,
+): AclBinding[] {
   const source = resolved.acls
   const wideAllows = source.filter((acl) => isAllow(acl) && !isAclOnOneTopic(acl))
   const invalidAllows = new Map<AclBinding, string>()
@@ -358,8 +377,8 @@ function wantedOf(resolved: SourceAcls, { includesTopic }: LinkScope, difference
     // Warn but still copy the ACL, because with allow.everyone.if.no.acl.found a resource without ACLs is open to
     // everyone.
     if (unmatched !== undefined) differences.note('warning', acl, `it allows nobody here: ${unmatched}`)
-    if (isWriteFence(acl)) differences.note('warning', acl, 'not copied: it would stop the producers here too')
-    return !isWriteFence(acl)
+    if (isLeftOut(acl)) differences.note('warning', acl, 'not copied: it would stop the producers here too')
+    return !isLeftOut(acl)
   })
   for (const [acl, reason] of invalidAllows) {
     const leavesTopicOpen =

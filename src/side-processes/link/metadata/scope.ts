@@ -1,13 +1,16 @@
-// Shared options and helpers for the parts of a cluster link that copy or inspect ACLs, quotas and schemas.
+// Shared options and helpers for the parts of a cluster link that copy or inspect metadata, such as ACLs.
 
 import type { LinkProblem } from '#foundation/base/features/link-report.ts'
 import { KafkaError } from '#clients/client/client-error.ts'
 import { LinkError, type LinkOptions } from '../link-types.ts'
+import type { TopicSelection } from '../topic-selection.ts'
 
 export type LinkClusters = Pick<LinkOptions, 'source' | 'destination'>
 
 export interface LinkScope extends LinkClusters, Pick<LinkOptions, 'includesTopic' | 'includesGroup' | 'selection'> {
   readonly sourceClusterId: string
+  /** Knows the companions among the topics of `includesTopic`. */
+  readonly topicSelection?: TopicSelection
 }
 
 export interface LinkMetadataSyncResult {
@@ -16,8 +19,8 @@ export interface LinkMetadataSyncResult {
   /** What differs from the source, and why. */
   readonly problems: readonly LinkProblem[]
   /**
-   * Why the copied topics would be unprotected or unreadable. A refusal blocks a promotion and, for ACLs, the start of
-   * a link.
+   * Why the copied topics would be unprotected or unreadable. A refusal blocks a promotion and, for ACLs and
+   * revocations, the start of a link.
    */
   readonly refusal?: string | undefined
   /** The `newTopics` that must not be linked yet, each with the reason. */
@@ -57,5 +60,4 @@ export async function withAclHint<T>(acl: string, request: Promise<T>): Promise<
   }
 }
 
-export const NOT_YET_COPIED_MESSAGE =
-  'not copied, because the link has copied none of this kind; "chronik link start" does'
+export const NOT_YET_COPIED_MESSAGE = 'not copied, because the link was started with --skip'

@@ -4,7 +4,8 @@
 //
 // What a Deny covers beyond what it names, such as a topic's companions, depends on each cluster's `chronik.acl.reach`.
 
-import { aclReachDifference, aclReachOf } from '#foundation/base/features/acl-reach.ts'
+import { ACL_REACHES, aclReachDifference, aclReachOf } from '#foundation/base/features/acl-reach.ts'
+import type { LinkProblem } from '#foundation/base/features/link-report.ts'
 import { CHRONIK_FEATURE_NAME, FeatureLevel } from '#foundation/base/format-level.ts'
 import { findAclsWithFeatures } from '#clients/client/admin/acls.ts'
 import { fetchClusterFeatureLevel, fetchClusterFeatures } from '#clients/client/admin/feature-level.ts'
@@ -60,13 +61,18 @@ export async function resolveSourceAcls(
   }
 }
 
-/** A link never changes the reach, which also governs the destination's own topics. Throws KafkaError, RequestError. */
-export async function aclReachProblem(clusters: LinkClusters): Promise<string | undefined> {
+/**
+ * Says how the reach differs, as an error if the destination's is narrower. A link never changes the reach, which also
+ * governs the destination's own topics. Throws KafkaError, RequestError.
+ */
+export async function aclReachProblem(clusters: LinkClusters): Promise<LinkProblem | undefined> {
   const features = await fetchClusterFeatures(clusters.source)
   // Kafka has neither companion topics nor user groups.
   if (!features.has(CHRONIK_FEATURE_NAME)) return undefined
   const [source, target] = [aclReachOf(features), aclReachOf(await fetchClusterFeatures(clusters.destination))]
-  return source === target ? undefined : aclReachDifference({ source, target })
+  if (source === target) return undefined
+  const severity = ACL_REACHES.indexOf(target) < ACL_REACHES.indexOf(source) ? 'error' : 'warning'
+  return { kind: 'acl', severity, name: null, message: aclReachDifference({ source, target }) }
 }
 
 function versionProblem(sourceLevel: number | undefined, level: number): string | undefined {

@@ -1,8 +1,7 @@
 // Computes each topic's plan for a cluster link: the settings of its copy, from its configs in the source and the
-// destination's defaults. The plan also names the companion topics that the link does not select.
+// destination's defaults.
 
 import { readTopicDefaults } from '#side-processes/cluster-reader/topic-defaults.ts'
-import { deadLetterTopicOfQueue } from '#foundation/base/config/topic/queue-configs.ts'
 import { LINK_STATE_TOPIC } from '#foundation/base/features/link-status.ts'
 import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { configsOfTopics } from '#clients/client/admin/configs.ts'
@@ -11,8 +10,7 @@ import { createTopic } from '#clients/client/admin/topics.ts'
 import { KafkaError } from '#clients/client/client-error.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
 import { retryKafkaRequest } from '#clients/client/retrying.ts'
-import { type LeftCompanion, readSelectionCompanions, unselectedCompanionText } from '../inspect/left-companions.ts'
-import type { DestinationTopicSettings, LinkOptions } from '../link-types.ts'
+import type { DestinationTopicSettings } from '../link-types.ts'
 import {
   type DestinationClusterSettings,
   setsPayloadConfigs,
@@ -20,26 +18,17 @@ import {
   translateConfigs,
   type TranslatedTopicConfigs,
 } from './config-translation.ts'
-import { type LinkClusters, withAclHint } from './scope.ts'
+import { type LinkClusters, type LinkScope, withAclHint } from './scope.ts'
 
-/**
- * How long the destination's topic defaults and the source's companion topics are cached, because each takes several
- * requests.
- */
+/** How long the destination's topic defaults are cached, because they take several requests. */
 const REUSE_MS = 60_000
 
-type PlannedLink = LinkClusters & Partial<Pick<LinkOptions, 'includesTopic'>>
+type PlannedLink = LinkClusters & Pick<LinkScope, 'topicSelection'>
+type TopicPlan = (DestinationTopicSettings & TranslatedTopicConfigs) | string
 
 export class TopicPlanner {
   readonly #clusters: PlannedLink
   #known: { readonly defaults: DestinationClusterSettings['defaults']; readonly untilMs: number } | undefined
-  #left:
-    | {
-        readonly companions: ReadonlyMap<string, readonly LeftCompanion[]>
-        readonly withDeadLetters: ReadonlySet<string>
-        readonly untilMs: number
-      }
-    | undefined
 
   constructor(clusters: PlannedLink) {
     this.#clusters = clusters
@@ -49,15 +38,13 @@ export class TopicPlanner {
    * Returns a plan for each topic, or a string that says why it cannot be linked. Deleted topics are left out. Throws
    * LinkError, KafkaError, RequestError.
    */
-  async plan(
-    topics: readonly { readonly name: string }[],
-  ): Promise<Map<string, (DestinationTopicSettings & TranslatedTopicConfigs) | string>> {
-    const { source, destination } = this.#clusters
+  async plan(topics: readonly { readonly name: string }[]): Promise<Map<string, TopicPlan>> {
+    const { source, destination, topicSelection } = this.#clusters
     const described = await configsOfTopics(
       source,
       topics.map(({ name }) => name),
     )
-    await this.#findLeftCompanions()
+    await topicSelection?.refresh()
     const readable = [...described.values()].filter((entries) => Array.isArray(entries))
     const destinationFacts = {
       defaults: await this.#defaults(),
@@ -67,45 +54,15 @@ export class TopicPlanner {
         (await fetchClusterFeatureLevel(destination)) < FeatureLevel.PAYLOAD_VALIDATION,
     }
     return new Map(
-      Array.from(described, ([name, entries]) => {
+      Array.from(described, ([name, entries]): [string, TopicPlan] => {
         const translation =
           entries instanceof KafkaError ? unreadableReason(entries) : translateConfigs(entries, destinationFacts)
+        if (typeof translation === 'string') return [name, translation]
+        const configs = topicSelection?.withFormerSources(name, translation.configs) ?? translation.configs
         // Do not copy the source's replication factor: a Raft group of two tolerates no failure.
-        return [
-          name,
-          typeof translation === 'string'
-            ? translation
-            : { ...this.#withCompanionNotes(name, translation), replicationFactor: -1 },
-        ]
+        return [name, { ...translation, configs, replicationFactor: -1 }]
       }),
     )
-  }
-
-  #withCompanionNotes(name: string, { configs, dropped }: TranslatedTopicConfigs): TranslatedTopicConfigs {
-    const left = this.#left?.companions.get(name) ?? []
-    const notes = left.map(unselectedCompanionText)
-    // A queue gets its dead-letter topic at its first failure, unless its group has another one. A queue is a topic
-    // whose records are jobs for a share group.
-    const topic = deadLetterTopicOfQueue(name, configs)
-    const isUnselected = topic !== undefined && this.#clusters.includesTopic?.(topic) === false
-    if (isUnselected && this.#left?.withDeadLetters.has(name) !== true) {
-      notes.push(
-        `${topic}, which will get the failed jobs of ${name} unless its groups name another; add --topic ${topic}`,
-      )
-    }
-    return { configs, dropped: [...dropped, ...notes] }
-  }
-
-  async #findLeftCompanions(): Promise<void> {
-    const { source, includesTopic } = this.#clusters
-    const nowMs = source.env.clock.monotonicMs()
-    if (includesTopic === undefined || nowMs < (this.#left?.untilMs ?? -Infinity)) return
-    const { left, withDeadLetters } = await readSelectionCompanions(source, includesTopic)
-    this.#left = {
-      companions: Map.groupBy(left, ({ selected }) => selected),
-      withDeadLetters,
-      untilMs: nowMs + REUSE_MS,
-    }
   }
 
   async #defaults(): Promise<DestinationClusterSettings['defaults']> {

@@ -4,10 +4,17 @@
 // A topic `isDropped` once this process no longer copies it.
 
 import type { LinkProblem } from '#foundation/base/features/link-report.ts'
+import { escapeControlCharacters } from '#foundation/base/text/visible-text.ts'
 import type { FoundOffset } from '#clients/client/partition-offsets.ts'
 import { Deadline, sleepFor } from '#foundation/env/retry.ts'
 import { RunningClusterLink } from '../link-run.ts'
-import { type LinkedTopic, type PromotionObstacle, type PromoteOptions, PromotionRefused } from '../link-types.ts'
+import {
+  type LinkedTopic,
+  LinkError,
+  type PromotionObstacle,
+  type PromoteOptions,
+  PromotionRefused,
+} from '../link-types.ts'
 import { groupOffsetsCopyError, type SourceOffsetsSample, obstacleIfCopyStopped } from './source-activity-monitor.ts'
 
 const POLL_MS = 50
@@ -43,7 +50,7 @@ export class PromotionCatchUp {
       await this.untilEqual(sample.ends)
       const { partitions } = copier
       await this.copyOffsets(sample)
-      await this.#run.copyRoutes(sample.committed)
+      await this.#copyRoutes(sample)
       await this.#run.updateTopicWarnings(this.#options.source.env.clock.monotonicMs())
       await writer.report()
       // Repeat if a link that started meanwhile has fenced some of these writes.
@@ -53,8 +60,8 @@ export class PromotionCatchUp {
 
   /** The problems with individual topics, such as configs that were not copied. */
   get problems(): LinkProblem[] {
-    const { problems, offsets, routes } = this.#run
-    return [...problems.all.filter(({ name }) => name !== null), ...offsets.problems, ...routes.problems]
+    const { problems, offsets } = this.#run
+    return [...problems.all.filter(({ name }) => name !== null), ...offsets.problems]
   }
 
   async copyOffsets({ committed }: SourceOffsetsSample): Promise<void> {
@@ -62,6 +69,14 @@ export class PromotionCatchUp {
     await this.#run.offsets.copy(committed, this.#run.copier.partitions, requestTimeoutMs)
     const { failed } = this.groups
     if (failed.size > 0) throw groupOffsetsCopyError(failed)
+  }
+
+  async #copyRoutes({ committed }: SourceOffsetsSample): Promise<void> {
+    await this.#run.copyRoutes(committed)
+    const lines = this.#run.routes.problems.map(({ message }) => `  ${escapeControlCharacters(message)}`)
+    const title =
+      'nothing was promoted, because failed records would not be found here (--skip group-configs accepts that):'
+    if (lines.length > 0) throw new LinkError([title, ...lines].join('\n'))
   }
 
   async untilEqual(ends: readonly FoundOffset[]): Promise<void> {
