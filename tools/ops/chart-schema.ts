@@ -78,7 +78,10 @@ const linkSchema = among({
   secret: text,
   topics: topicPatterns,
   exclude: topicPatterns,
-  skip: { type: 'array', items: oneOf('acls', 'quotas', 'groups') },
+  skip: {
+    type: 'array',
+    items: oneOf('groups', 'group-configs', 'queue-configs', 'acls', 'revocations', 'quotas', 'schemas'),
+  },
   rate: matching('^$|^[0-9]'),
   // Reject URLs with credentials, which would be visible in the pod's spec.
   registry: matching('^$|^https?://[^@]+$'),

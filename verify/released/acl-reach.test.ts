@@ -298,5 +298,5 @@ test('a link from 0.6.0 below level 24 does not advise the direct reach', async 
   await replace(v05, v06)
   const destination = await SimCluster.start({ ...OPTIONS, simulation: today.simulation, hostPrefix: 'new' })
   const problem = await today.settle(aclReachProblem({ source: clientOf(today), destination: clientOf(destination) }))
-  assert.match(problem!, /chronik\.acl\.reach=copies/)
+  assert.match(problem!.message, /chronik\.acl\.reach=copies/)
 })

@@ -118,7 +118,7 @@ backup:
   store: ""
   # Each cluster needs its own name in a store, including a cluster that was restored.
   name: cluster
-  # A Secret whose key `key` encrypts the users' credentials in the backup. Empty: the backup has no credentials.
+  # A Secret whose key `key` encrypts the users' credentials in the backup. Required if the cluster has SCRAM users.
   keySecret: ""
   # The number of complete backups to keep.
   keep: 2
@@ -133,7 +133,7 @@ link:
   # The topics to copy and to leave out, with * as a wildcard. Empty: all are copied.
   topics: []
   exclude: []
-  # What not to copy: acls, quotas, groups.
+  # What not to copy: groups, group-configs, queue-configs, acls, revocations, quotas, schemas.
   skip: []
   # The most bytes to copy per second, such as 50MB. Empty: no limit.
   rate: ""

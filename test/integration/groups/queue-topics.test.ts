@@ -170,12 +170,11 @@ test('a retry keeps its time and count after a restore and a failover, and the f
   const one = await member('one')
   await cluster.settle(one.acquire())
   const includesTopic = (name: string): boolean => name === 'jobs'
-  const planner = new TopicPlanner({ ...pair.process(), includesTopic })
+  const planner = new TopicPlanner(pair.process())
   const { host } = pair.link({ includesTopic, planTopics: (topics) => planner.plan(topics) })
   await cluster.pass(3000)
   await cluster.settle(one.acknowledge([[0, 1, RELEASE, ACCEPT]]))
   await cluster.pass(4000)
-  assert.ok((await pair.problems()).includes('warning config jobs'), 'the dead-letter topic is not selected')
   host.kill()
   await cluster.settle(world.backup().once(), 60_000)
   const store = await copyBackupStore(world)

@@ -221,29 +221,28 @@ test("the HTTP API, the metrics and Kafka's tool know the type", async (t) => {
   assert.match(await get('/api/v1/groups/other'), /^(?!.*secret).*"notReadyReason":"[^"]*Describe ACL/)
 })
 
-test('a link names what it leaves out, waits for the members, and copies the offsets', async (t) => {
+test('a link leaves no state behind, waits for the members, and copies the offsets and configs', async (t) => {
   const [source, destination] = [await realNode(t), await realNode(t)]
   const from = `--from ${source.node.bootstrap}`
-  const setStandbys = 'group alter app --config streams.num.standby.replicas=1'
   for (const topic of ['clicks', 'logs']) await source.run(`topic create ${topic} --partitions 1`)
   await source.run('produce clicks', { input: ['a\nb\nc\n'] })
-  await source.run(setStandbys)
+  await source.run('group alter app --config streams.num.standby.replicas=1')
   const member = new TestStreamsMember(source.client, 'app', ['clicks'])
   await member.awaitTasks()
   await member.commit('clicks', 1)
 
-  const check = (options = ''): Promise<string> => destination.run(`link check ${from}${options}`)
-  assert.match(await check(), /streams group app: promote.*group app: not copied: streams.num.standby.replicas=1/s)
-  assert.match(await check(' --topic clicks'), /streams group app: .*not selected: app-changelog/)
-  assert.doesNotMatch(await check(' --topic logs'), /group app/)
-  await destination.run(setStandbys)
-  assert.doesNotMatch(await check(), /standby/)
+  const lacksState = /app-changelog: it has the state of Kafka Streams application app/
+  assert.match(await destination.run(`link check ${from} --topic clicks`, { exit: 1 }), lacksState)
+  for (const options of ['--topic logs', '--topic clicks --exclude app-*'])
+    await destination.run(`link check ${from} ${options}`)
 
   await destination.run(`link start ${from} --json`, { stopWhen: (line) => /"topics":3.*"following"/.test(line) })
   const promote = `link promote ${from} --quiet-seconds 0.01 --yes`
   assert.match(await destination.run(promote, { exit: 1 }), /group app is still reading/)
   await member.leave()
+  assert.match(await destination.run(`${promote} --topic clicks`, { exit: 1 }), lacksState)
   await destination.run(promote)
+  assert.match(await destination.run('group configs app'), /streams.num.standby.replicas\W+1/)
   await new TestStreamsMember(destination.client, 'app', ['clicks']).awaitTasks()
   assert.match(await destination.run('group describe app'), /type +streams\ntotal lag 2/)
 })

@@ -140,21 +140,18 @@ test("a link carries a group's dead-letter topic, or the failover says how to se
   const { host } = pair.link({ ...scope, planTopics: (topics) => planner.plan(topics) })
   await pair.source.pass(20_000)
   host.kill()
+  await assert.rejects(pair.settle(promote(pair.process())), /nothing was promoted[^]*dlq.my-alone is not linked/)
   const { problems } = await pair.settle(failover(pair.process()))
-  const of = (kind: string) => problems.filter((one) => one.kind === kind)
   assert.deepEqual(
-    of('group')
+    problems
+      .filter(({ kind }) => kind === 'group')
       .map(({ severity, names, message }) => `${severity} ${names.join()}: ${/\((.*)\)/.exec(message)?.[1]}`)
       .toSorted(),
     [
-      'warning alone: dlq.my-alone is not linked',
-      'warning denied: that needs the ACLs AlterConfigs on the group and Write on the dead-letter topic',
-      'warning set: here the group has dlq.here',
+      'error alone: dlq.my-alone is not linked',
+      'error denied: that needs the ACLs AlterConfigs on the group and Write on the dead-letter topic',
+      'error set: here the group has dlq.here',
     ],
-  )
-  assert.deepEqual(
-    of('config').flatMap(({ message }) => /--topic (\S+)/.exec(message)?.[1] ?? []),
-    ['dlq.my-alone'],
   )
   for (const name of ['own', 'usual']) assert.equal(await jobsOf(destination, name), FOUND)
   for (const name of ['set', 'alone']) assert.equal(await entriesOf(destination, name), '')
