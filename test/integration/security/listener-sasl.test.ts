@@ -20,7 +20,7 @@ const listener = (name: string, securityProtocol: SecurityProtocol, port = 0) =>
   port,
 })
 
-test("two listeners have their own mechanisms, identity providers, audiences and session lifetimes, and no token takes another user's name", async () => {
+test('two listeners have their own mechanisms, providers, audiences, session lifetimes and user names', async () => {
   const simulation = new Simulation(1)
   const [staff, partners] = [new IdentityProvider(), new IdentityProvider()]
   for (const [host, provider] of Object.entries({ staff, partners })) {

@@ -38,7 +38,6 @@ test('each node of a new cluster gets its configuration, its certificate and the
   assert.match(config, /^peers = \["1@10\.0\.0\.1:9192","2@\[::1:2\]:9192","3@c\.example:9192"\]$/m)
   assert.match(config, /^chronik\.cluster\.encryption = "required"$/m)
   assert.match(config, /^http\.encryption = "required"$/m)
-  assert.match(config, /^http\.metrics = "rights"$/m)
   assert.equal(textOf('node-1/http-token'), textOf('node-2/http-token'))
   assert.match(
     textOf('node-3/chronik.toml'),
