@@ -48,7 +48,9 @@ export const clusterHandlers: Handlers<typeof clusterOperations> = {
     const { image, aclReach } = controller
     const done = unwrapAdminResult(await context.admin.upgrade({ dryRun }))
     if (endsInheritedAclReach(image, done.level) && aclReach !== 'strict' && image.accessRules.size > 0) {
-      const warning = `at the new feature level, the reach of the ACLs is strict instead of ${aclReach}, so users may lose access (docs/operations/acls.md#the-reach-of-acls)`
+      const warning =
+        `at the new feature level, the reach of the ACLs is strict instead of ${aclReach}, ` +
+        'so users may lose access (docs/operations/acls.md#the-reach-of-acls)'
       return { ...done, warnings: [warning] }
     }
     // From `FeatureLevel.REVOCATIONS` on, a user group's Deny can also cover OAuth tokens that name no groups. That is
