@@ -27,8 +27,10 @@ export interface RecordDefaults {
 }
 
 export interface InputRecord extends ProducerRecord {
-  /** The input line number, from 1. Set only if there is an encoder, which uses it in errors. */
+  /** The input line number, from 1. Set only for a JSON record, or if there is an encoder, for errors. */
   readonly line?: number
+  /** Set if the record is a copy, as `consume --json` prints it: the topic that its partition belongs to. */
+  readonly copiedFrom?: string
 }
 
 /** A record to print. A key or value that was decoded with a schema has been replaced by its JSON. */
@@ -38,7 +40,7 @@ export interface PrintedRecord extends ConsumedRecord {
   readonly primitives?: DecodedPrimitiveKeyAndValue
 }
 
-export function withLineNumber(record: ProducerRecord, line: number, format: RecordDefaults): InputRecord {
+function withLineNumber(record: ProducerRecord, line: number, format: RecordDefaults): InputRecord {
   return format.encoder === undefined ? record : { ...record, line }
 }
 
@@ -94,7 +96,7 @@ const FIELDS: ReadonlySet<string> = new Set([
 ])
 
 /** A record from a line of JSON; `line` counts from 1, for messages. Throws Failure. */
-export function recordFromJson(text: string, line: number, defaults: RecordDefaults): ProducerRecord {
+export function recordFromJson(text: string, line: number, defaults: RecordDefaults): InputRecord {
   const wrong = (what: string): Failure => new Failure(`line ${line}: ${what}`)
   let parsed: unknown
   try {
@@ -115,7 +117,14 @@ export function recordFromJson(text: string, line: number, defaults: RecordDefau
         'to send each line unchanged as a value, omit --json',
     )
   }
-  const partition = (defaults.repartition === true ? undefined : fields.get('partition')) ?? defaults.partition
+  const source = fields.get('topic')
+  const copiedFrom = typeof source === 'string' ? source : fields.has('offset') ? '' : undefined
+  // A copy's partition only says where it was, so --partition comes first.
+  const isOverridden = defaults.repartition === true || (copiedFrom !== undefined && defaults.partition !== undefined)
+  const partition = (isOverridden ? undefined : fields.get('partition')) ?? defaults.partition
+  if (fields.has('exactTimestamp') && Math.abs(Number(fields.get('timestamp'))) === Number.MAX_SAFE_INTEGER) {
+    throw wrong('a timestamp beyond 2^53 cannot be produced; change "timestamp", or remove "exactTimestamp"')
+  }
   if (partition !== undefined && !isIndex(partition)) throw wrong('the partition must be a whole number')
   const timestampMs = timestampFrom(fields.get('timestamp'), wrong)
   const isExact = ['key', 'value', 'headers'].every((name) => isText(fields.get(name)))
@@ -131,6 +140,8 @@ export function recordFromJson(text: string, line: number, defaults: RecordDefau
     headers: [...defaults.headers, ...allHeadersFrom(contents, wrong)],
     ...(partition === undefined ? {} : { partition }),
     ...(timestampMs === undefined ? {} : { timestampMs }),
+    ...(copiedFrom === undefined ? {} : { copiedFrom }),
+    line,
   }
 }
 

@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { before, test } from 'node:test'
+import { partitionOfKey } from '#foundation/records/partitioner.ts'
 import { SimCluster } from '#node/server/testing/sim-cluster.ts'
 import { SimulatedCliRunner } from '../testing/sim-commands.ts'
 
@@ -13,17 +14,18 @@ before(async () => {
   chronik = new SimulatedCliRunner(cluster)
 })
 
-test('--key gives the key, and -k with a text that looks like one is never silent', async () => {
+test('--key gives the key, and -k with a text that looks like one is refused', async () => {
   await chronik.out('topic create orders --partitions 1')
   const json = '{"id":"order-7"}\n'
   for (const [options, input, code, said] of [
-    ['-k order-7', json, 1, /^line 1 is one JSON value.*use --key order-7 [^]*0 records written/],
-    ['-k order-7 --trim', `\n ${json}`, 1, /^line 2 is one JSON value/],
+    ['-k order-7', json, 1, /^line 1 would be split.*use --key order-7 [^]*0 records written/],
+    ['-k order-7 --trim', `\n ${json}`, 1, /^line 2 would be split/],
     ['-k order-7', 'paid\n', 1, /no key separator.*--key gives/],
-    ['-k SEP', 'aSEP1\n', 0, /^warning: each line is split at "SEP".*--key-separator SEP to confirm the split$/],
+    ['-k SEP', 'aSEP1\n', 1, /^line 1 would be split at "SEP".*--key-separator SEP to confirm the split/],
     ['--key-separator SEP', 'bSEP2\n', 0, /^$/],
     ['-k |', '{"c":1}|[3]\n', 0, /^$/],
-    ['-k ,', '[4,5]\n', 0, /^warning: line 1 is one JSON value/],
+    ['-k ,', '[4,5]\n', 1, /^line 1 is one JSON value/],
+    ['-k , --lines', '[4,5]\n', 0, /^$/],
     ['--key order-7', `${json}6\n`, 0, /^$/],
     ['--key x --key-format int32', '7\n', 1, /the key "x"/],
     ['--key x -k :', '', 2, /either --key or/],
@@ -34,7 +36,7 @@ test('--key gives the key, and -k with a text that looks like one is never silen
     assert.match(result.said, said)
   }
   const stored = await chronik.out('consume orders --until-end -k = --brokers node-2:9092')
-  assert.equal(stored, `a=1\nb=2\n{"c":1}=[3]\n[4=5]\norder-7=${json}order-7=6\n`)
+  assert.equal(stored, `b=2\n{"c":1}=[3]\n[4=5]\norder-7=${json}order-7=6\n`)
 })
 
 test('a command says once which topic or group it has created along the way', async () => {
@@ -61,18 +63,38 @@ test('a command says once which topic or group it has created along the way', as
   }
 })
 
-test('a document that is split into lines gets a warning, and --whole sends it as one record', async () => {
-  const said = async (options: string, input: string): Promise<string> =>
-    (await chronik.run(`produce ${options} --quiet`, { input })).said
+test('a document is never cut into lines, and --whole sends it as one record', async () => {
   const json = '{\n  "id": 7\n}\n'
-  for (const input of [json, '// a\r\n\r\n[\r\n1]', '[{"a":1},\n{"a":2}]', '<order>\n</order>', '%PDF-1.7\n']) {
-    for (const options of ['split', 'split --trim']) assert.match(await said(options, input), /^warning: .*--whole.*/)
+  const { code, said } = await chronik.run('produce split', { input: '<order>\n</order>' })
+  assert.equal(code, 1)
+  assert.match(said, /XML document.*--whole[^]*0 records written/)
+  assert.match((await chronik.run('produce split', { input: json })).said, /each object becomes one record/)
+  await chronik.out('produce split --whole', { input: json })
+  assert.equal(await chronik.out('consume split --until-end -k ='), `={"id":7}\n=${json}\n`)
+})
+
+test('a record that is past the retention is refused, also before its topic exists', async () => {
+  const input = '{"value":"new"}\n{"value":"old","timestamp":"2001-01-01"}\n'
+  const missing = await chronik.run('produce aged --json', { input, isFile: true })
+  assert.match(missing.said, /^line 2: .* retention of aged \(7 days\).*"chronik topic create .*\nnothing was written$/)
+  assert.doesNotMatch(await chronik.out('topic list'), /aged/)
+  await chronik.out('topic create aged')
+  const piped = await chronik.run('produce aged --json', { input })
+  assert.match(piped.said, /^line 2: .*"chronik topic alter [^]*1 record written/)
+  assert.deepEqual([missing.code, piped.code, await chronik.out('consume aged --until-end')], [1, 1, 'new\n'])
+  await chronik.out('produce aged --json --allow-expired', { input })
+  for (const [i, config] of ['retention.ms=-1', 'message.timestamp.type=LogAppendTime'].entries()) {
+    await chronik.out(`topic create kept-${i} --config ${config}`)
+    await chronik.out(`produce kept-${i} --json`, { input })
   }
-  for (const input of ['{"a":1}\n', '[INFO] up\n', '[2026-01-31] up,\n', '<a>1</a>\n'])
-    assert.equal(await said('split', input), '')
-  assert.equal(await said('split --value-format string', json), '')
-  assert.equal(await said('whole --whole', json), '')
-  assert.equal(await chronik.out('consume whole --until-end -k ='), `=${json}\n`)
+})
+
+test('plain text is refused where the topic holds binary values', async () => {
+  await chronik.out('produce counts --value-format int64', { input: '7\n' })
+  const { code, said } = await chronik.run('produce counts', { input: '8\n' })
+  assert.equal(code, 1)
+  assert.match(said, /^the value is plain text, .*--value-format int64[^]*0 records written/)
+  await chronik.out('produce counts --value-format string', { input: '8\n' })
 })
 
 test('--tombstone takes its keys from --key, or else from the lines', async () => {
@@ -86,16 +108,29 @@ test('--tombstone takes its keys from --key, or else from the lines', async () =
   )
 })
 
-test("a copy that leaves its key's partition gets a warning, and --repartition keeps the key together", async () => {
-  await chronik.out('topic create keyed --partitions 3')
-  await chronik.run('produce keyed --key ada', { input: 'a\n' })
-  const input = '{"topic":"dead","partition":0,"key":"ada","value":"b"}\n'.repeat(2)
-  assert.equal((await chronik.run('produce keyed -q --json --repartition', { input })).said, '')
-  const stored = await chronik.out('consume keyed --until-end --json')
-  assert.equal(new Set(stored.match(/"partition":\d/g)).size, 1)
-  assert.equal((await chronik.run('produce keyed -q --json', { input: stored })).said, '')
-  assert.match((await chronik.run('produce keyed -q --json', { input })).said, /^warning: .*--repartition.*$/)
-  assert.match((await chronik.run('produce keyed -q', { input: stored })).said, /^warning: .*use --json/)
+test("a copied record joins its key's partition, unless the topics are alike", async () => {
+  for (const [topic, count] of Object.entries({ source: 2, wider: 3, alike: 2, foreign: 3, exact: 3 }))
+    await chronik.out(`topic create ${topic} --partitions ${count}`)
+  const keys = [...'abcdefgh']
+  // As if another client's hash had put every key into partition 1.
+  await chronik.out('produce source -k : --partition 1', { input: keys.map((key) => `${key}:1\n`).join('') })
+  const input = await chronik.out('consume source --until-end --json')
+  const placesIn = async (topic: string) =>
+    (await chronik.out(`consume ${topic} --until-end --format %k%p\\n`)).trim().split('\n').toSorted()
+  const byKey = (count: number) => keys.map((key) => key + partitionOfKey(Buffer.from(key), count))
+  const unmoved = keys.map((key) => `${key}1`)
+  for (const topic of ['wider', 'alike', 'created']) await chronik.out(`produce ${topic} --json`, { input })
+  assert.deepEqual([await placesIn('wider'), await placesIn('created')], [byKey(3), byKey(1)])
+  assert.deepEqual(await placesIn('alike'), unmoved)
+
+  const fromElsewhere = { input: input.replaceAll('"source"', '"elsewhere"'), isFile: true }
+  const { code, said } = await chronik.run('produce foreign --json', fromElsewhere)
+  assert.equal(code, 1)
+  assert.match(said, /--repartition .* --keep-partitions .*\nnothing was written$/)
+  await chronik.out('produce foreign --json --repartition', fromElsewhere)
+  await chronik.out('produce exact --json --keep-partitions', fromElsewhere)
+  assert.deepEqual([await placesIn('foreign'), await placesIn('exact')], [byKey(3), unmoved])
+  await chronik.out('produce pinned --json --partition 0', fromElsewhere)
 })
 
 test('a timeout suggests checking for a majority, and other failures do not', async () => {

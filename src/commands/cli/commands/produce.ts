@@ -32,12 +32,11 @@ import {
   type ProduceTransactionOptions,
 } from '../produce/in-transaction.ts'
 import type { EncodingOptions } from '../produce/encoding.ts'
-import { createEncodingMismatchWarner } from '../produce/expected-encoding.ts'
-import { warnOfExpiredRecords } from '../produce/expired-records.ts'
+import { createEncodingCheck } from '../produce/expected-encoding.ts'
 import { checkInputFile, destinationText, InputSender, REST_NOT_SENT } from '../produce/input-sender.ts'
-import { KeyPartitionCheck } from '../produce/key-partition-check.ts'
-import { type InputFormat, formatNeedsNoValidation } from '../produce/record-input.ts'
+import type { InputFormat } from '../produce/record-input.ts'
 import { InputScheduler, isScheduling, type SchedulingOptions } from '../produce/scheduling.ts'
+import { TopicFitter } from '../produce/topic-fitter.ts'
 import { suggestedCommand } from '#commands/cli-common/terminal/suggestion.ts'
 
 interface Flags extends EncodingOptions, FormatOptions, SchedulingOptions {
@@ -47,6 +46,9 @@ interface Flags extends EncodingOptions, FormatOptions, SchedulingOptions {
   readonly isShortOption?: boolean
   readonly json?: boolean
   readonly repartition?: boolean
+  readonly keepPartitions?: boolean
+  readonly allowExpired?: boolean
+  readonly lines?: boolean
   readonly whole?: boolean
   readonly tombstone?: boolean
   readonly csv?: boolean
@@ -72,8 +74,9 @@ const TIMEOUT_MS_MAX = 0x7fff_ffff
 const SPLITTING_OPTIONS = ['json', 'csv', 'keySeparator']
 
 const helpEnd = `
-By default, each line is sent byte for byte, without its line feed. --trim removes surrounding white space, including Windows carriage
-returns, and skips blank lines. With --json, each object describes a record, and every field is optional:
+By default, each line is a record, without its line ending. JSON objects that span lines, alone or in an array, are one record each.
+Other documents, such as XML, need --whole or --lines. --trim removes surrounding white space and skips blank lines. With --json, each
+object describes a record, and every field is optional:
   {"key": "k", "value": "text or any JSON", "headers": {"name": "value"}, "partition": 0, "timestamp": "2026-01-31T12:00:00Z"}
 "keyBase64", "valueBase64" and "headersBase64" carry binary data. A null or absent value is a tombstone.
 
@@ -83,7 +86,7 @@ a warning. If the header or the end of the table is ambiguous, the command fails
 
 With --schema, each line, CSV row or --json "value" is encoded with the subject's schema (Avro, Protobuf or JSON Schema), after its
 schema id. CSV cells are converted to the types of their fields. --key-format and --value-format
-write what Kafka's standard serializers do, such as int64 for LongSerializer. A warning says if plain text goes to a topic that has a
+write what Kafka's standard serializers do, such as int64 for LongSerializer. Plain text is refused if the topic has a
 schema or binary keys; --value-format string or --key-format string confirms that text is meant.
 
 Text must be UTF-8, or UTF-16 as Windows writes it; use --encoding for other encodings. Invalid text is refused with its line number.
@@ -122,6 +125,17 @@ export function command(getContext: () => CliContext = realCliContext): Command 
     .addOption(optionAlias('-k <text>', 'keySeparator', 'short for --key-separator, not for --key'))
     .option('--json', 'read records as JSON objects: one per line, pretty-printed, or in an array')
     .option('--repartition', 'with --json: ignore the "partition" fields, and choose by key')
+    .addOption(
+      new Option('--keep-partitions', 'with --json: keep the partitions of copied records').conflicts('repartition'),
+    )
+    .option('--allow-expired', "with --json: also send records that are older than the topic's retention")
+    .addOption(
+      new Option('--lines', 'send each line byte for byte, whatever the input looks like').conflicts([
+        'json',
+        'csv',
+        'whole',
+      ]),
+    )
     .addOption(new Option('--whole', 'send all of the input as one record').conflicts(SPLITTING_OPTIONS))
     .addOption(
       new Option('--tombstone', 'send a null value for --key, or else for the key on each line').conflicts([
@@ -195,37 +209,29 @@ async function run(
       : await (await import('../produce/encoding.ts')).ProduceSchemaEncoder.open(context, options, plain.kind)
   const format = { ...plain, path: file, scheduler, ...(encoder && { encoder }) }
   try {
-    if (context.inputFile !== undefined && !formatNeedsNoValidation(format)) {
-      await checkInputFile(context, format, options.quiet === true)
-    }
     await withCreationNotes(context, options, { topic, scheduler }, async (cluster, onWritten) => {
+      const fitted = { ...format, onWritten, fitter: await fitterOf(context, cluster, options, topic) }
+      if (context.inputFile !== undefined) await checkInputFile(context, fitted, options.quiet === true)
       await scheduler?.open(cluster)
-      const checkEncoding = await createEncodingMismatchWarner(context, cluster, options, topic)
-      const keyPartitions = new KeyPartitionCheck(context, cluster, format)
-      let oldestMs = Infinity
-      const inspect: InputFormat['inspect'] = (record) => {
-        checkEncoding(record)
-        keyPartitions.add(record)
-        const { timestampMs = -1 } = record
-        if (timestampMs >= 0) oldestMs = Math.min(oldestMs, timestampMs)
-      }
-      const checked = {
-        ...format,
-        inspect,
-        onWritten(): void {
-          onWritten()
-          keyPartitions.checkWaiting()
-        },
-      }
       await (transaction === undefined
-        ? produceLines(context, cluster, options, checked)
-        : produceInTransaction(context, cluster, checked, transaction))
+        ? produceLines(context, cluster, options, fitted)
+        : produceInTransaction(context, cluster, fitted, transaction))
       await scheduler?.confirm(cluster)
-      await warnOfExpiredRecords(context, cluster, options, { topic, oldestMs })
     })
   } finally {
     await encoder?.close()
   }
+}
+
+async function fitterOf(context: CliContext, cluster: Cluster, options: Flags, topic: string): Promise<TopicFitter> {
+  return new TopicFitter(cluster, {
+    topic,
+    checkEncoding: await createEncodingCheck(context, cluster, options, topic),
+    allowsExpired: options.allowExpired === true,
+    keepsPartitions: options.keepPartitions === true || options.partition !== undefined,
+    keepCommand: (exists) =>
+      suggestedCommand(context, options, `topic ${exists ? 'alter' : 'create'} --config retention.ms=-1`, topic),
+  })
 }
 
 /** Connects, and says which topics `action` creates: as soon as it calls `onWritten`, or else at its end. */
@@ -302,7 +308,8 @@ function formatOf(topic: string, options: Flags): InputFormat {
   const [keySeparator, delimiter] = [unescapeSeparator(options.keySeparator), unescapeSeparator(options.delimiter)]
   const hasBinaryValues = (valueFormat ?? 'string') !== 'string'
   if (csv && hasBinaryValues) throw usageError('with --csv, each value is a JSON object; omit --value-format')
-  if (repartition === true && !json) throw usageError('--repartition needs --json')
+  if ((repartition ?? options.keepPartitions ?? options.allowExpired) === true && !json)
+    throw usageError('--repartition, --keep-partitions and --allow-expired need --json')
   if (json && csv) throw usageError('give either --json or --csv')
   if (key !== undefined && keySeparator !== undefined) throw usageError('give either --key or --key-separator (-k)')
   if ((key ?? keySeparator) !== undefined) {
@@ -329,6 +336,7 @@ function formatOf(topic: string, options: Flags): InputFormat {
     kind,
     repartition,
     tombstone,
+    lines: options.lines,
     whole: options.whole ?? (tombstone && key !== undefined),
     keyColumn,
     delimiter,

@@ -10,7 +10,6 @@ import type { AdminConnectionOptions } from '#commands/cli-common/connect/admin-
 import type { KafkaConnectionOptions } from '#commands/cli-common/connect/cluster-access.ts'
 import type { CliContext } from '#commands/cli-common/cli-context.ts'
 import type { InputEncoder, InputFormat } from './record-input.ts'
-import { opensJsonDocument, WHOLE_ADVICE } from './document-check.ts'
 import type { InputRecord } from '../record-text.ts'
 import { RecordSchemaResolver } from '../schema/record-schema-resolver.ts'
 import type { SubjectSchema } from '../schema/registry-schemas.ts'
@@ -107,9 +106,8 @@ export class ProduceSchemaEncoder implements InputEncoder {
       const record = batch[index]!
       if (!result.ok) {
         batch.length = index
-        const advice = opensJsonDocument(texts[n]!) ? `; each line is a record, so ${WHOLE_ADVICE}` : ''
         return new Failure(
-          `line ${record.line}: the ${part} does not match ${subject} version ${schema.version}: ${result.error}${advice}`,
+          `line ${record.line}: the ${part} does not match ${subject} version ${schema.version}: ${result.error}`,
         )
       }
       batch[index] = {

@@ -1,5 +1,5 @@
-// Warns when `chronik produce` sends plain text to a topic that seems to hold encoded data, judging by its registry
-// subjects and its newest records. The check is best effort: a lookup that fails or times out is no evidence.
+// Finds out whether a topic holds encoded data, judging by its registry subjects and its newest records, so that
+// `chronik produce` sends it no plain text. A lookup that fails or times out is no evidence.
 
 import { plainTextOf } from '#node/admin/api/record-json.ts'
 import { PLAIN_JSON_SUBJECT_CONFIG } from '#foundation/base/config/broker/schema-registry-configs.ts'
@@ -22,42 +22,44 @@ import type { EncodingOptions } from './encoding.ts'
 const LOOKUP_MS_MAX = 2000
 const SCHEMA_OPTIONS: Readonly<Record<RecordPart, string>> = { key: '--key-schema', value: '--schema' }
 
-/** Returns a function to call with each record. It warns at most once for keys and once for values. */
-export async function createEncodingMismatchWarner(
+/** Returns why a record does not fit, or undefined. */
+export type EncodingCheck = (record: ProducerRecord) => string | undefined
+
+/** Returns undefined if the topic takes any record. */
+export async function createEncodingCheck(
   context: CliContext,
   cluster: Cluster,
   options: EncodingOptions & FormatOptions,
   topic: string,
-): Promise<(record: ProducerRecord) => void> {
+): Promise<EncodingCheck | undefined> {
   const chosen = { key: options.keySchema ?? options.keyFormat, value: options.schema ?? options.valueFormat }
   const parts = RECORD_PARTS.filter((part) => chosen[part] === undefined)
-  if (parts.length === 0) return () => undefined
+  if (parts.length === 0) return undefined
   const inTime = async <T>(lookup: Promise<readonly T[]>): Promise<readonly T[]> =>
     (await raceTimeout(context.env.timers, lookup.catch(noEvidence), LOOKUP_MS_MAX)) ?? []
   const [subjects, newest] = await Promise.all([
     inTime(subjectsOf(context, cluster, options, topic)),
     inTime(sampleNewestRecords(cluster, topic, LOOKUP_MS_MAX)),
   ])
-  const pending = new Map<RecordPart, string>()
+  const expected = new Map<RecordPart, string>()
   for (const part of parts) {
     const advice = adviceFor(topic, part, subjects, newest)
-    if (advice !== undefined) pending.set(part, advice)
+    if (advice !== undefined) expected.set(part, advice)
   }
-  if (pending.has('value')) {
+  if (expected.has('value')) {
     const configs = await inTime(describeConfig(cluster, { type: 'topic', name: topic }))
     const takesPlainJson = configs.some(({ name, value }) => name === PLAIN_JSON_SUBJECT_CONFIG && (value ?? '') !== '')
-    if (takesPlainJson) pending.delete('value')
+    if (takesPlainJson) expected.delete('value')
   }
+  if (expected.size === 0) return undefined
   return (record) => {
-    for (const [part, advice] of pending) {
+    for (const [part, advice] of expected) {
       const bytes = record[part]
       if (bytes === null || plainTextOf(bytes) === undefined) continue
       if (hasSchemaIdFraming({ ...record, headers: record.headers ?? [] }, part)) continue
-      pending.delete(part)
-      context.say(
-        `warning: sending ${part}s as plain text, which consumers may fail on: ${advice}, or --${part}-format string if text is meant`,
-      )
+      return `the ${part} is plain text, but ${advice}, or --${part}-format string if text is meant`
     }
+    return undefined
   }
 }
 

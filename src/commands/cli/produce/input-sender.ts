@@ -8,7 +8,7 @@ import { type ProducedRecordMetadata, ProduceError } from '#clients/client/produ
 import type { ProducerRecord } from '#clients/client/producer/record-partitioner.ts'
 import { bytesText, plural } from '#commands/cli-common/terminal/amounts.ts'
 import type { CliContext } from '#commands/cli-common/cli-context.ts'
-import { type InputFormat, readInputRecords } from './record-input.ts'
+import { type InputFormat, readInputRecords, takesAnyLine } from './record-input.ts'
 import type { InputNoticePrinter } from './table-records.ts'
 
 interface RecordSink {
@@ -59,10 +59,10 @@ export class InputSender {
     for await (const records of readInputRecords(reading.chunks(), this.#format, {
       isCut: () => reading.stopped,
       remark,
+      onDocument: () => remark('the input is JSON that spans lines, so each object becomes one record'),
     })) {
       for (const record of records) {
         if (tally.first !== undefined) return
-        this.#format.inspect?.(record)
         await producer.whenRoom()
         producer.send(schedule?.(record) ?? record).then(
           () => {
@@ -87,13 +87,26 @@ export class InputSender {
   }
 }
 
-/** Validates the whole input file, so that an invalid line fails the command before anything is written. */
+/** After this many plain lines, the rest of a file is taken for more of them, so that a large one is not parsed twice. */
+const PLAIN_LINES_CHECKED = 10_000
+
+/** Validates the input file, so that an invalid line fails the command before anything is written. */
 export async function checkInputFile(context: CliContext, format: InputFormat, quiet: boolean): Promise<void> {
   const reading = new InputReader(context)
   const progress = new Progress(context, quiet)
   const schedule = format.scheduler?.converter()
+  let isDocument = false
+  let count = 0
+  const isKnownValid = (): boolean => takesAnyLine(format) && !isDocument && count >= PLAIN_LINES_CHECKED
+  let isSkipping = false
+  async function* chunks(): AsyncGenerator<Uint8Array> {
+    // A file can be read again only after it was read to its end.
+    for await (const chunk of reading.chunks()) if (!(isSkipping ||= isKnownValid())) yield chunk
+  }
   try {
-    for await (const records of readInputRecords(reading.chunks(), format)) {
+    const events = { isCut: () => isSkipping, onDocument: () => (isDocument = true) }
+    for await (const records of readInputRecords(chunks(), format, events)) {
+      count += records.length
       if (schedule !== undefined) records.forEach(schedule)
       progress.show(() => `checking ${reading.share}`)
     }

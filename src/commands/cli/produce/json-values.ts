@@ -24,6 +24,10 @@ export class JsonObjectSplitter {
   #length = 0
   #depth = 0
 
+  get isInValue(): boolean {
+    return this.#depth > 0
+  }
+
   /** Returns the objects that end on this line, which is counted from 1 and must not be blank. Throws `Failure`. */
   take(text: string, line: number): readonly JsonText[] {
     // A line with only an opening brace starts a multi-line object, even in line-by-line mode.

@@ -1,5 +1,5 @@
-// Tests that JSON lines yield the same records in any file encoding, that errors name the line, and that plain lines are sent as raw
-// bytes unless --trim is given.
+// Tests that JSON lines yield the same records in any file encoding, that errors name the line, and that a document is never cut
+// into lines.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -49,30 +49,55 @@ test('plain lines are bytes, with a key before the separator', async () => {
   await assert.rejects(read('a::1\nno separator', keyed), /line 2 has no key separator "::"/)
 })
 
-test('a probable mistake in plain lines is pointed out once', async () => {
-  const seconds =
-    'line 1: the timestamp 1798033569 is read as milliseconds, which is a date in 1970; if it is in seconds, put it in quotes'
-  for (const [text, remarks, format = PLAIN] of [
-    ['a\nb\n', []],
-    ['{"timestamp":1798033569}\n{"timestamp":1798033570}', [seconds], JSON_LINES],
-    ['{"timestamp":"1798033569"}\n{"timestamp":1798033569000}', [], JSON_LINES],
-    [
-      'a\nb\r\nc\r\n',
-      ['line 2 ends with a carriage return, which is sent unchanged; use --trim to read lines as text'],
-    ],
-    [
-      '\uFEFFa\r\nb\r\n',
-      ['line 1 begins with a byte order mark, which is sent unchanged; use --trim to read lines as text'],
-    ],
-  ] as const) {
-    const heard: string[] = []
-    const input = async function* (): AsyncGenerator<Uint8Array> {
-      yield Buffer.from(text)
+test('a text file gives the records of the clean file, unless --lines asks for its bytes', async () => {
+  const values = async (input: string, format: InputFormat, chunkBytes?: number) =>
+    (await read(input, format, chunkBytes)).map(([, value]) => value)
+  const objects = ['{"id":9007199254740993,"note":"a \\" }  b"}', '{"list":[{"n":1.0}]}']
+  const indented = objects.map((text) => text.replaceAll(/(?<=[[{,])(?=["{])|(?=}$)/g, '\n  '))
+  for (const text of [
+    objects.join('\n\n'),
+    indented.join('\n'),
+    `[\n${indented.join()}\n]`,
+    `${objects[0]}\n${indented[1]}`,
+  ]) {
+    for (const saved of [text, `\uFEFF\n${text}\n\n`.replaceAll('\n', '\r\n')]) {
+      for (const format of [PLAIN, TRIMMED]) assert.deepEqual(await values(saved, format, 7), objects, saved)
     }
-    const records = readInputRecords(input(), format, { remark: (remark) => heard.push(remark) })
-    for await (const _ of records);
-    assert.deepEqual(heard, remarks)
   }
+  for (const text of [
+    '\n a \n\nb',
+    '[INFO] up\n{\n}',
+    '[2026-01-31] up,',
+    '<a>1</a>',
+    '[1,2]',
+    '{"id":',
+    '# a\nb',
+    ' ',
+  ])
+    assert.deepEqual(await values(text, PLAIN), text.split('\n'))
+  assert.deepEqual(await values('{\r\n}', { ...PLAIN, lines: true }), ['{\r', '}'])
+})
+
+test('input whose lines are not records is refused', async () => {
+  for (const [input, expected, format = PLAIN] of [
+    ['[\n1,\n2]', /line 2: expected a JSON object; use --whole/],
+    ['{\n"a": 1,\n}', /line 1: .* not valid JSON/],
+    ['[\n{"a": 1},', /array is never closed/],
+    ['{"a":1\n{"a":2}}', /line 1: .* never closed/],
+    ['// a\n{\n}', /line 1 is not part of the JSON/],
+    ['<?xml version="1.0"?><a>\n</a>', /XML document/],
+    ['%PDF-1.7\n', /binary file/],
+    ['{"a":1}\r{"a":2}\r', /carriage returns.*--trim/],
+    [Buffer.from('\uFEFFa\nb', 'utf16le'), /UTF-16.*--trim/],
+    ['{"topic":"t","partition":0,"offset":0,"timestamp":1}', /use --json/],
+    ['id,line2\n1,2', /use --csv/, { ...PLAIN, path: 'a.csv' }],
+    ['{"timestamp":1798033569}', /line 1: .* in 1970; put seconds in quotes/, JSON_LINES],
+    ['{"timestamp":46085}', /in 1970/, JSON_LINES],
+  ] as const) {
+    await assert.rejects(read(input, format), expected)
+  }
+  const meant = ['{"timestamp":"1798033569"}', '{"timestamp":46085}', '{"offset":0,"timestamp":1798033569}']
+  assert.equal((await read(meant.join('\n'), JSON_LINES)).length, 3)
 })
 
 test('trimmed lines are text', async () => {

@@ -1,13 +1,14 @@
-// Turns the input of `produce` into records. Plain lines are bytes and are sent unchanged. JSON, CSV and trimmed lines
-// are text, and may have the encodings and line endings that Windows and spreadsheets use.
+// Turns the input of `produce` into records. Plain lines are bytes, and lose only a text file's marks. JSON, CSV and
+// trimmed lines are text, and may have the encodings and line endings that Windows and spreadsheets use.
 
+import { isUtf8 } from 'node:buffer'
 import type { ProducerRecord } from '#clients/client/producer/record-partitioner.ts'
 import { Failure } from '#foundation/base/failure.ts'
 import { type JsonText, JsonObjectSplitter } from './json-values.ts'
-import { hasContent, splitDocumentWarning } from './document-check.ts'
+import { type DocumentFormat, DocumentReader, type InputLine } from './documents.ts'
 import { linesOf, wholeInputOf } from './lines.ts'
 import type { RecordPart } from '#foundation/schemas/records/decoder.ts'
-import { type InputRecord, recordFromJson, encodeKeyAndValueFormats, withLineNumber } from '../record-text.ts'
+import { type InputRecord, recordFromJson, encodeKeyAndValueFormats } from '../record-text.ts'
 import type { InputScheduler } from './scheduling.ts'
 import { checkFirstSplit, type KeySeparatorFormat, missingSeparatorFailure } from './separator-check.ts'
 import { type InputNoticePrinter, type CsvInputFormat, CsvRecordReader } from './table-records.ts'
@@ -18,7 +19,7 @@ import {
   decodeValidUtf8,
 } from '#commands/cli-common/text-encoding.ts'
 
-export interface InputFormat extends CsvInputFormat, KeySeparatorFormat {
+export interface InputFormat extends CsvInputFormat, KeySeparatorFormat, DocumentFormat {
   /** The input's structure: JSON objects or a CSV table. Undefined means plain lines. */
   readonly kind: 'json' | 'csv' | undefined
   /** The key of every plain line, if there is no key separator. */
@@ -31,13 +32,11 @@ export interface InputFormat extends CsvInputFormat, KeySeparatorFormat {
   readonly whole?: boolean | undefined
   /** Each line is a key, and its record has no value. */
   readonly tombstone?: boolean | undefined
-  /** The input's file, if the command line names one. */
-  readonly path?: string | undefined
   readonly encoder?: InputEncoder
   /** Present if the records are to be delivered later. */
   readonly scheduler?: InputScheduler | undefined
-  /** Called with each record before it is sent. */
-  readonly inspect?: (record: ProducerRecord) => void
+  /** Fits the encoded records to their topic. */
+  readonly fitter?: InputFitter
   /** Called when a record has been written. */
   readonly onWritten?: () => void
 }
@@ -46,6 +45,19 @@ export interface InputEncoder {
   readonly parts: readonly RecordPart[]
   /** Throws `Failure` for a record that does not match the schema, after yielding the records before it. */
   encode(records: readonly InputRecord[]): AsyncIterable<readonly InputRecord[]>
+}
+
+export interface InputFitter {
+  /** Throws `Failure` for a record that the topic must not get, after yielding the records before it. */
+  fit(records: readonly InputRecord[]): AsyncIterable<readonly InputRecord[]>
+}
+
+interface InputEvents {
+  /** Tells whether the input was interrupted, so that its end may be incomplete. */
+  readonly isCut?: () => boolean
+  readonly remark?: InputNoticePrinter
+  /** Called when the input turns out to be JSON that spans lines. */
+  readonly onDocument?: () => void
 }
 
 const CARRIAGE_RETURN = 13
@@ -58,45 +70,36 @@ interface LineReader {
   end(): readonly ProducerRecord[]
 }
 
-/**
- * Yields the records of `input` in batches. Throws a `Failure` with the line number for invalid input. `remark` is
- * called to warn about valid but suspicious input, once per kind. `isCut` tells whether the input was interrupted, so
- * that its end may be incomplete.
- */
+/** Yields the records of `input` in batches. Throws a `Failure` with the line number for invalid input. */
 export async function* readInputRecords(
   input: AsyncIterable<Uint8Array>,
   format: InputFormat,
-  about: { readonly isCut?: () => boolean; readonly remark?: InputNoticePrinter } = {},
+  events: InputEvents = {},
 ): AsyncGenerator<readonly ProducerRecord[]> {
-  for await (const records of parsedRecords(input, format, about)) {
-    if (format.encoder === undefined) yield records
-    else yield* format.encoder.encode(records)
+  const { encoder, fitter } = format
+  for await (const parsed of parsedRecords(input, format, events)) {
+    for await (const records of encoder?.encode(parsed) ?? [parsed]) yield* fitter?.fit(records) ?? [records]
   }
 }
 
 async function* parsedRecords(
   input: AsyncIterable<Uint8Array>,
   format: InputFormat,
-  about: { readonly isCut?: () => boolean; readonly remark?: InputNoticePrinter },
+  { isCut, remark = () => undefined, onDocument = () => undefined }: InputEvents,
 ): AsyncGenerator<readonly InputRecord[]> {
-  const { isCut, remark = () => undefined } = about
   const isPlain = format.kind === undefined && !format.trim
   const converter = new TextConverter(format.encoding)
   const split = format.whole === true ? wholeInputOf : linesOf
-  let needsCheck = format.kind === undefined && format.whole !== true && format.formats?.value !== 'string'
+  const mayBeDocument =
+    format.lines !== true && format.tombstone !== true && (format.formats?.value ?? 'string') === 'string'
+  const documents = mayBeDocument ? new DocumentReader(format, onDocument) : undefined
   const reader: LineReader =
     format.whole === true
       ? wholeInputReader(format, converter)
       : isPlain
-        ? new PlainLines(format, remark)
-        : new TextLines(format, converter, remark)
+        ? new PlainLines(format, documents)
+        : new TextLines(format, converter, { remark, documents })
   for await (const lines of split(isPlain ? input : convertToUtf8(input, converter), isCut)) {
-    const first = needsCheck ? lines.find(hasContent) : undefined
-    if (first !== undefined) {
-      needsCheck = false
-      const warning = splitDocumentWarning(first, format.path)
-      if (warning !== undefined) remark(warning, 'warning')
-    }
     const records: ProducerRecord[] = []
     try {
       // Push one by one instead of spreading, because a line may be an array of a million objects.
@@ -110,9 +113,9 @@ async function* parsedRecords(
   if (isCut?.() !== true) yield reader.end()
 }
 
-/** Whether every possible input is valid in this format, so that an input file needs no validation pass. */
-export function formatNeedsNoValidation({ kind, keySeparator, trim, scheduler }: InputFormat): boolean {
-  return scheduler === undefined && kind === undefined && !trim && keySeparator === undefined
+/** Whether any line is valid in this format, once the input has begun as lines. */
+export function takesAnyLine({ kind, keySeparator, trim, scheduler, whole }: InputFormat): boolean {
+  return scheduler === undefined && kind === undefined && !trim && keySeparator === undefined && whole !== true
 }
 
 function wholeInputReader(format: InputFormat, converter: TextConverter): LineReader {
@@ -128,62 +131,63 @@ function wholeInputReader(format: InputFormat, converter: TextConverter): LineRe
 
 class PlainLines implements LineReader {
   readonly #format: InputFormat
-  readonly #remark: InputNoticePrinter
+  readonly #documents: DocumentReader | undefined
   #line = 0
-  #remarked = false
+  /** Whether the first line is text, so that a carriage return belongs to the line ending. */
+  #isText = false
 
-  constructor(format: InputFormat, remark: InputNoticePrinter) {
+  constructor(format: InputFormat, documents: DocumentReader | undefined) {
     this.#format = format
-    this.#remark = remark
+    this.#documents = documents
   }
 
-  take(bytes: Uint8Array): readonly ProducerRecord[] {
-    this.#line++
-    if (this.#line === 1) checkFirstSplit(bytes, 1, this.#format, this.#remark)
-    if (!this.#remarked) this.#noteTextMarkers(bytes)
-    return [encodeKeyAndValueFormats(recordFromBytes(bytes, this.#line, this.#format), this.#line, this.#format)]
+  take(untouched: Uint8Array): readonly ProducerRecord[] {
+    const line = ++this.#line
+    if (line === 1) this.#isText = this.#format.lines !== true && isUtf8(untouched) && !untouched.includes(0)
+    const bytes = this.#isText ? withoutTextMarks(untouched) : untouched
+    if (line === 1) checkFirstSplit(bytes, 1, this.#format)
+    return this.#documents?.take(bytes, line)?.map(this.#recordOf) ?? [this.#recordOf({ bytes, line })]
   }
 
   end(): readonly ProducerRecord[] {
-    return []
+    return this.#documents?.end().map(this.#recordOf) ?? []
   }
 
-  #noteTextMarkers(bytes: Uint8Array): void {
-    const mark = this.#line === 1 ? markOf(bytes) : undefined
-    const end = bytes.at(-1) === CARRIAGE_RETURN ? 'ends with a carriage return' : undefined
-    const seen = mark ?? end
-    if (seen === undefined) return
-    this.#remarked = true
-    this.#remark(`line ${this.#line} ${seen}, which is sent unchanged; use --trim to read lines as text`)
-  }
+  readonly #recordOf = ({ bytes, line }: InputLine): ProducerRecord =>
+    encodeKeyAndValueFormats(recordFromBytes(bytes, line, this.#format), line, this.#format)
 }
 
-function markOf([first, second, third]: Uint8Array): string | undefined {
-  if (first === 0xef && second === 0xbb && third === 0xbf) return 'begins with a byte order mark'
-  const isUtf16 = (first === 0xff && second === 0xfe) || (first === 0xfe && second === 0xff)
-  return isUtf16 ? 'begins with a UTF-16 byte order mark' : undefined
+/** Removes the carriage return of a Windows line ending, and a byte order mark, which concatenated files have anywhere. */
+function withoutTextMarks(line: Uint8Array): Uint8Array {
+  const start = line[0] === 0xef && line[1] === 0xbb && line[2] === 0xbf ? 3 : 0
+  const end = line[line.length - 1] === CARRIAGE_RETURN ? line.length - 1 : line.length
+  return end - start === line.length ? line : line.subarray(start, end)
 }
 
 class TextLines implements LineReader {
   readonly #format: InputFormat
   readonly #converter: TextConverter
   readonly #table: CsvRecordReader | undefined
-  readonly #remark: InputNoticePrinter
+  readonly #documents: DocumentReader | undefined
   readonly #json = new JsonObjectSplitter()
   #line = 0
   #isFirstRecord = true
-  readonly #remarked = new Set<string>()
+  #hasTimestamps = false
 
-  constructor(format: InputFormat, converter: TextConverter, remark: InputNoticePrinter) {
+  constructor(
+    format: InputFormat,
+    converter: TextConverter,
+    { remark, documents }: { readonly remark: InputNoticePrinter; readonly documents: DocumentReader | undefined },
+  ) {
     this.#format = format
     this.#converter = converter
-    this.#remark = remark
     this.#table = format.kind === 'csv' ? new CsvRecordReader(format, remark) : undefined
+    this.#documents = documents
   }
 
   end(): readonly ProducerRecord[] {
     this.#json.end()
-    return this.#table?.end() ?? []
+    return this.#table?.end() ?? this.#documents?.end().map(this.#recordOf) ?? []
   }
 
   take(bytes: Uint8Array): readonly ProducerRecord[] {
@@ -200,36 +204,17 @@ class TextLines implements LineReader {
   }
 
   #fromJson({ text, line }: JsonText): ProducerRecord {
-    const record = withLineNumber(recordFromJson(text, line, this.#format), line, this.#format)
-    const { timestampMs = 0, partition } = record
-    const once = (subject: string, remark: string, kind?: 'warning'): void => {
-      if (!this.#remarked.has(subject)) this.#remark(`line ${line}: ${remark}`, kind)
-      this.#remarked.add(subject)
-    }
-    if (mayBeSeconds(timestampMs)) {
-      once(
-        'seconds',
-        `the timestamp ${timestampMs} is read as milliseconds, which is a date in 1970; if it is in seconds, put it in quotes`,
-      )
-    }
-    if (mayBeDate(timestampMs)) {
-      once(
-        'date',
-        `the timestamp ${timestampMs} is read as milliseconds, which is in 1970; write a date as "2026-01-31"`,
-        'warning',
-      )
-    }
-    if (Math.abs(timestampMs) === Number.MAX_SAFE_INTEGER && text.includes('"exactTimestamp"')) {
-      once('exact', `"exactTimestamp" cannot be produced; the timestamp is ${timestampMs}`, 'warning')
-    }
-    if (partition !== (this.#format.partition ?? partition)) {
-      once(
-        'partition',
-        `"partition": ${partition} overrides --partition; remove the field with jq -c 'del(.partition)'`,
-        'warning',
-      )
-    }
-    return record
+    const record = recordFromJson(text, line, this.#format)
+    const { timestampMs, copiedFrom } = record
+    if (timestampMs === undefined) return record
+    // Only the first timestamp is taken for a date, because a series that counts from 0 passes through those numbers.
+    const isDoubtful = mayBeSeconds(timestampMs) || (!this.#hasTimestamps && mayBeDate(timestampMs))
+    this.#hasTimestamps = true
+    if (!isDoubtful || copiedFrom !== undefined || !/"timestamp"\s*:\s*\d/.test(text)) return record
+    throw new Failure(
+      `line ${line}: the timestamp ${timestampMs} would be read as milliseconds, which is in 1970; ` +
+        'put seconds in quotes, and write a date as "2026-01-31"',
+    )
   }
 
   #takeLine(untrimmed: string): readonly ProducerRecord[] {
@@ -241,11 +226,16 @@ class TextLines implements LineReader {
     if (this.#format.kind === 'json') {
       return this.#json.take(text, this.#line).map((value) => this.#fromJson(value))
     }
-    if (this.#isFirstRecord) checkFirstSplit(Buffer.from(untrimmed), this.#line, this.#format, this.#remark)
+    const [bytes, line] = [Buffer.from(untrimmed), this.#line]
+    if (this.#isFirstRecord) checkFirstSplit(bytes, line, this.#format)
     this.#isFirstRecord = false
-    const record = recordFromBytes(Buffer.from(untrimmed), this.#line, this.#format)
+    return (this.#documents?.take(bytes, line) ?? [{ bytes, line }]).map(this.#recordOf)
+  }
+
+  readonly #recordOf = ({ bytes, line }: InputLine): ProducerRecord => {
+    const record = recordFromBytes(bytes, line, this.#format)
     const parts = { key: this.#format.key ?? trimmed(record.key), value: trimmed(record.value) }
-    return [encodeKeyAndValueFormats({ ...record, ...parts }, this.#line, this.#format)]
+    return encodeKeyAndValueFormats({ ...record, ...parts }, line, this.#format)
   }
 }
 

@@ -1,15 +1,16 @@
-// Notices a key separator that was not meant as one. In kcat and rpk, -k gives the key itself.
+// Refuses a key separator that was not meant as one. In kcat and rpk, -k gives the key itself.
 
 import { Failure } from '#foundation/base/failure.ts'
 import { tryParseJson } from '#foundation/base/try-parse.ts'
 import { quoteShellWord } from '#foundation/base/text/shell-words.ts'
-import type { InputNoticePrinter } from './table-records.ts'
 
 export interface KeySeparatorFormat {
   /** Separates the key from the value in a plain line. */
   readonly keySeparator: string | undefined
   /** True if the separator was given with -k, and not with --key-separator. */
   readonly isShortOption?: boolean | undefined
+  /** Each line is a record, byte for byte, whatever the input looks like. */
+  readonly lines?: boolean | undefined
 }
 
 /** A separator is usually punctuation or white space, and a key is not. */
@@ -26,30 +27,21 @@ export function missingSeparatorFailure(format: KeySeparatorFormat, line: number
   return new Failure(`line ${line} has no key separator ${JSON.stringify(format.keySeparator)}${hint}`)
 }
 
-/**
- * Call it with the first line, so that nothing is written if it throws Failure. Any text may be a separator, so a doubt
- * only warns.
- */
-export function checkFirstSplit(
-  bytes: Uint8Array,
-  line: number,
-  format: KeySeparatorFormat,
-  remark: InputNoticePrinter,
-): void {
+/** Call it with the first line, so that nothing is written if it throws Failure. */
+export function checkFirstSplit(bytes: Uint8Array, line: number, format: KeySeparatorFormat): void {
   const { keySeparator } = format
   if (keySeparator === undefined) return
   const text = Buffer.from(bytes).toString()
   const at = text.indexOf(keySeparator)
   if (at < 0) return
+  const where = JSON.stringify(keySeparator)
+  if (looksLikeKey(format)) throw new Failure(`line ${line} would be split at ${where}; ${advice(format)}`)
   const halves = [text.slice(0, at), text.slice(at + keySeparator.length)]
   const cutsJson =
     halves.every((half) => half.trim() !== '') && /^\s*[[{]/.test(text) && tryParseJson(text) !== undefined
-  const where = JSON.stringify(keySeparator)
-  if (!looksLikeKey(format)) {
-    if (cutsJson) remark(`line ${line} is one JSON value, which the key separator ${where} splits in two`, 'warning')
-  } else if (cutsJson) {
-    throw new Failure(`line ${line} is one JSON value, which would be split at ${where}; ${advice(format)}`)
-  } else {
-    remark(`each line is split at ${where}; ${advice(format)}`, 'warning')
-  }
+  if (!cutsJson || format.lines === true) return
+  throw new Failure(
+    `line ${line} is one JSON value, which the key separator ${where} would split in two; ` +
+      'use --json to give keys, or --lines to confirm the split',
+  )
 }

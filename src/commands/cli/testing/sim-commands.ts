@@ -18,6 +18,8 @@ import type { CliContext } from '#commands/cli-common/cli-context.ts'
 
 export interface SimCommandSetup {
   readonly input?: string
+  /** Makes `input` a file, which can be read twice. */
+  readonly isFile?: boolean
   /** Keeps standard input open after `input`. */
   readonly open?: boolean
   /** Simulates a closed output pipe. */
@@ -93,6 +95,10 @@ export class SimulatedCliRunner {
       },
     }
     const { answer } = setting
+    async function* read(): AsyncGenerator<Uint8Array> {
+      yield Buffer.from(setting.input ?? '')
+      if (setting.open === true) await inputEnded.promise
+    }
     const context: CliContext = {
       environment: { CHRONIK_BOOTSTRAP: 'node-1:9092' },
       env: host.boot(),
@@ -100,12 +106,9 @@ export class SimulatedCliRunner {
       readFile: () => assert.fail('no file is read'),
       writeSecret: () => assert.fail('no file is written'),
       readSecret: () => assert.fail('no secret is read'),
-      input: (async function* () {
-        yield Buffer.from(setting.input ?? '')
-        if (setting.open === true) await inputEnded.promise
-      })(),
+      input: read(),
       stopInput: inputEnded.resolve,
-      inputFile: undefined,
+      inputFile: setting.isFile === true ? { bytes: setting.input?.length ?? 0, read } : undefined,
       inputIsTerminal: false,
       isInputPiped: () => setting.input !== undefined,
       output,

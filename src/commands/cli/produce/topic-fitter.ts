@@ -1,0 +1,126 @@
+// Fits the records of `chronik produce` to their topic before they are sent. It refuses plain text where encoded data is
+// expected, and records that retention would delete at once. It gives a copied record the partition of its key.
+
+import { topicConfigTexts } from '#foundation/base/config/topic/deletion-risks.ts'
+import { cleanupPoliciesOf } from '#foundation/base/config/topic/topic-policy.ts'
+import { Failure } from '#foundation/base/failure.ts'
+import { durationText } from '#foundation/base/text/amounts.ts'
+import { partitionOfKey } from '#foundation/records/partitioner.ts'
+import type { Cluster } from '#clients/client/cluster.ts'
+import type { InputRecord } from '../record-text.ts'
+import type { EncodingCheck } from './expected-encoding.ts'
+import type { InputFitter } from './record-input.ts'
+import { partitionCountOf, TargetTopic } from './target-topic.ts'
+
+export interface FitOptions {
+  readonly topic: string
+  readonly checkEncoding: EncodingCheck | undefined
+  readonly allowsExpired: boolean
+  /** True if the partitions of copies stay as they are. */
+  readonly keepsPartitions: boolean
+  /** The command that makes the topic keep its records for ever. */
+  readonly keepCommand: (exists: boolean) => string
+}
+
+/** No retention is shorter in practice, so younger records need no look at the configs. */
+const YOUNG_MS = 1000
+/** The most source topics whose partition count is looked up. */
+const SOURCES_MAX = 1000
+
+export class TopicFitter implements InputFitter {
+  readonly #cluster: Cluster
+  readonly #options: FitOptions
+  readonly #target: TargetTopic
+  /** Each is looked up when a record first needs it. */
+  #retention: { readonly ms: number; readonly isAssumed: boolean } | undefined
+  #partitions: { readonly count: number | undefined } | undefined
+  readonly #sourcePartitions = new Map<string, number | undefined>()
+
+  constructor(cluster: Cluster, options: FitOptions) {
+    this.#cluster = cluster
+    this.#options = options
+    this.#target = new TargetTopic(cluster, options.topic)
+  }
+
+  async *fit(records: readonly InputRecord[]): AsyncGenerator<readonly InputRecord[]> {
+    // Only JSON records have a timestamp or a source, and all of those have a line.
+    if (records[0]?.line === undefined && this.#options.checkEncoding === undefined) return yield records
+    const nowMs = this.#cluster.env.clock.nowMs()
+    await this.#lookUp(records, nowMs)
+    const fitted: InputRecord[] = []
+    for (const record of records) {
+      const result = this.#options.checkEncoding?.(record) ?? this.#whyExpired(record, nowMs) ?? this.#placed(record)
+      if (typeof result !== 'string') {
+        fitted.push(result)
+        continue
+      }
+      yield fitted
+      throw new Failure(record.line === undefined ? result : `line ${record.line}: ${result}`)
+    }
+    yield fitted
+  }
+
+  async #lookUp(records: readonly InputRecord[], nowMs: number): Promise<void> {
+    const { topic, allowsExpired, keepsPartitions } = this.#options
+    for (const record of records) {
+      if (this.#retention === undefined && !allowsExpired && ageMsOf(record, nowMs) > YOUNG_MS) {
+        this.#retention = retentionOf(await this.#target.configs())
+      }
+      const { copiedFrom: source, partition } = record
+      if (source === undefined || partition === undefined || keepsPartitions) continue
+      this.#partitions ??= { count: await this.#target.partitionCount() }
+      // A source with the target's own name is in another cluster, or was an earlier topic.
+      const isKnowable = source !== '' && source !== topic && this.#sourcePartitions.size < SOURCES_MAX
+      if (isKnowable && !this.#sourcePartitions.has(source)) {
+        this.#sourcePartitions.set(source, await partitionCountOf(this.#cluster, source))
+      }
+    }
+  }
+
+  #whyExpired(record: InputRecord, nowMs: number): string | undefined {
+    if (this.#retention === undefined || ageMsOf(record, nowMs) <= this.#retention.ms) return undefined
+    const { topic, keepCommand } = this.#options
+    const retention = durationText(this.#retention.ms)
+    const what = this.#retention.isAssumed
+      ? `the default retention (${retention}), and the configs of ${topic} could not be read, so the record may`
+      : `the retention of ${topic} (${retention}), so the record would`
+    return (
+      `the timestamp ${record.timestampMs} is older than ${what} be deleted within minutes; ` +
+      `first run ${keepCommand(this.#cluster.topic(topic) !== undefined)}, or remove "timestamp", or add --allow-expired`
+    )
+  }
+
+  /** Clients hash keys differently, so a copy keeps its partition wherever that has the same meaning as in its source. */
+  #placed(record: InputRecord): InputRecord | string {
+    const { topic, keepsPartitions } = this.#options
+    const { key, partition, copiedFrom } = record
+    if (copiedFrom === undefined || partition === undefined || keepsPartitions) return record
+    const count = this.#cluster.topic(topic)?.partitions.length ?? this.#partitions?.count
+    const sourceCount = this.#sourcePartitions.get(copiedFrom)
+    if (count === undefined || (sourceCount === count && partition < count)) return record
+    const own = key === null ? partition % count : partitionOfKey(key, count)
+    if (own === partition) return record
+    if (sourceCount !== undefined || partition >= count) return { ...record, partition: own }
+    return (
+      `the record was in partition ${partition}, but its key hashes to partition ${own} of ${topic}, and a key in two ` +
+      'partitions loses its order; add --repartition to choose partitions by key, or --keep-partitions for an exact copy'
+    )
+  }
+}
+
+/** A negative timestamp is none. */
+const ageMsOf = ({ timestampMs = -1 }: InputRecord, nowMs: number): number =>
+  timestampMs < 0 ? 0 : nowMs - timestampMs
+
+/** Without configs, it assumes the built-in defaults. */
+function retentionOf(entries: Awaited<ReturnType<TargetTopic['configs']>>): { ms: number; isAssumed: boolean } {
+  const configs = topicConfigTexts((config) => entries?.find(({ name }) => name === config)?.value)
+  const ms = Number(configs('retention.ms'))
+  const expires =
+    ms >= 0 &&
+    cleanupPoliciesOf(configs).includes('delete') &&
+    configs('message.timestamp.type') === 'CreateTime' &&
+    // A queue keeps its jobs until they are finished.
+    configs('chronik.queue.enable') !== 'true'
+  return { ms: expires ? ms : Infinity, isAssumed: entries === undefined }
+}
