@@ -6,7 +6,7 @@ import type { Cluster } from '#clients/client/cluster.ts'
 import { Consumer, type ConsumedRecord } from '#clients/client/consumer/consumer.ts'
 import { TopicFollower } from '#clients/client/consumer/topic-follower.ts'
 import { GroupConsumer } from '#clients/client/consumer/group-consumer.ts'
-import { findOffsets, clientPartitionKey, type TopicPartition } from '#clients/client/partition-offsets.ts'
+import { clientPartitionKey, type TopicPartition } from '#clients/client/partition-offsets.ts'
 import { addHttpOptions } from '#commands/cli-common/connect/admin-client.ts'
 import {
   collectRepeatedOption,
@@ -23,6 +23,7 @@ import {
 } from '../consume/consume-plan.ts'
 import { type PositionNotes, positionNotes } from '../notes/position-notes.ts'
 import { withDenyingAcl } from '../consume/denied-topics.ts'
+import { endOffsetsOf } from '../consume/end-offsets.ts'
 import { WhereFilterWarnings } from '../consume/filter-notes.ts'
 import { PendingOffsetsMonitor } from '../consume/pending-offsets.ts'
 import { REJECT_EXIT_CODE, ShareWorker } from '../consume/share-worker.ts'
@@ -42,7 +43,8 @@ import { partitionName } from '#foundation/base/text/partition-name.ts'
 const helpEnd = `
 Prints one value per line until you press Ctrl-C. --json prints whole records, in the format that "chronik produce --json" reads.
 With --group, the command joins that consumer group and resumes from its committed offsets; --from then applies only to partitions
-that have no committed offset. Records of aborted transactions are skipped, and an open transaction is waited for.
+that have no committed offset. Records of aborted transactions are skipped, and an open transaction is waited for. If records were
+deleted before they were read, the exit code is 1.
 
 With --share, the command is a worker of a queue: the members of the share group divide the records among themselves, and a record is
 accepted once it is printed. --exec runs a program for each record instead, with the value on its standard input (or the line that
@@ -127,7 +129,7 @@ export function command(getContext: () => CliContext = realCliContext): Command 
     .option('-p, --partition <number>', 'read only this partition; may be repeated', collectRepeatedOption)
     .option('-n, --max <count>', 'stop after this many records; also --max-messages')
     .addOption(optionAlias('--max-messages <count>', 'max'))
-    .option('-e, --until-end', 'stop at the last stable offsets; with --share, once the queue is empty')
+    .option('-e, --until-end', 'stop after the records that are committed now; with --share, once the queue is empty')
     .option('-g, --group <name>', 'read as a member of this group, and commit what was printed')
     .option('--share <group>', 'work as a member of this share group, and accept what was printed')
     .option('--exec <command...>', 'with --share: run this program for each record')
@@ -193,7 +195,8 @@ async function run(context: CliContext, plan: ConsumePlan, options: ConsumeOptio
       context.say(newGroupNote('creating', 'consumer', plan.group))
     }
     try {
-      const ends = await endsOf(context, cluster, { plan, options }, partitions)
+      const transactions = suggestedCommand(context, options, 'transaction list')
+      const ends = await endOffsetsOf(context, cluster, { plan, listCommand: transactions }, partitions)
       await consume(context, cluster, { plan, options }, partitions, ends)
     } catch (error) {
       if (!(error instanceof KafkaError) || error.error !== 'OFFSET_OUT_OF_RANGE') {
@@ -206,34 +209,6 @@ async function run(context: CliContext, plan: ConsumePlan, options: ConsumeOptio
   })
 }
 
-/**
- * Returns the offsets at which --until-end stops, keyed by `clientPartitionKey`. Prints a note if an open transaction
- * hides later records.
- */
-async function endsOf(
-  context: CliContext,
-  cluster: Cluster,
-  { plan, options }: { readonly plan: ConsumePlan; readonly options: ConsumeOptions },
-  partitions: readonly TopicPartition[],
-): Promise<ReadonlyMap<string, number>> {
-  if (!plan.untilEnd) return new Map()
-  const wanted = partitions.map((partition) => ({ ...partition, at: 'end' as const }))
-  const highWatermarks = await findOffsets(cluster, wanted)
-  const ends =
-    plan.isolation === 'read_committed'
-      ? await findOffsets(cluster, wanted, cluster.requestTimeoutMs, plan.isolation)
-      : highWatermarks
-  const [held, ...others] = ends.filter(({ offset }, i) => offset < highWatermarks[i]!.offset)
-  if (held !== undefined && !plan.quiet) {
-    const more = others.length > 0 ? ` and in ${plural(others.length, 'other partition')}` : ''
-    context.say(
-      `stopping at an open transaction in ${held.topic}-${held.partition} at offset ${held.offset}${more} ` +
-        `(${suggestedCommand(context, options, 'transaction list')} shows it; --uncommitted reads on)`,
-    )
-  }
-  return new Map(ends.map((end) => [clientPartitionKey(end), end.offset]))
-}
-
 async function consume(
   context: CliContext,
   cluster: Cluster,
@@ -241,10 +216,12 @@ async function consume(
   partitions: readonly TopicPartition[],
   endOf: ReadonlyMap<string, number>,
 ): Promise<void> {
+  const gapped = new Set<string>()
+  const notes = notesOf(context, plan, gapped)
   const source =
     plan.group === undefined
-      ? await standaloneSource(context, cluster, plan, partitions)
-      : groupSource(context, cluster, { plan, options, partitions, groupId: plan.group })
+      ? await standaloneSource(cluster, plan, partitions, notes)
+      : groupSource(context, cluster, { plan, options, partitions, notes, groupId: plan.group })
   let stoppedAtMs: number | undefined
   const off = context.onStop(() => {
     const nowMs = context.env.clock.monotonicMs()
@@ -259,6 +236,11 @@ async function consume(
   } finally {
     off()
     await source.close()
+  }
+  if (gapped.size > 0) {
+    throw new Failure(
+      `the output is incomplete: records of ${[...gapped].join(', ')} may have been deleted before they were read`,
+    )
   }
 }
 
@@ -306,6 +288,11 @@ async function print(
       plan.formats.report(record)
       lines.push(plan.print(record))
       count++
+    }
+    // A position also passes markers and deleted records, and is where --from end began. The next run must start there.
+    for (const { position = 0, ...at } of count < plan.max && !mustStop() ? (source.assigned() ?? []) : []) {
+      const key = clientPartitionKey(at)
+      if (position > 0 && position <= (endOf.get(key) ?? Infinity)) next.set(key, { ...at, offset: position })
     }
     if (lines.length > 0) await context.output.write(Buffer.concat(lines))
     if (!context.output.isClosed) await source.printed(next)
@@ -368,22 +355,37 @@ class StallDetector {
   }
 }
 
-/** With --until-end, a recreated topic is an error, because the end offsets are those of the old one. */
-function notesOf(context: CliContext, plan: ConsumePlan): PositionNotes {
+/**
+ * Adds to `gapped` each topic of which records may have been missed. With --until-end, a recreated topic is an error at
+ * once, because the end offsets are those of the old one.
+ */
+function notesOf(context: CliContext, plan: ConsumePlan, gapped: Set<string>): PositionNotes {
   const notes = positionNotes((line) => context.say(line))
-  const onRecreation = ({ topic }: TopicPartition): never => {
-    throw new Failure(`${topic} was deleted and created again before its end was reached`)
+  return {
+    onSkip: (skip) => {
+      gapped.add(skip.topic)
+      notes.onSkip(skip)
+    },
+    onTruncation: (truncation) => {
+      if (truncation.uncertainFrom !== undefined) gapped.add(truncation.topic)
+      notes.onTruncation(truncation)
+    },
+    onRecreation: (recreation) => {
+      if (plan.untilEnd)
+        throw new Failure(`${recreation.topic} was deleted and created again before its end was reached`)
+      gapped.add(recreation.topic)
+      notes.onRecreation(recreation)
+    },
   }
-  return plan.untilEnd ? { ...notes, onRecreation } : notes
 }
 
 async function standaloneSource(
-  context: CliContext,
   cluster: Cluster,
   plan: ConsumePlan,
   partitions: readonly TopicPartition[],
+  notes: PositionNotes,
 ): Promise<Source> {
-  const consumer = new Consumer(cluster, { isolation: plan.isolation, ...notesOf(context, plan) })
+  const consumer = new Consumer(cluster, { isolation: plan.isolation, ...notes })
   const logs = partitions.map(({ topic }) => ({ topicId: cluster.topic(topic)?.topicId }))
   const starts = await resolveStartPositions(cluster, partitions, plan.from, plan.isolation)
   consumer.assign(starts.map((start, i) => ({ ...start, log: logs[i] })))
@@ -405,13 +407,13 @@ function groupSource(
     readonly plan: ConsumePlan
     readonly options: ConsumeOptions
     readonly partitions: readonly TopicPartition[]
+    readonly notes: PositionNotes
     readonly groupId: string
   },
 ): Source {
-  const { plan, options, partitions, groupId } = about
+  const { plan, options, partitions, notes, groupId } = about
   const listCommand = suggestedCommand(context, options, 'transaction list')
   const pending = new PendingOffsetsMonitor(context, plan, groupId, listCommand)
-  const notes = notesOf(context, plan)
   const consumer = new GroupConsumer(cluster, {
     groupId,
     topics: topicsOf(partitions),
@@ -419,6 +421,8 @@ function groupSource(
     autoCommitMs: undefined,
     consumer: {
       isolation: plan.isolation,
+      // Whatever --from says, the records that are left must not be skipped too.
+      onOutOfRange: 'beginning',
       onSkip: notes.onSkip,
       onTruncation: (truncation) => {
         printed.delete(clientPartitionKey(truncation))
