@@ -13,12 +13,12 @@ import {
   aclResourceTypeName,
   formatAclBinding,
   PatternType,
+  Permission,
 } from '#foundation/security/acls/acl-binding.ts'
 import { storedAclHost } from '#foundation/security/acls/acl-host.ts'
 import { AclIndex } from '#foundation/security/acls/acl-index.ts'
 import { ACL_OPERATIONS_BY_RESOURCE, AclResource } from '#foundation/security/acls/acl-operations.ts'
 import { INACTIVE_HOST_PREFIX, isSubnetAcl } from '#foundation/security/acls/subnet-acls.ts'
-import { parseSubnet } from '#foundation/security/acls/subnet.ts'
 import { unmatchableAclProblem } from '#foundation/security/acls/unmatchable-acl.ts'
 import { aclLevelProblem, isUserGroupAcl } from '#foundation/security/acls/user-group-acls.ts'
 import { aclIdentity, aclResourceOf } from './acl-entries.ts'
@@ -115,28 +115,21 @@ async function checkAdditions(
     plan.problems.push(...declaredAclProblems({ at, acl }))
     const tooEarly = aclLevelProblem(acl, level)
     if (tooEarly !== undefined) plan.problems.push(`${at}: ${tooEarly}`)
-    if (isUserGroupAcl(acl) && !requester.isChronik)
-      plan.warnings.add("Kafka's standard authorizer matches no client with a Group: principal")
     if (isSubnetAcl(acl) && !requester.isChronik) plan.warnings.add('Kafka before 4.4 matches no client with a subnet')
-    if (/[^:]\*|:\s|,\s*(User|Group):/.test(acl.principal)) {
-      plan.warnings.add(`${at}: "${acl.principal}" matches only a client of exactly that name`)
-    }
-    const doubt = likelyMistakeIn(acl)
-    if (doubt !== undefined) plan.warnings.add(`${at}: ${doubt}`)
+    const doubt = likelyMistakeIn(acl, requester.isChronik)
+    if (doubt === undefined) continue
+    // An Allow that matches nothing is noticed as soon as a client needs it. A Deny is not.
+    if (acl.permission === Permission.deny) plan.needs('open-access', `${at}: this Deny may not apply: ${doubt}`)
+    else plan.warnings.add(`${at}: ${doubt}`)
   }
 }
 
-function likelyMistakeIn({
-  principal,
-  host,
-  resourceType,
-  resourceName,
-  patternType,
-  operation,
-}: AclBinding): string | undefined {
+function likelyMistakeIn(acl: AclBinding, isChronik: boolean): string | undefined {
+  const { principal, resourceType, resourceName, patternType, operation } = acl
+  if (isUserGroupAcl(acl) && !isChronik) return "Kafka's standard authorizer matches no client with a Group: principal"
+  if (/[^:]\*|:\s|,\s*(User|Group):/.test(principal)) return `"${principal}" matches only a client of exactly that name`
   if (/\$\{|\{\{/.test(principal + resourceName))
     return 'a cluster file expands no variables, so this name is taken as it is'
-  if (parseSubnet(host)?.hasHostBits === true) return `${host} matches its whole subnet`
   if (resourceName.includes(ACL_WILDCARD) && (resourceName !== ACL_WILDCARD || patternType === PatternType.prefixed)) {
     return `* in ${resourceName} is not a wildcard; use "prefix: true" with a name without *`
   }

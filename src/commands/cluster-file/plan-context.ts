@@ -31,8 +31,8 @@ export interface ApplyRequest {
    */
   readonly claimsSuperuser?: boolean
   /**
-   * How to treat a password that can't be compared. `set`: as changed. `keep`: as unchanged. `compare`: as unchanged,
-   * but the plan fails if its user gains access. With `skip`, no password is compared.
+   * How to treat a password that can't be compared. `set`: as changed. `keep`: as unchanged. `compare`: the plan
+   * fails. With `skip`, no password is compared.
    */
   readonly passwords: 'compare' | 'set' | 'keep' | 'skip'
 }

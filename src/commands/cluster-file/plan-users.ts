@@ -2,7 +2,7 @@
 // so a password is compared by authenticating.
 //
 // `passwords` says how to treat a password that can't be compared. `set` treats it as changed, and `keep` as unchanged.
-// `compare` is like `keep`, but the plan fails if the user gains access. With `skip`, no password is compared.
+// With `compare`, the plan fails, because an old password must not stay valid unnoticed. With `skip`, no password is compared.
 // `isDevelopment` fits the files to a development cluster.
 
 import { checkPassword, listUsers } from '#clients/client/admin/users.ts'
@@ -33,9 +33,8 @@ export async function planUsers(
   const uncompared = [...spec.users].filter((_, i) => compared[i] === 'uncompared')
   for (const [user, { at }] of uncompared) {
     const text = `${at}: the password of ${user} can't be compared without SCRAM on this listener`
-    if (context.passwords === 'compare' && gainsAccess(user)) {
-      plan.problems.push(`${text}, and an old one would gain access; add --set-passwords or --keep-passwords`)
-    } else plan.warnings.add(`${text}, so it is left as it is; --set-passwords sets it`)
+    if (context.passwords === 'compare') plan.problems.push(`${text}; add --set-passwords or --keep-passwords`)
+    else plan.warnings.add(`${text}, so it is left as it is; --set-passwords sets it`)
   }
   const changes = compared.filter((change) => typeof change === 'object')
   let count = existing.size

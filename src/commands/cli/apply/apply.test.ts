@@ -57,6 +57,7 @@ test('a file is planned, executed, checked and exported, and the export makes an
   )
   await refuses(`schemas: { new: { schema: ${record('New', 'Unknown')} } }`, /a.yaml:1: new: invalid schema/)
   await refuses('acls: [{ principal: User:a, deny: read, topic: a* }]', /would match no topic/)
+  await refuses('acls: [{ principal: "User:{{ name }}", deny: read, topic: a }]', /Deny may not apply[^]*open-access/)
   await refuses('acls: [{ principal: User:a, deny: read, group: a* }]', /--allow open-access/)
   await refuses('topics: {}', /jobs would be deleted, but it is the target of topic later/, '--prune topics:jobs')
   await refuses('topics: {}', /of queue jobs[^]*of group workers/, '--prune topics:dlq.jobs')
@@ -124,14 +125,13 @@ test('each way of locking out the caller needs consent, and so does opening a re
   assert.equal((await run('apply a.yaml --check', 'topics: {}')).code, 2)
 })
 
-test("a password that can't be compared gains no access without a decision", async () => {
+test("a password that can't be compared needs a decision", async () => {
   const { applies, refuses } = await start({ 'sasl.enabled.mechanisms': 'SCRAM-SHA-256' })
   const user = 'users: { a: { passwordEnv: FIRST, mechanisms: SCRAM-SHA-512 } }'
   const granting = (topic: string): string => `${user}\nacls: [{ principal: User:a, allow: read, topic: ${topic} }]`
   await applies(user)
   assert.match(await applies('acls: [{ principal: Group:a, deny: read, topic: a }]'), /^warning: .*Group:a/)
-  assert.match(await applies(user), /password of a can't be compared/)
-  await refuses(granting('x'), /an old one would gain access/)
+  await refuses(user, /password of a can't be compared.*--set-passwords or --keep-passwords/)
   assert.match(await applies(granting('x'), '--keep-passwords'), /applied 1 change/)
   assert.match(await applies(granting('y'), '--set-passwords'), /applied 2 changes/)
 })
