@@ -14,7 +14,7 @@ import type { DecodedKeyAndValue, RecordPart } from '#foundation/schemas/records
 import type { KeyValueFormats, DecodedPrimitiveKeyAndValue } from '#foundation/schemas/records/primitives.ts'
 import { decodeValidUtf8 } from '#commands/cli-common/text-encoding.ts'
 
-/** The defaults for every record, which a JSON record can override. */
+/** What the command line gives every record. */
 export interface RecordDefaults {
   readonly topic: string
   readonly partition: number | undefined
@@ -122,6 +122,11 @@ export function recordFromJson(text: string, line: number, defaults: RecordDefau
   // A copy's partition only says where it was, so --partition comes first.
   const isOverridden = defaults.repartition === true || (copiedFrom !== undefined && defaults.partition !== undefined)
   const partition = (isOverridden ? undefined : fields.get('partition')) ?? defaults.partition
+  if (partition !== (defaults.partition ?? partition)) {
+    throw wrong(
+      `"partition": ${JSON.stringify(partition)} contradicts --partition; omit it, or add --repartition to ignore the field`,
+    )
+  }
   if (fields.has('exactTimestamp') && Math.abs(Number(fields.get('timestamp'))) === Number.MAX_SAFE_INTEGER) {
     throw wrong('a timestamp beyond 2^53 cannot be produced; change "timestamp", or remove "exactTimestamp"')
   }

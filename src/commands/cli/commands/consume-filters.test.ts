@@ -54,7 +54,7 @@ test('keys and values of the standard serializers are written, filtered, printed
   const refused = await chronik.run('produce counts -k : --key-format int32', { input: '2147483648:a\n' })
   assert.match(refused.said, /line 1: the key "2147483648" is not a valid int32/)
   const text = await chronik.run('produce counts -k : --value-format double', { input: '7:1\n' })
-  assert.match(text.said, /warning: sending keys as plain text.*--key-format int64/)
+  assert.match(text.said, /^the key is plain text.*--key-format int64/)
 })
 
 test('a key condition with a missing or wrong format suggests a fix and reports the records that were not tested', async () => {
@@ -74,5 +74,5 @@ test('a JSON record that contradicts itself or the options is not accepted silen
   const both = await chronik.run('produce orders --json', { input: '{"key":"a","keyBase64":"Yg=="}' })
   assert.match(both.said, /give either "key" or "keyBase64"/)
   const moved = await chronik.run('produce orders --json -p 1', { input: '{"value":"a","partition":0}' })
-  assert.match(moved.said, /"partition": 0 overrides --partition/)
+  assert.match(moved.said, /"partition": 0 contradicts --partition/)
 })

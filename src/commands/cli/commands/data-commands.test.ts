@@ -45,7 +45,7 @@ test('consume prints what produce sent: values, keys and JSON, from any start po
 })
 
 test('a topic can be copied as JSON lines', async () => {
-  await run('topic create source')
+  for (const topic of ['source', 'copy']) await run(`topic create ${topic} -c retention.ms=-1`)
   const input = [
     '{"key": "k", "value": {"n": 1}, "timestamp": 1000}\n{"valueBase64": "/wA=", "headers": {"h": null}}\n',
   ]

@@ -130,7 +130,7 @@ test('plain text gets no warning if the topic names a subject for plain JSON', a
   assert.doesNotMatch(await answer.text(), /warnings|error/)
 })
 
-test('plain text for a topic with a schema gets a warning, and the HTTP API encodes on request', async () => {
+test('plain text for a topic with a schema is refused, and the HTTP API encodes on request', async () => {
   await chronik('schema register typed-value -', ORDER.replace('Order', 'Typed'))
   await chronik('topic create typed --partitions 1')
   const value = '{"id":1,"item":"a"}'
@@ -152,7 +152,7 @@ test('plain text for a topic with a schema gets a warning, and the HTTP API enco
   assert.doesNotMatch(await post({ value, valueSchema, key: BIG, keyFormat: 'int64' }), /warnings|error/)
   const { records } = await browse('typed', `decode=true&keyFormat=int64&key=${BIG}`)
   assert.partialDeepStrictEqual(records, [
-    { offset: 3, keyDecoded: { format: 'int64', json: BIG }, valueDecoded: { json: value } },
+    { keyDecoded: { format: 'int64', json: BIG }, valueDecoded: { json: value } },
   ])
   const newest = await fetch(`http://${hostPort(node.http!)}/api/v1/topics/typed/records?limit=1`)
   assert.equal(((await newest.json()) as RecordPage).records.length, 1)

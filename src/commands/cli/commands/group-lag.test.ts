@@ -86,7 +86,7 @@ test('partitions without a commit are listed and counted, not left out', async (
 
   const idle = chronik.start('consume three --group idle --from end')
   await cluster.pass(10_000)
-  assert.equal(await uncommitted('idle'), 3)
+  assert.equal(await uncommitted('idle'), 2)
   idle.stop()
   await idle.result()
 })

@@ -74,7 +74,7 @@ test('a document is never cut into lines, and --whole sends it as one record', a
 })
 
 test('a record that is past the retention is refused, also before its topic exists', async () => {
-  const input = '{"value":"new"}\n{"value":"old","timestamp":"2001-01-01"}\n'
+  const input = '{"key":"a","value":"new"}\n{"key":"b","value":"old","timestamp":"2001-01-01"}\n'
   const missing = await chronik.run('produce aged --json', { input, isFile: true })
   assert.match(missing.said, /^line 2: .* retention of aged \(7 days\).*"chronik topic create .*\nnothing was written$/)
   assert.doesNotMatch(await chronik.out('topic list'), /aged/)
@@ -83,7 +83,11 @@ test('a record that is past the retention is refused, also before its topic exis
   assert.match(piped.said, /^line 2: .*"chronik topic alter [^]*1 record written/)
   assert.deepEqual([missing.code, piped.code, await chronik.out('consume aged --until-end')], [1, 1, 'new\n'])
   await chronik.out('produce aged --json --allow-expired', { input })
-  for (const [i, config] of ['retention.ms=-1', 'message.timestamp.type=LogAppendTime'].entries()) {
+  for (const [i, config] of [
+    'retention.ms=-1',
+    'cleanup.policy=compact',
+    'message.timestamp.type=LogAppendTime',
+  ].entries()) {
     await chronik.out(`topic create kept-${i} --config ${config}`)
     await chronik.out(`produce kept-${i} --json`, { input })
   }

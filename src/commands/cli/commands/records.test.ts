@@ -125,7 +125,7 @@ test('the last records, several topics, patterns, and a format', async () => {
 })
 
 test('trim deletes the oldest records after confirmation', async () => {
-  await run('topic create stale -p 2')
+  await run('topic create stale -p 2 -c retention.ms=-1')
   await run('produce stale -p 0 --json', {
     input: [1, 2, 3, 4].map((n) => `{"value":"${n}","timestamp":"2026-01-0${n}T12:00Z"}`),
   })

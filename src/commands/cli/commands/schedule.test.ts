@@ -12,6 +12,7 @@ test('records are scheduled, listed, replaced, cancelled and delivered', async (
   assert.match(first.said, /2 records.* written to mail, due in 20s/)
   await cli.out('produce mail --delay 10s --id a --transaction', { input: 'new\n' })
   await cli.out('produce mail-scheduled --at tomorrow --id \u001b[2J', { input: 'late\n' })
+  assert.match((await cli.run('produce mail --at -1h', { input: 'early\n' })).said, /has passed; give a later time/)
   await cli.out('produce mail --delay 1d --id c', { input: 'unwanted\n' })
   assert.match(await cli.out('schedule list'), /mail-scheduled +mail +4 +0 +0/)
   const listed = await cli.run('schedule list mail --max 3')

@@ -29,7 +29,7 @@ test('a committed input can be read at once, and markers count neither as lag no
   await chronik.out('consume whole --group readers --max 1')
   assert.partialDeepStrictEqual(await progress(), [{ ...place, committed: 1, lag: 3 }])
   await chronik.out('consume whole --group readers --until-end')
-  assert.partialDeepStrictEqual(await progress(), [{ ...place, committed: 6, lag: 0 }])
+  assert.partialDeepStrictEqual(await progress(), [{ ...place, committed: 7, lag: 0 }])
 })
 
 test('an invalid line, a refused record, Ctrl-C and a slow input each commit nothing', async () => {

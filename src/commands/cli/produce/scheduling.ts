@@ -42,6 +42,9 @@ function durationMsOf(text: string | undefined, option: string): number | undefi
   return duration?.timeMs
 }
 
+/** A time that passed longer ago is a mistake, such as today's 08:00 for tomorrow's, and a delivery can't be undone. */
+const LATE_MS_MAX = 300_000
+
 export class InputScheduler {
   readonly #context: CliContext
   readonly #options: SchedulingOptions
@@ -63,7 +66,10 @@ export class InputScheduler {
     this.#ttlMs = durationMsOf(options.deduplicate, '--deduplicate')
     if (options.at !== undefined) {
       const atMs = parseTimeOptionMs(options.at, '--at', context)
-      if (atMs < clock.nowMs()) context.say(`warning: ${formatLocalTime(atMs)} has passed, so the records are due now`)
+      // A repeating schedule may count from a past time.
+      if (atMs < clock.nowMs() - LATE_MS_MAX && this.#repeat === undefined) {
+        throw usageError(`--at: ${formatLocalTime(atMs)} has passed; give a later time, or --at now`)
+      }
       this.#dueMs = () => atMs
     } else {
       const delayMs = durationMsOf(options.delay, '--delay')
