@@ -31,7 +31,7 @@ export const acceptedApplyCases: readonly AcceptedValuesCase[] = [
       const { containers, volumes } = rendered.one('Job', 'log-apply').template.spec
       assert.equal(
         containers[0]?.args?.join(' '),
-        'apply --execute --prune=acls --allow=topic-deletion /etc/chronik/apply/helm-values.yaml',
+        'apply --execute --set-passwords --prune=acls --allow=topic-deletion /etc/chronik/apply/helm-values.yaml',
       )
       assert.match(JSON.stringify(volumes), /"path":"schemas\/a.avsc".*"key":"alice","path":"secrets\/alice"/)
       assert.match(JSON.stringify(rendered.one('NetworkPolicy').spec), /chronik-apply/)

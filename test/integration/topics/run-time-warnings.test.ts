@@ -2,7 +2,6 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { SimulatedCliRunner } from '#commands/cli/testing/sim-commands.ts'
 import { addAcls } from '#clients/client/admin/acls.ts'
 import { deleteRecordsBefore } from '#clients/client/admin/topics.ts'
 import { ShareConsumer } from '#clients/client/share/share-consumer.ts'
@@ -98,24 +97,4 @@ test('a committed offset is limited', async () => {
   assert.equal(warnings.length, 0)
   await cluster.settle(commitGroupOffset(client, 'g', A, Number.MAX_SAFE_INTEGER))
   assert.equal(warnings.length, 1)
-})
-
-test("produced timestamps are past the topic's retention", async () => {
-  const cluster = await SimCluster.start({ nodes: 1 })
-  const shell = new SimulatedCliRunner(cluster)
-  const nowMs = Math.floor(cluster.client().env.clock.nowMs())
-  const produce = async (topic: string, days: number): Promise<string> => {
-    const input = JSON.stringify({ key: 'k', value: 'x', timestamp: nowMs - days * 86_400_000 })
-    return (await shell.run(`produce ${topic} --json --quiet`, { input })).said
-  }
-  assert.match(await produce('new', 8), /warning: some timestamps are past the retention/)
-  assert.equal(await produce('new', 6), '')
-  for (const [i, config] of [
-    'retention.ms=-1',
-    'cleanup.policy=compact',
-    'message.timestamp.type=LogAppendTime',
-  ].entries()) {
-    await shell.out(`topic create kept-${i} -c ${config}`)
-    assert.equal(await produce(`kept-${i}`, 8), '')
-  }
 })

@@ -10,7 +10,7 @@
 {{- if gt (len (toJson $files)) 1000000 }}
 {{- fail "The cluster files exceed the 1 MB of a ConfigMap. Run chronik apply from your pipeline instead." }}
 {{- end }}
-{{- $args := list "apply" "--execute" }}
+{{- $args := list "apply" "--execute" "--set-passwords" }}
 {{- range $apply.prune }}{{ $args = append $args (print "--prune=" .) }}{{ end }}
 {{- range $apply.allow }}{{ $args = append $args (print "--allow=" .) }}{{ end }}
 {{- $data := dict }}
