@@ -142,6 +142,7 @@ export function chartSchemaText(): string {
           name: matching('.'),
           keySecret: text,
           keep: { ...whole, minimum: 1 },
+          args: list,
         }),
         monitoring: exactly({
           serviceMonitor: exactly({ enabled: isOn, labels: textMap, basicAuthSecret: text }),

@@ -122,6 +122,8 @@ backup:
   keySecret: ""
   # The number of complete backups to keep.
   keep: 2
+  # More options of `chronik backup` or `chronik restore`, such as --expired=keep.
+  args: []
 
 # A pod that copies another Kafka or Chronik cluster into this one, at the same offsets (docs/guides/link.md).
 link:

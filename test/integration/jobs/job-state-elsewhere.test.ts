@@ -69,17 +69,17 @@ async function restore({ cluster }: App, copy: MemoryStore, options: Partial<Res
 
 test('a restore keeps the states, and calls no job completed whose dead letter may be missing', async () => {
   const old = await start()
-  for (const name of ['whole', 'trimmed', 'alone', 'renamed']) await run(old, name, JOBS)
+  for (const name of ['whole', 'trimmed', 'renamed']) await run(old, name, JOBS)
   await run(old, 'flawless', ['good'])
   await trim(old, 'trimmed', 1)
   const app = await start()
   await restore(app, await (await backupsOf(old))(), {
-    topics: ['whole', 'dlq.whole', 'trimmed', 'dlq.trimmed', 'alone', 'renamed', 'dlq.renamed', 'flawless'],
+    topics: ['whole', 'trimmed', 'renamed', 'flawless'],
     renames: new Map([['renamed', 'other']]),
   })
   assert.equal(await statesOf(app, 'trimmed'), TRIMMED)
   assert.equal(await statesOf(app, 'whole'), WHOLE)
-  assert.equal(await statesOf(app, 'alone'), WITHOUT_LETTERS)
+  assert.equal(await statesOf(app, 'other'), WITHOUT_LETTERS)
   assert.equal(await statesOf(app, 'other', JOBS.length, 'renamed'), WITHOUT_LETTERS)
   assert.equal(await statesOf(app, 'flawless', 1), 'completed, 0 failed')
   await run(app, 'trimmed', ['bad', 'good'])
@@ -96,13 +96,13 @@ test('dead letters of an earlier or a later time than the group stand in for no 
   const late = await backUp()
 
   const behind = await start()
-  await restore(behind, late, { topics: ['q'] })
   await restore(behind, early, { topics: ['dlq.q'] })
+  await restore(behind, late, { topics: ['q'], skipsExisting: true })
   assert.equal(await statesOf(behind, 'q'), 'unknown failed unknown unknown completed, 1 failed')
 
   const ahead = await start()
-  await restore(ahead, early, { topics: ['q'] })
   await restore(ahead, late, { topics: ['dlq.q'] })
+  await restore(ahead, early, { topics: ['q'], skipsExisting: true })
   assert.match(await statesOf(ahead, 'q', 3), /^completed failed completed,/)
   // The group's second failure is another one here, and gets no dead letter.
   await run(ahead, 'q', ['good', 'bad'], { deadLetterTopic: null })

@@ -103,7 +103,12 @@ test('a restored schedule topic is paused, follows its renamed target, and has i
 
   const cluster = await SimCluster.start({ nodes: 1 })
   await cluster.pass(200_000 + 1000)
-  const run = await newRestoreRun(cluster, copy, { renames: new Map([[JOBS, 'renamed']]) })
+  const run = await newRestoreRun(cluster, copy, {
+    renames: new Map([
+      [JOBS, 'renamed'],
+      [SCHEDULED, SCHEDULED],
+    ]),
+  })
   const { schedules } = await cluster.settle(run.run(await cluster.settle(run.plan())), 60_000)
   assert.deepEqual(schedules, [
     'jobs-scheduled is paused; to deliver its schedules to renamed, ' +

@@ -69,7 +69,12 @@ test('after a restore under another name, an id follows its job to another offse
 
   const cluster = await SimCluster.start({ nodes: 1, config })
   await cluster.pass(130_000)
-  const run = await newRestoreRun(cluster, copy, { renames: new Map([[JOBS, 'renamed']]) })
+  const run = await newRestoreRun(cluster, copy, {
+    renames: new Map([
+      [JOBS, 'renamed'],
+      [SCHEDULED, SCHEDULED],
+    ]),
+  })
   await cluster.settle(run.run(await cluster.settle(run.plan())), 60_000)
   const client = cluster.client()
   await cluster.settle(produceAll(client, { topic: 'renamed', key: null, value: Buffer.from('other') }))

@@ -149,7 +149,10 @@ test('a restore brings back invalid records and schedules, and names the subject
   assert.deepEqual(await probe(whole, 'orders'), VALIDATES)
   const topics = ['orders', 'framed', 'warned', 'keyed']
   const renames = new Map(topics.map((name) => [name, `${name}2`]))
-  assert.deepEqual(await restore(whole, { topics, renames }), ['framed2 framed2-value', 'keyed2 keyed2-<record name>'])
+  assert.deepEqual(await restore(whole, { topics, renames, skipsExisting: true }), [
+    'framed2 framed2-value',
+    'keyed2 keyed2-<record name>',
+  ])
   assert.deepEqual(await valuesOf(whole, 'orders2'), [BAD, GOOD])
   assert.deepEqual(await probe(whole, 'orders2'), VALIDATES)
 

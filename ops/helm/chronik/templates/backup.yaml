@@ -3,6 +3,7 @@
 {{- with $backup.store }}{{ $args = append $args (print "--store=" .) }}{{ end }}
 {{- if $backup.keySecret }}{{ $args = append $args "--key-file=/etc/chronik/backup/key" }}{{ end }}
 {{- if eq $backup.run "backup" }}{{ $args = append $args (print "--keep=" (int $backup.keep)) }}{{ end }}
+{{- $args = concat $args ($backup.args | default list) }}
 {{- $env := include "chronik.storeVariables" (include "chronik.settings" . | fromJson) | trim }}
 {{- $resources := fromYaml "{ requests: { cpu: 100m, memory: 512Mi }, limits: { memory: 512Mi } }" }}
 {{- $pod := dict "root" . "name" $backup.run "args" $args "env" $env "resources" $resources "secret" $backup.keySecret "secretFolder" "backup" }}
