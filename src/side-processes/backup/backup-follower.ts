@@ -13,7 +13,7 @@ import {
   UnreadablePartition,
 } from '#side-processes/cluster-reader/broker-partition-fetcher.ts'
 import type { BackupPositions } from './positions.ts'
-import { UNPROVEN_REMEDY } from './topic-cleanup.ts'
+import { lackingTombstonesText, UNPROVEN_REMEDY } from './topic-cleanup.ts'
 
 /**
  * A broker with thousands of partitions scans all of them on every fetch, so the backup fetches about once a second,
@@ -68,6 +68,8 @@ export class BackupFollower {
   readonly #stale = new WeakSet<ContinuousPartition>()
   /** When the cluster last denied access to each topic, on the monotonic clock. */
   readonly #deniedMs = new Map<string, number>()
+  /** The partitions whose last recopy in this run may lack tombstones. */
+  readonly #unproven = new WeakSet<ContinuousPartition>()
 
   constructor(options: BackupFollowerOptions) {
     this.#host = {
@@ -87,6 +89,8 @@ export class BackupFollower {
       take: (partition, fetched, askedMs) => {
         const { upToMs } = partition
         const piece = partition.take(fetched, askedMs)
+        if (piece?.isUnproven === true) this.#unproven.add(partition)
+        else if (piece?.isUnproven === false) this.#unproven.delete(partition)
         if (piece !== undefined) options.take(piece, partition, upToMs)
       },
       outOfRange: (partition, { logStart }) => {
@@ -172,12 +176,13 @@ export class BackupFollower {
     return { stale, currentMs }
   }
 
-  /** One problem for each partition that is not being read. */
+  /** One problem for each partition that is not being read, or that a restore would refuse. */
   get problems(): readonly BackupProblem[] {
     const nowMs = this.#clock.monotonicMs()
     return [...this.#follower.partitions.values()].flatMap((partition): BackupProblem[] => {
       const refusal = this.#persistentProblemOf(partition)
       if (refusal !== undefined) return [{ text: refusal, isLasting: true }]
+      if (this.#unproven.has(partition)) return [{ text: lackingTombstonesText(partition.topic), isLasting: true }]
       const staleMs = nowMs - (partition.fetchedMs ?? this.#addedMs.get(partition)!)
       if (staleMs < STALE_MS) return []
       const text = `partition ${partition.name} has not been read for ${Math.round(staleMs / 1000)} s`

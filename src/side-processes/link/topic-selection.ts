@@ -23,7 +23,7 @@ export interface SelectionProblem {
   readonly message: string
 }
 
-export class TopicSelection {
+export class LinkTopicSelection {
   readonly #cluster: Cluster
   readonly #patterns: TopicPatterns
   /** A companion stays selected when its tie ends, because it still has its owner's records. */

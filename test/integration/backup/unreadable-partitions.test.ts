@@ -6,6 +6,7 @@ import { fetch } from '#foundation/protocol/messages/fetch.ts'
 import { BackedUpCluster, valuesInBackup } from '#node/server/testing/backed-up.ts'
 import { rewriteResponses, writeBatch } from '#node/server/testing/linked.ts'
 import { SimCluster } from '#node/server/testing/sim-cluster.ts'
+import { ContinuousPartition } from '#side-processes/backup/continuity.ts'
 
 /** Starts a cluster whose topics `bad` and `good` each have a record that the backup lacks. */
 async function behind() {
@@ -49,4 +50,18 @@ test('a single run names a partition whose batch stays corrupt', async () => {
   })
   await assert.rejects(once(), /incomplete:\npartition bad-0 .*offset 0 has a wrong CRC$/)
   assert.deepEqual(await stored(), ['good'])
+})
+
+test('a single run names a topic whose recopy may lack tombstones', async (t) => {
+  const { once } = await behind()
+  const take: ContinuousPartition['take'] = Reflect.get(ContinuousPartition.prototype, 'take')
+  t.mock.method(
+    ContinuousPartition.prototype,
+    'take',
+    function (this: ContinuousPartition, ...args: Parameters<typeof take>) {
+      const piece = take.apply(this, args)
+      return piece && { ...piece, isUnproven: this.topic === 'bad' }
+    },
+  )
+  await assert.rejects(once(), /incomplete:\ndeleted keys of bad may return in a restore[^\n]*$/)
 })

@@ -9,6 +9,8 @@ import { createTopic } from '#clients/client/admin/topics.ts'
 import { setPassword } from '#clients/client/admin/users.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
 import { readStoredBatches } from '#clients/client/consumer/stored-batches.ts'
+import { Producer } from '#clients/client/producer/producer.ts'
+import { LINK_STATE_TOPIC } from '#foundation/base/features/link-status.ts'
 import { type AclBinding, PatternType, Permission } from '#foundation/security/acls/acl-binding.ts'
 import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
 import { LinkedClusters } from '#node/server/testing/linked.ts'
@@ -17,7 +19,7 @@ import { syncGroupConfigs, syncQueueConfigs } from '#side-processes/link/metadat
 import { syncRevocations } from '#side-processes/link/metadata/revocations.ts'
 import type { LinkMetadataSyncOptions } from '#side-processes/link/metadata/scope.ts'
 import { TopicPlanner } from '#side-processes/link/metadata/topic-planner.ts'
-import { TopicSelection } from '#side-processes/link/topic-selection.ts'
+import { LinkTopicSelection } from '#side-processes/link/topic-selection.ts'
 
 const OPEN = {
   'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
@@ -40,7 +42,7 @@ async function started(selected: readonly string[], configs: readonly Record<str
   const pair = await LinkedClusters.start({ config: configs[0]! }, { config: configs[1]! })
   const { from, to, settle } = pair
   const patterns = { isMatched: (name: string) => selected.includes(name), isExcluded: () => false }
-  const topicSelection = new TopicSelection(from, patterns)
+  const topicSelection = new LinkTopicSelection(from, patterns)
   const scope = { ...pair.process(), sourceClusterId: 'source', topicSelection, includesTopic: topicSelection.includes }
   return {
     pair,
@@ -187,4 +189,32 @@ test('a topic that was frozen before the link began stays frozen, and a later wr
   assert.equal(await sync(syncAcls, { linked: [] }), '')
   await settle(addAcls(from, [acl('fenced', deny)]))
   assert.match(await sync(syncAcls, { linked: ['frozen', 'fenced'] }), /^warning .*topic fenced: not copied.*$/)
+})
+
+test('the stored entries of revocations and configs keep their meaning', async () => {
+  const { from, to, settle, create, link, sync, overridesHere } = await started(['jobs'])
+  const [group, topic] = [
+    { type: 'group', name: 'g' },
+    { type: 'topic', name: 'jobs' },
+  ] as const
+  await create('jobs', { 'chronik.queue.enable': 'true' })
+  await link()
+  await settle(alterConfig(from, group, { 'share.isolation.level': 'read_uncommitted' }))
+  await settle(alterConfig(to, group, { 'share.isolation.level': 'read_committed' }))
+  await settle(alterConfig(to, topic, { 'chronik.queue.attempts': '3' }))
+  await settle(revokeUser(to, 'alice', 1))
+  await settle(createTopic(to, { name: LINK_STATE_TOPIC, partitions: 1, configs: { 'cleanup.policy': 'compact' } }))
+  const producer = new Producer(to, { idempotent: false })
+  for (const key of [
+    '1 group-config source BUVsx5V-w9nhr1yFYQUWE3ppu_Mxaa286jPo7LyqcRU',
+    '1 topic-config source FRHSkEW4gN9s9o9JG-DubHHEBY9HKdR8U-YMAX6l0z8',
+    '1 revocation source GNsa2tC2HHs1nDgvAgldj2ki9opus3wrNE9tBf_Qk6U',
+  ]) {
+    await settle(producer.send({ topic: LINK_STATE_TOPIC, key: Buffer.from(key), value: new Uint8Array(0) }))
+  }
+  producer.abort()
+  for (const round of [syncGroupConfigs, syncQueueConfigs, syncRevocations]) await sync(round, { linked: ['jobs'] })
+  assert.equal(await overridesHere(group), 'share.isolation.level=read_uncommitted')
+  assert.doesNotMatch(await overridesHere(topic), /attempts/)
+  assert.deepEqual(await settle(listRevocations(to)), [])
 })

@@ -12,7 +12,7 @@ import { Cluster } from '#clients/client/cluster.ts'
 import { retryKafkaRequest } from '#clients/client/retrying.ts'
 import { LinkError, type TransactionsMode } from '#side-processes/link/link-types.ts'
 import type { LinkScope } from '#side-processes/link/metadata/scope.ts'
-import { type TopicPatterns, TopicSelection } from '#side-processes/link/topic-selection.ts'
+import { type TopicPatterns, LinkTopicSelection } from '#side-processes/link/topic-selection.ts'
 import { fetch } from '#foundation/protocol/messages/fetch.ts'
 import { describeCluster } from '#foundation/protocol/messages/describe-cluster.ts'
 import { describeLinksApi } from '#foundation/protocol/messages/link.ts'
@@ -51,7 +51,7 @@ export type LinkDataKind = (typeof PARTS)[number]
 export const isDataKindCopied = ({ skip = [] }: LinkCommandOptions, part: LinkDataKind): boolean =>
   !skip.includes(part) && !(part === 'group-configs' && skip.includes('groups'))
 
-export type SelectedLinkScope = LinkScope & { readonly topicSelection: TopicSelection }
+export type SelectedLinkScope = LinkScope & { readonly topicSelection: LinkTopicSelection }
 
 export function addLinkSourceOptions(command: Command): Command {
   return command
@@ -247,7 +247,7 @@ export async function withBothClusters<T>(
         )
       }
       const includesGroup = (): boolean => isDataKindCopied(options, 'groups')
-      const topicSelection = new TopicSelection(source, patterns)
+      const topicSelection = new LinkTopicSelection(source, patterns)
       await topicSelection.refresh()
       return action({
         source,

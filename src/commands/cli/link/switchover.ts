@@ -61,7 +61,7 @@ import {
 import { isRegistryInImportMode, endRegistryImportMode, uncopiedRegistryProblem } from './schemas.ts'
 import { linkOptionsOf } from './start.ts'
 import { failoverCaution, transactionParagraphs } from './transactions.ts'
-import { TopicSelection } from '#side-processes/link/topic-selection.ts'
+import { LinkTopicSelection } from '#side-processes/link/topic-selection.ts'
 import { readLinkStates } from '#side-processes/link/link-state.ts'
 import { isLinked, reportedLinkLag, LinkPhase } from '#foundation/base/features/topic-link.ts'
 
@@ -181,7 +181,7 @@ export function failoverAction(context: LinkCliContext, options: SwitchoverOptio
   const patterns = topicPatternsOf(options)
   return withDestinationCluster(context, options, async (destination) => {
     const { topics, reports } = await readLinkStates(destination)
-    const selection = new TopicSelection(destination, patterns)
+    const selection = new LinkTopicSelection(destination, patterns)
     const includesTopic = selection.includes
     const left = options.topic === undefined ? [] : await selectCompanions(selection)
     const chosen = topics.filter((link) => isLinked(link) && includesTopic(link.name))
@@ -219,7 +219,7 @@ export function failoverAction(context: LinkCliContext, options: SwitchoverOptio
 }
 
 /** Returns a failure as a notice, because it must not stop a failover. */
-async function selectCompanions(selection: TopicSelection): Promise<LinkNotice[]> {
+async function selectCompanions(selection: LinkTopicSelection): Promise<LinkNotice[]> {
   try {
     await selection.refresh()
     return []

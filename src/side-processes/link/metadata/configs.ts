@@ -23,8 +23,6 @@ type Overrides = ReadonlyMap<string, string>
 /** The overrides of each group or topic. */
 type Configured = Map<string, Overrides>
 
-const NONE: Overrides = new Map()
-
 const isQueueConfig = (name: string): boolean => name.startsWith('chronik.queue.')
 /** The route copier merges this list entry by entry, because it may also name the destination's own topics. */
 const isCopiedGroupConfig = (name: string): boolean => name !== DEAD_LETTER_TOPICS_CONFIG
@@ -201,7 +199,8 @@ export async function syncQueueConfigs(
     wanted.set(topic, only(overrides, isQueueConfig))
     const configs = Object.fromEntries(overrides)
     const all = new Map(Object.entries(topicSelection?.withFormerSources(topic, configs) ?? configs))
-    const missing = existing.has(topic) ? missingGuards(all, existing.get(topic)!) : NONE
+    if (!existing.has(topic)) continue
+    const missing = missingGuards(all, existing.get(topic)!)
     if (missing.size > 0) guards.set(topic, missing)
   }
   await sync.follow(wanted, new Map(Array.from(existing, ([topic, all]) => [topic, only(all, isQueueConfig)])))

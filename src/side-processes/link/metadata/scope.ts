@@ -3,14 +3,14 @@
 import type { LinkProblem } from '#foundation/base/features/link-report.ts'
 import { KafkaError } from '#clients/client/client-error.ts'
 import { LinkError, type LinkOptions } from '../link-types.ts'
-import type { TopicSelection } from '../topic-selection.ts'
+import type { LinkTopicSelection } from '../topic-selection.ts'
 
 export type LinkClusters = Pick<LinkOptions, 'source' | 'destination'>
 
 export interface LinkScope extends LinkClusters, Pick<LinkOptions, 'includesTopic' | 'includesGroup' | 'selection'> {
   readonly sourceClusterId: string
   /** Knows the companions among the topics of `includesTopic`. */
-  readonly topicSelection?: TopicSelection
+  readonly topicSelection?: LinkTopicSelection
 }
 
 export interface LinkMetadataSyncResult {
