@@ -124,7 +124,10 @@ class Scenario {
   }
 
   async #backUpOnce(): Promise<void> {
-    await this.#source.cluster.settle(this.#newRun().once(), SETTLE_MS)
+    await this.#source.cluster.settle(this.#newRun().once(), SETTLE_MS).catch((error: unknown) => {
+      // The verification below counts an unproven copy.
+      assert.match(String(error), /incomplete:\ndeleted keys of/)
+    })
     this.#host.kill()
     this.#backedUp = await this.#source.liveKeys()
     const restored = await this.#restore()
