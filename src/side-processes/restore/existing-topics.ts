@@ -99,8 +99,8 @@ export async function shortTopicRefusals(
 }
 
 /**
- * Never advises a deletion. The topic may have acknowledged records that no backup has, and a running client would
- * create it again at once.
+ * Advises no deletion, because the topic may have acknowledged records that no backup has, and a running client would
+ * create it again at once. The exception is the empty schedule topic that the deletion of its target leaves behind.
  */
 function conflictRefusals(conflicts: readonly TopicToRestore[], facts: Facts): string[] {
   if (conflicts.length === 0) return []
@@ -109,7 +109,15 @@ function conflictRefusals(conflicts: readonly TopicToRestore[], facts: Facts): s
     facts,
   )
   return [
-    ...conflicts.map(({ name }) => `topic ${name} already exists`),
+    ...conflicts.map(({ name, configs }) => {
+      const target = configs[SCHEDULE_TARGET_CONFIG] ?? ''
+      if (target === '' || facts.there.topics.some((topic) => topic.name === target))
+        return `topic ${name} already exists`
+      return (
+        `topic ${name} already exists. If it is the empty one that the deletion of ${target} left behind, ` +
+        `run "chronik topic delete ${name}", and repeat the restore`
+      )
+    }),
     'if an earlier restore completed them, nothing is left to do. Otherwise choose (docs/reference/restore.md#topics-that-already-exist):',
     ...(renames.length === 0 ? [] : [`  to get the backup's records beside this cluster's: ${renames.join(' ')}`]),
     "  to do without the backup's records of these topics: --skip-existing",

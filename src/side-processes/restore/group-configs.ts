@@ -13,14 +13,16 @@ import { forEachPipelined } from './pipelined.ts'
 import type { RestoreFailure } from './restore-failures.ts'
 import type { RestorePlan } from './restore-plan.ts'
 
-/** The overrides of each group. */
-export type GroupConfigs = ReadonlyMap<string, ReadonlyMap<string, string>>
+type OverridesByGroup = ReadonlyMap<string, ReadonlyMap<string, string>>
 
 /**
  * A worker's default group has the name of its topic. Returns the configs for the default groups of the renamed topics,
  * with only the dead-letter route of that topic, which still has the old names.
  */
-export function configsOfRenamedDefaultGroups(backedUp: GroupConfigs, topics: readonly TopicToRestore[]): GroupConfigs {
+export function configsOfRenamedDefaultGroups(
+  backedUp: OverridesByGroup,
+  topics: readonly TopicToRestore[],
+): OverridesByGroup {
   return new Map(
     topics.filter(isRenamed).flatMap(({ name, formerName }) => {
       if (!backedUp.has(formerName) || backedUp.has(name)) return []
@@ -42,7 +44,7 @@ export async function chooseGroupConfigs(
   { cluster, topics: names }: { readonly cluster: Cluster; readonly topics: readonly string[] | undefined },
   { backup, metadata: { groupConfigs } }: Pick<RestorePlan, 'backup' | 'metadata'>,
   topics: readonly TopicToRestore[],
-): Promise<GroupConfigs> {
+): Promise<OverridesByGroup> {
   const added = new Map(configsOfRenamedDefaultGroups(groupConfigs, topics))
   if (names !== undefined && groupConfigs.size > 0) {
     for await (const { group } of readBackedUpGroupOffsets(backup, topics))
@@ -67,7 +69,7 @@ export async function chooseGroupConfigs(
  */
 export async function restoreGroupConfigs(
   cluster: Cluster,
-  groupConfigs: GroupConfigs,
+  groupConfigs: OverridesByGroup,
   { leftOut, failures }: { readonly leftOut: string[]; readonly failures: RestoreFailure[] },
 ): Promise<number> {
   let count = 0

@@ -43,7 +43,7 @@ import {
   describeUnmetFeatureLevels,
   restoreLevelRequirements,
 } from './required-level.ts'
-import { planResumedConfigs } from './resumed-configs.ts'
+import { planResumedConfigs, type ResumedConfigs } from './resumed-configs.ts'
 import { checkSchemaIds, SCHEMA_CONFLICT_ADVICE } from './schema-conflicts.ts'
 import { planSpace, type SpacePlan, type SpacePlanOptions } from './space-plan.ts'
 import { type BackupRecordSizes, backupRecordSizes } from './topic-rounds.ts'
@@ -156,18 +156,20 @@ export async function planRestore(options: RestorePlanOptions): Promise<RestoreP
     ...retention.refusals,
   ]
   if (reasons.length > 0) throw new RestoreRefused(reasons)
-  const keptBy = retention.configs
-  const missing = validated.missing.map((topic) => withConfigs(topic, keptBy.get(topic.name) ?? {}))
-  const configChanges = new Map(resumed.changes)
-  for (const { name } of begun.filter((topic) => keptBy.has(topic.name)))
-    configChanges.set(name, { ...configChanges.get(name), ...keptBy.get(name) })
-  const records = await planRecords(options, { backup, metadata, effective, missing, begun, complete }, resumed.topics)
+  const topicSets = { begun, complete, skipped, ...withRetention(retention.configs, validated.missing, resumed) }
+  const records = await planRecords(options, { backup, metadata, effective, ...topicSets }, resumed.topics)
   // The state topic is where restores record which users, ACLs and quotas the cluster has had.
   const own = new Set([RESTORE_STATE_TOPIC, ...[...begun, ...complete].map(({ name }) => name)])
   const surviving = existing.surviving.map(({ name }) => `topic ${name}, which this cluster still has`)
   return {
-    ...{ backup, transactions, metadata, begun, complete, skipped, configChanges, keptBy, access, level, effective },
+    ...topicSets,
     ...records,
+    backup,
+    transactions,
+    metadata,
+    access,
+    level,
+    effective,
     stale: await listStaleItems(backup),
     holdsOffsetsBack: backup.holdsOffsetsBack,
     groupsAhead: await listGroupsAhead(backup, topics),
@@ -178,6 +180,14 @@ export async function planRestore(options: RestorePlanOptions): Promise<RestoreP
     warnings: [...(await restorePlanWarnings(facts)), ...records.warnings],
     leftOut: [...validated.leftOut, ...resumed.leftOut, ...surviving],
   }
+}
+
+/** Gives `keptBy` to the topics that are to be created, and to those that an earlier run created. */
+function withRetention(keptBy: RestorePlan['keptBy'], missing: readonly TopicToRestore[], resumed: ResumedConfigs) {
+  const configChanges = new Map(resumed.changes)
+  for (const { name } of resumed.topics.filter((topic) => keptBy.has(topic.name)))
+    configChanges.set(name, { ...configChanges.get(name), ...keptBy.get(name) })
+  return { keptBy, configChanges, missing: missing.map((topic) => withConfigs(topic, keptBy.get(topic.name) ?? {})) }
 }
 
 async function tombstoneRefusals(

@@ -232,7 +232,7 @@ test('schema ids that mean something else stop a restore before it changes anyth
   const target = await withSchemas(2, 'refunded', 'ordered', 'same')
   await assert.rejects(
     planned(target, store),
-    /topic ordered: .* id 1, which is another .*version 1 of refunded-value.*without the backup's versions of ordered-value, refunded-value \(/s,
+    /topic ordered: .* id 1, which is another .*version 1 of refunded-value.*versions of ordered-value, refunded-value \(/s,
   )
   for (const topic of ['ordered', 'keyed', 'headed', 'short']) {
     await assert.rejects(

@@ -5,6 +5,7 @@
 // backup.
 
 import { ICEBERG_MODE_CONFIG } from '#foundation/base/config/topic/iceberg-configs.ts'
+import { SIGNATURE_REQUIRED_CONFIG } from '#foundation/base/config/topic/webhook-configs.ts'
 import { twoReplicasWarnings } from '#foundation/base/two-replicas.ts'
 import { formatLocalTime } from '#foundation/env/node/dates.ts'
 import type { TopicToRestore } from '#side-processes/restore/chosen-topics.ts'
@@ -24,9 +25,6 @@ const ACCESS_SHOWN = 1000
 const NO_REGISTRY =
   'the backup has no schemas: if the old cluster registered some later, reserve their ids before clients connect ' +
   '(docs/guides/schema-registry.md#storage-backup-and-restore)'
-
-/** A backup does not even say which topics had one. */
-const NO_WEBHOOKS = 'webhooks   a backup has no webhook secrets; if a topic had one, run "chronik webhook set"'
 
 export function restorePlanText(plan: RestorePlan, leftOut: readonly string[]): string {
   const { missing, begun, complete } = plan
@@ -114,7 +112,7 @@ export function restoreSummaryText(restored: RestoredCluster, plan: RestorePlan,
           `quotas     ${settings.quotas}`,
           `configs    ${settings.configs} cluster-wide${restored.groupConfigs === 0 ? '' : `, ${restored.groupConfigs} of groups`}`,
         ]),
-    NO_WEBHOOKS,
+    ...webhookLines(plan),
     ...cutLines(plan.transactions.cut),
     ...Array.from(changed, ([how, some]) => `replicas   ${how} for ${namesOf(some.map(nameOf))}`),
     ...(pinned.length === 0
@@ -131,6 +129,19 @@ export function restoreSummaryText(restored: RestoredCluster, plan: RestorePlan,
     ...warningLines(plan),
     ...abortedTransactionLines(restored.aborted, plan),
   ])
+}
+
+const webhookTopicsOf = ({ missing, begun, complete }: RestorePlan): string[] =>
+  [...complete, ...begun, ...missing]
+    .filter(({ configs }) => configs[SIGNATURE_REQUIRED_CONFIG]?.trim().toLowerCase() === 'true')
+    .map(nameOf)
+
+function webhookLines(plan: RestorePlan): string[] {
+  const names = webhookTopicsOf(plan)
+  // The backup of a cluster below `FeatureLevel.SAFE_DEFAULTS` does not say which topics had a secret.
+  if (names.length === 0)
+    return ['webhooks   a backup has no webhook secrets; if a topic had one, run "chronik webhook set"']
+  return names.map((name) => `webhooks   ${name} refuses webhooks until "chronik webhook set ${name}" sets its secret`)
 }
 
 function tableLines({ missing, begun }: RestorePlan): string[] {
@@ -170,6 +181,7 @@ export function restoreJson(
     aborted: restored?.aborted.map((transaction) => ({ ...transaction, commits: transaction.commits ?? 0 })) ?? null,
     stale: plan.stale,
     schedules: restored?.schedules ?? [],
+    webhooks: webhookTopicsOf(plan),
     skipped: skipped.map(nameOf),
     skippedGroups,
     compacted: summarizeCompactions(plan),

@@ -73,7 +73,7 @@ test('a second cluster gets the data of the first, and existing data is not over
   )
   assert.doesNotMatch((await atNew('topic list')).out, /orders/)
 
-  const restored = await atNew('restore --store STORE --without-credentials --strict')
+  const restored = await atNew('restore --store STORE --key-file KEY --without-credentials --strict')
   assert.equal(restored.code, 0, restored.said)
   assert.match(restored.out, /^topics +1, with 2 partitions\nrecords +\d+ bytes\ngroups +0\nusers +0\n/)
   const withKey = await atNew('restore --store STORE --key-file KEY --skip-existing')
@@ -176,10 +176,10 @@ test('a repeated restore brings back a removed user and quota only when asked to
   assert.equal((await atNew(`restore ${backup} --restore-removed --topic clicks`)).code, 2)
 })
 
-test('the command that resumes restored schedules names the new cluster', async (t) => {
+test('a restore says how to resume schedules and webhooks, and what to do about an emptied schedule topic', async (t) => {
   const { atOld, atNew, newBootstrap } = await startClusters(t)
   for (const line of [
-    'topic create mails',
+    'topic create mails -c chronik.webhook.signature.required=true',
     'topic create mails-later -c chronik.schedule.target.topic=mails -c cleanup.policy=compact',
     'backup --store STORE --name mails --once',
   ]) {
@@ -187,5 +187,11 @@ test('the command that resumes restored schedules names the new cluster', async 
     assert.equal(code, 0, said)
   }
   const { said, out } = await atNew('restore --store STORE --name mails --topic mails')
+  await atOld('topic delete mails --yes')
+  const restoreDeleted = () => atOld('restore --store STORE --name mails --topic mails')
+  assert.match((await restoreDeleted()).said, /run "chronik topic delete mails-later", and repeat/)
+  await atOld('topic delete mails-later --yes')
+  assert.match((await restoreDeleted()).out, /^topics +2,/)
+  assert.match(out, /mails refuses webhooks until "chronik webhook set mails"/)
   assert.ok(`${said}${out}`.includes(`chronik.schedule.paused --bootstrap ${newBootstrap}"`), said)
 })

@@ -70,9 +70,9 @@ const PROGRESS_INTERVAL_MS = 10_000
 
 const helpEnd = `
 The cluster may have other addresses and another number of nodes than the one that was backed up. Topics keep their offsets and their
-effective retention. Producers can write to a topic once it is complete. A restore that would omit, expose or soon lose records is refused,
-and lists your choices. Every transaction is whole or absent: those that had not committed at the backup's last consistent cut are aborted and
-listed. If the restore is interrupted, run the same command again to resume it.
+effective retention. Producers can write to a topic once it is complete. A restore that would omit, expose or soon lose records
+is refused, and lists your choices. Every transaction is whole or absent: those that had not committed at the backup's last
+consistent cut are aborted and listed. If the restore is interrupted, run the same command again to resume it.
 
 Examples:
   chronik restore -b node1:9092 --store /mnt/backups --dry-run
@@ -105,7 +105,7 @@ export function command(getContext: () => BackupCliContext = tunedBackupCliConte
         'if retention would delete restored records at once: switch it off for their topics, or let it',
       ).choices(EXPIRED_CHOICES),
     )
-    .addOption(new Option('--without-credentials', "leave out the users' credentials").conflicts('keyFile'))
+    .option('--without-credentials', "leave out the users' credentials")
     .option('--skip-existing', 'leave out a topic that already exists, and the offsets of a group that is in use')
     .option('--skip-acl-check', 'restore topics even if this cluster would not enforce their ACLs')
     .option('--skip-tombstone-check', 'restore compacted topics even if deleted keys may return')
@@ -125,7 +125,7 @@ export function command(getContext: () => BackupCliContext = tunedBackupCliConte
 async function run(context: BackupCliContext, flags: Flags): Promise<void> {
   const choice = choiceOf(flags)
   // The sealer decrypts the users' credentials in the backup.
-  const sealer = await loadBackupEncryptionKey(context, flags)
+  const sealer = flags.withoutCredentials === true ? undefined : await loadBackupEncryptionKey(context, flags)
   await withBackupStore(context, flags, (store) =>
     withBackupCopy(context, { store, options: flags }, (opened) => {
       const backup = flags.latestOffsets === true ? opened.withLatestOffsets() : opened
