@@ -145,9 +145,10 @@ async function rewrites(lake: DevLake): Promise<void> {
     await shell.out('chronik topic delete people --yes; chronik iceberg status'),
   )![0]
   await shell.fails('chronik iceberg rewrite people', 1, /has no Iceberg table/)
+  await shell.fails(`chronik iceberg rewrite ${deleted} --erase-key bob --yes`, 2, /for ever; add --purge/)
   assert.match(
-    await shell.out(`chronik iceberg rewrite ${deleted} --erase-key bob --yes`),
-    /erased 1 row .*\n.* They stay for ever/,
+    await shell.out(`chronik iceberg rewrite ${deleted} --erase-key bob --yes --purge`),
+    /erased 1 row .*\n.*no snapshot or file of the table has the erased rows/,
   )
   await shell.out(`chronik iceberg drop ${deleted} --yes`)
 }

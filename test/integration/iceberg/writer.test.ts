@@ -5,6 +5,7 @@ import { test } from 'node:test'
 import { alterConfig } from '#clients/client/admin/configs.ts'
 import { describeIceberg } from '#clients/client/admin/iceberg.ts'
 import { deleteRecordsBefore } from '#clients/client/admin/topics.ts'
+import { partitionWithPendingKey } from '#side-processes/iceberg/rewrite/pending-keys.ts'
 import { IcebergCluster } from '#node/server/testing/iceberg-writers.ts'
 import { writeBatch } from '#node/server/testing/linked.ts'
 import { declareRollback, snapshotDisk } from '#node/server/testing/rollbacks.ts'
@@ -48,7 +49,12 @@ test('a table begins late inside a batch, and records what was deleted while the
   await settle(writeBatch(client, A, ['3', '4', '5']))
   await settle(deleteRecordsBefore(client, [{ ...A, offset: 5 }]))
   const lateStart = { partition: 0, from: -1, to: 1 }
-  const { gaps, gapCount } = (await lake.stateOf('a')).report
+  const { topicId, offsets, report } = await lake.stateOf('a')
+  const { gaps, gapCount } = report
+  // Of these keys, an erasure now would miss only the one that the table has yet to read.
+  const unread = [{ ...A, topicId, start: offsets.get(0)! }]
+  const pending = (hex: string) => settle(partitionWithPendingKey(client, unread, new Set([hex])))
+  assert.deepEqual([await pending('32'), await pending('34'), await pending('35')], [undefined, undefined, 0])
   assert.deepEqual([await lake.valuesOf('a'), gaps, gapCount], [['1', '2'], [lateStart], 0])
 
   await setMode('raw')

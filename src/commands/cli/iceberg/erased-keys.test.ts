@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { ERASED_KEYS_MAX, type ErasedKeyOptions, erasedKeysOf } from './erased-keys.ts'
+import { checkErasure, ERASED_KEYS_MAX, type ErasedKeyOptions, erasedKeysOf } from './erased-keys.ts'
 
 const hexOf = async (given: ErasedKeyOptions, file = '') => [
   ...(await erasedKeysOf(given, () => Promise.resolve(file)))!.keys(),
@@ -25,4 +25,13 @@ test('every file of keys counts, and an empty key is refused', async () => {
 test('a rewrite takes at most 100,000 keys', async () => {
   assert.deepEqual(await hexOf({ eraseKeys: ['f'] }, 'a\n'.repeat(ERASED_KEYS_MAX)), ['61'])
   await assert.rejects(hexOf({ eraseKeys: ['f'] }, 'a\n'.repeat(ERASED_KEYS_MAX + 1)), /at most 100000 keys/)
+})
+
+test('an erasure that would leave the rows is refused', () => {
+  const table = { name: 'chronik.people', hasKeySchemas: false, expiresSnapshots: true }
+  checkErasure({}, table)
+  assert.throws(() => checkErasure({}, { ...table, hasKeySchemas: true }), /add --key-encoding hex/)
+  checkErasure({ keyEncoding: 'text' }, { ...table, hasKeySchemas: true })
+  assert.throws(() => checkErasure({}, { ...table, expiresSnapshots: false }), /add --purge/)
+  checkErasure({ purge: true }, { ...table, expiresSnapshots: false })
 })

@@ -35,6 +35,25 @@ export async function erasedKeysOf(
   return new Map(texts.map((text) => [hexOf(text, keyEncoding ?? 'text'), text]))
 }
 
+/** Throws if the erasure would end well, but leave the rows. */
+export function checkErasure(
+  { keyEncoding, purge = false }: ErasedKeyOptions & { readonly purge?: boolean },
+  table: { readonly name: string; readonly hasKeySchemas: boolean; readonly expiresSnapshots: boolean },
+): void {
+  if (table.hasKeySchemas && keyEncoding === undefined) {
+    throw usageError(
+      `the keys of ${table.name} have schemas, and are compared by their bytes. Look those up with SELECT DISTINCT ` +
+        'hex(_kafka_key) … WHERE _kafka_key_fields…, and add --key-encoding hex. For a key of plain text, add ' +
+        '--key-encoding text',
+    )
+  }
+  if (!table.expiresSnapshots && !purge) {
+    throw usageError(
+      `no writer maintains ${table.name}, so its older snapshots would keep the rows for ever; add --purge`,
+    )
+  }
+}
+
 /** `Buffer.from` skips what it can't decode, which would erase another key. */
 function hexOf(text: string, encoding: (typeof KEY_ENCODINGS)[number]): string {
   const bytes = Buffer.from(text, encoding === 'text' ? 'utf8' : encoding)

@@ -2,6 +2,7 @@
 // rows stay in older snapshots until the writer expires those, or `--purge` deletes them at once. So the report says
 // where the rows can still be found.
 
+import { assert } from '#foundation/base/assert.ts'
 import type { IcebergTopic } from '#clients/client/admin/iceberg.ts'
 import { type Erasure, erasureOf } from '#side-processes/iceberg/maintenance/erasure.ts'
 import { EXPIRY_SLACK } from '#side-processes/iceberg/maintenance/expiry.ts'
@@ -29,8 +30,10 @@ export interface RewriteReport extends Omit<RewriteCounts, 'erasedKeys'> {
   readonly isDecoded: boolean
   readonly undecodableRecords: number
   readonly keysWithoutRows: readonly string[]
-  /** The offsets of the topic that the rewrite has not covered. Null if the topic is deleted. */
-  readonly pendingOffsets: number | null
+  /** False if the topic is deleted. */
+  readonly hasTopic: boolean
+  /** A partition with a record of an erased key that the table had not read. */
+  readonly pendingPartition: number | null
   readonly erasure: ErasureReport
   readonly purge: PurgeCounts | null
 }
@@ -69,7 +72,7 @@ export function decodingText(report: RewriteReport): string {
 }
 
 export function erasureText(report: RewriteReport): string {
-  const { table, otherTables, erasedRows, keysWithoutRows: unmatched, pendingOffsets } = report
+  const { table, otherTables, erasedRows, keysWithoutRows: unmatched, hasTopic } = report
   const named = unmatched.slice(0, KEYS_NAMED_MAX).map((key) => JSON.stringify(key))
   const lines = [
     `erased ${plural(erasedRows, 'row')} from the current snapshot of ${table}, in ${filesText(report)}`,
@@ -79,11 +82,8 @@ export function erasureText(report: RewriteReport): string {
     pastText(report),
     otherTables.length > 0 &&
       `Other topics of this name have tables too, which may have these keys. Repeat the command for ${otherTables.join(', ')}.`,
-    pendingOffsets !== null &&
+    hasTopic &&
       'The topic is unchanged. Its records of these keys become rows again if you drop the table, and so do new ones.',
-    (pendingOffsets ?? 0) > 0 &&
-      `The table lacked ${plural(pendingOffsets!, 'offset')} of the topic. ` +
-        'If they may have these keys, repeat the command once it has caught up.',
   ]
   return `${lines.filter((line) => line !== false).join('\n')}\n`
 }
@@ -112,11 +112,10 @@ function pastText({ erasure, erasedRows, purge }: RewriteReport): string {
       : `expires them ${expiresAtMs === null ? 'after the snapshot retention' : `by about ${isoTimeOf(expiresAtMs)}`}, ` +
         'and deletes the files about an hour later'
   const confirmation = '"chronik iceberg status" says when that is done. To do it now, repeat the command with --purge.'
+  assert(removedBy !== 'nobody', 'an erasure from a table that is not maintained purges')
   const removal = {
     writer: `The writer ${expiry}. ${confirmation}`,
     'next-writer': `They stay while no writer maintains the table. A writer ${expiry}. ${confirmation}`,
-    nobody:
-      'They stay for ever, because the table is no longer maintained. To remove them, repeat the command with --purge.',
     engine:
       'Chronik deletes no data files in an external catalog: expire the snapshots and remove orphan files with an engine.',
   }

@@ -13,13 +13,14 @@ import { describeIceberg } from '#clients/client/admin/iceberg.ts'
 import { DiskError } from '#foundation/env/disk.ts'
 import type { Logger } from '#foundation/env/env.ts'
 import { hasValueColumns } from '#side-processes/iceberg/convert/base-schema.ts'
+import { KEY_FIELDS_SOURCE, parseOrigin } from '#side-processes/iceberg/convert/columns/column-origin.ts'
 import { type RowChange, UnusableTableError } from '#side-processes/iceberg/convert/converter.ts'
+import { partitionWithPendingKey } from '#side-processes/iceberg/rewrite/pending-keys.ts'
 import { purgeTable } from '#side-processes/iceberg/rewrite/purge.ts'
 import { SharedTable } from '#side-processes/iceberg/rewrite/shared-table.ts'
 import { TableRewrite } from '#side-processes/iceberg/rewrite/table-rewrite.ts'
 import { deletedTableNameOf } from '#side-processes/iceberg/table/deleted-name.ts'
 import { IcebergTableError } from '#side-processes/iceberg/table/table-error.ts'
-import { countPendingOffsets } from '#side-processes/iceberg/verify/verify-table.ts'
 import { CachedSchemas, SchemaLookUpError } from '#side-processes/iceberg/writer/cached-schemas.ts'
 import { ClaimLost, requireCatalogOf } from '#side-processes/iceberg/writer/table-contexts.ts'
 import { tableGapsOf } from '#side-processes/iceberg/writer/table-gaps.ts'
@@ -27,7 +28,7 @@ import { ObjectStoreError } from '#foundation/objects/object-store.ts'
 import { plural } from '#commands/cli-common/terminal/amounts.ts'
 import { confirm } from '#commands/cli-common/terminal/confirm.ts'
 import type { IcebergCliContext } from './context.ts'
-import { type ErasedKeyOptions, erasedKeysOf } from './erased-keys.ts'
+import { checkErasure, type ErasedKeyOptions, erasedKeysOf } from './erased-keys.ts'
 import { decodingText, erasureText, type RewriteReport, whereErasedRowsRemain } from './rewrite-report.ts'
 import { type TableAccess, type TableAccessOptions, withTableAccess } from './table-access.ts'
 
@@ -41,7 +42,7 @@ type Target = Awaited<ReturnType<typeof findTable>>
 interface Job extends Target {
   readonly access: TableAccess
   readonly keys: ReadonlyMap<string, string> | undefined
-  readonly purges: boolean
+  readonly options: IcebergRewriteOptions
   readonly signal: AbortSignal
 }
 
@@ -72,7 +73,7 @@ export async function icebergRewriteAction(
     const interrupted = new AbortController()
     const off = context.onStop(() => interrupted.abort(new Failure(`the rewrite was interrupted. ${RESUME}`)))
     try {
-      return await rewrite(context, { ...target, access, keys, purges, signal: interrupted.signal })
+      return await rewrite(context, { ...target, access, keys, options, signal: interrupted.signal })
     } catch (error) {
       if (error instanceof ClaimLost) {
         throw new Failure(`${target.name} has been dropped, or the controller's version can't rewrite tables`, {
@@ -92,6 +93,11 @@ export async function icebergRewriteAction(
   })
   const text = keys === undefined ? decodingText(report) : erasureText(report)
   await context.output.write(options.json === true ? `${JSON.stringify(report)}\n` : text)
+  if (report.pendingPartition === null) return
+  throw new Failure(
+    `the erasure is incomplete: partition ${report.pendingPartition} has records of these keys that the table has ` +
+      `not read yet. Wait with "chronik iceberg status ${name} --wait 300", and repeat the command`,
+  )
 }
 
 /** A topic's name means its current table, and never that of a deleted topic. */
@@ -130,6 +136,14 @@ async function findTable({ cluster, externalCatalog }: TableAccess, tableName: s
 async function rewrite(context: IcebergCliContext, job: Job): Promise<RewriteReport> {
   const { access, state, clusterId, signal, keys } = job
   const shared = await SharedTable.open({ ...access, state, clusterId, signal })
+  if (keys !== undefined) {
+    const { fields } = await shared.withCurrent(({ schema }) => Promise.resolve(schema))
+    checkErasure(job.options, {
+      name: job.name,
+      hasKeySchemas: fields.some(({ doc }) => parseOrigin(doc)?.source === KEY_FIELDS_SOURCE),
+      expiresSnapshots: job.topic !== undefined || state.catalog !== null,
+    })
+  }
   const change: RowChange =
     keys === undefined
       ? await decodingOf(shared, job, { warn: (text) => context.say(`warning: ${text}`) })
@@ -150,13 +164,15 @@ async function rewrite(context: IcebergCliContext, job: Job): Promise<RewriteRep
       )
     hasSaid = true
   }
-  const purge = job.purges ? await purgeTable(shared, onWait) : null
+  const purge = job.options.purge === true ? await purgeTable(shared, onWait) : null
   const table = await shared.withCurrent((current) => Promise.resolve(current))
-  const partitions = Array.from({ length: job.partitionCount ?? 0 }, (_, partition) => ({
+  const unread = Array.from({ length: job.topic === undefined ? 0 : (job.partitionCount ?? 0) }, (_, partition) => ({
     topic: state.topic,
+    topicId: state.topicId,
     partition,
+    start: checkpoint.partitions.get(partition)?.nextOffset ?? 0,
   }))
-  const nextOffsetOf = (partition: number): number => checkpoint.partitions.get(partition)?.nextOffset ?? 0
+  const pending = change.kind === 'erase' ? await partitionWithPendingKey(access.cluster, unread, change.keys) : null
   const { erasedKeys, ...counts } = rewriting.counts
   return {
     table: job.name,
@@ -166,8 +182,8 @@ async function rewrite(context: IcebergCliContext, job: Job): Promise<RewriteRep
     // The gap list is the table's account of undecodable and missed records.
     undecodableRecords: tableGapsOf(table.properties).undecodableRecords,
     keysWithoutRows: [...(keys ?? [])].filter(([hex]) => !erasedKeys.has(hex)).map(([, text]) => text),
-    pendingOffsets:
-      partitions.length === 0 ? null : await countPendingOffsets(access.cluster, partitions, nextOffsetOf),
+    hasTopic: job.partitionCount !== undefined,
+    pendingPartition: pending ?? null,
     erasure: whereErasedRowsRemain(table, { topic: job.topic, hasWriter: await shared.hasWriter() }),
     purge,
   }

@@ -191,7 +191,7 @@ export async function* readStoredRows(
   }
 }
 
-export async function countPendingOffsets(
+async function countPendingOffsets(
   cluster: Cluster,
   partitions: readonly TopicPartition[],
   nextOffsetOf: (partition: number) => number,
