@@ -34,9 +34,9 @@ export async function partitionWithPendingKey(
 
 function mayHaveKey({ batches, from }: CommittedRun, keys: ReadonlySet<string>): boolean {
   try {
-    return dataRecordsIn(batches).some(
-      ({ offset, key }) => offset >= from && key !== null && keys.has(Buffer.from(key).toString('hex')),
-    )
+    for (const { offset, key } of dataRecordsIn(batches))
+      if (offset >= from && key !== null && keys.has(Buffer.from(key).toString('hex'))) return true
+    return false
   } catch (error) {
     if (error instanceof BadBatchError) return true
     throw error
