@@ -78,7 +78,8 @@ export const repeatedFieldMessage = (topic: string, path: string): string =>
   `The field ${quoteExcerpt(path)} of ${topic} occurs twice in one object, and only its first value was read.`
 
 export const renamedFieldMessage = (topic: string, path: string, laterName: string): string =>
-  `The field ${quoteExcerpt(path)} of ${topic} was renamed to ${quoteExcerpt(laterName)}, so it is NULL in newer records.`
+  `The field ${quoteExcerpt(path)} of ${topic} was renamed to ${quoteExcerpt(laterName)}, so it is NULL in newer records. ` +
+  'Use the new name, which older records have too.'
 
 const ALTERATIONS: Readonly<Record<Alteration, (buffer: ColumnBuffer) => string>> = {
   text: () =>
@@ -101,13 +102,6 @@ export const keySchemasMessage = (position: RecordPosition): string =>
 export const timeUnitMessage = ({ place: { path } }: ColumnBuffer, position: RecordPosition): string =>
   `The field ${quoteExcerpt(path)} was read as Unix milliseconds, but its number in ${recordPositionText(position)} ` +
   'looks like another unit. Read it as a number, and use to_timestamp for seconds, or make_timestamp for microseconds.'
-
-export function decimalAsTextMessage(path: string): string {
-  return (
-    `The decimal ${quoteExcerpt(path)} has values of more than 38 digits, so it is text, and compares and sorts as text. ` +
-    `Use CAST(… AS DOUBLE), or give ${columnOption(path, 'DOUBLE')}. To end this warning, give ${columnOption(path, 'VARCHAR')}`
-  )
-}
 
 /**
  * Returns a message for each set of fields that differ only in case, if one of them, or a struct around them, is in

@@ -93,13 +93,3 @@ function collect(buffer: ColumnBuffer, rows: number, seen: Seen): void {
   } else
     for (let row = 0; row < rows; row++) if (buffer.valid[row] === 1) seen.digits.add(utf8Text(buffer.bytesAt(row)))
 }
-
-/** Returns the dotted names of the open decimals that are text, because no DECIMAL holds their sampled values. */
-export function decimalsLeftAsText(columns: readonly Column[], prefix = ''): string[] {
-  return columns.flatMap(({ name, type, traits, isDeclared }) => {
-    let inner = type
-    while ('element' in inner) inner = inner.element
-    if (inner.kind === 'STRUCT') return decimalsLeftAsText(inner.fields, `${prefix}${name}.`)
-    return traits?.isOpenDecimal === true && inner.kind === 'VARCHAR' && isDeclared !== true ? [prefix + name] : []
-  })
-}

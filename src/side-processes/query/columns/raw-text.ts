@@ -22,6 +22,7 @@ export class RawText {
   readonly formats: RecordFormats
   readonly #examined: ReadonlySet<FormattedPart>
   readonly #binary = new Map<FormattedPart, BinaryParts>()
+  #keys = 0
 
   /**
    * Only the `examined` parts, which the query searches or compares, are counted. A query that merely shows a binary
@@ -50,6 +51,7 @@ export class RawText {
   ): boolean {
     const format = this.formats[part]
     const isText = !isBinary(bytes)
+    if (part === 'key') this.#keys++
     const hasFormat = format !== undefined && format !== 'string' && !(isText && part === 'header')
     const decoded = hasFormat ? decodePrimitive(bytes, format).text : undefined
     if (decoded !== undefined) buffer.setText(row, decoded)
@@ -65,15 +67,23 @@ export class RawText {
   }
 
   warnings(): string[] {
-    return [...this.#binary].map(([part, { count, first, bytes }]) => {
-      const chosenFormat = this.formats[part]
-      const [likely = 'hex', ...others] = formatsWithByteLength(bytes ?? -1).filter((format) => format !== chosenFormat)
-      const which = count === 1 ? `1 ${part} is` : `${count} ${part}s are`
-      return (
-        `${which} ${chosenFormat === undefined ? 'binary, or not UTF-8' : `neither text nor ${chosenFormat}`}, so text may not match ` +
-        `${count === 1 ? 'it' : 'them'}. The first is in ${recordPositionText(first)}. ` +
-        `Choose a format, such as --${part}-format ${[likely, ...others].join(' or ')}`
-      )
-    })
+    return [...this.#binary].map(([part, binary]) => this.#message(part, binary))
+  }
+
+  /** Undefined unless most keys are binary. A few odd ones among text can't be those that a query looks for. */
+  binaryKeyMessage(): string | undefined {
+    const binary = this.#binary.get('key')
+    return binary !== undefined && 2 * binary.count > this.#keys ? this.#message('key', binary) : undefined
+  }
+
+  #message(part: FormattedPart, { count, first, bytes }: BinaryParts): string {
+    const chosenFormat = this.formats[part]
+    const [likely = 'hex', ...others] = formatsWithByteLength(bytes ?? -1).filter((format) => format !== chosenFormat)
+    const which = count === 1 ? `1 ${part} is` : `${count} ${part}s are`
+    return (
+      `${which} ${chosenFormat === undefined ? 'binary, or not UTF-8' : `neither text nor ${chosenFormat}`}, so text may not match ` +
+      `${count === 1 ? 'it' : 'them'}. The first is in ${recordPositionText(first)}. ` +
+      `Choose a format, such as --${part}-format ${[likely, ...others].join(' or ')}`
+    )
   }
 }

@@ -15,7 +15,6 @@ import { KAFKA_COLUMNS, type KafkaColumnName } from './kafka-columns.ts'
 import { givesKeyFields, KEY_FIELDS_COLUMN, KeyFieldsWriter } from './key-fields.ts'
 import {
   alterationMessage,
-  decimalAsTextMessage,
   keySchemasMessage,
   misfitMessage,
   numberAsJsonMessage,
@@ -26,7 +25,6 @@ import {
   timeUnitMessage,
   unknownFieldMessage,
 } from './messages.ts'
-import { decimalsLeftAsText } from './open-decimals.ts'
 import type { OverrideUsage } from './override-usage.ts'
 import { RawText, type FormattedPart } from './raw-text.ts'
 import type { RecordSchemas, SchemaPayload } from './record-schemas.ts'
@@ -128,7 +126,6 @@ export class TopicScan {
     for (const buffer of this.#distinctBuffers) buffer.reserve(CHUNK_ROWS_MAX)
     const used = fields.filter((field) => buffers.has(field))
     for (const message of sameNameMessages(fields, used)) options.warn(message, () => message)
-    for (const path of decimalsLeftAsText(used)) options.warn(`decimal ${path}`, () => decimalAsTextMessage(path))
     this.#seeksFields =
       needs?.seeksFields ?? (fields.length > 0 ? fields : KAFKA_COLUMNS).every((column) => buffers.has(column))
     // A field without a column also matters if a column in use was probably meant to hold it:

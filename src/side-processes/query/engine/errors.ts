@@ -6,6 +6,7 @@ import type { TopicTable } from '../columns/topic-table.ts'
 import type { EngineJob, UnknownTopic } from '../engine-messages.ts'
 import { QueryError } from '../result.ts'
 import { quoteIdentifier } from '../sql-text.ts'
+import { templateFailureIn } from '../typing/templates.ts'
 import { withColumnAdvice, withJsonAdvice } from './column-advice.ts'
 
 /** A message can quote a value of any size. */
@@ -15,6 +16,8 @@ export function explainEngineError(error: unknown, job: EngineJob, tables: reado
   if (error instanceof QueryError) return error
   const whole = error instanceof Error ? error.message : String(error)
   const message = whole.replace(/^Failed to [a-z ]+: (?=[\w ]+ Error: )/, '').slice(0, MESSAGE_CHARACTERS_MAX)
+  const failure = templateFailureIn(message)
+  if (failure !== undefined) return new QueryError('query-failed', failure)
   const kind = /^([\w ]+) Error: /.exec(message)?.[1]
   if (kind === 'Out of Memory' || (kind === undefined && OUT_OF_MEMORY.test(message))) {
     const advice = 'Sort, group or join fewer rows, or select fewer columns.'

@@ -130,6 +130,7 @@ test('a search counts the binary records that it cannot read, and reads them in 
   const found = await askEngine({ t }, search('4711', '4712', 'from=4911', 'checkout'), { formats })
   assert.deepEqual([found.rows.length, found.counts.binaryRecords, found.warnings], [1, 0, []])
   assert.deepEqual((await askEngine({ t }, 'SELECT max(_kafka_key) FROM t', { formats })).rows, [['4711']])
+  await assert.rejects(askEngine({ t }, "FROM t WHERE _kafka_key = '4711'"), /binary.*--key-format int64/)
   const misread = await askEngine({ t }, search('4711'), { formats: { ...formats, key: 'int32', value: 'int16' } })
   assert.deepEqual([misread.counts.binaryRecords, misread.counts.undecodableRecords], [2, 2])
   const shown = await askEngine({ t }, 'SELECT _kafka_key, _kafka_headers FROM t')
@@ -190,6 +191,11 @@ test('a value that the query does not get as it was written is reported', async 
   })
   const framed = Uint8Array.of(0, 0, 0, 0, 2, 0)
   const u = { schemas, records: [framed, Buffer.from('text')].map((key) => ({ key, value: framed })) }
-  const avro = await askEngine({ u }, "SELECT d.old, _kafka_key_fields FROM u WHERE _kafka_value LIKE '%d%'")
-  assert.match(avro.warnings.join('\n'), /has bytes.*\n.*NULL for keys.*\n.*"d.old" of u was renamed to "young"/)
+  const avro = await askEngine({ u }, "SELECT d.young, _kafka_key_fields FROM u WHERE _kafka_value LIKE '%d%'")
+  assert.match(avro.warnings.join('\n'), /has bytes.*\n.*NULL for keys/)
+  await assert.rejects(askEngine({ u }, 'SELECT d.old FROM u'), /"d.old" of u was renamed to "young"/)
+  const flat = [{ name: 'old' }, { name: 'young', aliases: ['old'] }].map((names) => {
+    return { type: 'AVRO', text: JSON.stringify(record('Outer', { ...names, type: 'int' })), references: [] } as const
+  })
+  await assert.rejects(askEngine({ u: { ...u, schemas: flat } }, 'SELECT sum(old) FROM u'), /"old" of u was renamed/)
 })

@@ -21,7 +21,7 @@ import { MisfitQueryError, type TopicScan } from '../columns/topic-scan.ts'
 import { TopicTable } from '../columns/topic-table.ts'
 import type { EngineJob } from '../engine-messages.ts'
 import { QueryError } from '../result.ts'
-import { dottedNameWarnings } from '../typing/dotted-names.ts'
+import { dottedNameMessages } from '../typing/dotted-names.ts'
 import { TopicUse } from '../typing/field.ts'
 import { observeColumn, weighStrings } from '../typing/observe.ts'
 import type { SeenValues } from '../typing/seen-values.ts'
@@ -121,6 +121,17 @@ export class TopicSource {
     this.table.forgetScans()
   }
 
+  /** Says why the query must fail, if it would miss the values of some records. */
+  refusal(): string | undefined {
+    const { use, table } = this
+    const renamed = [...use.namedFields].find(
+      ({ names, laterName }) => laterName !== undefined && !use.usesField([...names.slice(0, -1), laterName].join('.')),
+    )
+    if (renamed !== undefined) return renamedFieldMessage(this.topic, renamed.path, renamed.laterName!)
+    const binaryKeys = use.comparesKeyWithText ? this.#rawText.binaryKeyMessage() : undefined
+    return binaryKeys ?? dottedNameMessages(use, table.columns)[0]
+  }
+
   warnings(): string[] {
     const { topic, table, use } = this
     const named = new Set([...use.namedFields].map(({ path }) => path))
@@ -130,12 +141,6 @@ export class TopicSource {
       ...this.#rawText.warnings(),
       ...(use.repeatedPath === undefined ? [] : [repeatedFieldMessage(topic, use.repeatedPath)]),
       ...new Set(this.#gaps.flatMap((gaps) => gaps.warnings())),
-      ...[...use.namedFields].flatMap(({ path, names, laterName }) =>
-        laterName === undefined || use.usesField([...names.slice(0, -1), laterName].join('.'))
-          ? []
-          : renamedFieldMessage(topic, path, laterName),
-      ),
-      ...dottedNameWarnings(use, table.columns),
       ...(withoutDefault === undefined ? [] : [missingDefaultMessage(topic, withoutDefault)]),
     ]
   }

@@ -136,7 +136,7 @@ export class TopicViews {
           run.onChunk()
           source.fill(state, run.mayReplan)
           this.#checkChoices(source, state, run)
-          const refusal = this.#typed!.conversions.refusal()
+          const refusal = this.#typed!.conversions.refusal() ?? source.refusal()
           if (refusal !== undefined) throw new QueryError('query-failed', refusal)
           writeChunk(state.scan, chunk)
         } catch (error) {

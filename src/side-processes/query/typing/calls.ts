@@ -66,10 +66,7 @@ export function typedCall(context: CallContext, call: SqlNode, operands: readonl
   const each = (convert: (operand: Operand) => Operand): Operand => result(operands.map(convert), computed)
   if (first === undefined) return result([])
   if (!PASSING_KINDS.has(kind)) for (const { lineage } of operands) examine(lineage)
-  if (EDITS_NUMBERS.test(name) && !expectsQuotes(operands)) {
-    const texts = operands.map((operand) => conversions.fromJson(textOf(operand), 'text'))
-    return result(texts, editedLineage(conversions, texts[0]!.lineage))
-  }
+  if (EDITS_NUMBERS.test(name) && !expectsQuotes(operands)) return editedText(conversions, call, operands)
   switch (kind) {
     case 'extractsJson':
     case 'extractsText': {
@@ -226,10 +223,14 @@ export function extraction(
 const aggregatesByOrder = (name: string, [aggregate]: readonly Operand[]): boolean =>
   name.includes('aggr') && ordersArguments(foldName(constantOf(aggregate?.node)?.text))
 
-function editedLineage(conversions: Conversions, lineage: Lineage): Lineage {
-  const text = textLineage(lineage)
+function editedText(conversions: Conversions, call: SqlNode, operands: readonly Operand[]): Operand {
+  const texts = operands.map((operand) => conversions.fromJson(textOf(operand), 'text'))
+  for (const { lineage } of texts) useWhole(lineage)
+  const text = textLineage(texts[0]!.lineage)
   const isNumbers = (seen: number): boolean => hasAny(seen, Seen.mostlyNumbers) && !hasAny(seen, Seen.mostlyTimes)
-  return text && conversions.choose(text, isNumbers, () => true) ? { ...text, isEdited: true } : undefined
+  const isTraced = text !== undefined && conversions.choose(text, isNumbers, () => true)
+  const nodes = texts.map(({ node }) => node)
+  return { node: withArguments(call, nodes), lineage: isTraced ? { ...text, isEdited: true } : undefined }
 }
 
 function withSortKey(conversions: Conversions, operand: Operand): Operand {

@@ -22,6 +22,7 @@ import { functionKindOf } from './function-kinds.ts'
 import {
   examine,
   type FieldLineage,
+  fieldsIn,
   jsonLineage,
   type Lineage,
   mergedLineage,
@@ -82,6 +83,10 @@ function wantedBy(operands: readonly Operand[], constants: readonly Constant[], 
 export function comparedOperands(conversions: Conversions, inputs: readonly Operand[], isOrdering: boolean): SqlNode[] {
   for (const { lineage } of inputs) examine(lineage)
   const constants = inputs.flatMap(({ node }) => constantOf(node) ?? [])
+  if (constants.some(({ text }) => !text.includes('\\x'))) {
+    for (const { use, path } of inputs.flatMap(({ lineage }) => fieldsIn(lineage)))
+      use.comparesKeyWithText ||= path === '_kafka_key'
+  }
   const isJsonConstant = ({ text }: Constant): boolean => /^[[{n]/.test(text) && isJson(Buffer.from(text))
   if (expectsQuotes(inputs) || (inputs.some(({ lineage }) => jsonLineage(lineage)) && constants.some(isJsonConstant))) {
     return inputs.map((operand) => (operand.untyped ?? operand).node)

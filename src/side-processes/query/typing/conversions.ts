@@ -65,7 +65,7 @@ export function checkedTimeTemplate(seen: number, lineage: FieldLineage): string
     `skip such values. ${TEXT_ADVICE}`
   const time = String.raw`CASE WHEN regexp_matches($1, '^\d{4}[-/]') THEN ${timeTemplate(seen)} END`
   const failure = failureTemplate(lineage, 'time', 'to_json($1)', advice)
-  return `coalesce(${time}, CASE WHEN regexp_matches($1, '[1-9]') THEN ${failure} END)`
+  return `coalesce(${time}, CASE WHEN regexp_matches($1, '[1-9]') THEN to_timestamp(${failure}) END)`
 }
 
 /**
@@ -78,7 +78,8 @@ export function instantTemplate(time: string, seen: number): string {
 
 const isNumbers = (seen: number): boolean =>
   hasAny(seen, Seen.number | Seen.mostlyNumbers) && !hasAny(seen, Seen.mostlyTimes)
-const isUnevenTimes = (seen: number): boolean => hasAny(seen, Seen.mostlyTimes) && hasAny(seen, Seen.unevenTime)
+const isUnevenTimes = (seen: number): boolean =>
+  hasAny(seen, Seen.mostlyTimes) && (hasAny(seen, Seen.unevenTime) || !hasOnly(seen, Seen.time))
 
 export const factsOf = ({ fields }: FieldLineage): number => fields.reduce((facts, field) => facts | field.facts(), 0)
 
@@ -297,7 +298,7 @@ function numberTemplate(seen: number, lineage: FieldLineage): string {
 
 function booleanTemplate(lineage: FieldLineage): string {
   const failure = jsonFailureTemplate(lineage, 'boolean', 'BOOLEAN')
-  return `CASE WHEN ${AS_STRING} IS NOT NULL THEN coalesce(TRY_CAST(${AS_STRING} AS BOOLEAN), ${failure}) END`
+  return `CASE WHEN ${AS_STRING} IS NOT NULL THEN coalesce(TRY_CAST(${AS_STRING} AS BOOLEAN), ${failure} = 0) END`
 }
 
 function jsonFailureTemplate(lineage: FieldLineage, wanted: Wanted, type: string): string {

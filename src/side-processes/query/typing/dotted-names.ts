@@ -5,8 +5,8 @@ import { quoteExcerpt } from '#foundation/schemas/errors.ts'
 import type { Column } from '../columns/types.ts'
 import type { TopicUse } from './field.ts'
 
-/** Returns a warning for each field that the statement names in only one of its spellings. */
-export function dottedNameWarnings({ topic, namedFields }: TopicUse, columns: readonly Column[]): string[] {
+/** Returns a message for each field that the statement names in only one of its spellings. */
+export function dottedNameMessages({ topic, namedFields }: TopicUse, columns: readonly Column[]): string[] {
   const named = new Set([...namedFields].map(({ names }) => sqlPath(names)))
   return [...namedFields].flatMap(({ path, names }) => {
     const other = spellingsOf(path, columns)

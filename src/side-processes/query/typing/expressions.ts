@@ -15,6 +15,7 @@ import {
   fieldsIn,
   fieldText,
   jsonLineage,
+  leavesOf,
   type Lineage,
   memberLineage,
   mergedLineage,
@@ -84,7 +85,7 @@ export class ExpressionTyper {
     useAllColumns(relation)
     for (const { lineage } of relation.columns) {
       this.#unproven.untyped(lineage, what)
-      for (const { use } of fieldsIn(lineage)) use.hasUntypedUse = true
+      for (const { use } of leavesOf(lineage).map(jsonLineage).flatMap(fieldsIn)) use.hasUntypedUse = true
     }
   }
 

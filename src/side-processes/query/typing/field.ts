@@ -35,12 +35,15 @@ export class TopicUse {
   hasUntypedUse = false
   /** True if the statement names a field that has had only nulls. */
   hasUnknownType = false
+  /** True if the statement compares `_kafka_key` with a constant, which a binary key would never match. */
+  comparesKeyWithText = false
   /** A path into JSON that one object had twice. */
   repeatedPath: string | undefined
   /** True if a field has become observed, so that the sample must be read again for its values. */
   needsSample = false
   /** Whether the records decide the type of the field with these names, and not a schema or the user's `--column`. */
   readonly isInferred: (names: readonly string[]) => boolean
+  readonly tableColumns: readonly Column[]
   readonly #seen: Map<string, SeenValues>
 
   /** `seen` outlives the plan. */
@@ -52,6 +55,7 @@ export class TopicUse {
   ) {
     this.isInferred = isInferred
     this.topic = topic
+    this.tableColumns = columns
     this.#seen = seen
     this.columns = columns.map(({ name, type }) => new TopicField(this, undefined, name, type))
   }
@@ -125,12 +129,11 @@ export class TopicField {
     return this.type !== undefined && this.use.isInferred(this.names)
   }
 
-  /** The new name of a struct's member that an Avro alias has renamed. */
+  /** The new name of a field that an Avro alias has renamed. */
   get laterName(): string | undefined {
     const struct = this.#parent?.type
-    return struct?.kind === 'STRUCT'
-      ? struct.fields.find(({ traits }) => traits?.aliases?.includes(this.name!))?.name
-      : undefined
+    const siblings = this.#parent === undefined ? this.use.tableColumns : struct?.kind === 'STRUCT' ? struct.fields : []
+    return siblings.find(({ traits }) => traits?.aliases?.includes(this.name!))?.name
   }
 
   /** A struct's members, or the elements of a list or map. */

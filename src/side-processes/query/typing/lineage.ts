@@ -50,8 +50,11 @@ export const jsonLineage = (lineage: Lineage): FieldLineage | undefined =>
 export function textLineage(lineage: Lineage): FieldLineage | undefined {
   if (lineage?.kind !== 'field') return undefined
   const { form, fields } = lineage
-  const isText =
-    form === 'column' ? fields.every(({ type }) => type?.kind === 'VARCHAR') : form === 'extracted' || form === 'text'
+  // A UNION of text and numbers is text.
+  const kinds = form === 'column' ? fields.map(({ type }) => type?.kind ?? '') : []
+  const hasText =
+    kinds.includes('VARCHAR') && kinds.every((kind) => /VARCHAR|INT(?!ERVAL)|DOUBLE|FLOAT|DECIMAL/.test(kind))
+  const isText = hasText || form === 'extracted' || form === 'text'
   return isText ? lineage : undefined
 }
 

@@ -5,6 +5,7 @@ import { quoteString } from '../sql-text.ts'
 import { type FieldLineage, fieldText } from './lineage.ts'
 import { PLAIN_NUMBER } from './number-spellings.ts'
 import { hasAny, hasOnly, Seen } from './seen-values.ts'
+import { failingTemplate } from './templates.ts'
 
 export const NUMBERS: number = Seen.number | Seen.numberText
 
@@ -22,7 +23,9 @@ export function numberType(seen: number): string {
 /** Fails the query with the operand's value, if it is evaluated for a row. So a filter can exclude that value. */
 export function failureTemplate(lineage: FieldLineage, use: string, value: string, advice: string): string {
   const before = `${fieldText(lineage)} is used as a ${use}, but has the value `
-  return `error(${quoteString(before)} || left(CAST(${value} AS VARCHAR), 60) || ${quoteString(`. ${advice}`)})`
+  return failingTemplate(
+    `${quoteString(before)} || left(CAST(${value} AS VARCHAR), 60) || ${quoteString(`. ${advice}`)}`,
+  )
 }
 
 /** Converts text to a number. An empty string is NULL, and any other text fails the query. */

@@ -53,7 +53,10 @@ test('numbers in strings are ordered by value, and an empty string is NULL', () 
 test('integers beyond a DOUBLE stay exact, also beside a fraction', async () => {
   const large = ['9007199254740993', '9007199254740992']
   await assertAnswers(column([...large, '7']), { 'SELECT max(v), sum(v) FROM t': `${large[0]} 18014398509481992` })
-  await assertAnswers(column([...large, '.5']), { 'SELECT list(n ORDER BY v) FROM t': '[2,1,0]' })
+  await assertAnswers(column([...large, '.5']), {
+    'SELECT list(n ORDER BY v) FROM t': '[2,1,0]',
+    'SELECT v FROM t UNION ALL SELECT n FROM t ORDER BY 1 LIMIT 3': '0; .5; 1',
+  })
 })
 
 test('a value that is no plain number fails the query, unless a filter excludes it', async () => {
@@ -63,7 +66,11 @@ test('a value that is no plain number fails the query, unless a filter excludes 
     const message = await answer(column(['9', '25', stray, stray, stray], 2), sql)
     assert.ok(message.includes(`"v" of t is used as a number, but has the value "${stray}"`), message)
   }
-  await assertAnswers(column(['9', 'n/a', '120']), { "SELECT max(v) FROM t WHERE v <> 'n/a'": '120' })
+  await assertAnswers(column(['9', 'n/a', '120']), {
+    "SELECT max(v) FROM t WHERE v <> 'n/a' AND v > 5": '120',
+    'SELECT rank() OVER (ORDER BY v) FROM t':
+      /^QueryError: The field "v" of t is used as a number, .*"n\/a".*VARCHAR\.$/,
+  })
   await assertAnswers(column(['9,50 €', '120,00 €']), {
     'SELECT max(v) FROM t': /the value "9,50 €". Convert/,
     "SELECT n FROM t WHERE v > '10,00 €'": /cannot be compared with "10,00 €"/,

@@ -232,10 +232,10 @@ test('times that would be compared as text, or not at all, fail the query', asyn
   assert.match((await askEngine({ t }, 'SELECT unix FROM t', { overrides })).warnings.join(), /looks like another unit/)
 })
 
-test('a field that is both nested and dotted is reported, unless the query reads both', async () => {
+test('a field that is both nested and dotted fails the query, unless it reads both', async () => {
   const t = topicOfValues([{ 'log.level': 'error' }, { log: { level: 'error' } }])
   for (const path of ['log.level', '"log.level"']) {
-    assert.match((await askEngine({ t }, `SELECT count(${path}) FROM t`)).warnings.join(), /To read both, use coalesce/)
+    await assert.rejects(askEngine({ t }, `SELECT count(${path}) FROM t`), /To read both, use coalesce/)
   }
   await assertAnswers(t, { 'SELECT count(coalesce("log"."level", "log.level")) FROM t': '2' })
 })

@@ -18,6 +18,18 @@ export function fromTemplate(template: string, ...operands: readonly SqlNode[]):
   return template === '$1' ? operands[0]! : { class: 'TEMPLATE', template, children: operands }
 }
 
+/**
+ * The template of an INTEGER whose evaluation fails the query with this message, which is an SQL expression. DuckDB's
+ * own `error` is volatile, so the order of a window could not have it.
+ */
+export const failingTemplate = (message: string): string => `CAST('${FAILURE_MARK}' || ${message} AS INTEGER)`
+
+const FAILURE_MARK = 'failure: '
+const FAILURE = new RegExp(`^Conversion Error: Could not convert string '${FAILURE_MARK}(.*)' to INT32`, 's')
+
+/** Returns the message of a `failingTemplate`, if that has caused this error of DuckDB's. */
+export const templateFailureIn = (error: string): string | undefined => FAILURE.exec(error)?.[1]
+
 export const hasTemplates = (tree: object): boolean => sqlNodesIn(tree).some((node) => node.template !== undefined)
 
 export interface Constant {

@@ -1,17 +1,18 @@
 // Keeps a UTC offset from being lost. DuckDB drops it silently when it casts text to TIMESTAMP, so that
 // `10:00:00+02:00` would become 10:00 in UTC.
 
-import type { SqlNode } from '../engine/syntax-tree.ts'
+import { foldName, type SqlNode } from '../engine/syntax-tree.ts'
 import { QueryError } from '../result.ts'
 import { quoteString } from '../sql-text.ts'
 import type { Conversions } from './conversions.ts'
+import { functionKindOf } from './function-kinds.ts'
 import { jsonLineage, textLineage } from './lineage.ts'
 import { hasAny, Seen } from './seen-values.ts'
-import { constantOf, fromTemplate, type Operand } from './templates.ts'
+import { constantOf, failingTemplate, fromTemplate, type Operand } from './templates.ts'
 import { returnsText } from './unproven.ts'
 
 /** A pattern for both JavaScript and DuckDB. */
-const OFFSET_TIME = String.raw`^[\s"]*\d{4}[-/]\d\d?[-/]\d\d?[ T]\d[\d:.]{0,30} ?[+-][0:]*[1-9][\d:]{0,7}[\s"]*$`
+const OFFSET_TIME = String.raw`^\s*\d{4}[-/]\d\d?[-/]\d\d?[ T]\d[\d:.]{0,30} ?[+-][0:]*[1-9][\d:]{0,7}\s*$`
 const TYPE_WITHOUT_ZONE = /^(timestamp(_[mnu]?s| without time zone)?|datetime)$/
 
 function offsetTimeOf(node: SqlNode): string | undefined {
@@ -37,10 +38,15 @@ export function checkedZonelessCast(conversions: Conversions, type: string, { no
       () => `has times with ${problem} For the local time, use left(…, 19)::TIMESTAMP.`,
     )
   }
-  if (lineage !== undefined || node.class === 'CONSTANT') return node
-  const hasOffset = `typeof($1) IN ('VARCHAR', 'JSON') AND regexp_matches(CAST($1 AS VARCHAR), ${quoteString(OFFSET_TIME)})`
-  const failure = `error('The time ' || CAST($1 AS VARCHAR) || ${quoteString(` has ${problem}`)})`
-  return fromTemplate(`CASE WHEN ${hasOffset} THEN ${failure} ELSE $1 END`, node)
+  const name = foldName(node.function_name)
+  const isMadeText =
+    /^(takesText|extractsText)$/.test(functionKindOf(name) ?? '') || /^(replace|split_part)$/.test(name)
+  if (field !== undefined || !isMadeText) return node
+  const failure = failingTemplate(`'The time ' || $1 || ${quoteString(` has ${problem}`)}`)
+  return fromTemplate(
+    `CASE WHEN regexp_matches($1, ${quoteString(OFFSET_TIME)}) THEN ${failure}::VARCHAR ELSE $1 END`,
+    node,
+  )
 }
 
 /** For a comparison. DuckDB would give a quoted time the type of the other side, which may be TIMESTAMP. */

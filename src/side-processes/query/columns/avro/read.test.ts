@@ -280,7 +280,6 @@ test('a wide decimal is a number if the sample fits 38 digits, and otherwise tex
   const records = [row(9n), row(10n ** 40n)]
   const large = new TestTable(records, { schemas: avro(schema) })
   assert.deepEqual(await large.column('d'), ['9', String(10n ** 40n)])
-  assert.match(large.table.warnings().join(), /"d" has values of more than 38 digits/)
   await assert.rejects(new TestTable(records, { schemas: avro(schema), sample: 1 }).column('d'), /--column d=VARCHAR$/)
 })
 
