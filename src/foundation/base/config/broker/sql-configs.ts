@@ -61,7 +61,8 @@ export const sqlConfigs = {
     default: 10_000,
     min: 1,
     max: 1_000_000,
-    documentation: 'The maximum number of rows in a result. A longer result is cut off and marked as truncated.',
+    documentation:
+      'The maximum number of rows in a result. A longer result is an error, or is truncated if the request has a limit.',
   }),
   'chronik.sql.result.bytes.max': intConfig({
     default: 16 * MIB,
