@@ -91,6 +91,8 @@ test('group configs follow the source, except those that the operator has set', 
   })
   assert.match(await sync(syncGroupConfigs), /^warning g: .*set to latest here\nerror g: .*delivery.count.limit=9: .*$/)
   assert.equal(await overridesHere(group), 'chronik.share.retry.backoff.ms=5 share.auto.offset.reset=latest')
+  await sync(syncGroupConfigs, { promoted: ['dlq.unselected'] })
+  assert.match(await overridesHere(group), /topic.name=dlq.unselected/)
 })
 
 test('a linked topic becomes a queue with its original, and never loses its protection', async () => {

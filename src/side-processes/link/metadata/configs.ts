@@ -149,7 +149,11 @@ export async function syncGroupConfigs(
     return topics.some((topic) => includesTopic(topic) && !promoted.has(topic))
   })
   const described = await sync.read(source, selected, (group) => inSource.has(group))
-  const unselected = new Set((await listTopics(source)).map(({ name }) => name).filter((name) => !includesTopic(name)))
+  // Another link of this source may copy a dead-letter topic, or an earlier promotion may have taken it.
+  const copies = new Set([...promoted, ...(options.linked ?? [])])
+  const unselected = new Set(
+    (await listTopics(source)).map(({ name }) => name).filter((name) => !includesTopic(name) && !copies.has(name)),
+  )
   const wanted: Configured = new Map()
   for (const [group, overrides] of described) {
     const copied = only(overrides, isCopiedGroupConfig)
