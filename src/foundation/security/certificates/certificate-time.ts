@@ -17,13 +17,7 @@ export function certificateTimeMs(text: string): number | undefined {
   return found.ok ? found.timeMs : undefined
 }
 
-/** Parsing a certificate takes longer than a small request, and a connection's requests share their certificate. */
-const expiries = new WeakMap<Uint8Array, number>()
-
 /** The first time at which the certificate, in DER, is not valid any more. Its validity includes its last second. */
-export function certificateExpiryMs(certificate: Uint8Array): number {
-  const expiryMs =
-    expiries.get(certificate) ?? (certificateTimeMs(new X509Certificate(certificate).validTo) ?? -Infinity) + 1_000
-  expiries.set(certificate, expiryMs)
-  return expiryMs
+export function validityEndMs(certificate: Uint8Array): number {
+  return (certificateTimeMs(new X509Certificate(certificate).validTo) ?? -Infinity) + 1_000
 }

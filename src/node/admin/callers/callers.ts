@@ -16,7 +16,7 @@ import {
   isCredentialRevoked,
   type Revocations,
 } from '#foundation/security/identity/revocation.ts'
-import { certificateExpiryMs } from '#foundation/security/certificates/certificate-time.ts'
+import { validityEndMs } from '#foundation/security/certificates/certificate-time.ts'
 import { ApiError } from '../errors.ts'
 import { isFromLocalProxy } from '../request-guard.ts'
 import { poll, sleepFor } from '#foundation/env/retry.ts'
@@ -105,6 +105,8 @@ const always = (): boolean => true
 
 export class HttpAuthenticator {
   readonly #options: HttpAuthenticatorOptions
+  /** Parsing a certificate takes longer than a small request, and a connection's requests share their certificate. */
+  readonly #certificateEnds = new WeakMap<Uint8Array, number>()
   readonly #sessions: Sessions
   readonly #failedLogins: FailedLoginLog
   /** The cookie name is random, because browsers send cookies to all ports of a host, which may run several nodes. */
@@ -250,7 +252,8 @@ export class HttpAuthenticator {
 
   /** Throws ApiError if the certificate is revoked, or has expired since the TLS handshake. */
   #identifyCertificate(request: HttpRequest, principal: Principal, certificate: Uint8Array): IdentifiedCaller {
-    const expiresMs = certificateExpiryMs(certificate)
+    const expiresMs = this.#certificateEnds.get(certificate) ?? validityEndMs(certificate)
+    this.#certificateEnds.set(certificate, expiresMs)
     const hasExpired = (): boolean => this.#options.env.clock.nowMs() >= expiresMs
     const holds = (): boolean => {
       const revocations = this.#options.revocations()
