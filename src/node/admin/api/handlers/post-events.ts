@@ -39,7 +39,7 @@ export const postEventHandlers: Handlers<typeof postEventOperations> = {
     const topicId = image.id
     const configs = context.controller.topicConfigs(image)
     // Where anonymous callers may write, a forger could otherwise just leave the signature out.
-    if (visit.who.by === 'nothing' && (webhooks.has(topicId) || configs[SIGNATURE_REQUIRED_CONFIG])) {
+    if (visit.who.by === 'nothing' && (webhooks.has(topicId) || configs['chronik.webhook.signature.required'])) {
       throw new ApiError('UNAUTHORIZED', webhooks.has(topicId) ? SIGN : SET_SECRET)
     }
     const recordBytesMax = configs['max.message.bytes']

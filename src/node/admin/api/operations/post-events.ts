@@ -43,7 +43,8 @@ export const postEventOperations = {
     summary: 'Stores a raw body or a webhook',
     details:
       'The body, of any content type, becomes one record, or one record a line with `application/x-ndjson`. Status 201 ' +
-      'means that all of them are durable. A signature can take the place of a login, and the topic then fixes the parameters. See [posting events](webhooks.md).',
+      'means that all of them are durable. A signature can take the place of a login, and the topic then fixes the ' +
+      'parameters. See [posting events](webhooks.md).',
     rawBody: true,
     query: z.strictObject({
       key: withDescription('The key of every record.', z.optional(z.string())),
