@@ -79,18 +79,21 @@ export class DocumentReader {
       this.#commentLine ??= input.line
       return [...blanks, input]
     }
-    if (opensJsonDocument(text)) {
-      if (this.#commentLine !== undefined)
-        throw new Failure(
-          `line ${this.#commentLine} is not part of the JSON that follows; remove it, or use ${LINES_ADVICE}`,
-        )
-      if (this.#format.keySeparator !== undefined) throw refusal('JSON that spans lines', 'use --json to give keys')
+    const { keySeparator, path = '' } = this.#format
+    const isDocument = opensJsonDocument(text) || (/\.json$/i.test(path) && /^\[\s*\{/.test(text))
+    const isJson = keySeparator === undefined && text.startsWith('{"') && text.endsWith('}')
+    if ((isDocument || isJson) && this.#commentLine !== undefined) {
+      throw new Failure(
+        `line ${this.#commentLine} is not part of the JSON that follows; remove it, or use ${LINES_ADVICE}`,
+      )
+    }
+    if (isDocument) {
+      if (keySeparator !== undefined) throw refusal('a JSON document', 'use --json to give keys')
       this.#begin()
       const values = this.#takeJson(input, text)
       if (values.length === 0) this.#onlyLine = input
       return values
     }
-    const isJson = this.#format.keySeparator === undefined && text.startsWith('{"') && text.endsWith('}')
     this.#state = isJson ? 'json-lines' : 'lines'
     return isJson ? [input] : [...blanks, input]
   }

@@ -59,7 +59,7 @@ export class InputSender {
     for await (const records of readInputRecords(reading.chunks(), this.#format, {
       isCut: () => reading.stopped,
       remark,
-      onDocument: () => remark('the input is JSON that spans lines, so each object becomes one record'),
+      onDocument: () => remark('the input is a JSON document, so each object becomes one record'),
     })) {
       for (const record of records) {
         if (tally.first !== undefined) return

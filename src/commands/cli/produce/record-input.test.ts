@@ -75,6 +75,7 @@ test('a text file gives the records of the clean file, unless --lines asks for i
     ' ',
   ])
     assert.deepEqual(await values(text, PLAIN), text.split('\n'))
+  assert.deepEqual(await values(`[${objects.join()}]`, { ...PLAIN, path: 'minified.json' }), objects)
   assert.deepEqual(await values('{\r\n}', { ...PLAIN, lines: true }), ['{\r', '}'])
 })
 
@@ -84,6 +85,7 @@ test('input whose lines are not records is refused', async () => {
     ['{\n"a": 1,\n}', /line 1: .* not valid JSON/],
     ['[\n{"a": 1},', /array is never closed/],
     ['{"a":1\n{"a":2}}', /line 1: .* never closed/],
+    ['```json\n{"a":1}', /line 1 is not part of the JSON/],
     ['// a\n{\n}', /line 1 is not part of the JSON/],
     ['<?xml version="1.0"?><a>\n</a>', /XML document/],
     ['%PDF-1.7\n', /binary file/],
