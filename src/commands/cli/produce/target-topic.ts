@@ -9,12 +9,12 @@ import type { Cluster } from '#clients/client/cluster.ts'
 type Configs = readonly { readonly name: string; readonly value: string | null }[]
 
 /** Undefined if the topic does not exist, or the user may not describe it. Throws RequestError. */
-export async function partitionCountOf(cluster: Cluster, topic: string): Promise<number | undefined> {
+export async function fetchPartitionCount(cluster: Cluster, topic: string): Promise<number | undefined> {
   return (await describeTopics(cluster, [topic]).catch(unlessRefused))?.[0]?.partitions.length
 }
 
 /** A topic that may be created only by its first record. Until then, it is what the cluster would make it. */
-export class TargetTopic {
+export class ProduceTarget {
   readonly #cluster: Cluster
   readonly name: string
 
@@ -25,7 +25,7 @@ export class TargetTopic {
 
   /** Undefined if the user can't write to the topic anyway. */
   async partitionCount(): Promise<number | undefined> {
-    return (await partitionCountOf(this.#cluster, this.name)) ?? (await this.#ifCreated())?.numPartitions
+    return (await fetchPartitionCount(this.#cluster, this.name)) ?? (await this.#ifCreated())?.numPartitions
   }
 
   /** Undefined if the user may not read them. */
