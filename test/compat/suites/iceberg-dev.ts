@@ -94,7 +94,8 @@ async function findsDamage(lake: DevLake): Promise<void> {
     await shell.out(`set -e
       chronik topic create ${topic} ${TABLE}
       echo '{"type":"record","name":"R","fields":[{"name":"amount","type":"int"}]}' | chronik schema register ${topic}-value -
-      echo '{"timestamp":1700000000000,"value":{"amount":${amount}}}' | chronik produce ${topic} --json --allow-expired --schema ${topic}-value
+      echo '{"timestamp":1700000000000,"value":{"amount":${amount}}}' |
+        chronik produce ${topic} --json --allow-expired --schema ${topic}-value
       chronik topic alter ${topic} --config chronik.iceberg.mode=schema`)
   }
   await lake.caughtUp()

@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { SimulatedCliRunner } from '#commands/cli/testing/sim-commands.ts'
 import { addAcls } from '#clients/client/admin/acls.ts'
 import { deleteRecordsBefore } from '#clients/client/admin/topics.ts'
 import { ShareConsumer } from '#clients/client/share/share-consumer.ts'
