@@ -60,6 +60,7 @@ export interface RestoreTopicSelection {
   readonly restoresRemoved?: boolean | undefined
   /** Without a choice, a restore of such records is refused. */
   readonly expired?: (typeof EXPIRED_CHOICES)[number] | undefined
+  readonly allowsStale?: boolean | undefined
   readonly withoutCredentials?: boolean | undefined
   /** Leaves out a topic that already exists, and the offsets of a group that is in use, instead of failing. */
   readonly skipsExisting?: boolean | undefined

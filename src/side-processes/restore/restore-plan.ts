@@ -15,7 +15,6 @@ import { findInternalTopic } from '#kafka/controller/internal-topics.ts'
 import type { MetadataState } from '#kafka/controller/metadata/metadata-state.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import type { SecretSealer } from '#foundation/security/crypto/sealed.ts'
-import { topicsLackingTombstones } from '#side-processes/backup/topic-cleanup.ts'
 import { aclRefusals, credentialRefusals } from './access-checks.ts'
 import { type AccessPlan, NO_ACCESS_CHANGES, planAccess } from './access-history.ts'
 import {
@@ -26,6 +25,7 @@ import {
   withFormerNames,
   withoutOptionalFeatures,
 } from './chosen-topics.ts'
+import { staleRefusals, tombstoneRefusals } from './backup-defects.ts'
 import { withCompactionMark } from './compaction/topic-compaction.ts'
 import { chooseCut, type CutChoice } from './cut-choice.ts'
 import { groupWideDeadLetterTopics } from './dead-letter-routes.ts'
@@ -35,7 +35,7 @@ import { listGroupsAhead } from './group-offsets.ts'
 import { EffectiveConfigs } from './effective-configs.ts'
 import { createRestoreTopics, withCutId } from './target-topics.ts'
 import { checkSubjects } from './missing-subjects.ts'
-import { namesOf, type RestorePlanWarning, restorePlanWarnings } from './plan-warnings.ts'
+import { type RestorePlanWarning, restorePlanWarnings } from './plan-warnings.ts'
 import { authorizationProblems, findClusterLimitProblems } from './preflight.ts'
 import {
   aclLevelRequirements,
@@ -152,6 +152,7 @@ export async function planRestore(options: RestorePlanOptions): Promise<RestoreP
     ...(await findClusterLimitProblems(cluster, there, wanted, isFull ? metadata.brokerConfigs.get('') : undefined)),
     ...(await credentialRefusals(options, facts)),
     ...(await aclRefusals(options, facts)),
+    ...(await staleRefusals(options, facts)),
     ...(await tombstoneRefusals(options, facts)),
     ...retention.refusals,
   ]
@@ -188,20 +189,6 @@ function withRetention(keptBy: RestorePlan['keptBy'], missing: readonly TopicToR
   for (const { name } of resumed.topics.filter((topic) => keptBy.has(topic.name)))
     configChanges.set(name, { ...configChanges.get(name), ...keptBy.get(name) })
   return { keptBy, configChanges, missing: missing.map((topic) => withConfigs(topic, keptBy.get(topic.name) ?? {})) }
-}
-
-async function tombstoneRefusals(
-  { skipsTombstoneCheck }: RestoreTopicSelection,
-  { backup, metadata, topics }: Pick<RestorePlan, 'backup' | 'metadata'> & { topics: readonly TopicToRestore[] },
-): Promise<string[]> {
-  if (skipsTombstoneCheck === true) return []
-  const stored = await backup.partitions(new Set(topics.map(({ formerId }) => formerId)))
-  const names = topicsLackingTombstones(backup, metadata, stored.values())
-  if (names.length === 0) return []
-  return [
-    `deleted keys of ${namesOf(names)} may return, because compaction overtook the backup: ` +
-      'choose another --copy or an earlier --at, or accept that with --skip-tombstone-check',
-  ]
 }
 
 /**

@@ -63,6 +63,7 @@ const MEMORY_BYTES = 128 * 1024 * 1024
 /** The choices of a restore whose result no application uses. */
 export const TRIAL_CHOICES: Partial<RestoreTopicSelection> = {
   expired: 'delete',
+  allowsStale: true,
   withoutCredentials: true,
   skipsAclCheck: true,
   skipsTombstoneCheck: true,

@@ -76,7 +76,12 @@ test('a first copy that lacks a partition restores everything else', async () =>
     ['order 1'],
   )
   const target = await SimCluster.start({ nodes: 1, config: SMALL_INTERNAL_TOPICS })
-  const restore = await newRestoreRun(target, await copyBackupStore(world))
+  const store = await copyBackupStore(world)
+  const planned = async (topics?: string[]) =>
+    target.settle((await newRestoreRun(target, store, { topics, allowsStale: false })).plan())
+  await assert.rejects(planned(), /stale or incomplete for topic scratch.*--allow-stale/)
+  await assert.rejects(planned(['scratch']), /stale or incomplete for topic scratch/)
+  const restore = await newRestoreRun(target, store)
   const plan = await target.settle(restore.plan())
   assert.deepEqual(plan.stale, [{ kind: 'topic', name: 'scratch', partitions: [0], upToMs: null, behindMs: null }])
   assert.deepEqual(plan.groupsAhead, ['billing'])

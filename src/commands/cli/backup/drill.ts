@@ -11,8 +11,8 @@ import { type ObjectStore, ObjectStoreError } from '#foundation/objects/object-s
 import { checkRestored } from '#side-processes/restore/check-restored.ts'
 import type { TransactionMode } from '#side-processes/restore/chosen-topics.ts'
 import { cutWarningsOf } from '#side-processes/restore/cut-choice.ts'
-import { readBackedUpGroupOffsets } from '#side-processes/restore/group-offsets.ts'
-import { type RestorePlan, RestoreRefused } from '#side-processes/restore/restore-plan.ts'
+import { staleItemsAmong } from '#side-processes/restore/backup-defects.ts'
+import { RestoreRefused } from '#side-processes/restore/restore-plan.ts'
 import { RestoreEnded, RestoreIncomplete, RestoreRun } from '#side-processes/restore/restore-run.ts'
 import { Chronik } from '#node/server/chronik.ts'
 import { bytesText } from '#commands/cli-common/terminal/amounts.ts'
@@ -155,7 +155,7 @@ async function restoreAndCheck(
     cut: summarizeCut(plan.transactions.cut),
     warnings: cutWarningsOf(plan.transactions),
     restoreMs,
-    stale: chosen === undefined ? plan.stale : await staleAmong(plan),
+    stale: chosen === undefined ? plan.stale : await staleItemsAmong({ backup: plan.backup, topics: plan.missing }),
     problems: [
       ...failures.map(({ what, error }) => `${what}: ${error.message}`),
       ...problems,
@@ -163,12 +163,6 @@ async function restoreAndCheck(
       ...plan.warnings.filter(({ kind }) => kind === 'lacking-tombstones').flatMap(planWarningLines),
     ],
   }
-}
-
-async function staleAmong({ backup, stale, missing }: RestorePlan): Promise<StaleItem[]> {
-  const names = { topic: new Set(missing.map(({ name }) => name)), group: new Set<string>() }
-  for await (const { group } of readBackedUpGroupOffsets(backup, missing)) names.group.add(group)
-  return stale.filter((item) => !('name' in item) || names[item.kind].has(item.name))
 }
 
 function readOnly(store: Pick<ObjectStore, 'get' | 'list'>): ObjectStore {

@@ -53,6 +53,7 @@ interface Flags extends BackupCopyOptions, KafkaConnectionOptions {
   readonly replicationFactor?: string
   readonly topicConfig?: readonly string[]
   readonly restoreRemoved?: boolean
+  readonly allowStale?: boolean
   readonly latestOffsets?: boolean
   readonly transactions?: string
   readonly expired?: RestoreTopicSelection['expired']
@@ -94,6 +95,7 @@ export function command(getContext: () => BackupCliContext = tunedBackupCliConte
       'replication factor of all restored topics (default: as in the backup, adjusted to the number of nodes)',
     )
     .option('--topic-config <name=value>', 'set this config on all restored topics; repeatable', collectRepeatedOption)
+    .option('--allow-stale', 'restore topics and groups even if the backup has only an older state of them')
     .option(
       '--latest-offsets',
       'if partitions are stale in the backup, take the latest group offsets anyway; an application that writes to them may skip input',
@@ -156,6 +158,7 @@ function choiceOf(options: Flags): RestoreTopicSelection {
   const transactions = parseTransactionsOption(options.transactions)
   const checks = {
     expired: options.expired,
+    allowsStale: options.allowStale ?? options.latestOffsets,
     withoutCredentials: options.withoutCredentials,
     skipsExisting: options.skipExisting,
     skipsAclCheck: options.skipAclCheck,
