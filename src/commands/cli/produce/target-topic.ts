@@ -14,7 +14,7 @@ export async function fetchPartitionCount(cluster: Cluster, topic: string): Prom
 }
 
 /** A topic that may be created only by its first record. Until then, it is what the cluster would make it. */
-export class ProduceTarget {
+export class DestinationTopic {
   readonly #cluster: Cluster
   readonly name: string
 

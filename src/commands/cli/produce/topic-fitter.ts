@@ -10,7 +10,7 @@ import type { Cluster } from '#clients/client/cluster.ts'
 import type { InputRecord } from '../record-text.ts'
 import type { EncodingCheck } from './expected-encoding.ts'
 import type { InputFitter } from './record-input.ts'
-import { fetchPartitionCount, ProduceTarget } from './target-topic.ts'
+import { fetchPartitionCount, DestinationTopic } from './target-topic.ts'
 
 export interface FitOptions {
   readonly topic: string
@@ -30,7 +30,7 @@ const SOURCES_MAX = 1000
 export class TopicFitter implements InputFitter {
   readonly #cluster: Cluster
   readonly #options: FitOptions
-  readonly #target: ProduceTarget
+  readonly #target: DestinationTopic
   /** Each is looked up when a record first needs it. */
   #retention: { readonly ms: number; readonly isAssumed: boolean } | undefined
   #partitions: { readonly count: number | undefined } | undefined
@@ -39,7 +39,7 @@ export class TopicFitter implements InputFitter {
   constructor(cluster: Cluster, options: FitOptions) {
     this.#cluster = cluster
     this.#options = options
-    this.#target = new ProduceTarget(cluster, options.topic)
+    this.#target = new DestinationTopic(cluster, options.topic)
   }
 
   async *fit(records: readonly InputRecord[]): AsyncGenerator<readonly InputRecord[]> {
@@ -113,7 +113,7 @@ const ageMsOf = ({ timestampMs = -1 }: InputRecord, nowMs: number): number =>
   timestampMs < 0 ? 0 : nowMs - timestampMs
 
 /** Without configs, it assumes the built-in defaults. */
-function retentionOf(entries: Awaited<ReturnType<ProduceTarget['configs']>>): { ms: number; isAssumed: boolean } {
+function retentionOf(entries: Awaited<ReturnType<DestinationTopic['configs']>>): { ms: number; isAssumed: boolean } {
   const configs = topicConfigTexts((config) => entries?.find(({ name }) => name === config)?.value)
   const ms = Number(configs('retention.ms'))
   const expires =
