@@ -1,4 +1,4 @@
-// `npx node bench/latency.ts`: the end-to-end latency of an ordinary service against its load, on one node beside a warm Kafka. One Java
+// `node bench/latency.ts`: the end-to-end latency of an ordinary service against its load, on one node beside a warm Kafka. One Java
 // producer and one consumer on their defaults exchange keyed 1 KB records. The systems keep running, and take turns.
 //   --systems LIST    of chronik,kafka (default) and release (the last release)
 //   --rounds N (3)    --seconds N (8)    --port P (19100)

@@ -2,10 +2,10 @@
 // `run` or `runOrThrow` of src/commands/testbed/processes/process.ts instead.
 
 import { type ChildProcess, spawn, type SpawnOptions } from 'node:child_process'
+import { dirname } from 'node:path'
 import { closeSync, openSync, readFileSync } from 'node:fs'
 import { createInterface } from 'node:readline'
 import { formatCommandLine } from '#commands/testbed/processes/process.ts'
-import { ROOT } from './paths.ts'
 import { type Probe, waitFor } from './wait.ts'
 
 export interface ProgramOptions extends Pick<SpawnOptions, 'cwd' | 'uid' | 'gid' | 'timeout'> {
@@ -36,9 +36,9 @@ export function killAll(): void {
   for (const program of running) program.signal('SIGKILL')
 }
 
-/** Our environment with the pinned Node, and without the test runner's variables, which would change how a child behaves. */
+/** Our environment with this Node first on the PATH, and without the test runner's variables, which would change how a child behaves. */
 export function childProcessEnvironment(added: NodeJS.ProcessEnv = {}): NodeJS.ProcessEnv {
-  const PATH = `${ROOT}/node_modules/.bin:${process.env['PATH'] ?? ''}`
+  const PATH = `${dirname(process.execPath)}:${process.env['PATH'] ?? ''}`
   return { ...process.env, PATH, NODE_TEST_CONTEXT: undefined, NODE_COMPILE_CACHE: undefined, ...added }
 }
 

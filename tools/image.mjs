@@ -23,7 +23,7 @@ import {
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, dirname, join } from 'node:path'
-import { MAJOR_WITHOUT_LIBATOMIC } from './install.mjs'
+import { NODE_VERSION } from './dist/platforms.ts'
 import { withoutSections } from './program-file.mjs'
 
 const PROCESSORS = { amd64: 'x64', arm64: 'arm64' }
@@ -74,10 +74,9 @@ function main([architecture, system, target, withSql = 'false']) {
     throw new Error(`image.mjs ${Object.keys(PROCESSORS).join('|')} SYSTEM TARGET [true|false]`)
   }
   const runtime = join(target, 'runtime')
-  const libatomicRoot = rootWithLibatomic(system, architecture)
-  addNode(runtime, cpu, libatomicRoot === undefined ? MAJOR_WITHOUT_LIBATOMIC : versionOf(join('node_modules', 'node')))
+  addNode(runtime, cpu)
   addLibraries(runtime, system)
-  if (libatomicRoot !== undefined) copyLibraries(runtime, libatomicRoot, LIBATOMIC)
+  copyLibraries(runtime, rootWithLibatomic(system, architecture), LIBATOMIC)
   write(runtime, SETTINGS)
   mkdirSync(join(runtime, 'tmp'))
   chmodSync(join(runtime, 'tmp'), 0o1777)
@@ -105,20 +104,12 @@ function addSql(target, { program, system }) {
   addPackageMetadata(target, system, 'dash')
 }
 
-function versionOf(npmPackage) {
-  return JSON.parse(readFileSync(join(npmPackage, 'package.json'), 'utf8')).version
-}
-
-/** Adds this version of Node. It is usually installed already if the image is for this machine's architecture. */
-function addNode(target, cpu, version) {
+function addNode(target, cpu) {
   const name = `node-linux-${cpu}`
-  let from = join('node_modules', 'node', 'node_modules', name)
-  if (!existsSync(from) || versionOf(from) !== version) {
-    const place = mkdtempSync(join(tmpdir(), 'node-'))
-    // npm installs a package for another architecture only with --force.
-    npm(place, cpu, 'install', '--force', '--prefix', place, `${name}@${version}`)
-    from = join(place, 'node_modules', name)
-  }
+  const place = mkdtempSync(join(tmpdir(), 'node-'))
+  // npm installs a package for another architecture only with --force.
+  npm(place, cpu, 'install', '--force', '--prefix', place, `${name}@${NODE_VERSION}`)
+  const from = join(place, 'node_modules', name)
   const program = withoutSections(readFileSync(join(from, 'bin', 'node')))
   write(target, { 'usr/bin/node': program })
   chmodSync(join(target, 'usr', 'bin', 'node'), 0o755)
@@ -134,7 +125,7 @@ function addLibraries(target, system) {
   symlinkSync('lib', join(target, 'lib64'))
 }
 
-/** Returns a Debian root that has libatomic for the image: SYSTEM, the builder or a download. Warns if there is none. */
+/** Returns a Debian root that has libatomic for the image: SYSTEM, the builder or a download. */
 function rootWithLibatomic(system, architecture) {
   const roots = PROCESSORS[architecture] === process.arch ? [system, '/'] : [system]
   const root = roots.find((candidate) => findLibrary(candidate, 'libatomic.so.1') !== undefined)
@@ -144,11 +135,9 @@ function rootWithLibatomic(system, architecture) {
   const program = join(import.meta.dirname, 'fetch-libatomic.mjs')
   const { status, stderr } = spawnSync(process.execPath, [program, architecture, download], { encoding: 'utf8' })
   if (status === 0) return download
-  console.warn(
-    `warning: the image gets Node ${MAJOR_WITHOUT_LIBATOMIC}, because the tested version needs libatomic, which can't be ` +
-      `downloaded: ${stderr.trim()}. To get the tested version, set SYSTEM to an image with libatomic1.`,
+  throw new Error(
+    `Node needs libatomic, which can't be downloaded: ${stderr.trim()}. Set SYSTEM to an image with libatomic1.`,
   )
-  return undefined
 }
 
 function findLibrary(system, pattern) {

@@ -57,23 +57,11 @@ test("the launcher returns the command's exit code: 0 for success, 2 for a usage
   assert.match(unknown.stderr, /there is no command "strat"/)
 })
 
-/** Simulates an older Node: a lower version, and `node:module` without the newer exports. */
-const olderNode = `
-import { registerHooks } from 'node:module'
-Object.defineProperty(process, 'version', { value: 'v20.0.0' })
-Object.defineProperty(process, 'versions', { value: { node: '20.0.0' } })
-registerHooks({
-  resolve: (specifier, context, next) =>
-    specifier === 'node:module' ? { url: 'data:text/javascript,export default {}', shortCircuit: true } : next(specifier, context),
-})
-`
-
-test('an older Node hands over to the installed one, without failing on a missing export', () => {
-  const preload = join(folder, 'older-node.mjs')
-  writeFileSync(preload, olderNode)
-  const main = join(root, 'src', 'commands', 'cli', 'main.ts')
-  const { status, stdout, stderr } = run(process.execPath, '--import', preload, main, '--version')
-  assert.deepEqual([status, stdout, stderr], [0, `${version}\n`, ''])
+test('an older Node gets one message from the tasks', () => {
+  const preload = "data:text/javascript,Object.defineProperty(process, 'versions', { value: { node: '24.0.0' } })"
+  const { status, stderr } = run(process.execPath, '--import', preload, join(root, 'tools', 'run.mjs'), 'test')
+  assert.equal(status, 1)
+  assert.match(stderr, /^chronik: needs Node 26 or newer; this is .*\n$/)
 })
 
 test('on Windows, the tasks and the command name WSL, but the package may be built', () => {

@@ -1,9 +1,8 @@
-// The entry point of `npm start`, `npm test`, `npm run check` and the other scripts. Plain JavaScript without dependencies, because
-// an old Node may run it in a fresh clone: it installs what is missing, then hands over to the pinned runtime (the npm package
-// `node`). It forwards signals to the task and returns its exit code.
+// The entry point of `npm start`, `npm test`, `npm run check` and the other scripts. It installs what is missing, and runs the task.
+// It is plain JavaScript without dependencies, so that it runs in a fresh clone, and can tell an older Node what it needs.
 
 import { spawn } from 'node:child_process'
-import { realpathSync } from 'node:fs'
+import { readFileSync, realpathSync } from 'node:fs'
 import { constants } from 'node:os'
 import { dirname, join, relative } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -11,7 +10,6 @@ import { build } from './build/build.mjs'
 import { install } from './install.mjs'
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)))
-const pinnedNode = join(root, 'node_modules', 'node', 'bin', 'node')
 const tool = (name, path) => join(root, 'node_modules', name, path)
 
 /** The tasks that run a single program, passing it the arguments after `--`. Tasks listed in `builtFirst` trigger a build first. */
@@ -42,7 +40,7 @@ const TESTS = 'tools/tests/main.ts'
 
 const tasks = {
   ready: () => buildDist(),
-  test: (args) => handOver([TESTS, ...args]),
+  test: (args) => become([TESTS, ...args]),
   build(args) {
     const unknown = args.find((arg) => arg !== '--types')
     if (unknown !== undefined) fail(`unknown argument ${unknown}; the only one is --types`)
@@ -62,15 +60,23 @@ async function main() {
   const [name = '', ...args] = process.argv.slice(2)
   const known = [...Object.keys(tasks), ...Object.keys(programs)]
   if (!known.includes(name)) fail(`unknown task "${name}"; there are: ${known.join(', ')}`)
+  refuseOlderNode()
   refuseWindows(name)
   refuseOptionsKeptByNpm(name)
   process.chdir(root)
-  await install({ root, pinnedNode, say, fail })
+  await install({ root, say, fail })
   const program = programs[name]
   if (builtFirst.includes(name) && !args.some((arg) => ['--help', '-h', '--list'].includes(arg))) await buildDist()
   // Each worker of the simulation loads the sources of this build and of the released ones.
   if (name === 'sim') process.env.NODE_COMPILE_CACHE ??= join(root, '.cache', 'compiled')
-  process.exitCode = program === undefined ? await tasks[name](args) : await handOver([program, ...args])
+  process.exitCode = program === undefined ? await tasks[name](args) : become([program, ...args])
+}
+
+function refuseOlderNode() {
+  const { engines } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
+  const majorMin = Number(engines.node.replace('>=', ''))
+  if (Number.parseInt(process.versions.node) < majorMin)
+    fail(`needs Node ${majorMin} or newer; this is ${process.version}`)
 }
 
 /** npm builds the package when it installs or packs a checkout, which a user of `chronik/queue` may do on Windows. */
@@ -95,7 +101,7 @@ function refuseOptionsKeptByNpm(name) {
 
 async function buildDist({ withTypes = false, isVerbose = false } = {}) {
   const startedMs = Date.now()
-  const hasBuilt = await build({ withTypes, pinnedNode, say, fail })
+  const hasBuilt = await build({ withTypes, say, fail })
   if (isVerbose) say(hasBuilt ? `built dist in ${seconds(startedMs)}` : 'dist is up to date')
   return 0
 }
@@ -151,25 +157,19 @@ async function inOrder(steps) {
 
 // Running
 
-/** Replaces this process with the pinned runtime if `execve` is available, and otherwise runs it as a child. */
-function handOver(args) {
-  const environment = { ...process.env, PATH: `${join(root, 'node_modules', '.bin')}:${process.env.PATH ?? ''}` }
-  if (typeof process.execve === 'function') {
-    process.removeAllListeners('warning')
-    process.on('warning', () => {})
-    process.execve(pinnedNode, [pinnedNode, ...args], environment)
-  }
-  return run(args, environment)
+/** Replaces this process with a Node that runs the program. */
+function become(args) {
+  process.execve(process.execPath, [process.execPath, ...args], process.env)
 }
 
-/** Runs the pinned runtime and forwards signals to it. Resolves to its exit code, or 128 + n if signal n killed it. */
-function run(args, environment = process.env) {
+/** Runs Node and forwards signals to it. Resolves to its exit code, or 128 + n if signal n killed it. */
+function run(args) {
   return new Promise((resolve) => {
-    const child = spawn(pinnedNode, args, { stdio: 'inherit', env: environment })
+    const child = spawn(process.execPath, args, { stdio: 'inherit' })
     const forward = (signal) => child.kill(signal)
     const forwarded = ['SIGINT', 'SIGTERM', 'SIGHUP']
     for (const signal of forwarded) process.on(signal, forward)
-    child.on('error', (error) => fail(`cannot run ${relative(root, pinnedNode)}: ${error.message}`))
+    child.on('error', (error) => fail(`cannot run ${process.execPath}: ${error.message}`))
     child.on('exit', (code, signal) => {
       for (const name of forwarded) process.off(name, forward)
       resolve(code ?? 128 + constants.signals[signal])

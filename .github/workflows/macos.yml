@@ -19,10 +19,10 @@ jobs:
         with:
           fetch-depth: 0 # tests build the released versions from the history
           persist-credentials: false
-      # The oldest Node that the README allows. Nothing else is installed, because `npm start` must do that.
+      # Nothing else is installed, because `npm start` must do that.
       - uses: actions/setup-node@v6
         with:
-          node-version: 20
+          node-version: 26
       - name: Run npm start, and write and read records
         run: sh test/dist/smoke.sh checkout
       - if: ${{ !cancelled() }}

@@ -27,6 +27,9 @@ jobs:
         with:
           fetch-depth: 0 # the report and the changelog name earlier commits
           persist-credentials: false
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
       - name: Check that the tag is the version
         if: github.event_name == 'push'
         run: |
@@ -38,7 +41,7 @@ jobs:
       - name: Check that the changelog and the report are of these sources
         run: npm run verify -- --check-release
       - name: Check that Node has every security fix, and that each platform's parts exist
-        run: npx node tools/dist/check-parts.ts --node-downloads https://nodejs.org/dist
+        run: node tools/dist/check-parts.ts --node-downloads https://nodejs.org/dist
 
   settings:
     needs: version
@@ -85,7 +88,7 @@ jobs:
           npm run dist -- --out release --image "ghcr.io/${GITHUB_REPOSITORY_OWNER,,}/chronik" \
             --node-downloads https://nodejs.org/dist \
             --platform linux-x64 --platform linux-arm64 --platform darwin-arm64 --platform darwin-x64
-      - run: npx node test/dist/run.ts --from release
+      - run: node test/dist/run.ts --from release
       - run: npm run site -- --out .cache/pages
       - uses: actions/upload-artifact@v7
         with:

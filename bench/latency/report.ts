@@ -29,7 +29,7 @@ export interface LatencyResults {
   readonly rows: readonly LatencyRow[]
 }
 
-const COMMAND = 'npx node bench/latency.ts --save'
+const COMMAND = 'node bench/latency.ts --save'
 
 const systemsOf = ({ saturated }: LatencyResults): SystemName[] => Object.keys(saturated.rounds).filter(isSystem)
 

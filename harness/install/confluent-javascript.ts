@@ -60,11 +60,9 @@ async function buildAddon(paths: { root: string; librdkafka: string; nan: string
   })
 }
 
-/** The headers of the running Node. The npm package `node` keeps them in a package for the platform. */
+/** The headers of the running Node. */
 function nodeHeaders(): string {
-  const prefix = path.resolve(process.execPath, '../..')
-  const candidates = [prefix, path.join(prefix, `node_modules/node-${process.platform}-${process.arch}`)]
-  const found = candidates.map((each) => path.join(each, 'include/node')).find((each) => existsSync(each))
-  if (found === undefined) throw new Error(`no headers of Node in ${candidates.join(' or ')}`)
-  return found
+  const headers = path.resolve(process.execPath, '../../include/node')
+  if (!existsSync(headers)) throw new Error(`no headers of Node in ${headers}`)
+  return headers
 }

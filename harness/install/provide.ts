@@ -223,13 +223,3 @@ export function installFromNpm(what: string, packages: readonly string[]): Promi
     await runOrThrow('npm', ['install', ...flags, ...packages], { timeoutMs: 300_000 })
   })
 }
-
-/** Installs Node 24, the oldest major version that the server supports, and the last that needs no libatomic. */
-export const installOldestServerNode = (): Promise<string> => installNode('server-node', '24.24.1')
-
-/** Installs a version of Node, and returns its executable. */
-export async function installNode(what: string, version: string): Promise<string> {
-  const { platform, arch } = process
-  const name = `${platform === 'darwin' && arch === 'arm64' ? 'node-bin' : 'node'}-${platform}-${arch}`
-  return path.join(await installFromNpm(what, [`${name}@${version}`]), 'node_modules', name, 'bin/node')
-}

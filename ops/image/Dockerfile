@@ -2,7 +2,7 @@
 # "In a container" in docs/operations/production.md says how to run it.
 # With --target development, the image that replaces Kafka in a compose file: docs/getting-started/compose.md.
 
-# A Debian image with npm. If it is given, it replaces both of the next two.
+# A Debian image with Node 26 and npm. If it is given, it replaces both of the next two.
 ARG BASE
 # It brings npm for the build.
 ARG BUILDER=${BASE:-docker.io/library/node:26-trixie-slim}
@@ -16,13 +16,10 @@ FROM ${SYSTEM} AS system
 
 FROM --platform=${BUILDPLATFORM} ${BUILDER} AS build
 WORKDIR /build
-# The pinned Node needs libatomic, which the images of older versions lack. If apt can't install it, the build falls back to Node 24.
-RUN [ -e /usr/share/doc/libatomic1/copyright ] || { apt-get update && apt-get install --yes libatomic1; } \
-    || echo 'warning: the builder has no libatomic'
 # The packages are installed before the sources come, so that a change of those keeps them. There is nothing to prepare yet;
-# the second COPY brings that script back. Without libatomic, tools/run.mjs installs them.
+# the second COPY brings that script back.
 COPY package.json package-lock.json .npmrc ./
-RUN npm pkg delete scripts.prepare && if [ -e /usr/share/doc/libatomic1/copyright ]; then npm ci; fi
+RUN npm pkg delete scripts.prepare && npm ci
 COPY . .
 RUN node tools/run.mjs build
 ARG TARGETARCH

@@ -177,10 +177,7 @@ test('a release needs the tag of the version, and the changelog and report of it
   assert.equal((await runStep('Check that the tag is the version', { GITHUB_REF_NAME: 'v1.2.31' })).code, 1)
   assert.deepEqual(
     jobs['version']?.steps?.slice(-2).map((step) => step.run),
-    [
-      'npm run verify -- --check-release',
-      'npx node tools/dist/check-parts.ts --node-downloads https://nodejs.org/dist',
-    ],
+    ['npm run verify -- --check-release', 'node tools/dist/check-parts.ts --node-downloads https://nodejs.org/dist'],
   )
 })
 

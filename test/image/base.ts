@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto'
 import { copyFileSync, existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs'
 import path from 'node:path'
 import { runOrThrow } from '#commands/testbed/processes/process.ts'
-import { aptInstallIfMissing, installOldestServerNode, runsSuccessfully } from '../../harness/install/provide.ts'
+import { aptInstallIfMissing, runsSuccessfully } from '../../harness/install/provide.ts'
 import { buildah, cacheDirectory, inContainer } from './buildah.ts'
 
 const RELEASE = 'trixie'
@@ -25,21 +25,17 @@ export async function installImageTools(): Promise<string | undefined> {
 }
 
 /** Builds the base image if needed, and returns its name for the build argument BASE. It has no apt. */
-export async function buildBaseImage({ hasLibatomic = true } = {}): Promise<string> {
-  const node = hasLibatomic ? process.execPath : await installOldestServerNode()
+export async function buildBaseImage(): Promise<string> {
   // The tag is a hash of this file and the Node version, so a change to either rebuilds the image.
   const hash = createHash('sha256').update(readFileSync(import.meta.filename))
-  const tag = hash
-    .update((await runOrThrow(node, ['--version'])).stdout)
-    .digest('hex')
-    .slice(0, 12)
-  const name = `localhost/base:${tag}${hasLibatomic ? '' : '-without-libatomic'}`
+  const tag = hash.update(process.version).digest('hex').slice(0, 12)
+  const name = `localhost/base:${tag}`
   if (await hasImage(name)) return name
   const directory = path.join(cacheDirectory, 'base')
-  await unpackDebianRoot(directory, undefined, { hasLibatomic })
+  await unpackDebianRoot(directory)
   const local = path.join(directory, 'usr', 'local')
   mkdirSync(path.join(local, 'bin'), { recursive: true })
-  copyFileSync(node, path.join(local, 'bin', 'node'))
+  copyFileSync(process.execPath, path.join(local, 'bin', 'node'))
   await runOrThrow('npm', ['install', '--global', '--prefix', local, NPM], { timeoutMs: 600_000 })
   const settings = ['--env', 'PATH=/usr/local/bin:/usr/bin']
   if (existsSync(CERTIFICATES)) {

@@ -46,11 +46,8 @@ export async function buildImageRoot({ sql = false, development = false } = {}):
 }
 
 /** Builds the image of a checkout in Buildah's storage, and returns its name. The options choose a variant. */
-export async function buildImage(
-  checkout: string,
-  { sql = false, development = false, hasLibatomic = true } = {},
-): Promise<string> {
-  const base = await buildBaseImage({ hasLibatomic })
+export async function buildImage(checkout: string, { sql = false, development = false } = {}): Promise<string> {
+  const base = await buildBaseImage()
   const variant = [
     ...(sql ? ['--build-arg', 'SQL=true'] : []),
     ...(development ? ['--target', 'development', '--build-arg', `DEBIAN=${await buildDebianImage()}`] : []),

@@ -1,4 +1,4 @@
-// Runs `chronik/queue` from the packed package: the guide's examples on Node 20, TLS and SASL, the types, and Apache Kafka. CI runs the
+// Runs `chronik/queue` from the packed package: the guide's examples, TLS and SASL, the types, and Apache Kafka. CI runs the
 // guide's examples.
 //
 //   node --test [--test-name-pattern=guide] test/package/jobs.suite.ts
@@ -9,7 +9,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test, type TestContext } from 'node:test'
 import { build } from 'esbuild'
-import { install, installNode } from '../../harness/install/provide.ts'
+import { install } from '../../harness/install/provide.ts'
 import { createServerOfKind } from '../../harness/kafka/kafka-server.ts'
 import { ROOT } from '../../harness/paths.ts'
 import { childProcessEnvironment, killAll, Program } from '../../harness/program.ts'
@@ -18,19 +18,12 @@ import { freePorts } from '#foundation/env/node/testing/free-ports.ts'
 import { SecuredNode } from '../compat/logins/secured-node.ts'
 import { run, unpackPackage } from './packed.ts'
 
-/** The oldest Node that `chronik/queue` is tested on. */
-const OLDEST_NODE = '20.20.2'
 const RUN_MS_MAX = 120_000
 
 const folder = realpathSync(mkdtempSync(join(tmpdir(), 'chronik-jobs-')))
 const app = join(folder, 'app')
-let oldestNode: string
 
-before(async () => {
-  const installing = installNode('queue-node', OLDEST_NODE)
-  unpackPackage(app)
-  oldestNode = await installing
-})
+before(() => unpackPackage(app))
 
 after(() => {
   killAll()
@@ -48,7 +41,7 @@ async function startServer(t: TestContext, kind: string, settings: readonly stri
   return server
 }
 
-function start(file: string, code: string, command = oldestNode): Program {
+function start(file: string, code: string, command = process.execPath): Program {
   writeFileSync(join(app, file), code)
   const env = childProcessEnvironment()
   env['PATH'] = `${join(app, 'node_modules/chronik/bin')}:${env['PATH']}`
@@ -62,7 +55,7 @@ async function outputOf(program: Program): Promise<string> {
   return program.stdout
 }
 
-test("the guide's examples run on Node 20, and their processes exit", async (t) => {
+test("the guide's examples run, and their processes exit", async (t) => {
   const { bootstrap, port } = await startServer(t, 'chronik')
   const guide = readFileSync(join(ROOT, 'docs/guides/jobs.md'), 'utf8')
     .replaceAll('localhost:9092', bootstrap)
@@ -151,7 +144,7 @@ test('the library contains nothing of the broker, and loads no package but the c
     new Set(['// src/foundation/schemas/records/framing.ts']),
   )
   const list = `require('chronik/queue'); console.log(Object.keys(require.cache).join('\\n'))`
-  const files = run(app, oldestNode, '--input-type=commonjs', '--eval', list).trim().split('\n')
+  const files = run(app, process.execPath, '--input-type=commonjs', '--eval', list).trim().split('\n')
   assert.deepEqual(
     files.filter((file) => !/queue\.cjs$|@node-rs\/crc32/.test(file)),
     [],

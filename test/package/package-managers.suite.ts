@@ -1,5 +1,5 @@
 // Installs the packed package with npm, pnpm, Yarn and Bun on their default settings, and uses what each has installed.
-// The dependencies come from the registry. Yarn 1 is in node-versions.suite.ts, because it would download DuckDB for every platform.
+// The dependencies come from the registry.
 //
 //   node --test test/package/package-managers.suite.ts
 

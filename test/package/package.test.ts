@@ -18,13 +18,12 @@ import {
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { after, before, describe, type TestContext, test } from 'node:test'
-import { fileURLToPath, pathToFileURL } from 'node:url'
+import { fileURLToPath } from 'node:url'
 import { ApiCaller } from '#node/admin/testing/call-api.ts'
 import type { ChaosReport } from '#commands/chaos/report-data.ts'
 import { Program, killAll } from '../../harness/program.ts'
 import { ROOT } from '../../harness/paths.ts'
 import { freePorts } from '#foundation/env/node/testing/free-ports.ts'
-import { stopNode } from '../node/stop-node.ts'
 import { installPackedPackage, run } from './packed.ts'
 
 const UNPACKED_BYTES_MAX = 16 * 1024 * 1024
@@ -83,33 +82,14 @@ const command = join(app, 'node_modules', '.bin', 'chronik')
 function bringNode(context: TestContext): void {
   const place = join(app, 'node_modules', 'node-here')
   mkdirSync(join(place, 'bin'), { recursive: true })
-  writeFileSync(join(place, 'package.json'), '{\n  "name": "node-here",\n  "version": "24.0.0"\n}')
+  writeFileSync(join(place, 'package.json'), '{\n  "name": "node-here",\n  "version": "26.0.0"\n}')
   symlinkSync(process.execPath, join(place, 'bin', 'node'))
   context.after(() => rmSync(place, { recursive: true }))
 }
 
-/** Returns a preload script that makes this Node look old: a lower version, no `execve`, and none of the newer exports. */
-function olderNode(): string {
-  const preload = join(folder, 'older-node.mjs')
-  const olderZlib = join(folder, 'older-zlib.cjs')
-  writeFileSync(olderZlib, 'module.exports = globalThis.olderZlib')
-  const newer = ['zstdCompressSync', 'zstdDecompressSync']
-  writeFileSync(
-    preload,
-    `import module from 'node:module'
-    import zlib from 'node:zlib'
-    Object.defineProperty(process, 'version', { value: 'v20.0.0' })
-    Object.defineProperty(process, 'versions', { value: { node: '20.0.0' } })
-    delete process.execve
-    const old = Object.fromEntries(Object.entries(zlib).filter(([name]) => !${JSON.stringify(newer)}.includes(name)))
-    globalThis.olderZlib = old
-    const url = ${JSON.stringify(pathToFileURL(olderZlib).href)}
-    module.registerHooks({
-      resolve: (specifier, context, next) => specifier === 'node:zlib' ? { url, shortCircuit: true } : next(specifier, context),
-    })`,
-  )
-  return preload
-}
+/** A preload script that makes this Node report an older version. */
+const OLDER_NODE = 
+  "data:text/javascript,Object.defineProperties(process, { version: { value: 'v24.0.0' }, versions: { value: { node: '24.0.0' } } })"
 
 describe('the package', () => {
   test('is small, and contains the expected files and no tests', () => {
@@ -212,26 +192,14 @@ describe('the package', () => {
     }
   })
 
-  test('an older Node forwards signals to the newer one and returns its exit code', async (context) => {
-    bringNode(context)
-    const main = join(installed, 'dist', 'cli', 'main.js')
-    const options = ['--kafka', '127.0.0.1:0', '--http', 'off', '--data-dir', join(folder, 'older')]
-    const args = ['--import', olderNode(), main, 'start', ...options]
-    const node = await new Program(process.execPath, args, { cwd: app }).ready()
-    await stopNode(node)
-    const wrong = new Program(process.execPath, [...args.slice(0, 3), 'strat'], { cwd: app })
-    assert.equal((await wrong.ended).code, 2)
-  })
-
-  test('with only an older Node, the error names the command that installs a newer one', () => {
-    const main = join(installed, 'dist', 'cli', 'main.js')
-    const said = spawnSync(process.execPath, ['--import', olderNode(), main], { encoding: 'utf8' })
-    assert.match(said.stderr, /^chronik: needs Node 24 or newer; this is v20\.0\.0 \([^;]*\); install it .*\n$/)
+  test('an older Node gets one message from the command and from each export', () => {
+    const onOlderNode = (...args: string[]) =>
+      spawnSync(process.execPath, ['--import', OLDER_NODE, ...args], { cwd: app, encoding: 'utf8' })
+    const said = onOlderNode(join(installed, 'dist', 'cli', 'main.js'))
+    assert.match(said.stderr, /^chronik: needs Node 26 or newer; this is v24\.0\.0 \(.*\)\n$/)
     assert.equal(said.status, 1)
-    const embed = `await (await import('chronik')).Chronik.start()`
-    const embedding = ['--import', olderNode(), '--input-type=module', '--eval', embed]
-    const refused = spawnSync(process.execPath, embedding, { cwd: app, encoding: 'utf8' })
-    assert.match(refused.stderr, /^Error: chronik: needs Node 24 or newer; this is v20\.0\.0/m)
+    for (const name of ['chronik', 'chronik/queue', 'chronik/testing'])
+      assert.match(onOlderNode('--eval', `require('${name}')`).stderr, /^Error: chronik: needs Node 26 or newer/m)
   })
 
   test('npx starts a node', async () => {

@@ -19,15 +19,13 @@ import {
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { after, before, test, type TestContext } from 'node:test'
-import { installFromNpm, installNode } from '../../harness/install/provide.ts'
+import { installFromNpm } from '../../harness/install/provide.ts'
 import { ROOT } from '../../harness/paths.ts'
 import { childProcessEnvironment, killAll, Program, signalProcess } from '../../harness/program.ts'
 import { waitFor } from '../../harness/wait.ts'
 import { run, unpackPackage } from './packed.ts'
 
 const RUNNERS = ['jest@30.5.2', 'vitest@5.1.2']
-/** The oldest Node that `chronik/testing` accepts. */
-const OLDEST_NODE = '22.19.0'
 const WAIT_MS_MAX = 120_000
 
 const folder = realpathSync(mkdtempSync(join(tmpdir(), 'chronik-runners-')))
@@ -312,24 +310,4 @@ test('the types serve ES modules and CommonJS', () => {
   const compilerOptions = { module: 'Node16', target: 'ES2024', strict: true, noEmit: true, types: ['node'], typeRoots }
   write('types/tsconfig.json', JSON.stringify({ compilerOptions }))
   run(app, process.execPath, join(ROOT, 'node_modules/typescript/bin/tsc'), '-p', 'types')
-})
-
-test(`Node ${OLDEST_NODE} runs the nodes, with zstd and the schema registry`, async () => {
-  const node = await installNode('oldest-node', OLDEST_NODE)
-  const body = `const kafka = await startCluster({ nodes: 3, topics: { a: { config: { 'compression.type': 'zstd' } } } })
-    await kafka.produce('a', 'x'.repeat(10_000))
-    await kafka.restart(await kafka.leader('a'))
-    assert.equal((await kafka.records('a'))[0].value.length, 10_000)
-    for (const [schemaType, schema] of [['AVRO', '"int"'], ['JSON', '{}'], ['PROTOBUF', 'syntax = "proto3"; message A {}']]) {
-      const request = { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify({ schemaType, schema }) }
-      assert.equal((await fetch(kafka.registryUrl + '/subjects/' + schemaType + '/versions', request)).status, 200)
-    }
-    assert.equal((await fetch(kafka.nodes[0].httpUrl + '/metrics')).status, 200)
-    await kafka.reset()
-    await assert.rejects(Chronik.start(), /needs Node 24/)
-    await kafka[Symbol.asyncDispose]()`
-  await assertPasses(start('node', project('oldest', 'node', [body]), { node }), 1)
-  await assertPasses(start('jest', project('oldest', 'jest', [UNDER_FAKE_TIMERS]), { node }), 1)
-  await assertPasses(start('jest', 'shared-jest', { node, flags: [] }), 1)
-  assert.deepEqual(leftOvers(), [])
 })

@@ -4,6 +4,6 @@ import { test } from 'node:test'
 import { ASSEMBLED_MODULE, assembledModuleText } from './assemble-wasm.ts'
 
 test('the committed WebAssembly matches its source', () => {
-  const message = 'run: npx node tools/build/assemble-wasm.ts'
+  const message = 'run: node tools/build/assemble-wasm.ts'
   assert.equal(readFileSync(ASSEMBLED_MODULE, 'utf8'), assembledModuleText(), message)
 })

@@ -18,7 +18,7 @@ const ESBUILD_GC = { GOGC: 'off', GOMEMLIMIT: '768MiB' }
  * Builds the JavaScript and, with `withTypes`, what only the package needs: the type declarations and the chart's copied files. Returns
  * whether it built anything. The old `dist` stays until the new one is complete.
  */
-export async function build({ withTypes, pinnedNode, say, fail }) {
+export async function build({ withTypes, say, fail }) {
   const stamp = stampOfSources()
   const stampFile = join(DIST, STAMP)
   const isStale = !existsSync(stampFile) || readFileSync(stampFile, 'utf8') !== stamp
@@ -38,7 +38,7 @@ export async function build({ withTypes, pinnedNode, say, fail }) {
   copyChartFiles()
   if (hasDeclarations(DIST)) return isStale
   say('writing the type declarations …')
-  if (!writeDeclarations(DIST, pinnedNode)) fail('tsc failed with the errors above')
+  if (!writeDeclarations(DIST)) fail('tsc failed with the errors above')
   return true
 }
 

@@ -11,8 +11,8 @@ import { withLinesOnly } from './line-maps.mjs'
 import { planSharedChunk, sharedChunkPlugin } from './shared-chunk.mjs'
 
 /**
- * The runtime dependencies that are inlined into the bundle: only a small part of `zod` is used. `commander` is inlined as a development
- * dependency, because its `engines` would make Yarn 1 refuse the package on Node 20. So is the loader `koffi`, because
+ * The runtime dependencies that are inlined into the bundle: only a small part of `zod` is used. `commander`, which every start loads,
+ * is inlined as a development dependency. So is the loader `koffi`, because
  * pnpm refuses its install script. Its binaries, `@koromix/koffi-…`, have none, and must have the same version.
  */
 const TAKEN_IN = ['zod']
@@ -59,8 +59,7 @@ export async function bundle(outDir) {
     splitting: true,
     format: 'esm',
     platform: 'node',
-    // The nodes of `chronik/testing` run on Node 22.
-    target: 'node22',
+    target: 'node26',
     external: Object.keys({ ...dependencies, ...optionalDependencies }).filter((name) => !TAKEN_IN.includes(name)),
   }
   try {

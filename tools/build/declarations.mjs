@@ -19,11 +19,11 @@ const isDocumented = (file) =>
   ['node/admin', ...LIBRARIES.map((library) => dirname(moduleOf(library)))].includes(dirname(file))
 
 /** Adds the declarations that the public API reaches to `outDir`. Returns false if `tsc` fails, after printing the errors. */
-export function writeDeclarations(outDir, node) {
+export function writeDeclarations(outDir) {
   const all = join('.cache', `declarations-${process.pid}`)
   const args = [join('node_modules', 'typescript', 'bin', 'tsc'), '-p', 'tsconfig.build.json', '--outDir', all]
   try {
-    if (spawnSync(node, args, { stdio: ['ignore', 2, 2] }).status !== 0) return false
+    if (spawnSync(process.execPath, args, { stdio: ['ignore', 2, 2] }).status !== 0) return false
     for (const file of reachable(all)) {
       const [text, target] = [readDeclaration(all, file), join(outDir, 'types', file)]
       mkdirSync(dirname(target), { recursive: true })

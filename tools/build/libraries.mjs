@@ -12,20 +12,17 @@ export const LIBRARIES = [
   { name: 'queue', source: 'src/clients/queue/library.ts' },
 ]
 
-/** The helper process of Kerberos logins. It is no export, but `chronik/queue` starts it, so it must run on Node 20 too. */
+/** The helper process of Kerberos logins. It is no export, but `chronik/queue` starts it. */
 const KERBEROS_HELPER = { in: 'src/foundation/env/node/gssapi/client-program.ts', out: 'kerberos-helper' }
 
 /** In a program's own ESM bundle, there is no `__filename`. */
 const BANNER =
   '"use strict"; const moduleUrl = typeof __filename === "string" ? require("node:url").pathToFileURL(__filename).href : process.argv[1];'
 
-/** An ESM bundle has no `require` either, so Node's modules come from `process` where it has them, from Node 20.16 on. */
+/** An ESM bundle has no `require` either, so Node's modules come from `process`. */
 function makeBundleable(file) {
   const code = readFileSync(file, 'utf8')
-  writeFileSync(
-    file,
-    code.replaceAll(/\brequire\(("node:[\w/]+")\)/g, '(process.getBuiltinModule?.($1) ?? require($1))'),
-  )
+  writeFileSync(file, code.replaceAll(/\brequire\(("node:[\w/]+")\)/g, 'process.getBuiltinModule($1)'))
 }
 
 export async function bundleLibraries(build, outDir, external) {
@@ -34,9 +31,10 @@ export async function bundleLibraries(build, outDir, external) {
     outdir: join(outDir, 'lib'),
     bundle: true,
     platform: 'node',
-    // `chronik/queue` runs on Node 20.
-    target: 'node20',
-    inject: ['tools/build/node20.mjs'],
+    target: 'node26',
+    // An older Node must be able to parse the file, or it would report a syntax error instead of the version that it lacks.
+    supported: { using: false },
+    inject: ['src/foundation/env/node/host/refuse-older-node.ts'],
     external,
     logLevel: 'warning',
   }

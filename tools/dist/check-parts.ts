@@ -34,8 +34,6 @@ const nodeDownloads = url === undefined ? undefined : exitOnUsageError(() => new
 const lock = readLock()
 
 await report(`Node ${NODE_VERSION} may not be shipped`, async () => {
-  const locked = lock['node_modules/node']?.version
-  if (locked !== NODE_VERSION) throw new Failure(`the images get Node ${locked}; update tools/dist/platforms.ts`)
   if (nodeDownloads === undefined) throw new Failure(`its security releases are unknown; add ${NODE_DOWNLOADS_OPTION}`)
   const problem = securityProblemOf(NODE_VERSION, await nodeDownloads.releases(), Date.now())
   if (problem !== undefined) throw new Failure(problem)

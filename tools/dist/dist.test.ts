@@ -14,15 +14,14 @@ import { Downloads, NotInRegistry } from './downloads.ts'
 import { unitsFor } from './installation.ts'
 import { withLicence } from './licences.ts'
 import { distOptionsOf, type GivenOptions } from './options.ts'
-import { NODE_VERSION, PLATFORMS } from './platforms.ts'
+import { PLATFORMS } from './platforms.ts'
 
 const folder = mkdtempSync(path.join(tmpdir(), 'chronik-dist-'))
 after(() => rmSync(folder, { recursive: true }))
 
 const lock = readLock()
 
-test('every platform gets the pinned Node, and its own native packages', () => {
-  assert.equal(NODE_VERSION, lock['node_modules/node']!.version, 'update tools/dist/platforms.ts and its checksums')
+test('every platform gets its own native packages', () => {
   for (const platform of PLATFORMS) {
     const native = installedComponents(lock, platform).filter(({ name }) => /-(linux|darwin|win32)-/.test(name))
     assert.deepEqual(

@@ -1,5 +1,4 @@
-// The platforms that get an archive, and the Node that each one ships. The lock file has no entries for Node's platform packages,
-// because the package `node` fetches one in its install script, so they are pinned here.
+// The platforms that get an archive, and the Node that each one ships.
 
 export interface Platform {
   /** `OS-CPU`, as in the archive's name. */
@@ -15,7 +14,7 @@ export interface Platform {
   readonly nodePackage?: { readonly name: string; readonly integrity: string }
 }
 
-/** Every platform gets the Node that the tests run on. The checksums below are of this version. */
+/** The Node of the archives, the Debian packages and the images. The checksums below are of this version. */
 export const NODE_VERSION = '26.15.1'
 
 export const PLATFORMS: readonly Platform[] = [

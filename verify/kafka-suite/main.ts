@@ -146,6 +146,6 @@ for (const surprise of surprises) console.log(surprise)
 if (surprises.length === 0) rmSync(directory, { recursive: true })
 else {
   console.log(`${surprises.length} surprises. The logs are in ${directory}.`)
-  console.log(`To repeat a test: npx node verify/kafka-suite/main.ts --suite ${suite} TEST`)
+  console.log(`To repeat a test: node verify/kafka-suite/main.ts --suite ${suite} TEST`)
   process.exitCode = 1
 }

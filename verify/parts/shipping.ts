@@ -10,7 +10,6 @@ const PACKAGE = [
   node('--test test/package/alias.suite.ts'),
   node('--test test/package/runners.suite.ts'),
   node('--test test/package/test-cluster.suite.ts'),
-  node('--test test/package/node-versions.suite.ts'),
   node('--test test/package/jobs.suite.ts'),
   task('site', '--check'),
 ]
@@ -39,7 +38,7 @@ const guest = (names: string): Command => scenarios('guest', names)
 export const shippingParts = (): Part[] => [
   {
     name: 'package',
-    what: 'npm, pnpm, Yarn and Bun install it; `chronik/testing` works in three runners, `chronik/queue` on Node 20, the site in a browser',
+    what: 'four package managers install it; `chronik/testing` works in three runners, `chronik/queue` in the package, the site in a browser',
     gate: [slot(90, ...PACKAGE), slot(60, PACKAGE_MANAGERS)],
     sample: [],
     runsManual: true,
@@ -49,7 +48,7 @@ export const shippingParts = (): Part[] => [
     name: 'image',
     what: 'the container image builds and runs, and the development image runs public compose files (Debian, root)',
     gate: [slot(150, task('image'))],
-    rotation: [DEVELOPMENT_IMAGE, node('test/image/without-libatomic.suite.ts')],
+    rotation: [DEVELOPMENT_IMAGE],
     sample: [],
   },
   {

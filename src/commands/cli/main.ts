@@ -2,7 +2,8 @@
 // The CLI's entry point. It checks the Node.js version before importing anything that an older one cannot load, and
 // enables the compile cache before importing anything large.
 
-import { olderNode, useCompileCache } from '#foundation/env/node/host/runtime.ts'
+import { olderNodeMessage } from '#foundation/env/node/host/node-version.ts'
+import { useCompileCache } from '#foundation/env/node/host/runtime.ts'
 import { prepareLookUps } from '#foundation/env/node/network/look-ups.ts'
 import { endAsOthers, outliveTerminal } from '#foundation/env/node/processes/signals.ts'
 import { prepareThreads } from '#foundation/env/node/host/threads.ts'
@@ -12,32 +13,26 @@ if (process.platform === 'win32') {
 }
 
 const args = process.argv.slice(2)
-const older = olderNode()
-if (older !== undefined) {
-  const { handOver } = await import('#foundation/env/node/processes/hand-over.ts')
-  // The source lies one folder deeper than the built file.
-  const launcher = import.meta.url.endsWith('.ts')
-    ? new URL('../../../bin/chronik', import.meta.url)
-    : new URL('../../bin/chronik', import.meta.url)
-  // The launcher script finds a newer Node.js and restarts the command with it.
-  handOver(older, launcher, args)
-} else {
-  // Size libuv's thread pool, and set the timeouts of DNS lookups.
-  prepareThreads()
-  prepareLookUps()
-  useCompileCache()
-  // Exit on stop signals even as PID 1 of a container, and ignore SIGHUP under `nohup`.
-  endAsOthers()
-  outliveTerminal()
-  reportOutputErrors()
-  const { runProgram } = await import('./program.ts')
-  process.exitCode = await runProgram(args, undefined, async () => {
-    // A profile is a named cluster in the user's own file. It expands to environment variables that the commands read.
-    if (!('CHRONIK_PROFILE' in process.env) && !args.some((arg) => arg.startsWith('--profile'))) return
-    const { applyProfile } = await import('./connect/real-profile.ts')
-    await applyProfile(args)
-  })
+const refusal = olderNodeMessage()
+if (refusal !== undefined) {
+  process.stderr.write(`${refusal}\n`)
+  process.exit(1)
 }
+// Size libuv's thread pool, and set the timeouts of DNS lookups.
+prepareThreads()
+prepareLookUps()
+useCompileCache()
+// Exit on stop signals even as PID 1 of a container, and ignore SIGHUP under `nohup`.
+endAsOthers()
+outliveTerminal()
+reportOutputErrors()
+const { runProgram } = await import('./program.ts')
+process.exitCode = await runProgram(args, undefined, async () => {
+  // A profile is a named cluster in the user's own file. It expands to environment variables that the commands read.
+  if (!('CHRONIK_PROFILE' in process.env) && !args.some((arg) => arg.startsWith('--profile'))) return
+  const { applyProfile } = await import('./connect/real-profile.ts')
+  await applyProfile(args)
+})
 
 /**
  * Lets the command end as it does after a closed pipe, so that it cleans up, but with a message and the exit code 1.

@@ -1,4 +1,4 @@
-// A node of `chronik/testing`: `chronik start` without the check for Node 24, fsyncs, the wait for an existing
+// A node of `chronik/testing`: `chronik start` without fsyncs, the wait for an existing
 // cluster's members and the compile cache. The first argument maps the peers' Raft ports to the proxies through which
 // this node reaches them. So all nodes can have the same peer list, which a cluster needs in order to form. The same
 // program applies a test's cluster files: `[] apply BOOTSTRAP PATH…`.

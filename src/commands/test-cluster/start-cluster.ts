@@ -40,7 +40,7 @@ const LATENCY_MS_MAX = 60_000
  */
 export async function startCluster(options?: TestClusterOptions): Promise<TestCluster> {
   const plan = planArgument(options)
-  refuseUnsupportedRuntime()
+  refuseWindows()
   // A test runner's worker can outlive the runner. The supervisor gets the runner's pid, so that the cluster does not.
   const isWorker = process.connected === true || process.env['NODE_TEST_CONTEXT'] !== undefined
   const supervisor = new TestSupervisorProcess()
@@ -59,7 +59,7 @@ export async function startCluster(options?: TestClusterOptions): Promise<TestCl
  * only detaches. `reset()` and faults are refused while a file in another process or thread is attached.
  */
 export async function attachCluster(name?: string): Promise<TestCluster> {
-  refuseUnsupportedRuntime()
+  refuseWindows()
   const supervisor = await connectToSupervisor(findSharedCluster(clusterNameArgument(name)))
   const detach = (): Promise<void> => supervisor.end('this file has detached from the cluster with stop()')
   try {
@@ -70,18 +70,8 @@ export async function attachCluster(name?: string): Promise<TestCluster> {
   }
 }
 
-/**
- * A node needs zstd, SQLite, `process.threadCpuUsage` and a worker's heap statistics. Node 22.19 and 24 are the first
- * to have them all.
- */
-function refuseUnsupportedRuntime(): void {
+function refuseWindows(): void {
   if (process.platform === 'win32') throw new Error('chronik/testing needs Linux or macOS; on Windows, run it in WSL')
-  const [major = 0, minor = 0] = process.versions.node.split('.').map(Number)
-  if (major >= 24 || (major === 22 && minor >= 19)) return
-  throw new Error(
-    `chronik/testing needs Node 22.19 or a later 22, or Node 24 or newer; this is ${process.version}. ` +
-      'Update Node, or run "npm install --save-dev node@24", which npm scripts then use',
-  )
 }
 
 /** The methods are closures, so that a test may destructure them. */

@@ -9,7 +9,7 @@ const CPU_INFO_BYTES = 8192
 
 /**
  * False on an x64 CPU that is known to lack SSE4.2, such as QEMU's `qemu64` and `kvm64` models. Only Linux is checked,
- * because every Mac that runs Node 24 has SSE4.2.
+ * because every Mac that runs Node 26 has SSE4.2.
  */
 export function mayLoadSse42Code(): boolean {
   return process.arch !== 'x64' || !lacksCpuFlag(readCpuInfo(), 'sse4_2')

@@ -190,8 +190,6 @@ function decompressed(
     case 'lz4':
       return lz4Decompress(bytes, maxBytes, strictness, scratch)
     case 'zstd':
-      // `chronik/queue` also runs on Node 20.
-      if (typeof zstdDecompressSync !== 'function') throw corruptDataFault('zstd: this needs Node 22.15 or newer')
       return scratch?.tryDecode(codec, bytes, maxBytes) ?? wholeZstd(bytes, maxBytes)
     default:
       return unreachable(codec)

@@ -26,7 +26,7 @@ export interface ZlibEngine {
  * The Node versions whose internal `writeSync` signature is known. Calling it with the wrong arguments would abort the
  * process.
  */
-const NODE_MAJORS_WITH_KNOWN_HANDLE: readonly number[] = [24, 26]
+const NODE_MAJORS_WITH_KNOWN_HANDLE: readonly number[] = [26]
 
 export function zlibEngineOf(stream: ZlibStream): ZlibEngine | undefined {
   // oxlint-disable-next-line no-restricted-globals -- the version decides only how fast the same bytes are decoded

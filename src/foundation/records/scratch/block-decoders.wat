@@ -1,5 +1,5 @@
 ;; The inner loops of the LZ4 and Snappy decoders. They accept exactly the blocks that `decodeBlock` in lz4.ts (when strict) and
-;; `decodeRaw` in snappy.ts accept, and return -1 for any other. After a change, run `npx node tools/build/assemble-wasm.ts`.
+;; `decodeRaw` in snappy.ts accept, and return -1 for any other. After a change, run `node tools/build/assemble-wasm.ts`.
 ;;
 ;; Both decode the input [$at, $end) to the output from $start on, not beyond $limit, and return where the output ends.
 ;;

@@ -11,7 +11,7 @@ import { test, type TestContext } from 'node:test'
 import { getSystemErrorName } from 'node:util'
 import { DiskError } from '../../disk.ts'
 import { toDiskError } from './disk-error.ts'
-import { fragmentBytes, NodeDisk } from './node-disk.ts'
+import { NodeDisk } from './node-disk.ts'
 import { dropBytes } from './node-file.ts'
 import { DiskPool, type Callback } from './pool.ts'
 import { temporaryFolder } from '../testing/temporary-folder.ts'
@@ -196,10 +196,4 @@ test('a directory that cannot be created is an error, not an endless retry', asy
   const refused = (path: string) => assert.rejects(disk.makeDirectory(path), (error) => error instanceof DiskError)
   await refused('/proc/chronik')
   await refused('/proc/chronik/below')
-})
-
-test('free space is counted in fragments if Node reports their size', () => {
-  assert.equal(fragmentBytes({ bsize: 1 << 20, frsize: 4096 }), 4096)
-  assert.equal(fragmentBytes({ bsize: 4096, frsize: 0 }), 4096)
-  assert.equal(fragmentBytes({ bsize: 4096 }), 4096)
 })

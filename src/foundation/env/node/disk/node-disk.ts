@@ -209,12 +209,13 @@ export class NodeDisk implements Disk {
 
   async freeBytes(path: string): Promise<number> {
     const stats = await this.#run<fs.StatsFs>('freeBytes', path, (done) => fs.statfs(path, done))
-    return stats.bavail * fragmentBytes(stats)
+    // The counts are of fragments. `bsize` can be 256 times larger, as on virtiofs.
+    return stats.bavail * stats.frsize
   }
 
   async sizeBytes(path: string): Promise<number> {
     const stats = await this.#run<fs.StatsFs>('sizeBytes', path, (done) => fs.statfs(path, done))
-    return stats.blocks * fragmentBytes(stats)
+    return stats.blocks * stats.frsize
   }
 
   async lock(path: string): Promise<{ release(): Promise<void> }> {
@@ -257,12 +258,4 @@ function readEntries(directory: fs.Dir, found: fs.Dirent[], done: Callback<fs.Di
 
 function kindOf(entry: { isDirectory(): boolean }): EntryKind {
   return entry.isDirectory() ? 'directory' : 'file'
-}
-
-/**
- * The size of the blocks that statfs counts, which is `f_frsize`. `f_bsize` can be 256 times larger (on virtiofs), so
- * it is only a fallback for early releases of Node 24, which do not report `frsize`.
- */
-export function fragmentBytes(stats: { readonly bsize: number; readonly frsize?: number }): number {
-  return stats.frsize !== undefined && stats.frsize > 0 ? stats.frsize : stats.bsize
 }

@@ -4,13 +4,11 @@
 // freeze the node, so it refuses to start if it was loaded with them.
 
 import { resolve } from 'node:path'
-import { refuseOlderNode } from '../host/runtime.ts'
 import { nodeEnv } from '../node-env.ts'
 import { refuseCapturedFakeTime } from '../real-time.ts'
 import { HaltingEnv } from './halting-env.ts'
 
 export function createEmbeddedEnv(): HaltingEnv {
-  refuseOlderNode()
   refuseCapturedFakeTime()
   return new HaltingEnv(nodeEnv({ log: { level: 'warn' } }))
 }

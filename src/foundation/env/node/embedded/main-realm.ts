@@ -2,12 +2,10 @@
 // `Promise` and `process`, where Node's errors fail every `instanceof` check and the timers may be fake.
 
 import { runInThisContext } from 'node:vm'
-import { refuseOlderNode } from '../host/runtime.ts'
 
 /** `specifier` is relative to the built file that contains this function. */
 export function requireInMainRealm(specifier: string): unknown {
   // A sandbox also replaces `require` and `createRequire`.
   const realProcess = runInThisContext('process') as NodeJS.Process
-  if (!realProcess.features.require_module) refuseOlderNode()
   return realProcess.getBuiltinModule('node:module').createRequire(import.meta.filename)(specifier)
 }

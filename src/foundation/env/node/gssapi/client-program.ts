@@ -1,5 +1,5 @@
 // The helper process in which a client calls MIT's library. `env/gssapi-client.ts` describes its requests, and
-// `client-process.ts` starts it. It runs on Node 20, like `chronik/queue`.
+// `client-process.ts` starts it.
 
 import { messageOfError } from '#foundation/base/error-text.ts'
 import type { GssClientFailure, GssClientRequest, GssClientResponse, KerberosTarget } from '../../gssapi-client.ts'

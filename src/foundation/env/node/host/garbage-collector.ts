@@ -3,7 +3,7 @@
 
 import { realTime } from '../real-time.ts'
 import { heapUsedBytes, residentBytes } from './memory-usage.ts'
-import { nodeSupports } from './runtime.ts'
+import { isTunedNode } from './runtime.ts'
 
 const GROWTH_PERCENT = { min: 20, usual: 40, max: 300 }
 /**
@@ -40,14 +40,11 @@ export const FLAGS = [
   // the old generation. Dead objects there keep everything that they reference alive, which costs a third of the CPU
   // time with 1,000 producers.
   '--no-allocation-site-pretenuring',
-  // Limits how many dead network buffers pile up between young-generation GCs. `bin/chronik` sets that generation's
-  // size. Node 26 has no such flag.
-  ...(process.versions.node.startsWith('24.') ? ['--scavenger-max-new-space-capacity-mb=8'] : []),
 ]
 
 /** Applies the flags to the whole process. It loads `node:v8`, which takes a few milliseconds. */
 export function tuneGarbageCollector(): void {
-  if (!nodeSupports('garbage collector tuning')) return
+  if (!isTunedNode()) return
   const { setFlagsFromString } = process.getBuiltinModule('node:v8')
   for (const flag of FLAGS) setFlagsFromString(flag)
 }
@@ -93,7 +90,7 @@ export function heapGrowthPercent(state: HeapState): number {
  * that stops that.
  */
 export function fitHeapToBudget(budgetBytes: number): () => void {
-  if (!nodeSupports('garbage collector tuning')) return () => undefined
+  if (!isTunedNode()) return () => undefined
   const { getHeapStatistics, setFlagsFromString } = process.getBuiltinModule('node:v8')
   let current = GROWTH_PERCENT.usual
   let cpuBefore = process.cpuUsage()

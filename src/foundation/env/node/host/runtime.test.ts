@@ -27,9 +27,8 @@ test('the cache directory of a service comes first, if it exists', () => {
 })
 
 test('a node warns about the optimizations that an untested Node version disables', () => {
-  assert.equal(disabledOptimizationsWarning('24.21.0'), undefined)
   assert.equal(disabledOptimizationsWarning('26.10.0'), undefined)
-  assert.match(disabledOptimizationsWarning('25.1.0') ?? '', /without in-place socket reads and garbage/)
+  assert.match(disabledOptimizationsWarning('27.1.0') ?? '', /without in-place socket reads and garbage/)
 })
 
 test('each user gets a separate directory', () => {

@@ -1,44 +1,24 @@
-// Checks the Node.js version and sets up the compile cache.
+// Tells whether Chronik is tuned for this Node, and sets up the compile cache.
 //
 // The compile cache saves a third of the CPU time at startup. Anyone who can write to it controls the code that runs,
 // and Node's default directory is shared by all users of the machine. So Chronik uses a private directory, or no cache
 // if it cannot get one.
 
-// Use the default import, because named imports that an older Node lacks would fail before the version check runs.
 import module from 'node:module'
 import { existsSync, lstatSync, mkdirSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 
-const NODE_MAJOR_MIN = 24
+/** In-place socket reads and the tuning of the garbage collector rely on internals of this major version of Node. */
+const TUNED_MAJOR = 26
 
-/** Returns the version and path of this Node.js if it is too old, otherwise undefined. */
-export function olderNode(): string | undefined {
-  if (Number(process.versions.node.split('.')[0]) >= NODE_MAJOR_MIN) return undefined
-  return `${process.version} (${process.execPath})`
-}
-
-/** Optimizations that rely on internals of Node or V8, and the major versions of Node on which they work. */
-const OPTIMIZATIONS = { 'in-place socket reads': [24, 26], 'garbage collector tuning': [24, 26] }
-
-type Optimization = keyof typeof OPTIMIZATIONS
-
-export function nodeSupports(optimization: Optimization, version: string = process.versions.node): boolean {
-  return OPTIMIZATIONS[optimization].includes(Number.parseInt(version))
-}
+export const isTunedNode = (version: string = process.versions.node): boolean =>
+  Number.parseInt(version) === TUNED_MAJOR
 
 /** Undefined if every optimization works on this version of Node. */
 export function disabledOptimizationsWarning(version: string = process.versions.node): string | undefined {
-  const off = (Object.keys(OPTIMIZATIONS) as Optimization[]).filter((name) => !nodeSupports(name, version))
-  if (off.length === 0) return undefined
-  return `running without ${off.join(' and ')} on Node ${version}; Chronik is tuned for Node ${NODE_MAJOR_MIN}`
-}
-
-/** Throws if this Node.js is too old. Used by programs that embed a node. */
-export function refuseOlderNode(): void {
-  const older = olderNode()
-  if (older === undefined) return
-  throw new Error(`chronik: needs Node ${NODE_MAJOR_MIN} or newer; this is ${older}`)
+  if (isTunedNode(version)) return undefined
+  return `running without in-place socket reads and garbage collector tuning on Node ${version}; Chronik is tuned for Node ${TUNED_MAJOR}`
 }
 
 /**

@@ -8,7 +8,7 @@
 
 import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
-import { nodeSupports } from '../host/runtime.ts'
+import { isTunedNode } from '../host/runtime.ts'
 
 /** The smallest buffer worth reading into. Below this, the extra system call costs more than the copy that it saves. */
 export const ROOM_BYTES_MIN = 32 << 10
@@ -105,7 +105,7 @@ interface SocketInside {
 }
 
 function insideOf(socket: Socket): SocketInside | undefined {
-  if (!nodeSupports('in-place socket reads')) return undefined
+  if (!isTunedNode()) return undefined
   const keys = Object.getOwnPropertySymbols(socket)
   const [target, onRead, nextTarget] = ['kBuffer', 'kBufferCb', 'kBufferGen'].map((name) =>
     keys.find(({ description }) => description === name),

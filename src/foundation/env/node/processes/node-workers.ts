@@ -115,8 +115,7 @@ class NodeWorkerThread<Request, Response> implements WorkerThread<Request, Respo
 
   async cpuMs(): Promise<number | undefined> {
     try {
-      // Before Node 24.6, only the time of the whole process is known.
-      const { user, system } = 'cpuUsage' in this.#worker ? await this.#worker.cpuUsage() : process.cpuUsage()
+      const { user, system } = await this.#worker.cpuUsage()
       return (user + system) / 1000
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code === 'ERR_WORKER_NOT_RUNNING') return undefined

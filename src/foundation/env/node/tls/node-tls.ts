@@ -83,8 +83,8 @@ export function encryptingServer(
     if (!isAdmitted) {
       const reason = hasCertificate ? String(socket.authorizationError) : 'peer did not return a certificate'
       onRefused?.(clientHostOf(socket), reason)
-      // OpenSSL still reads what has arrived behind the handshake. In earlier releases of Node 24, an error in those
-      // bytes has no listener, and would end the process. The refusal is already reported.
+      // OpenSSL still reads what has arrived behind the handshake. An error in those bytes needs a listener, but
+      // the refusal is already reported.
       socket.on('error', () => {})
       alerts?.send(socket)
       socket.destroy()
