@@ -71,6 +71,8 @@ test('a value that is no plain number fails the query, unless a filter excludes 
     'SELECT rank() OVER (ORDER BY v) FROM t':
       /^QueryError: The field "v" of t is used as a number, .*"n\/a".*VARCHAR\.$/,
   })
+  await assertAnswers(column(['9', 'n/a', '-', '#DIV/0!']), { 'SELECT max(v) FROM t': /the value "n\/a"/ })
+  await assertAnswers(column(['９', '１２０']), { 'SELECT max(v) FROM t': /the value "９"/ })
   await assertAnswers(column(['9,50 €', '120,00 €']), {
     'SELECT max(v) FROM t': /the value "9,50 €". Convert/,
     "SELECT n FROM t WHERE v > '10,00 €'": /cannot be compared with "10,00 €"/,

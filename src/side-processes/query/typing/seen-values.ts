@@ -3,7 +3,13 @@
 // If a new fact changes that decision, the query is planned again.
 
 import { isPrintedDouble, scaledInteger, survivesDouble } from '../columns/numbers.ts'
-import { asJsonNumber, impliesDecimalComma, isFormattedNumber, isPlainNumber } from './number-spellings.ts'
+import {
+  asJsonNumber,
+  impliesDecimalComma,
+  isFormattedNumber,
+  isPlaceholder,
+  isPlainNumber,
+} from './number-spellings.ts'
 
 /** The facts only accumulate, so a query is planned again a bounded number of times. */
 export const Seen = {
@@ -198,6 +204,7 @@ export class SeenValues {
     const isInspected = this.#inspectsNextWord
     this.facts |= Seen.otherText
     this.otherText ??= text
+    if (isInspected && isPlaceholder(text)) return this.addOtherString()
     if (isInspected && text.length <= OTHER_TIME_LENGTH_MAX && OTHER_TIME.test(text)) {
       this.otherTime ??= text
       this.#otherTimes.add(text)
