@@ -59,7 +59,6 @@ export function timeTemplate(seen: number): string {
 
 /** Like `timeTemplate`, but a time in another format fails the query. Text such as `n/a` is no time, and is NULL. */
 export function checkedTimeTemplate(seen: number, lineage: FieldLineage): string {
-  if (hasOnly(seen, Seen.time | Seen.emptyText)) return timeTemplate(seen)
   const advice =
     'Convert other formats with strptime, and Unix seconds with to_timestamp, or use TRY_CAST(… AS TIMESTAMPTZ) to ' +
     `skip such values. ${TEXT_ADVICE}`

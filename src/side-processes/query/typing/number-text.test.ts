@@ -37,8 +37,8 @@ test('numbers in strings are ordered by value, and an empty string is NULL', () 
         '154 25 120 99.5 9',
       'WITH c AS (SELECT * FROM t) SELECT name, rank() OVER (ORDER BY price) FROM c ORDER BY price DESC':
         'drill 3; hammer 2; screw 1; gift 4',
-      "SELECT count_if(price BETWEEN '9' AND '100'), count_if(price > old), count_if(price > (SELECT avg(price) FROM t)), count_if(old = 50 * 2) FROM t":
-        '2 1 1 0',
+      "SELECT count_if(price BETWEEN '9' AND '100'), count_if(price > old) FROM t": '2 1',
+      'SELECT count_if(price > (SELECT avg(price) FROM t)), count_if(old = 50 * 2) FROM t': '1 0',
       'SELECT column_name, min, max FROM (SUMMARIZE SELECT name, price FROM t)': 'name drill screw; price 9 120',
       "SELECT x FROM (PIVOT (SELECT 'x' AS k, price FROM t) ON k IN ('x') USING max(price))": '120',
       'SELECT max(v) FROM (UNPIVOT t ON price, old INTO NAME k VALUE v)': '120',
@@ -131,7 +131,7 @@ test('a TIMESTAMP never drops a UTC offset', async () => {
     "SELECT TRY_CAST('2027-01-02 10:33:02+0030' AS TIMESTAMP_MS)": /would ignore the UTC offset/,
     'SELECT v::TIMESTAMP FROM t': /^QueryError.*"v" of t has times with a UTC offset/,
     'SELECT trim(v)::TIMESTAMP FROM t': /^QueryError.*\+02:00 has a UTC offset/,
-    "SELECT hour(left(v, 19)::TIMESTAMP), hour(v::TIMESTAMPTZ::TIMESTAMP), TIMESTAMP '2026-01-02 09:00:00+00:00' > '2026-01-02 10:00:00+02:00' FROM t":
-      '10 8 true',
+    'SELECT hour(left(v, 19)::TIMESTAMP), hour(v::TIMESTAMPTZ::TIMESTAMP) FROM t': '10 8',
+    "SELECT TIMESTAMP '2026-01-02 09:00:00+00:00' > '2026-01-02 10:00:00+02:00'": 'true',
   })
 })

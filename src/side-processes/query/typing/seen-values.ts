@@ -88,7 +88,7 @@ const WORD_STRIDE = 16
 const DISTINCT_MAX = 64
 
 /** Digits, signs, a space, a parenthesis, `$`, and the first bytes of `£` and `€`. */
-const NUMBER_STARTS = new Set(Buffer.from('0123456789-+. ($')).add(0xc2).add(0xe2)
+const NUMBER_STARTS: ReadonlySet<number> = new Set(Buffer.from('0123456789-+. ($')).add(0xc2).add(0xe2)
 
 /** Counts values, and up to `DISTINCT_MAX` different ones. So a frequent `n/a` weighs no more than one number. */
 class Tally {
