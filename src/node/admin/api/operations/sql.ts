@@ -37,7 +37,7 @@ const request = z.strictObject({
   ...unframedFields(),
   explain: withDescription('Returns the columns and the offset ranges, but no rows.', z.optional(z.boolean())),
   limit: withDescription(
-    'Truncates the result to this many rows, or to `chronik.sql.result.rows.max` if that is lower. Without it, a longer result is an error.',
+    'Truncates the result to this many rows, or to `chronik.sql.result.rows.max` if that is lower. Without it, more rows are an error.',
     z.optional(integerField(1)),
   ),
 })
