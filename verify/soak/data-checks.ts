@@ -98,7 +98,7 @@ export async function checkBackup({ directory, workload, report }: Soaked, kille
   ])
   const where = path.join(directory, 'restored')
   const target = await SecuredCluster.start({ directory: where, nodes: 1, configs: [], onCrash: context.onFailure })
-  await target.admin('restore', ...backupFlags)
+  await target.admin('restore', '--allow-stale', ...backupFlags)
   const access = { bootstrap: target.bootstrap, accessFiles: target.accessFiles(ADMIN_USER) }
   const audits = await readBack({ ...context, ...access }, histories)
   await target.nodes.close()

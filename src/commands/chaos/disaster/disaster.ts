@@ -132,7 +132,8 @@ export class DisasterRecoveryDrill {
     const sizes = SIZES.filter((size) => size !== stage.ids.length)
     const place = { nodes: parts.chance.pick(sizes), firstId: Math.max(...stage.ids) + 1 }
     Object.assign(parts, await parts.resources.openAnother(place))
-    const restore = this.#run('restore', [], name)
+    // The checks judge how far the backup was behind.
+    const restore = this.#run('restore', ['--allow-stale'], name)
     this.#restore = restore
     await Promise.all([this.#end(loss, restore), this.#follow(loss, restore)])
     for (const fault of parts.journal.open) fault.toMs = loss.restoredMs
