@@ -10,6 +10,7 @@ import { PROTECTED_DEFAULTS_CONFIG } from './topic/deletion-protection.ts'
 import { groupConfigs } from './group/group-configs.ts'
 import { groupDefaultConfigs } from './group/group-default-configs.ts'
 import { KERBEROS_CONFIGS } from './security/kerberos-configs.ts'
+import { SHARED_NAMES_CONFIG } from './security/oauth-provider-configs.ts'
 import { topicConfigs } from './topic/topic-configs.ts'
 
 const SOURCE = join(import.meta.dirname, '../../..')
@@ -62,6 +63,7 @@ test('every config that can be set is read by the node', () => {
   const constants = new Map(
     Object.entries<string>(KERBEROS_CONFIGS).map(([key, name]) => [name, `KERBEROS_CONFIGS.${key}`]),
   )
+  constants.set(SHARED_NAMES_CONFIG, 'sharesName(')
   const isRead = (name: string) =>
     others.includes(constants.get(name) ?? `'${name}'`) || tables.includes(`config['${name}']`)
   // The defaults and bounds of group configs take effect through the group configs.
