@@ -141,7 +141,7 @@ export class OffsetMender {
         this.#request(commit.groupId)
         return ErrorCode.COORDINATOR_LOAD_IN_PROGRESS
       }
-      if (offset.entry.offset > previous.offset) stale.push(offset)
+      if (offset.entry.offset > previous.offset && !this.#isJudgedByEpoch(offset, previous)) stale.push(offset)
     }
     if (stale.length === 0) return ErrorCode.NONE
     this.#refusals.write(
@@ -167,13 +167,18 @@ export class OffsetMender {
     if (era?.isTracked !== true || previous === undefined) return undefined
     if (isUnchecked(previous, era)) return previous
     if (previous.mendedAtMs === undefined || this.fetchers.has(commit, offset)) return undefined
-    if (entry.leaderEpoch <= 0) return previous
+    if (entry.leaderEpoch <= 0 || hasEarlierEpoch(entry, era)) return previous
     // A client that detects truncations goes back only to the latest loss offset, which may lie beyond the fork of the
     // histories.
-    if (!hasEarlierEpoch(entry, era)) return isMendedToFork(previous) ? previous : undefined
+    return isMendedToFork(previous) ? previous : undefined
+  }
+
+  /** Whether the commit has an epoch of an earlier era, and either lies below the loss offset or will be mended. */
+  #isJudgedByEpoch(offset: CommittedOffsetEntry, previous: OffsetEntry): boolean {
+    const { entry } = offset
+    if (!hasEarlierEpoch(entry, this.#eraOf(offset)!)) return false
     const loss = this.#losses.cachedEraStarts(this.#idOf(offset))?.at(-1)
-    const isMendable = this.isLostEpoch(entry.leaderEpoch, previous, loss)
-    return isMendable || entry.offset <= (loss?.startOffset ?? -1) ? undefined : previous
+    return this.isLostEpoch(entry.leaderEpoch, previous, loss) || entry.offset <= (loss?.startOffset ?? -1)
   }
 
   /** Refuses a transaction's offsets if its input may have been lost, so that the transaction is aborted. */

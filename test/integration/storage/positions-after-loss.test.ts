@@ -66,6 +66,19 @@ test('a consumer outside its group that commits its way across the loss offset i
   }
 })
 
+test('a commit below the loss offset does not excuse a later one among the lost records', async () => {
+  const { cluster, client, epoch, rollBack } = await withDoomedRecords()
+  const olderEpoch = epoch()
+  await commit(cluster, client, 'assigned', 1, olderEpoch)
+  await restart(cluster)
+  await cluster.writeEach('audit', ['doomed 4'])
+  const lostEpoch = epoch()
+  await rollBack()
+  await cluster.writeEach('audit', ['new 2', 'new 3', 'new 4'])
+  assert.equal(await commit(cluster, client, 'assigned', 2, olderEpoch), ErrorCode.NONE)
+  assert.equal(await commit(cluster, client, 'assigned', 5, lostEpoch), ErrorCode.OFFSET_OUT_OF_RANGE)
+})
+
 test("a mend waits for an open transaction's offset, and then applies to it", async () => {
   const { cluster, client, rollBack } = await withDoomedRecords()
   const producer = new TransactionalProducer(client, { transactionalId: 'pipeline' })
