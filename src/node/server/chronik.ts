@@ -148,7 +148,7 @@ export class Chronik {
     this.scrub = parts.scrub
     this.traffic = parts.traffic
     this.queues = parts.queues
-    this.openOwnClient = async (id) => new (await import('./client/node-client.ts')).NodeClient(parts).open(id)
+    this.openOwnClient = async (id) => new (await import('./client/node-client.ts')).NodeClient(parts).openAsNode(id)
     this.tiers = parts.tiers
     this.metrics = parts.metrics
     this.readiness = (when) => embedded?.whyNotReady() ?? parts.readiness(when)

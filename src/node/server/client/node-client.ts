@@ -1,6 +1,6 @@
 // The Kafka client with which a node calls its cluster's brokers, including itself. It connects as a node, bypassing
-// listener authentication, and reaches itself without a socket. It never has a node's permissions: a request has those
-// of an HTTP caller, or may only describe and read (law R19 in docs/laws.md).
+// listener authentication, and reaches itself without a socket. A request of the HTTP API has the permissions
+// of its caller, or may only describe and read (law R19 in docs/laws.md).
 
 import type { ClusterAdmin } from '#node/admin/cluster-admin.ts'
 import { assert } from '#foundation/base/assert.ts'
@@ -42,8 +42,13 @@ export class NodeClient {
   }
 
   /** Without `requester`, the client may only describe and read. The caller must close it. */
-  open(clientId: string, requester?: Requester): Cluster {
+  open(clientId: string, requester: Requester = this.#readOnly): Cluster {
     return this.#open(clientId, this.#network(this.#options.env.network), requester)
+  }
+
+  /** Opens a client with the node's permissions, for the node's own writes. Never use it for an HTTP request. */
+  openAsNode(clientId: string): Cluster {
+    return this.#open(clientId, this.#network(this.#options.env.network), undefined)
   }
 
   /**
@@ -52,15 +57,19 @@ export class NodeClient {
    */
   withCommandsOf(caller: CommandCaller, shared: Cluster): { readonly cluster: Cluster; close(): void } {
     const { env, own } = this.#options
-    const home = this.#open(shared.connectionOptions.clientId, {
-      listen: (address, accept, options) => env.network.listen(address, accept, options),
-      connect: () => own.connectFor(caller),
-    })
+    const home = this.#open(
+      shared.connectionOptions.clientId,
+      {
+        listen: (address, accept, options) => env.network.listen(address, accept, options),
+        connect: () => own.connectFor(caller),
+      },
+      this.#readOnly,
+    )
     const cluster = withOverrides(shared, { controllerConnection: () => home.connectionTo(this.#own) })
     return { cluster, close: () => home.close() }
   }
 
-  #open(clientId: string, network: Network, requester = this.#readOnly): Cluster {
+  #open(clientId: string, network: Network, requester: Requester | undefined): Cluster {
     return new Cluster(
       { ...this.#options.env, network },
       {
@@ -68,7 +77,7 @@ export class NodeClient {
         // Requests that any node can serve go to this node first.
         homeFirst: true,
         clientId,
-        onBehalfOf: encodeRequester(requester),
+        ...(requester && { onBehalfOf: encodeRequester(requester) }),
         requestTimeoutMs: NODE_CLIENT_TIMEOUT_MS,
         connectTimeoutMs: CONNECT_MS_MAX,
       },

@@ -101,7 +101,7 @@ export class AuditTrail {
 async function openClient(options: NodeClientOptions): Promise<Open> {
   const { NodeClient } = await import('../client/node-client.ts')
   const { Producer } = await import('#clients/client/producer/producer.ts')
-  const cluster = new NodeClient(options).open('chronik-audit')
+  const cluster = new NodeClient(options).openAsNode('chronik-audit')
   const producer = new Producer(cluster, {
     lingerMs: LINGER_MS,
     bufferBytes: BUFFER_BYTES,
