@@ -127,7 +127,7 @@ test('a header is refused only where it would promise something that the topic d
   const acceptedBy = (name: string): boolean[] => topics.map((topic) => isAccepted(topic, name))
   assert.deepEqual(acceptedBy(ATTEMPTS_HEADER), [true, false, true])
   assert.deepEqual(acceptedBy(REPEAT_HEADERS.everyMs), [true, false, false])
-  assert.deepEqual(acceptedBy(DELIVER_AT_HEADER), [true, true, false])
+  assert.deepEqual(acceptedBy(DELIVER_AT_HEADER), [true, false, false])
   assert.deepEqual(acceptedBy(`${DELIVER_AT_HEADER}-home`), [true, true, true])
 })
 

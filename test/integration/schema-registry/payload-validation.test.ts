@@ -249,7 +249,8 @@ test('a schema that cannot be checked, and reject, each keep the other from bein
 test('the status and topic describe add up the nodes, and name those that are missing or have skipped records', async () => {
   const cluster = await SimCluster.start({ nodes: 3, config: { 'chronik.schema.registry.replication.factor': '1' } })
   const env = cluster.simulation.host('operator').boot()
-  const kafka = { cluster: cluster.client() } as ApiContext['kafka']
+  const client = cluster.client()
+  const kafka = { cluster: client, readOnly: client } as ApiContext['kafka']
   const status = async (denied?: AclOperation) =>
     (
       await runClusterCommand(

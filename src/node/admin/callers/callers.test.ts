@@ -1,9 +1,11 @@
 // Tests authentication of HTTP callers and the lifetime of sessions.
 
 import assert from 'node:assert/strict'
+import { X509Certificate } from 'node:crypto'
 import { test } from 'node:test'
 import type { UserImage } from '#kafka/controller/metadata/metadata-image.ts'
 import type { HttpRequest } from '#foundation/env/http.ts'
+import { CertificateAuthority } from '#foundation/env/node/tls/certificate-authority.ts'
 import { Simulation } from '#foundation/env/sim/simulation.ts'
 import { principalText } from '#foundation/security/identity/principal.ts'
 import { deriveScramCredential, saltPasswordForAllMechanisms } from '#foundation/security/sasl/scram-credential.ts'
@@ -91,11 +93,14 @@ test('the token authenticates before the node has loaded its users', async () =>
 })
 
 test('a certificate identifies the caller, unless no mapping rule matches its name', async () => {
-  const principalOf = ([first]: Uint8Array) => (first === 1 ? { type: 'User', name: 'CN=orders' } : undefined)
+  const [mapped, unmapped] = ['orders', 'other'].map(
+    (name) => new X509Certificate(CertificateAuthority.make(name, 1).certificate).raw,
+  )
+  const principalOf = (shown: Uint8Array) => (shown === mapped ? { type: 'User', name: 'CN=orders' } : undefined)
   const callers = inSimulation({ principalOf })
-  const showing = (byte: number) => request({}, { certificate: Uint8Array.of(byte) })
-  assert.equal(await who(callers, showing(1)), 'User:CN=orders by certificate')
-  await assert.rejects(who(callers, showing(2)), { status: 403 })
+  const showing = (certificate: Uint8Array) => request({}, { certificate })
+  assert.equal(await who(callers, showing(mapped!)), 'User:CN=orders by certificate')
+  await assert.rejects(who(callers, showing(unmapped!)), { status: 403 })
 })
 
 test('a session lasts until its user logs out, is deleted or changes password', async () => {

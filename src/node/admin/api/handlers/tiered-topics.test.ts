@@ -42,7 +42,7 @@ before(async () => {
     suspects: () => undefined,
     buildOf: () => undefined,
   })
-  const access = { cluster: kafka, addressOf: () => address }
+  const access = { cluster: kafka, readOnly: kafka, addressOf: () => address }
   const base = Object.getOwnPropertyDescriptors(await testApiContext(admin))
   here = Object.defineProperties(
     {},
