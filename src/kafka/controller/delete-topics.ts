@@ -90,26 +90,32 @@ function decideDeleteTopics(
   const deleted = new Set<string | undefined>()
   const companions = new ProtectedCompanions(state, brokerLayers.staticBroker)
   const scheduleTopicsOf = scheduleTopicsIn(state)
-  const emptied: TopicImage[] = []
+  const named = new Set(keys.map((key) => topicOfKey(state, key)?.id).filter((id) => !twice.has(id)))
+  const remove = (topic: TopicImage): CommandResult | undefined => {
+    const deletion: MetadataRecord = { type: 'topicDeleted', topicId: topic.id }
+    const staying = scheduleTopicsOf(topic).filter(({ id }) => !named.has(id))
+    const emptied =
+      staying.length === 0
+        ? []
+        : emptiedTopicRecords([...changes, deletion].reduce(applyRecord, state), staying, context)
+    if ('errorCode' in emptied) return emptied
+    changes.push(deletion, ...emptied)
+    deleted.add(topic.id)
+    return undefined
+  }
   const response = keys.map((key): DeleteTopicResult => {
     const topic = topicOfKey(state, key)
     const scheduleTopics = topic === undefined ? [] : scheduleTopicsOf(topic)
     const error =
       deletionError(key, topic, twice.has(topic?.id) || deleted.has(topic?.id), companions) ??
-      scheduleTopics.map((companion) => protectionError(companion, companions)).find(Boolean)
-    if (error === undefined && topic !== undefined) {
-      changes.push({ type: 'topicDeleted', topicId: topic.id })
-      deleted.add(topic.id)
-      emptied.push(...scheduleTopics)
-    }
+      scheduleTopics.map((companion) => protectionError(companion, companions)).find(Boolean) ??
+      remove(topic!)
     return {
       ...(error ?? COMMAND_OK),
       name: topic?.name ?? key.name ?? null,
       topicId: topic?.id ?? key.id ?? ZERO_UUID,
     }
   })
-  const remaining = emptied.filter(({ id }) => !deleted.has(id))
-  if (remaining.length > 0) changes.push(...emptiedTopicRecords(changes.reduce(applyRecord, state), remaining, context))
   // Topics with copies of a deleted topic's records note it as a former source, so that its Deny ACLs still cover them.
   return { changes: [...changes, ...formerSourceRecords(state, changes, context)], response }
 }

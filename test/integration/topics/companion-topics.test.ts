@@ -16,7 +16,8 @@ import {
   listTopics,
 } from '#clients/client/admin/topics.ts'
 import { ACL_OPERATION_ALL, PatternType, Permission } from '#foundation/security/acls/acl-binding.ts'
-import { AclResource } from '#foundation/security/acls/acl-operations.ts'
+import { STANDARD_AUTHORIZER } from '#foundation/base/config/authorization-configs.ts'
+import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
 import { SimCluster } from '#node/server/testing/sim-cluster.ts'
 import { deleteAllTopics } from '#commands/test-cluster/reset.ts'
 
@@ -69,6 +70,34 @@ test('a protected schedule topic keeps its target, and a topic that is being res
   await cluster.settle(createTopic(client, { name: 'pay', partitions: 1, configs }))
   await cluster.settle(deleteTopic(client, 'pay'))
   assert.equal(await scheduleTopicId(), before)
+})
+
+test('a schedule topic keeps its target if it has a Deny, or cannot be created again', async () => {
+  const { cluster, client, names } = await start({
+    'authorizer.class.name': STANDARD_AUTHORIZER,
+    'allow.everyone.if.no.acl.found': 'true',
+  })
+  const acl = (resourceType: number, resourceName: string, principal: string, operation: number, permission: number) =>
+    cluster.settle(
+      addAcls(client, [
+        { resourceType, resourceName, patternType: PatternType.literal, principal, host: '*', operation, permission },
+      ]),
+    )
+  const restartWith = async (config: Record<string, string>) => {
+    cluster.kill(1)
+    cluster.configs.set(1, config)
+    await cluster.boot(1)
+    await names()
+  }
+  await restartWith({ 'chronik.topics.max': '1' })
+  await assert.rejects(cluster.settle(deleteTopic(client, 'pay')), /'pay-scheduled' can't be replaced/)
+  await restartWith({})
+  await acl(AclResource.topic, 'pay-scheduled', 'User:ANONYMOUS', AclOperation.delete, Permission.deny)
+  await acl(AclResource.topic, 'mails-scheduled', 'User:other', ACL_OPERATION_ALL, Permission.allow)
+  await acl(AclResource.cluster, 'kafka-cluster', 'User:other', ACL_OPERATION_ALL, Permission.allow)
+  await assert.rejects(cluster.settle(deleteTopic(client, 'pay')), /denies Delete on the topic's schedule topic/)
+  await cluster.settle(deleteTopic(client, 'mails'))
+  assert.match(await names(), /dlq.shared pay pings$/)
 })
 
 test('a topic that takes dead letters inherits no retention or compaction until it opts out', async () => {

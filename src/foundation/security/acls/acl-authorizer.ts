@@ -130,6 +130,10 @@ export class AclAuthorizer implements Authorizer {
     return !reads(this) && reads(new AclAuthorizer({ ...this.#options, companions: () => undefined }))
   }
 
+  hasDeny(requester: Requester, operation: AclOperation, resource: AclResource, name: string): boolean {
+    return this.#verdict(requester, operation, resource, name).findCause?.()?.isClosing === false
+  }
+
   readonly #addressOf = (host: string): IpAddress | undefined => {
     if (this.#parsed?.host !== host) this.#parsed = { host, address: parseIpAddress(host) }
     return this.#parsed.address

@@ -55,6 +55,8 @@ export interface Authorizer {
    * never. For example, a dead-letter topic has copies of its source topic's records.
    */
   isDeniedAsCopy?(requester: Requester, topic: string): boolean
+  /** Whether a Deny ACL forbids the operation, as opposed to the lack of an Allow. Absent: never. */
+  hasDeny?(requester: Requester, operation: AclOperation, resource: AclResource, name: string): boolean
   /**
    * A variant that makes the same decisions without logging denials (see `withoutDenialLogging`). Absent if this
    * authorizer logs none.

@@ -4,12 +4,14 @@ import { majorityOf } from '#foundation/base/voter-set.ts'
 import type { DeleteTopicResult, TopicKey } from '#kafka/controller/delete-topics.ts'
 import type { TopicImage } from '#kafka/controller/metadata/metadata-image.ts'
 import { membershipOf, nodeIdsOf } from '#kafka/controller/reassignment/membership.ts'
+import { scheduleTopicsIn } from '#kafka/controller/topic-rules/pending-schedules.ts'
 import { ErrorCode, errorMessage } from '#foundation/protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '#foundation/protocol/message.ts'
 import type { deleteTopics } from '#foundation/protocol/messages/delete-topics.ts'
 import { ZERO_UUID } from '#foundation/protocol/schema.ts'
 import { allowsOnCluster, withoutDenialLogging } from '#foundation/security/acls/authorizer.ts'
 import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
+import { auditChange } from '#foundation/security/audit.ts'
 import type { RequestContext } from '../handler.ts'
 import { BrokerHandler } from './broker-handler.ts'
 import { auditRequestItems } from './audit-changes.ts'
@@ -47,14 +49,27 @@ export class DeleteTopicsHandler extends BrokerHandler<Request, Response> {
       if (errorCode !== ErrorCode.NONE) return this.failed(request, errorCode)
     }
     const topics = keys.map((key) => this.#topicOf(key))
+    const lookUp = scheduleTopicsIn(controller.image)
+    const scheduleTopicsOf = (topic: TopicImage | undefined): string[] =>
+      topic === undefined ? [] : lookUp(topic).map(({ name }) => name)
+    const denialOf = (key: TopicKey): DeleteTopicResult | undefined =>
+      this.#refusalOf(context, key) ?? this.#scheduleDenial(context, key, scheduleTopicsOf(this.#topicOf(key)))
     const results = await handleAuthorizedItems(keys, {
-      refusalOf: (key) => (anyTopic ? undefined : this.#refusalOf(context, key)) ?? this.#overQuota(context, key),
+      refusalOf: (key) => (anyTopic ? undefined : denialOf(key)) ?? this.#overQuota(context, key),
       act: (allowed) => controller.onBehalfOf(context.caller).deleteTopics(allowed),
     })
     const deleted = new Set(
       results.flatMap(({ topicId, errorCode }) => (errorCode === ErrorCode.NONE ? [topicId] : [])),
     )
-    for (const topic of topics) if (topic !== undefined && deleted.has(topic.id)) this.#warnOfUnreachable(topic)
+    const gone = topics.filter((topic): topic is TopicImage => topic !== undefined && deleted.has(topic.id))
+    for (const topic of gone) this.#warnOfUnreachable(topic)
+    // Also for a relayed request, because the HTTP API audits only the topic that its caller has named.
+    auditChange(this.services.env.log, context, {
+      action: 'records.delete',
+      message: 'schedules deleted with their target',
+      outcome: 'done',
+      list: { name: 'topics', items: gone.flatMap(scheduleTopicsOf) },
+    })
     const asked = results.map(({ name, topicId, errorCode }) => [name ?? topicId, errorCode] as const)
     auditRequestItems(this.services, context, 'topicsDeleted', asked)
     return {
@@ -110,6 +125,19 @@ export class DeleteTopicsHandler extends BrokerHandler<Request, Response> {
     if (isKnown && topic === undefined) return refused(key, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
     const refusal = refused(key, ErrorCode.TOPIC_AUTHORIZATION_FAILED)
     return isKnown ? { ...refusal, name } : refusal
+  }
+
+  /** The deletion empties the topic's schedule topics. That needs no Allow on them, but a Deny prevents it. */
+  #scheduleDenial(context: RequestContext, key: TopicKey, names: readonly string[]): DeleteTopicResult | undefined {
+    const { authorizer } = this.services
+    const isDenied = (name: string): boolean =>
+      authorizer.hasDeny?.(context, AclOperation.delete, AclResource.topic, name) === true &&
+      // This check logs the denial.
+      !authorizer.allows(context, AclOperation.delete, AclResource.topic, name)
+    if (!names.some(isDenied)) return undefined
+    const message =
+      "Nothing was deleted, because an ACL denies Delete on the topic's schedule topic, which would be emptied."
+    return { ...refused(key, ErrorCode.TOPIC_AUTHORIZATION_FAILED), errorMessage: message }
   }
 
   failed(request: Request, error: ErrorCode): Response {
