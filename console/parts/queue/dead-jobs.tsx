@@ -126,11 +126,13 @@ function RedriveDialog(props: {
   const [typed, setTyped] = useState({ where: '', to: '' })
   // A preview reads the dead letters and their originals, so it does not follow every keystroke.
   const [previewed, setPreviewed] = useState(typed)
+  const [allGroups, setAllGroups] = useState(false)
   const request = {
     id,
     from: props.topic,
     ...(previewed.where && { where: [previewed.where] }),
     ...(previewed.to && { to: previewed.to }),
+    ...(allGroups && { allGroups }),
   }
   const preview = useApiQuery(JSON.stringify(request), (asked, signal) =>
     asked.send('POST', '/groups/{id}/redrive', { ...request, execute: false }, signal),
@@ -185,6 +187,10 @@ function RedriveDialog(props: {
     >
       <Field label="Only where">{input('where', 'every job, or a condition such as customer.id=7')}</Field>
       <Field label="Send to">{input('to', 'the topic that each job came from')}</Field>
+      <label class="check">
+        <input type="checkbox" checked={allGroups} onChange={(event) => setAllGroups(event.currentTarget.checked)} />
+        Let all groups of the topic run the jobs again
+      </label>
       <QueryResultView answer={preview}>{(shown) => <Preview preview={shown} />}</QueryResultView>
     </FormDialog>
   )

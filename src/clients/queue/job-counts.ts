@@ -131,7 +131,7 @@ async function countUnfinished(
 }
 
 /** Resolves with the number of jobs that are in the queue again. */
-export async function retryFailedJobs(of: QueueOfGroup): Promise<number> {
+export async function retryFailedJobs(of: QueueOfGroup, allGroups: boolean): Promise<number> {
   const { cluster, topic, group } = of
   const letters = await deadLetterTopicIn(of, await groupProgressOf(of))
   if (letters === undefined) return 0
@@ -139,6 +139,7 @@ export async function retryFailedJobs(of: QueueOfGroup): Promise<number> {
   const redrive = new Redrive(cluster, {
     groupId: group,
     deadLetterTopic: letters,
+    allGroups,
     execute: true,
     // The group's other queues may share the dead-letter topic.
     matches: (_, origin) => origin.topic === topic,

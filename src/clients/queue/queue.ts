@@ -176,8 +176,8 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
 
   /**
    * Cancels the delayed job with this id. Resolves with true if that job will never run. With false, no such job was
-   * delayed, so one that is due still runs. Undefined means that the job could not be looked up, as without the Read
-   * ACL; a delayed one is cancelled all the same. Its deduplication id stays taken, unless `keepDeduplication` is false,
+   * delayed, so one in the queue still runs. Undefined means that the job was just due, or could not be looked up, as
+   * without the Read ACL; it is cancelled unless it has reached the queue. Its deduplication id stays taken, unless `keepDeduplication` is false,
    * which is the default with `compatibility: 'bullmq'`.
    */
   async remove(
@@ -199,7 +199,7 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
     }
     await this.#send(cancellation, { revise, removal: { releasesWindow: !(keeps ?? !isLikeBullMq) } })
     const result = resultOf()
-    return result === 'unknown' ? undefined : result === 'cancelled'
+    return result === 'unknown' || result === 'was-due' ? undefined : result === 'cancelled'
   }
 
   /** The number of jobs in each of these states, or in all. Counting the failed ones reads the dead-letter topic. */
@@ -216,12 +216,22 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
     return this.#withGroup('getJobState', (of) => findJobState(of, id, key), FeatureLevel.UNIQUE_JOBS)
   }
 
-  /** Adds each failed job to the queue again, once, with all its attempts. Resolves with their number. */
-  async retryJobs(options?: { readonly state?: 'failed' | undefined }): Promise<number> {
-    const { state = 'failed' } = objectArgument('the options of retryJobs', options, ['state'])
+  /**
+   * Adds each failed job to the queue again, once, with all its attempts. Resolves with their number. Other groups of
+   * the queue would run them again too, so the call is refused if there are any, unless `allGroups` is true.
+   */
+  async retryJobs(options?: {
+    readonly state?: 'failed' | undefined
+    readonly allGroups?: boolean | undefined
+  }): Promise<number> {
+    const { state = 'failed', allGroups = false } = objectArgument('the options of retryJobs', options, [
+      'state',
+      'allGroups',
+    ])
+    if (typeof allGroups !== 'boolean') refuseArgument('allGroups', allGroups, 'true or false')
     if (state !== 'failed') refuseArgument('state', state, "'failed'")
     // Two concurrent calls would use the same transactional id, and fence each other.
-    return this.#retrying.within(() => this.#withGroup('retryJobs', retryFailedJobs))
+    return this.#retrying.within(() => this.#withGroup('retryJobs', (of) => retryFailedJobs(of, allGroups)))
   }
 
   async #withGroup<T>(

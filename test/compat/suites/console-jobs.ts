@@ -78,7 +78,6 @@ async function jobs(console: ConsolePage): Promise<void> {
 
   await console.press('Redrive')
   await console.shows('3 jobs will be sent.')
-  await console.shows('Every other group')
   await console.fill('Only where', 'n>0')
   const dialog = page.getByRole('dialog')
   check(await dialog.getByRole('button', { name: 'Redrive' }).isDisabled(), 'a redrive is offered without its preview')

@@ -87,7 +87,7 @@ test('a preview changes nothing, and a redrive sends the originals once, with th
   await cluster.settle(worker.close())
   await cluster.pass(1_000)
   const preview = await cli.run('group redrive g')
-  assert.match(preview.said, /read_committed.*would send 2 records.*every other group of jobs.*nothing was changed/s)
+  assert.match(preview.said, /read_committed.*would send 2 records.*nothing was changed/s)
   assert.match(preview.out, /jobs-0@0 +\\u001b\[2J +original/)
   assert.doesNotMatch(await cli.out('topic list'), /redriven/)
   await cli.out('group redrive g --execute')
@@ -96,6 +96,20 @@ test('a preview changes nothing, and a redrive sends the originals once, with th
   assert.equal(rows.length, 2)
   const { key, partition, headers } = rows.find(({ value }) => value === 'a')!
   assert.deepEqual([key, partition, headers?.['h']], ['k', 1, '1'])
+})
+
+test('a record goes back to a topic that another group reads only with --all-groups', async () => {
+  const { cli, redriven, fail } = await start()
+  await fail(1)
+  await cli.out('consume jobs --group billing --from-beginning --until-end')
+  for (const options of ['', ' --to jobs']) {
+    const { code, out } = await cli.run(`group redrive g --execute${options}`)
+    assert.equal(code, 1)
+    assert.match(out, /group billing would also process it again/)
+  }
+  assert.deepEqual(await redriven(), [])
+  await cli.out('group redrive g --execute --all-groups')
+  assert.equal((await redriven()).length, 1)
 })
 
 test('filtered, killed and concurrent redrives neither lose nor repeat a dead letter', async () => {

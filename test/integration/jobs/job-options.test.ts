@@ -152,6 +152,17 @@ test("jobs are counted by state, and only this queue's failed ones are retried, 
   await app.settle(Promise.all([worker.close(), queue.close(), other.close()]))
 })
 
+test('failed jobs are retried in a group that has completed them only on request', async () => {
+  const queue = app.queue('fanned')
+  await app.add('fanned', 1)
+  const workers = [app.worker('fanned', fail, { attempts: 1 }), app.worker('fanned', () => 0, { group: 'billing' })]
+  await app.until(/^(dead|completed)/, 2)
+  await app.cluster.pass(1000)
+  await assert.rejects(app.settle(queue.retryJobs()), { code: 'refused', message: /group billing would also/ })
+  assert.equal(await app.settle(queue.retryJobs({ allGroups: true })), 1)
+  await app.settle(Promise.all([queue, ...workers].map((client) => client.close())))
+})
+
 test('a closing worker spends no attempt, neither of its running jobs nor of those on their way', async () => {
   const queue = app.queue('closing')
   await app.settle(queue.add('running'))

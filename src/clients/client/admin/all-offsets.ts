@@ -43,6 +43,8 @@ interface OffsetsOptions {
   /** Also fetches what share groups have finished or retried above their start offsets. Only Chronik has that. */
   readonly withShareState?: boolean
   readonly withDeadLetterTopics?: boolean
+  /** Accepts that ACLs may hide groups from the caller. */
+  readonly allowsHidden?: boolean
   /**
    * Called with the id of each group whose offsets cannot be read, or with null if some coordinator could not list its
    * groups. The affected groups are omitted. Without this callback, both cases throw.
@@ -122,7 +124,7 @@ async function committedAt(
   node: NodeInfo,
   options: OffsetsOptions,
 ): Promise<{ readonly list: CoordinatorGroupListing; readonly committed: readonly GroupCommittedOffsets[] }> {
-  await checkSeesAll(connection)
+  if (options.allowsHidden !== true) await checkSeesAll(connection)
   const list = await listGroupsAtCoordinator(connection, node.id)
   // Pipelined, so that the round trips do not add up.
   const asked: Promise<GroupCommittedOffsets[]>[] = []

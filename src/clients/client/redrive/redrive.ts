@@ -10,6 +10,7 @@ import { messageOfError } from '#foundation/base/error-text.ts'
 import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { redriveTopicOf, retryHeaderProblem } from '#foundation/base/features/queue-terms.ts'
 import { contentBytes } from '#foundation/records/content-bytes.ts'
+import { findTopicReaders } from '../admin/topic-readers.ts'
 import { describeTopics } from '../admin/topics.ts'
 import { isTransient, KafkaError } from '../client-error.ts'
 import type { Cluster, TopicInfo } from '../cluster.ts'
@@ -34,6 +35,8 @@ export interface RedriveOptions {
   readonly deadLetterTopic: string
   /** The topic to write to. Default: that of each original. */
   readonly to?: string | undefined
+  /** Sends a record back to its topic even if other groups read that topic, and so get the record again. */
+  readonly allGroups?: boolean | undefined
   /** Otherwise nothing is written. */
   readonly execute: boolean
   /** Stops at these offsets of the dead-letter topic, by partition. Default: its end offsets now. */
@@ -89,6 +92,8 @@ export class Redrive {
   readonly #cluster: Cluster
   readonly #options: RedriveOptions
   readonly #targets = new Map<string, Promise<TopicInfo | undefined>>()
+  /** By topic: why a record must not go back to it. */
+  readonly #sharedTopics = new Map<string, Promise<string | undefined>>()
   /** Detects dead letters that still name the old topic after a queue was restored under a new name. */
   readonly #renamed: RenamedQueueCheck
   readonly #recreated: RecreatedTopicCheck
@@ -184,7 +189,7 @@ export class Redrive {
 
   /** Returns undefined if the filter refuses the dead letter. */
   async #decide(scan: DeadLetterScan, letter: DeadLetter, source: RedriveSource): Promise<RedriveResult | undefined> {
-    const { to, matches, denial } = this.#options
+    const { to, matches, denial, allGroups } = this.#options
     const { topic: deadLetterTopic, partition } = scan.range
     const about = { partition, letter }
     if (scan.isDuplicate(letter)) return { ...about, outcome: 'duplicate' }
@@ -199,6 +204,11 @@ export class Redrive {
     if (target === undefined || problem !== undefined) return { ...about, outcome: 'failed', message: problem }
     const staleness = to === undefined ? await this.#recreated.problemOf(letter, source, target) : undefined
     if (staleness !== undefined) return { ...about, outcome: 'failed', message: staleness }
+    const repetition =
+      topic === origin.topic && allGroups !== true
+        ? await getOrInsert(this.#sharedTopics, topic, () => this.#otherReadersProblem(topic))
+        : undefined
+    if (repetition !== undefined) return { ...about, outcome: 'failed', message: repetition }
     scan.noteRedriven(origin)
     const keepsPartition = topic === origin.topic && origin.partition < target.partitions.length
     const record = {
@@ -207,6 +217,14 @@ export class Redrive {
       ...withProvenance(source.content, `${deadLetterTopic}/${partition}/${letter.offset}`),
     }
     return { ...about, outcome: source.kind, record, message: source.kind === 'copy' ? source.why : undefined }
+  }
+
+  /** A log has no record that only one group gets. */
+  async #otherReadersProblem(topic: string): Promise<string | undefined> {
+    const others = (await findTopicReaders(this.#cluster, topic)).filter(({ group }) => group !== this.#options.groupId)
+    if (others.length === 0) return undefined
+    const who = `group ${others[0]!.group}${others.length > 1 ? ` and ${others.length - 1} more` : ''}`
+    return `${who} would also process it again; send it to another topic, or allow that (--all-groups, allGroups)`
   }
 
   async #flush(scan: DeadLetterScan, progress: RedriveProgress): Promise<void> {

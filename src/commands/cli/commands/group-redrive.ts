@@ -44,6 +44,7 @@ import { textTable } from '#commands/cli-common/terminal/text-table.ts'
 
 interface Flags extends ConsumeOptions {
   readonly to?: string
+  readonly allGroups?: boolean
   readonly execute?: boolean
   readonly dryRun?: boolean
   readonly ignoreTimestamps?: boolean
@@ -72,6 +73,7 @@ export function redriveCommand(getContext: () => CliContext): Command {
     .description("Sends a group's dead letters back to their topics.")
     .option('--from <topic>', `the dead-letter topic (default: the group's ${DEAD_LETTER_TOPIC_CONFIG})`)
     .option('--to <topic>', 'the topic to send the records to (default: where each came from)')
+    .option('--all-groups', 'send the records even if other groups read their topic, and so get them again')
     .option(
       '--where <condition>',
       "only records whose value meets this, such as id=7 or 'total>890'; may be repeated",
@@ -166,6 +168,7 @@ async function redrive(
     deadLetterTopic,
     execute,
     to: options.to,
+    allGroups: options.allGroups,
     ignoresTimestamps: options.ignoreTimestamps,
     onRead: () => !isStopped,
     onResult: async (result) => {
@@ -200,11 +203,6 @@ async function redrive(
     rows.length < run.summary.original + run.summary.copy + run.summary.duplicate + run.summary.failed
   ) {
     context.say('the table is shortened; --json lists every dead letter')
-  }
-  if (targets.size > 0 && options.to === undefined) {
-    context.say(
-      `warning: every other group of ${[...targets].join(', ')} also gets the records again; --to names another topic`,
-    )
   }
   const ordered = [...(await configsOfTopics(cluster, execute ? [] : [...targets]))].flatMap(([topic, entries]) =>
     // A caller may lack DescribeConfigs, which a redrive does not need.

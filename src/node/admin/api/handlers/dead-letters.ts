@@ -61,7 +61,7 @@ export const deadLetterHandlers: Handlers<Operations> = {
   },
 
   redrive: async ({ params: { id: groupId }, body }, context, may, visit, meter, requester) => {
-    const { to, execute, until } = body
+    const { to, allGroups, execute, until } = body
     const from = body.from ?? (await deadLetterTopicOf(context, may, groupId))
     authorizeRedrive(context, may, { ...body, from })
     const filters = filtersOf(body)
@@ -77,6 +77,7 @@ export const deadLetterHandlers: Handlers<Operations> = {
         groupId,
         deadLetterTopic: from,
         to,
+        allGroups,
         execute,
         until: until === undefined ? undefined : parseOffsets(until),
         // Test every condition, so that each has complete counts.
@@ -218,10 +219,7 @@ async function deliveryWarnings(
   const twice =
     'If a transaction of the redrive is aborted, this group may get its records twice. ' +
     'Set share.isolation.level to read_committed to prevent that.'
-  return [
-    `Every other group of ${[...targets].join(', ')} also gets the records again.`,
-    ...(seesAborted ? [twice] : []),
-  ]
+  return seesAborted ? [twice] : []
 }
 
 function deadLetterJson(

@@ -70,7 +70,7 @@ export const deadLetterOperations = {
     path: '/groups/{id}/redrive',
     // Both the fetch quota and the produce quota apply.
     quota: 'copy',
-    audit: { action: 'group.redrive', input: ['from', 'to', 'until'], onlyIf: 'execute' },
+    audit: { action: 'group.redrive', input: ['from', 'to', 'until', 'allGroups'], onlyIf: 'execute' },
     needs: {
       named: { group: AclOperation.read },
       each: {
@@ -90,6 +90,10 @@ export const deadLetterOperations = {
       to: withDescription(
         'The topic to send the records to; by default, where each came from.',
         z.optional(textField()),
+      ),
+      allGroups: withDescription(
+        'Sends the records even if other groups read their topic, and so get them again. Otherwise those dead letters fail.',
+        z.optional(z.boolean()),
       ),
       where: conditions('Only records whose JSON value meets all of these, such as `id=7` or `total>100`.'),
       whereKey: conditions('The same for the key. The path `.` is the whole key.'),
