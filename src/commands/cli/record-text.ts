@@ -138,10 +138,14 @@ export function recordFromJson(text: string, line: number, defaults: RecordDefau
     defaults.encoder?.parts.includes(part) === true
       ? jsonFrom(contents, part, wrong)
       : contentFrom(contents, part, defaults.formats?.[part], wrong)
+  const [key, value] = [partFrom('key'), partFrom('value')]
+  if (key !== null && value === null && !fields.has('value')) {
+    throw wrong('the record has a key but no "value"; to delete the key, write "value": null')
+  }
   return {
     topic: defaults.topic,
-    key: partFrom('key'),
-    value: partFrom('value'),
+    key,
+    value,
     headers: [...defaults.headers, ...allHeadersFrom(contents, wrong)],
     ...(partition === undefined ? {} : { partition }),
     ...(timestampMs === undefined ? {} : { timestampMs }),

@@ -102,6 +102,11 @@ test('plain text is refused where the topic holds binary values', async () => {
 })
 
 test('--tombstone takes its keys from --key, or else from the lines', async () => {
+  const refused = await chronik.run('produce gone --tombstone --key ada')
+  assert.match(`${refused.code} ${refused.said}`, /^1 .*gone is not a compacted topic/s)
+  await chronik.out('topic create gone --config cleanup.policy=compact')
+  const unmeant = await chronik.run('produce gone --json', { input: '{"key":"ada"}' })
+  assert.match(unmeant.said, /^line 1: .* write "value": null/)
   const { said } = await chronik.run('produce gone --tombstone --key ada', { input: 'unread\n', open: true })
   assert.match(said, /warning: .* ignores standard input/)
   await chronik.run('produce gone --tombstone', { input: 'bob\r\n\r\neve\r\n' })
@@ -110,6 +115,49 @@ test('--tombstone takes its keys from --key, or else from the lines', async () =
     stored.match(/"key".*/g),
     ['ada', 'bob', 'eve'].map((key) => `"key":"${key}","value":null}`),
   )
+})
+
+test('a tombstone goes to every partition that has its key', async () => {
+  await chronik.out('topic create people --partitions 3 --config cleanup.policy=compact')
+  const hashed = (key: string, shift = 0) => (partitionOfKey(Buffer.from(key), 3) + shift) % 3
+  const places = [
+    ['ada', 1],
+    ['ada', 2],
+    ['bob', 1],
+    ['cem', 1],
+  ] as const
+  const values = places.map(([key, shift]) => ({ key, value: 'v', partition: hashed(key, shift) }))
+  await chronik.out('produce people --json', { input: JSON.stringify(values) })
+  await chronik.out('produce people --tombstone', { input: 'ada\neve\n', isFile: true })
+  await chronik.out('produce people --json', { input: '{"key":"bob","value":null}' })
+  await chronik.out('produce people --tombstone --key cem --repartition')
+  const tombstones = await chronik.out('consume people --until-end --where .=null --format %k%p\\n')
+  const expected = [...places.slice(0, 3), ['cem', 0], ['eve', 0]] as const
+  assert.deepEqual(
+    tombstones.trim().split('\n').toSorted(),
+    expected.map(([key, shift]) => key + hashed(key, shift)).toSorted(),
+  )
+})
+
+test('a copy is refused if its topic would keep less than the source', async () => {
+  const copy = async (source: string, target: string) => {
+    const input = await chronik.out(`consume ${source} --until-end --json`)
+    const { code, said } = await chronik.run(`produce ${target} --json --quiet`, { input })
+    return `${code} ${said}`
+  }
+  for (const topic of ['state --config cleanup.policy=compact', 'archive --config retention.ms=-1', 'events']) {
+    await chronik.out(`topic create ${topic}`)
+    await chronik.out(`produce ${topic.split(' ')[0]} --key k`, { input: 'v\n' })
+  }
+  assert.match(await copy('archive', 'renamed'), /^1 .*topic create --partitions 1 --config retention.ms=-1 renamed/)
+  assert.match(await copy('state', 'events --repartition'), /^1 .*alter --config cleanup.policy=compact events/)
+  await chronik.out('topic create renamed --config cleanup.policy=compact')
+  assert.match(await copy('archive', 'renamed'), /^1 .*alter --config cleanup.policy=delete --config retention.ms=-1/)
+  assert.equal(await chronik.out('consume renamed --until-end'), '')
+  assert.equal(await copy('state', 'renamed'), '0 ')
+  assert.equal(await copy('state', 'archive'), '0 ', 'nothing expires')
+  assert.equal(await copy('archive', 'events'), '0 ', 'a replay into a topic that is in use')
+  assert.equal(await copy('state', 'scratch --allow-shorter-retention'), '0 ')
 })
 
 test("a copied record joins its key's partition, unless the topics are alike", async () => {

@@ -31,11 +31,14 @@ import {
   TRANSACTIONAL_ID_PREFIX,
   type ProduceTransactionOptions,
 } from '../produce/in-transaction.ts'
+import { isCompacted } from '../produce/copy-retention.ts'
 import type { EncodingOptions } from '../produce/encoding.ts'
 import { createEncodingCheck } from '../produce/expected-encoding.ts'
 import { checkInputFile, destinationText, InputSender, REST_NOT_SENT } from '../produce/input-sender.ts'
 import type { InputFormat } from '../produce/record-input.ts'
 import { InputScheduler, isScheduling, type SchedulingOptions } from '../produce/scheduling.ts'
+import { DestinationTopic } from '../produce/target-topic.ts'
+import { TombstonePlacer } from '../produce/tombstone-placer.ts'
 import { TopicFitter } from '../produce/topic-fitter.ts'
 import { suggestedCommand } from '#commands/cli-common/terminal/suggestion.ts'
 
@@ -48,6 +51,7 @@ interface Flags extends EncodingOptions, FormatOptions, SchedulingOptions {
   readonly repartition?: boolean
   readonly keepPartitions?: boolean
   readonly allowExpired?: boolean
+  readonly allowShorterRetention?: boolean
   readonly lines?: boolean
   readonly whole?: boolean
   readonly tombstone?: boolean
@@ -76,9 +80,9 @@ const SPLITTING_OPTIONS = ['json', 'csv', 'keySeparator']
 const helpEnd = `
 By default, each line is a record, without its line ending. JSON objects that span lines, alone or in an array, are one record each.
 Other documents, such as XML, need --whole or --lines. --trim removes surrounding white space and skips blank lines. With --json, each
-object describes a record, and every field is optional:
+object describes a record:
   {"key": "k", "value": "text or any JSON", "headers": {"name": "value"}, "partition": 0, "timestamp": "2026-01-31T12:00:00Z"}
-"keyBase64", "valueBase64" and "headersBase64" carry binary data. A null or absent value is a tombstone.
+"keyBase64", "valueBase64" and "headersBase64" carry binary data. Every field is optional, but a key needs a value: null is a tombstone.
 
 With --csv, the header names the columns, and each row becomes an object such as {"id": "7", "price": "1,50"}. Values stay strings,
 because 1.234 means different numbers in different locales. Empty rows and columns are skipped, and so is a title above the header, with
@@ -124,11 +128,12 @@ export function command(getContext: () => CliContext = realCliContext): Command 
     .option('--key-separator <text>', 'split each line into key and value at this text')
     .addOption(optionAlias('-k <text>', 'keySeparator', 'short for --key-separator, not for --key'))
     .option('--json', 'read records as JSON objects: one per line, pretty-printed, or in an array')
-    .option('--repartition', 'with --json: ignore the "partition" fields, and choose by key')
+    .option('--repartition', 'with --json or --tombstone: choose each partition only by the hash of the key')
     .addOption(
       new Option('--keep-partitions', 'with --json: keep the partitions of copied records').conflicts('repartition'),
     )
     .option('--allow-expired', "with --json: also send records that are older than the topic's retention")
+    .option('--allow-shorter-retention', 'with --json: also copy to a topic that keeps less than the source')
     .addOption(
       new Option('--lines', 'send each line byte for byte, whatever the input looks like').conflicts([
         'json',
@@ -210,8 +215,11 @@ async function run(
   const format = { ...plain, path: file, scheduler, ...(encoder && { encoder }) }
   try {
     await withCreationNotes(context, options, { topic, scheduler }, async (cluster, onWritten) => {
-      const fitted = { ...format, onWritten, fitter: await fitterOf(context, cluster, options, topic) }
-      if (context.inputFile !== undefined) await checkInputFile(context, fitted, options.quiet === true)
+      if (options.tombstone === true) await checkIsCompacted(cluster, topic)
+      const fitter = await fitterOf(context, cluster, options, topic)
+      if (context.inputFile !== undefined) await checkInputFile(context, { ...format, fitter }, options.quiet === true)
+      const placer = options.repartition === true ? fitter : new TombstonePlacer(context, cluster, topic, fitter)
+      const fitted = { ...format, onWritten, fitter: placer }
       await scheduler?.open(cluster)
       await (transaction === undefined
         ? produceLines(context, cluster, options, fitted)
@@ -223,14 +231,23 @@ async function run(
   }
 }
 
+async function checkIsCompacted(cluster: Cluster, topic: string): Promise<void> {
+  const configs = await new DestinationTopic(cluster, topic).configs()
+  if (configs === undefined || isCompacted(configs)) return
+  throw new Failure(
+    `${topic} is not a compacted topic, so a tombstone would delete nothing; ` +
+      'to send a null value all the same, use --json with {"key": …, "value": null}',
+  )
+}
+
 async function fitterOf(context: CliContext, cluster: Cluster, options: Flags, topic: string): Promise<TopicFitter> {
   return new TopicFitter(cluster, {
     topic,
     checkEncoding: await createEncodingCheck(context, cluster, options, topic),
     allowsExpired: options.allowExpired === true,
     keepsPartitions: options.keepPartitions === true || options.partition !== undefined,
-    keepCommand: (exists) =>
-      suggestedCommand(context, options, `topic ${exists ? 'alter' : 'create'} --config retention.ms=-1`, topic),
+    allowsShorterRetention: options.allowShorterRetention === true,
+    topicCommand: (words) => suggestedCommand(context, options, `topic ${words}`, topic),
   })
 }
 
@@ -308,8 +325,9 @@ function formatOf(topic: string, options: Flags): InputFormat {
   const [keySeparator, delimiter] = [unescapeSeparator(options.keySeparator), unescapeSeparator(options.delimiter)]
   const hasBinaryValues = (valueFormat ?? 'string') !== 'string'
   if (csv && hasBinaryValues) throw usageError('with --csv, each value is a JSON object; omit --value-format')
-  if ((repartition ?? options.keepPartitions ?? options.allowExpired) === true && !json)
-    throw usageError('--repartition, --keep-partitions and --allow-expired need --json')
+  if ((options.keepPartitions ?? options.allowExpired ?? options.allowShorterRetention) === true && !json)
+    throw usageError('--keep-partitions, --allow-expired and --allow-shorter-retention need --json')
+  if (repartition === true && !json && !tombstone) throw usageError('--repartition needs --json or --tombstone')
   if (json && csv) throw usageError('give either --json or --csv')
   if (key !== undefined && keySeparator !== undefined) throw usageError('give either --key or --key-separator (-k)')
   if ((key ?? keySeparator) !== undefined) {

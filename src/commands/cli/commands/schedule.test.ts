@@ -42,7 +42,7 @@ test('records are scheduled, listed, replaced, cancelled and delivered', async (
     ['--every 1h', 'x', /need --id/],
     ['--cron 5 --id a', 'x', /not a cron pattern/],
     ['--id a', 'x', /need --delay or --at/],
-    ['--delay 1s --json', '{"key":"k"}', /record 1: a record without a value/],
+    ['--delay 1s --json', '{"key":"k","value":null}', /record 1: a record without a value/],
     ['--delay 1s --key-as-id', 'x', /needs a key/],
     ['--delay 1h --id a', 'x\ny', /record 2: --id is for a single record/],
     ['--delay 400d', 'x', /chronik\.schedule\.delay\.max\.ms/],

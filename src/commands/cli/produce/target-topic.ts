@@ -1,5 +1,7 @@
 // Looks up the partition count and the configs of a topic that `chronik produce` writes to or copies from.
 
+import { topicConfigTexts } from '#foundation/base/config/topic/deletion-risks.ts'
+import type { TopicConfigTexts } from '#foundation/base/config/topic/topic-policy.ts'
 import { createTopics } from '#foundation/protocol/messages/create-topics.ts'
 import { describeConfig } from '#clients/client/admin/configs.ts'
 import { callController, describeTopics } from '#clients/client/admin/topics.ts'
@@ -11,6 +13,15 @@ type Configs = readonly { readonly name: string; readonly value: string | null }
 /** Undefined if the topic does not exist, or the user may not describe it. Throws RequestError. */
 export async function fetchPartitionCount(cluster: Cluster, topic: string): Promise<number | undefined> {
   return (await describeTopics(cluster, [topic]).catch(unlessRefused))?.[0]?.partitions.length
+}
+
+/** Undefined if the topic does not exist, or the user may not read them. Throws RequestError. */
+export async function fetchConfigs(cluster: Cluster, topic: string): Promise<TopicConfigTexts | undefined> {
+  return textsOf(await describeConfig(cluster, { type: 'topic', name: topic }).catch(unlessRefused))
+}
+
+function textsOf(configs: Configs | null | undefined): TopicConfigTexts | undefined {
+  return configs?.length ? topicConfigTexts((config) => configs.find(({ name }) => name === config)?.value) : undefined
 }
 
 /** A topic that may be created only by its first record. Until then, it is what the cluster would make it. */
@@ -29,10 +40,8 @@ export class DestinationTopic {
   }
 
   /** Undefined if the user may not read them. */
-  async configs(): Promise<Configs | undefined> {
-    const existing = await describeConfig(this.#cluster, { type: 'topic', name: this.name }).catch(unlessRefused)
-    const configs = existing ?? (await this.#ifCreated())?.configs ?? []
-    return configs.length === 0 ? undefined : configs
+  async configs(): Promise<TopicConfigTexts | undefined> {
+    return (await fetchConfigs(this.#cluster, this.name)) ?? textsOf((await this.#ifCreated())?.configs)
   }
 
   async #ifCreated() {

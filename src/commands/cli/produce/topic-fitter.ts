@@ -1,30 +1,34 @@
 // Fits the records of `chronik produce` to their topic before they are sent. It refuses plain text where encoded data is
-// expected, and records that retention would delete at once. It gives a copied record the partition of its key.
+// expected, records that retention would delete at once, and copies that would be kept less long than their source. It
+// gives a copied record the partition of its key.
 
 import { topicConfigTexts } from '#foundation/base/config/topic/deletion-risks.ts'
-import { cleanupPoliciesOf } from '#foundation/base/config/topic/topic-policy.ts'
+import type { TopicConfigTexts } from '#foundation/base/config/topic/topic-policy.ts'
 import { Failure } from '#foundation/base/failure.ts'
 import { durationText } from '#foundation/base/text/amounts.ts'
 import { partitionOfKey } from '#foundation/records/partitioner.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
+import { sampleNewestRecords } from '#clients/client/consumer/newest-sample.ts'
 import type { InputRecord } from '../record-text.ts'
+import { isCompacted, missingRetentionConfigs, retentionLimitOf } from './copy-retention.ts'
 import type { EncodingCheck } from './expected-encoding.ts'
 import type { InputFitter } from './record-input.ts'
-import { fetchPartitionCount, DestinationTopic } from './target-topic.ts'
+import { fetchConfigs, fetchPartitionCount, DestinationTopic } from './target-topic.ts'
 
 export interface FitOptions {
   readonly topic: string
   readonly checkEncoding: EncodingCheck | undefined
   readonly allowsExpired: boolean
+  readonly allowsShorterRetention: boolean
   /** True if the partitions of copies stay as they are. */
   readonly keepsPartitions: boolean
-  /** The command that makes the topic keep its records for ever. */
-  readonly keepCommand: (exists: boolean) => string
+  /** Formats the command `chronik topic WORDS` for this topic. */
+  readonly topicCommand: (words: string) => string
 }
 
 /** No retention is shorter in practice, so younger records need no look at the configs. */
 const YOUNG_MS = 1000
-/** The most source topics whose partition count is looked up. */
+/** The most source topics that are looked up. */
 const SOURCES_MAX = 1000
 
 export class TopicFitter implements InputFitter {
@@ -35,6 +39,8 @@ export class TopicFitter implements InputFitter {
   #retention: { readonly ms: number; readonly isAssumed: boolean } | undefined
   #partitions: { readonly count: number | undefined } | undefined
   readonly #sourcePartitions = new Map<string, number | undefined>()
+  /** By source topic, why its records must not be copied. */
+  readonly #copyRefusals = new Map<string, string | undefined>()
 
   constructor(cluster: Cluster, options: FitOptions) {
     this.#cluster = cluster
@@ -49,7 +55,11 @@ export class TopicFitter implements InputFitter {
     await this.#lookUp(records, nowMs)
     const fitted: InputRecord[] = []
     for (const record of records) {
-      const result = this.#options.checkEncoding?.(record) ?? this.#whyExpired(record, nowMs) ?? this.#placed(record)
+      const result =
+        this.#options.checkEncoding?.(record) ??
+        this.#copyRefusals.get(record.copiedFrom ?? '') ??
+        this.#whyExpired(record, nowMs) ??
+        this.#placed(record)
       if (typeof result !== 'string') {
         fitted.push(result)
         continue
@@ -67,26 +77,48 @@ export class TopicFitter implements InputFitter {
         this.#retention = retentionOf(await this.#target.configs())
       }
       const { copiedFrom: source, partition } = record
-      if (source === undefined || partition === undefined || keepsPartitions) continue
-      this.#partitions ??= { count: await this.#target.partitionCount() }
+      if (source === undefined) continue
       // A source with the target's own name is in another cluster, or was an earlier topic.
       const isKnowable = source !== '' && source !== topic && this.#sourcePartitions.size < SOURCES_MAX
       if (isKnowable && !this.#sourcePartitions.has(source)) {
-        this.#sourcePartitions.set(source, await fetchPartitionCount(this.#cluster, source))
+        const count = await fetchPartitionCount(this.#cluster, source)
+        this.#sourcePartitions.set(source, count)
+        if (count !== undefined) this.#copyRefusals.set(source, await this.#whyKeepsLess(source, count))
       }
+      if (partition === undefined || keepsPartitions) continue
+      this.#partitions ??= { count: await this.#target.partitionCount() }
     }
+  }
+
+  async #whyKeepsLess(source: string, partitionCount: number): Promise<string | undefined> {
+    const cluster = this.#cluster
+    const { topic, allowsShorterRetention, topicCommand } = this.#options
+    if (allowsShorterRetention) return undefined
+    const [from, to] = await Promise.all([fetchConfigs(cluster, source), this.#target.configs()])
+    const missing = from === undefined || to === undefined ? [] : missingRetentionConfigs(from, to)
+    if (missing.length === 0) return undefined
+    // Events that join a topic in use, such as dead letters, are replayed rather than moved.
+    if (!isCompacted(from!) && (await sampleNewestRecords(cluster, topic, cluster.requestTimeoutMs)).length > 0)
+      return undefined
+    const exists = (await fetchPartitionCount(cluster, topic)) !== undefined
+    const words = [exists ? 'alter' : `create --partitions ${partitionCount}`, ...missing].join(' --config ')
+    return (
+      `${topic} would delete records that ${source} keeps; ` +
+      `first run ${topicCommand(words)}, or add --allow-shorter-retention`
+    )
   }
 
   #whyExpired(record: InputRecord, nowMs: number): string | undefined {
     if (this.#retention === undefined || ageMsOf(record, nowMs) <= this.#retention.ms) return undefined
-    const { topic, keepCommand } = this.#options
+    const { topic, topicCommand } = this.#options
+    const verb = this.#cluster.topic(topic) === undefined ? 'create' : 'alter'
     const retention = durationText(this.#retention.ms)
     const what = this.#retention.isAssumed
       ? `the default retention (${retention}), and the configs of ${topic} could not be read, so the record may`
       : `the retention of ${topic} (${retention}), so the record would`
     return (
       `the timestamp ${record.timestampMs} is older than ${what} be deleted within minutes; ` +
-      `first run ${keepCommand(this.#cluster.topic(topic) !== undefined)}, or remove "timestamp", or add --allow-expired`
+      `first run ${topicCommand(`${verb} --config retention.ms=-1`)}, or remove "timestamp", or add --allow-expired`
     )
   }
 
@@ -113,14 +145,8 @@ const ageMsOf = ({ timestampMs = -1 }: InputRecord, nowMs: number): number =>
   timestampMs < 0 ? 0 : nowMs - timestampMs
 
 /** Without configs, it assumes the built-in defaults. */
-function retentionOf(entries: Awaited<ReturnType<DestinationTopic['configs']>>): { ms: number; isAssumed: boolean } {
-  const configs = topicConfigTexts((config) => entries?.find(({ name }) => name === config)?.value)
-  const ms = Number(configs('retention.ms'))
-  const expires =
-    ms >= 0 &&
-    cleanupPoliciesOf(configs).includes('delete') &&
-    configs('message.timestamp.type') === 'CreateTime' &&
-    // A queue keeps its jobs until they are finished.
-    configs('chronik.queue.enable') !== 'true'
-  return { ms: expires ? ms : Infinity, isAssumed: entries === undefined }
+function retentionOf(known: TopicConfigTexts | undefined): { ms: number; isAssumed: boolean } {
+  const configs = known ?? topicConfigTexts(() => undefined)
+  const ms = configs('message.timestamp.type') === 'CreateTime' ? retentionLimitOf(configs, 'retention.ms') : Infinity
+  return { ms, isAssumed: known === undefined }
 }
