@@ -24,6 +24,8 @@ export interface CliContext {
   /** Whether the input is a shell's pipe. Finding out consumes none of it. */
   readonly isInputPiped?: () => boolean
   readonly output: CliOutputStream
+  /** Whether another program reads the output. */
+  readonly isOutputPiped?: () => boolean
   /** Prints a one-line message for the user. */
   readonly say: (text: string) => void
   /** Shows a progress line that the next call overwrites. Undefined if there is no terminal. */
@@ -51,6 +53,6 @@ export interface InputFile {
 export interface CliOutputStream {
   /** Resolves when the operating system has taken the bytes, or when `isClosed` has become true. */
   write(text: string | Uint8Array): Promise<void>
-  /** True once the reader has closed the pipe (`| head`). The command should then stop, but it has not failed. */
+  /** True once the reader has closed the pipe (`| head`). The command should then stop, but only a group's reader has failed. */
   readonly isClosed: boolean
 }

@@ -1,6 +1,10 @@
 // The real I/O dependencies of the commands that talk to a cluster.
 
-import { isStandardInputPiped, RepeatableInput } from '#foundation/env/node/files/repeatable-input.ts'
+import {
+  isStandardInputPiped,
+  isStandardOutputPiped,
+  RepeatableInput,
+} from '#foundation/env/node/files/repeatable-input.ts'
 import { programProblem, startJob } from '#foundation/env/node/processes/run-job.ts'
 import { onSignal } from '#foundation/env/node/processes/signals.ts'
 import { NodeClock, NodeRandom, NodeTimers } from '#foundation/env/node/node-clock.ts'
@@ -39,6 +43,7 @@ export function realCliContext(): CliContext {
     inputIsTerminal: process.stdin.isTTY,
     isInputPiped: isStandardInputPiped,
     output: new StreamOutput(process.stdout),
+    isOutputPiped: isStandardOutputPiped,
     say: (text) => {
       process.stderr.write(`${text}\n`)
     },

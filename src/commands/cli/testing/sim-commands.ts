@@ -24,6 +24,8 @@ export interface SimCommandSetup {
   readonly open?: boolean
   /** Simulates a closed output pipe. */
   readonly brokenPipe?: boolean
+  /** Simulates a pipe whose reader exits once it has had this many writes. */
+  readonly writesRead?: number
   /** Called after each write to the output, which blocks until the promise resolves. */
   readonly onWrite?: () => Promise<void> | void
   readonly onSay?: (text: string) => void
@@ -89,7 +91,7 @@ export class SimulatedCliRunner {
     const output = {
       isClosed: false,
       write: (text: string | Uint8Array): Promise<void> => {
-        if (setting.brokenPipe === true) output.isClosed = true
+        if (setting.brokenPipe === true || out.length === setting.writesRead) output.isClosed = true
         else out.push(Buffer.from(text).toString())
         return Promise.resolve(setting.onWrite?.())
       },
@@ -112,6 +114,7 @@ export class SimulatedCliRunner {
       inputIsTerminal: false,
       isInputPiped: () => setting.input !== undefined,
       output,
+      isOutputPiped: () => setting.writesRead !== undefined,
       say: (text) => {
         said.push(text)
         setting.onSay?.(text)

@@ -96,3 +96,9 @@ export class RepeatableInput {
 }
 
 export const isStandardInputPiped = (): boolean => fstatSync(0).isFIFO()
+
+/** Some shells, and Node's own child processes, use a socket as a pipe. */
+export function isStandardOutputPiped(): boolean {
+  const stats = fstatSync(1)
+  return stats.isFIFO() || stats.isSocket()
+}
