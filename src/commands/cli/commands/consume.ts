@@ -25,6 +25,7 @@ import { type PositionNotes, positionNotes } from '../notes/position-notes.ts'
 import { withDenyingAcl } from '../consume/denied-topics.ts'
 import { endOffsetsOf } from '../consume/end-offsets.ts'
 import { WhereFilterWarnings } from '../consume/filter-notes.ts'
+import { failIfReaderHasGone, printForGroup } from '../consume/group-output.ts'
 import { PendingOffsetsMonitor } from '../consume/pending-offsets.ts'
 import { REJECT_EXIT_CODE, ShareWorker } from '../consume/share-worker.ts'
 import { formatLocalTime } from '#foundation/env/node/dates.ts'
@@ -44,7 +45,7 @@ const helpEnd = `
 Prints one value per line until you press Ctrl-C. --json prints whole records, in the format that "chronik produce --json" reads.
 With --group, the command joins that consumer group and resumes from its committed offsets; --from then applies only to partitions
 that have no committed offset. Records of aborted transactions are skipped, and an open transaction is waited for. If records were
-deleted before they were read, the exit code is 1.
+deleted before they were read, or a group's output is closed early, the exit code is 1.
 
 With --share, the command is a worker of a queue: the members of the share group divide the records among themselves, and a record is
 accepted once it is printed. --exec runs a program for each record instead, with the value on its standard input (or the line that
@@ -150,6 +151,7 @@ export function command(getContext: () => CliContext = realCliContext): Command 
       collectRepeatedOption,
     )
     .option('--where-key <condition>', 'the same for the key; the path . is the whole key', collectRepeatedOption)
+    .option('--commit-skipped', 'with --group: also commit the records that the conditions skip')
     .option('--json', 'print JSON lines')
     .option('-K, --print-keys', 'print the key before the value')
     .option('-k, --key-separator <text>', 'separator between key and value (default: a tab)')
@@ -232,6 +234,7 @@ async function consume(
   })
   try {
     const count = await print(context, source, plan, endOf, () => stoppedAtMs !== undefined || context.output.isClosed)
+    if (plan.group !== undefined) failIfReaderHasGone(context, plan.group)
     if (!plan.quiet && !context.output.isClosed) context.say(`${plural(count, 'record')} from ${namesOf(partitions)}`)
   } finally {
     off()
@@ -294,7 +297,8 @@ async function print(
       const key = clientPartitionKey(at)
       if (position > 0 && position <= (endOf.get(key) ?? Infinity)) next.set(key, { ...at, offset: position })
     }
-    if (lines.length > 0) await context.output.write(Buffer.concat(lines))
+    if (lines.length > 0)
+      await (plan.group === undefined ? context.output.write(Buffer.concat(lines)) : printForGroup(context, lines))
     if (!context.output.isClosed) await source.printed(next)
     ended = plan.untilEnd && atEnd(source, endOf)
     if (ended) break
@@ -463,7 +467,8 @@ function groupSource(
     },
     close: async () => {
       try {
-        await commit()
+        // A reader that has gone may have left earlier records in the pipe too.
+        if (!context.output.isClosed) await commit()
       } finally {
         await consumer.close()
       }

@@ -113,7 +113,7 @@ test('the record browser adds decoded JSON on request, and filters on it', async
 test('a condition on encoded records asks for --decode, and a group commits none of them', async () => {
   const alone = await chronik('consume orders -e -q --where item=tea')
   assert.match(alone.said, /could not test 3 of 3 records: 3 with a schema id in the value \(add --decode/)
-  const member = await chronik('consume orders -e --where item=tea --group picky')
+  const member = await chronik('consume orders -e --where item=tea --group picky --commit-skipped')
   assert.deepEqual([alone.code, member.code], [1, 1])
   assert.equal((await chronik('consume orders -e --group picky --format %o,')).out, '0,1,3,')
 })

@@ -39,6 +39,7 @@ export interface ConsumeOptions
   readonly max?: string
   readonly untilEnd?: boolean
   readonly group?: string
+  readonly commitSkipped?: boolean
   readonly share?: string
   readonly exec?: readonly string[]
   readonly fromBeginning?: boolean
@@ -95,6 +96,11 @@ export function consumePlanOf(topics: readonly string[], options: ConsumeOptions
   if (group !== undefined && typeof from === 'object') {
     throw usageError(
       'with --group, --from must be beginning or end; it applies only to partitions that have no committed offset',
+    )
+  }
+  if (group !== undefined && (options.where ?? options.whereKey) !== undefined && options.commitSkipped !== true) {
+    throw usageError(
+      `group ${group} would never get the records that the conditions skip; omit --group to search, or add --commit-skipped`,
     )
   }
   if (options.rawKeys === true && options.decode !== true) throw usageError('--raw-keys needs --decode')

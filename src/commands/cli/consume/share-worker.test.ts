@@ -25,11 +25,17 @@ before(async () => {
 test('a record is accepted only once it is printed, and a reset brings it back', async () => {
   await chronik.out('group alter printers --config share.auto.offset.reset=earliest')
   assert.match(await chronik.out('group configs printers'), /offset.reset +earliest +group\n/)
-  await chronik.out('consume jobs --share printers', { brokenPipe: true })
+  for (const pipe of [{ brokenPipe: true }, { writesRead: 1 }]) {
+    const { code, said } = await chronik.run('consume jobs --share printers --until-end', pipe)
+    assert.match(`${code} ${said}`, /^1 .*the output was closed/s)
+  }
   assert.equal(await chronik.out('consume jobs --share printers --max 1'), 'slow\n')
   const { type, progress } = JSON.parse(await chronik.out('group describe printers --json'))
   assert.deepEqual([type, progress[0].waiting, progress[0].inFlight], ['share', 2, 0])
-  assert.equal(await chronik.out('consume jobs --share printers --until-end'), 'flaky\n$(bad)\n')
+  assert.equal(
+    await chronik.out('consume jobs --share printers --until-end', { writesRead: Infinity }),
+    'flaky\n$(bad)\n',
+  )
   await chronik.out('group reset-offsets printers --all-topics --shift-by -1 --execute')
   assert.equal(await chronik.out('consume jobs --share printers --until-end'), '$(bad)\n')
   assert.match(await chronik.out('group list --type share'), /\nprinters +Empty +share\n$/)

@@ -17,6 +17,7 @@ import { REPEAT_MS } from '#foundation/env/node/processes/signals.ts'
 import { idempotencyKeyOf } from '#foundation/records/idempotency-key.ts'
 import { plural } from '#commands/cli-common/terminal/amounts.ts'
 import type { ConsumePlan, ShareConsumeSettings } from './consume-plan.ts'
+import { failIfReaderHasGone, printForGroup } from './group-output.ts'
 import type { CliContext } from '#commands/cli-common/cli-context.ts'
 import type { PrintedRecord } from '../record-text.ts'
 import { isNewGroup, newGroupNote } from '../notes/creation-notes.ts'
@@ -80,6 +81,7 @@ export class ShareWorker {
     const off = context.onStop(() => this.#stop())
     try {
       await this.#loop.run()
+      failIfReaderHasGone(context, share.groupId)
       // Fail if --until-end was interrupted, so that a calling script does not assume that the queue is empty.
       if (plan.untilEnd && this.#stoppedAtMs !== undefined) throw new Failure('stopped before the queue was empty')
     } finally {
@@ -119,7 +121,10 @@ export class ShareWorker {
   async #print(task: ShareTask): Promise<void> {
     const { context, plan } = this.#options
     const printed = await this.#decoded(task.records)
-    await context.output.write(Buffer.concat(printed.map((record) => plan.print(record))))
+    await printForGroup(
+      context,
+      printed.map((record) => plan.print(record)),
+    )
     // If the output closed, it is unknown how many records the reader got, so accept none. Closing the session releases
     // them.
     if (context.output.isClosed) this.#loop.stop()
