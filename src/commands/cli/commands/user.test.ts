@@ -28,10 +28,8 @@ test('users are added, listed, given another password, and deleted', async (t) =
   const path = join(folder, 'password')
   await writeFile(path, 'from a file\n')
   await chmod(path, 0o600)
-  assert.match(
-    await saysOf(`user add bob --password-file ${path}`),
-    /^0 changed the password of bob\nwarning: bob already existed, and its old password no longer works/,
-  )
+  assert.match(await saysOf(`user add bob --password-file ${path}`), /^2 .*user bob exists; --replace/)
+  assert.equal(await saysOf(`user add bob --password-file ${path} --replace`), '0 changed the password of bob')
   const { out } = await run('user list --json')
   assert.deepEqual(
     out
@@ -87,10 +85,10 @@ test('a typed password replaces another only after confirmation', async (t) => {
   const refused = await add('', false)
   assert.equal(refused.code, 1)
   assert.match(refused.said, /nothing was changed; .*chronik acl add --user alice/)
+  assert.equal((await add(`--client-files ${folder}/second`, false)).code, 1)
   assert.equal(await authenticates('first'), true)
-  const scripted = await add(`--client-files ${folder}/second`, false)
+  const scripted = await add(`--client-files ${folder}/second --replace`, false)
   assert.equal(scripted.code, 0, 'a script that runs at a terminal is not asked')
-  assert.match(scripted.said, /warning: alice already existed/)
   assert.deepEqual([await authenticates('first'), await authenticates('second')], [false, true])
   assert.equal((await add('', true)).said, 'changed the password of alice')
   assert.equal(await authenticates('second'), false)

@@ -59,6 +59,7 @@ export function command(getContext: () => CliContext = realCliContext): Command 
 }
 
 interface Add extends KafkaConnectionOptions, Pick<AclResourceOptions, 'topic' | 'group' | 'prefix'> {
+  readonly replace?: boolean
   readonly passwordFile?: string
   readonly clientFiles?: string
   readonly allow?: readonly string[]
@@ -68,6 +69,7 @@ function add(getContext: () => CliContext): Command {
   return addKafkaConnectionOptions(new Command('add'))
     .description('Adds a user, or changes the password of an existing user.')
     .argument('<name>')
+    .option('--replace', 'if the user exists, replace its password, which disconnects its clients')
     .option('--password-file <path>', 'read the password from this file; - is standard input')
     .option(
       '--client-files <dir>',
@@ -84,7 +86,7 @@ function add(getContext: () => CliContext): Command {
       checkNewAcls(rules, (text) => context.say(text))
       const { clientFiles: directory } = options
       if (directory !== undefined) checkFileName(name)
-      const isConfirmed = await confirmReplacement(context, name, options, self)
+      await confirmReplacement(context, name, options, self)
       const password = await passwordFor(name, options, context)
       if (directory !== undefined && /\p{Cc}/u.test(password)) {
         throw usageError('--client-files: the password must not contain line breaks, tabs or other control characters')
@@ -96,11 +98,6 @@ function add(getContext: () => CliContext): Command {
         return !before.some((user) => user.name === name)
       })
       context.say(isNew ? `added ${name}` : `changed the password of ${name}`)
-      if (!isNew && !isConfirmed) {
-        context.say(
-          `warning: ${name} already existed, and its old password no longer works; give its clients the new one`,
-        )
-      }
       if (rules.length > 0) context.say(`added ${plural(rules.length, 'ACL')}`)
       if (directory !== undefined) {
         await writeClientFiles(context, options, { directory, user: name, password })
@@ -108,20 +105,17 @@ function add(getContext: () => CliContext): Command {
     })
 }
 
-/**
- * Returns whether it asked, and throws if the answer is no. It asks only before a password prompt, so no script is
- * stopped.
- */
-async function confirmReplacement(context: CliContext, name: string, options: Add, self: Command): Promise<boolean> {
-  if (context.ask === undefined || options.passwordFile !== undefined || options.clientFiles !== undefined) return false
+/** Throws if the user exists, unless the replacement of its password is confirmed. */
+async function confirmReplacement(context: CliContext, name: string, options: Add, self: Command): Promise<void> {
+  if (options.replace === true) return
   const users = await withCluster(context, options, listUsers)
-  if (!users.some((user) => user.name === name)) return false
-  await confirm(context, {
-    question: `User ${name} already exists. Replace its password, and disconnect its clients?`,
-    command: self,
-    nothing: `nothing was changed; to add only ACLs, use ${suggestedCommand(context, options, 'acl add --user', name)}`,
-  })
-  return true
+  if (!users.some((user) => user.name === name)) return
+  const nothing = `nothing was changed; to add only ACLs, use ${suggestedCommand(context, options, 'acl add --user', name)}`
+  if (context.ask === undefined) {
+    throw usageError(`user ${name} exists; --replace sets a new password and disconnects its clients\n${nothing}`)
+  }
+  const question = `User ${name} already exists. Replace its password, and disconnect its clients?`
+  await confirm(context, { question, command: self, nothing })
 }
 
 function rulesFor(name: string, options: Add): readonly AclBinding[] {
@@ -168,7 +162,7 @@ async function writeClientFiles(
   } catch (error) {
     if (!(error instanceof DiskError)) throw error
     throw new Failure(
-      `user ${user} was saved, but writing the client files failed: ${error.message}; run the command again`,
+      `user ${user} was saved, but writing the client files failed: ${error.message}; run the command again with --replace`,
       { cause: error },
     )
   }
