@@ -371,7 +371,7 @@ export class AdminClient {
         throw new TransientFailure(text, true)
       }
       if (outcome.kind === 'error' && !isOlder && !shouldTryAnotherNode(outcome.error)) {
-        throw new Failure(explained(outcome.error, entry))
+        throw new Failure(explained(outcome.error, entry), { cause: outcome.error })
       }
       errors.set(hostPort(address), isOlder ? new Error(OLDER_NODE) : outcome.error)
       const node = outcome.kind === 'error' ? outcome.error.node : undefined
