@@ -71,3 +71,15 @@ test('an import keeps ids and deletions, can be repeated, and refuses conflicts 
   const wrong = await schema(1, `import --from http://${hostPort(nodes[0].http!)}`)
   assert.match(wrong.said, /is not a schema registry.*ends in \/schema-registry/)
 })
+
+test('a permanent deletion is refused while the topic of the subject has records', async () => {
+  const run = createCommandRunner(nodes[0].bootstrap)
+  await run('topic create empty')
+  await run('produce full', { input: ['x\n'] })
+  for (const topic of ['missing', 'empty', 'full']) await schema(0, `register ${topic}-value -`, record('R'))
+  const remove = (topic: string, more = '') => schema(0, `delete ${topic}-value --permanent --yes ${more}`)
+  assert.match((await remove('full')).said, /topic full has records.*--allow-undecodable/)
+  assert.equal((await schema(0, 'show full-value')).code, 0)
+  const results = [await remove('missing'), await remove('empty'), await remove('full', '--allow-undecodable')]
+  for (const { said } of results) assert.match(said, /permanently deleted/)
+})

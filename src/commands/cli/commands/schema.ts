@@ -13,6 +13,7 @@ import { confirm } from '#commands/cli-common/terminal/confirm.ts'
 import type { CliContext } from '#commands/cli-common/cli-context.ts'
 import { realAdminCliContext } from '../real-admin-context.ts'
 import { importRegistry } from '../schema/import-registry.ts'
+import { checkTopicIsEmpty } from '../schema/subject-in-use.ts'
 import {
   type SourceRegistryOptions,
   RegistryClient,
@@ -189,6 +190,7 @@ function check(getContext: () => SchemaContext): Command {
 interface DeleteFlags extends Flags {
   readonly schemaVersion?: string
   readonly permanent?: boolean
+  readonly allowUndecodable?: boolean
   readonly yes?: boolean
 }
 
@@ -198,6 +200,7 @@ function remove(getContext: () => SchemaContext): Command {
     .argument('<subject>', 'the subject')
     .option('--schema-version <version>', 'delete only this version')
     .option('--permanent', 'delete it permanently; records that use it can no longer be decoded')
+    .option('--allow-undecodable', "with --permanent: even if the subject's topic has records")
     .option('--yes', 'do not ask for confirmation')
     .action(async (subject: string, options: DeleteFlags, running: Command) => {
       const cliContext = getContext()
@@ -205,6 +208,7 @@ function remove(getContext: () => SchemaContext): Command {
         options.schemaVersion === undefined ? undefined : parseWholeNumber(options.schemaVersion, '--schema-version', 1)
       const registry = await RegistryClient.open(cliContext, options)
       const permanent = options.permanent === true
+      if (permanent && options.allowUndecodable !== true) await checkTopicIsEmpty(cliContext, options, subject)
       if (options.yes !== true) {
         const what = version === undefined ? `all versions of ${subject}` : `version ${version} of ${subject}`
         await confirm(cliContext, {
