@@ -131,6 +131,20 @@ describe('Avro', () => {
     assert.equal(unwrapSchemaResult(await formats.render(schema, 'resolved')), `["null",${text}]`)
   })
 
+  it("refuses a change of a decimal's scale or a time's unit", async () => {
+    const field = (type: unknown) => record({ name: 'n', type: ['null', type] })
+    const decimal = (precision: number, scale: number) =>
+      field({ type: 'bytes', logicalType: 'decimal', precision, scale })
+    const time = (logicalType: string) => field({ type: 'long', logicalType })
+    assert.equal(await broken(decimal(9, 2), decimal(9, 4)), 'LOGICAL_TYPE_MISMATCH R.n')
+    assert.equal(await broken(time('timestamp-millis'), time('timestamp-micros')), 'LOGICAL_TYPE_MISMATCH R.n')
+    assert.equal(await broken(decimal(9, 2), decimal(12, 2)), '')
+    assert.equal(await broken(time('local-timestamp-millis'), time('timestamp-millis')), '')
+    const debezium = (name: string) => field({ type: 'long', 'connect.name': `io.debezium.time.${name}` })
+    assert.equal(await broken(debezium('Timestamp'), debezium('MicroTimestamp')), '')
+    assert.equal(await broken(field('long'), time('timestamp-micros')), '')
+  })
+
   it('names the field inside arrays and unions', async () => {
     const nested = (type: string) =>
       record({

@@ -1,10 +1,12 @@
 // Checks whether a reader's schema can resolve a writer's (Avro specification, "Schema Resolution"). The results and
-// rule names match Apache Avro's Java checker, against which test/compat/schemas compares them.
+// rule names match Apache Avro's Java checker, against which test/compat/schemas compares them. Unlike that checker, it
+// refuses a logical type that gives the same number another meaning.
 
 import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { SchemaTraversalBudget } from '../errors.ts'
 import { SCHEMA_LIMITS } from '../limits.ts'
 import type { SchemaDifference } from '../schema.ts'
+import { avroConnectName, avroDecimalDigits, avroLogicalName, integerLogicalType } from './logical-types.ts'
 import {
   type AvroEnum,
   type AvroNamedType,
@@ -46,6 +48,11 @@ class Resolution {
         return capped(writer.branches.flatMap((branch) => this.compare(reader, branch)))
       }
       if (reader.kind === 'union') return this.#anyBranch(reader, writer)
+      const [readerUnit, writerUnit] = [unitOf(reader), unitOf(writer)]
+      if (readerUnit !== undefined && writerUnit !== undefined && readerUnit !== writerUnit) {
+        const description = `the reader would take the writer's ${writerUnit} for a ${readerUnit}`
+        return [differenceAtRoot('LOGICAL_TYPE_MISMATCH', description)]
+      }
       if (reader.kind !== writer.kind) {
         if (PROMOTIONS[reader.kind]?.includes(writer.kind)) return []
         const description = `the reader's ${describe(reader)} cannot read the writer's ${describe(writer)}`
@@ -136,6 +143,17 @@ class Resolution {
  */
 function namesMatch(reader: AvroNamedType, writer: AvroNamedType): boolean {
   return reader.name === writer.name || reader.aliases.some((alias) => alias.fullName === writer.fullName)
+}
+
+/**
+ * What the stored number of a decimal, date or time counts. Avro's readers do not convert between these. Kafka Connect's
+ * types have none here: a source connector must follow its database's columns, and sinks use the writer's schema.
+ */
+function unitOf(type: AvroType): string | undefined {
+  if (avroConnectName(type) !== undefined) return undefined
+  const decimal = avroDecimalDigits(type)
+  if (decimal !== undefined) return `decimal with scale ${decimal.scale}`
+  return integerLogicalType(type) === undefined ? undefined : avroLogicalName(type).replace('local-', '')
 }
 
 function describe(type: AvroType): string {
