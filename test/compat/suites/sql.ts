@@ -65,7 +65,7 @@ async function formats(shell: Shell): Promise<void> {
   )
   assert.equal(
     await shell.out(`cat > q.sql; chronik sql --csv --file q.sql ${options}`, `\ufeff${sql}\r\n`),
-    `"id","note","price"\n-1,,0.10\n"'${BIG}","'=1+1",\n`,
+    `"id","note","price"\n-1,,0.10\n${BIG},"'=1+1",\n`,
   )
   assert.equal(await shell.out(`chronik sql '${sql}' --output exact.parquet`), '')
   const database = await DuckDBInstance.create(':memory:', { autoinstall_known_extensions: 'false' })

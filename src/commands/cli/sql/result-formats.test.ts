@@ -26,12 +26,16 @@ test('JSON lines keep every digit and every column, in one line for each row', (
   )
 })
 
-test('CSV tells NULL from empty text, and stays text in a spreadsheet', () => {
+test('CSV tells NULL from empty text, and alters only formulas', () => {
   assert.equal(
     print(csvFormat, [ID, NAME], ['-7', '=1+1'], [BIG, ''], [null, 'a,"b"\r\nc']),
-    `"id","name"\n-7,"'=1+1"\n"'${BIG}",""\n,"a,""b""\r\nc"\n`,
+    `"id","name"\n-7,"'=1+1"\n${BIG},""\n,"a,""b""\r\nc"\n`,
   )
   assert.equal(print(csvFormat, [ID]), '"id"\n')
+  for (const text of ['10115', '007', '-5', '+4930123', '-1,50', '-1e-5', BIG, '2026-01-02', "'t"])
+    assert.equal(print(csvFormat, [NAME], [text]), `"name"\n"${text}"\n`)
+  for (const text of ['-5+A1', '+1-1', '@A1', ' =1', '-1\n=A1'])
+    assert.equal(print(csvFormat, [NAME], [text]), `"name"\n"'${text}"\n`)
 })
 
 test('CSV says when it has altered a value, and --verbatim alters none outside a terminal', () => {
@@ -46,7 +50,7 @@ test('CSV says when it has altered a value, and --verbatim alters none outside a
   }
   assert.match(
     run(false, false).warnings,
-    /^3 values got a leading apostrophe.* "id"; --verbatim.*\ncontrol characters .* 1 row;/,
+    /^1 value got a leading apostrophe.* "name"; --verbatim.*\ncontrol characters .* 1 row;/,
   )
   assert.deepEqual(run(true, false), { text: `"id","name"\n${BIG},"=1"\n1,"'a\u001b"\n,""\n`, warnings: '' })
   assert.ok(!run(true, true).text.includes('\u001b') && run(true, true).warnings.startsWith('control characters'))

@@ -1,6 +1,6 @@
 // Formats a query's rows as JSON lines or CSV. No format lets a control character of a record reach a terminal.
 
-import { csvResultCell, csvVerbatimCell, isMarkedCsvCell } from '#foundation/base/text/csv-cell.ts'
+import { csvTextCell, csvVerbatimCell, isFormula } from '#foundation/base/text/csv-cell.ts'
 import { usageError } from '#foundation/base/failure.ts'
 import type { Cell, ResultColumn, Row } from '#side-processes/query/query.ts'
 import { cellAsJson, distinctNames } from '#side-processes/query/sql-text.ts'
@@ -40,8 +40,6 @@ export const jsonLinesFormat: ResultFormat = (columns) => {
   }
 }
 
-const TEXT_COLUMN = { kind: 'text', type: 'VARCHAR' } as const
-
 export const csvFormat: ResultFormat = (columns) => csvFormatter(columns, { marksText: true, escapesControls: true })
 
 export function formatOfOptions(options: ResultFormatOptions, isTerminal: boolean): ResultFormat | undefined {
@@ -55,20 +53,21 @@ function csvFormatter(
   columns: readonly ResultColumn[],
   { marksText, escapesControls }: { readonly marksText: boolean; readonly escapesControls: boolean },
 ): ResultFormatter {
-  const write = marksText ? csvResultCell : csvVerbatimCell
   const marked = { count: 0, column: '' }
   let escapedLines = 0
+  const write = (column: Pick<ResultColumn, 'name' | 'kind'>, cell: Cell): string => {
+    if (!marksText || cell === null || !isFormula(cell)) return csvVerbatimCell(column, cell)
+    if (marked.count++ === 0) marked.column = column.name
+    return csvTextCell(cell)
+  }
   const line = (cells: readonly string[]): string => {
-    for (const [i, cell] of cells.entries()) {
-      if (marksText && isMarkedCsvCell(cell) && marked.count++ === 0) marked.column = columns[i]!.name
-    }
     const text = cells.join()
     // A carriage return is harmless before a line feed, so text with Windows line endings stays as it is.
     const printed = escapesControls ? text.split('\r\n').map(sanitizeForTerminal).join('\r\n') : text
     if (printed !== text) escapedLines++
     return `${printed}\n`
   }
-  let header = line(columns.map(({ name }) => write(TEXT_COLUMN, name)))
+  let header = line(columns.map(({ name }) => write({ name, kind: 'text' }, name)))
   const add = (rows: readonly Row[]): string => {
     const text = header + rows.map((row) => line(row.map((cell, i) => write(columns[i]!, cell)))).join('')
     header = ''
@@ -77,7 +76,7 @@ function csvFormatter(
   const warnings = (): string[] => {
     const remedy = marksText ? '--verbatim prints values unaltered' : 'they stay unaltered in a pipe or a file'
     const column = JSON.stringify(marked.column)
-    const apostrophes = `${plural(marked.count, 'value')} got a leading apostrophe for spreadsheets, first in the column ${column}`
+    const apostrophes = `${plural(marked.count, 'value')} got a leading apostrophe, so that no spreadsheet runs a formula, first in the column ${column}`
     return [
       ...(marked.count === 0 ? [] : [`${apostrophes}; ${remedy}`]),
       ...(escapedLines === 0 ? [] : [`control characters were escaped in ${plural(escapedLines, 'row')}; ${remedy}`]),

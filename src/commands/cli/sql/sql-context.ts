@@ -44,9 +44,6 @@ export function addQueryCommandOptions(command: Command): Command {
     .addOption(createKeyValueFormatOption('header'))
     .option('--json', 'print JSON lines')
     .addOption(new Option('--csv', 'print CSV with a header line').conflicts('json'))
-    .option(
-      '--verbatim',
-      'with --csv: print values unaltered for a program, without the apostrophes that protect a spreadsheet',
-    )
+    .option('--verbatim', 'with --csv: also leave formulas and control characters unaltered, for a program')
     .option('-q, --quiet', 'print no status messages, only warnings and errors')
 }

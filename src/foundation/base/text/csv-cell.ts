@@ -1,5 +1,5 @@
-// Writes CSV cells that a spreadsheet neither runs as a formula nor alters. The console and the command line share
-// these rules.
+// Writes CSV cells that a spreadsheet neither runs as a formula nor alters. The command line, whose output
+// programs read too, guards only formulas.
 
 /**
  * Matches text that a spreadsheet would run as a formula. The full-width signs trigger formulas in East Asian locales.
@@ -60,8 +60,10 @@ export function csvVerbatimCell({ kind }: { readonly kind: string }, cell: strin
   return kind === 'number' || kind === 'boolean' ? cell : quoted(cell, false)
 }
 
-/** Whether a cell from any function but `csvVerbatimCell` was marked as text. */
-export const isMarkedCsvCell = (cell: string): boolean => cell.startsWith(`"'`)
+const PLAIN_NUMBER = /^[+-]?(?:\d+(?:[.,]\d+)*\.?|\.\d+)(?:e[+-]?\d+)?$/i
+
+/** Whether a spreadsheet would run the text. A number with a sign is no formula. */
+export const isFormula = (text: string): boolean => FORMULA.test(text) && !PLAIN_NUMBER.test(text)
 
 /**
  * Writes a SQL number, whose `type` is DuckDB's name. It stays a number, unless a spreadsheet would round an exact type
