@@ -43,7 +43,7 @@ export async function planTopic(
   const isSelected = (partition: number): boolean =>
     partition >= partitionMin && partition <= partitionMax && bounds.partitions?.includes(partition) !== false
 
-  const whole = await committedRanges(topics, fetcher, topic, pushdown ? all.filter(isSelected) : all)
+  const whole = await committedRanges(topics, topic, pushdown ? all.filter(isSelected) : all)
   const selected = whole.filter(({ partition }) => isSelected(partition))
   const narrowed = await narrow(topics, topic, selected, bounds)
   const ranges = pushdown ? narrowed : whole
@@ -54,8 +54,32 @@ export async function planTopic(
 
   // The newest records are always sampled, so that an empty range has the topic's columns too.
   const isNothingSelected = !selected.some(hasOffsets) && selected.length < all.length
-  const newest = isNothingSelected ? await stableRanges(topics, topic, all) : selected
-  return { ranges, heldBack, sample: sampleOf(narrowed.filter(hasOffsets), newest.filter(hasOffsets)) }
+  const newest = isNothingSelected
+    ? await stableRanges(topics, topic, all)
+    : selected.map((range, i) => (reachesTail(narrowed[i]!) ? range : withoutTail(range)))
+  const sample = sampleOf(narrowed.filter(hasOffsets), newest.filter(hasOffsets))
+
+  const reached = new Set(partitionsOf([...ranges, ...newest].filter(reachesTail)))
+  await fillTails(
+    fetcher,
+    topic,
+    whole.filter(({ partition }) => reached.has(partition)),
+  )
+  return { ranges, heldBack, sample }
+}
+
+const reachesTail = (range: PlannedRange): boolean => hasOffsets(range) && range.end > (range.tail?.start ?? Infinity)
+
+/** A tail may be long, so it is sampled for a query that does not reach it only if there are no other records. */
+function withoutTail(range: PlannedRange): PlannedRange {
+  return range.tail !== undefined && range.tail.start > range.start ? { ...range, end: range.tail.start } : range
+}
+
+/** Reads the tails for their markers. No scan may reach a tail before this. */
+async function fillTails(fetcher: RangeFetcher, topic: string, ranges: readonly PlannedRange[]): Promise<void> {
+  const tails = ranges.map((range) => ({ ...range, start: range.tail!.start, fillsTail: true }))
+  const scan = new RangeScan(fetcher, topic, tails)
+  while ((await scan.next()).length > 0);
 }
 
 const hasOffsets = ({ start, end }: OffsetRange): boolean => start < end
@@ -74,7 +98,6 @@ async function stableRanges(topics: QueryTopics, topic: string, partitions: read
 /** Ranges that hold every record that was committed when the query began, even behind an open transaction. */
 async function committedRanges(
   topics: QueryTopics,
-  fetcher: RangeFetcher,
   topic: string,
   partitions: readonly number[],
 ): Promise<PlannedRange[]> {
@@ -89,13 +112,9 @@ async function committedRanges(
   if (!stable.some(isBehind)) return stable
   // A transaction that began below the last stable offset has its marker below a high watermark that is read later.
   const ends = await highWatermarks()
-  const ranges: PlannedRange[] = stable.map((range, i) =>
+  return stable.map((range, i) =>
     isBehind(range, i) ? { ...range, end: ends[i]!.offset, tail: new UnstableTail(range.end) } : range,
   )
-  const tails = ranges.flatMap((range) => (range.tail ? { ...range, start: range.tail.start, fillsTail: true } : []))
-  const scan = new RangeScan(fetcher, topic, tails)
-  while ((await scan.next()).length > 0);
-  return ranges
 }
 
 async function narrow(
