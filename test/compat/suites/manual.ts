@@ -20,7 +20,8 @@ const PAGES: Readonly<Record<string, string>> = {
   'docs/guides/command-line.md': 'chronik topic delete orders --yes',
   'docs/reference/produce.md': `echo '[{"id":"1"}]' | tee order.json > orders.json
     printf 'Prices of January;;\\n\\nArticle;Price\\nM5;1,50\\nM6;2,10\\n' > prices.csv
-    chronik topic create prices`,
+    chronik topic create prices
+    chronik topic create customers --config cleanup.policy=compact`,
   'docs/reference/consume.md': `printf '#!/bin/sh\\ncat >> shipped\\n' > ship.sh && chmod +x ship.sh`,
   'docs/guides/schema-commands.md': `echo '{"type": "record", "name": "Order", "fields": []}' > order.avsc`,
   'docs/guides/queues.md': '',
@@ -33,7 +34,7 @@ const PAGES: Readonly<Record<string, string>> = {
   'docs/operations/tiered-storage.md': 'echo first | chronik produce orders',
   'docs/operations/backup.md': 'mkdir backups && head -c 32 /dev/urandom | base64 > backup.key',
   'docs/operations/restore.md': 'chronik topic delete orders --yes',
-  'docs/operations/authentication.md': 'rm alice.properties alice.kcat',
+  'docs/operations/authentication.md': 'rm alice.properties alice.kcat && chronik user delete alice --yes',
 }
 
 /** Command prefixes that are skipped, with the reason. */
