@@ -53,6 +53,8 @@ interface OperationFacts {
    */
   readonly needs: RequiredPermissions | PathResourcePermission
   readonly quota: QuotaKind
+  /** For an operation that moves records: true if it may first create a topic or change configs. */
+  readonly setsUpMetadata?: true
   /** The heading under which the reference page lists the operation. */
   readonly subject: ApiDocsSection
   readonly summary: string

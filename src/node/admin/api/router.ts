@@ -178,8 +178,8 @@ const relayedRequesterOf = ({ quota }: Operation, { requester, authorizer }: Cal
   quota === 'produce' && authorizer === ALLOWS_ALL ? { ...requester, clientHost: '' } : requester
 
 /** The operations that only move records are too frequent to get a connection for controller commands. */
-const mayChangeMetadata = ({ method, quota }: Operation): boolean =>
-  method !== 'GET' && quota !== 'produce' && quota !== 'fetch'
+const mayChangeMetadata = ({ method, quota, setsUpMetadata }: Operation): boolean =>
+  setsUpMetadata ?? (method !== 'GET' && quota !== 'produce' && quota !== 'fetch')
 
 function methodNotAllowed({ byMethod }: Route): HttpResponse {
   const allow = [...byMethod.keys()].flatMap((method) => (method === 'GET' ? ['GET', 'HEAD'] : [method])).join(', ')

@@ -57,16 +57,26 @@ export class NodeClient {
    */
   withCommandsOf(caller: CommandCaller, shared: Cluster): { readonly cluster: Cluster; close(): void } {
     const { env, own } = this.#options
-    const home = this.#open(
-      shared.connectionOptions.clientId,
-      {
-        listen: (address, accept, options) => env.network.listen(address, accept, options),
-        connect: () => own.connectFor(caller),
-      },
-      this.#readOnly,
-    )
-    const cluster = withOverrides(shared, { controllerConnection: () => home.connectionTo(this.#own) })
-    return { cluster, close: () => home.close() }
+    let home: Cluster | undefined
+    let isClosed = false
+    // The client is opened on first use, because most requests that move records send no command.
+    const controllerConnection = (): ReturnType<Cluster['connectionTo']> => {
+      home ??= this.#open(
+        shared.connectionOptions.clientId,
+        {
+          listen: (address, accept, options) => env.network.listen(address, accept, options),
+          connect: () => own.connectFor(caller),
+        },
+        this.#readOnly,
+      )
+      if (isClosed) home.close()
+      return home.connectionTo(this.#own)
+    }
+    const close = (): void => {
+      isClosed = true
+      home?.close()
+    }
+    return { cluster: withOverrides(shared, { controllerConnection }), close }
   }
 
   #open(clientId: string, network: Network, requester: Requester | undefined): Cluster {

@@ -23,6 +23,7 @@ export const queueOperations = {
     method: 'POST',
     path: '/groups/{id}/receive',
     quota: 'fetch',
+    setsUpMetadata: true,
     audit: 'none',
     needs: AS_CONSUMER,
     subject: 'Queues',

@@ -94,6 +94,7 @@ export const scheduleOperations = {
     method: 'POST',
     path: '/topics/{name}/schedules',
     quota: 'produce',
+    setsUpMetadata: true,
     audit: 'none',
     needs: { ...WRITES, each: { topic: [AclOperation.write, AclOperation.create, AclOperation.read] } },
     subject: 'Queues',
