@@ -113,7 +113,7 @@ async function assertReach(cluster: SimCluster, reach: AclReach): Promise<void> 
 }
 
 for (const reach of ['direct', 'copies', 'strict'] as const) {
-  test(`the reach ${reach} outlasts a rolling upgrade, and its automatic finalization makes it strict`, async () => {
+  test(`the reach ${reach} outlasts a rolling upgrade, and only an operator's finalization extends its Deny`, async () => {
     const { v05, v06, today } = await start(3)
     if (reach !== 'direct') await replace(v05, v06)
     if (reach === 'strict') await finalize(v06)
@@ -122,7 +122,12 @@ for (const reach of ['direct', 'copies', 'strict'] as const) {
       today.configs.set(id, { 'chronik.upgrade.delay.ms': '0' })
       await replace(reach === 'direct' ? v05 : v06, today, [id])
     }
-    await today.until('it is finalized', () => today.node(1).admin.view().level!.inForce >= FeatureLevel.SAFE_DEFAULTS)
+    const level = () => today.node(1).admin.view().level!.inForce
+    await today.until('the level is raised', () => level() >= BEFORE_STRICT.max)
+    await today.pass(3_000)
+    assert.equal(level() >= FeatureLevel.SAFE_DEFAULTS, reach === 'strict')
+    await assertReach(today, reach)
+    await finalize(today)
     await replace(today, today)
     await assertReach(today, 'strict')
   })
@@ -210,8 +215,10 @@ test('the automatic upgrade waits for the last node of 0.6.0 while a group has a
   const view = () => today.node(1).admin.view()
   assert.deepEqual([view().controller.leader === 3, view().level!.inForce], [false, 22])
   await replace(v06, today, [3])
+  await today.until('the level is raised', () => view().level!.inForce === BEFORE_STRICT.max)
+  await assertReach(today, 'copies')
+  await setReach(today, 'copies')
   await today.until('it is finalized', () => view().level!.inForce >= FeatureLevel.SAFE_DEFAULTS)
-  await assertReach(today, 'strict')
 })
 
 test('a reach that was set outlasts the upgrade, and setting it needs Alter on the cluster', async () => {

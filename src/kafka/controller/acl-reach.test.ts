@@ -1,12 +1,15 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asNodeId } from '#foundation/base/brand.ts'
-import { ACL_REACH, aclReachOf } from '#foundation/base/features/acl-reach.ts'
+import { ACL_REACH, ACL_REACHES, aclReachOf } from '#foundation/base/features/acl-reach.ts'
 import { FeatureLevel, SUPPORTED_FEATURE_LEVELS } from '#foundation/base/format-level.ts'
 import { FakeClock } from '#foundation/env/testing/fake-clock.ts'
+import { PatternType, Permission } from '#foundation/security/acls/acl-binding.ts'
+import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
 import {
   aclReachRecord,
   endsInheritedAclReach,
+  extendsDenyAcls,
   NodeAclReach,
   strictAclReachRecords,
   waitForAclReachEvidence,
@@ -71,4 +74,22 @@ test('the level of the safe defaults ends a narrow reach, unless the config has 
   assert.deepEqual(ends, [true, true, false])
   assert.equal(endsInheritedAclReach(kept, FeatureLevel.SAFE_DEFAULTS - 1), false)
   assert.equal(aclReachOf(strictAclReachRecords(kept).reduce(applyRecord, kept).features), 'strict')
+})
+
+test("a user's Deny is extended only from the reach direct, a group's also from copies, and an Allow never", () => {
+  const image = bootstrapMetadataRecords('c', members, 36).reduce(applyRecord, EMPTY_METADATA)
+  const onTopic = { resourceType: AclResource.topic, patternType: PatternType.literal, resourceName: 'pay' }
+  const extendedFrom = (principal: string, permission: number): string[] => {
+    const accessRules = image.accessRules.with({
+      ...onTopic,
+      host: '*',
+      operation: AclOperation.read,
+      principal,
+      permission,
+    })
+    return ACL_REACHES.filter((reach) => extendsDenyAcls({ ...image, accessRules }, reach, FeatureLevel.SAFE_DEFAULTS))
+  }
+  assert.deepEqual(extendedFrom('User:bob', Permission.deny), ['direct'])
+  assert.deepEqual(extendedFrom('Group:guests', Permission.deny), ['direct', 'copies'])
+  assert.deepEqual(extendedFrom('Group:guests', Permission.allow), [])
 })

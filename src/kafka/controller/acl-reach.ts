@@ -19,6 +19,9 @@ import {
 } from '#foundation/base/features/acl-reach.ts'
 import { CHRONIK_FEATURE_NAME, FeatureLevel } from '#foundation/base/format-level.ts'
 import { type RetryEnv, RetryLoop } from '#foundation/env/retry.ts'
+import { Permission } from '#foundation/security/acls/acl-binding.ts'
+import { MATCH_ALL_ACL_FILTER } from '#foundation/security/acls/acl-index.ts'
+import { AclResource } from '#foundation/security/acls/acl-operations.ts'
 import type { NodeBuildLookup } from './levels.ts'
 import { activeFeatureLevelOf, type MetadataImage } from './metadata/metadata-image.ts'
 import type { MetadataRecord } from './metadata/metadata-records.ts'
@@ -107,6 +110,15 @@ export const wouldWidenAclReach = (image: Image, reach: AclReach, level: number)
 export function endsInheritedAclReach(image: Image & Pick<MetadataImage, 'brokerConfigs'>, level: number): boolean {
   if (level < FeatureLevel.SAFE_DEFAULTS || activeFeatureLevelOf(image) >= FeatureLevel.SAFE_DEFAULTS) return false
   return !narrows(image.brokerConfigs.get('') ?? new Map<string, string>())
+}
+
+/** Whether raising the feature level to `level` extends an existing Deny, so that a user may lose access. */
+export function extendsDenyAcls(image: MetadataImage, reach: AclReach, level: number): boolean {
+  if (reach === 'strict' || !endsInheritedAclReach(image, level)) return false
+  const { accessRules } = image
+  if (accessRules.groupsWithDeny.size > 0) return true
+  const topicDenies = { ...MATCH_ALL_ACL_FILTER, resourceType: AclResource.topic, permission: Permission.deny }
+  return reach === 'direct' && Iterator.from(accessRules.matching(topicDenies)).some(() => true)
 }
 
 /** The records that make a cluster strict at a feature level of at least `STRICT_REACH_LEVEL`. */

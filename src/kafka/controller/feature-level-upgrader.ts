@@ -8,7 +8,7 @@ import type { Clock, Host, Logger, Timer, Timers } from '#foundation/env/env.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { isDiskError } from '#log/storage/files.ts'
 import type { Store } from '#log/storage/store.ts'
-import { wouldWidenAclReach } from './acl-reach.ts'
+import { extendsDenyAcls, wouldWidenAclReach } from './acl-reach.ts'
 import type { MetadataView } from './metadata/metadata-view.ts'
 import { highestReachableFeatureLevel, UpgradeType } from './levels.ts'
 import { activeFeatureLevelOf } from './metadata/metadata-image.ts'
@@ -34,11 +34,15 @@ export interface FeatureLevelUpgraderOptions {
 }
 
 const CHECK_INTERVAL_MS = 1_000
+const WAITS_FOR_OPERATOR =
+  'the feature level is not raised automatically, because Deny ACLs would then deny more; ' +
+  'see docs/operations/acls.md#the-reach-of-acls, and run "chronik cluster upgrade"'
 
 export class FeatureLevelUpgrader {
   readonly #options: FeatureLevelUpgraderOptions
   #timer: Timer | undefined
   #raising = false
+  #hasWarnedOfDenies = false
   #closed = false
 
   /** Polls until `close`. */
@@ -70,7 +74,12 @@ export class FeatureLevelUpgrader {
     const isDue = [...image.members.keys()].every(
       (member) => nowMs - (buildOf(member)?.knownSinceMs ?? nowMs) >= delayMs,
     )
-    if (delayMs >= 0 && isDue) void this.#raise(next)
+    if (delayMs < 0 || !isDue) return
+    // Only an operator may take access away. The level below still comes, because it lets the operator set the reach.
+    const level = extendsDenyAcls(image, controller.aclReach, next) ? FeatureLevel.SAFE_DEFAULTS - 1 : next
+    if (level > activeFeatureLevelOf(image)) return void this.#raise(level)
+    if (!this.#hasWarnedOfDenies) env.log.warn(WAITS_FOR_OPERATOR, { level: next })
+    this.#hasWarnedOfDenies = true
   }
 
   async #keepAge(): Promise<void> {
