@@ -128,10 +128,10 @@ test('the first signed post fixes the key and the headers, so that a replay cann
   assert.equal(await statusOf('keyPointer=/mistyped'), 400)
   assert.equal(await statusOf('keyPointer=%2Fid'), 201)
   const cloudEvent = { 'ce-specversion': '1.0', 'ce-id': '1', 'ce-source': 's', 'ce-type': 't', 'ce-partitionkey': 'x' }
-  const replays = ['key=x', 'keyPointer=/id&headers=x-role', 'keyPointer=/id&keyOptional=true']
+  const replays = ['', 'key=x', 'keyPointer=/id&headers=x-role', 'keyPointer=/id&keyOptional=true']
   for (const query of replays) assert.equal(await statusOf(query, { 'x-role': 'admin' }), 400, query)
-  assert.equal(await statusOf('', cloudEvent), 400)
-  assert.deepEqual([await statusOf('keyPointer=/id'), await statusOf('')], [201, 201])
+  assert.equal(await statusOf('keyPointer=/id', cloudEvent), 400)
+  assert.equal(await statusOf('keyPointer=/id'), 201)
   const setParameters = (text: string) => ({
     params: { name: topic },
     body: { set: { [WEBHOOK_PARAMETERS_CONFIG]: text } },
@@ -143,7 +143,7 @@ test('the first signed post fixes the key and the headers, so that a replay cann
   assert.equal(await statusOf('', cloudEvent), 201)
   assert.deepEqual(
     (await node.read(topic)).map(({ key }) => key),
-    ['evt_1', 'evt_1', 'evt_1', 'x'],
+    ['evt_1', 'evt_1', 'x'],
   )
 })
 

@@ -27,8 +27,8 @@ export function signedParametersText(parameters: SignedParameters): string {
 }
 
 /**
- * Returns the parameters for a post that has `asked`, where `stored` is the topic's config. A post without parameters
- * gets the stored ones. Throws ApiError if it has others.
+ * Returns the parameters for a post that has `asked`, where `stored` is the topic's config. Throws ApiError if it has
+ * others, or none: a replay may have stored them, and must not choose the keys of the real sender's events.
  */
 export function signedParametersOf(stored: string, asked: SignedParameters): SignedParameters {
   if (stored === '') return asked
@@ -42,9 +42,7 @@ export function signedParametersOf(stored: string, asked: SignedParameters): Sig
     cloudEvents: values.get('cloudEvents') === 'true',
   }
   const queryOf = (some: SignedParameters): string => signedParametersText({ ...some, cloudEvents: false })
-  const query = queryOf(asked)
-  const isSameQuery = query === NO_WEBHOOK_PARAMETERS || query === queryOf(parameters)
-  if (isSameQuery && (parameters.cloudEvents || !asked.cloudEvents)) return parameters
+  if (queryOf(asked) === queryOf(parameters) && (parameters.cloudEvents || !asked.cloudEvents)) return parameters
   throw new ApiError(
     'BAD_REQUEST',
     `this topic takes signed posts only with the parameters in its config ${WEBHOOK_PARAMETERS_CONFIG}, so nothing ` +
