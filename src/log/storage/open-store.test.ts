@@ -20,6 +20,14 @@ function append(log: StoredLog, payloadBytes = 100, count = 1, timestampMs = 100
   return batch
 }
 
+test('a store opens with a warning if it cannot close a folder to other users', async (t) => {
+  const world = new StoreTestMachine()
+  world.disk.closeToOthers = (path) => Promise.resolve(!path.endsWith('/logs'))
+  const warn = t.mock.method(world.env.log, 'warn', () => {})
+  await world.open()
+  assert.match(JSON.stringify(warn.mock.calls.map((call) => call.arguments)), /^\[\["every user[^\]]*\/logs"}]]$/)
+})
+
 test('flushed appends, small and large, survive a power cut in order', async () => {
   const world = new StoreTestMachine()
   const store = await world.open()

@@ -36,7 +36,10 @@ export async function openStore(env: StoreEnv, flags: OpenStoreOptions): Promise
   try {
     const identity = await openOrFormatDataDirectory(env, directory, options.levels)
     // A directory that the operator created keeps its mode, and earlier versions left its folders open.
-    for (const folder of ['journal', 'logs']) await env.disk.closeToOthers(`${directory}/${folder}`)
+    for (const folder of [`${directory}/journal`, `${directory}/logs`]) {
+      if (await env.disk.closeToOthers(folder)) continue
+      env.log.warn('every user of this machine can read this folder, and the node cannot change its mode', { folder })
+    }
     const replacedDirectories = await ReplacedDirectories.open(env.disk, directory)
     const beganMs = env.clock.monotonicMs()
     const recovered = await recoverOrReset(env, options, identity.level)
