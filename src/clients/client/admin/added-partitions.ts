@@ -8,6 +8,7 @@ import { sampleNewestRecords } from '../consumer/newest-sample.ts'
 import { consumerLagAtPosition, findOffsets } from '../partition-offsets.ts'
 import { fetchAllGroupOffsets, type GroupCommittedOffsets } from './all-offsets.ts'
 import { briefly, measureDeletions } from './deletion-amounts.ts'
+import type { DescribedGroup } from './group-descriptions.ts'
 import { streamsTopicWarnings } from './streams-warnings.ts'
 
 export interface GrowingTopic {
@@ -16,21 +17,29 @@ export interface GrowingTopic {
   readonly configs: TopicConfigTexts
 }
 
-/** Returns one sentence for each harm. What can't be checked in a few seconds counts as harm. */
-export async function addedPartitionsRisks(cluster: Cluster, topics: readonly GrowingTopic[]): Promise<string[]> {
+/**
+ * Returns one sentence for each harm. What can't be checked in a few seconds counts as harm. `isVisible` is for a caller
+ * who acts for another principal than that of the connection.
+ */
+export async function addedPartitionsRisks(
+  cluster: Cluster,
+  topics: readonly GrowingTopic[],
+  isVisible: (group: Pick<DescribedGroup, 'groupId' | 'sourceTopics' | 'internalTopics'>) => boolean = () => true,
+): Promise<string[]> {
   const names = topics.map(({ name }) => name)
   const amounts = await measureDeletions(
     cluster,
     names.map((topic) => ({ topic })),
   )
   const filled = topics.filter((_, i) => amounts[i]!.totalRecords !== 0)
-  const groups = filled.length === 0 ? [] : await briefly(cluster, fetchAllGroupOffsets(cluster))
+  const allGroups = filled.length === 0 ? [] : await briefly(cluster, fetchAllGroupOffsets(cluster))
+  const groups = allGroups?.filter(({ group }) => isVisible({ groupId: group }))
   const risks = await Promise.all(
     filled.map(async ({ name, configs }) => addedPartitionsWarning(name, configs) ?? orderRisk(cluster, name, groups)),
   )
   return [
     ...risks.filter((risk) => risk !== undefined),
-    ...(await streamsTopicWarnings(cluster, 'add-partitions', names)),
+    ...(await streamsTopicWarnings(cluster, 'add-partitions', names, isVisible)),
   ]
 }
 
