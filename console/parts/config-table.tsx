@@ -135,7 +135,7 @@ function Edit(props: {
         title={`Change ${name}?`}
         action="Change it"
         danger
-        act={() => change(wanted)}
+        act={() => change({ ...wanted, consent: true })}
         onClose={onClose}
       >
         {warnings.map((warning) => (

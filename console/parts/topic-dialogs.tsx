@@ -3,6 +3,7 @@
 import { useState } from 'preact/hooks'
 import { messageOfError } from '#foundation/base/error-text.ts'
 import { MOVED_KEYS_RISK } from '#foundation/base/text/moved-keys.ts'
+import { ApiError } from '../api/client.ts'
 import type { TopicDetail } from '../api/types.ts'
 import { useApp } from '../live/app.ts'
 import { href } from '../live/route.ts'
@@ -150,14 +151,27 @@ export function AddPartitions(props: {
   const { api, done } = useApp()
   const [total, setTotal] = useState(String(props.now + 1))
   const isCompacted = useTopic(props.name)?.cleanupPolicy.includes('compact') === true
+  // The dialog shows the refusal's reasons, and a second submit consents to them.
+  const [consent, setConsent] = useState(false)
   const act = async (): Promise<void> => {
     const { name } = props
-    await api.send('POST', '/topics/{name}/partitions', { name, total: Number(total) })
+    try {
+      await api.send('POST', '/topics/{name}/partitions', { name, total: Number(total), consent })
+    } catch (error) {
+      if (error instanceof ApiError && error.code === 'CONSENT_REQUIRED') setConsent(true)
+      throw error
+    }
     done.say(`The topic now has ${pluralize(Number(total), 'partition')}.`)
     props.onDone()
   }
   return (
-    <FormDialog title="Add partitions" action="Add" act={act} onClose={props.onClose}>
+    <FormDialog
+      title="Add partitions"
+      action={consent ? 'Add anyway' : 'Add'}
+      danger={consent}
+      act={act}
+      onClose={props.onClose}
+    >
       <p>
         More partitions let more consumers work in parallel. New messages may go to a different partition than older
         ones with the same key. Partitions cannot be removed.

@@ -165,7 +165,9 @@ test('adding partitions to a topic of a streams group, or deleting it, warns tho
   const headers = { 'content-type': 'application/json' }
   const grow = async (total: number): Promise<string> =>
     (await fetch(`${topics}/clicks/partitions`, { method: 'POST', headers, body: JSON.stringify({ total }) })).text()
-  assert.match(await grow(3), stops)
+  const refusal = await grow(3)
+  assert.match(refusal, /CONSENT_REQUIRED/)
+  assert.match(refusal, stops)
   const deletion = await fetch(`${topics}/app-changelog`, { method: 'DELETE' })
   assert.match(deletion.headers.get('chronik-warning') ?? '', losesState)
   await run('acl add --user alice --allow read --group app')

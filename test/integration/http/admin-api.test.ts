@@ -311,6 +311,19 @@ test('a change of configs says what it deletes, and a protected topic refuses ev
   assert.equal(configs.find(({ name }) => name === 'chronik.deletion.protection')?.value, 'false')
   const compacting = { set: { 'log.cleanup.policy': 'compact' }, dryRun: true }
   assert.match((await api.call('changeConfigs', { body: compacting })).warnings?.join() ?? '', /compaction will keep/)
+  await api.call('createTopic', { body: { name: 'state', configs: { 'cleanup.policy': 'compact' } } })
+  const grow = (body: object) => ({ params: { name: 'state' }, body: { total: 3, ...body } })
+  await api.call('addPartitions', grow({ total: 2 }))
+  await produce('state', { key: 'k' })
+  for (const { status, code } of [
+    await api.refused('changeTopicConfigs', { params, body: shorter }),
+    await api.refused('changeConfigs', { body: { ...compacting, dryRun: false } }),
+    await api.refused('addPartitions', grow({})),
+  ])
+    assert.deepEqual([status, code], [409, 'CONSENT_REQUIRED'])
+  assert.equal((await api.call('addPartitions', grow({ consent: true }))).partitions, 3)
+  await api.call('changeTopicConfigs', { params, body: { set: { 'retention.ms': '86400000' } } })
+  await api.call('changeTopicConfigs', { params, body: { set: { 'retention.ms': '60000' }, consent: true } })
   await api.call('changeTopicConfigs', { params, body: { set: { 'chronik.deletion.protection': 'true' } } })
   for (const { code, message } of [
     await api.refused('changeTopicConfigs', { params, body: shorter }),

@@ -200,6 +200,6 @@ test('the longest id can be sent back, and a longer one is refused', async (cont
   await resumed.values(0)
   assert.deepEqual([resumed.lastId, resumed.gaps], [first.lastId, []])
   resumed.close()
-  await api.call('addPartitions', { params, body: { total: 5_800 } })
+  await api.call('addPartitions', { params, body: { total: 5_800, consent: true } })
   assert.match(await (await opened({}, far)).refusal(), /^400 .* read fewer partitions/)
 })

@@ -31,7 +31,11 @@ export const mayDescribeGroup = (may: IsAuthorized, id: string): boolean => may(
 /** The topics of a streams group require the same ACLs as StreamsGroupDescribe. */
 export const maySeeTopology = (
   may: IsAuthorized,
-  { groupId, sourceTopics = [], internalTopics = [] }: DescribedGroup,
+  {
+    groupId,
+    sourceTopics = [],
+    internalTopics = [],
+  }: Pick<DescribedGroup, 'groupId' | 'sourceTopics' | 'internalTopics'>,
 ): boolean =>
   mayDescribeGroup(may, groupId) && [...sourceTopics, ...internalTopics].every((name) => mayDescribeTopic(may, name))
 export const mayDescribeTransaction = (may: IsAuthorized, id: string): boolean => may(describe, transactionalId, id)

@@ -13,6 +13,7 @@ import type { ResponseOf } from '#foundation/protocol/message.ts'
 import { describeConfigs } from '#foundation/protocol/messages/describe-configs.ts'
 import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
 import { ApiError } from '../../errors.ts'
+import { consentRequiredError } from '../consent.ts'
 import type { Handlers, ApiContext } from '../context.ts'
 import { compareByCodeUnit } from '../../names.ts'
 import type { IsAuthorized, OperationResponse } from '../operation.ts'
@@ -50,12 +51,16 @@ export const configHandlers: Handlers<typeof configOperations> = {
 
 /**
  * Alters the configs, and returns warnings if the change lets the cluster delete more data. `needsConsent` says that
- * the user should confirm it, which a caller can find out first with `dryRun`.
+ * the user should confirm it, which a caller can find out first with `dryRun`. Throws ApiError if the change deletes
+ * records now, and lacks `consent`.
  */
 async function alterWithPreview(
   { kafka: { cluster, readOnly }, controller }: ApiContext,
   resource: ConfigResource,
-  body: Parameters<typeof changesOf>[0] & { readonly dryRun?: boolean | undefined },
+  body: Parameters<typeof changesOf>[0] & {
+    readonly dryRun?: boolean | undefined
+    readonly consent?: boolean | undefined
+  },
   may: IsAuthorized,
 ): Promise<Partial<DeletionPreview>> {
   const changes = changesOf(body)
@@ -65,6 +70,7 @@ async function alterWithPreview(
   const isUnprotecting = changes[PROTECTION_CONFIG] === null && topic !== undefined && isProtected(topic.configs)
   const notes = isUnprotecting ? [`topic ${resource.name}: without ${PROTECTION_CONFIG}, it can be deleted`] : []
   const warnings = [...preview.warnings, ...notes]
+  if (preview.deletesNow === true && body.consent !== true && body.dryRun !== true) throw consentRequiredError(warnings)
   await alterConfig(cluster, resource, changes, { validateOnly: body.dryRun === true })
   return warnings.length === 0 ? {} : { warnings, needsConsent: preview.needsConsent }
 }

@@ -1,7 +1,7 @@
 // Topic handlers. Reads combine local metadata with data from partition leaders; changes go through the Kafka protocol.
 
 import { webhookDeletionWarning } from '#clients/client/admin/webhook-warnings.ts'
-import { addedPartitionsWarning } from '#foundation/base/config/topic/added-partitions.ts'
+import { addedPartitionsRisks } from '#clients/client/admin/added-partitions.ts'
 import { topicConfigTextsIn } from '#foundation/base/config/resolve.ts'
 import { cleanupPoliciesOf } from '#foundation/base/config/topic/topic-policy.ts'
 import { type Companion, companionContents } from '#foundation/base/features/companion-topics.ts'
@@ -26,7 +26,8 @@ import { AclOperation, AclResource } from '#foundation/security/acls/acl-operati
 import { ApiError } from '../../errors.ts'
 import { ElectionGrace } from '../../survival/election-grace.ts'
 import { requireCreateOnTopic } from '../access.ts'
-import type { Handlers, ApiContext } from '../context.ts'
+import { consentRequiredError } from '../consent.ts'
+import { type ApiContext, catchUpMetadata, type Handlers } from '../context.ts'
 import {
   allPartitions,
   type ByPartition,
@@ -95,19 +96,22 @@ export const topicHandlers: Handlers<typeof topicOperations> = {
     return warnings
   },
 
-  addPartitions: async ({ params: { name }, body: { total } }, context, may, _visit, meter) => {
-    meter.mutates(Math.max(0, total - context.admin.partitionCount(name)))
-    await increasePartitionCount(context.kafka.cluster, name, total)
+  addPartitions: async ({ params: { name }, body: { total, consent } }, context, may, _visit, meter) => {
+    const { admin, controller, kafka } = context
+    if (!controller.image.topics.has(name)) await catchUpMetadata(context)
+    const added = Math.max(0, total - admin.partitionCount(name))
+    meter.mutates(added)
+    const topic = controller.image.topics.get(name)
+    if (topic !== undefined && added > 0 && consent !== true) {
+      const configs = topicConfigTextsIn(controller.topicConfigLayers(topic))
+      const risks = await addedPartitionsRisks(kafka.readOnly, [{ name, configs }], (group) =>
+        maySeeTopology(may, group),
+      )
+      if (risks.length > 0) throw consentRequiredError(risks)
+    }
+    await increasePartitionCount(kafka.cluster, name, total)
     await waitForLeaders(context, name)
-    const detail = await detailOf(context, name, may)
-    const topic = context.controller.image.topics.get(name)
-    const warning =
-      topic && addedPartitionsWarning(name, topicConfigTextsIn(context.controller.topicConfigLayers(topic)))
-    const warnings = await streamsTopicWarnings(context.kafka.readOnly, 'add-partitions', [name], (group) =>
-      maySeeTopology(may, group),
-    )
-    if (warning !== undefined) warnings.unshift(warning)
-    return warnings.length === 0 ? detail : { ...detail, warnings: [...(detail.warnings ?? []), ...warnings] }
+    return detailOf(context, name, may)
   },
 
   emptyTopic: async ({ params: { name } }, context) => {

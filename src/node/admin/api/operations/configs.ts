@@ -2,6 +2,7 @@
 
 import * as z from 'zod/mini'
 import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
+import { consentField } from '../consent.ts'
 import { withDescription, nodeIdOrPartitionField, namedSchema, textField } from '../fields.ts'
 import type { Operation } from '../operation.ts'
 
@@ -36,6 +37,7 @@ const changes = {
 const previewedChanges = {
   ...changes,
   dryRun: withDescription('Only validates the change, and returns its warnings.', z.optional(z.boolean())),
+  consent: consentField,
 }
 
 const changedConfigs = z.strictObject({
@@ -45,11 +47,13 @@ const changedConfigs = z.strictObject({
     z.optional(z.array(z.string())),
   ),
   needsConsent: withDescription(
-    'Present with `warnings`. False if the topics hold nothing that the change could delete.',
+    'Present with `warnings`. Whether to ask a user first. False if the topics hold nothing that the change could delete.',
     z.optional(z.boolean()),
   ),
 })
 
+const CONSENT =
+  'A change that deletes records now or within five minutes, or whose records cannot be counted, needs `consent`.'
 const ERRORS = ['INVALID_CONFIG', 'INVALID_REQUEST'] as const
 
 export const configOperations = {
@@ -71,9 +75,10 @@ export const configOperations = {
     needs: { named: { topic: AclOperation.alterConfigs } },
     subject: 'Configuration',
     summary: 'Changes configs of a topic, all or none',
+    details: CONSENT,
     body: z.strictObject(previewedChanges),
     answer: changedConfigs,
-    errors: ['UNKNOWN_TOPIC_OR_PARTITION', ...ERRORS, 'POLICY_VIOLATION'],
+    errors: ['UNKNOWN_TOPIC_OR_PARTITION', ...ERRORS, 'POLICY_VIOLATION', 'CONSENT_REQUIRED'],
   },
   groupConfigs: {
     method: 'GET',
@@ -121,7 +126,7 @@ export const configOperations = {
     needs: { request: AclOperation.alterConfigs },
     subject: 'Configuration',
     summary: 'Changes configs of one node or of the whole cluster, all or none',
-    details: 'The warnings name only topics that the caller may describe.',
+    details: `${CONSENT} The warnings name only topics that the caller may describe.`,
     body: z.strictObject({
       node: withDescription(
         'The id of the node to change; by default the change is cluster-wide, and applies to every node that has no value of its own.',
@@ -130,6 +135,6 @@ export const configOperations = {
       ...previewedChanges,
     }),
     answer: changedConfigs,
-    errors: ['UNKNOWN_NODE', ...ERRORS, 'POLICY_VIOLATION'],
+    errors: ['UNKNOWN_NODE', ...ERRORS, 'POLICY_VIOLATION', 'CONSENT_REQUIRED'],
   },
 } as const satisfies Readonly<Record<string, Operation>>

@@ -11,6 +11,7 @@ import {
   textField,
   integerField,
 } from '../fields.ts'
+import { consentField } from '../consent.ts'
 import type { Operation } from '../operation.ts'
 import { partitionViewSchema } from './cluster.ts'
 
@@ -209,10 +210,14 @@ export const topicOperations = {
     summary: 'Adds partitions to a topic',
     details:
       'After partitions are added, new records may go to a different partition than older records with the same key. ' +
-      'For a compacted topic, the response warns of that. It also warns if a streams group may stop.',
-    body: z.strictObject({ total: withDescription('The new total number of partitions.', integerField(1, INT32_MAX)) }),
+      'So the change needs `consent` if a compacted topic has records, a group has not read all keyed records, or a ' +
+      'streams group may stop.',
+    body: z.strictObject({
+      total: withDescription('The new total number of partitions.', integerField(1, INT32_MAX)),
+      consent: consentField,
+    }),
     answer: topicDetail,
-    errors: [...UNKNOWN, 'INVALID_PARTITIONS', 'POLICY_VIOLATION'],
+    errors: [...UNKNOWN, 'INVALID_PARTITIONS', 'POLICY_VIOLATION', 'CONSENT_REQUIRED'],
   },
   emptyTopic: {
     method: 'DELETE',
