@@ -52,7 +52,6 @@ export class CoordinatedGroups {
   isMetadataCurrent = false
   /** Empty while this node is not the partition's coordinator. */
   readonly #groups = new Map<string, Group>()
-  readonly #losses: CoordinatedGroupsOptions['losses']
 
   constructor(options: CoordinatedGroupsOptions) {
     this.env = options.env
@@ -64,7 +63,6 @@ export class CoordinatedGroups {
     this.offsets = options.offsets
     this.progress = options.progress
     this.limits = options.limits
-    this.#losses = options.losses
     this.awake = awakeTime(options.env, options.frozenMs ?? (() => 0))
     this.inherited = new InheritedTimeouts(this.awake.clock)
     this.classic = new ClassicGroups(this)
@@ -81,13 +79,13 @@ export class CoordinatedGroups {
   }
 
   /**
-   * Whether a rollback or an accepted loss may have removed a running member's group, or its conversion from another
-   * type. The member must then be told to join again, because clients treat GROUP_ID_NOT_FOUND as fatal. Any log's loss
-   * counts, since a snapshot may be older than `__consumer_offsets` itself.
+   * Whether a running member's group, or its conversion from another type, may have been lost. The member must then be
+   * told to join again, because clients treat GROUP_ID_NOT_FOUND as fatal. No loss needs to be known: a cluster that
+   * replaces a destroyed one can't tell which groups that one had.
    */
   mayHaveLost(groupId: string): boolean {
     const group = this.#groups.get(groupId)
-    return (this.logEra > 0 || this.#losses?.hasLosses === true) && (group === undefined || isReplaceable(group))
+    return group === undefined || isReplaceable(group)
   }
 
   /**

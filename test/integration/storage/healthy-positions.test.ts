@@ -98,7 +98,7 @@ test("a tool's commit with another cluster's leader epoch stays, unless the grou
   }
 })
 
-test('a member whose group is missing after a rollback is told to join again', async () => {
+test('a member whose group is missing, as in a restored cluster or after a rollback, is told to join again', async () => {
   const { cluster, client, rollBack } = await withDoomedRecords()
   const member = { groupId: 'lost', memberId: 'a', memberEpoch: 3 }
   const topics = [{ name: 'audit', partitions: [{ partitionIndex: 0, committedOffset: 1, committedMetadata: '' }] }]
@@ -114,7 +114,7 @@ test('a member whose group is missing after a rollback is told to join again', a
       return new Set(responses.map(({ errorCode }) => errorCode))
     })
   await commit(cluster, client, 'other', 1)
-  assert.deepEqual(await cluster.settle(ask(), WAIT_MS), new Set([ErrorCode.GROUP_ID_NOT_FOUND]))
+  assert.deepEqual(await cluster.settle(ask(), WAIT_MS), new Set([ErrorCode.UNKNOWN_MEMBER_ID]))
   await rollBack()
   await committed(cluster, client, 'other')
   assert.deepEqual(await cluster.settle(ask(), WAIT_MS), new Set([ErrorCode.UNKNOWN_MEMBER_ID]))

@@ -29,7 +29,7 @@ export class ConsumerGroupHeartbeatHandler implements ApiHandler<ConsumerHeartbe
       'than the configured one.',
     'A pattern may have 8,000 characters, with its counted repetitions written out.',
     'A member whose group has become a classic group gets UNKNOWN_MEMBER_ID and rejoins, where Kafka returns ' +
-      'GROUP_ID_NOT_FOUND. So does an unknown member of a full group, and one whose group a rollback has removed.',
+      'GROUP_ID_NOT_FOUND. So does an unknown member of a full group, and one whose group does not exist.',
     'A changed assignment is repeated in every response until the member reports it as owned.',
     'The conversion of a classic group raises the group epoch by one more than in Kafka.',
   ]

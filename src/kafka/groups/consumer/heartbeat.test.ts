@@ -290,7 +290,7 @@ test('invalid heartbeats are rejected and create no group', async () => {
     assert.equal(await a.beat(input), 'INVALID_REQUEST', Object.keys(input).join())
   }
   assert.equal(await a.beat({ serverAssignor: 'sticky' }), 'UNSUPPORTED_ASSIGNOR')
-  assert.equal(await a.beat({ memberEpoch: 2 }), 'GROUP_ID_NOT_FOUND')
+  assert.equal(await a.beat({ memberEpoch: 2 }), 'UNKNOWN_MEMBER_ID')
   rig.level = FeatureLevel.CONSUMER_GROUPS - 1
   assert.equal(await a.beat(), 'UNSUPPORTED_VERSION')
   rig.metadataCaughtUp = () => Promise.resolve(false)

@@ -61,7 +61,7 @@ test('a member keeps its rack until it joins again without one', async () => {
 
 test('wrong epochs, too many members and other group types are rejected', async () => {
   const g = new ShareGroupRig({ configs: { 'group.share.max.size': '1' } })
-  assert.equal((await g.heartbeat('a', { epoch: 1 })).errorCode, ErrorCode.GROUP_ID_NOT_FOUND)
+  assert.equal((await g.heartbeat('a', { epoch: 1 })).errorCode, ErrorCode.UNKNOWN_MEMBER_ID)
   await g.converge('a')
   assert.equal((await g.heartbeat('a', { epoch: 99 })).errorCode, ErrorCode.FENCED_MEMBER_EPOCH)
   assert.equal((await g.heartbeat('b')).errorCode, ErrorCode.GROUP_MAX_SIZE_REACHED)

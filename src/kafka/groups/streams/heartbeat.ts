@@ -81,8 +81,6 @@ function decide(
     )
   }
   const { group } = batch
-  // A restore brings a group back as a classic group with only its offsets. The member's rejoin converts it.
-  if (group?.type === 'classic' && group.isEmpty && memberEpoch > JOIN_EPOCH) return memberError()
   if (!(group instanceof StreamsGroup)) {
     if (host.mayHaveLost(groupId)) return memberError()
     return new GroupError(ErrorCode.GROUP_ID_NOT_FOUND, 'There is no streams group with this id.')
