@@ -1,6 +1,6 @@
 // Applies the rule for stored positions (`base/stored-position.ts`) to a committed offset.
 //
-// An offset has two witnesses of its era. Its leader epoch comes from the client, and may be missing. Its `checkedEra`
+// Two values tell the era of an offset. Its leader epoch comes from the client, and may be missing. Its `checkedEra`
 // comes from the coordinator.
 
 import { asLeaderEpoch } from '#foundation/base/brand.ts'
@@ -62,8 +62,8 @@ export function needsMending(entry: OffsetEntry, era: Era): boolean {
  */
 export function offsetAfterLosses(entry: OffsetEntry, logEras: Pick<LogEras, 'eraStarts' | 'logStart'>): number {
   // A later epoch proves nothing by itself: a consumer that has read on across the loss offset commits it too.
-  const witnesses = [positionOf(entry), { ...positionOf(entry), leaderEpoch: NO_EPOCH }]
-  const lostFrom = Math.min(...witnesses.map((position) => firstLostOffset(position, logEras.eraStarts) ?? Infinity))
+  const positions = [positionOf(entry), { ...positionOf(entry), leaderEpoch: NO_EPOCH }]
+  const lostFrom = Math.min(...positions.map((position) => firstLostOffset(position, logEras.eraStarts) ?? Infinity))
   return Math.min(entry.offset, Math.max(lostFrom, logEras.logStart))
 }
 

@@ -189,8 +189,8 @@ export class PeerDoubts {
     }
     const absent = [...this.#absences].filter(([, { state }]) => state !== 'returning')
     if (absent.length > 0) {
-      const testimony = await this.#askWitnesses()
-      await Promise.all(absent.map(([peer, absence]) => this.#decide(peer, absence, testimony)))
+      const reports = await this.#askWitnesses()
+      await Promise.all(absent.map(([peer, absence]) => this.#decide(peer, absence, reports)))
     }
     this.#running--
     const isUrgent = [...this.#absences.values()].some(({ state }) => state === 'doubted')
@@ -199,7 +199,7 @@ export class PeerDoubts {
   }
 
   /** A build without the RPC counts as reaching no peer. */
-  async #askWitnesses(): Promise<Testimony> {
+  async #askWitnesses(): Promise<WitnessReports> {
     const cluster = this.#cluster
     const reached = new Map<NodeId, readonly NodeId[]>()
     const { peers, needed } = cluster.partners.witnesses((peer) => cluster.isUp(peer))
@@ -221,7 +221,7 @@ export class PeerDoubts {
    * A peer is down if no node that responds reaches it, and either those nodes are a majority or nothing listens on its
    * port.
    */
-  async #decide(peer: NodeId, absence: Absence, { reached, isMajority }: Testimony): Promise<void> {
+  async #decide(peer: NodeId, absence: Absence, { reached, isMajority }: WitnessReports): Promise<void> {
     const relay = [...reached].find(([, live]) => live.includes(peer))?.[0]
     if (relay !== undefined) {
       if (absence.claims !== undefined && this.#nowMs - absence.sinceMs < RELAY_AFTER_MS) return
@@ -245,7 +245,7 @@ export class PeerDoubts {
   }
 }
 
-interface Testimony {
+interface WitnessReports {
   /** The peers that each responding node reaches. */
   readonly reached: ReadonlyMap<NodeId, readonly NodeId[]>
   readonly isMajority: boolean

@@ -74,7 +74,7 @@ export class ChunkChainWriter {
   #earlierPages: readonly string[]
   #unpaged: EncodedChunk[]
   /** The id of an early chunk, checked periodically to detect that this backup copy has been deleted. */
-  #witness: string | null
+  #earlyChunkId: string | null
   /** The number of this writer's first chunk, and when it opened the copy. Undefined if the copy was empty. */
   readonly #resumed: { readonly number: number; readonly atMs: number } | undefined
   #written = 0
@@ -92,7 +92,7 @@ export class ChunkChainWriter {
     const { word = null, index } = tail?.head ?? {}
     this.#number = word === null ? 0 : parseChunkId(word)!.number + 1
     this.#previous = word
-    this.#witness = word
+    this.#earlyChunkId = word
     this.#resumed = tail && { number: this.#number, atMs: options.env.clock.nowMs() }
     // Of the group offsets, `latestOffsets` may be ahead of partitions that could not be read. `cutOffsets` belong to
     // the last transactionally consistent point.
@@ -218,14 +218,14 @@ export class ChunkChainWriter {
     let isDeleted = false
     await persist(async () => {
       if (isListingDue) isBehind = await this.#isOvertaken(own)
-      isDeleted = !(await exists(store, `${chunkFolder(folder)}${this.#witness ?? own}`))
+      isDeleted = !(await exists(store, `${chunkFolder(folder)}${this.#earlyChunkId ?? own}`))
     })
     if (isDeleted) {
       throw new WrittenByOther(
         `${folder} was deleted while this process wrote to it: run one backup process for each --name, and start it with --new-base`,
       )
     }
-    this.#witness ??= own
+    this.#earlyChunkId ??= own
     if (isBehind) {
       throw new WrittenByOther(
         `another process is writing to ${folder}, so this one stops: run one backup process for each --name`,

@@ -38,7 +38,7 @@ export class AssignedPosition implements TopicPartition, LogIdentity {
    * added again keeps its topic id and restarts in era 0, so only a new era of partition 0 reveals that the position
    * refers to another log (`readded-partition.ts`).
    */
-  witness: { readonly epoch: number; readonly wasIntact: boolean; notBeforeMs?: number } | undefined
+  reference: { readonly epoch: number; readonly wasIntact: boolean; notBeforeMs?: number } | undefined
   /**
    * The position that was given up, while its replacement is looked up. The offsets between the two are reported as
    * skipped. It is 0 for a new partition or log, because the reader should have seen all of its records.
@@ -71,7 +71,7 @@ export class AssignedPosition implements TopicPartition, LogIdentity {
 
   restartIn(topicId: string | undefined): void {
     this.topicId = topicId
-    this.history = this.witness = undefined
+    this.history = this.reference = undefined
     this.from = 'beginning'
     this.position = undefined
     this.consumed = 0

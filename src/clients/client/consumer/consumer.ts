@@ -235,10 +235,10 @@ export class Consumer {
     const { topic, partition } = progress
     progress.fetching = true
     this.#checker.check(progress, from, leader).then(
-      ({ offset: to, history, witness, ...doubt }) => {
-        progress.witness = witness
+      ({ offset: to, history, reference, ...doubt }) => {
+        progress.reference = reference
         // Partition 0 has not responded, perhaps because its leader has changed.
-        if (witness?.notBeforeMs !== undefined) this.#refresh([progress])
+        if (reference?.notBeforeMs !== undefined) this.#refresh([progress])
         if (to === from && doubt.uncertainFrom === undefined) {
           progress.fetching = false
           progress.history = history

@@ -7,21 +7,21 @@ import { clientPartitionKey, findOffsets } from '../partition-offsets.ts'
 import type { AssignedPosition } from './assigned-position.ts'
 import type { FetchedPartition } from './fetch-request.ts'
 import { type CheckedPosition, LogHistory } from './log-history.ts'
-import { askWitness, checkReadded, hasWitnessChanged, type Testimony } from './readded-partition.ts'
+import { fetchReferenceLosses, checkReadded, hasReferenceChanged, type ReferenceLosses } from './readded-partition.ts'
 import { EpochEndReader, type Truncation } from './truncation.ts'
 
 /** How long the other partitions are read unchecked after partition 0 has not responded. */
-const WITNESS_PAUSE_MS = 3_000
+const REFERENCE_PAUSE_MS = 3_000
 /** Metadata that is newer than this holds back no records, so a partition 0 that keeps failing stops no other. */
 const FRESH_METADATA_MS = 1_000
 
-type Outcome = CheckedPosition & Pick<Truncation, 'logStart'> & Pick<AssignedPosition, 'witness'>
+type Outcome = CheckedPosition & Pick<Truncation, 'logStart'> & Pick<AssignedPosition, 'reference'>
 
 export class PositionChecker {
   readonly #cluster: Cluster
   readonly #epochEnds: EpochEndReader
   /** The questions in flight, which the partitions of a topic share. */
-  readonly #asking = new Map<string, Promise<Testimony | undefined>>()
+  readonly #asking = new Map<string, Promise<ReferenceLosses | undefined>>()
 
   constructor(cluster: Cluster) {
     this.#cluster = cluster
@@ -30,12 +30,14 @@ export class PositionChecker {
 
   isDue(progress: AssignedPosition, leaderEpoch: number): boolean {
     if (progress.isReplacedBy(this.#cluster.topic(progress.topic)?.topicId)) return false
-    return !(progress.history ?? LogHistory.INTACT).covers(leaderEpoch) || this.#changedWitness(progress) !== undefined
+    return (
+      !(progress.history ?? LogHistory.INTACT).covers(leaderEpoch) || this.#changedReference(progress) !== undefined
+    )
   }
 
   /** Whether a fetch response shows that partition 0 has a new epoch, which may invalidate this partition's answer. */
-  awaitsMetadata({ topic, witness }: AssignedPosition, answers: ReadonlyMap<string, FetchedPartition>): boolean {
-    if (witness === undefined) return false
+  awaitsMetadata({ topic, reference }: AssignedPosition, answers: ReadonlyMap<string, FetchedPartition>): boolean {
+    if (reference === undefined) return false
     const { errorCode } = answers.get(clientPartitionKey({ topic, partition: 0 })) ?? {}
     return errorCode === ErrorCode.FENCED_LEADER_EPOCH && this.#cluster.metadataAgeMs(topic) > FRESH_METADATA_MS
   }
@@ -43,9 +45,9 @@ export class PositionChecker {
   /** Ties a position to the log that has just served it. */
   adopt(progress: AssignedPosition): void {
     progress.history ??= LogHistory.INTACT
-    if (progress.partition === 0 || progress.witness !== undefined) return
+    if (progress.partition === 0 || progress.reference !== undefined) return
     const { epoch = -1 } = this.#cluster.leaderOf(progress.topic, 0) ?? {}
-    if (epoch >= 0) progress.witness = { epoch, wasIntact: progress.history.covers(0) }
+    if (epoch >= 0) progress.reference = { epoch, wasIntact: progress.history.covers(0) }
   }
 
   /** A first position is taken as valid. Throws KafkaError and RequestError. */
@@ -55,42 +57,44 @@ export class PositionChecker {
     leader: { readonly node: NodeInfo; readonly epoch: number },
   ): Promise<Outcome> {
     const { topic, partition } = progress
-    let { witness } = progress
+    let { reference } = progress
     const source = this.#epochEnds.sourceOf(progress, leader)
     let checked = (await progress.history?.check(from, source)) ?? {
       offset: from,
       history: await LogHistory.learn(source),
     }
-    const testimony = await this.#hearWitness(progress)
-    if (witness !== undefined && testimony !== undefined) {
+    const losses = await this.#referenceLosses(progress)
+    if (reference !== undefined && losses !== undefined) {
       const replicasOf = (index: number) => this.#cluster.topic(topic)?.partitions[index]?.replicas ?? []
-      const places = { replicas: replicasOf(partition), witnessReplicas: replicasOf(0) }
-      checked = await checkReadded(checked, testimony, { leader: source, wasIntact: witness.wasIntact, ...places })
-      witness = { epoch: testimony.epoch, wasIntact: checked.history.covers(0) }
+      const places = { replicas: replicasOf(partition), referenceReplicas: replicasOf(0) }
+      checked = await checkReadded(checked, losses, { leader: source, wasIntact: reference.wasIntact, ...places })
+      reference = { epoch: losses.epoch, wasIntact: checked.history.covers(0) }
     }
-    if (checked.uncertainFrom === undefined) return { ...checked, witness }
+    if (checked.uncertainFrom === undefined) return { ...checked, reference }
     const [start] = await findOffsets(this.#cluster, [{ topic, partition, at: 'beginning' }])
-    return { ...checked, witness, logStart: start!.offset }
+    return { ...checked, reference, logStart: start!.offset }
   }
 
-  #changedWitness({ topic, witness }: AssignedPosition) {
-    const leader = witness === undefined ? undefined : this.#cluster.leaderOf(topic, 0)
-    if (witness === undefined || leader === undefined || !hasWitnessChanged(witness.epoch, leader.epoch))
+  #changedReference({ topic, reference }: AssignedPosition) {
+    const leader = reference === undefined ? undefined : this.#cluster.leaderOf(topic, 0)
+    if (reference === undefined || leader === undefined || !hasReferenceChanged(reference.epoch, leader.epoch))
       return undefined
-    return (witness.notBeforeMs ?? 0) <= this.#cluster.env.clock.monotonicMs() ? { witness, leader } : undefined
+    return (reference.notBeforeMs ?? 0) <= this.#cluster.env.clock.monotonicMs() ? { reference, leader } : undefined
   }
 
-  async #hearWitness(progress: AssignedPosition): Promise<Testimony | undefined> {
-    const changed = this.#changedWitness(progress)
+  async #referenceLosses(progress: AssignedPosition): Promise<ReferenceLosses | undefined> {
+    const changed = this.#changedReference(progress)
     if (changed === undefined) return undefined
-    const { witness, leader } = changed
-    const key = `${progress.topic} ${witness.epoch} ${leader.epoch}`
+    const { reference, leader } = changed
+    const key = `${progress.topic} ${reference.epoch} ${leader.epoch}`
     const asking =
       this.#asking.get(key) ??
-      askWitness(this.#cluster, progress.topic, witness.epoch, leader).finally(() => this.#asking.delete(key))
+      fetchReferenceLosses(this.#cluster, progress.topic, reference.epoch, leader).finally(() =>
+        this.#asking.delete(key),
+      )
     this.#asking.set(key, asking)
-    const testimony = await asking
-    if (testimony === undefined) witness.notBeforeMs = this.#cluster.env.clock.monotonicMs() + WITNESS_PAUSE_MS
-    return testimony
+    const losses = await asking
+    if (losses === undefined) reference.notBeforeMs = this.#cluster.env.clock.monotonicMs() + REFERENCE_PAUSE_MS
+    return losses
   }
 }

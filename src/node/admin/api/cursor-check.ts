@@ -4,10 +4,10 @@
 import { isTransient, KafkaError } from '#clients/client/client-error.ts'
 import { type CheckedPosition, LogHistory } from '#clients/client/consumer/log-history.ts'
 import {
-  askWitness,
+  fetchReferenceLosses,
   checkReadded,
-  hasWitnessChanged,
-  type Testimony,
+  hasReferenceChanged,
+  type ReferenceLosses,
 } from '#clients/client/consumer/readded-partition.ts'
 import { EpochEndReader } from '#clients/client/consumer/truncation.ts'
 import { clientPartitionKey, type TopicPartition } from '#clients/client/partition-offsets.ts'
@@ -52,7 +52,7 @@ export class CursorCheck {
   /** Undefined if it is from another cluster, whose topic may be a copy with the same offsets. */
   readonly #stamp: CursorStamp | undefined
   /** For the response's cursors. `positions` sets it. */
-  #witnessEpoch = -1
+  #referenceEpoch = -1
 
   /** A cursor that disagrees with this node's metadata may be the newer of the two, so the node catches up first. */
   static async open(context: ApiContext, request: CursorRequest): Promise<CursorCheck> {
@@ -100,17 +100,16 @@ export class CursorCheck {
     // The bounds may end at an open transaction.
     const ends = await fetchHighWatermarks(this.#context, ahead)
     const positions = new Map<string, NonNullable<ReturnType<CheckedPositions['get']>>>()
-    const testimony = await this.#hearWitness(bounds)
+    const losses = await this.#referenceLosses(bounds)
     // A reader that does not read partition 0 need not wait for it. Its cursor is checked again by the next request.
-    if (testimony === 'silent' && partitions.some(({ partition }) => partition === 0))
-      return positions as CheckedPositions
+    if (losses === 'silent' && partitions.some(({ partition }) => partition === 0)) return positions as CheckedPositions
     const checks: Promise<void>[] = []
     for await (const at of new Turns(this.#context.timers).each(partitions)) {
       const key = clientPartitionKey(at)
       const known = bounds.get(key)
       if (known === undefined) continue
       const check = async (): Promise<void> => {
-        const checked = await this.#checkHistory(at, known.leaderEpoch, testimony === 'silent' ? undefined : testimony)
+        const checked = await this.#checkHistory(at, known.leaderEpoch, losses === 'silent' ? undefined : losses)
         if (checked !== undefined) positions.set(key, this.#positionOf(at, checked, known.logStart, ends.get(key)))
       }
       checks.push(check())
@@ -143,7 +142,7 @@ export class CursorCheck {
     const { topic } = this.#request
     const historyOf = (partition: number) => positions.get(clientPartitionKey({ topic, partition }))!.history
     const histories = new Map(Array.from(offsets.keys(), (partition) => [partition, historyOf(partition)]))
-    return { ...this.#identity, scope: this.#scope(), isAhead, histories, witnessEpoch: this.#witnessEpoch }
+    return { ...this.#identity, scope: this.#scope(), isAhead, histories, referenceEpoch: this.#referenceEpoch }
   }
 
   #scope(): CursorScope {
@@ -163,34 +162,34 @@ export class CursorCheck {
   }
 
   /** Undefined if there is nothing to ask partition 0. */
-  async #hearWitness(bounds: ByPartition<PartitionOffsetBounds>): Promise<Testimony | 'silent' | undefined> {
+  async #referenceLosses(bounds: ByPartition<PartitionOffsetBounds>): Promise<ReferenceLosses | 'silent' | undefined> {
     const { admin, kafka } = this.#context
     const { topic } = this.#request
     const [view] = admin.eachPartition(topic, 0)
     const node = kafka.addressOf(view?.leader ?? -1)
     const reported = bounds.get(clientPartitionKey({ topic, partition: 0 }))?.leaderEpoch
     const epoch = reported ?? (node === undefined ? -1 : view!.leaderEpoch)
-    const seen = this.isRecreated() ? -1 : (this.#stamp?.witnessEpoch ?? -1)
-    this.#witnessEpoch = seen < 0 ? epoch : seen
-    if (!hasWitnessChanged(seen, epoch)) return undefined
+    const seen = this.isRecreated() ? -1 : (this.#stamp?.referenceEpoch ?? -1)
+    this.#referenceEpoch = seen < 0 ? epoch : seen
+    if (!hasReferenceChanged(seen, epoch)) return undefined
     // Any epoch of era 0 will do, but 0 itself has a special answer.
-    const testimony = node && (await askWitness(kafka.cluster, topic, Math.max(seen, 1), { node, epoch }))
-    if (testimony !== undefined) this.#witnessEpoch = epoch
-    return testimony ?? 'silent'
+    const losses = node && (await fetchReferenceLosses(kafka.cluster, topic, Math.max(seen, 1), { node, epoch }))
+    if (losses !== undefined) this.#referenceEpoch = epoch
+    return losses ?? 'silent'
   }
 
   /** Undefined if the leader does not respond, or has changed. */
   async #checkHistory(
     at: TopicPartition,
     epoch: number,
-    testimony: Testimony | undefined,
+    losses: ReferenceLosses | undefined,
   ): Promise<CheckedPosition | undefined> {
     const { admin, kafka, timers } = this.#context
     const offset = this.#offsetIn(at)
     const known = this.isRecreated() ? undefined : this.#stamp?.histories.get(at.partition)
     const history = known ?? LogHistory.INTACT
-    const isSuspect = known !== undefined && at.partition > 0 && testimony !== undefined && testimony.losses > 0
-    if (history.covers(epoch) && !isSuspect) return { offset, history }
+    const mayBeReadded = known !== undefined && at.partition > 0 && losses !== undefined && losses.count > 0
+    if (history.covers(epoch) && !mayBeReadded) return { offset, history }
     const [view] = admin.eachPartition(at.topic, at.partition)
     const node = kafka.addressOf(view?.leader ?? -1)
     if (node === undefined) return undefined
@@ -198,10 +197,10 @@ export class CursorCheck {
     const check = async (): Promise<CheckedPosition> => {
       if (known === undefined) return { offset, history: await LogHistory.learn(leader) }
       const checked = await known.check(offset, leader)
-      if (!isSuspect) return checked
-      const [witness] = admin.eachPartition(at.topic, 0)
-      const places = { replicas: view!.replicas, witnessReplicas: witness?.replicas ?? [] }
-      return checkReadded(checked, testimony, { leader, wasIntact: known.covers(0), ...places })
+      if (!mayBeReadded) return checked
+      const [reference] = admin.eachPartition(at.topic, 0)
+      const places = { replicas: view!.replicas, referenceReplicas: reference?.replicas ?? [] }
+      return checkReadded(checked, losses, { leader, wasIntact: known.covers(0), ...places })
     }
     return raceTimeout(timers, check(), NODE_QUERY_MS_MAX).catch((error: unknown) => {
       if (isTransient(error) || (error instanceof KafkaError && error.code === ErrorCode.FENCED_LEADER_EPOCH))

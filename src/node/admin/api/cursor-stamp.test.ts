@@ -10,14 +10,14 @@ import { offsetsText, parseOffsets } from './record-pages.ts'
 const afterLoss = (epoch: number, startOffset: number): LogHistory =>
   new LogHistory([{ firstEpoch: epoch, lastEpoch: epoch + 2, startOffset }, ...LogHistory.INTACT.eras])
 
-function cursorOf(histories: readonly LogHistory[], witnessEpoch = 0) {
+function cursorOf(histories: readonly LogHistory[], referenceEpoch = 0) {
   const offsets = new Map(histories.map((_, partition) => [partition, 1_000_000 + partition]))
   const identity = { cluster: 2 ** 32 - 1, topic: 7 }
   const stamp: CursorStamp = {
     ...identity,
     scope: 'topic',
     isAhead: false,
-    witnessEpoch,
+    referenceEpoch,
     histories: new Map(histories.entries()),
   }
   return { offsets, stamp, text: cursorText('orders', offsets, stamp) }
@@ -29,7 +29,7 @@ test('a stamp survives the round trip, in the syntax that version 0.7.0 accepts 
     10_100_007,
   )
   assert.deepEqual(parseCursor('orders', text), { offsets, stamp, isAltered: false })
-  assert.equal(parseCursor('orders', cursorOf([LogHistory.INTACT], -1).text).stamp?.witnessEpoch, -1)
+  assert.equal(parseCursor('orders', cursorOf([LogHistory.INTACT], -1).text).stamp?.referenceEpoch, -1)
   assert.ok(partitionOffsetsField().safeParse(text).success)
   assert.deepEqual(parseOffsets(text), offsets)
   assert.ok(text.startsWith(`${offsetsText(offsets)},`), 'the first pair of each partition is its offset too')

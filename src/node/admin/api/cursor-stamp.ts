@@ -25,7 +25,7 @@ export interface CursorStamp {
   readonly isAhead: boolean
   readonly histories: ReadonlyMap<number, LogHistory>
   /** Partition 0's leader epoch (`readded-partition.ts`). It is read back as 0 in era 0, and is -1 if unknown. */
-  readonly witnessEpoch: number
+  readonly referenceEpoch: number
 }
 
 export interface PageCursor {
@@ -76,7 +76,7 @@ export class CursorWriter {
       bitsOf(stamp.cluster, 32) +
       bitsOf(stamp.topic, 32) +
       (detailed.length <= DETAILED_BITS_MAX ? detailed : historyBits(currentErasOf(histories))) +
-      witnessBits(stamp.witnessEpoch)
+      referenceBits(stamp.referenceEpoch)
     const pairs = Math.ceil((CHECKSUM_BITS + body.length) / BITS_PER_PAIR)
     this.#body = body.padEnd(pairs * BITS_PER_PAIR - CHECKSUM_BITS, '0')
     this.#first = offsets.keys().next().value!
@@ -114,7 +114,7 @@ export function parseCursor(topic: string, text: string): PageCursor {
 }
 
 /** Nothing in era 0, because zeros follow the end. The number 1 stands for an unknown epoch. */
-function witnessBits(epoch: number): string {
+function referenceBits(epoch: number): string {
   if (epoch < 0) return numberBits(1)
   return epochEraOf(asLeaderEpoch(epoch)) === 0 ? '' : numberBits(epoch)
 }
@@ -161,9 +161,9 @@ function readStamp(reader: BitReader, partitions: readonly number[]): CursorStam
     if (history === undefined) return undefined
     histories.set(partition, history)
   }
-  const witness = reader.number()
-  if (version !== VERSION || scope === undefined || witness >= 2 ** 31) return undefined
-  return { scope, cluster, topic, isAhead, histories, witnessEpoch: witness === 1 ? -1 : witness }
+  const reference = reader.number()
+  if (version !== VERSION || scope === undefined || reference >= 2 ** 31) return undefined
+  return { scope, cluster, topic, isAhead, histories, referenceEpoch: reference === 1 ? -1 : reference }
 }
 
 /** Empty if they are malformed. */

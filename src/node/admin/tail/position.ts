@@ -43,11 +43,11 @@ export interface Located {
   readonly silent: readonly number[]
 }
 
-/** Changes with whatever needs a check but fails no fetch. Partition 0 is the witness of `readded-partition.ts`. */
+/** Changes with whatever needs a check but fails no fetch. `readded-partition.ts` explains the reference partition. */
 export function layoutOf({ admin, controller }: ApiContext, topic: string): string {
   const image = controller.image.topics.get(topic)
-  const [witness] = admin.eachPartition(topic, 0)
-  return `${image?.id} ${image?.partitions.length} ${witness?.leaderEpoch}`
+  const [reference] = admin.eachPartition(topic, 0)
+  return `${image?.id} ${image?.partitions.length} ${reference?.leaderEpoch}`
 }
 
 /** Without a cursor, an offset or a time, the position is the end. Throws ApiError. */

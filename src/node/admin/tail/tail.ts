@@ -2,7 +2,7 @@
 
 import type { HttpStream } from '#foundation/env/http.ts'
 import type { Clock } from '#foundation/env/env.ts'
-import { type Convoy, type ConvoyState, FIRST_STATE } from './convoy.ts'
+import { type TailGroup, type TailGroupState, FIRST_STATE } from './tail-group.ts'
 import { HEARTBEAT_TEXT } from './events.ts'
 import { TAIL_HEARTBEAT_MS } from './limits.ts'
 import type { Page, TailView } from './page.ts'
@@ -18,8 +18,8 @@ export interface TailCaller {
 export interface TailOwner {
   readonly clock: Clock
   /** Has `take` called with the next page. */
-  join(tail: Tail, position: TailPosition, state: ConvoyState): Convoy
-  leave(tail: Tail, convoy: Convoy): void
+  join(tail: Tail, position: TailPosition, state: TailGroupState): TailGroup
+  leave(tail: Tail, group: TailGroup): void
   hold(page: Page): void
   release(page: Page): void
   onEnd(tail: Tail): void
@@ -41,7 +41,7 @@ export class Tail implements AsyncIterator<Uint8Array, undefined> {
   #state = FIRST_STATE
   #activeMs: number
   #resolve: ((piece: Piece) => void) | undefined
-  #convoy: Convoy | undefined
+  #group: TailGroup | undefined
 
   constructor(owner: TailOwner, view: TailView, caller: TailCaller, stream: HttpStream | undefined) {
     this.#owner = owner
@@ -56,11 +56,11 @@ export class Tail implements AsyncIterator<Uint8Array, undefined> {
     return this.#page === undefined ? 0 : this.#owner.clock.monotonicMs() - this.#activeMs
   }
 
-  take(page: Page, state: ConvoyState): void {
+  take(page: Page, state: TailGroupState): void {
     this.#owner.hold(page)
     this.#page = page
     this.#state = state
-    this.#convoy = undefined
+    this.#group = undefined
     this.#isSending = this.#send(page.bytes)
   }
 
@@ -88,7 +88,7 @@ export class Tail implements AsyncIterator<Uint8Array, undefined> {
   end(): void {
     if (this.#ended.signal.aborted) return
     this.#ended.abort()
-    if (this.#convoy !== undefined) this.#owner.leave(this, this.#convoy)
+    if (this.#group !== undefined) this.#owner.leave(this, this.#group)
     // The connection would keep the page in memory for as long as the client does not read.
     if (this.#resolve === undefined && this.#page !== undefined) this.#stream?.close()
     if (this.#page !== undefined) this.#owner.release(this.#page)
@@ -108,7 +108,7 @@ export class Tail implements AsyncIterator<Uint8Array, undefined> {
   }
 
   #join(position: TailPosition): void {
-    if (!this.#ended.signal.aborted) this.#convoy = this.#owner.join(this, position, this.#state)
+    if (!this.#ended.signal.aborted) this.#group = this.#owner.join(this, position, this.#state)
   }
 
   /** Returns false if the client has not taken the last piece yet. */

@@ -13,7 +13,15 @@ import { apiErrorOfClientError } from '../api/client-errors.ts'
 import { type ApiContext, refuseIfClosing } from '../api/context.ts'
 import { noLeaderError } from '../api/leaders.ts'
 import { ApiError } from '../errors.ts'
-import { Convoy, convoyKeyOf, type ConvoyParts, type ConvoyState, FIRST_STATE, gapsText, readyText } from './convoy.ts'
+import {
+  TailGroup,
+  tailGroupKeyOf,
+  type TailGroupParts,
+  type TailGroupState,
+  FIRST_STATE,
+  gapsText,
+  readyText,
+} from './tail-group.ts'
 import { problemText, retryField } from './events.ts'
 import { Feeds } from './feeds.ts'
 import {
@@ -55,12 +63,12 @@ const RETRY_MS = { min: 500, spread: 1_000 }
 export class Tails implements TailOwner {
   readonly clock: Env['clock']
   readonly #options: TailsOptions
-  readonly #parts: ConvoyParts
+  readonly #parts: TailGroupParts
   /** With the number of tails that each counts as. */
   readonly #tails = new Map<Tail, number>()
   readonly #countOfPrincipal = new Map<string, number>()
   #count = 0
-  readonly #convoys = new Map<string, Convoy>()
+  readonly #groups = new Map<string, TailGroup>()
   /** The pages that are being sent, with the number of their tails. */
   readonly #pages = new Map<Page, number>()
   #pageBytes = 0
@@ -71,7 +79,7 @@ export class Tails implements TailOwner {
   #round: Promise<void> | undefined
   #roundMs = -Infinity
   #servedInRound = 0
-  #lastJoined: { readonly position: TailPosition; readonly convoy: Convoy } | undefined
+  #lastJoined: { readonly position: TailPosition; readonly group: TailGroup } | undefined
   #sweeper: Timer | undefined
 
   constructor(options: TailsOptions) {
@@ -82,7 +90,7 @@ export class Tails implements TailOwner {
     this.#pageBytesMax = memory.bytesOf('http') / 2
     const feeds = new Feeds(context, memory.bytesOf('http') / 2, (work) => this.#watch(work))
     memory.track('http', () => this.#pageBytes + feeds.cache.bytes)
-    this.#parts = { context, env, feeds, inTurn: (convoy, build) => this.#inTurn(convoy, build) }
+    this.#parts = { context, env, feeds, inTurn: (group, build) => this.#inTurn(group, build) }
   }
 
   /** The stream's first bytes hold its position. Throws ApiError and the errors of the Kafka client. */
@@ -116,24 +124,24 @@ export class Tails implements TailOwner {
     for (const tail of this.#tails.keys()) tail.end()
   }
 
-  join(tail: Tail, position: TailPosition, state: ConvoyState): Convoy {
+  join(tail: Tail, position: TailPosition, state: TailGroupState): TailGroup {
     // A position belongs to one view, and the tails of a page come one after another. That saves comparing long keys.
     const last = this.#lastJoined
-    const isSame = last?.position === position && last.convoy.members.size > 0
-    const known = isSame ? last.convoy : this.#convoys.get(convoyKeyOf(tail.view, position, state))
-    const convoy = known ?? new Convoy(this.#parts, tail.view, position, state)
-    if (!isSame) this.#lastJoined = { position, convoy }
-    convoy.members.add(tail)
+    const isSame = last?.position === position && last.group.members.size > 0
+    const known = isSame ? last.group : this.#groups.get(tailGroupKeyOf(tail.view, position, state))
+    const group = known ?? new TailGroup(this.#parts, tail.view, position, state)
+    if (!isSame) this.#lastJoined = { position, group }
+    group.members.add(tail)
     if (known === undefined) {
-      this.#convoys.set(convoy.key, convoy)
-      this.#watch(this.#serve(convoy))
+      this.#groups.set(group.key, group)
+      this.#watch(this.#serve(group))
     }
-    return convoy
+    return group
   }
 
-  leave(tail: Tail, convoy: Convoy): void {
-    convoy.members.delete(tail)
-    if (convoy.members.size === 0) this.#convoys.delete(convoy.key)
+  leave(tail: Tail, group: TailGroup): void {
+    group.members.delete(tail)
+    if (group.members.size === 0) this.#groups.delete(group.key)
   }
 
   hold(page: Page): void {
@@ -162,15 +170,15 @@ export class Tails implements TailOwner {
     this.#parts.feeds.clear()
   }
 
-  async #serve(convoy: Convoy): Promise<void> {
-    const page = await convoy.nextPage().catch((error: unknown) => textPage(problemText(this.#problemOf(error))))
-    if (page === undefined || convoy.members.size === 0) return
-    this.#convoys.delete(convoy.key)
-    for (const member of convoy.members) member.take(page, convoy.state)
-    convoy.members.clear()
+  async #serve(group: TailGroup): Promise<void> {
+    const page = await group.nextPage().catch((error: unknown) => textPage(problemText(this.#problemOf(error))))
+    if (page === undefined || group.members.size === 0) return
+    this.#groups.delete(group.key)
+    for (const member of group.members) member.take(page, group.state)
+    group.members.clear()
   }
 
-  /** A defect ends only this convoy's tails. Their clients come back to the same record, and would end the others each time. */
+  /** A defect ends only this group's tails. Their clients come back to the same record, and would end the others each time. */
   #problemOf(error: unknown): ApiError {
     const refusal = error instanceof ApiError ? error : apiErrorOfClientError(error)
     if (refusal !== undefined) return refusal
@@ -179,15 +187,15 @@ export class Tails implements TailOwner {
     return new ApiError('INTERNAL', "internal error; see the node's log")
   }
 
-  async #inTurn<T>(convoy: Convoy, build: (limit: PageLimit, turns: Turns) => Promise<T>): Promise<T> {
+  async #inTurn<T>(group: TailGroup, build: (limit: PageLimit, turns: Turns) => Promise<T>): Promise<T> {
     await (this.#round ??= this.#nextRound())
-    this.#servedInRound += convoy.members.size
-    return this.#builds[convoy.view.newDecoder === undefined ? 'plain' : 'decoding'].within(() =>
+    this.#servedInRound += group.members.size
+    return this.#builds[group.view.newDecoder === undefined ? 'plain' : 'decoding'].within(() =>
       build(this.#pageBytes < this.#pageBytesMax ? FULL_PAGE : SMALL_PAGE, this.#turns),
     )
   }
 
-  /** Convoys build their pages together, so that those at different positions reach the same one. */
+  /** Tail groups build their pages together, so that those at different positions reach the same one. */
   async #nextRound(): Promise<void> {
     const dueMs = this.#roundMs + Math.min(PACE.msMax, this.#servedInRound * PACE.msPerTail)
     await sleepFor(this.#options.env.timers, Math.max(0, dueMs - this.clock.monotonicMs()))

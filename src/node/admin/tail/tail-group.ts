@@ -1,4 +1,4 @@
-// Makes one page for all tails of a convoy, and then ends. A page reaches as far as the feeds do, so tails that keep up
+// Makes one page for all tails of a group, and then ends. A page reaches as far as the feeds do, so tails that keep up
 // arrive at one position, wherever they began.
 
 import type { Env } from '#foundation/env/env.ts'
@@ -12,16 +12,16 @@ import { type Page, PageDraft, type PageLimit, type TailView, textPage } from '.
 import type { PartitionFeed } from './partition-feed.ts'
 import { layoutOf, locate, type Located, type TailPosition } from './position.ts'
 
-export interface ConvoyParts {
+export interface TailGroupParts {
   readonly context: ApiContext
   readonly env: Pick<Env, 'clock' | 'timers'>
   readonly feeds: Feeds
-  /** Runs `build` when it is the convoy's turn. */
-  readonly inTurn: <T>(convoy: Convoy, build: (limit: PageLimit, turns: Turns) => Promise<T>) => Promise<T>
+  /** Runs `build` when it is the tail group's turn. */
+  readonly inTurn: <T>(group: TailGroup, build: (limit: PageLimit, turns: Turns) => Promise<T>) => Promise<T>
 }
 
-/** What a convoy hands on to the next one, apart from its position. */
-export interface ConvoyState {
+/** What a tail group hands on to the next one, apart from its position. */
+export interface TailGroupState {
   /** The consecutive checks after which a partition could not be read. */
   readonly failures: number
   readonly checkAtMs: number
@@ -31,7 +31,7 @@ export interface ConvoyState {
   readonly firstPartition: number
 }
 
-export const FIRST_STATE: ConvoyState = { failures: 0, checkAtMs: 0, isTold: false, firstPartition: 0 }
+export const FIRST_STATE: TailGroupState = { failures: 0, checkAtMs: 0, isTold: false, firstPartition: 0 }
 
 const CHECK_BACKOFF = { firstMs: 50, maxMs: 1_000 }
 /** About three seconds, which is longer than an election. */
@@ -39,27 +39,27 @@ const FAILURES_UNTOLD_MAX = 6
 const QUIET_MS = 5_000
 const NO_MEMORY_PAUSE_MS = 100
 
-export const convoyKeyOf = (view: TailView, position: TailPosition, { isTold }: ConvoyState): string =>
+export const tailGroupKeyOf = (view: TailView, position: TailPosition, { isTold }: TailGroupState): string =>
   `${view.key} ${isTold} ${position.id}`
 
-export class Convoy {
+export class TailGroup {
   readonly key: string
   readonly view: TailView
-  readonly members = new Set<{ take(page: Page, state: ConvoyState): void }>()
-  readonly #parts: ConvoyParts
+  readonly members = new Set<{ take(page: Page, state: TailGroupState): void }>()
+  readonly #parts: TailGroupParts
   #position: TailPosition
-  #state: ConvoyState
+  #state: TailGroupState
   readonly #failed = new Set<number>()
 
-  constructor(parts: ConvoyParts, view: TailView, position: TailPosition, state: ConvoyState) {
+  constructor(parts: TailGroupParts, view: TailView, position: TailPosition, state: TailGroupState) {
     this.#parts = parts
-    this.key = convoyKeyOf(view, position, state)
+    this.key = tailGroupKeyOf(view, position, state)
     this.view = view
     this.#position = position
     this.#state = state
   }
 
-  get state(): ConvoyState {
+  get state(): TailGroupState {
     return this.#state
   }
 
