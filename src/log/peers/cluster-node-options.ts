@@ -22,12 +22,20 @@ export interface ClusterNodeOptions {
   readonly env: Pick<Env, 'clock' | 'timers' | 'random'> & Partial<Pick<Env, 'log'>> & Pick<RpcOptions, 'host'>
   readonly nodeId: NodeId
   /**
-   * `presentId` differs from `directoryId` if the directory has replaced a lost one. `levelAge` is how long this node
+   * `advertisedId` differs from `directoryId` if the directory has replaced a lost one. `levelAge` is how long this node
    * has supported its highest feature level.
    */
   readonly store: Pick<
     Store,
-    'directoryId' | 'presentId' | 'replacedDirectories' | 'level' | 'levelAge' | 'suspect' | 'full' | 'probe' | 'stats'
+    | 'directoryId'
+    | 'advertisedId'
+    | 'replacedDirectories'
+    | 'level'
+    | 'levelAge'
+    | 'suspect'
+    | 'full'
+    | 'probe'
+    | 'stats'
   >
   /** The other nodes. Empty on a standalone node, which has no listener. */
   readonly peers: readonly NodeId[]

@@ -45,7 +45,7 @@ class Member {
     this.#others = ADDRESSES.filter((address) => address.nodeId !== nodeId)
     this.store = {
       directoryId: `d${index}`,
-      presentId: `d${index}`,
+      advertisedId: `d${index}`,
       replacedDirectories: {
         all: [],
         current: (voter: string) => this.replaced.get(voter) ?? voter,
@@ -208,7 +208,7 @@ test('R16: a peer is ignored until the histories are compared, and its progress 
   const [one, two] = [new Member(simulation, 1, levels), new Member(simulation, 2, levels)]
   const histories = await simulation.settle(HistoryStore.open(one.env, '/data'))
   const store = {
-    presentId: 'd1',
+    advertisedId: 'd1',
     level: FeatureLevel.ROLLBACKS,
     durableLsn: 0,
     writeBackTails() {},
@@ -327,7 +327,7 @@ test("R6: a member that has forgotten a replacement records it again, and then a
   for (let boot = 0; boot < 2; boot++) {
     simulation.host(hostName(2)).kill()
     const two = new Member(simulation, 2, { min: 1, max: 3 })
-    two.store.presentId = 'd2+1.x'
+    two.store.advertisedId = 'd2+1.x'
     await simulation.settle(two.join())
     await pass(1_000)
   }
@@ -342,7 +342,7 @@ test("R6: a member that has forgotten a replacement records it again, and then a
 test('R6: a node takes only RPCs from an unknown replacement, and only while it lacks a majority', async (t) => {
   const simulation = new Simulation(1)
   const [one, two] = [new Member(simulation, 1, { min: 1, max: 2 }), new Member(simulation, 2, { min: 1, max: 2 })]
-  two.store.presentId = 'd2+1.x'
+  two.store.advertisedId = 'd2+1.x'
   const formation = formationOf(one)
   one.cluster.setFormation(formation)
   await simulation.settle(Promise.all([one.join(), two.join()]))
@@ -369,14 +369,14 @@ test("a member's directory is unknown until the cluster is formed, and then foll
 /** Creates a `ClusterFormation` that only receives messages and never forms a cluster. */
 function formationOf({ cluster, env, store }: Member): ClusterFormation {
   const { timers, log } = env
-  const { directoryId, presentId, replacedDirectories } = store
+  const { directoryId, advertisedId, replacedDirectories } = store
   return new ClusterFormation({
     timers,
     log,
-    self: { nodeId: cluster.nodeId, directoryId, presentId },
+    self: { nodeId: cluster.nodeId, directoryId, advertisedId },
     peers: ADDRESSES,
     formed: undefined,
-    store: { replacedDirectories, takePlace: () => assert.fail('its directory is its own') },
+    store: { replacedDirectories, replaceLostDirectory: () => assert.fail('its directory is its own') },
     isWhole: () => true,
     onReplaced: () => assert.fail('nobody replaces it'),
     newClusterId: () => assert.fail('it forms none'),

@@ -136,7 +136,7 @@ export class ClusterNode {
       })
     this.#transport = await Transport.open({
       env,
-      self: { nodeId: this.nodeId, directoryId: this.store.presentId, bootId: this.bootId },
+      self: { nodeId: this.nodeId, directoryId: this.store.advertisedId, bootId: this.bootId },
       listen,
       peers,
       ...(secret === undefined ? {} : { secret }),

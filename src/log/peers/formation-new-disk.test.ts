@@ -49,7 +49,7 @@ class Node {
     this.formation = new ClusterFormation({
       timers: this.#time,
       log: this.log,
-      self: { nodeId: asNodeId(1), directoryId: directory, presentId: present },
+      self: { nodeId: asNodeId(1), directoryId: directory, advertisedId: present },
       peers: [1, 2, 3].map((id) => ({ nodeId: asNodeId(id), host: 'h', port: id })),
       formed,
       lostDirectory: 'd1',
@@ -61,7 +61,7 @@ class Node {
           current,
           accept,
         },
-        takePlace: async (...place) => {
+        replaceLostDirectory: async (...place) => {
           this.places.push(place)
           if (this.placeFails) throw new Error('no room')
         },

@@ -53,10 +53,10 @@ class Founder {
     this.formation = new ClusterFormation({
       timers: this.#time,
       log: this.log,
-      self: { nodeId, directoryId: directory, presentId: directory },
+      self: { nodeId, directoryId: directory, advertisedId: directory },
       store: {
         replacedDirectories: { all: [], current: (voter) => voter, accept: () => Promise.resolve() },
-        takePlace: () => assert.fail('its directory is its own'),
+        replaceLostDirectory: () => assert.fail('its directory is its own'),
       },
       isWhole: () => true,
       onReplaced: () => assert.fail('nobody replaces it'),

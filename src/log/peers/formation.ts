@@ -46,10 +46,10 @@ export interface ClusterFormationOptions {
   readonly timers: Timers
   readonly log: Logger
   /**
-   * `presentId` is the id that the directory announces. After replacing a lost directory, it is the original
+   * `advertisedId` is the id that the directory announces. After replacing a lost directory, it is the original
    * `directoryId` plus a generation and a random part.
    */
-  readonly self: { readonly nodeId: NodeId } & Pick<Store, 'directoryId' | 'presentId'>
+  readonly self: { readonly nodeId: NodeId } & Pick<Store, 'directoryId' | 'advertisedId'>
   /** The nodes that found the cluster, this node included. */
   readonly peers: readonly PeerAddress[]
   /** If this table holds a member list, the list overrides `peers`, and this node never founds a new cluster. */
@@ -62,7 +62,7 @@ export interface ClusterFormationOptions {
   readonly lost?: boolean
   /** The permanently lost directory that this one is to replace, as named by an operator. */
   readonly lostDirectory?: string | undefined
-  readonly store: Pick<Store, 'replacedDirectories' | 'takePlace'>
+  readonly store: Pick<Store, 'replacedDirectories' | 'replaceLostDirectory'>
   /** True if none of this node's replicas is still recovering lost data (law R5). */
   readonly isWhole: () => boolean
   /** Called when this directory turns out to have been replaced by another. */
@@ -201,9 +201,9 @@ export class ClusterFormation {
 
   /** Detects that this node is running on a directory that has since been replaced. */
   #lookForSuccessor({ replaced }: FormationStatus): void {
-    const { directoryId, presentId } = this.#options.self
+    const { directoryId, advertisedId } = this.#options.self
     const later = replaced.find(
-      (id) => originalDirectoryId(id) === directoryId && directoryGeneration(id) > directoryGeneration(presentId),
+      (id) => originalDirectoryId(id) === directoryId && directoryGeneration(id) > directoryGeneration(advertisedId),
     )
     if (later !== undefined) this.#options.onReplaced(later)
   }
@@ -368,7 +368,7 @@ export class ClusterFormation {
     const { self, lostDirectory, store } = this.#options
     const step = nextDiskReplacementStep({
       nodeId: self.nodeId,
-      own: self.presentId,
+      own: self.advertisedId,
       voter,
       lost: lostDirectory,
       lossAccepted: this.#lossAccepted,
@@ -380,7 +380,7 @@ export class ClusterFormation {
     if (step.kind === 'ask') this.#replacementId = step.as
     if (step.kind !== 'accepted') return
     this.#adopting = true
-    store.takePlace(step.as, step.known).then(
+    store.replaceLostDirectory(step.as, step.known).then(
       () => this.#fail(new PlaceTaken(step.as)),
       (error: unknown) => this.#fail(new FormationError(`the new disk failed: ${String(error)}`)),
     )

@@ -58,7 +58,7 @@ import { logCallbacksOf } from './log-callbacks.ts'
 export class LocalStore implements Store {
   readonly directoryId: string
   /** The id that other nodes see. It differs from `directoryId` if this directory has replaced a lost one. */
-  readonly presentId: string
+  readonly advertisedId: string
   readonly replacedDirectories: ReplacedDirectories
   readonly levelAge: LatestLevelSupportTimer
   readonly generation: number
@@ -103,8 +103,8 @@ export class LocalStore implements Store {
     const onError = (error: unknown): unknown => host.fatal('storage failed', error)
     this.#env = env
     this.#options = options
-    this.presentId = opened.identity.directoryId
-    this.directoryId = originalDirectoryId(this.presentId)
+    this.advertisedId = opened.identity.directoryId
+    this.directoryId = originalDirectoryId(this.advertisedId)
     this.#identity = new IdentityFile(disk, options.directory, opened.identity)
     this.replacedDirectories = opened.replacedDirectories
     this.levelAge = opened.levelAge
@@ -205,11 +205,11 @@ export class LocalStore implements Store {
   }
 
   /** Makes this empty directory replace a lost one. The data loss marker goes first, so the new id never lacks it. */
-  async takePlace(presentId: string, known: readonly string[]): Promise<void> {
-    assert(this.#logs.size === 0, 'a directory that holds something takes no place')
+  async replaceLostDirectory(advertisedId: string, known: readonly string[]): Promise<void> {
+    assert(this.#logs.size === 0, 'only an empty directory replaces a lost one')
     await writeDataLossMarker(this.#env, this.#directory)
-    await this.replacedDirectories.accept([...known, presentId])
-    await this.#identity.replaceId(presentId)
+    await this.replacedDirectories.accept([...known, advertisedId])
+    await this.#identity.replaceId(advertisedId)
   }
 
   get level(): number {

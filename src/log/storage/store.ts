@@ -27,14 +27,14 @@ export interface Store {
    * The id announced to other nodes. It differs from `directoryId` if this directory replaced a lost one
    * (`base/directory-id.ts`).
    */
-  readonly presentId: string
+  readonly advertisedId: string
   /** The directories, on this node and others, that replaced lost ones. */
   readonly replacedDirectories: Pick<ReplacedDirectories, 'all' | 'current' | 'accept'>
   /**
    * Makes this empty directory the replacement of a lost one, marked as having possibly lost data (law R5). `known`
    * lists other replacement directories to record. Durable when it resolves, and effective from the next startup.
    */
-  takePlace(presentId: string, known: readonly string[]): Promise<void>
+  replaceLostDirectory(advertisedId: string, known: readonly string[]): Promise<void>
   /** The directory's feature level. No format of a higher level is written to it. */
   readonly level: number
   /**

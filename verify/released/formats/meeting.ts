@@ -146,7 +146,8 @@ const peers = format<readonly PeerAddress[]>({
       peers: list,
       timers: new FakeClock(),
       log: createLogger({ level: 'silent' }),
-      self: { nodeId: one, directoryId: 'x', presentId: 'x' },
+      // Release 0.8.0 calls it `presentId`.
+      self: { nodeId: one, directoryId: 'x', advertisedId: 'x', presentId: 'x' },
       formed: undefined,
       store: { replacedDirectories: { all: [] } },
       send: (_: number, body: Uint8Array) => said.push(body) > 0,

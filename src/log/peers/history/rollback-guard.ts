@@ -42,8 +42,8 @@ const LOG_INTERVAL_MS = 60_000
 /** What the server provides. `isRecovering` is true if every replica was a suspect when this process started. */
 export interface RollbackGuardSetup extends Pick<HistoryCheckOptions, 'isRecovering'> {
   readonly histories: HistoryStore
-  /** `presentId` is this directory's id. `writeBackTails` copies records from the journal to their segments. */
-  readonly store: Pick<Store, 'presentId' | 'level' | 'durableLsn' | 'writeBackTails' | 'logs'>
+  /** `writeBackTails` copies records from the journal to their segments. */
+  readonly store: Pick<Store, 'advertisedId' | 'level' | 'durableLsn' | 'writeBackTails' | 'logs'>
 }
 
 export interface RollbackGuardOptions extends RollbackGuardSetup {
@@ -119,7 +119,7 @@ export class RollbackGuard {
     this.#quietLog = new QuietLog({ clock: env.clock, log: env.log, intervalMs: LOG_INTERVAL_MS })
     assert(!histories.state.isRunOpen, "the last process's run is closed before this one meets a peer (law R16.1)")
     assert(histories.state.rollback?.stage !== 'detected', 'a rolled-back node starts only as a suspect (law R16.3)')
-    const self = { node: cluster.nodeId, directory: store.presentId }
+    const self = { node: cluster.nodeId, directory: store.advertisedId }
     const isPeer: HistoryCheckOptions['isPeer'] = ({ node, directory }) =>
       cluster.peers.includes(node) && cluster.isCurrentDirectory(directory)
     this.commits = new StoredCommits({ log: env.log, histories, store })

@@ -93,7 +93,7 @@ export class ScriptedCluster {
     const ids = [1, ...this.peers.map(({ nodeId }) => nodeId)].map(asNodeId)
     const formation = new ClusterFormation({
       ...env,
-      self: { nodeId: FIRST_NODE, directoryId: store.directoryId, presentId: store.presentId },
+      self: { nodeId: FIRST_NODE, directoryId: store.directoryId, advertisedId: store.advertisedId },
       store,
       isWhole: () => true,
       onReplaced: () => assert.fail('nobody replaces it'),

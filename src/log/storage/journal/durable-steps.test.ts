@@ -252,7 +252,7 @@ const SCENARIOS: readonly Scenario[] = [
     name: 'a new disk that takes the place of a lost one',
     prepare: async (world) => {
       const store = await world.open()
-      return () => store.takePlace('lost+1.new', ['other+1.x'])
+      return () => store.replaceLostDirectory('lost+1.new', ['other+1.x'])
     },
     steps: [...whole('suspect.json'), ...whole('replaced.json'), ...whole('chronik.json')],
   },
@@ -260,7 +260,7 @@ const SCENARIOS: readonly Scenario[] = [
     name: 'a directory that is whole again',
     prepare: async (world) => {
       const store = await world.open({ idleWritebackMs: 100_000 })
-      await world.do(store.takePlace('lost+1.new', []))
+      await world.do(store.replaceLostDirectory('lost+1.new', []))
       const log = createTestLog(store)
       await world.do(store.flush())
       await world.pass(100)

@@ -34,11 +34,11 @@ import { MemoryLog } from './memory-log.ts'
 
 export class MemoryStore implements Store {
   readonly directoryId = 'memory'
-  readonly presentId = 'memory'
+  readonly advertisedId = 'memory'
   readonly replacedDirectories = { all: [], current: (voter: string) => voter, accept: () => Promise.resolve() }
 
-  takePlace(): Promise<void> {
-    return Promise.reject(new Error('a store in memory takes no place'))
+  replaceLostDirectory(): Promise<void> {
+    return Promise.reject(new Error('a store in memory replaces no directory'))
   }
 
   readonly levelAge = { ms: 0, hasCoveredCopies: false, persistIfDue: () => Promise.resolve() }

@@ -288,8 +288,7 @@ function newFormation(
     store,
     membership,
     peers: founders,
-    // `presentId` is the id that peers are told. It differs from `directoryId` if this directory replaced a lost one.
-    self: { nodeId, directoryId: store.directoryId, presentId: store.presentId },
+    self: { nodeId, directoryId: store.directoryId, advertisedId: store.advertisedId },
     delay,
     lostDirectory: options.cluster?.lostDirectory,
     isWhole: () => isStoreIntact(store),

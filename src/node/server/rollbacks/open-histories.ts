@@ -37,11 +37,10 @@ export async function openHistories(
   closing.add('histories', () => histories.close())
   if (histories.state.isRunOpen) {
     // End the previous run at the journal's recovered position. After journal damage that is 0, so keep the stored one.
-    // `presentId` is the id under which peers know this directory.
-    const runs = histories.runsOf(store.presentId)
+    const runs = histories.runsOf(store.advertisedId)
     histories.setHistory({
       node: nodeId,
-      directory: store.presentId,
+      directory: store.advertisedId,
       runs: store.recoveredLsn === 0 ? runs : withLsn(runs, store.recoveredLsn),
     })
     histories.update({ isRunOpen: false })
