@@ -4,26 +4,21 @@
 import { usageError } from '#foundation/base/failure.ts'
 import { parseWholeNumber } from '#foundation/base/parse-options.ts'
 import { parsePointInTime } from '#foundation/base/text/point-in-time.ts'
-import { compareTopicPartitions, filterExistingPartitions, findGroup } from '#clients/client/admin/groups.ts'
-import { type OffsetResetTarget, planOffsetReset } from '#clients/client/admin/offset-reset.ts'
-import { describeTopics } from '#clients/client/admin/topics.ts'
-import { KafkaError } from '#clients/client/client-error.ts'
-import type { Cluster } from '#clients/client/cluster.ts'
+import { ActiveGroupError, compareTopicPartitions } from '#clients/client/admin/groups.ts'
 import {
-  commitOffsets,
-  type CommittedOffset,
-  fetchCommitted,
-  NON_MEMBER_COMMITTER,
-} from '#clients/client/consumer/group-offsets.ts'
-import { Coordinator } from '#clients/client/coordinator.ts'
-import { clientPartitionKey, type TopicPartition } from '#clients/client/partition-offsets.ts'
-import { ErrorCode } from '#foundation/protocol/error-codes.ts'
+  NoOffsetToShiftError,
+  type OffsetReset,
+  type OffsetResetTarget,
+  planOffsetReset,
+} from '#clients/client/admin/offset-reset.ts'
+import type { Cluster } from '#clients/client/cluster.ts'
+import type { CommittedOffset } from '#clients/client/consumer/group-offsets.ts'
+import { parseTopicSelection } from '#commands/cli-common/topic-selection.ts'
 import type { CliContext } from '#commands/cli-common/cli-context.ts'
 import { CsvParser } from '#commands/cli/produce/csv.ts'
 import { textOfFile } from '#commands/cli-common/text-encoding.ts'
 import { exactlyOneOf, parseSignedNumber, refuseWith } from './options.ts'
 import { type ToolColumn, fixed, growing, printLines, tableLines } from './output.ts'
-import { partitionName } from '#foundation/base/text/partition-name.ts'
 
 const FLAGS = ['toEarliest', 'toLatest', 'toCurrent'] as const
 const VALUES = ['toOffset', 'shiftBy', 'toDatetime', 'byDuration', 'fromFile'] as const
@@ -38,7 +33,7 @@ export interface ResetOptions
 }
 
 type GroupOffset = CommittedOffset & { readonly groupId: string }
-type Target = OffsetResetTarget | 'current' | { readonly file: readonly GroupOffset[] }
+type Target = OffsetResetTarget | { readonly file: readonly GroupOffset[] }
 
 /** Checks the options, and returns the reset to run once connected. */
 export async function prepareReset(
@@ -53,34 +48,29 @@ export async function prepareReset(
     context.say('WARN: No action will be performed as the --execute option is missing.')
   return async (cluster, groupIds) => {
     // Plan for all groups first, so that a mistake in the options changes none.
-    const rows: GroupOffset[] = []
+    const resets = new Map<string, OffsetReset>()
+    const printError = (text: string) => printLines(context, ['', `Error: ${text}`])
     for (const groupId of groupIds) {
-      const { state = 'Empty' } = (await findGroup(cluster, groupId)) ?? {}
-      if (state !== 'Empty') {
-        await printLines(context, [
-          '',
-          `Error: Assignments can only be reset if the group '${groupId}' is inactive, but the current state is ${state}.`,
-        ])
-      } else if (
-        typeof target === 'object' &&
-        'file' in target &&
-        !target.file.some((row) => row.groupId === groupId)
-      ) {
-        await printLines(context, ['', `Error: No reset plan for group ${groupId} found.`])
-      } else {
-        const offsets = await newOffsets(cluster, groupId, options.topic, target)
-        rows.push(...offsets.toSorted(compareTopicPartitions).map((row) => ({ ...row, groupId })))
+      const isFile = typeof target === 'object' && 'file' in target
+      const to = isFile ? { offsets: target.file.filter((row) => row.groupId === groupId) } : target
+      const topics = isFile ? undefined : options.topic?.map(parseTopicSelection)
+      try {
+        // Like Kafka's tool, this one never resets a share group.
+        const reset = await planOffsetReset(cluster, { groupId, topics, to, isShare: false })
+        if (isFile && reset.offsets.length === 0) await printError(`No reset plan for group ${groupId} found.`)
+        resets.set(groupId, reset)
+      } catch (error) {
+        if (error instanceof NoOffsetToShiftError) throw usageError(error.message)
+        if (!(error instanceof ActiveGroupError)) throw error
+        await printError(
+          `Assignments can only be reset if the group '${groupId}' is inactive, but the current state is ${error.group.state}.`,
+        )
       }
     }
-    for (const [groupId, offsets] of options.execute ? Map.groupBy(rows, (row) => row.groupId) : []) {
-      await commitOffsets(
-        new Coordinator(cluster, groupId),
-        groupId,
-        offsets,
-        NON_MEMBER_COMMITTER,
-        cluster.requestTimeoutMs,
-      )
-    }
+    if (options.execute) for (const reset of resets.values()) await reset.commit()
+    const rows = [...resets].flatMap(([groupId, { offsets }]) =>
+      offsets.toSorted(compareTopicPartitions).map((row) => ({ ...row, groupId, offset: row.to })),
+    )
     await printLines(
       context,
       options.export ? [...csvLines(rows, options.group?.length !== 1), ''] : ['', ...tableLines(COLUMNS, rows)],
@@ -151,60 +141,4 @@ function parsePlan(text: string, path: string, groups: readonly string[] = []): 
       throw usageError(`${place}: give group,topic,partition,offset; with one --group, the group may be left out`)
     return { groupId, topic, partition: parseWholeNumber(partition, place), offset: parseSignedNumber(offset, place) }
   })
-}
-
-/** Expands `name` or `name:0,1`. Throws KafkaError if a topic without a list does not exist. */
-export async function partitionsOfTopicOption(cluster: Cluster, text: string): Promise<TopicPartition[]> {
-  const [topic = '', ...list] = text.split(':')
-  if (list.length > 0)
-    return list
-      .join(':')
-      .split(',')
-      .map((number) => ({ topic, partition: parseWholeNumber(number, `--topic ${text}`) }))
-  const [found] = await describeTopics(cluster, [topic])
-  return found!.partitions.map(({ partition }) => ({ topic, partition }))
-}
-
-async function newOffsets(
-  cluster: Cluster,
-  groupId: string,
-  topics: readonly string[] | undefined,
-  target: Target,
-): Promise<CommittedOffset[]> {
-  if (typeof target === 'object' && 'file' in target) {
-    const wanted = await checkedPartitions(
-      cluster,
-      target.file.filter((row) => row.groupId === groupId),
-    )
-    // A shift by 0 from the file's offsets keeps them within the log.
-    const planned = await planOffsetReset(cluster, wanted, wanted, { shiftBy: 0 })
-    return planned.map(({ topic, partition, to }) => ({ topic, partition, offset: to! }))
-  }
-  const committed = await fetchCommitted(new Coordinator(cluster, groupId), groupId, null, cluster.requestTimeoutMs)
-  const named = topics && (await Promise.all(topics.map((text) => partitionsOfTopicOption(cluster, text)))).flat()
-  const partitions = await (named === undefined
-    ? filterExistingPartitions(cluster, committed)
-    : checkedPartitions(cluster, named))
-  const planned = await planOffsetReset(cluster, committed, partitions, target === 'current' ? 'latest' : target)
-  return planned.map(({ topic, partition, from, to }) => {
-    if (to === null)
-      throw usageError(`cannot shift the offset of ${topic}-${partition}, because the group has committed none`)
-    return { topic, partition, offset: target === 'current' ? (from ?? to) : to }
-  })
-}
-
-/** Returns each partition once, or throws KafkaError if some don't exist. */
-async function checkedPartitions<T extends TopicPartition>(cluster: Cluster, partitions: readonly T[]): Promise<T[]> {
-  const existing = await filterExistingPartitions(cluster, partitions)
-  const missing = partitions
-    .filter((partition) => !existing.includes(partition))
-    .map(partitionName)
-    .join()
-  if (missing !== '')
-    throw new KafkaError(
-      ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
-      'reset offsets',
-      `The partitions "${missing}" do not exist`,
-    )
-  return [...new Map(partitions.map((partition) => [clientPartitionKey(partition), partition])).values()]
 }

@@ -6,14 +6,16 @@ import { usageError } from '#foundation/base/failure.ts'
 import { parseWholeNumber } from '#foundation/base/parse-options.ts'
 import type { ListedGroup } from '#clients/client/admin/group-list.ts'
 import { compareTopicPartitions, deleteGroup, deleteGroupOffsets, listAllGroups } from '#clients/client/admin/groups.ts'
+import { describeTopics } from '#clients/client/admin/topics.ts'
 import { KafkaError } from '#clients/client/client-error.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
 import type { TopicPartition } from '#clients/client/partition-offsets.ts'
 import type { CliContext } from '#commands/cli-common/cli-context.ts'
 import { collectRepeatedOption } from '#commands/cli-common/connect/cluster-access.ts'
+import { parseTopicSelection } from '#commands/cli-common/topic-selection.ts'
 import { addToolConnectionOptions, type ToolConnectionOptions, withToolConnection } from './connection.ts'
 import { printGroupTables, VIEWS } from './groups-describe.ts'
-import { partitionsOfTopicOption, prepareReset, RESET_OPTIONS, type ResetOptions } from './groups-reset.ts'
+import { prepareReset, RESET_OPTIONS, type ResetOptions } from './groups-reset.ts'
 import { exactlyOneOf, refuseWith, toolWithoutOperands } from './options.ts'
 import { type ToolColumn, exceptionText, fixed, growing, printLines, reasonText, tableLines } from './output.ts'
 
@@ -174,8 +176,12 @@ async function deleteOffsets(cluster: Cluster, groupId: string, topics: readonly
   type Row = TopicPartition & { readonly refusal: KafkaError | undefined }
   const rows: Row[] = []
   const partitions: TopicPartition[] = []
-  for (const topic of topics) {
-    const refusal = await refusalOf(partitionsOfTopicOption(cluster, topic).then((found) => partitions.push(...found)))
+  for (const { name: topic, partitions: listed } of topics.map(parseTopicSelection)) {
+    const select = async (): Promise<void> => {
+      const indexes = listed ?? (await describeTopics(cluster, [topic]))[0]!.partitions.keys()
+      for (const partition of indexes) partitions.push({ topic, partition })
+    }
+    const refusal = await refusalOf(select())
     if (refusal !== undefined) rows.push({ topic, partition: -1, refusal })
   }
   let verdict = `Request succeeded for deleting offsets from group ${groupId}.`

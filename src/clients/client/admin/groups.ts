@@ -19,7 +19,22 @@ import {
 } from '../partition-offsets.ts'
 import { makeRetrySafe } from './repeated-change.ts'
 import { retryKafkaRequest } from '../retrying.ts'
-import type { SharePartitionProgress } from '../share/admin-share-offsets.ts'
+import { findShareOffsets, type SharePartitionProgress } from '../share/admin-share-offsets.ts'
+
+export interface TopicSelection {
+  readonly name: string
+  /** Undefined means all partitions. */
+  readonly partitions: readonly number[] | undefined
+}
+
+export class ActiveGroupError extends KafkaError {
+  readonly group: DescribedGroup
+  constructor(group: DescribedGroup) {
+    const advice = 'stop its consumers before resetting its offsets'
+    super(ErrorCode.NON_EMPTY_GROUP, `group ${group.groupId} has members`, advice)
+    this.group = group
+  }
+}
 
 export interface GroupPartitionLag extends TopicPartition {
   /**
@@ -93,6 +108,24 @@ export async function findGroup(
     if (error instanceof KafkaError && error.error === 'GROUP_ID_NOT_FOUND') return undefined
     throw error
   }
+}
+
+/** Like `findGroup`, but throws ActiveGroupError if the group has members, or one is joining. */
+export async function findInactiveGroup(cluster: Cluster, groupId: string): Promise<DescribedGroup | undefined> {
+  const group = await findGroup(cluster, groupId)
+  if (group !== undefined && (group.members.length > 0 || group.state !== 'Empty')) throw new ActiveGroupError(group)
+  return group
+}
+
+/** A share group's start offsets, or another group's committed offsets in `partitions`, by default in all. */
+export async function fetchGroupOffsets(
+  cluster: Cluster,
+  groupId: string,
+  isShare: boolean,
+  partitions: readonly TopicPartition[] | null = null,
+): Promise<(TopicPartition & { readonly offset: number | null })[]> {
+  if (!isShare) return fetchCommitted(new Coordinator(cluster, groupId), groupId, partitions, cluster.requestTimeoutMs)
+  return (await findShareOffsets(cluster, groupId)).map((progress) => ({ ...progress, offset: progress.startOffset }))
 }
 
 /**

@@ -1,12 +1,16 @@
 // `chronik group delete-offsets`: makes a group forget topics that it no longer reads, so that they add no lag.
 
 import { Command } from 'commander'
-import { compareTopicPartitions, deleteGroupOffsets, findGroup } from '#clients/client/admin/groups.ts'
+import {
+  compareTopicPartitions,
+  deleteGroupOffsets,
+  fetchGroupOffsets,
+  findGroup,
+  type TopicSelection,
+} from '#clients/client/admin/groups.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
-import { fetchCommitted } from '#clients/client/consumer/group-offsets.ts'
-import { Coordinator } from '#clients/client/coordinator.ts'
 import type { TopicPartition } from '#clients/client/partition-offsets.ts'
-import { findShareOffsets, removeShareOffsets } from '#clients/client/share/admin-share-offsets.ts'
+import { removeShareOffsets } from '#clients/client/share/admin-share-offsets.ts'
 import type { CliContext } from '#commands/cli-common/cli-context.ts'
 import {
   type KafkaConnectionOptions,
@@ -22,7 +26,8 @@ import { Failure, usageError } from '#foundation/base/failure.ts'
 import { partitionName } from '#foundation/base/text/partition-name.ts'
 import { escapeControlCharacters } from '#foundation/base/text/visible-text.ts'
 import { ErrorCode, errorMessage } from '#foundation/protocol/error-codes.ts'
-import { groupHasMembersFailure, parseTopicSelection, type TopicSelection } from './group-reset.ts'
+import { parseTopicSelection } from '#commands/cli-common/topic-selection.ts'
+import { groupHasMembersFailure } from './group-reset.ts'
 
 interface Flags extends KafkaConnectionOptions {
   readonly topic: readonly string[]
@@ -55,7 +60,7 @@ export function deleteOffsetsCommand(getContext: () => CliContext): Command {
         }
         if (isShare && group.members.length > 0)
           throw groupHasMembersFailure(context, options, group, 'delete its offsets')
-        const offsets = selectOffsets(await readOffsets(cluster, groupId, isShare), topics)
+        const offsets = selectOffsets(await fetchGroupOffsets(cluster, groupId, isShare), topics)
         const rows = offsets.map(({ topic, partition, offset }) => [topic, partition, offset ?? ''])
         await context.output.write(textTable(['topic', 'partition', 'offset'], rows))
         const what = `${plural(offsets.length, 'offset')} of group ${name}`
@@ -66,11 +71,6 @@ export function deleteOffsetsCommand(getContext: () => CliContext): Command {
         context.say(`deleted ${what}`)
       })
     })
-}
-
-async function readOffsets(cluster: Cluster, groupId: string, isShare: boolean): Promise<readonly GroupOffset[]> {
-  if (!isShare) return fetchCommitted(new Coordinator(cluster, groupId), groupId, null, cluster.requestTimeoutMs)
-  return (await findShareOffsets(cluster, groupId)).map((progress) => ({ ...progress, offset: progress.startOffset }))
 }
 
 /** Fails if a topic or partition has no offset, because it was probably mistyped. */

@@ -2,22 +2,18 @@
 // without --execute.
 
 import { Command } from 'commander'
-import { compareTopicPartitions, describeGroup, filterExistingPartitions } from '#clients/client/admin/groups.ts'
+import { ActiveGroupError, compareTopicPartitions, type TopicSelection } from '#clients/client/admin/groups.ts'
 import type { DescribedGroup } from '#clients/client/admin/group-descriptions.ts'
 import { describeTopics } from '#clients/client/admin/topics.ts'
-import { KafkaError } from '#clients/client/client-error.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
 import { checkMayCommit } from '#clients/client/admin/commit-authorization.ts'
-import { Coordinator } from '#clients/client/coordinator.ts'
 import {
-  commitOffsets,
-  type CommittedOffset,
-  fetchCommitted,
-  NON_MEMBER_COMMITTER,
-} from '#clients/client/consumer/group-offsets.ts'
-import { type PlannedOffsetReset, planOffsetReset, type OffsetResetTarget } from '#clients/client/admin/offset-reset.ts'
-import type { TopicPartition } from '#clients/client/partition-offsets.ts'
-import { findShareOffsets, resetShareOffsets } from '#clients/client/share/admin-share-offsets.ts'
+  NoOffsetToShiftError,
+  type OffsetResetTarget,
+  planOffsetReset,
+  UnknownPartitionsError,
+} from '#clients/client/admin/offset-reset.ts'
+import { parseTopicSelection } from '#commands/cli-common/topic-selection.ts'
 import { formatLocalTime } from '#foundation/env/node/dates.ts'
 import { plural } from '#commands/cli-common/terminal/amounts.ts'
 import { parseWholeNumber } from '#foundation/base/parse-options.ts'
@@ -100,26 +96,33 @@ export function resetOffsetsCommand(getContext: () => CliContext): Command {
         context.say(`target: the first record at or after ${formatLocalTime(to.timestampMs)}`)
       }
       await withCluster(context, options, async (cluster) => {
-        const requireEmpty = () => emptyGroup(context, options, cluster, groupId)
-        const group = await requireEmpty()
-        const store = storeOf(cluster, groupId, group, options)
-        const current = await store.read()
-        const partitions = await partitionsOf(cluster, groupId, topics, current)
-        const planned = await planOffsetReset(cluster, current, partitions, to)
-        const offsets = planned.map((partition) => ({ ...partition, offset: offsetOf(partition) }))
+        const explain = async (error: unknown) => {
+          throw await failureOf(context, options, cluster, error)
+        }
+        const reset = await planOffsetReset(cluster, { groupId, topics, to, isShare: options.share }).catch(explain)
+        const { group } = reset
+        const planned = reset.offsets.toSorted(compareTopicPartitions)
+        if (planned.length === 0) {
+          throw new Failure(
+            `group ${escapeControlCharacters(groupId)} has no committed offsets; name its topics with --topic`,
+          )
+        }
         const isStateful = group?.type === 'streams' && (group.internalTopics ?? []).length > 0
-        if (isStateful && planned.some(({ from, to }) => from !== null && to !== null && to < from)) {
+        if (isStateful && planned.some(({ from, to }) => from !== null && to < from)) {
           context.say(`warning: ${STREAMS_RISK}`)
           if (options.execute === true && options.yes !== true) {
             const question = 'Read the records again with the present state?'
             await confirm(context, { question, command: self, nothing: 'nothing was changed', ifUnanswered: 'stops' })
           }
         }
-        if (options.execute === true) await commit(store, offsets, requireEmpty)
+        if (options.execute === true) await reset.commit().catch(explain)
         await context.output.write(
           options.json === true
             ? `${JSON.stringify({ groupId, executed: options.execute === true, offsets: planned })}\n`
-            : tableOf(planned),
+            : textTable(
+                ['topic', 'partition', 'committed', 'new', 'end'],
+                planned.map(({ topic, partition, from, to, end }) => [topic, partition, from ?? '-', to, end]),
+              ),
         )
         if (options.execute !== true) {
           await checkMayCommit(cluster, groupId, [...new Set(planned.map(({ topic }) => topic))])
@@ -158,12 +161,6 @@ function shiftOf(text: string): number {
   throw usageError(`--shift-by: ${text} is not a whole number`)
 }
 
-export interface TopicSelection {
-  readonly name: string
-  /** Undefined means all partitions. */
-  readonly partitions: readonly number[] | undefined
-}
-
 /** Returns undefined for --all-topics, which means all topics for which the group has committed offsets. */
 function topicsOf({ topic = [], allTopics }: Flags): readonly TopicSelection[] | undefined {
   if ((allTopics === true) === topic.length > 0) {
@@ -173,59 +170,19 @@ function topicsOf({ topic = [], allTopics }: Flags): readonly TopicSelection[] |
   return topic.map(parseTopicSelection)
 }
 
-export function parseTopicSelection(text: string): TopicSelection {
-  const [name = '', list] = text.split(':')
-  return { name, partitions: list?.split(',').map((index) => parseWholeNumber(index, '--topic')) }
-}
-
-/** Describes the group, and fails if it has members. Returns undefined if the group does not exist. */
-async function emptyGroup(
-  context: CliContext,
-  options: Flags,
-  cluster: Cluster,
-  groupId: string,
-): Promise<DescribedGroup | undefined> {
-  try {
-    const group = await describeGroup(cluster, groupId)
-    if (group.members.length > 0) throw groupHasMembersFailure(context, options, group, 'reset its offsets')
-    return group.state === 'Dead' ? undefined : group
-  } catch (error) {
-    // A missing group is not an error, because offsets may be set before a group is first used.
-    if (!(error instanceof KafkaError) || error.error !== 'GROUP_ID_NOT_FOUND') throw error
-    return undefined
+/** Words a refused reset in terms of this command. */
+async function failureOf(context: CliContext, options: Flags, cluster: Cluster, error: unknown): Promise<unknown> {
+  if (error instanceof ActiveGroupError)
+    return groupHasMembersFailure(context, options, error.group, 'reset its offsets')
+  if (error instanceof NoOffsetToShiftError) {
+    return new Failure(
+      `--shift-by needs a committed offset, and ${error.partition} has none; use one of the --to-… options`,
+    )
   }
-}
-
-/** The committed offsets of a consumer group, or the start offsets of a share group. */
-interface OffsetStore {
-  read(): Promise<readonly CommittedOffset[]>
-  write(offsets: readonly CommittedOffset[]): Promise<void>
-}
-
-function storeOf(
-  cluster: Cluster,
-  groupId: string,
-  group: DescribedGroup | undefined,
-  { share = false }: Flags,
-): OffsetStore {
-  if (share && group !== undefined && group.type !== 'share') {
-    throw new Failure(`${escapeControlCharacters(groupId)} is a ${group.type} group, not a share group`)
-  }
-  if (share || group?.type === 'share') {
-    return {
-      read: async () =>
-        (group === undefined ? [] : await findShareOffsets(cluster, groupId)).flatMap(
-          ({ topic, partition, startOffset: offset }) => (offset === null ? [] : [{ topic, partition, offset }]),
-        ),
-      write: (offsets) => resetShareOffsets(cluster, groupId, offsets),
-    }
-  }
-  const coordinator = new Coordinator(cluster, groupId)
-  const timeoutMs = cluster.requestTimeoutMs
-  return {
-    read: () => fetchCommitted(coordinator, groupId, null, timeoutMs),
-    write: (offsets) => commitOffsets(coordinator, groupId, offsets, NON_MEMBER_COMMITTER, timeoutMs),
-  }
+  if (!(error instanceof UnknownPartitionsError)) return error
+  const { topic, partition } = error.partitions[0]!
+  const { partitions } = (await describeTopics(cluster, [topic]))[0]!
+  return new Failure(`${topic} has no partition ${partition}; it has partitions 0 to ${partitions.length - 1}`)
 }
 
 /** Builds the error for a group that still has members. `what` names the refused action, such as "delete it". */
@@ -241,64 +198,5 @@ export function groupHasMembersFailure(
   return new Failure(
     `group ${escapeControlCharacters(groupId)} has ${plural(members.length, 'member')}${where}; stop its consumers before you ${what} ` +
       `(${suggestedCommand(context, options, 'group describe', groupId)} lists them; a killed consumer remains until ${timeout} expires)`,
-  )
-}
-
-async function partitionsOf(
-  cluster: Cluster,
-  groupId: string,
-  topics: readonly TopicSelection[] | undefined,
-  committed: readonly CommittedOffset[],
-): Promise<readonly TopicPartition[]> {
-  if (topics === undefined) {
-    const existing = await filterExistingPartitions(cluster, committed)
-    if (existing.length > 0) return existing.toSorted(compareTopicPartitions)
-    throw new Failure(
-      `group ${escapeControlCharacters(groupId)} has no committed offsets; name its topics with --topic`,
-    )
-  }
-  const names = [...new Set(topics.map(({ name }) => name))]
-  const described = await describeTopics(cluster, names)
-  const counts = new Map(described.map((topic) => [topic.name, topic.partitions.length]))
-  const chosen = new Map<string, TopicPartition>()
-  for (const { name, partitions } of topics) {
-    const count = counts.get(name) ?? 0
-    for (const partition of partitions ?? Array.from({ length: count }).keys()) {
-      if (partition >= count) {
-        throw new Failure(`${name} has no partition ${partition}; it has partitions 0 to ${count - 1}`)
-      }
-      chosen.set(`${name} ${partition}`, { topic: name, partition })
-    }
-  }
-  return [...chosen.values()].toSorted(compareTopicPartitions)
-}
-
-/** Returns the planned offset. Throws if --shift-by was given and the partition has no committed offset to shift. */
-function offsetOf({ topic, partition, to }: PlannedOffsetReset): number {
-  if (to !== null) return to
-  throw new Failure(
-    `--shift-by needs a committed offset, and ${topic}-${partition} has none; use one of the --to-… options`,
-  )
-}
-
-async function commit(
-  store: OffsetStore,
-  offsets: readonly CommittedOffset[],
-  requireEmpty: () => Promise<unknown>,
-): Promise<void> {
-  try {
-    await store.write(offsets)
-  } catch (error) {
-    // The commit may have failed because a member joined meanwhile. Check again, so that the user gets that clearer
-    // error.
-    await requireEmpty()
-    throw error
-  }
-}
-
-function tableOf(planned: readonly PlannedOffsetReset[]): string {
-  return textTable(
-    ['topic', 'partition', 'committed', 'new', 'end'],
-    planned.map(({ topic, partition, from, to, end }) => [topic, partition, from ?? '-', to ?? '-', end]),
   )
 }

@@ -3,13 +3,10 @@
 // A group's progress is its coordinator's assessment of its lag. It gives each partition a status, such as stuck, and
 // its cause. Requests for the progress use a separate client lane, because they may wait for other nodes.
 
-import { assert } from '#foundation/base/assert.ts'
 import { deleteGroup, findGroup } from '#clients/client/admin/groups.ts'
-import { offsetAfterReset, type OffsetResetTarget } from '#clients/client/admin/offset-reset.ts'
+import { type OffsetResetTarget, planOffsetReset, type ResetLookup } from '#clients/client/admin/offset-reset.ts'
 import { Coordinator } from '#clients/client/coordinator.ts'
-import { commitOffsets, fetchCommitted, NON_MEMBER_COMMITTER } from '#clients/client/consumer/group-offsets.ts'
 import { clientPartitionKey, type TopicPartition } from '#clients/client/partition-offsets.ts'
-import { findShareOffsets, resetShareOffsets } from '#clients/client/share/admin-share-offsets.ts'
 import { Turns } from '#foundation/env/turns.ts'
 import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '#foundation/security/acls/acl-operations.ts'
 import { type GroupProgress, summarizeProgress, withVerdicts } from '#foundation/base/features/group-progress.ts'
@@ -68,38 +65,12 @@ export const groupHandlers: Handlers<Operations> = {
     if (!may(AclOperation.read, AclResource.topic, body.topic)) {
       throw authorizationError(AclOperation.read, AclResource.topic, body.topic)
     }
-    const { cluster, readOnly } = context.kafka
-    const coordinator = new Coordinator(cluster, id)
-    const group = await findGroup(readOnly, id)
-    if (group !== undefined && group.members.length > 0) {
-      throw new ApiError('NON_EMPTY_GROUP', `group ${id} has members; stop its consumers before resetting its offsets`)
-    }
-    const { topic, dryRun } = body
     const partitions = partitionsOf(body)
-    requirePartitionsExist(context, topic, partitions ?? [])
-    const wanted =
-      partitions === undefined
-        ? allPartitions(context, topic)
-        : [...new Set(partitions)].map((partition) => ({ topic, partition }))
-    const timeoutMs = cluster.requestTimeoutMs
-    const isShare = group?.type === 'share'
-    const current = isShare
-      ? (await findShareOffsets(readOnly, id)).map((partition) => ({ ...partition, offset: partition.startOffset }))
-      : await fetchCommitted(coordinator, id, wanted, timeoutMs)
-    const before = new Map(current.map((partition) => [clientPartitionKey(partition), partition.offset]))
-    const targets = await targetsOf(context, wanted, body.to)
-    // Commit in batches, so that no request blocks the coordinator for long. Retrying is safe.
-    for (let at = 0; at < targets.length && !dryRun; at += COMMITTED_AT_ONCE) {
-      const some = targets.slice(at, at + COMMITTED_AT_ONCE)
-      if (isShare) await resetShareOffsets(cluster, id, some)
-      else await commitOffsets(coordinator, id, some, NON_MEMBER_COMMITTER, timeoutMs)
-    }
-    const offsets = targets.map(({ offset, ...at }) => ({
-      ...at,
-      from: before.get(clientPartitionKey(at)) ?? null,
-      to: offset,
-    }))
-    return { offsets }
+    requirePartitionsExist(context, body.topic, partitions ?? [])
+    const request = { groupId: id, topics: [{ name: body.topic, partitions }], to: targetOf(body) }
+    const reset = await planOffsetReset(context.kafka.cluster, request, nodeLookup(context))
+    if (!body.dryRun) await reset.commit(COMMITTED_AT_ONCE)
+    return { offsets: reset.offsets.map(({ topic, partition, from, to }) => ({ topic, partition, from, to })) }
   },
 }
 
@@ -138,6 +109,7 @@ async function readersOf(
   }
 }
 
+/** So that no request blocks the coordinator for long. */
 const COMMITTED_AT_ONCE = 500
 
 async function detailOf(context: ApiContext, id: string, may: IsAuthorized): Promise<GroupDetail> {
@@ -218,32 +190,27 @@ function partitionsOf({ to, partitions }: Reset): readonly number[] | undefined 
   throw new ApiError('BAD_REQUEST', 'name each partition once in "to.offsets", and omit "partitions"')
 }
 
-async function targetsOf(
-  context: ApiContext,
-  partitions: readonly TopicPartition[],
-  to: Reset['to'],
-): Promise<(TopicPartition & { readonly offset: number })[]> {
-  const timeMs = typeof to === 'object' && 'time' in to ? parseRequestTimestamp(to.time, 'to.time') : undefined
-  const [extents, atTime] = await retryUntilAllLeadersRespond(context, partitions.length, () =>
-    Promise.all([
-      fetchPartitionOffsetBounds(context, partitions),
-      timeMs === undefined ? undefined : fetchOffsetsAtTime(context, partitions, timeMs),
-    ]),
-  )
-  const listed = typeof to === 'object' && 'offsets' in to ? to.offsets : []
-  const offsets = new Map(listed.map(({ partition, offset }) => [partition, offset]))
-  const targetIn = ({ partition }: TopicPartition): OffsetResetTarget => {
-    if (typeof to === 'string' || 'offset' in to) return to
-    return timeMs === undefined ? { offset: offsets.get(partition)! } : { timestampMs: timeMs }
-  }
-  return partitions.map((at) => {
-    const extent = extents.get(clientPartitionKey(at))
-    const found = atTime?.get(clientPartitionKey(at))
-    if (extent === undefined || (atTime !== undefined && found === undefined)) {
-      throw noLeaderError(at)
-    }
-    const offset = offsetAfterReset(targetIn(at), null, { start: extent.logStart, end: extent.end, atTime: found })
-    assert(offset !== null, 'only a shift needs a committed offset')
-    return { ...at, offset }
-  })
+function targetOf({ topic, to }: Reset): OffsetResetTarget {
+  if (typeof to === 'string' || 'offset' in to) return to
+  if ('time' in to) return { timestampMs: parseRequestTimestamp(to.time, 'to.time') }
+  return { offsets: to.offsets.map((listed) => ({ ...listed, topic })) }
 }
+
+/** These lookups are for no single caller, and only describe (law R19.2). */
+const nodeLookup = (context: ApiContext): ResetLookup => ({
+  cluster: context.kafka.readOnly,
+  partitionCount: async (topic) => allPartitions(context, topic).length,
+  async logOffsets(partitions, timeMs) {
+    const [bounds, times] = await retryUntilAllLeadersRespond(context, partitions.length, () =>
+      Promise.all([
+        fetchPartitionOffsetBounds(context, partitions),
+        timeMs === undefined ? undefined : fetchOffsetsAtTime(context, partitions, timeMs),
+      ]),
+    )
+    return partitions.map((at) => {
+      const [log, atTime] = [bounds.get(clientPartitionKey(at)), times?.get(clientPartitionKey(at))]
+      if (log === undefined || (times !== undefined && atTime === undefined)) throw noLeaderError(at)
+      return { start: log.logStart, end: log.end, atTime }
+    })
+  },
+})
