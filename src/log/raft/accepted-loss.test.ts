@@ -27,7 +27,7 @@ const whole = (end: number): ReplicaLossState => ({
   term: term(4),
   suspect: false,
   led: false,
-  torso: false,
+  isIncomplete: false,
   end: at(4, end),
 })
 const lost = (end = 0): ReplicaLossState => ({ ...whole(end), suspect: true })
@@ -63,8 +63,8 @@ test('only as many suspects are cleared as a majority needs: the longest logs fi
 })
 
 test('R10: an incomplete log after a reset counts as empty, and is discarded first if it could lead', () => {
-  const [torso, longer] = [new SingleReplicaHarness({ end: 6 }), new SingleReplicaHarness({ end: 4 })]
-  const said = lossStateOf(torso.raft, stored(torso.raft, 7))
+  const [incomplete, longer] = [new SingleReplicaHarness({ end: 6 }), new SingleReplicaHarness({ end: 4 })]
+  const said = lossStateOf(incomplete.raft, stored(incomplete.raft, 7))
   const all = lossStateOf(longer.raft, stored(longer.raft))
   assert.deepEqual(cleared({ ...said, suspect: true }, { ...all, suspect: true }, whole(0)), [2])
   assert.deepEqual(cleared(said, { ...all, suspect: true }, lost()), [1])
@@ -103,11 +103,12 @@ test('no events go to a suspect whose log is not yet durable, because a crash co
 })
 
 test('R10: a suspect first discards a log that ends below its removed tombstones', () => {
-  const torso = new SingleReplicaHarness({ suspect: true, end: 6 })
-  const shape = stored(torso.raft, 7)
-  assert.deepEqual(lossStateOf(torso.raft, shape).end, at(1, 0))
-  for (const event of buildDataLossAcceptEvents(torso.raft, shape, { term: term(2), ...HERE })) torso.step(event)
-  assert.deepEqual([torso.raft.suspect, torso.raft.end, torso.raft.term], [true, at(1, 0), 2])
+  const incomplete = new SingleReplicaHarness({ suspect: true, end: 6 })
+  const shape = stored(incomplete.raft, 7)
+  assert.deepEqual(lossStateOf(incomplete.raft, shape).end, at(1, 0))
+  for (const event of buildDataLossAcceptEvents(incomplete.raft, shape, { term: term(2), ...HERE }))
+    incomplete.step(event)
+  assert.deepEqual([incomplete.raft.suspect, incomplete.raft.end, incomplete.raft.term], [true, at(1, 0), 2])
 })
 
 test('R5.12: an intact replica below its floor keeps its log if the order has a floor or voters, and else discards it', () => {

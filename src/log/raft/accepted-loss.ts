@@ -22,7 +22,7 @@ export interface ReplicaLossState {
    * if it was reset and has not yet been refilled up to the offset below which compaction removed tombstones (law R10),
    * because other replicas would have to reset their own logs to follow it.
    */
-  readonly torso: boolean
+  readonly isIncomplete: boolean
   /** The floor of an intact replica whose log is usable but ends below it. */
   readonly floor?: Position | undefined
 }
@@ -47,8 +47,10 @@ export interface LogDurabilityState {
 export function lossStateOf(core: Core, stored: LogDurabilityState): ReplicaLossState {
   const { term, suspect, leader, end, logStart, floor } = core
   const state = { term, suspect, led: leader !== undefined }
-  if (isUnusable(core, stored)) return { ...state, end: { epoch: end.epoch, offset: logStart }, torso: true }
-  return isIntactBelowFloor(core) ? { ...state, end, torso: true, floor } : { ...state, end, torso: false }
+  if (isUnusable(core, stored)) return { ...state, end: { epoch: end.epoch, offset: logStart }, isIncomplete: true }
+  return isIntactBelowFloor(core)
+    ? { ...state, end, isIncomplete: true, floor }
+    : { ...state, end, isIncomplete: false }
 }
 
 const isUnusable = ({ end }: Core, { tombstonesRemovedBelow }: LogDurabilityState): boolean =>
@@ -70,7 +72,7 @@ export function buildDataLossAcceptEvents(
   if (core.leader !== undefined || core.term >= term) return []
   // Wait until the whole log is durable, because a crash could otherwise shorten the log after the loss was accepted.
   if (comparePositions(stored.durable, core.end) < 0) return []
-  // A plain order to an intact replica means "discard your log", and releases up to 0.7.0 send it to any torso.
+  // A plain order to an intact replica means "discard your log", and releases up to 0.7.0 send it to any incomplete log.
   const isPlain = voters === undefined && floor === undefined
   if (isUnusable(core, stored) || (isPlain && isIntactBelowFloor(core))) {
     // Move to the new term first. `distrust` then discards the log and makes the replica a suspect.

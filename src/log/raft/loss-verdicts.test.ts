@@ -11,7 +11,7 @@ const VOTERS = NODES.map((nodeId) => ({ nodeId, directoryId: `d${nodeId}` }))
 
 /** Judges a group whose logs end at these offsets of epoch 1. Node 1 is healthy, and the others are suspect. */
 function judge(...ends: readonly number[]) {
-  const common = { term: asLeaderEpoch(2), led: false, torso: false }
+  const common = { term: asLeaderEpoch(2), led: false, isIncomplete: false }
   const states = new Map(NODES.map((node, i) => [node, { ...common, suspect: node !== 1, end: at(1, ends[i]!) }]))
   const recorded = { epoch: asLeaderEpoch(2), voters: VOTERS }
   const { verdict, reconfigure } = judgeGroupLoss(states, { initial: NODES, recorded, holders: NODES })
@@ -31,7 +31,7 @@ const SUSPECT = { suspect: true }
 
 /** Judges the voters 1 to 3 and further holders, from these reports of nodes 1, 2 and so on. Undefined is no response. */
 function verdictOn(...reports: readonly (Partial<ReplicaDataLossReport> | undefined)[]) {
-  const healthy = { term: asLeaderEpoch(2), led: false, torso: false, suspect: false, end: at(1, 5) }
+  const healthy = { term: asLeaderEpoch(2), led: false, isIncomplete: false, suspect: false, end: at(1, 5) }
   const states = new Map(reports.map((report, i) => [asNodeId(i + 1), report && { ...healthy, ...report }]))
   return judgeGroupLoss(states, { initial: NODES, recorded: undefined, holders: [...states.keys()] }).verdict
 }
@@ -55,7 +55,7 @@ function judgementOf(
   { initial, recordedIn }: { initial: number[]; recordedIn?: number },
   ...reports: readonly Partial<ReplicaDataLossReport>[]
 ) {
-  const healthy = { term: asLeaderEpoch(4), led: false, torso: false, suspect: false, end: at(3, 5) }
+  const healthy = { term: asLeaderEpoch(4), led: false, isIncomplete: false, suspect: false, end: at(3, 5) }
   const states = new Map(reports.map((report, i) => [asNodeId(i + 1), { ...healthy, ...report }]))
   const recorded = recordedIn === undefined ? undefined : { epoch: asLeaderEpoch(recordedIn), voters: VOTERS }
   return judgeGroupLoss(states, { initial: initial.map(asNodeId), recorded, holders: [...states.keys()] })
@@ -105,7 +105,7 @@ test('R5.14: only the replica that restores the recorded voters can win', () => 
 
 test('R5.12: a floor from an earlier acceptance is lowered if the log that it protected is lost too', () => {
   const sets = setsOf([1, 2, 3])
-  const waiting = { sets, torso: true, end: at(3, 2), floor: at(3, 5) }
+  const waiting = { sets, isIncomplete: true, end: at(3, 2), floor: at(3, 5) }
   assert.equal(ordersFor({ initial: [1] }, waiting, { sets }, EMPTY), 'electable')
   const lowered = { term: ERA, floor: at(3, 2) }
   assert.deepEqual(ordersFor({ initial: [1] }, waiting, EMPTY, EMPTY), { 1: lowered, 2: lowered })
@@ -114,7 +114,7 @@ test('R5.12: a floor from an earlier acceptance is lowered if the log that it pr
 })
 
 test('R5.13: a learner below its floor keeps its records, and becomes the sole voter', () => {
-  const learner = { torso: true, floor: at(9, 0) }
+  const learner = { isIncomplete: true, floor: at(9, 0) }
   assert.deepEqual(ordersFor({ initial: [1] }, EMPTY, learner), { 2: { term: ERA, voters: [] } })
 })
 
@@ -137,8 +137,8 @@ test('R17: one intact replica of two loses nothing, unless an earlier acceptance
 })
 
 test('R17.1: an acceptance is not lossless if the intact log is incomplete, or shorter than the damaged one', () => {
-  assert.equal(isPairLossless({ torso: true }), false)
-  assert.equal(isPairLossless({ torso: true, floor: at(3, 9) }), false)
+  assert.equal(isPairLossless({ isIncomplete: true }), false)
+  assert.equal(isPairLossless({ isIncomplete: true, floor: at(3, 9) }), false)
   assert.equal(isPairLossless({}, { ...SUSPECT, end: at(3, 6) }), false)
   assert.equal(isPairLossless({}, { ...SUSPECT, end: at(3, 5) }), true)
 })
@@ -149,9 +149,9 @@ test('R5.14: the replica that restores the voters is not among those that need a
 })
 
 test('R5.10: no election is expected of a replica below its floor, of a non-voter, or of one that a voter is ahead of', () => {
-  const recreated = { torso: true, end: at(-1, 0), floor: at(2, 0) }
+  const recreated = { isIncomplete: true, end: at(-1, 0), floor: at(2, 0) }
   assert.deepEqual(ordersFor({ initial: [1] }, recreated, { sets: setsOf([2]), suspect: true }), { 2: { term: ERA } })
-  assert.deepEqual(ordersFor({ initial: [1] }, { torso: true }, {}), { 1: { term: ERA } })
+  assert.deepEqual(ordersFor({ initial: [1] }, { isIncomplete: true }, {}), { 1: { term: ERA } })
   const joint = { sets: setsOf([1, 2], [1, 3]) }
   assert.deepEqual(ordersFor({ initial: [1, 2] }, { end: at(2, 5) }, joint, EMPTY), { 3: FLOORED })
 })
@@ -170,5 +170,5 @@ test('R5.14: the recorded voters are not restored if a log has reached their epo
 })
 
 test('R10: an intact voter discards an unusable log before any suspect votes again', () => {
-  assert.deepEqual(ordersFor({ initial: [1, 2, 3] }, { torso: true }, EMPTY, EMPTY), { 1: { term: ERA } })
+  assert.deepEqual(ordersFor({ initial: [1, 2, 3] }, { isIncomplete: true }, EMPTY, EMPTY), { 1: { term: ERA } })
 })

@@ -92,7 +92,7 @@ export function judgeGroupLoss(
  */
 export function losesNothing({ replicas, reconfigure }: LossJudgement, initial: readonly NodeId[]): boolean {
   const heard = [...replicas].map(([node, state]): Heard => ({ node, ...state! }))
-  const intact = heard.filter(({ suspect, torso }) => !suspect && !torso)
+  const intact = heard.filter(({ suspect, isIncomplete }) => !suspect && !isIncomplete)
   const longest = intact.toSorted(longestFirst)[0]
   if (longest === undefined || reconfigure !== undefined) return false
   if (heard.some(({ end }) => comparePositions(end, longest.end) > 0)) return false
@@ -129,7 +129,7 @@ function planAcceptance({ longest, sets, voters, restored, hasChanged }: StuckGr
   // A longest log on a non-voter has committed records that all voters have lost, so it becomes the sole voter.
   if (!voters.some(isLongest)) return { clear: [longest.node], reconfigure: { node: longest.node, voters: [] } }
   // An order makes a replica discard an unusable log. That comes first, because an intact replica could win with one.
-  const unusable = voters.filter(({ suspect, torso, floor }) => !suspect && torso && floor === undefined)
+  const unusable = voters.filter(({ suspect, isIncomplete, floor }) => !suspect && isIncomplete && floor === undefined)
   if (unusable.length > 0) return { clear: nodesOf(unusable) }
   // An epoch that restores the voters is above every floor.
   const refuses = (voter: Heard): boolean => (restored === undefined ? !votesFor(voter, longest.end) : voter.suspect)
@@ -164,8 +164,8 @@ function completeQuorum(sets: VoterSets, voters: readonly Heard[], refuses: (vot
 
 /** Whether the replica would be elected under the configuration of its own log, which may not be the latest. */
 function canWin(candidate: Heard, heard: readonly Heard[], initial: readonly NodeId[]): boolean {
-  const { node, suspect, torso, end, sets = [initial] } = candidate
-  if (suspect || torso || !sets.some((set) => set.includes(node))) return false
+  const { node, suspect, isIncomplete, end, sets = [initial] } = candidate
+  if (suspect || isIncomplete || !sets.some((set) => set.includes(node))) return false
   const voting = nodesOf(heard.filter((voter) => votesFor(voter, end)))
   return hasQuorum(sets, (voter) => voting.includes(voter))
 }

@@ -266,7 +266,7 @@ test('R5: when loss is accepted, a log that ends below its floor is incomplete, 
   const isIncomplete = (suspect: boolean, offset: number): boolean => {
     const end = at(1, offset)
     const core = { self: asNodeId(1), term: term(1), leader: undefined, logStart: asOffset(0), floor: at(1, 20) }
-    return lossStateOf({ ...core, suspect, end }, { durable: end, tombstonesRemovedBelow: asOffset(0) }).torso
+    return lossStateOf({ ...core, suspect, end }, { durable: end, tombstonesRemovedBelow: asOffset(0) }).isIncomplete
   }
   assert.deepEqual([isIncomplete(false, 19), isIncomplete(false, 20), isIncomplete(true, 19)], [true, false, false])
 })

@@ -231,8 +231,7 @@ function rowOf(
   const byNode = [...voters].toSorted(([a], [b]) => a - b)
   const replicas = byNode.map(([node, state]) => ({
     node,
-    // A torso is a log that was reset, and is not refilled far enough yet.
-    lost: state === undefined ? null : state.suspect || state.torso,
+    lost: state === undefined ? null : state.suspect || state.isIncomplete,
     logEnd: state?.end.offset ?? null,
   }))
   return { topic, partition, replicas, why: verdict.kind === 'lost' ? null : whyNot(verdict) }

@@ -219,6 +219,12 @@ function sickReplica(id: LogId, learn: (what: unknown) => void, healed: () => vo
 }
 
 const stateOf = (node: NodeId) => ({ term, suspect: node !== one, led: false, end, torso: false })
+/** Release 0.8.0 has `torso` for `isIncomplete`, and would send every enumerable property. */
+const reportOf = (node: NodeId) => Object.defineProperty(stateOf(node), 'isIncomplete', { value: false })
+const asSent = ({ isIncomplete, ...rest }: { readonly isIncomplete?: boolean } = {}) => ({
+  torso: isIncomplete,
+  ...rest,
+})
 
 /** The RPCs for accepting data loss. Node 1 is intact, and the other nodes have lost their data and have new disks. */
 const losses: Conversation = {
@@ -227,7 +233,9 @@ const losses: Conversation = {
   ask: async (calls) => {
     const asking = lossAcceptance(one, calls, () => undefined)
     const groups = new Map([[asLogId('lost'), [one, two, three]]])
-    return [await asking.look(groups), await asking.accept(groups), await asking.acceptNewDisk(two)]
+    const survey = await asking.look(groups)
+    const states = [...survey.groups].map(([id, reports]) => [id, [...reports].map(([node, at]) => [node, asSent(at)])])
+    return [{ ...survey, groups: states }, await asking.accept(groups), await asking.acceptNewDisk(two)]
   },
   serve: (calls, hear) => void lossAcceptance(two, calls, hear),
   heard: [['lost', 1_000_000], 'new disk'],
@@ -250,7 +258,7 @@ function lossAcceptance(nodeId: NodeId, calls: Rpc, hear: (what: unknown) => voi
     formation: { lacksMajority: !isWhole, acceptLoss: () => hear('new disk') },
     groupOf: (id) =>
       replica({
-        lossState: stateOf(nodeId),
+        lossState: reportOf(nodeId),
         // The released builds pass the term alone.
         acceptLoss: (order: number | { readonly term: number }) => {
           hear([id, typeof order === 'number' ? order : order.term])

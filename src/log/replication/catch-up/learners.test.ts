@@ -340,7 +340,7 @@ test('accepted loss takes the voters from the longest log', () => {
     suspect: false,
     led: false,
     end: at(epoch, offset),
-    torso: false,
+    isIncomplete: false,
     ...more,
   })
   const lost = state(-1, 0, { suspect: true })

@@ -63,7 +63,7 @@ class Nodes {
         term: asLeaderEpoch(3),
         suspect: this.suspects.has(id),
         led: false,
-        torso: this.incomplete.has(id),
+        isIncomplete: this.incomplete.has(id),
         end: { epoch: asLeaderEpoch(3), offset: this.#endOf(id) },
       }),
       acceptLoss: ({ voters, floor }: LossOrder) => {

@@ -92,7 +92,12 @@ export interface AcceptOptions {
 const position = json.object({ epoch: json.leaderEpoch, offset: json.offset })
 const voterList = json.array(json.object({ nodeId: json.nodeId, directoryId: json.string }))
 
-const replicaReport: json.Type<ReplicaDataLossReport> = json.object({
+/** `torso` is the name under which `isIncomplete` is sent. */
+type SentReport = Omit<ReplicaDataLossReport, 'isIncomplete'> & { readonly torso: boolean }
+const toSent = ({ isIncomplete, ...rest }: ReplicaDataLossReport): SentReport => ({ ...rest, torso: isIncomplete })
+const fromSent = ({ torso, ...rest }: SentReport): ReplicaDataLossReport => ({ ...rest, isIncomplete: torso })
+
+const replicaReport: json.Type<SentReport> = json.object({
   term: json.leaderEpoch,
   suspect: json.boolean,
   led: json.boolean,
@@ -261,7 +266,7 @@ export class LossAcceptance {
       verdicts.set(id, verdict)
       if (verdict.kind !== 'lost') continue
       const others = [...replicas].filter(([node]) => node !== this.#options.nodeId)
-      if (isOwnOnly && others.some(([, state]) => state?.suspect === true || state?.torso === true)) {
+      if (isOwnOnly && others.some(([, state]) => state?.suspect === true || state?.isIncomplete === true)) {
         verdicts.set(id, { kind: 'unsure' })
         continue
       }
@@ -316,7 +321,7 @@ export class LossAcceptance {
     return {
       number: this.#fencingNumber,
       newDisk: formation.lacksMajority,
-      states: groups.map((id) => groupOf(id)?.lossState ?? null),
+      states: groups.map((id) => groupOf(id)?.lossState).map((state) => (state ? toSent(state) : null)),
     }
   }
 
@@ -346,7 +351,8 @@ function lossSurveyOf(
   for (const [node, answer] of answers) {
     if (answer === undefined) continue
     for (const [i, id] of groupsOn(node, groups).entries()) {
-      states.get(id)?.set(node, answer.states[i] ?? undefined)
+      const state = answer.states[i]
+      states.get(id)?.set(node, state ? fromSent(state) : undefined)
     }
   }
   const nodes = [...answers]
