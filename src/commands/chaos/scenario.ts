@@ -20,7 +20,8 @@ export interface Scenario {
   /** A one-sentence description. */
   readonly what: string
   /**
-   * Runs one round; `--repeat` runs several on the same cluster. Any faults still active after a round are repaired.
+   * Runs one round, in about `roundMs`; `--repeat` runs several on the same cluster. Any faults still active after a
+   * round are repaired.
    */
   readonly run: (stage: ScenarioContext, roundMs: number) => Promise<void>
   /**

@@ -94,12 +94,13 @@ test('a job that is removed during its delivery either never runs, or keeps its 
     const race = async () => {
       await app.sleep(waitMs)
       await queue.remove(jobId)
-      await queue.add(jobId, { jobId })
+      await queue.add(`again:${jobId}`, { jobId })
     }
-    await app.settle(Promise.all([queue.add(jobId, { jobId, delay: 20 }), race()]))
+    await app.settle(Promise.all([queue.add(`delivered:${jobId}`, { jobId, delay: 20 }), race()]))
   }
-  const values = (await stored()).split(' ')
-  assert.deepEqual([values.length, new Set(values).size], [40, 40])
+  const jobs = (await stored()).split(' ').map((value) => value.split(':'))
+  assert.deepEqual([jobs.length, new Set(jobs.map(([, jobId]) => jobId)).size], [40, 40])
+  assert.deepEqual(new Set(jobs.map(([winner]) => winner)), new Set(['again', 'delivered']))
   await app.settle(queue.close())
 })
 

@@ -1,7 +1,4 @@
 // Kills the nodes one by one until none is left, producing after each kill, and then restarts them all.
-//
-// This is a scenario of `chronik chaos` (`../scenario.ts`). It injects faults through `stage`, and one round takes
-// about `roundMs`.
 
 import { killOneByOne } from '../fault-steps.ts'
 import type { Scenario } from '../scenario.ts'

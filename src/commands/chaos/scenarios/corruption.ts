@@ -1,8 +1,6 @@
 // Corrupts a node's files, first while it runs and then while it is down.
 //
-// This is a scenario of `chronik chaos`, and a round is one run of it. `stage` controls the test cluster: `phase` runs
-// a step and names what clients may expect meanwhile, `break` injects a fault, and `rest` waits. The fault `rot`
-// corrupts the files of a running node, and `corrupt` kills the node first.
+// The fault `rot` corrupts the files of a running node, and `corrupt` kills the node first.
 
 import { everythingAcknowledged, writesContinue } from '../expectations.ts'
 import type { Scenario } from '../scenario.ts'

@@ -1,7 +1,4 @@
 // Kills the node that leads the most partitions, under load.
-//
-// This is a scenario of `chronik chaos`. `stage` runs it: `phase` names a period and says what producers must see in
-// it, and `rest` waits for the given time.
 
 import { everythingAcknowledged } from '../expectations.ts'
 import { failLeader, recoverAndRest } from '../fault-steps.ts'

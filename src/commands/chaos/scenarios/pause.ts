@@ -1,7 +1,4 @@
 // Pauses the busiest leader, which later resumes without knowing that it has lost leadership.
-//
-// This is a scenario of `chronik chaos` (`../scenario.ts`). It injects faults through `stage`, and one round takes
-// about `roundMs`. Each phase names what is expected of the writes during it.
 
 import { everythingAcknowledged } from '../expectations.ts'
 import { failLeader, recoverAndRest } from '../fault-steps.ts'

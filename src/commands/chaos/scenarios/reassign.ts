@@ -1,8 +1,5 @@
 // Reassigns every partition to random nodes and kills a node meanwhile. Then does so again, changing the targets
 // midway. `stage.operator` scales the cluster and moves partitions with an operator's commands.
-//
-// This is a scenario of `chronik chaos` (`../scenario.ts`). It injects faults through `stage`, and one round takes
-// about `roundMs`. Each phase names what is expected of the writes during it.
 
 import { everythingAcknowledged, writesContinue } from '../expectations.ts'
 import { killAndAwaitReassignment } from '../scaling/faults.ts'

@@ -1,7 +1,4 @@
 // Kills nodes again shortly after they restart: during startup, during an election or while they catch up.
-//
-// This is a scenario of `chronik chaos`, and a round is one run of it. `stage` controls the test cluster: `phase` runs
-// a step and names what clients may expect meanwhile, `break` injects a fault, and `rest` waits.
 
 import { writesContinue, writesMayStall } from '../expectations.ts'
 import { recoverAndRest } from '../fault-steps.ts'

@@ -1,7 +1,4 @@
 // A rolling restart, first with graceful shutdowns as in an upgrade, and then with SIGKILL.
-//
-// This is a scenario of `chronik chaos`. `stage` runs it: `phase` names a period and says what producers must see in
-// it, and `rest` waits for the given time.
 
 import { everythingAcknowledged } from '../expectations.ts'
 import { restartEachInTurn } from '../fault-steps.ts'

@@ -1,5 +1,5 @@
 // Collects the metrics of a machine's other shards for shard 0, which alone serves HTTP. One collection round runs at a
-// time. A page is one shard's rendered metrics.
+// time.
 
 import type { ShardMetricsPage } from '#node/admin/metrics/shard-metrics.ts'
 import type { Timer, Timers } from '#foundation/env/env.ts'

@@ -11,14 +11,13 @@ import type { GroupRequestContext } from '../group-api.ts'
 import { type GroupWriteBatch, GroupError } from '../group-write-batch.ts'
 import type { CoordinatedGroups } from '../coordinated-groups.ts'
 import { isSameAssignment, NO_PARTITIONS } from '../heartbeat/assignment.ts'
+import { JOIN_EPOCH, LEAVE_EPOCH } from '../heartbeat/current-assignment.ts'
 import { SHARE_RECORD_TYPES, type ShareMember, type ShareMemberAssignment } from './records.ts'
 import { asShareGroup, ensureShareGroup, type ShareGroup } from './share-group.ts'
 
 export type ShareHeartbeatRequest = RequestOf<typeof shareGroupHeartbeat>
 export type ShareHeartbeatResponse = ResponseInputOf<typeof shareGroupHeartbeat>
 
-const JOIN_EPOCH = 0
-const LEAVE_EPOCH = -1
 /** Kafka's limit: the length of a UUID. */
 const MEMBER_ID_LENGTH_MAX = 36
 /** The maximum length of a topic name, also applied to rack ids. */

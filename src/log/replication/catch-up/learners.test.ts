@@ -258,8 +258,8 @@ test('R10: tombstones stay for a learner that is catching up', () => {
 })
 
 test('a learner whose node cannot read the bucket is not told to skip it', async () => {
-  for (const [verified, kind] of [
-    [0, 'append'],
+  for (const [verified, state] of [
+    [0, 'probe'],
     [4, 'deferred'],
   ] as const) {
     const lone = withLearner((one) => {
@@ -275,7 +275,7 @@ test('a learner whose node cannot read the bucket is not told to skip it', async
     lone.group.pump()
     await new Promise((resolve) => setImmediate(resolve))
     // The learner is deferred while the leader has no committed producer snapshot for the offset at which the learner would start.
-    assert.equal(lone.raft.followers.get(four)?.state === 'deferred' ? 'deferred' : 'append', kind)
+    assert.equal(lone.raft.followers.get(four)?.state, state)
   }
 })
 

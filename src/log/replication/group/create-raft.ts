@@ -21,7 +21,6 @@ export function createRaft(
     storedCommit: node.storedCommits?.positionOf(stored),
     timing: node.timing,
     random: node.jitter,
-    // Whether a voter's node is up and able to lead. In a new group, only such voters are given a head start.
     mayLead: node.mayLead,
     nowMs: node.clock.monotonicMs(),
   })

@@ -5,7 +5,7 @@ import type { Metrics } from '#foundation/base/metrics/registry.ts'
 import { metricFamilyLines, lineMatchesSeriesFilter, type SeriesFilter } from '#foundation/base/metrics/text-format.ts'
 import type { Timers } from '#foundation/env/env.ts'
 
-/** Maps a metric family's HELP and TYPE lines to its series, in chunks of complete lines. */
+/** One shard's rendered metrics. Maps a family's HELP and TYPE lines to its series, in chunks of complete lines. */
 export type ShardMetricsPage = ReadonlyMap<string, readonly string[]>
 
 export interface ShardHealth {
