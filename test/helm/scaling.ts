@@ -69,11 +69,8 @@ async function keepsTemplate(release: Release): Promise<void> {
 async function startsDespiteFounding(release: Release): Promise<void> {
   const values = { access: 'open', nodes: 1 }
   await assert.rejects(release.helm('install', { ...values, founding: 'never' }), /would not form/)
-  const pinned = { ...values, image: { tag: '0.3.0' } }
-  await release.helm('install', pinned)
-  assert.doesNotMatch(await templateOf(release), /CHRONIK_FOUNDING/)
-  await release.refuses({ ...pinned, founding: 'never' }, /newer than 0.3.0/)
-  await release.helm('upgrade', { ...values, image: { tag: '0.3.1' }, founding: 'never' })
+  await release.helm('install', values)
+  await release.helm('upgrade', { ...values, founding: 'never' })
   assert.match(await templateOf(release), /CHRONIK_FOUNDING/)
 }
 

@@ -3,13 +3,9 @@
 
 export interface ClientSoftware {
   isChronik: boolean
-  /** A Chronik client that knows a topic's deletion protection. Other clients may delete that config unintentionally. */
-  knowsProtection: boolean
   /** librdkafka, or a client that is built on it. */
   isLibrdkafka: boolean
 }
-
-const VERSIONS_WITHOUT_PROTECTION = /^0\.[0-5]\./
 
 /**
  * The programs that replace librdkafka's name. kcat, node-rdkafka, rust-rdkafka, rdkafka-ruby and php-rdkafka keep it.
@@ -24,14 +20,10 @@ const RENAMED_LIBRDKAFKA: ReadonlySet<string> = new Set([
   'ClickHouse',
 ])
 
-export const unknownSoftware = (): ClientSoftware => ({ isChronik: false, knowsProtection: false, isLibrdkafka: false })
+export const unknownSoftware = (): ClientSoftware => ({ isChronik: false, isLibrdkafka: false })
 
 export function identifySoftware(software: ClientSoftware, client: { name: string; version: string }): void {
   const { name, version } = client
   software.isChronik = name === 'chronik'
-  // Chronik's clients repeat the request with a word in place of their version.
-  if (!software.isChronik || /^\d/.test(version)) {
-    software.knowsProtection = software.isChronik && !VERSIONS_WITHOUT_PROTECTION.test(version)
-  }
   software.isLibrdkafka = RENAMED_LIBRDKAFKA.has(name) || /rdkafka/i.test(`${name} ${version}`)
 }

@@ -34,17 +34,10 @@ async function start(nodes: number, level?: number, config: Record<string, strin
     lines,
     reset: (group: string, offset: number) =>
       app.settle(resetShareOffsets(app.admin, group, [{ topic: 'pay', partition: 0, offset }])),
-    /** Sends the request as a client that is not Chronik's, unless it states `versions`. */
-    alterAsTool: async (
-      resource: ConfigResource,
-      changes: Record<string, string | null>,
-      node = 1,
-      versions: string[] = [],
-    ) => {
+    /** Sends the request as a client that is not Chronik's. */
+    alterAsTool: async (resource: ConfigResource, changes: Record<string, string | null>, node = 1) => {
       const request = { resources: [configAlterationOf(resource, Object.entries(changes))], validateOnly: false }
       const client = await cluster.connect(node)
-      for (const clientSoftwareVersion of versions)
-        await app.settle(client.send(APIS.ApiVersions, 3, { clientSoftwareName: 'chronik', clientSoftwareVersion }))
       const [result] = (await app.settle(client.send(APIS.IncrementalAlterConfigs, 1, request))).responses
       if (result!.errorCode === 0) assert.equal(result!.errorMessage, null)
       return errorName(result!.errorCode)
@@ -162,21 +155,12 @@ test('deadLetterTopic: null ends with the option', async () => {
   assert.deepEqual(await app.values('dlq.mails'), ['"kept"'])
 })
 
-test("Chronik's programs lift the protection by deleting it only if their version knows it", async () => {
+test("Chronik's programs lift the protection by deleting it", async () => {
   const { app, alterAsTool } = await start(1)
-  for (const [version, stays] of [
-    ['0.5.0', true],
-    ['0.6.0', false],
-    ['0.10.0', false],
-  ] as const) {
-    await alterAsTool(QUEUE, { [PROTECTION_CONFIG]: 'true' })
-    const error = await alterAsTool(QUEUE, { [PROTECTION_CONFIG]: null }, 1, [version, 'feature-level'])
-    assert.equal(error, stays ? REFUSED.error : 'NONE')
-    const configs = await app.settle(describeConfig(app.admin, QUEUE))
-    assert.equal(
-      configs.some(({ name }) => name === PROTECTION_CONFIG),
-      stays,
-      version,
-    )
-  }
+  const isProtected = async () =>
+    (await app.settle(describeConfig(app.admin, QUEUE))).some(({ name }) => name === PROTECTION_CONFIG)
+  await alterAsTool(QUEUE, { [PROTECTION_CONFIG]: 'true' })
+  assert.ok(await isProtected())
+  await app.settle(alterConfig(app.admin, QUEUE, { [PROTECTION_CONFIG]: null }))
+  assert.ok(!(await isProtected()))
 })

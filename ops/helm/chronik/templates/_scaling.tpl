@@ -30,11 +30,6 @@
 {{ if ne $given "auto" }}{{ $given }}{{ else if $isReady }}never{{ else }}{{ $before }}{{ end }}
 {{- end }}
 
-{{/* Versions up to 0.3.0 refuse to start with CHRONIK_FOUNDING. */}}
-{{- define "chronik.supportsFounding" -}}
-{{ if not (regexMatch `^v?0\.([0-2]\.|3\.0($|[-@]))` (toString .Values.image.tag)) }}yes{{ end }}
-{{- end }}
-
 {{/* Whether the pods have a Raft listener. A single open node has none if its cluster secret may not exist. */}}
 {{- define "chronik.isScalable" -}}
 {{- $createsSecret := and (eq .Values.secrets "helm") (include "chronik.canLookUp" .) -}}
@@ -96,9 +91,6 @@ three pods that every replicated cluster has.
 {{- end -}}
 {{- $present := lookup "apps/v1" "StatefulSet" $namespace $name -}}
 {{- if eq (toString .Values.founding) "never" -}}
-{{- if not (include "chronik.supportsFounding" .) -}}
-{{- fail "founding: never needs an image that is newer than 0.3.0. Raise image.tag, or leave founding unset." -}}
-{{- end -}}
 {{- if and (include "chronik.canLookUp" .) (not $present) (not (lookup "v1" "PersistentVolumeClaim" $namespace (printf "data-%s-0" $name))) -}}
 {{- fail "founding: this release has no volumes yet, so with never its cluster would not form. Install it with founding=auto." -}}
 {{- end -}}

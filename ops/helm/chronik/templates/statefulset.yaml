@@ -140,14 +140,12 @@ spec:
                 fieldRef:
                   fieldPath: metadata.labels['topology.kubernetes.io/zone']
             {{- end }}
-            {{- if include "chronik.supportsFounding" . }}
             - name: CHRONIK_FOUNDING
               valueFrom:
                 configMapKeyRef:
                   name: {{ .Release.Name }}-nodes
                   key: founding
                   optional: true
-            {{- end }}
             {{- if $scalable }}
             - name: FOUNDERS
               valueFrom:

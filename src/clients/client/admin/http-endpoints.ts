@@ -18,8 +18,6 @@ export interface HttpEndpoint {
 export interface HttpEndpoints {
   /** The broker that responded. It is a bootstrap server if one is reachable. */
   readonly asked: NetAddress
-  /** Present if `nodes` is `older-version`. */
-  readonly clusterId?: string
   /** The nodes that serve HTTP, or the reason why the broker cannot list them. */
   readonly nodes: readonly HttpEndpoint[] | 'not-chronik' | 'older-version'
 }
@@ -29,13 +27,13 @@ export async function describeHttpEndpoints(cluster: Cluster): Promise<HttpEndpo
   const connection = await cluster.anyConnection(true)
   const asked = connection.address
   if (!connection.isChronik) return { asked, nodes: 'not-chronik' }
-  const { errorCode, clusterId, brokers, httpEndpoints } = await connection.request(describeCluster, () => ({
+  const { errorCode, brokers, httpEndpoints } = await connection.request(describeCluster, () => ({
     includeClusterAuthorizedOperations: false,
     includeFencedBrokers: true,
     includeHttpEndpoints: true,
   }))
   throwIfError(errorCode, 'describing the cluster')
-  if (httpEndpoints === null) return { asked, clusterId, nodes: 'older-version' }
+  if (httpEndpoints === null) return { asked, nodes: 'older-version' }
   const nodes = httpEndpoints.flatMap(({ brokerId, address, fingerprint }) => {
     const http = parseHostPort(address)
     const broker = brokers.find((broker) => broker.brokerId === brokerId)

@@ -3,7 +3,7 @@
 // connection does. A node identifies itself by its fingerprint, a hash that it reports over both protocols. The result
 // is a route: the addresses to try, with their TLS settings and credentials (`entry`).
 
-import { CLUSTER_PATH, IDENTITY_PATH } from '#node/admin/api-path.ts'
+import { IDENTITY_PATH } from '#node/admin/api-path.ts'
 import { Failure } from '#foundation/base/failure.ts'
 import { hostPort, isLoopback } from '#foundation/base/hosts.ts'
 import type { Address } from '#foundation/base/parse-options.ts'
@@ -92,7 +92,7 @@ export class HttpDiscovery {
       const advice = "a node's HTTP address, given with --http host:port, works without its Kafka listener"
       throw new HttpNotFound(`${error.message}; ${advice}`, { mayPass: error.cause instanceof RequestError })
     }
-    const { asked, clusterId, nodes } = endpoints
+    const { asked, nodes } = endpoints
     const at = hostPort(asked)
     if (nodes === 'not-chronik') {
       throw new HttpNotFound(
@@ -100,8 +100,6 @@ export class HttpDiscovery {
       )
     }
     if (nodes === 'older-version') {
-      const route = fallback ?? (await this.#defaultRouteOf(clusterId))
-      if (route !== undefined) return route
       throw new HttpNotFound(
         `${at} runs an older version of Chronik, which does not report its HTTP address; give it with --http host:port`,
       )
@@ -117,27 +115,6 @@ export class HttpDiscovery {
     const { access, cluster } = this.#options
     if (cluster !== undefined) return describeHttpEndpoints(cluster)
     return withUnconnectedCluster(this.#context, access, (own) => retryOnceIfLost(() => describeHttpEndpoints(own)))
-  }
-
-  /**
-   * Version 0.3.0 uses the default addresses whatever the bootstrap servers are, so a script on a node's machine may
-   * rely on them during a rolling upgrade. Such nodes have no fingerprint, but their cluster id is always random. Sends
-   * no password or token.
-   */
-  async #defaultRouteOf(clusterId: string | undefined): Promise<HttpRoute | undefined> {
-    const { entry, probeTimeoutMs: timeoutMs } = this.#options
-    const addresses: Address[] = []
-    for (const address of DEFAULT_HTTP_ADDRESSES) {
-      const call = { method: 'GET', path: CLUSTER_PATH, tls: entry.tls, timeoutMs } as const
-      try {
-        const { body } = await this.#context.callHttp(address, call)
-        const status = tryParseJson(body) as { readonly clusterId?: unknown } | null | undefined
-        if (clusterId !== undefined && status?.clusterId === clusterId) addresses.push(address)
-      } catch (error) {
-        if (!(error instanceof NetError)) throw error
-      }
-    }
-    return addresses.length === 0 ? undefined : { addresses, entry }
   }
 
   async #firstUsable(

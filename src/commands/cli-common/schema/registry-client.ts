@@ -354,8 +354,6 @@ export class RegistryClient {
   ): Promise<void> {
     if (expected === undefined) return
     const answer = await this.#call(address, entry, { method: 'GET', path: '/v1/metadata/id', ...limits })
-    // Nodes before 0.3.0 lack the route.
-    if (answer.status === 404) return
     const found = (this.#valueOf(answer, address, entry) as ClusterIdJson | null)?.scope?.clusters?.['kafka-cluster']
     if (found === expected) return
     throw new RegistryOfOtherCluster(

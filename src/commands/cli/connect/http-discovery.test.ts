@@ -250,20 +250,6 @@ test('a node with stale metadata still leads to the status, and older nodes and 
   assert.deepEqual(calls, [])
 })
 
-test('older nodes are used at the default addresses only if those have their cluster id', async (t) => {
-  const [node, other] = [await start(t), await start(t)]
-  const older = { errorCode: 0, clusterId: node.clusterId, brokers: [] }
-  t.mock.method(DescribeClusterHandler.prototype, 'handle', () => older)
-  const own = shell(node, { '127.0.0.1:6092': other, '127.0.0.1:6093': node })
-  assert.match(await own.run('cluster status --json'), new RegExp(`^0 .*${node.clusterId}`))
-  const { run, calls } = shell(node, { '127.0.0.1:6092': other })
-  assert.match(
-    await run(`cluster drain 1 --token-file ${privateFile(t, 'a'.repeat(32))}`),
-    /^1 .*runs an older version/,
-  )
-  assert.ok(calls.every(({ path, authorization }) => path === CLUSTER_PATH && authorization === undefined))
-})
-
 test('the default addresses stand in for default bootstrap servers that are down, but never for nodes that were found', async (t) => {
   const node = await start(t)
   const real = quietContext()

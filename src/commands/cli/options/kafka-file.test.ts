@@ -28,21 +28,14 @@ test("Kafka's other spellings of group configs are translated", () => {
   assert.deepEqual(file, { content, places: new Map(), notes: [] })
 })
 
-test('a line that 0.2.0 skipped and that cannot be applied is reported, and does not prevent startup', () => {
-  const applied = { 'group.share.max.size': '50', 'group.share.session.timeout.ms': '50000' }
+test('a group or transaction setting that cannot be applied is refused like any other', () => {
   for (const [name, text] of Object.entries({
     'group.consumer.assignors': 'com.example.Assignor',
-    'group.share.assignors': 'com.example.Assignor',
     'group.consumer.session.timeout.ms': '10000',
-    'group.share.partition.max.record.locks': '10000',
-    'share.coordinator.snapshot.update.records.per.snapshot': '1000',
     'transaction.state.log.segment.bytes': '1024',
     'transaction.state.log.num.partition': '5',
-    'max.decompressed.message.bytes': '0',
-    'log.remote.copy.lag.ms': '60000',
   })) {
-    const { content, notes } = read({ ...applied, [name]: text })
-    assert.deepEqual([content, notes.map((note) => note.split(':')[0])], [applied, [name]])
+    assert.throws(() => read({ [name]: text }), new RegExp(name))
   }
 })
 

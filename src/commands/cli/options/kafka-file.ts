@@ -10,7 +10,6 @@ import { parseListenerConfigName } from '#foundation/base/config/security/listen
 import { configNameHint } from '#foundation/base/config/name-hint.ts'
 import { editDistance } from '#foundation/base/text/nearest.ts'
 import { looksLikeConfigName } from '#foundation/base/text/redaction.ts'
-import { toleratesInvalidValue, dropInvalidOptionalSettings } from './lenient-settings.ts'
 import { findSetting, settingByKey } from './options.ts'
 import type { Property } from '#commands/cli-common/properties.ts'
 import { type ProblemSink, THROW_FIRST_PROBLEM } from './setting-problems.ts'
@@ -38,6 +37,7 @@ const PROTECTS_DATA = /retention|cleanup|log\.dirs|listeners/
 const ANY_JAAS = /^(?:listener\.name\..+\.)?sasl\.jaas\.config$/
 /** The properties that may hold a Kerberos entry. The group is the prefix of the listener. */
 const KERBEROS_JAAS = /^(?:(listener\.name\.[^.]+\.)gssapi\.)?sasl\.jaas\.config$/
+const BUILT_IN_ASSIGNOR = /^org\.apache\.kafka\.coordinator\.group\.assignor\.(Uniform|Range|Simple)Assignor$/
 const NO_SUCH_SETTING = 'neither Kafka 4.4 nor this node has such a setting'
 
 /** Reports each line that must not be ignored to `problems`. `name` is the file's name. */
@@ -75,7 +75,7 @@ export function translateServerProperties(
       if (meansNone(key)) content.set(key, text)
     } else if (Object.hasOwn(otherMeaning, key) && other !== undefined) notes.add(labelOf(key), other)
     else if (findSetting(key) !== undefined) {
-      content.set(key, text)
+      content.set(key, translated(key, text))
       places.delete(key)
     } else if (ANY_JAAS.test(key) && parseJaas(text) === undefined) {
       reportMalformedJaas({ text, place: placeOf(property, name) }, problems)
@@ -83,12 +83,20 @@ export function translateServerProperties(
       translateKerberos(property, { content, places }, name, problems)
     } else leaveOut(property, name, notes, problems)
   }
-  for (const [key, why] of dropInvalidOptionalSettings(content)) notes.add(labelOf(key), why)
   translateNames(texts, content)
   translateListeners(texts, content)
   translateQuorum(texts, content, name, problems)
   translateEncryption(texts, content)
   return { content: Object.fromEntries(content), places, notes: notes.texts() }
+}
+
+/** Normalizes values that Kafka also accepts: the migration policy in any case, and assignors as Java class names. */
+function translated(key: string, text: string): string {
+  if (key === 'group.consumer.migration.policy') return text.toLowerCase()
+  if (!key.endsWith('.assignors')) return text
+  return commaSeparated(text)
+    .map((name) => BUILT_IN_ASSIGNOR.exec(name)?.[1]?.toLowerCase() ?? name)
+    .join(',')
 }
 
 const placeOf = ({ name, variable }: KafkaProperty, file: string): string => variable ?? `${file}: ${name}`
@@ -152,8 +160,6 @@ function leaveOut(property: KafkaProperty, file: string, notes: IgnoredSettings,
     if (only === undefined) ignore(why)
     return
   }
-  // An unknown setting with one of certain prefixes, such as `group.share.`, must not keep a node from starting.
-  if (toleratesInvalidValue(key)) return ignore(NO_SUCH_SETTING)
   const meant = [...settingByKey.keys()].find((known) => editDistance(known, key) <= TYPOS_MAX)
   if (meant !== undefined) {
     const hint = `there is no such setting; ${configNameHint(key, [meant], text) ?? `did you mean ${meant}?`}`

@@ -84,9 +84,8 @@ function warnOfKeptDefaults(
 }
 
 /**
- * Since 0.6.0, Chronik's programs delete the protection only if their user names it, and `knowsProtection` marks them.
- * Other clients may delete every config that they do not know, so their deletion of the protection is refused
- * (decision 0193).
+ * Chronik's programs delete the protection only if their user names it. Other clients may delete every config that
+ * they do not know, so their deletion of the protection is refused (decision 0193).
  */
 async function alterStoredConfigs(
   controller: Services['controller'],
@@ -96,7 +95,7 @@ async function alterStoredConfigs(
 ) {
   const { image } = controller
   const isDoubtful = ({ resourceType, configs }: Resource): boolean =>
-    software?.knowsProtection !== true && resourceType === ResourceType.topic && configs.some(deletesProtection)
+    software?.isChronik !== true && resourceType === ResourceType.topic && configs.some(deletesProtection)
   // The controller refuses it too, in case this node's metadata lags. But one of an earlier version would not.
   const knowsIntent = activeFeatureLevelOf(image) >= FeatureLevel.PROTECTION_INTENT
   return handleAuthorizedItems(resources, {
