@@ -4,8 +4,8 @@ import { dirname, join, normalize, relative } from 'node:path/posix'
 import type { Problem, Rule, SourceFile } from './tidy.ts'
 
 const INDEX = 'docs/README.md'
-/** The rules' own samples, and the old paths of moved pages. */
-const NAMES_MISSING_PAGES = /^tools\/((.*\/)?tidy|docs\/redirects\.ts)/
+/** The rules' own samples. */
+const NAMES_MISSING_PAGES = /^tools\/(.*\/)?tidy/
 
 const pagesOf = (files: readonly SourceFile[]): SourceFile[] => files.filter(({ path }) => path.endsWith('.md'))
 

@@ -5,14 +5,12 @@ import { tmpdir } from 'node:os'
 import { dirname, join, normalize } from 'node:path'
 import { build as bundle } from 'esbuild'
 import { ROOT } from '../../harness/paths.ts'
-import { REDIRECTS } from '../docs/redirects.ts'
 import { findBrokenLinks } from './broken-links.ts'
 import { renderPage, type Site } from './layout.ts'
 import { createMarkdown, type Rendering } from './markdown.ts'
 import { filesIn, publish } from './output.ts'
 import { type EleventyConfig, loadPackages, type Packages } from './packages.ts'
 import { INDEX, navigationOf, NOTES, PROJECT, sitePathOf } from './pages.ts'
-import { redirectPathOf, renderRedirect } from './redirect-page.ts'
 import { searchContentOf } from './search-content.ts'
 import { buildSearchData } from './search-index.ts'
 
@@ -33,7 +31,6 @@ export async function buildSite({ out, sourceUrl }: BuildOptions): Promise<strin
   try {
     const navigation = navigationOf(read(INDEX))
     const renderings = await writePages(packages, { out: staging, sourceUrl, navigation })
-    writeRedirects(staging)
     await writeAssets(packages, join(staging, 'assets'))
     // A script, not JSON, because a page that is opened as a file may not fetch.
     const search = JSON.stringify(buildSearchData(searchContentOf(renderings, navigation), packages))
@@ -94,15 +91,6 @@ async function writePages(
   process.chdir(ROOT)
   await new packages.Eleventy('docs', out, { configPath: false, quietMode: true, config }).write()
   return [...renderings.values()].toSorted((a, b) => (a.source < b.source ? -1 : 1))
-}
-
-function writeRedirects(out: string): void {
-  for (const redirect of REDIRECTS) {
-    const file = join(out, redirectPathOf(redirect))
-    mkdirSync(dirname(file), { recursive: true })
-    // The flag makes it an error to replace a page.
-    writeFileSync(file, renderRedirect(redirect), { flag: 'wx' })
-  }
 }
 
 async function writeAssets({ directory }: Packages, assets: string): Promise<void> {

@@ -9,14 +9,12 @@ import { extname, join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import type { Page } from 'playwright-core'
 import { openBrowser, openPage } from '../../harness/browser.ts'
-import { REDIRECTS } from '../docs/redirects.ts'
 import { EVERYDAY_QUERIES } from './everyday-queries.ts'
 import { FORUM_QUESTIONS } from './forum-questions.ts'
 import { createMarkdown } from './markdown.ts'
 import { filesIn } from './output.ts'
 import { loadPackages } from './packages.ts'
 import { QUESTIONS } from './questions.ts'
-import { redirectPathOf } from './redirect-page.ts'
 
 const BASE_PATH = '/some/project/'
 /** The search must find an answer among its first three pages for this share of the questions. */
@@ -37,8 +35,7 @@ interface Visit {
   readonly out: string
 }
 
-const pagesIn = (out: string): string[] =>
-  filesIn(out).filter((path) => path.endsWith('.html') && !REDIRECTS.map(redirectPathOf).includes(path))
+const pagesIn = (out: string): string[] => filesIn(out).filter((path) => path.endsWith('.html'))
 
 /** Types the query into the open dialog, and returns the first result's path in the site. */
 async function firstResultOf(query: string, { page, base }: Visit): Promise<string> {
@@ -109,18 +106,6 @@ async function worksOnAPhone({ page, base, out }: Visit): Promise<void> {
   assert.ok(tooWide.length === 0, `these pages scroll sideways: ${tooWide.join(', ')}`)
 }
 
-async function oldLinksAreRedirected({ page, base }: Visit): Promise<void> {
-  const destinations = {
-    'tls.html': 'operations/tls.html',
-    'link.html#late-writes': 'guides/link.html#late-writes',
-    'operations.html#a-new-version': 'operations/upgrade.html#rolling-upgrade',
-  }
-  for (const [from, to] of Object.entries(destinations)) {
-    await page.goto(base + from, { waitUntil: 'commit' })
-    await page.waitForURL(base + to)
-  }
-}
-
 async function themeIsKept({ page, base }: Visit): Promise<void> {
   await page.goto(`${base}index.html`)
   const background = (): Promise<string> => page.evaluate('getComputedStyle(document.body).backgroundColor')
@@ -151,7 +136,6 @@ const CHECKS = {
   searchAnswersQuestions: (visit: Visit) => searchAnswers({ ...QUESTIONS, ...FORUM_QUESTIONS }, visit),
   diagramsAreDrawn,
   worksOnAPhone,
-  oldLinksAreRedirected,
   themeIsKept,
   worksFromFiles,
   textStaysText,
