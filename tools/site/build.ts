@@ -1,8 +1,8 @@
 // Builds the site with Eleventy in a temporary directory, adds the scripts and the search index, and publishes it if no link is broken.
 
-import { globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { dirname, join, normalize } from 'node:path'
+import { join, normalize } from 'node:path'
 import { build as bundle } from 'esbuild'
 import { ROOT } from '../../harness/paths.ts'
 import { findBrokenLinks } from './broken-links.ts'
