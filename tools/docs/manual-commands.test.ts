@@ -4,62 +4,16 @@ import assert from 'node:assert/strict'
 import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { type Command, CommanderError } from 'commander'
-import { Failure } from '#foundation/base/failure.ts'
-import { commands } from '#commands/cli/commands.ts'
-import { buildCommandLineParser } from '#commands/cli/program.ts'
-import {
-  extractChronikArguments,
-  commandLines,
-  quotedCommands,
-  matchesDocumentedOutput,
-  extractConsoleExamples,
-} from '../../harness/docs/manual-commands.ts'
+import { matchesDocumentedOutput, extractConsoleExamples } from '../../harness/docs/manual-commands.ts'
+import { findUnparsableCommands } from '../../harness/docs/parse-commands.ts'
 
 const root = join(import.meta.dirname, '../..')
 const pages = ['README.md', ...globSync('{docs,src,verify,bench}/**/*.md', { cwd: root, exclude: ['docs/decisions'] })]
-/** Parse errors that are tolerated for commands quoted in prose, which may omit arguments or use placeholders. */
-const INCOMPLETE = /missingArgument|MissingArgument|missingMandatory|invalidArgument|^missing the name/
-
-function disarm(command: Command): void {
-  const ignore = (): void => undefined
-  command.configureOutput({ writeOut: ignore, writeErr: ignore })
-  for (const child of command.commands) disarm(child.action(ignore))
-}
-
-/** Parses the arguments without running the command. */
-async function problemOf(args: readonly string[], isQuoted = false): Promise<string | undefined> {
-  const program = await buildCommandLineParser(args, commands)
-  disarm(program)
-  try {
-    await program.parseAsync(args, { from: 'user' })
-    return undefined
-  } catch (error) {
-    if (!(error instanceof CommanderError || error instanceof Failure)) throw error
-    const isExcused = isQuoted && INCOMPLETE.test(error instanceof Failure ? error.message : error.code)
-    return error.exitCode === 0 || isExcused ? undefined : error.message
-  }
-}
-
-async function problemsIn(page: string): Promise<string[]> {
-  const problems: string[] = []
-  for (const find of [commandLines, quotedCommands]) {
-    for (const args of find(page).flatMap(extractChronikArguments)) {
-      const isQuoted = find === quotedCommands
-      const problem = await problemOf(
-        args.filter((arg) => arg !== '…'),
-        isQuoted,
-      )
-      if (problem !== undefined) problems.push(`chronik ${args.join(' ')}: ${problem}`)
-    }
-  }
-  return problems
-}
 
 test('every chronik command in the manual parses', async () => {
   const problems: string[] = []
   for (const name of pages) {
-    const found = await problemsIn(readFileSync(join(root, name), 'utf8'))
+    const found = await findUnparsableCommands(readFileSync(join(root, name), 'utf8'))
     problems.push(...found.map((problem) => `${name}: ${problem}`))
   }
   assert.deepEqual(problems, [])
@@ -74,8 +28,8 @@ test('a wrong command, option or argument count is detected', async () => {
     'echo a | chronik produce orders \\\n  --jason',
     'kubectl exec chronik-0 -- chronik consume orders --to-end',
   ]
-  for (const line of wrong) assert.equal((await problemsIn(`\`\`\`sh\n${line}\n\`\`\``)).length, 1, line)
-  assert.equal((await problemsIn('Run `chronik topic create`, or `chronik topic make`.')).length, 1)
+  for (const line of wrong) assert.equal((await findUnparsableCommands(`\`\`\`sh\n${line}\n\`\`\``)).length, 1, line)
+  assert.equal((await findUnparsableCommands('Run `chronik topic create`, or `chronik topic make`.')).length, 1)
 })
 
 test('a transcript pairs each command with its output, which must match in full', () => {

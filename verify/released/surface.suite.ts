@@ -1,10 +1,14 @@
 // Checks that every name which a user's program can depend on in the last release still exists: commands and flags, HTTP routes and
 // their fields, configs and their values, metrics and their labels, alerts, Helm values, and the package's entry points and their exports.
+// The `chronik` commands in that release's manual must still parse.
 //
 //   node --test verify/released/surface.suite.ts
 
 import assert from 'node:assert/strict'
+import { globSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { test } from 'node:test'
+import { findUnparsableCommands } from '../../harness/docs/parse-commands.ts'
 import { ROOT } from '../../harness/paths.ts'
 import { buildRelease, whyReleasesMissing } from '../../harness/released/checkout.ts'
 import { LAST_RELEASE } from '../../harness/released/releases.ts'
@@ -33,6 +37,22 @@ for (const [name, surfaceOf] of Object.entries(SURFACES)) {
     assert.deepEqual(breaksOf(released, await surfaceOf(ROOT)), [])
   })
 }
+
+test(
+  `the commands in the manual of ${LAST_RELEASE.version} parse`,
+  { skip: whyReleasesMissing() ?? false },
+  async () => {
+    const cwd = buildRelease(LAST_RELEASE)
+    const pages = globSync(['README.md', 'docs/**/*.md'], { cwd, exclude: ['docs/decisions'] })
+    assert.ok(pages.length > 20)
+    const problems: string[] = []
+    for (const page of pages) {
+      const found = await findUnparsableCommands(readFileSync(join(cwd, page), 'utf8'))
+      problems.push(...found.map((problem) => `${page}: ${problem}`))
+    }
+    assert.deepEqual(problems, [])
+  },
+)
 
 test('a removed name, a new requirement and a narrower range are breaks', () => {
   const released = { offers: ['a', 'b'], demands: [], ranges: [{ of: 'a', min: 0, max: 9 }] }
