@@ -83,6 +83,11 @@ test('a group commits what it has printed and its other positions, and can be re
     readFile: async () => Buffer.from('\uFEFF"orders", 0, 1\r\n\r\n'),
   })
   await out('kafka-consumer-groups --delete-offsets --group depot --topic orders:1')
+  assert.equal(
+    await out(`${reset} --topic orders:1 --topic orders --to-current --export`),
+    'orders,0,1\norders,1,0\n\n',
+  )
+  assert.match(await out(`${reset} --topic orders:7 --topic none:0 --to-latest`), /"orders-7,none-0" do not exist/)
   assert.deepEqual(await offsets(), ['depot orders 0 1 3 2 - - -'])
   assert.match(await out('kafka-consumer-groups --delete --group depot'), /was successful/)
   assert.match(await out('kafka-consumer-groups --delete --group depot'), /GroupIdNotFoundException/)

@@ -176,6 +176,9 @@ const describeStreams: Describe = async (connection, groupIds) => {
   })
 }
 
+/** The member's host, without the slash that Kafka puts before it. */
+export const memberHostOf = ({ clientHost }: DescribedMember): string => clientHost.replace(/^\//, '')
+
 function flattened(assignment: {
   readonly topicPartitions: readonly { topicName: string; partitions: readonly number[] }[]
 }): TopicPartition[] {

@@ -38,6 +38,10 @@ export interface SharePartitionProgress extends TopicPartition {
   readonly deadLetterError: string | null
 }
 
+/** The unfinished records that no member holds. */
+export const waitingRecordsOf = ({ lag, inFlight }: Pick<SharePartitionProgress, 'lag' | 'inFlight'>): number | null =>
+  lag === null || inFlight === null ? null : Math.max(0, lag - inFlight)
+
 export function findShareOffsets(cluster: Cluster, groupId: string): Promise<SharePartitionProgress[]> {
   const limits = { timeoutMs: cluster.requestTimeoutMs }
   return new Coordinator(cluster, groupId).call(limits, (to) => shareOffsetsAtCoordinator(to, groupId))

@@ -193,6 +193,8 @@ test('failures say what to do, with the right exit code', async () => {
     ['group reset-offsets g --topic there --shift-by x', 2, /--shift-by: x is not a whole number/],
     ['group reset-offsets g --topic there --shift-by 1 --execute', 1, /committed offset, and there-0 has none/],
     ['group reset-offsets g --topic there:7 --to-latest', 1, /there has no partition 7/],
+    ['group reset-offsets g --topic there:0:1 --to-latest', 2, /--topic: 0:1/],
+    ['group reset-offsets g --topic there --shift-by 1', 1, /--shift-by needs a committed offset, and there-0/],
     ['group reset-offsets g --topic missing --to-latest', 1, /UNKNOWN_TOPIC_OR_PARTITION/],
     ['group reset-offsets g --all-topics --to-latest', 1, /no committed offsets.*--topic/],
     ['topic', 2, /Usage: chronik topic/],

@@ -17,9 +17,13 @@ import {
   emptyShareProgress,
 } from '#clients/client/admin/groups.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
-import type { DescribedGroup } from '#clients/client/admin/group-descriptions.ts'
+import { type DescribedGroup, memberHostOf } from '#clients/client/admin/group-descriptions.ts'
 import { byTopic, clientPartitionKey, type TopicPartition } from '#clients/client/partition-offsets.ts'
-import { findShareOffsets, type SharePartitionProgress } from '#clients/client/share/admin-share-offsets.ts'
+import {
+  findShareOffsets,
+  type SharePartitionProgress,
+  waitingRecordsOf,
+} from '#clients/client/share/admin-share-offsets.ts'
 import { findLsoBlockedPartitions } from '#clients/client/transactions/held-partitions.ts'
 import { plural } from '#commands/cli-common/terminal/amounts.ts'
 import {
@@ -163,17 +167,15 @@ function headOf(group: DescribedGroup): string {
   ].join('\n')
 }
 
-const hostOf = (clientHost: string): string => clientHost.replace(/^\//, '')
-
 function offsets(group: DescribedGroup, progress: readonly GroupPartitionLag[]): string {
   if (progress.length === 0) return 'the group has no committed offsets\n'
   const owners = new Map(
     group.members.flatMap((member) => member.assignment.map((at) => [clientPartitionKey(at), member] as const)),
   )
   const rows = progress.map((at): TextTableCell[] => {
-    const { memberId = '', clientHost = '' } = owners.get(clientPartitionKey(at)) ?? {}
+    const owner = owners.get(clientPartitionKey(at))
     const figures = [at.committed ?? '-', at.end ?? '-', at.lag ?? '-']
-    return [at.topic, at.partition, ...figures, memberId, hostOf(clientHost)]
+    return [at.topic, at.partition, ...figures, ...(owner ? [owner.memberId, memberHostOf(owner)] : ['', ''])]
   })
   return textTable(['topic', 'partition', 'committed', 'end', 'lag', 'member', 'host'], rows)
 }
@@ -220,10 +222,7 @@ async function queueRows(cluster: Cluster, group: DescribedGroup): Promise<Queue
   return [...rows.values()].toSorted(compareTopicPartitions)
 }
 
-function queueRow(progress: SharePartitionProgress): QueueRow {
-  const { lag, inFlight } = progress
-  return { ...progress, waiting: lag === null || inFlight === null ? null : Math.max(0, lag - inFlight) }
-}
+const queueRow = (progress: SharePartitionProgress): QueueRow => ({ ...progress, waiting: waitingRecordsOf(progress) })
 
 function queue(rows: readonly QueueRow[]): string {
   if (rows.length === 0) return 'the group has no offsets\n'
@@ -272,9 +271,9 @@ function members(group: DescribedGroup): string {
     const now = assignmentText(member.assignment)
     const target = assignmentText(member.targetAssignment ?? member.assignment)
     const assignment = target === now ? now : `${now} (moving to ${target})`
-    const { memberId, groupInstanceId, clientId, clientHost } = member
+    const { memberId, groupInstanceId, clientId } = member
     const standby = member.standbyAssignment === undefined ? [] : [assignmentText(member.standbyAssignment)]
-    return [memberId, groupInstanceId ?? '-', clientId, hostOf(clientHost), assignment, ...standby]
+    return [memberId, groupInstanceId ?? '-', clientId, memberHostOf(member), assignment, ...standby]
   })
   const titles = ['member', 'instance', 'client', 'host', 'assignment']
   return textTable(group.type === 'streams' ? [...titles, 'standby'] : titles, rows)

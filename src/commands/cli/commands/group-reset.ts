@@ -3,7 +3,7 @@
 
 import { Command } from 'commander'
 import { ActiveGroupError, compareTopicPartitions, type TopicSelection } from '#clients/client/admin/groups.ts'
-import type { DescribedGroup } from '#clients/client/admin/group-descriptions.ts'
+import { type DescribedGroup, memberHostOf } from '#clients/client/admin/group-descriptions.ts'
 import { describeTopics } from '#clients/client/admin/topics.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
 import { checkMayCommit } from '#clients/client/admin/commit-authorization.ts'
@@ -192,7 +192,7 @@ export function groupHasMembersFailure(
   { groupId, members, type }: DescribedGroup,
   what: string,
 ): Failure {
-  const hosts = [...new Set(members.map(({ clientHost }) => clientHost.replace(/^\//, '')))]
+  const hosts = [...new Set(members.map(memberHostOf))]
   const where = hosts.length === 0 ? '' : `, at ${hosts.slice(0, 3).join(', ')}`
   const timeout = type === 'classic' ? 'its session.timeout.ms' : `the group's ${type}.session.timeout.ms`
   return new Failure(

@@ -8,7 +8,7 @@ import type { Coordinator } from '#clients/client/coordinator.ts'
 import type { DescribedGroup } from '#clients/client/admin/group-descriptions.ts'
 import { fetchCommitted } from '#clients/client/consumer/group-offsets.ts'
 import { clientPartitionKey, type TopicPartition } from '#clients/client/partition-offsets.ts'
-import { findShareOffsets } from '#clients/client/share/admin-share-offsets.ts'
+import { findShareOffsets, waitingRecordsOf } from '#clients/client/share/admin-share-offsets.ts'
 import { Turns } from '#foundation/env/turns.ts'
 import type { PartitionVerdict } from '#foundation/base/features/group-progress.ts'
 import { compareByCodeUnit } from '../names.ts'
@@ -92,7 +92,7 @@ async function shareRows(context: ApiContext, { groupId }: DescribedGroup): Prom
     lag,
     end: ends.get(clientPartitionKey({ topic, partition })) ?? null,
     queue: {
-      waiting: lag === null || figures.inFlight === null ? null : Math.max(0, lag - figures.inFlight),
+      waiting: waitingRecordsOf({ lag, inFlight: figures.inFlight }),
       inFlight: figures.inFlight,
       redelivered: figures.redelivered,
       archived: figures.archived,

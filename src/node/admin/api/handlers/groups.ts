@@ -10,7 +10,7 @@ import { clientPartitionKey, type TopicPartition } from '#clients/client/partiti
 import { Turns } from '#foundation/env/turns.ts'
 import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '#foundation/security/acls/acl-operations.ts'
 import { type GroupProgress, summarizeProgress, withVerdicts } from '#foundation/base/features/group-progress.ts'
-import type { DescribedGroup } from '#clients/client/admin/group-descriptions.ts'
+import { type DescribedGroup, memberHostOf } from '#clients/client/admin/group-descriptions.ts'
 import { fetchGroupProgress } from '#clients/client/admin/group-progress.ts'
 import { ApiError } from '../../errors.ts'
 import { authorizationError } from '../access.ts'
@@ -151,7 +151,7 @@ async function detailOf(context: ApiContext, id: string, may: IsAuthorized): Pro
         id: member.memberId,
         instanceId: member.groupInstanceId,
         clientId: member.clientId,
-        host: member.clientHost.replace(/^\//, ''),
+        host: memberHostOf(member),
         partitions,
         targetPartitions: isSameSet(partitions, target) ? null : target,
         ...(member.standbyAssignment && { standbyPartitions: visible(member.standbyAssignment) }),
