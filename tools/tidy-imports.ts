@@ -101,7 +101,7 @@ export const browserRule: Rule = {
           .filter(({ specifier, typeOnly }) => {
             if (/^@(codemirror|lezer)\//.test(specifier)) return !file.path.startsWith('console/editor/')
             const target = importedPath(file.path, specifier)
-            if (target === undefined) return !/^(preact|uplot)(\/|$)/.test(specifier)
+            if (target === undefined) return !/^(diff|eventsource-parser|preact|uplot)(\/|$)/.test(specifier)
             if (typeOnly && typesForBrowsers.includes(target)) return false
             return !target.startsWith('console/') && !sharedWithBrowsers.includes(target)
           })

@@ -1,10 +1,10 @@
 // The HTTP API client for the node that served this page. It prompts for a login when the node requires one.
 
+import { createParser, type EventSourceMessage } from 'eventsource-parser'
 import { API_PATH, CONSOLE_HEADER, NAME_IN_QUERY_PLACEHOLDER } from '#node/admin/api-path.ts'
 import type { OperationResponse, BodyOf, Method, ParamsOf, QueryOf } from '#node/admin/api/operation.ts'
 import type { OperationForRoute, PathOf } from '#node/admin/api/operations.ts'
 import { Observable } from '../live/observable.ts'
-import { EventStreamParser, type StreamEvent } from './event-stream.ts'
 import { REGISTRY_PATH } from './registry.ts'
 
 const TOKEN_KEY = 'chronik.token'
@@ -78,12 +78,17 @@ export class Api {
     path: Path,
     asked: GetRequestParams<Path>,
     signal: AbortSignal,
-  ): AsyncGenerator<StreamEvent[]> {
+  ): AsyncGenerator<EventSourceMessage[]> {
     const { target, others } = expandPath(path, asked as Values)
     const answer = await this.request('GET', withQuery(target, others), undefined, signal)
     const reader = answer.body!.pipeThrough(new TextDecoderStream()).getReader()
-    const parser = new EventStreamParser()
-    for (let piece; !(piece = await reader.read()).done;) yield parser.push(piece.value)
+    const events: EventSourceMessage[] = []
+    // The browser's EventSource can't send a token.
+    const parser = createParser({ onEvent: (event) => events.push(event) })
+    for (let piece; !(piece = await reader.read()).done;) {
+      parser.feed(piece.value)
+      yield events.splice(0)
+    }
   }
 
   /**

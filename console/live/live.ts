@@ -1,7 +1,7 @@
 // The live cluster state, statistics and events, all from one event stream of the node that served the page.
 
+import { createParser, type EventSourceMessage } from 'eventsource-parser'
 import { ApiError, type Api } from '../api/client.ts'
-import { EventStreamParser, type StreamEvent } from '../api/event-stream.ts'
 import type { ClusterEvent, ClusterStatus, NodeStats } from '../api/types.ts'
 import { Observable } from './observable.ts'
 import { failOverToOtherNode } from './failover.ts'
@@ -86,13 +86,15 @@ export class LiveCluster {
   }
 
   async #read(answer: Response): Promise<void> {
-    const parser = new EventStreamParser()
+    const parsed: EventSourceMessage[] = []
+    const parser = createParser({ onEvent: (event) => parsed.push(event) })
     const reader = answer.body?.pipeThrough(new TextDecoderStream()).getReader()
     for (;;) {
       const piece = await Promise.race([reader?.read(), pause(SILENT_MS_MAX)])
       if (piece === undefined || piece.done) return
       this.heardMs = Date.now()
-      const arrived = parser.push(piece.value)
+      parser.feed(piece.value)
+      const arrived = parsed.splice(0)
       for (const event of arrived) this.#take(event)
       // Merged together, because the failure of a machine with shards causes thousands.
       const events = arrived
@@ -102,7 +104,7 @@ export class LiveCluster {
     }
   }
 
-  #take({ event, data }: StreamEvent): void {
+  #take({ event, data }: EventSourceMessage): void {
     if (event === 'cluster') {
       this.cluster.set(JSON.parse(data) as ClusterStatus)
       this.problem.set(undefined)

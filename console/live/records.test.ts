@@ -3,9 +3,9 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { test } from 'node:test'
+import type { EventSourceMessage } from 'eventsource-parser'
 import { setImmediate } from 'node:timers/promises'
 import type { Api } from '../api/client.ts'
-import type { StreamEvent } from '../api/event-stream.ts'
 import type { RecordPage, RecordRow } from '../api/types.ts'
 import { RecordReader, type RecordSearch } from './records.ts'
 
@@ -41,7 +41,7 @@ function reader(some: Partial<RecordSearch>, pages: readonly Partial<RecordPage>
     asked.push({ path, ...values })
     return { records: [], next: '', older: null, atEnd: false, scanned: 10, ...page } as never
   }
-  async function* stream(path: string, values: object): AsyncGenerator<StreamEvent[]> {
+  async function* stream(path: string, values: object): AsyncGenerator<EventSourceMessage[]> {
     const { gaps, next, ...page }: RecordPage = await get(path, values)
     if (gaps !== undefined) yield [{ event: 'gaps', data: JSON.stringify({ gaps }) }]
     yield [{ event: 'message', data: JSON.stringify(page), id: next }]
@@ -202,7 +202,7 @@ test('a list that is read forwards drops its lost records', async () => {
 test('a window without the focus gives up its connection every two seconds', async (t) => {
   t.mock.timers.enable({ apis: ['setInterval'] })
   const get = async (): Promise<never> => ({ ...page(1), next: '0:2', older: null, scanned: 1 }) as never
-  async function* stream(_path: string, _values: object, signal: AbortSignal): AsyncGenerator<StreamEvent[]> {
+  async function* stream(_path: string, _values: object, signal: AbortSignal): AsyncGenerator<EventSourceMessage[]> {
     await once(signal, 'abort')
     yield []
   }

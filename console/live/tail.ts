@@ -59,7 +59,7 @@ export async function readTail(
 }
 
 /** Empty for a type of event that a newer node may send. */
-function updateOf(type: string, data: unknown, id: string | undefined): TailUpdate[] {
+function updateOf(type: string | undefined, data: unknown, id: string | undefined): TailUpdate[] {
   if (type === 'ready') return [{ type, id }]
   if (type === 'message' || type === 'gaps') return [{ type, id, page: data as RecordPage }]
   if (type !== 'problem') return []
