@@ -11,12 +11,10 @@ export interface DerValue {
 const CONSTRUCTED = 0x20
 const CONTEXT_SPECIFIC = 0x80
 
-export const DerTag = { integer: 0x02, octets: 0x04, objectId: 0x06, sequence: 0x30, set: 0x31 } as const
+export const DerTag = { octets: 0x04, objectId: 0x06, sequence: 0x30, set: 0x31 } as const
 
-/** Returns the context-specific tag `[n]`. `plain` means primitive rather than constructed. */
-export function derContextTag(n: number, kind: 'constructed' | 'plain' = 'constructed'): number {
-  return CONTEXT_SPECIFIC | n | (kind === 'plain' ? 0 : CONSTRUCTED)
-}
+/** Returns the constructed, context-specific tag `[n]`. */
+export const derContextTag = (n: number): number => CONTEXT_SPECIFIC | CONSTRUCTED | n
 
 /** Parses the consecutive DER values in `bytes`. Throws SyntaxError. */
 export function parseDerValues(bytes: Uint8Array): readonly DerValue[] {
@@ -65,9 +63,4 @@ export function derObjectId(value: DerValue | undefined): string {
     number = 0
   }
   return numbers.join('.')
-}
-
-/** Decodes a small non-negative INTEGER. */
-export function derInteger(value: DerValue | undefined): number {
-  return derContent(value, DerTag.integer).reduce((sum, byte) => sum * 256 + byte, 0)
 }
