@@ -30,6 +30,7 @@ const worldLines: readonly (readonly [rule: string, line: string])[] = [
   ['prefer-node-protocol', "import 'fs'"],
   ...globalsOfTheWorld.map((name) => ['no-restricted-globals', `export const a${name} = ${name}`] as const),
   ['no-restricted-properties', 'export const b = Math.random()'],
+  ['no-restricted-properties', 'export const now = Temporal.Now.instant()'],
   ['no-restricted-properties', 'export const c = AbortSignal.timeout(1)'],
   ['no-restricted-properties', 'export const d = process.hrtime()'],
   ['no-restricted-properties', 'export const e = process.nextTick(() => {})'],

@@ -161,23 +161,16 @@ function dateText(year: string, month: number, day: number): string {
 /** Returns midnight of the date in epoch milliseconds, as if local time were UTC. */
 function startOfDay(text: string, year: number, month: number, day: number): number {
   if (month < 1 || month > 12) throw new DateParseError(`${text}: there is no month ${month}`)
-  const start = daysBefore(year, month)
-  const length = (month === 12 ? daysBefore(year + 1, 1) : daysBefore(year, month + 1)) - start
+  const startMs = startOfMonthMs(year, month)
+  const length = (startOfMonthMs(year, month + 1) - startMs) / DAY_MS
   if (day < 1 || day > length) {
     throw new DateParseError(`${text}: ${dateText(String(year), month, 1).slice(0, -3)} has ${length} days`)
   }
-  return (start + day - 1) * DAY_MS
+  return startMs + (day - 1) * DAY_MS
 }
 
-/** Counts the days from 1970-01-01 to the first of the month, in the Gregorian calendar. */
-function daysBefore(year: number, month: number): number {
-  const leapDays = (before: number): number =>
-    Math.floor(before / 4) - Math.floor(before / 100) + Math.floor(before / 400)
-  const isLeap = leapDays(year) > leapDays(year - 1)
-  const inYear = [0, 31, 59, 90, 120, 151, 181, 212, 243, 273, 304, 334][month - 1] ?? 0
-  const sinceStart = 365 * (year - 1970) + leapDays(year - 1) - leapDays(1969)
-  return sinceStart + inYear + (isLeap && month > 2 ? 1 : 0)
-}
+// oxlint-disable-next-line no-restricted-globals -- reads no clock, and not all of the console's browsers have Temporal
+const startOfMonthMs = (year: number, month: number): number => new Date(0).setUTCFullYear(year, month - 1)
 
 // Times of day
 

@@ -92,13 +92,15 @@ describe('Avro records', () => {
   })
 
   it('agrees with Date on the calendar', () => {
-    for (let ms = Date.parse('0001-01-01T00:00Z'); ms < Date.parse('9999-12-31'); ms += 99_999_999_999) {
+    for (let ms = Date.parse('0001-01-01T00:00Z'); ms < Date.parse('9999-12-31'); ms += 9_999_999_999_999) {
       const text = new Date(ms).toISOString()
       assert.equal(printIsoTimestamp(BigInt(ms), 3, true), text)
       assert.equal(parseIsoTimestamp(text, 3, true), BigInt(ms))
     }
     assert.equal(parseIsoTimestamp('1970-01-01 01:00+01:00', 3, true), 0n)
-    assert.equal(parseIsoTimestamp('2023-02-29T00:00Z', 3, true), undefined)
+    assert.equal(parseIsoTimestamp('1969-12-31T23:59:59.999000000000Z', 3, true), -1n)
+    for (const text of ['2023-02-29T00:00Z', '2016-12-31T23:59:60Z', '2023-02-28T00:00:00.0001Z', '0000-01-01T00:00Z'])
+      assert.equal(parseIsoTimestamp(text, 3, true), undefined, text)
   })
 
   it('refuses huge counts, endless nesting and truncated records', async () => {

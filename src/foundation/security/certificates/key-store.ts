@@ -2,10 +2,8 @@
 // module does no I/O; the caller supplies the bytes.
 
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto'
-import { assert } from '#foundation/base/assert.ts'
 import { certificatesIn } from '#foundation/env/certificates.ts'
 import type { TlsIdentity } from '#foundation/env/tls.ts'
-import { certificateTimeMs } from './certificate-time.ts'
 import { readJks, WrongKeyPassword } from './jks.ts'
 import { type KeyStoreContents, readPkcs12, unencryptedCertificatesOf, WrongPassword } from './pkcs12.ts'
 
@@ -96,11 +94,11 @@ function trustedIn(store: KeyStore): readonly Uint8Array[] {
 /** Returns the expiry time of the node's own certificate, in milliseconds since 1970. */
 export function certificateExpiryMs({ certificates }: TlsIdentity): number {
   const [own] = certificatesIn(certificates)
-  const { validTo } = certificate(own ?? new Uint8Array())
-  const expiryMs = certificateTimeMs(validTo)
-  assert(expiryMs !== undefined, () => `${validTo} is when a certificate ends`)
-  return expiryMs
+  return certificate(own ?? new Uint8Array()).validToDate.getTime()
 }
+
+/** The first time at which the certificate, in DER, is not valid any more. Its validity includes its last second. */
+export const validityEndMs = (der: Uint8Array): number => new X509Certificate(der).validToDate.getTime() + 1_000
 
 function kindOf({ bytes, type }: KeyStore): StoreKind {
   const [first, second] = bytes

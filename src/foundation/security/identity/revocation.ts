@@ -2,7 +2,6 @@
 // revocation makes every node refuse the credentials that a user was issued up to that time.
 
 import { X509Certificate } from 'node:crypto'
-import { certificateTimeMs } from '../certificates/certificate-time.ts'
 import type { Principal } from './principal.ts'
 
 export interface Revocation {
@@ -62,7 +61,7 @@ export function isTokenRevoked(revocations: Revocations, { user, otherNames = []
 /** A certificate counts as issued when its validity begins. `certificate` is in DER, and has passed a TLS handshake. */
 export function isCertificateRevoked(revocations: Revocations, { name }: Principal, certificate: Uint8Array): boolean {
   if (!revocations.has(name)) return false
-  return isCredentialRevoked(revocations, name, certificateTimeMs(new X509Certificate(certificate).validFrom))
+  return isCredentialRevoked(revocations, name, new X509Certificate(certificate).validFromDate.getTime())
 }
 
 export interface EndedSession {

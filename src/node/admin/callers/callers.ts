@@ -16,7 +16,7 @@ import {
   isCredentialRevoked,
   type Revocations,
 } from '#foundation/security/identity/revocation.ts'
-import { validityEndMs } from '#foundation/security/certificates/certificate-time.ts'
+import { validityEndMs } from '#foundation/security/certificates/key-store.ts'
 import { ApiError } from '../errors.ts'
 import { isFromLocalProxy } from '../request-guard.ts'
 import { poll, sleepFor } from '#foundation/env/retry.ts'
