@@ -20,7 +20,8 @@ export const trustedCoreRule: Rule = {
   name: 'trusted-core',
   why: `the trusted core runs no code that ${ARCHITECTURE} does not list`,
   check: (files) => {
-    const listed = listedPaths(architectureSection(files, 'The trusted core'))
+    const section = architectureSection(files, 'The trusted core')
+    const listed = listedPaths(section)
     if (listed.length === 0) return [problem(ARCHITECTURE, 0, 'lists no trusted core')]
     const isCore = (path: string): boolean => isProduct(path) && listed.some((entry) => path.startsWith(entry))
     const core = files.filter(({ path }) => isCore(path))
@@ -28,6 +29,7 @@ export const trustedCoreRule: Rule = {
     const escapes = core.flatMap(({ path, text }) =>
       importsOf(text)
         .filter(({ specifier, typeOnly }) => !typeOnly && !specifier.startsWith('node:'))
+        .filter(({ specifier }) => !(specifier.startsWith('@') && section.includes(`\`${specifier}\``)))
         .filter(({ specifier }) => !isCore(importedPath(path, specifier) ?? specifier))
         .map(({ specifier, line }) => problem(path, line, `${specifier} is outside the trusted core`)),
     )

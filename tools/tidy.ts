@@ -281,6 +281,9 @@ const pins: Rule = {
   },
 }
 
+/** The build inlines these development dependencies, so users do not install them (tools/build/bundle.mjs). */
+const INLINED = ['@exodus/bytes', '@rgrove/parse-xml', 'commander', 'fast-string-width', 'koffi']
+
 const declared: Rule = {
   name: 'declared',
   why: 'what src imports is a runtime dependency, and each of those has its page in docs/decisions',
@@ -292,8 +295,7 @@ const declared: Rule = {
       .flatMap((file) =>
         importsOf(file.text)
           .filter(({ specifier }) => !/^([.#]|node:)/.test(specifier))
-          // The build inlines them, so users do not install them (tools/build/bundle.mjs).
-          .filter(({ specifier }) => !['commander', 'koffi'].includes(specifier))
+          .filter(({ specifier }) => !INLINED.some((name) => specifier === name || specifier.startsWith(`${name}/`)))
           .filter(({ specifier }) => !names.some((name) => specifier === name || specifier.startsWith(`${name}/`)))
           .map(({ specifier, line }) => ({
             rule: 'declared',

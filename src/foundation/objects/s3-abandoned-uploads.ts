@@ -4,7 +4,7 @@
 import { isObjectName } from '#foundation/base/object-name.ts'
 import { parseS3Time } from './iso-time.ts'
 import type { S3Client } from './s3-client.ts'
-import { xmlElementText, xmlElements } from './s3-xml.ts'
+import { xmlElements, xmlElementText, xmlRootOf } from './xml.ts'
 
 /**
  * The age at which an upload counts as abandoned. Aborting a live upload by mistake is safe, because its put fails and
@@ -33,7 +33,7 @@ export async function abortAbandonedUploads(client: S3Client, folder: string): P
       query: { uploads: '', prefix, ...markers },
       result: 'ListMultipartUploadsResult',
     })
-    const xml = new TextDecoder().decode(body)
+    const xml = xmlRootOf(body)
     const nowMs = parseS3Time(headers['date']) ?? -Infinity
     for (const upload of xmlElements(xml, 'Upload')) {
       const [key = '', uploadId] = [xmlElementText(upload, 'Key'), xmlElementText(upload, 'UploadId')]

@@ -3,7 +3,8 @@
 import { createHash } from 'node:crypto'
 import type { S3Client } from './s3-client.ts'
 import { BAD_RESPONSE } from './store-failure.ts'
-import { deleteObjectsXml, xmlElementText, xmlElements } from './s3-xml.ts'
+import { deleteObjectsXml } from './s3-xml.ts'
+import { xmlElements, xmlElementText, xmlRootOf } from './xml.ts'
 
 /** S3's limit on keys per DeleteObjects request. */
 const BULK_KEYS_MAX = 1000
@@ -49,7 +50,7 @@ export class S3ObjectDeleter {
     }
     this.#supportsBulk = true
     // The response lists the keys that failed. Each is retried singly, which either succeeds or reports the reason.
-    const refused = xmlElements(new TextDecoder().decode(outcome.body), 'Error')
+    const refused = xmlElements(xmlRootOf(outcome.body), 'Error')
     const keys = new Set(refused.map((error) => xmlElementText(error, 'Key')))
     const left = names.filter((name) => keys.has(`${prefix}${name}`))
     // If an error does not match any requested key, retry all keys, because it is unknown which one failed.

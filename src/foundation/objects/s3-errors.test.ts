@@ -9,8 +9,8 @@ import { objectBody } from './object-body.ts'
 import { ObjectStoreError, type ObjectStoreErrorCode } from './object-store.ts'
 import { s3FailureOfResponse } from './s3-errors.ts'
 import type { StoreFailure } from './store-failure.ts'
-import { xmlElements } from './s3-xml.ts'
 import { SimS3 } from './testing/sim-s3.ts'
+import { XML_MARKUP_MAX, xmlRootOf } from './xml.ts'
 
 const READ = { doing: 'read a', method: 'GET' }
 const PLACE = { bucket: 'bucket', endpoint: 'https://s3', region: 'here' }
@@ -68,7 +68,7 @@ async function answering(
 }
 
 test("the store's own error is passed on, without control characters", () => {
-  const xml = '<Error><Code>AccessDenied</Code><Message>no kms:Decrypt&#27;[2J</Message></Error>'
+  const xml = '<Error><Code>AccessDenied</Code><Message>no kms:Decrypt&#155;[2J</Message></Error>'
   const { error: told } = s3FailureOfResponse(answer(403, xml, { 'x-amz-request-id': 'R1' }), READ, PLACE)
   assert.match(told.message, /AccessDenied, no kms:Decrypt \[2J \(status 403, request id R1\); check/)
 })
@@ -118,15 +118,18 @@ test('a range response with the wrong length or position is rejected', () =>
   ))
 
 test('a response that is not S3 XML does no harm', () => {
-  const { error: told } = s3FailureOfResponse(
-    answer(400, '<Error><Code>New&#x110000;&constructor;&#65;</Code></Error>'),
-    READ,
-    PLACE,
-  )
-  assert.equal(told.message, 'read a: New&#x110000;&constructor;A (status 400)')
-  assert.deepEqual(xmlElements('<A>1</A><A>2</A><A>3', 'A'), ['1', '2'])
-  // Must run in linear time: a quadratic scan of these unclosed tags would take an hour.
-  assert.deepEqual(xmlElements('<Contents>'.repeat(1_600_000), 'Contents'), [])
+  const rootOf = (text: string) => xmlRootOf(Buffer.from(text))?.name
+  assert.equal(rootOf(`\n  ${error('A')}`), 'Error')
+  for (const text of [
+    error('A').slice(0, -1),
+    error('&#x110000;'),
+    error('&constructor;'),
+    '<!DOCTYPE Error [<!ENTITY a "b">]><Error>&a;</Error>',
+    `${'<A>'.repeat(100_000)}${'</A>'.repeat(100_000)}`,
+    error('A', '<A/>'.repeat(XML_MARKUP_MAX)),
+  ]) {
+    assert.equal(rootOf(text), undefined, text.slice(0, 100))
+  }
 })
 
 test('a large object is written once credentials are available again', () =>

@@ -7,8 +7,8 @@ import type { OutgoingAnswer } from '#foundation/env/outgoing-http.ts'
 import { parseS3Time } from './iso-time.ts'
 import { type ObjectStoreErrorCode, ObjectStoreError } from './object-store.ts'
 import type { S3Options } from './s3-options.ts'
-import { xmlElementText } from './s3-xml.ts'
 import { sanitizeServerText, type StoreFailure } from './store-failure.ts'
+import { type XmlElement, xmlElementText, xmlRootOf } from './xml.ts'
 
 type BucketLocation = Pick<S3Options, 'bucket' | 'endpoint' | 'region'>
 
@@ -17,7 +17,7 @@ interface Meaning {
   readonly retry?: StoreFailure['retry']
   readonly isAboutKeys?: boolean
   /** Advice for the operator, appended to the store's own error message. */
-  readonly advice?: (place: BucketLocation, xml: string, bucketRegion?: string) => string
+  readonly advice?: (place: BucketLocation, xml: XmlElement | undefined, bucketRegion?: string) => string
 }
 
 const KEYS_SETTINGS =
@@ -71,7 +71,7 @@ const MEANINGS: ReadonlyMap<string, Meaning> = new Map(
   }),
 )
 
-function wrongRegion({ bucket, region }: BucketLocation, xml: string, told?: string): string {
+function wrongRegion({ bucket, region }: BucketLocation, xml: XmlElement | undefined, told?: string): string {
   const right = told ?? xmlElementText(xml, 'Region')
   const place = xmlElementText(xml, 'Endpoint')
   if (right !== undefined) return `bucket ${bucket} is in region ${right}: set chronik.s3.region=${right}`
@@ -86,9 +86,10 @@ export function s3FailureOfResponse(
   place: BucketLocation,
 ): StoreFailure {
   const { status, headers } = answer
-  const xml = new TextDecoder().decode(answer.body)
-  const reason = xmlElementText(xml, 'Code') ?? reasonOf(status, method, xml)
-  const meaning = MEANINGS.get(reason) ?? meaningOf(status, xml)
+  const xml = xmlRootOf(answer.body)
+  const isEmpty = answer.body.length === 0
+  const reason = xmlElementText(xml, 'Code') ?? reasonOf(status, method, isEmpty)
+  const meaning = MEANINGS.get(reason) ?? meaningOf(status, isEmpty)
   const message = xmlElementText(xml, 'Message')
   const requestId = headers['x-amz-request-id'] ?? xmlElementText(xml, 'RequestId')
   const advice = meaning.advice?.(place, xml, headers['x-amz-bucket-region'])
@@ -108,19 +109,18 @@ export function s3FailureOfResponse(
 }
 
 /** Derives an error code for a response that has none, such as every response to HEAD. */
-function reasonOf(status: number, method: string, text: string): string {
+function reasonOf(status: number, method: string, isEmpty: boolean): string {
   // A bare 404 means a missing object only for HEAD and DELETE. For a GET it may come from a load balancer without a
   // backend.
-  if (status === 404 && text === '' && (method === 'HEAD' || method === 'DELETE')) return 'NoSuchKey'
+  if (status === 404 && isEmpty && (method === 'HEAD' || method === 'DELETE')) return 'NoSuchKey'
   if (status === 403) return 'AccessDenied'
   if (status === 416) return 'InvalidRange'
   if (status === 301 || status === 307) return 'PermanentRedirect'
   return status === 429 || status === 503 ? 'SlowDown' : 'a response without an S3 error code'
 }
 
-function meaningOf(status: number, text: string): Meaning {
+function meaningOf(status: number, isEmpty: boolean): Meaning {
   if (status === 429 || status === 503) return { code: 'unavailable', retry: 'slowly' }
-  const isTransient =
-    status < 300 || status === 408 || (status === 404 && text === '') || (status >= 500 && status !== 501)
+  const isTransient = status < 300 || status === 408 || (status === 404 && isEmpty) || (status >= 500 && status !== 501)
   return isTransient ? { code: 'unavailable', retry: 'soon' } : { code: 'refused' }
 }

@@ -65,8 +65,8 @@ export class S3BucketLister {
       query,
       bytesMax: LIST_BYTES_MAX,
       result: 'ListBucketResult',
-      defectOf: ({ body }) => {
-        const read = readListPage(new TextDecoder().decode(body), query['prefix'] ?? '')
+      defectOf: (_, xml) => {
+        const read = readListPage(xml, query['prefix'] ?? '')
         if ('defect' in read) return read.defect
         page = read
         const isStuck = read.next !== undefined && read.next === query['continuation-token']

@@ -6,7 +6,8 @@ import type { ObjectBody } from './object-store.ts'
 import { checksumOf, chunksOf } from './s3-checksum.ts'
 import type { S3Client } from './s3-client.ts'
 import { headObject } from './store-reading.ts'
-import { completeMultipartUploadXml, xmlElementText, isCompleteXmlDocument, type S3Part } from './s3-xml.ts'
+import { completeMultipartUploadXml, type S3Part } from './s3-xml.ts'
+import { xmlElementText, xmlRootOf } from './xml.ts'
 
 /** Base timeout for completing an upload. Some stores copy all parts before they respond. */
 const COMPLETION_TIMEOUT_MS = 60_000
@@ -80,8 +81,8 @@ async function complete(
 }
 
 function uploadIdOf({ body }: OutgoingAnswer): string {
-  const xml = new TextDecoder().decode(body)
+  const xml = xmlRootOf(body)
   // `rclone serve s3` names the root element `InitiateMultipartUpload`, without `Result`.
   const roots = ['InitiateMultipartUploadResult', 'InitiateMultipartUpload']
-  return roots.some((root) => isCompleteXmlDocument(xml, root)) ? (xmlElementText(xml, 'UploadId') ?? '') : ''
+  return roots.includes(xml?.name ?? '') ? (xmlElementText(xml, 'UploadId') ?? '') : ''
 }

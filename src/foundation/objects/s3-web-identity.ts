@@ -9,7 +9,7 @@ import { ObjectStoreError } from './object-store.ts'
 import { sanitizeServerText } from './store-failure.ts'
 import { type ExpiringKeys, readConfiguredFile } from './credentials.ts'
 import type { S3Keys } from './s3-signature.ts'
-import { xmlElementText, isCompleteXmlDocument } from './s3-xml.ts'
+import { xmlElementText, xmlRootOf } from './xml.ts'
 
 export interface WebIdentity {
   readonly endpoint: string
@@ -63,8 +63,8 @@ export async function assumeRoleWithWebIdentity(
 }
 
 function credentialsOf({ status, body }: OutgoingAnswer): ExpiringKeys<S3Keys> | undefined {
-  const xml = new TextDecoder().decode(body)
-  if (status !== 200 || !isCompleteXmlDocument(xml, 'AssumeRoleWithWebIdentityResponse')) return undefined
+  const xml = xmlRootOf(body)
+  if (status !== 200 || xml?.name !== 'AssumeRoleWithWebIdentityResponse') return undefined
   const value = (name: string): string => xmlElementText(xml, name)?.trim() ?? ''
   const keys = {
     accessKeyId: value('AccessKeyId'),
@@ -79,7 +79,7 @@ function errorOf(
   { status, body }: OutgoingAnswer,
   { doing, token }: { readonly doing: string; readonly token: string },
 ): ObjectStoreError {
-  const xml = new TextDecoder().decode(body)
+  const xml = xmlRootOf(body)
   const code = xmlElementText(xml, 'Code')
   const said =
     code === undefined

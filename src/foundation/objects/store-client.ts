@@ -9,7 +9,7 @@ import { parseS3Time } from './iso-time.ts'
 import type { ByteRange } from './object-store.ts'
 import type { CredentialsProvider } from './credentials.ts'
 import { failureOfBadResponse, failureOfNetError, type StoreEndpoint, type StoreFailure } from './store-failure.ts'
-import { isCompleteXmlDocument, xmlRootName } from './s3-xml.ts'
+import { type XmlElement, xmlRootOf } from './xml.ts'
 
 export interface StoreRequest {
   /** Describes the operation in error messages, for example `read a/b`. */
@@ -29,7 +29,10 @@ export interface StoreRequest {
    * Validates a success response further. Returns a clause that describes the defect, if any; the request is then
    * retried.
    */
-  readonly defectOf?: (answer: OutgoingAnswer) => Promise<string | undefined> | string | undefined
+  readonly defectOf?: (
+    answer: OutgoingAnswer,
+    xml: XmlElement | undefined,
+  ) => Promise<string | undefined> | string | undefined
   /** Idle timeout: the longest time without progress from the store. */
   readonly pauseMs?: number
   /** Disables retries. */
@@ -184,13 +187,13 @@ export abstract class StoreClient<Keys = unknown> {
     const { status } = answer
     // Do not look for an error document in an object's content, which is arbitrary and might resemble one.
     const isObject = method === 'GET' && name !== undefined
-    const xml = isObject ? '' : new TextDecoder().decode(answer.body)
-    if (status < 200 || status >= 300 || xmlRootName(xml) === 'Error') {
+    const xml = isObject ? undefined : xmlRootOf(answer.body)
+    if (status < 200 || status >= 300 || xml?.name === 'Error') {
       return this.failureOfResponse(answer, request)
     }
     const defect =
-      result === undefined || isCompleteXmlDocument(xml, result)
-        ? await request.defectOf?.(answer)
+      result === undefined || xml?.name === result
+        ? await request.defectOf?.(answer, xml)
         : `its ${answer.body.length} bytes are not a complete ${result}`
     return defect === undefined ? undefined : failureOfBadResponse(status, defect, doing)
   }

@@ -6,8 +6,8 @@
 import type { OutgoingAnswer } from '#foundation/env/outgoing-http.ts'
 import { parseS3Time } from '../iso-time.ts'
 import { ObjectStoreError, type ObjectStoreErrorCode } from '../object-store.ts'
-import { xmlElementText } from '../s3-xml.ts'
 import { sanitizeServerText, type StoreFailure } from '../store-failure.ts'
+import { xmlElementText, xmlRootOf } from '../xml.ts'
 
 interface Meaning extends Partial<Pick<StoreFailure, 'retry' | 'isAboutKeys' | 'storeTimeMs'>> {
   readonly code: ObjectStoreErrorCode
@@ -42,7 +42,7 @@ const MEANINGS: ReadonlyMap<string, Meaning> = new Map(
 /** `nowMs` is the time by the clock with which requests are signed. */
 export function azureFailureOfResponse(answer: OutgoingAnswer, doing: string, nowMs: number): StoreFailure {
   const { status, headers } = answer
-  const xml = new TextDecoder().decode(answer.body)
+  const xml = xmlRootOf(answer.body)
   const named = headers['x-ms-error-code'] ?? xmlElementText(xml, 'Code')
   const reason = status === 416 ? 'InvalidRange' : (named ?? 'a response without an Azure error code')
   const { code, advice, ...meaning } = MEANINGS.get(reason) ?? meaningOfStatus(answer, named !== undefined, nowMs)

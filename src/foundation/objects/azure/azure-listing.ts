@@ -5,8 +5,8 @@ import { assert } from '#foundation/base/assert.ts'
 import { isObjectName } from '#foundation/base/object-name.ts'
 import { parseS3Time } from '../iso-time.ts'
 import { type ListedObject, type ObjectList, ObjectStoreError } from '../object-store.ts'
-import { xmlElements, xmlElementText } from '../s3-xml.ts'
 import type { AzureClient } from './azure-client.ts'
+import { type XmlElement, xmlElements, xmlElementText } from '../xml.ts'
 
 const LIST_BYTES_MAX = 16 * 1024 * 1024
 const HIERARCHICAL =
@@ -48,8 +48,8 @@ async function readPage(client: AzureClient, query: Readonly<Record<string, stri
     query,
     bytesMax: LIST_BYTES_MAX,
     result: 'EnumerationResults',
-    defectOf: (answer) => {
-      const read = parsePage(new TextDecoder().decode(answer.body), query['prefix'] ?? '', client.clockSkewMsOf(answer))
+    defectOf: (answer, xml) => {
+      const read = parsePage(xml, query['prefix'] ?? '', client.clockSkewMsOf(answer))
       if ('defect' in read) return read.defect
       page = read
       return read.marker === query['marker'] ? 'it repeats the marker' : undefined
@@ -59,13 +59,13 @@ async function readPage(client: AzureClient, query: Readonly<Record<string, stri
   return page
 }
 
-function parsePage(xml: string, prefix: string, skewMs: number): Page | { readonly defect: string } {
+function parsePage(xml: XmlElement | undefined, prefix: string, skewMs: number): Page | { readonly defect: string } {
   // Only such accounts have this element. They list directories as blobs, and in another order.
   if (xmlElementText(xml, 'ResourceType') !== undefined) throw new ObjectStoreError('refused', HIERARCHICAL)
   const objects: ListedObject[] = []
   for (const blob of xmlElements(xml, 'Blob')) {
     // None of our names needs encoding.
-    if (blob.includes('<Name Encoded="true">')) continue
+    if (xmlElements(blob, 'Name')[0]?.attributes['Encoded'] === 'true') continue
     const [name, size] = [xmlElementText(blob, 'Name'), xmlElementText(blob, 'Content-Length') ?? '']
     const modifiedMs = parseS3Time(xmlElementText(blob, 'Last-Modified'))
     if (name?.startsWith(prefix) !== true || !/^\d{1,15}$/.test(size) || modifiedMs === undefined) {

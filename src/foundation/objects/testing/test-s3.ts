@@ -6,7 +6,7 @@ import type { OutgoingAnswer } from '#foundation/env/outgoing-http.ts'
 import { isoTimeOf, parseS3Time } from '../iso-time.ts'
 import { crc32cText } from '../s3-checksum.ts'
 import { sha256, type S3Keys, signS3RequestHeaders, UNSIGNED_PAYLOAD } from '../s3-signature.ts'
-import { xmlElementText, xmlElements } from '../s3-xml.ts'
+import { xmlElements, xmlElementText, xmlRootOf } from '../xml.ts'
 
 export interface TestS3Request {
   readonly method: string
@@ -164,7 +164,7 @@ export class TestS3 {
     if (this.options.cantDeleteTogether === true) throw new TestS3Error(400, 'InvalidArgument')
     if (request.headers['content-md5'] === undefined) throw new TestS3Error(400, 'InvalidRequest')
     this.#checkContent(request)
-    const xml = Buffer.from(request.body).toString()
+    const xml = xmlRootOf(request.body)
     const keys = xmlElements(xml, 'Object').map((object) => xmlElementText(object, 'Key') ?? '')
     if (keys.length > 1000) throw new TestS3Error(400, 'MalformedXML')
     for (const key of keys) this.objects.delete(key)
@@ -212,7 +212,7 @@ export class TestS3 {
   }
 
   #complete(id: string, upload: Upload, xml: string): OutgoingAnswer {
-    const parts = xmlElements(xml, 'Part').map((part) => {
+    const parts = xmlElements(xmlRootOf(Buffer.from(xml)), 'Part').map((part) => {
       const stored = upload.parts.get(Number(xmlElementText(part, 'PartNumber')))
       const isRight = stored !== undefined && xmlElementText(part, 'ETag') === stored.etag
       const sum = xmlElementText(part, 'ChecksumCRC32C')
