@@ -1,6 +1,6 @@
 // Collects timing distributions.
 
-import { alignTableRows } from '#commands/chaos/report/terminal-text.ts'
+import { alignTableRows } from '#commands/cli-common/terminal/text-table.ts'
 
 export class TimingSamples {
   readonly #values = new Map<string, number[]>()

@@ -1,6 +1,6 @@
 // Prints the soak's progress, and collects the results of its checks.
 
-import { alignTableRows } from '#commands/chaos/report/terminal-text.ts'
+import { alignTableRows } from '#commands/cli-common/terminal/text-table.ts'
 import { judgeLevel } from './level.ts'
 import type { ResourceSample, Usage } from './resources.ts'
 

@@ -106,6 +106,7 @@ test('table columns are aligned, with numbers on the right', () => {
     ['long name', 20],
   ]
   assert.equal(textTable(['name', 'count'], rows), 'name       count\na              1\nlong name     20\n')
+  assert.equal(textTable(['name', 'n'], [['東京都', 1]]), 'name    n\n東京都  1\n')
   // Control characters in client-chosen names must be escaped, so that they cannot forge or hide terminal output.
   assert.equal(textTable(['a'], [['b\n\u001b[2K\u009b2K\u202e']]).split('\n')[1], ODD_AS_TEXT)
   assert.deepEqual(

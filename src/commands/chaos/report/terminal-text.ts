@@ -1,4 +1,4 @@
-// Terminal text helpers: colours, wrapping, tables and escaping of control characters.
+// Terminal text helpers: colours, wrapping and escaping of control characters.
 
 import { styleText } from 'node:util'
 
@@ -32,15 +32,4 @@ export function wrapToWidth(text: string, width: number, indent = ''): string[] 
 
 export function truncateToWidth(text: string, width: number): string {
   return text.length <= width ? text : `${text.slice(0, Math.max(0, width - 1))}…`
-}
-
-/** Aligns rows as a table, two spaces apart. The first column is left-aligned and the others are right-aligned. */
-export function alignTableRows(rows: readonly (readonly string[])[]): string[] {
-  const widths = (rows[0] ?? []).map((_, i) => Math.max(...rows.map((row) => row[i]?.length ?? 0)))
-  return rows.map((row) =>
-    row
-      .map((cell, i) => (i === 0 ? cell.padEnd(widths[i] ?? 0) : cell.padStart(widths[i] ?? 0)))
-      .join('  ')
-      .trimEnd(),
-  )
 }

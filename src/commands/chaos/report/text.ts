@@ -2,11 +2,11 @@
 // anomaly is a violated guarantee, a phase is a named period of the scenario, and a sickness is a gray failure, such as
 // a hung disk.
 
+import { alignTableRows } from '#commands/cli-common/terminal/text-table.ts'
 import type { ChaosReport, FailoverKind, Phase } from '../report-data.ts'
 import { histogramCounts, distributionOf, sparkline } from './distribution.ts'
 import { describeNamedCauses, SICKNESS_COLUMNS, sicknessRow } from './sickness-table.ts'
 import {
-  alignTableRows,
   truncateToWidth,
   createTextStyler,
   escapeUnprintableText,

@@ -1,25 +1,31 @@
 // Formats a table for the terminal, with columns sized to fit and numbers right-aligned.
 
+import displayWidth from 'fast-string-width'
 import { escapeControlCharacters } from '#foundation/base/text/visible-text.ts'
 
 export type TextTableCell = string | number
 
-export function textTable(head: readonly string[], rawRows: readonly (readonly TextTableCell[])[]): string {
+export function textTable(head: readonly string[], rows: readonly (readonly TextTableCell[])[]): string {
   // Escape control characters, because clients choose group names, user names and client ids.
-  const rows = rawRows.map((row) =>
-    row.map((cell) => (typeof cell === 'string' ? escapeControlCharacters(cell) : cell)),
-  )
-  const widths = head.map((title, column) =>
-    Math.max(title.length, ...rows.map((row) => String(row[column] ?? '').length)),
-  )
-  const numeric = head.map((_, column) => rows.every((row) => typeof row[column] === 'number'))
-  const line = (cells: readonly TextTableCell[]): string =>
-    cells
+  const cells = rows.map((row) => row.map((cell) => escapeControlCharacters(String(cell))))
+  const numeric = head.map((_, column) => rows.length > 0 && rows.every((row) => typeof row[column] === 'number'))
+  return `${alignTableRows([head, ...cells], (column) => numeric[column] === true).join('\n')}\n`
+}
+
+/** Aligns rows as a table, two spaces apart. By default, every column but the first is right-aligned. */
+export function alignTableRows(
+  rows: readonly (readonly string[])[],
+  isRightAligned = (column: number): boolean => column > 0,
+): string[] {
+  const cellWidths = rows.map((row) => row.map((cell) => displayWidth(cell)))
+  const widths = (rows[0] ?? []).map((_, column) => cellWidths.reduce((max, row) => Math.max(max, row[column] ?? 0), 0))
+  return rows.map((row, i) =>
+    row
       .map((cell, column) => {
-        const width = widths[column] ?? 0
-        return numeric[column] === true && rows.length > 0 ? String(cell).padStart(width) : String(cell).padEnd(width)
+        const padding = ' '.repeat(Math.max(0, (widths[column] ?? 0) - cellWidths[i]![column]!))
+        return isRightAligned(column) ? padding + cell : cell + padding
       })
       .join('  ')
-      .trimEnd()
-  return `${[head, ...rows].map(line).join('\n')}\n`
+      .trimEnd(),
+  )
 }

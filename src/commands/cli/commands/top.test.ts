@@ -2,12 +2,12 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import displayWidth from 'fast-string-width'
 import { alterConfig } from '#clients/client/admin/configs.ts'
 import { APIS } from '#foundation/protocol/apis.ts'
 import { batchOf, fetchRequest } from '#kafka/broker/testing/requests.ts'
 import { SimCluster } from '#node/server/testing/sim-cluster.ts'
 import { consumeFromShareGroup } from '#node/server/testing/transaction-script.ts'
-import { displayWidth } from '#commands/cli-common/terminal/display-width.ts'
 import { httpSender } from '../testing/sim-cluster-command.ts'
 import { topLines, type TopReport, topScreen } from '../top/top-lines.ts'
 import { command, type TopContext } from './top.ts'
@@ -90,7 +90,7 @@ test('ranks the traffic of all nodes without replication, within the ACLs, until
   const screen = topScreen(report, { colour: false, size: () => ({ columns: 80, rows: 15 }) })
   assert.ok(screen.length < 15 && screen.every((line) => displayWidth(line) < 80 && !/\p{Cc}/u.test(line)))
   assert.match(screen.at(-1)!, /^\\u001b\[2J.*….*-7 +User:ANONYMOUS +clicks +\d+ B +3$/)
-  assert.equal(Math.max(...topLines(report).map(displayWidth)), 120)
+  assert.equal(Math.max(...topLines(report).map((line) => displayWidth(line))), 120)
 
   operator.hidden = 'images'
   const filtered = await top()

@@ -1,9 +1,9 @@
 // Formats a query's rows as a table for people to read. No cell is ever shortened.
 
+import displayWidth from 'fast-string-width'
 import { escapeControlCharacters } from '#foundation/base/text/visible-text.ts'
 import type { Cell, ResultColumn, Row } from '#side-processes/query/query.ts'
 import { jsonInOneLine, type ResultFormatter } from './result-formats.ts'
-import { displayWidth } from '#commands/cli-common/terminal/display-width.ts'
 
 /**
  * Rows are held back until there are this many, or this many characters, so that the columns can be sized to fit them.

@@ -1,11 +1,11 @@
 // Lays out the tables of `chronik top`, for a pipe or fitted to a terminal. Clients choose their ids, so every name
 // is escaped before it is measured.
 
+import displayWidth from 'fast-string-width'
 import { bytesText } from '#foundation/base/text/amounts.ts'
 import { escapeControlCharacters } from '#foundation/base/text/visible-text.ts'
 import type { OperationResponse } from '#node/admin/api/operation.ts'
 import type { Operations } from '#node/admin/api/operations.ts'
-import { displayWidth } from '#commands/cli-common/terminal/display-width.ts'
 import type { Terminal } from '#commands/cli-common/terminal/screen-frame.ts'
 
 export type TopReport = OperationResponse<Operations['top']>
