@@ -1,75 +1,17 @@
-// Converts text, as editors, Windows and spreadsheets save it, to UTF-8 without a byte order mark. UTF-16 is detected
-// from the first bytes. A single-byte encoding (Latin-1) cannot be detected and must be named. Callers reject output
-// that is not valid UTF-8.
+// Decodes text as editors, Windows and spreadsheets save it. A byte order mark names its encoding; any other encoding
+// than UTF-8 must otherwise be named by the user.
 
 import { isUtf8 } from 'node:buffer'
-import { TextDecoder } from 'node:util'
+import { getBOMEncoding } from '@exodus/bytes/encoding-lite.js'
 import { usageError } from '#foundation/base/failure.ts'
 
-/** Marks invalid input in the output. This byte never occurs in UTF-8. */
-const INVALID_MARKER = Uint8Array.of(0xff)
-const NO_BYTES = new Uint8Array(0)
+const LINE_FEED = 0x0a
+const BYTE_ORDER_MARK_BYTES_MAX = 3
+/** This byte never occurs in UTF-8. */
+const INVALID_UTF8 = Uint8Array.of(0xff)
 
-interface Decoder {
-  /** The encoding's name in the WHATWG Encoding Standard. */
-  readonly encoding: string
-  /** Returns UTF-8, with `INVALID_MARKER` in place of invalid input. */
-  push(chunk: Uint8Array): Uint8Array
-  end(): Uint8Array
-}
-
-/** A streaming converter to UTF-8. Chunks may end in the middle of a character. */
-export class TextConverter {
-  /** The first bytes, buffered until the encoding is known. Undefined afterwards. */
-  #head: Uint8Array | undefined = NO_BYTES
-  /** Undefined if the input is assumed to be UTF-8 and passed through unchanged. */
-  #decoder: Decoder | undefined
-
-  /** `encoding` is a WHATWG Encoding Standard label. A byte order mark in the input overrides it. */
-  constructor(encoding?: string) {
-    this.#decoder = encoding === undefined ? undefined : decoderOf(encoding)
-  }
-
-  /** The encoding's name, for error messages. */
-  get encoding(): string {
-    return (this.#decoder?.encoding ?? 'utf-8').toUpperCase()
-  }
-
-  push(chunk: Uint8Array): Uint8Array {
-    if (this.#head === undefined) return this.#convert(chunk)
-    const head = this.#head.length === 0 ? chunk : Buffer.concat([this.#head, chunk])
-    if (isUndecided(head)) {
-      this.#head = head
-      return NO_BYTES
-    }
-    return this.#begin(head)
-  }
-
-  /** Returns any bytes still buffered at the end of the input. */
-  end(): Uint8Array {
-    const rest = this.#head === undefined ? NO_BYTES : this.#begin(this.#head)
-    return this.#decoder === undefined ? rest : Buffer.concat([rest, this.#decoder.end()])
-  }
-
-  #begin(head: Uint8Array): Uint8Array {
-    this.#head = undefined
-    const seen = encodingOf(head)
-    if (seen !== undefined) this.#decoder = decoderOf(seen)
-    return this.#convert(seen === 'utf-8' ? head.subarray(3) : head)
-  }
-
-  #convert(chunk: Uint8Array): Uint8Array {
-    return this.#decoder === undefined ? chunk : this.#decoder.push(chunk)
-  }
-}
-
-export async function* convertToUtf8(
-  input: AsyncIterable<Uint8Array>,
-  converter: TextConverter,
-): AsyncGenerator<Uint8Array> {
-  for await (const chunk of input) yield converter.push(chunk)
-  yield converter.end()
-}
+export const INVALID_TEXT_MESSAGE =
+  'this is not UTF-8 text; save it as UTF-8, or name its encoding, as in --encoding windows-1252 or --encoding utf-16le'
 
 /** Decodes UTF-8, or returns undefined if it is invalid. A byte order mark is kept. */
 export function decodeValidUtf8(bytes: Uint8Array): string | undefined {
@@ -77,108 +19,76 @@ export function decodeValidUtf8(bytes: Uint8Array): string | undefined {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString()
 }
 
-/**
- * Decodes a whole file, removes its byte order mark and normalizes line endings. Returns undefined if it is not valid
- * text.
- */
-export function tryDecodeTextFile(bytes: Uint8Array): string | undefined {
-  return decodeValidUtf8(savedAsUtf8(bytes, new TextConverter()))?.replaceAll(/\r\n?/g, '\n')
-}
-
-/** Like `tryDecodeTextFile`, but throws a usage error that names the first invalid line. */
+/** Decodes a whole file, and normalizes its line endings. Throws a usage error that names the first invalid line. */
 export function textOfFile(bytes: Uint8Array, path: string): string {
-  const text = tryDecodeTextFile(bytes)
-  if (text !== undefined) return text
-  const converter = new TextConverter()
-  const lines = savedAsUtf8(bytes, converter).toString('latin1').split('\n')
-  const at = lines.findIndex((line) => decodeValidUtf8(Buffer.from(line, 'latin1')) === undefined)
-  throw usageError(`${path}:${at + 1}: this is not ${converter.encoding} text; save the file as UTF-8`)
+  const { text, isValid } = decodeLines(new TextDecoder(getBOMEncoding(bytes) ?? 'utf-8', { fatal: true }), bytes, true)
+  // Text has no zero bytes, whereas UTF-16 without its byte order mark may be valid UTF-8.
+  const [valid = '', afterZero] = text.replaceAll(/\r\n?/g, '\n').split('\0', 2)
+  if (isValid && afterZero === undefined) return valid
+  throw usageError(`${path}:${valid.split('\n').length}: this is not UTF-8 text; save the file as UTF-8`)
 }
 
-const savedAsUtf8 = (bytes: Uint8Array, converter: TextConverter): Buffer =>
-  Buffer.concat([converter.push(bytes), converter.end()])
-
-export function invalidTextMessage(bytes: Uint8Array, encoding: string): string {
-  if (encoding !== 'UTF-8') return `this is not ${encoding}, the encoding that the input appears to use`
-  const guess = new TextDecoder('windows-1252').decode(bytes)
-  const [cell = ''] = /[^"{}:,;\t]{0,20}[^\0-\x7f][^"{}:,;\t]{0,20}/.exec(guess) ?? []
-  const shown = cell.trim()
-  return (
-    `this is not UTF-8 text. If the intended text is ${JSON.stringify(shown)}, add --encoding windows-1252 ` +
-    '(Latin-1, as spreadsheets and old programs save it); otherwise save it as UTF-8'
-  )
+/** Like `textOfFile`, for a properties file, which Java saves as Latin-1. */
+export function textOfPropertiesFile(bytes: Uint8Array, path: string): string {
+  const isLatin1 = getBOMEncoding(bytes) === null && !isUtf8(bytes)
+  return textOfFile(isLatin1 ? Buffer.from(Buffer.from(bytes).toString('latin1')) : bytes, path)
 }
 
-/** Returns undefined for UTF-8, which needs no decoder. */
-function decoderOf(label: string): Decoder | undefined {
-  let decoder: TextDecoder
+/**
+ * Converts a stream to UTF-8. `label` is from the WHATWG Encoding Standard, and a byte order mark overrides it. The
+ * caller must check the output, which is invalid in the line in which the input is, and may keep a byte order mark.
+ */
+export async function* convertToUtf8(input: AsyncIterable<Uint8Array>, label = 'utf-8'): AsyncGenerator<Uint8Array> {
+  const named = encodingOf(label)
+  let decoder: TextDecoder | undefined
+  for await (const chunk of withWholeByteOrderMark(input)) {
+    decoder ??= new TextDecoder(getBOMEncoding(chunk) ?? named, { fatal: true })
+    if (decoder.encoding === 'utf-8') {
+      yield chunk
+      continue
+    }
+    const { text, isValid } = decodeLines(decoder, chunk, false)
+    yield Buffer.from(text)
+    if (!isValid) return yield INVALID_UTF8
+  }
+  if (decoder !== undefined && !decodeLines(decoder, new Uint8Array(), true).isValid) yield INVALID_UTF8
+}
+
+function encodingOf(label: string): string {
   try {
-    decoder = new TextDecoder(label)
+    return new TextDecoder(label).encoding
   } catch {
     throw usageError(
       `--encoding: unknown encoding ${label}; supported are utf-8, utf-16le, windows-1252, iso-8859-2, shift_jis and others`,
     )
   }
-  const { encoding } = decoder
-  if (encoding === 'utf-8') return undefined
-  if (encoding === 'utf-16le' || encoding === 'utf-16be') return new Utf16(encoding)
-  // Legacy encodings cannot encode U+FFFD, so it always marks invalid input.
-  return {
-    encoding,
-    push: (chunk) => encode(decoder.decode(chunk, { stream: true }), /\uFFFD/),
-    end: () => encode(decoder.decode(), /\uFFFD/),
-  }
 }
 
-/** Decodes UTF-16 by hand, because TextDecoder cannot distinguish a literal U+FFFD from an unpaired surrogate. */
-class Utf16 implements Decoder {
-  readonly encoding: 'utf-16le' | 'utf-16be'
-  #begun = false
-  /** The bytes of an incomplete character at the end of the last chunk. */
-  #rest: Uint8Array = NO_BYTES
-
-  constructor(encoding: 'utf-16le' | 'utf-16be') {
-    this.encoding = encoding
+/** Joins the first chunks of a pipe until they hold a byte order mark, if there is one. */
+async function* withWholeByteOrderMark(input: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  let head: Uint8Array | undefined = new Uint8Array()
+  for await (const chunk of input) {
+    const bytes: Uint8Array = head === undefined ? chunk : Buffer.concat([head, chunk])
+    head =
+      head !== undefined && bytes.length < BYTE_ORDER_MARK_BYTES_MAX && !bytes.includes(LINE_FEED) ? bytes : undefined
+    if (head === undefined) yield bytes
   }
-
-  push(chunk: Uint8Array): Uint8Array {
-    const all = Buffer.concat([this.#rest, chunk])
-    let length = all.length - (all.length % 2)
-    const units = Buffer.from(all.subarray(0, length))
-    if (this.encoding === 'utf-16be') units.swap16()
-    if (length > 0 && (units.readUInt16LE(length - 2) & 0xfc00) === 0xd800) length -= 2
-    this.#rest = all.subarray(length)
-    const text = units.toString('utf16le', 0, length)
-    const isMarked = !this.#begun && text.startsWith('\uFEFF')
-    this.#begun ||= length > 0
-    return encode(isMarked ? text.slice(1) : text, /\p{Surrogate}/u)
-  }
-
-  end(): Uint8Array {
-    return this.#rest.length === 0 ? NO_BYTES : INVALID_MARKER
-  }
+  if (head !== undefined) yield head
 }
 
-/** Whether more bytes are needed, because `head` may be an incomplete byte order mark or UTF-16 code unit. */
-function isUndecided(head: Uint8Array): boolean {
-  return head.length < 2 || (head.length < 3 && head[0] === 0xef && head[1] === 0xbb)
-}
-
-/**
- * Detects the encoding from the first bytes, or returns undefined. Text has no zero bytes, so one in the first two
- * implies UTF-16.
- */
-function encodingOf(head: Uint8Array): 'utf-8' | 'utf-16le' | 'utf-16be' | undefined {
-  const [first, second, third] = head
-  if (first === 0xef && second === 0xbb && third === 0xbf) return 'utf-8'
-  if (first === 0xff && second === 0xfe) return 'utf-16le'
-  if (first === 0xfe && second === 0xff) return 'utf-16be'
-  if (second === undefined || (first === 0) === (second === 0)) return undefined
-  return first === 0 ? 'utf-16be' : 'utf-16le'
-}
-
-function encode(text: string, noCharacter: RegExp): Uint8Array {
-  if (!noCharacter.test(text)) return Buffer.from(text)
-  const parts = text.split(noCharacter).flatMap((part) => [INVALID_MARKER, Buffer.from(part)])
-  return Buffer.concat(parts.slice(1))
+/** Returns the text before the first invalid line. It decodes line by line, because a decoder's error has no position. */
+function decodeLines(decoder: TextDecoder, bytes: Uint8Array, isLast: boolean): { text: string; isValid: boolean } {
+  let text = ''
+  try {
+    for (let from = 0, to = 0; from < bytes.length; from = to) {
+      to = bytes.indexOf(LINE_FEED, from) + 1 || bytes.length
+      // The second byte of a line feed in UTF-16LE.
+      if (bytes[to] === 0) to++
+      text += decoder.decode(bytes.subarray(from, to), { stream: true })
+    }
+    return { text: isLast ? text + decoder.decode() : text, isValid: true }
+  } catch (error) {
+    if (!(error instanceof TypeError)) throw error
+    return { text, isValid: false }
+  }
 }

@@ -18,7 +18,7 @@ import {
   tlsFromProperties,
   redactPropertyName,
 } from './client-tls.ts'
-import { tryDecodeTextFile } from '../text-encoding.ts'
+import { textOfPropertiesFile } from '../text-encoding.ts'
 import type { ClusterLogin } from '../login/stored-logins.ts'
 import { Failure, usageError } from '#foundation/base/failure.ts'
 import { KERBEROS_PROPERTIES, OAUTH_PROPERTIES, passwordLoginFromProperties, usesKerberos } from './login-config.ts'
@@ -143,9 +143,8 @@ export async function commandConfigFromProperties(
 const VERBATIM_PROPERTY = /^\s*sasl\.(?:username|password|oauthbearer\.client\.secret)\s*=(.*)$/
 
 export function propertiesIn(path: string, bytes: Uint8Array) {
-  // Fall back to Latin-1, the encoding in which Java saves properties files.
-  const whole = tryDecodeTextFile(bytes) ?? Buffer.from(bytes).toString('latin1')
-  const lines = whole.split(/\r\n|\r|\n/)
+  const whole = textOfPropertiesFile(bytes, path)
+  const lines = whole.split('\n')
   try {
     return parseProperties(whole).map(({ name, text, line }) => ({
       name,

@@ -93,7 +93,7 @@ schema id. CSV cells are converted to the types of their fields. --key-format an
 write what Kafka's standard serializers do, such as int64 for LongSerializer. Plain text is refused if the topic has a
 schema or binary keys; --value-format string or --key-format string confirms that text is meant.
 
-Text must be UTF-8, or UTF-16 as Windows writes it; use --encoding for other encodings. Invalid text is refused with its line number.
+Text must be UTF-8, or UTF-16 with a byte order mark; use --encoding for other encodings. Invalid text is refused with its line number.
 
 A file is validated first: if any line is invalid, nothing is written.
 

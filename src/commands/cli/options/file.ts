@@ -32,13 +32,10 @@ export async function parseConfigFile(path: string, disk: Disk): Promise<ParsedC
   const name = path.slice(path.lastIndexOf('/') + 1)
   // Imported lazily because they are needed only if there is a config file.
   const { readConfigFileBytes, parseTomlFile } = await import('./toml-file.ts')
-  const { textOfFile, tryDecodeTextFile } = await import('#commands/cli-common/text-encoding.ts')
+  const { textOfFile, textOfPropertiesFile } = await import('#commands/cli-common/text-encoding.ts')
   const bytes = await readConfigFileBytes(path, disk)
-  const text = tryDecodeTextFile(bytes)
-  if (hasPropertiesName(name) || isServerProperties(text ?? '')) {
-    // A file that is not valid UTF-8 is read as Latin-1, as Java reads all properties files.
-    return { name, properties: propertiesIn(path, text ?? new TextDecoder('latin1').decode(bytes)) }
-  }
+  const text = textOfPropertiesFile(bytes, path)
+  if (hasPropertiesName(name) || isServerProperties(text)) return { name, properties: propertiesIn(path, text) }
   return { name, content: await parseTomlFile(path, textOfFile(bytes, path)) }
 }
 

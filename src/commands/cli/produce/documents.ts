@@ -3,7 +3,7 @@
 
 import { Failure } from '#foundation/base/failure.ts'
 import { tryParseJson } from '#foundation/base/try-parse.ts'
-import { decodeValidUtf8, invalidTextMessage } from '#commands/cli-common/text-encoding.ts'
+import { decodeValidUtf8, INVALID_TEXT_MESSAGE } from '#commands/cli-common/text-encoding.ts'
 import { JsonObjectSplitter, type JsonText } from './json-values.ts'
 
 /** The content of one record, and the line on which it begins. */
@@ -104,7 +104,7 @@ export class DocumentReader {
   }
 
   #takeJson({ bytes, line }: InputLine, text: string): InputLine[] {
-    if (decodeValidUtf8(bytes) === undefined) throw new Failure(`line ${line}: ${invalidTextMessage(bytes, 'UTF-8')}`)
+    if (decodeValidUtf8(bytes) === undefined) throw new Failure(`line ${line}: ${INVALID_TEXT_MESSAGE}`)
     return withAdvice(() => {
       // Without this, an endless stream of JSON lines whose first one is truncated would only be buffered.
       if (this.#splitter.isInValue && text.startsWith('{') && !/[[,:]$/.test(this.#previousText)) this.#splitter.end()

@@ -114,7 +114,9 @@ test('trimmed lines are text', async () => {
     ['empty', ''],
   ])
   const latin1 = Buffer.from('caf\xe9\n', 'latin1')
-  await assert.rejects(read(latin1, TRIMMED), /line 1: this is not UTF-8 text.*"café"/)
+  await assert.rejects(read(latin1, TRIMMED), /line 1: this is not UTF-8 text.*--encoding windows-1252/)
+  const unmarked = Buffer.from('a\nb', 'utf16le')
+  await assert.rejects(read(unmarked, TRIMMED), /line 1: this is not UTF-8 text.*--encoding utf-16le/)
   assert.deepEqual(await read(latin1, { ...TRIMMED, encoding: 'latin1' }), [[null, 'caf\xc3\xa9']])
 })
 
@@ -138,7 +140,8 @@ test('JSON lines yield the same records however the file was saved', async () =>
           .replace(lastEnd ? '' : /\n$/, '')
           .replaceAll('\n', lineEnd)
         const saved = Buffer.from(mark ? `\uFEFF${text}` : text, encoding)
-        assert.deepEqual(await read(saved, JSON_LINES, chunkBytes), expected)
+        const format = mark || encoding === 'utf8' ? JSON_LINES : { ...JSON_LINES, encoding: 'utf-16le' }
+        assert.deepEqual(await read(saved, format, chunkBytes), expected)
       },
     ),
   )
@@ -171,6 +174,6 @@ test('errors have the line number that an editor shows', async () => {
     await assert.rejects(read(text, JSON_LINES), /^Failure: line 4: invalid JSON/)
   }
   const latin1 = Buffer.from('{"value":"1"}\n\n{"value":"Caf\xe9 cr\xe8me"}\n', 'latin1')
-  await assert.rejects(read(latin1, JSON_LINES), /line 3: this is not UTF-8.*Café crème/)
+  await assert.rejects(read(latin1, JSON_LINES), /line 3: this is not UTF-8/)
   assert.deepEqual((await read(latin1, { ...JSON_LINES, encoding: 'latin1' })).length, 2)
 })

@@ -12,12 +12,7 @@ import { type InputRecord, recordFromJson, encodeKeyAndValueFormats } from '../r
 import type { InputScheduler } from './scheduling.ts'
 import { checkFirstSplit, type KeySeparatorFormat, missingSeparatorFailure } from './separator-check.ts'
 import { type InputNoticePrinter, type CsvInputFormat, CsvRecordReader } from './table-records.ts'
-import {
-  convertToUtf8,
-  invalidTextMessage,
-  TextConverter,
-  decodeValidUtf8,
-} from '#commands/cli-common/text-encoding.ts'
+import { convertToUtf8, decodeValidUtf8, INVALID_TEXT_MESSAGE } from '#commands/cli-common/text-encoding.ts'
 
 export interface InputFormat extends CsvInputFormat, KeySeparatorFormat, DocumentFormat {
   /** The input's structure: JSON objects or a CSV table. Undefined means plain lines. */
@@ -26,7 +21,7 @@ export interface InputFormat extends CsvInputFormat, KeySeparatorFormat, Documen
   readonly key?: Uint8Array | undefined
   /** Treats plain lines as text: surrounding white space is removed and blank lines are skipped. */
   readonly trim: boolean
-  /** The encoding of text input. Undefined means UTF-8, or UTF-16 if the first bytes indicate it. */
+  /** The encoding of text input. Undefined means UTF-8, or UTF-16 with a byte order mark. */
   readonly encoding: string | undefined
   /** All of the input is one record. */
   readonly whole?: boolean | undefined
@@ -88,18 +83,17 @@ async function* parsedRecords(
   { isCut, remark = () => undefined, onDocument = () => undefined }: InputEvents,
 ): AsyncGenerator<readonly InputRecord[]> {
   const isPlain = format.kind === undefined && !format.trim
-  const converter = new TextConverter(format.encoding)
   const split = format.whole === true ? wholeInputOf : linesOf
   const mayBeDocument =
     format.lines !== true && format.tombstone !== true && (format.formats?.value ?? 'string') === 'string'
   const documents = mayBeDocument ? new DocumentReader(format, onDocument) : undefined
   const reader: LineReader =
     format.whole === true
-      ? wholeInputReader(format, converter)
+      ? wholeInputReader(format)
       : isPlain
         ? new PlainLines(format, documents)
-        : new TextLines(format, converter, { remark, documents })
-  for await (const lines of split(isPlain ? input : convertToUtf8(input, converter), isCut)) {
+        : new TextLines(format, { remark, documents })
+  for await (const lines of split(isPlain ? input : convertToUtf8(input, format.encoding), isCut)) {
     const records: ProducerRecord[] = []
     try {
       // Push one by one instead of spreading, because a line may be an array of a million objects.
@@ -118,11 +112,10 @@ export function takesAnyLine({ kind, keySeparator, trim, scheduler, whole }: Inp
   return scheduler === undefined && kind === undefined && !trim && keySeparator === undefined && whole !== true
 }
 
-function wholeInputReader(format: InputFormat, converter: TextConverter): LineReader {
+function wholeInputReader(format: InputFormat): LineReader {
   return {
     take(bytes) {
-      if (format.trim && decodeValidUtf8(bytes) === undefined)
-        throw new Failure(invalidTextMessage(bytes, converter.encoding))
+      if (format.trim && textOf(bytes, 1) === undefined) throw new Failure(INVALID_TEXT_MESSAGE)
       return [encodeKeyAndValueFormats(recordFromBytes(format.trim ? trimmed(bytes)! : bytes, 1, format), 1, format)]
     },
     end: () => [],
@@ -164,9 +157,16 @@ function withoutTextMarks(line: Uint8Array): Uint8Array {
   return end - start === line.length ? line : line.subarray(start, end)
 }
 
+/** Decodes a line without the input's byte order mark, or returns undefined if it is not text. */
+function textOf(bytes: Uint8Array, line: number): string | undefined {
+  // UTF-16 without that mark may be valid UTF-8, but has zero bytes where its first lines begin.
+  if (line <= 2 && (bytes[0] === 0 || bytes[1] === 0)) return undefined
+  const text = decodeValidUtf8(bytes)
+  return line === 1 ? text?.replace(/^\uFEFF/, '') : text
+}
+
 class TextLines implements LineReader {
   readonly #format: InputFormat
-  readonly #converter: TextConverter
   readonly #table: CsvRecordReader | undefined
   readonly #documents: DocumentReader | undefined
   readonly #json = new JsonObjectSplitter()
@@ -176,11 +176,9 @@ class TextLines implements LineReader {
 
   constructor(
     format: InputFormat,
-    converter: TextConverter,
     { remark, documents }: { readonly remark: InputNoticePrinter; readonly documents: DocumentReader | undefined },
   ) {
     this.#format = format
-    this.#converter = converter
     this.#table = format.kind === 'csv' ? new CsvRecordReader(format, remark) : undefined
     this.#documents = documents
   }
@@ -191,10 +189,8 @@ class TextLines implements LineReader {
   }
 
   take(bytes: Uint8Array): readonly ProducerRecord[] {
-    const text = decodeValidUtf8(bytes)
-    if (text === undefined) {
-      throw new Failure(`line ${this.#line + 1}: ${invalidTextMessage(bytes, this.#converter.encoding)}`)
-    }
+    const text = textOf(bytes, this.#line + 1)
+    if (text === undefined) throw new Failure(`line ${this.#line + 1}: ${INVALID_TEXT_MESSAGE}`)
     // Some programs end lines with a carriage return alone.
     if (bytes.includes(CARRIAGE_RETURN)) {
       const lines = text.replace(/\r+$/, '').split('\r')

@@ -105,16 +105,10 @@ function hold(body: PostedBody, bytes: number): void {
 /** In other bytes, 0x0a is no line end. JSON has no zero byte, whereas ASCII text in UTF-16 is valid UTF-8 but for them. */
 function requireUtf8Text(bytes: Uint8Array): void {
   if (isUtf8(bytes) && !bytes.includes(0)) return
-  throw bad(`NDJSON must be UTF-8 text, so nothing was stored; ${encodingAdvice(Buffer.from(bytes.subarray(0, 2)))}`)
-}
-
-function encodingAdvice(start: Buffer): string {
-  const magic = start.toString('hex')
-  if (magic === '1f8b') return 'the body is gzip, so compress it once and send content-encoding: gzip'
-  if (magic === 'fffe' || magic === 'feff' || start.includes(0)) {
-    return 'the body looks like UTF-16, so convert it, as with Out-File -Encoding utf8 in PowerShell'
-  }
-  return 'convert or decompress the body, or send another content-type to store it as one record'
+  throw bad(
+    'NDJSON must be UTF-8 text, so nothing was stored; convert UTF-16, declare gzip with content-encoding: gzip, ' +
+      'or send another content-type to store the body as one record',
+  )
 }
 
 /** No signature covers the content type, so a replay could otherwise have each line of an indented document stored. */
