@@ -22,6 +22,9 @@ export class WrongPassword extends Error {
   override readonly name = 'WrongPassword'
 }
 
+/** The second is that of a store without an integrity check. */
+const WRONG_PASSWORD_CODES = ['ERR_OSSL_PKCS12_MAC_VERIFY_FAILURE', 'ERR_OSSL_BAD_DECRYPT']
+
 /** Reads a PKCS#12 store. Throws WrongPassword, or SyntaxError if the store is corrupt or of an unsupported kind. */
 export function readPkcs12(bytes: Uint8Array, passphrase: string): KeyStoreContents {
   try {
@@ -31,8 +34,8 @@ export function readPkcs12(bytes: Uint8Array, passphrase: string): KeyStoreConte
       keys: privateKey === null ? [] : [privateKey.export({ format: 'der', type: 'pkcs8' })],
     }
   } catch (cause) {
-    const { code, message } = cause as NodeJS.ErrnoException
-    if (code === 'ERR_OSSL_PKCS12_MAC_VERIFY_FAILURE') throw new WrongPassword(message, { cause })
+    const { code = '', message } = cause as NodeJS.ErrnoException
+    if (WRONG_PASSWORD_CODES.includes(code)) throw new WrongPassword(message, { cause })
     throw new SyntaxError(message, { cause })
   }
 }
