@@ -12,7 +12,7 @@ import { planSharedChunk, sharedChunkPlugin } from './shared-chunk.mjs'
 
 /**
  * The runtime dependencies that are inlined into the bundle: only a small part of `zod` is used. `commander`, which every start loads,
- * is inlined as a development dependency. So is the loader `koffi`, because
+ * is inlined as a development dependency, like the other small libraries of decision 0002. So is the loader `koffi`, because
  * pnpm refuses its install script. Its binaries, `@koromix/koffi-…`, have none, and must have the same version.
  */
 const TAKEN_IN = ['zod']
