@@ -162,12 +162,13 @@ test('NDJSON that is not UTF-8 text is refused with advice, and is one record un
   await node.create(topic)
   const text = '{"a":"ä"}\r\n{"a":2}\r\n'
   const advice = /must be UTF-8 text.*UTF-16.*content-encoding: gzip/
-  for (const body of [
+  const bodies = [
     Buffer.from(`\ufeff${text}`, 'utf16le'),
     Buffer.from('{}\n{}\n', 'utf16le'),
     gzipSync(text),
     Buffer.from(text, 'latin1'),
-  ]) {
+  ]
+  for (const body of bodies) {
     await assertRefused({ headers: NDJSON, body }, 400, advice)
     await assertRefused({ headers: { ...NDJSON, ...GZIP }, body: gzipSync(body) }, 400, advice)
     await node.post({ topic, body })
@@ -175,6 +176,6 @@ test('NDJSON that is not UTF-8 text is refused with advice, and is one record un
   await node.post({ topic, headers: NDJSON, body: '\ufeff1\r\n\ufeff\r\n\ufeff2\r\n\ufeff' })
   assert.deepEqual(
     (await node.read(topic)).map(({ value }) => value),
-    [...cases.map(([body]) => body.toString('latin1')), '1', '2'],
+    [...bodies.map((body) => body.toString('latin1')), '1', '2'],
   )
 })
