@@ -44,7 +44,7 @@ function reader(some: Partial<RecordSearch>, pages: readonly Partial<RecordPage>
   async function* stream(path: string, values: object): AsyncGenerator<EventSourceMessage[]> {
     const { gaps, next, ...page }: RecordPage = await get(path, values)
     if (gaps !== undefined) yield [{ event: 'gaps', data: JSON.stringify({ gaps }) }]
-    yield [{ event: 'message', data: JSON.stringify(page), id: next }]
+    yield [{ data: JSON.stringify(page), id: next }]
   }
   return {
     asked,

@@ -46,7 +46,7 @@ export async function readTail(
   try {
     for await (const events of api.stream('/topics/{name}/events', { ...asked, batch: true }, signal)) {
       silentMs = 0
-      for (const { event, data, id } of events) updates.push(...updateOf(event, JSON.parse(data), id))
+      for (const { event = 'message', data, id } of events) updates.push(...updateOf(event, JSON.parse(data), id))
     }
   } catch (error) {
     // A TypeError means that the connection broke.
@@ -59,7 +59,7 @@ export async function readTail(
 }
 
 /** Empty for a type of event that a newer node may send. */
-function updateOf(type: string | undefined, data: unknown, id: string | undefined): TailUpdate[] {
+function updateOf(type: string, data: unknown, id: string | undefined): TailUpdate[] {
   if (type === 'ready') return [{ type, id }]
   if (type === 'message' || type === 'gaps') return [{ type, id, page: data as RecordPage }]
   if (type !== 'problem') return []
