@@ -61,7 +61,7 @@ test('an older Node gets one message from the tasks', () => {
   const preload = "data:text/javascript,Object.defineProperty(process, 'versions', { value: { node: '24.0.0' } })"
   const { status, stderr } = run(process.execPath, '--import', preload, join(root, 'tools', 'run.mjs'), 'test')
   assert.equal(status, 1)
-  assert.match(stderr, /^chronik: needs Node 26 or newer; this is .*\n$/)
+  assert.match(stderr, /^chronik: needs Node 26\.10 or newer; this is .*\n$/)
 })
 
 test('on Windows, the tasks and the command name WSL, but the package may be built', () => {

@@ -74,9 +74,9 @@ async function main() {
 
 function refuseOlderNode() {
   const { engines } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
-  const majorMin = Number(engines.node.replace('>=', ''))
-  if (Number.parseInt(process.versions.node) < majorMin)
-    fail(`needs Node ${majorMin} or newer; this is ${process.version}`)
+  const oldest = engines.node.replace('>=', '')
+  if (process.versions.node.localeCompare(oldest, 'en', { numeric: true }) < 0)
+    fail(`needs Node ${oldest} or newer; this is ${process.version}`)
 }
 
 /** npm builds the package when it installs or packs a checkout, which a user of `chronik/queue` may do on Windows. */

@@ -196,10 +196,10 @@ describe('the package', () => {
     const onOlderNode = (...args: string[]) =>
       spawnSync(process.execPath, ['--import', OLDER_NODE, ...args], { cwd: app, encoding: 'utf8' })
     const said = onOlderNode(join(installed, 'dist', 'cli', 'main.js'))
-    assert.match(said.stderr, /^chronik: needs Node 26 or newer; this is v24\.0\.0 \(.*\)\n$/)
+    assert.match(said.stderr, /^chronik: needs Node 26\.10 or newer; this is v24\.0\.0 \(.*\)\n$/)
     assert.equal(said.status, 1)
     for (const name of ['chronik', 'chronik/queue', 'chronik/testing'])
-      assert.match(onOlderNode('--eval', `require('${name}')`).stderr, /^Error: chronik: needs Node 26 or newer/m)
+      assert.match(onOlderNode('--eval', `require('${name}')`).stderr, /^Error: chronik: needs Node 26\.10 or newer/m)
   })
 
   test('npx starts a node', async () => {
