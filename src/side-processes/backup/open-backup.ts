@@ -198,25 +198,9 @@ export class PointInTimeBackupView {
     return metadataFromSnapshotParts(parts)
   }
 
-  /**
-   * For each topic, returns the latest time from which this backup copy can restore it. Topics that are not in the
-   * copy's recent metadata are omitted. Throws ObjectStoreError.
-   */
-  async lastTimesWith(topics: readonly string[]): Promise<ReadonlyMap<string, number>> {
-    const times = new Map<string, number>()
-    if (topics.length === 0) return times
-    for await (const { state, lastMs } of this.#recentMetadata()) {
-      for (const name of topics) {
-        if (!times.has(name) && state.topics.has(name)) times.set(name, lastMs)
-      }
-      if (topics.every((name) => times.has(name))) break
-    }
-    return times
-  }
-
   /** Returns undefined if the topic is not in this copy's recent metadata. Throws ObjectStoreError. */
   async nameOfTopic(topicId: string): Promise<string | undefined> {
-    for await (const { state } of this.#recentMetadata()) {
+    for await (const { state } of this.recentMetadata()) {
       const topic = state.topicsById.get(topicId)
       if (topic !== undefined) return topic.name
     }
@@ -232,9 +216,9 @@ export class PointInTimeBackupView {
 
   /**
    * Yields the recent metadata versions, newest first, each with the last time at which it was current in a restorable
-   * copy.
+   * copy. Throws ObjectStoreError.
    */
-  async *#recentMetadata(): AsyncGenerator<{ state: MetadataState; lastMs: number }> {
+  async *recentMetadata(): AsyncGenerator<{ state: MetadataState; lastMs: number }> {
     // The metadata versions, keyed by the chunk that stores each. Later chunks refer to that chunk until the metadata
     // changes.
     const versions = new Map<string, { readonly place: ChunkByteRange; readonly lastMs: number }>()

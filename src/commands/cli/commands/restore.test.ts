@@ -96,6 +96,13 @@ test('a second cluster gets the data of the first, and existing data is not over
   for (const wrong of ['--rename orders', '--topic-config chronik.restoring=false', '--replication-factor 0']) {
     assert.equal((await atNew(`restore --store STORE ${wrong}`)).code, 2, wrong)
   }
+
+  await atNew('backup --store STORE --name next --once --key-file KEY')
+  const repeat = 'restore --store STORE --key-file KEY --skip-existing --dry-run'
+  const unnamed = await atNew(repeat)
+  assert.deepEqual([unnamed.code, /choose one with --name next, or --name cluster/.test(unnamed.said)], [1, true])
+  const named = await atNew(`${repeat} --name cluster`)
+  assert.deepEqual([named.code, /warning: the store has newer backups than cluster: next/.test(named.said)], [0, true])
 })
 
 /** Extracts the `--at` option that the command's output suggests. */
@@ -117,6 +124,11 @@ test('a deleted topic is restored with the --at that the refusal names', async (
   assert.equal((await atOld(`${restore} payments ${suggestedAt(refused)}`)).code, 0)
   assert.equal((await atOld('consume payments --until-end')).out, '1\n2\n3\n'.repeat(2))
   assert.doesNotMatch((await atOld(`${restore} never`)).said, /--at "/)
+
+  await atOld(backup)
+  const reused = await atOld(`${restore} payments --rename payments=copy`)
+  assert.deepEqual([reused.code, /nothing was restored:\n.* 2 topics of that name/.test(reused.said)], [1, true])
+  assert.equal((await atOld(`${restore} payments --rename payments=copy --dry-run ${suggestedAt(reused)}`)).code, 0)
 })
 
 test('a copy that lacks an object is restored with the --at that the error names', async (t) => {

@@ -4,7 +4,7 @@ import { Command, Option } from 'commander'
 import type { PointInTimeBackupView } from '#side-processes/backup/open-backup.ts'
 import { Failure, usageError } from '#foundation/base/failure.ts'
 import { parseWholeNumber } from '#foundation/base/parse-options.ts'
-import { formatLocalTime } from '#foundation/env/node/dates.ts'
+import type { ObjectStore } from '#foundation/objects/object-store.ts'
 import {
   EXPIRED_CHOICES,
   RESTORED_FROM_CONFIG_NAME,
@@ -16,7 +16,8 @@ import { type RestorePlan, RestoreRefused } from '#side-processes/restore/restor
 import type { RestoreOptions, RestoreProgress } from '#side-processes/restore/restore-run.ts'
 import { WrongKey } from '#foundation/security/crypto/sealed.ts'
 import { bytesText, plural } from '#commands/cli-common/terminal/amounts.ts'
-import { suggestedCommand } from '#commands/cli-common/terminal/suggestion.ts'
+import { suggestedBackupList, suggestedCommand } from '#commands/cli-common/terminal/suggestion.ts'
+import { deletedTopicHints, listLaterBackups, reusedNameRefusals } from '../backup/ambiguous-choice.ts'
 import {
   DamagedCopy,
   type BackupCopyOptions,
@@ -34,6 +35,7 @@ import { withBackupStore, addStoreOptions } from '../backup/backup-store.ts'
 import {
   type KafkaConnectionOptions,
   parseNameValueOption,
+  parseTimeOptionMs,
   collectRepeatedOption,
   addKafkaConnectionOptions,
   withCluster,
@@ -48,6 +50,8 @@ import {
 } from '../backup/restore-report.ts'
 
 interface Flags extends BackupCopyOptions, KafkaConnectionOptions {
+  /** False if `name` is the default. */
+  readonly hasName: boolean
   readonly topic?: readonly string[]
   readonly rename?: readonly string[]
   readonly replicationFactor?: string
@@ -121,7 +125,9 @@ export function command(getContext: () => BackupCliContext = tunedBackupCliConte
     .addOption(new Option('--with-companions', 'the default').hideHelp())
     .addOption(new Option('--strict', 'the default').hideHelp().conflicts('skipExisting'))
     .addHelpText('after', helpEnd)
-    .action((options: Flags) => run(getContext(), options))
+    .action((options: Omit<Flags, 'hasName'>) =>
+      run(getContext(), { ...options, hasName: restore.getOptionValueSource('name') !== 'default' }),
+    )
 }
 
 async function run(context: BackupCliContext, flags: Flags): Promise<void> {
@@ -129,10 +135,11 @@ async function run(context: BackupCliContext, flags: Flags): Promise<void> {
   // The sealer decrypts the users' credentials in the backup.
   const sealer = flags.withoutCredentials === true ? undefined : await loadBackupEncryptionKey(context, flags)
   await withBackupStore(context, flags, (store) =>
-    withBackupCopy(context, { store, options: flags }, (opened) => {
+    withBackupCopy(context, { store, options: flags }, async (opened) => {
       const backup = flags.latestOffsets === true ? opened.withLatestOffsets() : opened
       context.say(introOf(backup))
-      return withCluster(context, flags, (cluster) => {
+      await refuseAmbiguousChoice(context, { store, backup }, flags)
+      await withCluster(context, flags, (cluster) => {
         const options = { env: context.storeEnv, cluster, store, backup, sealer, ...choice }
         return restoreWith(context, options, flags)
       })
@@ -142,6 +149,26 @@ async function run(context: BackupCliContext, flags: Flags): Promise<void> {
 
 const introOf = (backup: PointInTimeBackupView): string =>
   `the backup has ${reachText(backup)} (copy ${backup.copy} of cluster ${backup.clusterId})`
+
+async function refuseAmbiguousChoice(
+  context: BackupCliContext,
+  { store, backup }: { readonly store: ObjectStore; readonly backup: PointInTimeBackupView },
+  flags: Flags,
+): Promise<void> {
+  const { name, at, copy, topic: topics } = flags
+  const atMs = at === undefined ? undefined : parseTimeOptionMs(at, '--at', context)
+  const later = copy === undefined ? await listLaterBackups(store, { name, endMs: backup.recordsUpToMs, atMs }) : []
+  if (later.length > 0) {
+    const newer = `the store has newer backups than ${name}: ${later.join(', ')} (see ${suggestedBackupList(flags)})`
+    if (!flags.hasName) throw refusalOf([newer, `choose one with --name ${later[0]}, or --name ${name}`])
+    context.say(`warning: ${newer}`)
+  }
+  const reused = at === undefined && topics !== undefined ? await reusedNameRefusals(backup, topics) : []
+  if (reused.length > 0) throw refusalOf(reused)
+}
+
+const refusalOf = (reasons: readonly string[], options?: { readonly cause: unknown }): Failure =>
+  new Failure(`nothing was restored:\n${reasons.join('\n')}`, options)
 
 function choiceOf(options: Flags): RestoreTopicSelection {
   const { topic: topics, rename = [], topicConfig = [], replicationFactor: factor } = options
@@ -207,8 +234,7 @@ async function restoreWith(context: BackupCliContext, options: RestoreOptions, f
     for (const line of plan === undefined ? [] : abortedTransactionLines(restore.progress.aborted, plan))
       context.say(line)
     if (error instanceof RestoreRefused) {
-      const lines = [...error.reasons, ...(await deletedTopicHints(backup, topics ?? []))]
-      throw new Failure(`nothing was restored:\n${lines.join('\n')}`, cause)
+      throw refusalOf([...error.reasons, ...(await deletedTopicHints(backup, topics ?? []))], cause)
     }
     if (error instanceof RestoreEnded) {
       throw new Failure('the restore is incomplete: run the same command again to resume it', cause)
@@ -227,19 +253,6 @@ function errorOf(failures: readonly RestoreFailure[], isDryRun: boolean): Error 
     : 'the restore is incomplete, and unfinished topics stay closed to producers and groups. Fix these errors and run it again:'
   const message = [heading, ...failures.map(({ what, error }) => `${what}: ${error.message}`)].join('\n')
   return failures.some(({ error }) => isCorruptBackupData(error)) ? new DamagedCopy(message) : new Failure(message)
-}
-
-/** For each requested topic that the backup lacks, suggests an `--at` time at which it still existed. */
-async function deletedTopicHints(backup: PointInTimeBackupView, names: readonly string[]): Promise<string[]> {
-  const { topics } = await backup.metadata()
-  const absent = [...new Set(names)].filter((name) => !topics.has(name))
-  const times = await backup.lastTimesWith(absent)
-  return absent.map((name) => {
-    const atMs = times.get(name)
-    return atMs === undefined
-      ? `if topic ${name} was deleted, set --at to a time before the deletion ("chronik backup list" shows the time range of each copy)`
-      : `topic ${name} was deleted: --at "${formatLocalTime(atMs)}" restores it as it was last backed up`
-  })
 }
 
 const planningLines = ({ scannedBytes }: RestoreProgress): string[] =>
