@@ -24,6 +24,8 @@ export interface SecretKind {
   readonly where: string
   /** A shell command that prints a new secret. Absent if random characters suffice. */
   readonly content?: string
+  /** Set if a new secret would be useless, to what the user should do instead. */
+  readonly instead?: string
 }
 
 export const CLUSTER_SECRET_KIND: SecretKind = { name: 'cluster secret', where: 'copy it to every node' }
@@ -38,6 +40,11 @@ export const USER_PASSWORD_SECRET_KIND: SecretKind = { name: 'password', where: 
 export const BACKUP_KEY_SECRET_KIND: SecretKind = {
   name: 'backup key',
   where: 'keep a copy apart from both the cluster and the backup',
+}
+
+export const EXISTING_BACKUP_KEY_SECRET_KIND: SecretKind = {
+  ...BACKUP_KEY_SECRET_KIND,
+  instead: 'give the key with which the backup was made',
 }
 
 const FIRST_USER: SecretKind = {
@@ -67,7 +74,7 @@ export async function readSecret(file: string, kind: SecretKind, context: Secret
   if (worldReadable) reportWorldReadable(path, kind.name, context)
   const secret = text.trim()
   if (secret !== '') return secret
-  throw new Failure(`the ${kind.name} file ${path} is empty; make one with: ${making(path, kind)}`)
+  throw new Failure(`the ${kind.name} file ${path} is empty; ${kind.instead ?? `make one with: ${making(path, kind)}`}`)
 }
 
 export async function secretFromInput(input: AsyncIterable<Uint8Array>): Promise<string> {
@@ -117,7 +124,7 @@ function unreadable(error: DiskError, path: string, kind: SecretKind): string {
   const { name, where } = kind
   switch (error.code) {
     case 'ENOENT':
-      return `there is no ${name} file ${path}; make one with: ${making(path, kind)}, and ${where}`
+      return `there is no ${name} file ${path}; ${kind.instead ?? `make one with: ${making(path, kind)}, and ${where}`}`
     case 'EACCES':
       return `this user may not read the ${name} file ${path}; change its owner or mode`
     default:

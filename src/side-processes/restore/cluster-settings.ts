@@ -85,7 +85,7 @@ export async function restoreSecuritySettings(
   const notes = { leftOut, failures, removed: new Set(access.removed.map(({ key }) => key)) }
   await restoreRevocations(cluster, settings, notes)
   const quotas = await restoreQuotas(cluster, settings, notes)
-  const accessRules = await restoreAcls(cluster, settings, notes).catch((error: unknown) => {
+  const accessRules = await restoreAcls(cluster, settings, access, notes).catch((error: unknown) => {
     failures.push(failureOf('ACLs, and therefore users', error))
     return undefined
   })
@@ -177,7 +177,13 @@ async function restoreUsers(
   return count
 }
 
-async function restoreAcls(cluster: Cluster, settings: Settings, { leftOut, removed }: Notes): Promise<number> {
+/** Returns the number of ACLs that the cluster lacked. */
+async function restoreAcls(
+  cluster: Cluster,
+  settings: Settings,
+  { added }: AccessPlan,
+  { leftOut, removed }: Notes,
+): Promise<number> {
   // An ACL for a subnet or a user group that the old cluster did not enforce is deactivated: it gets a host that
   // matches no client.
   const { acls, deactivated } = restoredAclsOf(settings)
@@ -194,7 +200,7 @@ async function restoreAcls(cluster: Cluster, settings: Settings, { leftOut, remo
           '(docs/operations/upgrade.md#inactive-acls)',
       )
     }
-    return rules.length
+    return added.filter(({ kind }) => kind === 'acl').length
   } catch (error) {
     if (!(error instanceof KafkaError) || error.error !== 'SECURITY_DISABLED') throw error
     leftOut.push('ACLs, because this cluster has no authorizer (authorizer.class.name)')

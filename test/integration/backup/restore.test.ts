@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { restoreSummaryText } from '#commands/cli/backup/restore-report.ts'
 import { metadataFromSnapshotParts } from '#side-processes/backup/cluster-state.ts'
 import { MemoryStore } from '#side-processes/backup/testing/memory-store.ts'
 import { topicDefaultsFromBroker } from '#side-processes/cluster-reader/topic-defaults.ts'
@@ -271,6 +272,7 @@ test("early group members resume at the group's offsets, and producers wait unti
   store.open()
   const restored = await cluster.settle(running, 60_000)
   assert.deepEqual([restored.groups, restored.leftOut], [2, []])
+  assert.match(restoreSummaryText(restored, plan, []), /\nrepeats .* their progress at about \d/)
   await cluster.settle(consuming)
   assert.equal(polled[0], 12)
   const end = world.acknowledged.at(-1)!.offset + 1
@@ -337,6 +339,9 @@ test('one topic is restored to a point in time, and the rest of the cluster with
   assert.deepEqual([...after!.clientQuotas], [...before!.clientQuotas])
   assert.deepEqual(after!.brokerConfigs.get(''), before!.brokerConfigs.get(''))
   assert.ok(after!.nextProducerId > before!.nextProducerId + 1e9)
+  const repeated = await newRestoreRun(cluster, store, { sealer, skipsExisting: true })
+  const { settings } = await cluster.settle((async () => repeated.run(await repeated.plan()))(), 60_000)
+  assert.deepEqual([settings!.users, settings!.accessRules], [0, 0])
 })
 
 test('restored topics keep their effective retention and get replicas, and existing topics are left alone', async () => {

@@ -35,7 +35,7 @@ export const formatTimeToSecond = (ms: number): string => formatLocalTime(Math.f
 
 export function reachText({ recordsUpToMs, staleness }: PointInTimeBackupView): string {
   const stale = staleness.partitions.length
-  return `everything up to ${formatTimeToSecond(recordsUpToMs)}${stale === 0 ? '' : `, except in ${plural(stale, 'stale partition')}`}`
+  return `all records up to ${formatTimeToSecond(recordsUpToMs)}${stale === 0 ? '' : `, except in ${plural(stale, 'stale partition')}`}`
 }
 
 /**

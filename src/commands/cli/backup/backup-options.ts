@@ -10,7 +10,7 @@ import type { BackupStoreOptions, ObjectStoreCliContext } from './backup-store.t
 import type { CliContext } from '#commands/cli-common/cli-context.ts'
 import { absolutePath } from '#commands/cli-common/paths.ts'
 import { realCliContext } from '../real-cli-context.ts'
-import { BACKUP_KEY_SECRET_KIND, readSecret } from '#commands/cli-common/secret.ts'
+import { EXISTING_BACKUP_KEY_SECRET_KIND, readSecret } from '#commands/cli-common/secret.ts'
 
 export type BackupCliContext = CliContext & AdminCliContext & ObjectStoreCliContext
 
@@ -44,10 +44,11 @@ export function tunedBackupCliContext(): BackupCliContext {
 export async function loadBackupEncryptionKey(
   context: BackupCliContext,
   { keyFile }: Pick<NamedBackupOptions, 'keyFile'>,
+  kind = EXISTING_BACKUP_KEY_SECRET_KIND,
 ): Promise<SecretSealer | undefined> {
   if (keyFile === undefined) return undefined
   const secrets = { ...context, absolute: (path: string) => absolutePath(path, context) }
-  const text = await readSecret(keyFile, BACKUP_KEY_SECRET_KIND, secrets)
+  const text = await readSecret(keyFile, kind, secrets)
   const { SecretSealer } = await import('#foundation/security/crypto/sealed.ts')
   return new SecretSealer(text)
 }

@@ -6,8 +6,11 @@
 
 import { ICEBERG_MODE_CONFIG } from '#foundation/base/config/topic/iceberg-configs.ts'
 import { SIGNATURE_REQUIRED_CONFIG } from '#foundation/base/config/topic/webhook-configs.ts'
+import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { twoReplicasWarnings } from '#foundation/base/two-replicas.ts'
 import { formatLocalTime } from '#foundation/env/node/dates.ts'
+import { WEBHOOK_SCHEMES } from '#foundation/security/webhooks/webhook.ts'
+import { activeFeatureLevelOf } from '#kafka/controller/metadata/metadata-image.ts'
 import type { TopicToRestore } from '#side-processes/restore/chosen-topics.ts'
 import { cutWarningsOf } from '#side-processes/restore/cut-choice.ts'
 import type { TransactionAbortedByRestore } from '#side-processes/restore/finish-topic.ts'
@@ -16,6 +19,7 @@ import type { RestoreFailure } from '#side-processes/restore/restore-failures.ts
 import type { RestorePlan } from '#side-processes/restore/restore-plan.ts'
 import type { RestoredCluster } from '#side-processes/restore/restore-run.ts'
 import { bytesText, plural } from '#commands/cli-common/terminal/amounts.ts'
+import { formatTimeToSecond } from './backup-copy.ts'
 import { cutLines, otherTopicsLines, summarizeCut } from './cut-report.ts'
 import { staleLines } from './staleness-report.ts'
 import { lackingTombstonesText } from '#side-processes/backup/topic-cleanup.ts'
@@ -112,6 +116,7 @@ export function restoreSummaryText(restored: RestoredCluster, plan: RestorePlan,
           `quotas     ${settings.quotas}`,
           `configs    ${settings.configs} cluster-wide${restored.groupConfigs === 0 ? '' : `, ${restored.groupConfigs} of groups`}`,
         ]),
+    ...backupEndLines(restored, plan),
     ...webhookLines(plan),
     ...cutLines(plan.transactions.cut),
     ...Array.from(changed, ([how, some]) => `replicas   ${how} for ${namesOf(some.map(nameOf))}`),
@@ -131,17 +136,36 @@ export function restoreSummaryText(restored: RestoredCluster, plan: RestorePlan,
   ])
 }
 
+function backupEndLines({ topics, groups }: RestoredCluster, { backup }: RestorePlan): string[] {
+  const offsetsMs = backup.cut?.atMs ?? backup.offsetsReadMs
+  const progress =
+    offsetsMs < 0 ? 'their backed-up progress' : `their progress at about ${formatTimeToSecond(offsetsMs)}`
+  return [
+    ...(topics === 0
+      ? []
+      : [
+          `as of      ${formatTimeToSecond(backup.recordsUpToMs)}: later writes may be missing, even if they were acknowledged`,
+        ]),
+    ...(groups === 0
+      ? []
+      : [`repeats    consumers and workers resume from ${progress}, and repeat what they finished later`]),
+  ]
+}
+
 const webhookTopicsOf = ({ missing, begun, complete }: RestorePlan): string[] =>
   [...complete, ...begun, ...missing]
     .filter(({ configs }) => configs[SIGNATURE_REQUIRED_CONFIG]?.trim().toLowerCase() === 'true')
     .map(nameOf)
 
 function webhookLines(plan: RestorePlan): string[] {
-  const names = webhookTopicsOf(plan)
-  // The backup of a cluster below `FeatureLevel.SAFE_DEFAULTS` does not say which topics had a secret.
-  if (names.length === 0)
-    return ['webhooks   a backup has no webhook secrets; if a topic had one, run "chronik webhook set"']
-  return names.map((name) => `webhooks   ${name} refuses webhooks until "chronik webhook set ${name}" sets its secret`)
+  const command = (topic: string): string => `"chronik webhook set ${topic} --scheme <${WEBHOOK_SCHEMES.join('|')}>"`
+  const level = activeFeatureLevelOf(plan.metadata)
+  // The backup of a cluster at these levels does not say which topics had a secret.
+  if (level >= FeatureLevel.WEBHOOKS && level < FeatureLevel.SAFE_DEFAULTS)
+    return [`webhooks   a backup has no webhook secrets; if a topic had one, run ${command('<topic>')}`]
+  return webhookTopicsOf(plan).map(
+    (name) => `webhooks   ${name} refuses webhooks until ${command(name)} sets its sender's secret`,
+  )
 }
 
 function tableLines({ missing, begun }: RestorePlan): string[] {
@@ -264,7 +288,9 @@ function warningLines({
   const [unknown, single] = [named('unknown-retention'), named('one-replica')]
   const mayFillDisk = space.neededBytes > (space.smallestDisk?.availableBytes ?? Infinity)
   const lines = [
-    ...skipped.map(({ name }) => `topic ${name} is NOT restored, because it already exists`),
+    ...(skipped.length === 0
+      ? []
+      : [`this run adds no records to topics that already exist: ${namesOf(skipped.map(nameOf))}`]),
     ...Array.from(
       keptBy,
       ([name, configs]) =>

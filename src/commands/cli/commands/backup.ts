@@ -34,6 +34,7 @@ import {
   createRackOption,
   withCluster,
 } from '#commands/cli-common/connect/cluster-access.ts'
+import { BACKUP_KEY_SECRET_KIND } from '#commands/cli-common/secret.ts'
 import { serveMetrics } from '../metrics-listener.ts'
 import { joinMetadataSnapshots } from '#kafka/controller/metadata/metadata-snapshot.ts'
 import { Deadline, sleepFor } from '#foundation/env/retry.ts'
@@ -105,7 +106,7 @@ async function run(context: BackupCliContext, flags: Flags): Promise<void> {
     keep: keep === undefined ? undefined : parseWholeNumber(keep, '--keep', 1),
   }
   // The sealer encrypts the users' credentials in the backup.
-  const sealer = await loadBackupEncryptionKey(context, flags)
+  const sealer = await loadBackupEncryptionKey(context, flags, BACKUP_KEY_SECRET_KIND)
   const client = await AdminClient.open(context, flags)
   const metrics = new Metrics()
   await withBackupStore(

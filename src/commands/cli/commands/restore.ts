@@ -239,7 +239,7 @@ async function restoreWith(context: BackupCliContext, options: RestoreOptions, f
     if (error instanceof RestoreEnded) {
       throw new Failure('the restore is incomplete: run the same command again to resume it', cause)
     }
-    if (error instanceof WrongKey) throw new Failure(error.message, cause)
+    if (error instanceof WrongKey) throw refusalOf([error.message], cause)
     throw error
   } finally {
     off()
