@@ -52,6 +52,7 @@ export class CoordinatedGroups {
   isMetadataCurrent = false
   /** Empty while this node is not the partition's coordinator. */
   readonly #groups = new Map<string, Group>()
+  readonly #losses: CoordinatedGroupsOptions['losses']
 
   constructor(options: CoordinatedGroupsOptions) {
     this.env = options.env
@@ -63,6 +64,7 @@ export class CoordinatedGroups {
     this.offsets = options.offsets
     this.progress = options.progress
     this.limits = options.limits
+    this.#losses = options.losses
     this.awake = awakeTime(options.env, options.frozenMs ?? (() => 0))
     this.inherited = new InheritedTimeouts(this.awake.clock)
     this.classic = new ClassicGroups(this)
@@ -86,6 +88,11 @@ export class CoordinatedGroups {
   mayHaveLost(groupId: string): boolean {
     const group = this.#groups.get(groupId)
     return group === undefined || isReplaceable(group)
+  }
+
+  /** Any log's loss counts, since a snapshot may be older than `__consumer_offsets` itself. */
+  get knowsOfLoss(): boolean {
+    return this.logEra > 0 || this.#losses?.hasLosses === true
   }
 
   /**

@@ -43,7 +43,10 @@ export interface OffsetCommit extends CommitterIdentity {
   readonly transaction?: CoordinatorWriteOptions['transaction']
 }
 
-/** The first versions of OffsetCommit (KIP-848) and TxnOffsetCommit (KIP-1319) with the consumer protocol's errors. */
+/**
+ * The first versions of OffsetCommit (KIP-848) and TxnOffsetCommit (KIP-1319) with GROUP_ID_NOT_FOUND and
+ * STALE_MEMBER_EPOCH.
+ */
 const NEW_ERRORS_SINCE = { plain: 9, transactional: 6 }
 
 /** A deletion with more tombstone bytes than this is written in parts, each after the previous one has committed. */
@@ -184,8 +187,8 @@ export class OffsetsPartition {
     const { groupId, isTransactional, apiVersion } = commit
     const knowsNewErrors = apiVersion >= NEW_ERRORS_SINCE[isTransactional ? 'transactional' : 'plain']
     if (this.group(groupId) === undefined && commit.generationIdOrMemberEpoch >= 0) {
-      // Kafka returns GROUP_ID_NOT_FOUND, after which the member of a lost group would not join again (law R17.9).
-      return knowsNewErrors ? ErrorCode.UNKNOWN_MEMBER_ID : ErrorCode.ILLEGAL_GENERATION
+      if (!knowsNewErrors) return ErrorCode.ILLEGAL_GENERATION
+      return this.host.knowsOfLoss ? ErrorCode.UNKNOWN_MEMBER_ID : ErrorCode.GROUP_ID_NOT_FOUND
     }
     const group = this.group(groupId) ?? this.host.classic.create(groupId)
     if (group === undefined) return ErrorCode.POLICY_VIOLATION

@@ -99,7 +99,7 @@ test('members can commit in their generation, and non-members cannot', async () 
   assert.equal(await error({ memberId }), 'ILLEGAL_GENERATION')
   assert.equal(await error({ memberId: 'x', generationIdOrMemberEpoch: 1 }), 'UNKNOWN_MEMBER_ID')
   assert.equal(await error({}), 'UNKNOWN_MEMBER_ID')
-  assert.equal(await error({ groupId: 'new', generationIdOrMemberEpoch: 1 }, 9), 'UNKNOWN_MEMBER_ID')
+  assert.equal(await error({ groupId: 'new', generationIdOrMemberEpoch: 1 }, 9), 'GROUP_ID_NOT_FOUND')
   assert.equal(await error({ groupId: 'new', generationIdOrMemberEpoch: 1 }, 8), 'ILLEGAL_GENERATION')
 })
 

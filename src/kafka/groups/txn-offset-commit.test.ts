@@ -144,7 +144,7 @@ test('the member is validated after the partition joins the transaction, with er
   const claim = { memberId: 'a', generationIdOrMemberEpoch: 2 }
   assert.deepEqual(
     [await commit(1, 1, claim), await commit(1, 1, claim, 6)],
-    ['ILLEGAL_GENERATION', 'UNKNOWN_MEMBER_ID'],
+    ['ILLEGAL_GENERATION', 'GROUP_ID_NOT_FOUND'],
   )
   const a = rig.member('a')
   await a.beat()

@@ -46,8 +46,8 @@ export const INTENDED_DIFFERENCES: readonly IntendedDifference[] = [
     reason: 'An empty member id means no member, as it does in OffsetCommit.',
   },
   {
-    script: /^(consumer|share|streams|transaction)/,
-    line: /(without a|by a member of no) group: \S*errorCode is UNKNOWN_MEMBER_ID, in Kafka GROUP_ID_NOT_FOUND$/,
+    script: /^(consumer|share|streams)/,
+    line: /without a group: \S*errorCode is UNKNOWN_MEMBER_ID, in Kafka GROUP_ID_NOT_FOUND$/,
     reason: "A member whose group a restore or a rollback has left out can rejoin; Kafka's error is fatal.",
   },
   {

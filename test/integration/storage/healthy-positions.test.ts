@@ -114,7 +114,9 @@ test('a member whose group is missing, as in a restored cluster or after a rollb
       return new Set(responses.map(({ errorCode }) => errorCode))
     })
   await commit(cluster, client, 'other', 1)
-  assert.deepEqual(await cluster.settle(ask(), WAIT_MS), new Set([ErrorCode.UNKNOWN_MEMBER_ID]))
+  // Only the commit gets Kafka's error, which ends no consumer.
+  const errors = new Set([ErrorCode.UNKNOWN_MEMBER_ID, ErrorCode.GROUP_ID_NOT_FOUND])
+  assert.deepEqual(await cluster.settle(ask(), WAIT_MS), errors)
   await rollBack()
   await committed(cluster, client, 'other')
   assert.deepEqual(await cluster.settle(ask(), WAIT_MS), new Set([ErrorCode.UNKNOWN_MEMBER_ID]))

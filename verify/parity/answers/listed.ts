@@ -330,18 +330,12 @@ export const LISTED_DIFFERENCES: readonly ListedDifference[] = [
   {
     apis: ['DescribeGroups', 'DeleteGroups', 'OffsetDelete', 'OffsetCommit'],
     line:
-      'groupState is Dead, in Kafka Empty|errorCode is (GROUP_ID_NOT_FOUND, in Kafka NONE|' +
-      'ILLEGAL_GENERATION, in Kafka UNKNOWN_MEMBER_ID)',
+      'groupState is Dead, in Kafka Empty|errorCode is (GROUP_ID_NOT_FOUND, in Kafka NONE|(GROUP_ID_NOT_FOUND|' +
+      'ILLEGAL_GENERATION), in Kafka UNKNOWN_MEMBER_ID)',
     when: (d) =>
       d.state.topics.every(({ committed }) => committed.size === 0) && (d.api !== 'OffsetCommit' || hasError(d)),
     what: 'A group without offsets that has never completed a rebalance does not exist.',
     why: 'Kafka responds in the same way once its periodic cleanup has removed the group.',
-  },
-  {
-    apis: ['OffsetCommit', 'TxnOffsetCommit'],
-    line: 'errorCode is UNKNOWN_MEMBER_ID, in Kafka GROUP_ID_NOT_FOUND',
-    what: 'A member of a group that does not exist is reported as unknown.',
-    why: 'A restore or a rollback may have left its group out, and this error makes it join again.',
   },
   {
     apis: ['JoinGroup'],
