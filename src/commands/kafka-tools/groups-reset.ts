@@ -7,7 +7,7 @@ import { parsePointInTime } from '#foundation/base/text/point-in-time.ts'
 import { ActiveGroupError, compareTopicPartitions } from '#clients/client/admin/groups.ts'
 import {
   NoOffsetToShiftError,
-  type OffsetReset,
+  type OffsetResetPlan,
   type OffsetResetTarget,
   planOffsetReset,
 } from '#clients/client/admin/offset-reset.ts'
@@ -48,7 +48,7 @@ export async function prepareReset(
     context.say('WARN: No action will be performed as the --execute option is missing.')
   return async (cluster, groupIds) => {
     // Plan for all groups first, so that a mistake in the options changes none.
-    const resets = new Map<string, OffsetReset>()
+    const resets = new Map<string, OffsetResetPlan>()
     const printError = (text: string) => printLines(context, ['', `Error: ${text}`])
     for (const groupId of groupIds) {
       const isFile = typeof target === 'object' && 'file' in target

@@ -34,7 +34,7 @@ export interface OffsetResetRequest {
   readonly isShare?: boolean | undefined
 }
 
-export interface OffsetReset {
+export interface OffsetResetPlan {
   /** Undefined if the commit creates the group. */
   readonly group: DescribedGroup | undefined
   /** Each selected partition once. `from` is null if the group has no offset there. */
@@ -81,7 +81,7 @@ export async function planOffsetReset(
   cluster: Cluster,
   { groupId, topics, to, isShare: wantsShare }: OffsetResetRequest,
   lookup = clientLookup(cluster),
-): Promise<OffsetReset> {
+): Promise<OffsetResetPlan> {
   const group = await findInactiveGroup(lookup.cluster, groupId)
   const isShare = wantsShare ?? group?.type === 'share'
   if (isShare && group !== undefined && group.type !== 'share') {
