@@ -14,6 +14,16 @@ import { buildRelease, whyReleasesMissing } from '../../harness/released/checkou
 import { LAST_RELEASE } from '../../harness/released/releases.ts'
 import { type Surface, SURFACES } from './surfaces.ts'
 
+/** The breaks whose upgrade step is in the changelog, by surface. Empty this at each release. */
+const INTENDED_BREAKS: Readonly<Record<string, readonly string[]>> = {
+  'HTTP routes': [
+    'POST /topics/{name}/records 201',
+    'POST /topics/{name}/records/batch 200',
+    'POST /groups/{id}/offsets 200',
+  ].flatMap((response) => ['warnings', 'warnings[]'].map((field) => `gone: ${response} application/json.${field}`)),
+  configs: ['gone: http.metrics, default all'],
+}
+
 function breaksOf(released: Surface, current: Surface): string[] {
   const offers = new Set(current.offers)
   const demands = current.demands.filter(({ of, what }) => {
@@ -34,7 +44,7 @@ for (const [name, surfaceOf] of Object.entries(SURFACES)) {
     const released = await surfaceOf(buildRelease(LAST_RELEASE))
     assert.notEqual(released.offers.length, 0)
     t.diagnostic(`${released.offers.length} facts`)
-    assert.deepEqual(breaksOf(released, await surfaceOf(ROOT)), [])
+    assert.deepEqual(breaksOf(released, await surfaceOf(ROOT)), INTENDED_BREAKS[name] ?? [])
   })
 }
 
