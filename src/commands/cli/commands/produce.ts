@@ -36,7 +36,7 @@ import type { EncodingOptions } from '../produce/encoding.ts'
 import { createEncodingCheck } from '../produce/expected-encoding.ts'
 import { checkInputFile, destinationText, InputSender, REST_NOT_SENT } from '../produce/input-sender.ts'
 import type { InputFormat } from '../produce/record-input.ts'
-import { InputScheduler, isScheduling, type SchedulingOptions } from '../produce/scheduling.ts'
+import { InputScheduler, isScheduling, refuseIgnoredSchedule, type SchedulingOptions } from '../produce/scheduling.ts'
 import { DestinationTopic } from '../produce/target-topic.ts'
 import { TombstonePlacer } from '../produce/tombstone-placer.ts'
 import { TopicFitter } from '../produce/topic-fitter.ts'
@@ -220,7 +220,7 @@ async function run(
       if (context.inputFile !== undefined) await checkInputFile(context, { ...format, fitter }, options.quiet === true)
       const placer = options.repartition === true ? fitter : new TombstonePlacer(context, cluster, topic, fitter)
       const fitted = { ...format, onWritten, fitter: placer }
-      await scheduler?.open(cluster)
+      await (scheduler?.open(cluster) ?? refuseIgnoredSchedule(cluster, topic, options.header))
       await (transaction === undefined
         ? produceLines(context, cluster, options, fitted)
         : produceInTransaction(context, cluster, fitted, transaction))

@@ -41,6 +41,7 @@ test('records are scheduled, listed, replaced, cancelled and delivered', async (
     ['--delay 1s --partition 0', 'x', /omit --partition/],
     ['--every 1h', 'x', /need --id/],
     ['--cron 5 --id a', 'x', /not a cron pattern/],
+    ['-H chronik-deliver-at=1', 'x', /would be delivered at once/],
     ['--id a', 'x', /need --delay or --at/],
     ['--delay 1s --json', '{"key":"k","value":null}', /record 1: a record without a value/],
     ['--delay 1s --key-as-id', 'x', /needs a key/],
@@ -51,6 +52,9 @@ test('records are scheduled, listed, replaced, cancelled and delivered', async (
     assert.notEqual(code, 0, options)
     assert.match(said, message)
   }
+  await cli.out('produce mail-scheduled -k : --key-format string -H chronik-deliver-at=2020-01-01T00:00:00Z', {
+    input: 'own:x',
+  })
   await cli.out('topic alter mail-scheduled --config chronik.schedule.paused=true')
   assert.match(
     (await cli.run('produce mail --delay 1s', { input: 'x' })).said,

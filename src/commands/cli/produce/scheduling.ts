@@ -4,7 +4,7 @@
 import { Failure, usageError } from '#foundation/base/failure.ts'
 import { parseDuration } from '#foundation/base/text/point-in-time.ts'
 import { repeatText } from '#foundation/base/text/repeat-text.ts'
-import { type RepeatRule, scheduleTopicOf } from '#foundation/base/features/schedule-terms.ts'
+import { type RepeatRule, scheduleTopicOf, SCHEDULING_HEADERS } from '#foundation/base/features/schedule-terms.ts'
 import { fetchClusterFeatureLevel } from '#clients/client/admin/feature-level.ts'
 import {
   randomScheduleId,
@@ -35,6 +35,20 @@ export interface SchedulingOptions {
 
 export const isScheduling = ({ delay, at, every, cron, deduplicate }: SchedulingOptions): boolean =>
   (delay ?? at ?? every ?? cron ?? deduplicate) !== undefined
+
+/** Throws a usage error if a `--header` asks for a schedule in a topic that would ignore it. */
+export async function refuseIgnoredSchedule(
+  cluster: Cluster,
+  topic: string,
+  headers: readonly string[] = [],
+): Promise<void> {
+  const name = SCHEDULING_HEADERS.find((known) => headers.some((header) => header.startsWith(`${known}=`)))
+  if (name === undefined || (await listScheduleTopics(cluster)).some((known) => known.topic === topic)) return
+  const advice = 'use --delay, --at, --every, --cron or --deduplicate'
+  throw usageError(
+    `--header ${name}: ${topic} is not a schedule topic, so the records would be delivered at once; ${advice}`,
+  )
+}
 
 function durationMsOf(text: string | undefined, option: string): number | undefined {
   const duration = text === undefined ? undefined : parseDuration(text)
