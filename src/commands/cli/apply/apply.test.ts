@@ -265,10 +265,12 @@ schemas:
   await applies(
     `cluster: { config: { log.retention.ms: 1000 } }\ntopics: { jobs: { ${kept} }, failed.all: { ${kept} } }`,
   )
-  await applies('topics: { table: { config: { cleanup.policy: compact } } }')
+  await applies(
+    'topics: { table: { config: { cleanup.policy: compact } }, log: { config: { cleanup.policy: delete } } }',
+  )
   const both =
-    'cluster: { config: { log.cleanup.policy: delete } }\ntopics: { failed.all: { config: { cleanup.policy: null } } }'
-  await refuses(both, /topic failed.all: until the default has changed/)
+    'cluster: { config: { log.cleanup.policy: delete } }\ntopics: { log: { config: { cleanup.policy: null } } }'
+  await refuses(both, /topic log: until the default has changed/)
 })
 
 test('an export has the values that a protected topic keeps against the static configs of its nodes', async () => {
