@@ -68,8 +68,8 @@ export class JobRunner<Data, Result> {
     this.#hooks = hooks
   }
 
-  /** Never rejects. */
-  async run(record: ShareConsumerRecord): Promise<JobRun<Data, Result>> {
+  /** Never rejects. An ordered job's run ends only when its handler has, also after a timeout. */
+  async run(record: ShareConsumerRecord, isOrdered: boolean): Promise<JobRun<Data, Result>> {
     const running = new AbortController()
     const { signal } = running
     this.#running.set(record, running)
@@ -89,7 +89,7 @@ export class JobRunner<Data, Result> {
       const kept = this.#takeUnconfirmed(record)
       if (kept !== undefined) Object.assign(job, { data: kept.data })
       if (kept !== undefined || deserializer === undefined) this.#hooks.onStart(job)
-      result = kept === undefined ? await this.#callHandler(handler, job, running) : kept.result
+      result = kept === undefined ? await this.#callHandler(handler, job, running, isOrdered) : kept.result
     } catch (thrown) {
       error = errorOf(thrown)
     }
@@ -133,15 +133,23 @@ export class JobRunner<Data, Result> {
     }
   }
 
-  /** A handler that ignores its timeout goes on in the background, so that it can't hold its slot for ever. */
-  #callHandler(handler: JobHandler<Data, Result>, job: Job<Data>, running: AbortController): Result | Promise<Result> {
+  /**
+   * A handler that ignores its timeout goes on in the background, so that it can't hold its slot for ever. That of an
+   * ordered job keeps its lock, or it could write after its key's next job.
+   */
+  #callHandler(
+    handler: JobHandler<Data, Result>,
+    job: Job<Data>,
+    running: AbortController,
+    isOrdered: boolean,
+  ): Result | Promise<Result> {
     const timeoutMs = jobTimeoutMsOf(job) ?? this.#settings.jobTimeoutMs
     if (timeoutMs === undefined) return handler(job, job.signal)
     const { promise, resolve, reject } = Promise.withResolvers<Result>()
     const timer = this.#env.timers.after(timeoutMs, () => {
       const error = new QueueError('timed-out', `the job timed out: it exceeded its timeout of ${timeoutMs} ms`)
       running.abort(error)
-      reject(error)
+      if (!isOrdered) reject(error)
     })
     this.#timeouts.add(timer)
     const call = async (): Promise<Result> => handler(job, job.signal)

@@ -8,7 +8,7 @@ import { Producer } from '#clients/client/producer/producer.ts'
 import { retryKafkaRequest } from '#clients/client/retrying.ts'
 import { Condition } from '#foundation/env/condition.ts'
 import { Limiter } from '#foundation/env/limiter.ts'
-import { QueueError, toQueueError, withSecurityHint } from './errors.ts'
+import { isMissingAcl, QueueError, toQueueError, withSecurityHint } from './errors.ts'
 import { IdTurns } from './id-turns.ts'
 import { holdsUniqueId, type JobRecord, jobRecordBytes, RELEASE_HEADERS } from './job-record.ts'
 import type { QueueSettings } from './options.ts'
@@ -18,6 +18,7 @@ import {
   ensureJobTopic,
   ensureScheduledJobTopic,
   type QueueSetupContext,
+  topicExists,
   unsupportedFeatureProblem,
 } from './topic-setup.ts'
 
@@ -177,6 +178,20 @@ export class JobWriter {
 
   forgetSetup(kind: TopicKind, setup: Promise<Setup>): void {
     if (this.#setups.get(kind) === setup) this.#setups.delete(kind)
+  }
+
+  /** Whether the queue's topic is missing. A call that only reads must not create it, which would block its restore. */
+  async isTopicMissing(): Promise<boolean> {
+    if (this.#setups.has('jobs')) return false
+    try {
+      // An earlier `add` of a delayed job may be creating the topic.
+      await Promise.allSettled(this.#setups.values())
+      return !(await topicExists(this.#cluster, this.#name))
+    } catch (error) {
+      // The call itself names the ACL that it lacks.
+      if (isMissingAcl(error)) return false
+      throw withSecurityHint(toQueueError(error), this.#settings.connection)
+    }
   }
 
   setUp(kind: TopicKind): Promise<Setup> {

@@ -38,6 +38,7 @@ import { addedJobDescriptorsOf, declareMissingMembers, warnOfMissingMembers } fr
 import { ATTEMPT_OPTIONS, optionsArgument, type QueueSettings, queueSettingsOf, textArgument } from './options.ts'
 import type { QueueEnv } from './queue-env.ts'
 import { schedulerRevision } from './scheduler-revision.ts'
+import { SharedIds } from './shared-ids.ts'
 import type {
   AddedJob,
   CountedState,
@@ -71,6 +72,7 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
   readonly #writer: JobWriter
   readonly #watch: GroupWatch
   readonly #markers: MarkerWatch
+  readonly #sharedIds: SharedIds
   readonly #warnings = new Set<string>()
   readonly #retrying = new Limiter(1)
   readonly #lookingUp = new Limiter(LOOKUPS.countMax)
@@ -88,6 +90,7 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
     this.#markers = new MarkerWatch(this.#group, (message) => this.#warn(message))
     const context = { cluster: this.#cluster, warn: (message: string) => this.#warn(message) }
     this.#writer = new JobWriter(context, this.#settings, () => this.#watch.onUse({ holdsId: true }))
+    this.#sharedIds = new SharedIds(this.#cluster, name)
     this.name = name
     warnOfMissingMembers('queue', this as EventEmitter, (message) => this.#warn(message))
   }
@@ -119,6 +122,7 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
       const source = { cluster: this.#cluster, queue: this.name, schedulerOf: (id: string) => this.#schedulerOf(id) }
       revise = schedulerRevision(source, record, options!, upsert)
     }
+    if (!isLikeBullMq) revise = this.#sharedIds.guard(record, revise)
     this.#refuseIfClosed()
     const admission =
       holdsUniqueId(record.features) && !this.#settings.isGroupGiven ? this.#watch.admitUniqueId() : undefined
@@ -205,6 +209,7 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
   /** The number of jobs in each of these states, or in all. Counting the failed ones reads the dead-letter topic. */
   async getJobCounts<State extends CountedState = JobState>(...states: State[]): Promise<Record<State, number>> {
     const wanted = jobStatesArgument(states)
+    if (await this.#isMissing()) return Object.fromEntries(wanted.map((state) => [state, 0])) as Record<State, number>
     return this.#withGroup('getJobCounts', (of) => countJobs(of, wanted, this.#markers))
   }
 
@@ -213,6 +218,7 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
    */
   async getJobState(id: string): Promise<JobStateOfId> {
     const key = Buffer.from((this.#settings.isLikeBullMq ? JOB_ID_PREFIX : '') + textArgument("the job's id", id))
+    if (await this.#isMissing()) return 'unknown'
     return this.#withGroup('getJobState', (of) => findJobState(of, id, key), FeatureLevel.UNIQUE_JOBS)
   }
 
@@ -230,8 +236,14 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
     ])
     if (typeof allGroups !== 'boolean') refuseArgument('allGroups', allGroups, 'true or false')
     if (state !== 'failed') refuseArgument('state', state, "'failed'")
+    if (await this.#isMissing()) return 0
     // Two concurrent calls would use the same transactional id, and fence each other.
     return this.#retrying.within(() => this.#withGroup('retryJobs', (of) => retryFailedJobs(of, allGroups)))
+  }
+
+  async #isMissing(): Promise<boolean> {
+    this.#refuseIfClosed()
+    return this.#writer.isTopicMissing()
   }
 
   async #withGroup<T>(
@@ -262,6 +274,7 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
     if (excess.length > 0)
       throw new TypeError('the call is clean(grace); it has no limit, and deletes only finished jobs')
     const beforeMs = this.#env.clock.nowMs() - integerArgument('grace', grace, 0, Number.MAX_SAFE_INTEGER)
+    if (await this.#isMissing()) return 0
     await this.waitUntilReady()
     const context = { cluster: this.#cluster, warn: (message: string) => this.#warn(message) }
     return deleteFinishedJobs(context, this.name, Math.max(0, beforeMs)).catch((error: unknown) => {
@@ -277,8 +290,8 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
     return this.#limits.setConcurrency(concurrency)
   }
 
-  getGlobalConcurrency(): Promise<number | null> {
-    return this.#limits.concurrency()
+  async getGlobalConcurrency(): Promise<number | null> {
+    return (await this.#isMissing()) ? null : this.#limits.concurrency()
   }
 
   removeGlobalConcurrency(): Promise<void> {
@@ -293,8 +306,8 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
     return this.#limits.setRate(max, duration)
   }
 
-  getGlobalRateLimit(): Promise<RateLimitOptions | null> {
-    return this.#limits.rate()
+  async getGlobalRateLimit(): Promise<RateLimitOptions | null> {
+    return (await this.#isMissing()) ? null : this.#limits.rate()
   }
 
   removeGlobalRateLimit(): Promise<void> {

@@ -67,6 +67,15 @@ export function newTopicConfig(requested: TopicConfig, isQueue: boolean): TopicC
   }
 }
 
+/**
+ * The retention limits that would stop working if the topic became a queue without workers. There are none to report if
+ * the program has asked for a queue, or has chosen the retention.
+ */
+export function unconfirmedLimitsOf({ values }: StoredTopicConfig, requested: TopicConfig): string[] {
+  const asksForQueue = Object.keys(requested).some((name) => /^chronik\.(queue|share)\./.test(name))
+  return asksForQueue || choosesRetention(requested) ? [] : RETENTION.filter((name) => Number(values[name]) >= 0)
+}
+
 /** The requested configs that the topic contradicts. */
 export const contradictionsOf = ({ overrides }: StoredTopicConfig, requested: TopicConfig): string[] =>
   GUARANTEES.filter((name) => name in requested && name in overrides && !isSame(overrides[name], requested[name]))

@@ -17,6 +17,7 @@ import { alterConfig, type ConfigEntry, describeConfig, describeConfigAt } from 
 import { fetchClusterFeatureLevel } from '#clients/client/admin/feature-level.ts'
 import { noDeliveryWarning } from '#clients/client/admin/schedule-warnings.ts'
 import { describeScheduleTopic, ensureScheduleTopic } from '#clients/client/admin/schedules.ts'
+import { findTopicReaders } from '#clients/client/admin/topic-readers.ts'
 import { createTopic, describeTopics } from '#clients/client/admin/topics.ts'
 import { KafkaError } from '#clients/client/client-error.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
@@ -37,6 +38,7 @@ import {
   shownConfigs,
   type StoredTopicConfig,
   type TopicConfig,
+  unconfirmedLimitsOf,
 } from './topic-config.ts'
 
 export interface QueueSetupContext {
@@ -51,6 +53,8 @@ export interface JobTopic {
   readonly isQueue: boolean | undefined
   /** Whether the topic is known to have deletion protection. */
   readonly isProtected?: boolean
+  /** False if the topic is known not to be ordered by key. */
+  readonly mayBeOrdered: boolean
   /** The topic's `max.message.bytes`, as far as this client knows. */
   readonly jobBytesMax: number | undefined
 }
@@ -103,7 +107,12 @@ export async function ensureJobTopic(
       throw new QueueError('unauthorized', `${problem}; ${need}, or leave out topicConfig and ordering`)
     }
     context.warn(`can't check that the retention of topic ${topic} keeps waiting jobs; ${need}`)
-    return { level, isQueue: level >= FeatureLevel.QUEUES ? undefined : false, jobBytesMax: undefined }
+    return {
+      level,
+      isQueue: level >= FeatureLevel.QUEUES ? undefined : false,
+      mayBeOrdered: level >= FeatureLevel.KEY_ORDER,
+      jobBytesMax: undefined,
+    }
   }
   const changes = await configureTopic(context, { topic, wantsQueue, operation }, stored, topicConfig)
   const jobTopic = jobTopicOf(level, { ...stored.values, ...changes })
@@ -121,6 +130,7 @@ function jobTopicOf(level: number, configs: TopicConfig): JobTopic {
     level,
     isQueue: configs[QUEUE_CONFIG] === 'true',
     isProtected: configs[PROTECTION_CONFIG] === 'true',
+    mayBeOrdered: configs[SHARE_ORDERING_CONFIG] === 'key',
     jobBytesMax: Number(configs[JOB_BYTES_CONFIG]) || undefined,
   }
 }
@@ -155,6 +165,7 @@ async function configureTopic(
   const isQueue = stored.values[QUEUE_CONFIG] === 'true'
   const becomesQueue =
     wantsQueue && !isQueue && allowsQueue({ ...stored.overrides, 'cleanup.policy': stored.values['cleanup.policy']! })
+  if (becomesQueue && operation === 'Write') await refuseToStopRetention(cluster, topic, stored, requested)
   const asQueue = becomesQueue ? { [QUEUE_CONFIG]: 'true' } : {}
   const missing = missingConfigsOf(stored, requested)
   const changes = { ...asQueue, ...missing }
@@ -177,6 +188,24 @@ async function configureTopic(
   // A worker that stopped here would only let more jobs expire.
   warn(problem)
   return withoutNulls(missing)
+}
+
+/** A queue keeps its records until a share group has finished them. The topic may be a log of events that none reads. */
+async function refuseToStopRetention(
+  cluster: Cluster,
+  topic: string,
+  stored: StoredTopicConfig,
+  requested: TopicConfig,
+): Promise<void> {
+  const limits = unconfirmedLimitsOf(stored, requested)
+  if (limits.length === 0) return
+  const readers = await findTopicReaders(cluster, topic)
+  if (readers.some(({ isShareGroup }) => isShareGroup)) return
+  // With the cluster's retention and no reader, it was probably created for these jobs.
+  if (readers.length === 0 && !limits.some((name) => name in stored.overrides)) return
+  const problem = `topic ${topic} has ${shownConfigs(limits, stored.values)} and no workers, so as a queue, its retention would stop`
+  const advice = `set ${QUEUE_CONFIG} on the topic or in topicConfig: true to keep waiting jobs, or false to let them expire`
+  throw new QueueError('refused', `${problem}; ${advice}`)
 }
 
 const withoutNulls = (changes: Record<string, string | null>): TopicConfig =>

@@ -66,6 +66,7 @@ export class JobWorker<Data = unknown, Result = unknown> extends EventEmitter<Wo
   #pause: PromiseWithResolvers<void> | undefined
   /** The cluster's feature level. */
   #level = 0
+  #mayBeOrdered = false
   /** The id that the topic had when it was last found to be no schedule topic. */
   #checkedTopicId: string | undefined
   /** Whether `drained` was emitted since the last job. A symbol stands for a check that is in progress. */
@@ -272,6 +273,7 @@ export class JobWorker<Data = unknown, Result = unknown> extends EventEmitter<Wo
       const topic = await ensureJobTopic(context, this.#settings, 'Read')
       this.#checkedTopicId = this.#cluster.topic(this.name)?.topicId
       this.#level = topic.level
+      this.#mayBeOrdered = topic.mayBeOrdered
       if (this.#settings.limiter !== undefined) refuseLimitsBelowLevel('limiter', topic.level)
       return await prepareWorkerGroup(context, this.#settings, topic)
     } catch (error) {
@@ -283,7 +285,7 @@ export class JobWorker<Data = unknown, Result = unknown> extends EventEmitter<Wo
     const record = records[0]!
     const header = record.headers.length === 0 ? undefined : schedulingHeaderOf(record)
     if (header !== undefined && !(await this.#mayRunScheduled())) return void (await acknowledge('hand-back'))
-    const run = await this.#runner.run(record)
+    const run = await this.#runner.run(record, this.#mayBeOrdered && record.key !== null)
     if (run.kind === 'abandoned') return
     const { job } = run
     // In BullMQ's events, the attempt that has just ended counts.

@@ -104,6 +104,18 @@ test("remove frees a job's deduplication id only on request, also after its wind
   await own.settle(queue.close())
 })
 
+test('a delayed job and a scheduler do not replace each other', async () => {
+  const queue = app.queue('kinds')
+  const upsert = () => app.settle(queue.upsertJobScheduler('a', { pattern: '@yearly' }))
+  const add = () => app.settle(queue.add(1, { jobId: 'a', delay: 9e6 }))
+  await upsert()
+  await assert.rejects(add(), { code: 'refused', message: /belongs to a scheduler/ })
+  assert.equal(await app.settle(queue.removeJobScheduler('a')), true)
+  await add()
+  await assert.rejects(upsert(), { code: 'refused', message: /belongs to a delayed job/ })
+  await app.settle(queue.close())
+})
+
 test('concurrent repeating jobs with one jobId replace only their own scheduler, and list their templates', async () => {
   const queue = app.queue('digests')
   const add = (name: string, pattern: string) => queue.add({ name }, { name, jobId: 'user', repeat: { pattern } })

@@ -36,6 +36,19 @@ for (const isWorkerFirst of [false, true]) {
   })
 }
 
+test("a handler that ignores its timeout ends before its key's next job begins", async () => {
+  const queue = app.queue('slow', { ordering: 'key' })
+  await app.settle(Promise.all([3000, 0].map((ms) => queue.add(ms, { key: 'a', timeout: 500, attempts: 1 }))))
+  const ended: unknown[] = []
+  const worker = app.worker('slow', ({ data }) => app.sleep(data as number).then(() => ended.push(data)), {
+    concurrency: 2,
+  })
+  await app.until(/^completed/)
+  assert.deepEqual(ended, [3000, 0])
+  assert.equal(app.count(/^dead 3000: the job timed out/), 1)
+  await app.settle(Promise.all([queue.close(), worker.close()]))
+})
+
 test('the jobs around one that is refused keep their order', async () => {
   const queue = app.queue('refusals', {
     ordering: 'key',

@@ -106,7 +106,7 @@ test('a group cannot abandon the jobs of a protected queue, and harmless changes
   await assert.rejects(reset('pay', -1), REFUSED)
   await reset('pay', 0)
   await reset('late', 2)
-  await shell.out('group delete audit --yes')
+  await shell.out('group delete audit --yes --allow-rerun')
   await app.cluster.pass(3000)
   assert.deepEqual(await app.values('pay'), ['1', '2'])
 

@@ -1,6 +1,7 @@
 // The records that schedule and cancel a delivery, for the command line, the HTTP API and `chronik/queue`.
 
 import { CHRONIK_FEATURE_NAME, FeatureLevel } from '#foundation/base/format-level.ts'
+import { sentPatternOf } from '#foundation/base/features/cron-days.ts'
 import {
   DEDUPLICATION_ID_HEADER,
   DEDUPLICATION_TTL_HEADER,
@@ -69,6 +70,15 @@ export function scheduleRecordOf(
   { key, value, headers = [] }: Pick<ProducerRecord, 'key' | 'value' | 'headers'>,
 ): ProducerRecord {
   if (value === null) throw new ClientError('invalid', 'a record without a value cannot be scheduled')
+  const { pattern } = timing.repeat ?? {}
+  const meant = pattern === undefined ? undefined : sentPatternOf(pattern, true).pattern
+  if (meant !== pattern) {
+    const advice = `write "${meant}" to let the other field decide, or * for both to run daily`
+    throw new ClientError(
+      'invalid',
+      `"${pattern}" would run daily, because its day or its weekday matches every date; ${advice}`,
+    )
+  }
   const times = timingHeaders(timing)
   const reserved = [DELIVER_AT_HEADER, TARGET_KEY_HEADER, ...times.map((time) => time.key.toString())].find((name) =>
     headers.some((header) => Buffer.from(name).equals(header.key)),

@@ -28,6 +28,7 @@ import { escapeControlCharacters } from '#foundation/base/text/visible-text.ts'
 import { ErrorCode, errorMessage } from '#foundation/protocol/error-codes.ts'
 import { parseTopicSelection } from '#commands/cli-common/topic-selection.ts'
 import { groupHasMembersFailure } from './group-reset.ts'
+import { confirmRerun, RERUN_OPTION } from './queue-consent.ts'
 
 interface Flags extends KafkaConnectionOptions {
   readonly topic: readonly string[]
@@ -47,6 +48,7 @@ export function deleteOffsetsCommand(getContext: () => CliContext): Command {
       collectRepeatedOption,
     )
     .option('-y, --yes', 'do not ask for confirmation')
+    .option(...RERUN_OPTION)
     .action(async (groupId: string, options: Flags, self: Command) => {
       const context = getContext()
       const topics = options.topic.map(parseTopicSelection)
@@ -65,9 +67,9 @@ export function deleteOffsetsCommand(getContext: () => CliContext): Command {
         await context.output.write(textTable(['topic', 'partition', 'offset'], rows))
         const what = `${plural(offsets.length, 'offset')} of group ${name}`
         if (options.yes !== true) await confirm(context, { question: `Delete ${what}?`, command: self })
-        await (isShare
-          ? removeShareOffsets(cluster, groupId, [...new Set(offsets.map(({ topic }) => topic))])
-          : deleteCommitted(cluster, groupId, offsets))
+        const names = [...new Set(offsets.map(({ topic }) => topic))]
+        if (isShare) await confirmRerun({ context, cluster, command: self }, groupId, names)
+        await (isShare ? removeShareOffsets(cluster, groupId, names) : deleteCommitted(cluster, groupId, offsets))
         context.say(`deleted ${what}`)
       })
     })

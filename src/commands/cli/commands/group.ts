@@ -30,6 +30,7 @@ import { describeGroupCommand, groupTypeText } from './group-describe.ts'
 import { deleteOffsetsCommand } from './group-delete-offsets.ts'
 import { redriveCommand } from './group-redrive.ts'
 import { groupHasMembersFailure, resetOffsetsCommand } from './group-reset.ts'
+import { confirmRerun, RERUN_OPTION } from './queue-consent.ts'
 
 interface Flags extends KafkaConnectionOptions {
   readonly json?: boolean
@@ -110,6 +111,7 @@ function remove(getContext: () => CliContext): Command {
   return addKafkaConnectionOptions(addTopicOrGroupArgument(new Command('delete'), 'group'))
     .description('Deletes a group that has no members, and its committed offsets.')
     .option('-y, --yes', 'do not ask for confirmation')
+    .option(...RERUN_OPTION)
     .action(async (groupId: string, options: KafkaConnectionOptions & { readonly yes?: boolean }, self: Command) => {
       const context = getContext()
       if (options.yes !== true) {
@@ -117,6 +119,7 @@ function remove(getContext: () => CliContext): Command {
         await confirm(context, { question, command: self })
       }
       await withCluster(context, options, async (cluster) => {
+        await confirmRerun({ context, cluster, command: self }, groupId)
         try {
           await deleteGroup(cluster, groupId)
         } catch (error) {

@@ -27,6 +27,7 @@ import { addTopicOrGroupArgument } from '#commands/cli-common/kafka-option-alias
 import { suggestedCommand } from '#commands/cli-common/terminal/suggestion.ts'
 import { textTable } from '#commands/cli-common/terminal/text-table.ts'
 import { partitionName } from '#foundation/base/text/partition-name.ts'
+import { confirmUnfinished, UNFINISHED_OPTION } from './queue-consent.ts'
 
 interface Flags extends KafkaConnectionOptions {
   readonly before: string
@@ -61,6 +62,7 @@ export function topicTrimCommand(getContext: () => CliContext): Command {
     )
     .option('-p, --partition <number>', 'trim only this partition; may be repeated', collectRepeatedOption)
     .option('-y, --yes', 'do not ask for confirmation')
+    .option(...UNFINISHED_OPTION)
     .addHelpText('after', helpEnd)
     .action(async (topic: string, options: Flags, self: Command) => {
       const context = getContext()
@@ -93,6 +95,7 @@ export function topicTrimCommand(getContext: () => CliContext): Command {
           if (context.ask === undefined) context.say(`this would delete the oldest ${amount} of ${topic}${when}`)
           await confirm(context, { question: `Delete the oldest ${amount} of ${topic}${when}?`, command: self })
         }
+        await confirmUnfinished({ context, cluster, command: self }, topic, trimmed)
         await deleteRecordsBefore(cluster, trimmed).catch(async (error: unknown) => {
           // A DeleteRecords response does not say which policy refused it.
           if (!(error instanceof KafkaError) || error.error !== 'POLICY_VIOLATION') throw error
