@@ -354,7 +354,8 @@ function describe(
   let state: ScheduleState = isDue ? 'due' : 'waiting'
   if (schedule.hasNewerRecord) state = 'held-back'
   else if (failure !== null) state = 'retrying'
-  else if (schedule.isInFlight) state = 'delivering'
+  // Before its due time, a schedule is in flight only while its deduplication window is being saved.
+  else if (schedule.isInFlight && isDue) state = 'delivering'
   const targetKey = record && targetKeyOf(record)
   const headers = new ScheduleHeaders(record?.headers ?? [])
   const repeatNames = headers.has(REPEAT_COUNT_HEADER) ? [REPEAT_COUNT_HEADER, ...Object.values(REPEAT_HEADERS)] : []

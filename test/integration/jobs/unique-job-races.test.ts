@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { alterConfig } from '#clients/client/admin/configs.ts'
 import { UnrecoverableError } from '#clients/queue/errors.ts'
 import type { Job, JobOptions, QueueOptions } from '#clients/queue/types.ts'
 import { cancellationOf, readCopies } from '#node/server/testing/schedules.ts'
@@ -105,4 +106,27 @@ test('a dead letter that was retried does not make its job failed', async () => 
   assert.ok((await app.settle(queue.clean(0))) >= 4)
   assert.equal(await stateOf('j'), 'unknown')
   await app.settle(Promise.all([worker.close(), queue.close()]))
+})
+
+test('remove never says false for a job that it has cancelled', async () => {
+  // With distant followers, the leader is still saving a job's deduplication window when the job is looked up.
+  const app = new App(await SimCluster.start({ nodes: 3, config }))
+  for (const from of app.cluster.ids)
+    for (const to of app.cluster.ids)
+      app.cluster.simulation.network.setLink(`node-${from}`, `node-${to}`, { latencyMs: 5 })
+  const queue = app.queue('cancels')
+  const addAndRemove = async (i: number) => {
+    await app.sleep(200 * i)
+    const id = String(i)
+    // With so short a delay, the leader saves the window without writing the schedule again.
+    await queue.add(i, { jobId: id, delay: 30_000, deduplication: { id, ttl: 9e6 } })
+    return queue.remove(id)
+  }
+  assert.deepEqual(new Set(await app.settle(Promise.all(numbers(8).map(addAndRemove)))), new Set([true]))
+  const paused = { 'chronik.schedule.paused': 'true' }
+  await app.settle(alterConfig(app.admin, { type: 'topic', name: 'cancels-scheduled' }, paused))
+  await app.cluster.pass(500)
+  await app.settle(queue.add('due', { jobId: 'due', delay: 1 }))
+  assert.equal(await app.settle(queue.remove('due')), undefined)
+  await app.settle(queue.close())
 })
