@@ -39,7 +39,7 @@ import { aclConcernsTopics, aclCovers, aclsOverlap, isAclOnOneTopic, isAclOnTopi
 import { isPlaceholderAcl, mayAllowEveryone, planPlaceholderAcls } from './acl-placeholders.ts'
 import { changeInBatches, type ChangeBatchSender } from './batch-changes.ts'
 import { judgeLeftoverAllows } from './fail-back.ts'
-import { allowsEveryone, findOpenTopics } from './open-topics.ts'
+import { allowsEveryone, findAllowsOnOwnTopics, findOpenTopics } from './open-topics.ts'
 import { readLinkState } from './state-topic.ts'
 import {
   type LinkScope,
@@ -115,6 +115,15 @@ class Differences {
       acl,
       `${message}; until then, this cluster may allow more than the source on topic ${first}${more}`,
     )
+  }
+
+  opensOwnTopic(acl: AclBinding, topic: string, { isResuming }: LinkMetadataSyncOptions): void {
+    const reason =
+      `not copied, because it would also open this cluster's own topic ${topic}; ` +
+      'narrow it in the source, or add it here with "chronik acl add"'
+    this.note('error', acl, reason)
+    // A link that already copies must be able to restart.
+    if (isResuming !== true) this.refusal ??= `ACL "${formatAclBinding(acl)}": ${reason}`
   }
 
   failedToRestrict(acl: AclBinding, reason: string): void {
@@ -208,7 +217,10 @@ async function syncOnce(
     const exposed = restricts(acl) && isAclOnTopics(acl) ? (options.linked ?? []).filter(exposedBy(acl, present)) : []
     differences.withheld(acl, inSource.has(keyOf(acl)), exposed)
   }
-  const added = missing.filter((acl) => !withheld.has(acl))
+  const due = missing.filter((acl) => !withheld.has(acl))
+  const opening = await findAllowsOnOwnTopics(scope, { added: due, present })
+  for (const [acl, topic] of opening) differences.opensOwnTopic(acl, topic, options)
+  const added = due.filter((acl) => !opening.has(acl))
   const removed = revoked.filter((acl) => !withheld.has(acl))
   let copied: readonly AclBinding[] = added
   if (!options.dryRun) {

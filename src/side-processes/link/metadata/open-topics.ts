@@ -1,12 +1,16 @@
-// Finds the topics that have no ACL, and are therefore closed in a cluster link's source but open in its destination.
-// That happens if the clusters differ in `allow.everyone.if.no.acl.found`, which a link can't copy.
+// Finds the topics that a cluster link would open in its destination. A copy without an ACL is open if the clusters
+// differ in `allow.everyone.if.no.acl.found`, which a link can't copy. The destination's own topics are opened by a
+// copied Allow on a prefix or on `*`.
 
 import type { LinkProblem } from '#foundation/base/features/link-report.ts'
+import { isLinkOrRestoreStateTopic, LINK_STAGING_TOPIC_PREFIX } from '#foundation/base/features/link-status.ts'
 import { describeOneBroker } from '#clients/client/admin/configs.ts'
 import { listTopics } from '#clients/client/admin/topics.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
-import type { AclBinding } from '#foundation/security/acls/acl-binding.ts'
-import { aclCovers, isAclOnTopics } from './acl-patterns.ts'
+import { type AclBinding, Permission } from '#foundation/security/acls/acl-binding.ts'
+import { describeLinks } from '../link-state.ts'
+import { aclCovers, isAclOnOneTopic, isAclOnTopics } from './acl-patterns.ts'
+import { isPlaceholderAcl } from './acl-placeholders.ts'
 import { type LinkMetadataSyncOptions, type LinkScope, withAclHint } from './scope.ts'
 
 const OPEN =
@@ -33,4 +37,32 @@ export async function findOpenTopics(
     .filter(({ name, internal }) => !internal && includesTopic(name) && !promoted.includes(name))
     .filter(({ name }) => !onTopics.some((acl) => aclCovers(acl, name)))
     .map(({ name }) => ({ kind: 'topic', severity: 'error', name, message: OPEN }))
+}
+
+/**
+ * Maps each ACL of `added` that would open one of the destination's own topics to such a topic. Throws LinkError and the
+ * client's errors.
+ */
+export async function findAllowsOnOwnTopics(
+  { source, destination, sourceClusterId }: LinkScope,
+  { added, present }: Readonly<Record<'added' | 'present', readonly AclBinding[]>>,
+): Promise<Map<AclBinding, string>> {
+  const wide = added.filter((acl) => acl.permission === Permission.allow && isAclOnTopics(acl) && !isAclOnOneTopic(acl))
+  if (wide.length === 0) return new Map()
+  const topics = await listTopics(destination)
+  // Read the links after the topics, so that a topic that the link creates in between is not taken for an own one.
+  const copies = (await describeLinks(destination)).filter((link) => link.sourceClusterId === sourceClusterId)
+  const ofSource = new Set([...copies, ...(await listTopics(source))].map(({ name }) => name))
+  const isOpenWithoutAcls = await allowsEveryone(destination, 'this cluster')
+  const guards = present.filter((acl) => isAclOnTopics(acl) && !isPlaceholderAcl(acl))
+  const closed = topics
+    .flatMap(({ name, internal }) => (internal || ofSource.has(name) ? [] : name))
+    .filter((name) => !isLinkOrRestoreStateTopic(name) && !name.startsWith(LINK_STAGING_TOPIC_PREFIX))
+    .filter((name) => !isOpenWithoutAcls || guards.some((acl) => aclCovers(acl, name)))
+  return new Map(
+    wide.flatMap((acl) => {
+      const topic = closed.find((name) => aclCovers(acl, name))
+      return topic === undefined ? [] : [[acl, topic] as const]
+    }),
+  )
 }
