@@ -85,9 +85,9 @@ export interface PromoteOptions extends LinkOptions {
   readonly timeoutMs: number
   /**
    * Runs whenever the destination has caught up on records and offsets, before any topic becomes writable. If it
-   * throws, nothing is promoted.
+   * throws, nothing is promoted. `groupsAhead` have read further in the destination than in the source.
    */
-  readonly beforeRelease?: () => Promise<void>
+  readonly beforeRelease?: (groupsAhead: readonly string[]) => Promise<void>
   /** Called with what the promotion is waiting for. */
   readonly onWaiting?: (obstacles: readonly PromotionObstacle[]) => void
 }

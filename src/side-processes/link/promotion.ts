@@ -201,7 +201,7 @@ async function drainAndRelease(
     await drain.copyUpTo(quiet)
     // Warns if the destination may have nodes that are too old for repeating schedules.
     const levelProblems = await findScheduleLevelProblems(options.destination, linked)
-    await options.beforeRelease?.()
+    await options.beforeRelease?.(drain.groupsAhead)
     refuseIfAny(watch.compare(quiet, await watch.sample()))
     const { sourceClusterId } = linked[0]!
     const found = [...drain.problems, ...levelProblems]

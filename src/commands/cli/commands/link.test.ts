@@ -65,7 +65,16 @@ test('check, start, verify, promote and failover, with ACLs and schemas', async 
   await source.run('topic delete taken --yes')
   const promote = `link promote ${all} --topic ord* --quiet-seconds 0.01`
   await run(promote, { answer: false, exit: 1 })
-  assert.match(await run(`${promote} --yes`), /Promoted 1 topic: orders[^]*deny write topic \*\): not copied/)
+  for (const group of ['moved', 'tried']) {
+    await source.run(`group reset-offsets ${group} --topic orders --to-earliest --execute`)
+    await run(`group reset-offsets ${group} --topic orders --to-latest --execute`)
+  }
+  assert.match(await run(`${promote} --yes --moved-group moved`, { exit: 1 }), /would skip those records: tried\./)
+  await run('group delete tried --yes')
+  assert.match(
+    await run(`${promote} --yes --moved-group moved`),
+    /Promoted 1 topic with the offsets of 1 group: orders[^]*deny write topic \*\): not copied/,
+  )
   assert.match(await run(promote), /Already promoted: orders/)
   await run('produce orders', { input: ['new\n'] })
   await run('schema register three - --type avro', { input: ['"string"'], exit: 1 })

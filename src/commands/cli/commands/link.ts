@@ -3,7 +3,7 @@
 
 import { Command } from 'commander'
 import { addHttpOptions } from '#commands/cli-common/connect/admin-client.ts'
-import { createRackOption } from '#commands/cli-common/connect/cluster-access.ts'
+import { collectRepeatedOption, createRackOption } from '#commands/cli-common/connect/cluster-access.ts'
 import { realBackupCliContext } from '../backup/backup-options.ts'
 import { linkCheckAction, linkStatusAction, linkVerifyAction } from '../link/inspect.ts'
 import {
@@ -53,6 +53,11 @@ export function command(getContext: () => LinkCliContext = realBackupCliContext)
     .description('Makes linked topics writable, once the source is quiet and everything is copied. Safe to repeat.')
     .option('--wait <seconds>', 'time to wait for the source to become quiet', '10')
     .option('--quiet-seconds <seconds>', 'time without a change after which the source is quiet', '2')
+    .option(
+      '--moved-group <name>',
+      'this group already runs here, and keeps its progress; repeatable; * for all',
+      collectRepeatedOption,
+    )
     .option(...YES)
     .action((options: SwitchoverOptions, running: Command) => promoteAction(getContext(), options, running))
   addHttpOptions(addLinkTopicOptions(link.command('failover')))

@@ -3,6 +3,7 @@
 
 import { Failure, usageError } from '#foundation/base/failure.ts'
 import type { LinkProblem } from '#foundation/base/features/link-report.ts'
+import { escapeControlCharacters } from '#foundation/base/text/visible-text.ts'
 import { findGroupsOnlyInDestination } from '#side-processes/link/inspect/left-behind.ts'
 import { findUnselectedStreamsTopics } from '#side-processes/link/inspect/streams-topics.ts'
 import { skippedMessage } from '#side-processes/link/link-problems.ts'
@@ -58,6 +59,17 @@ export async function findUnselectedTopics(
     partition: null,
     ...problem,
   }))
+}
+
+/** Only the operator knows whether a group has moved, or a trial has used its id. Throws Failure. */
+export function refuseGroupsAhead(groupsAhead: readonly string[], moved: readonly string[]): void {
+  const unexplained = moved.includes('*') ? [] : groupsAhead.filter((group) => !moved.includes(group))
+  if (unexplained.length === 0) return
+  throw new Failure(
+    `${NOTHING}, because these groups have read further here than in the source, and would skip those records: ` +
+      `${escapeControlCharacters(formatNameList(unexplained))}. If a test has used a group's id, delete the group ` +
+      'here, and repeat this command. If its application has moved here, add --moved-group NAME.',
+  )
 }
 
 export async function leftoverOffsetWarnings(options: LinkCommandOptions, scope: LinkScope): Promise<string[]> {

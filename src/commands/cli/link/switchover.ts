@@ -45,6 +45,7 @@ import {
   followedParts,
   leftoverOffsetWarnings,
   NOTHING,
+  refuseGroupsAhead,
   skippedByLink,
 } from './promotion-checks.ts'
 import {
@@ -69,6 +70,7 @@ export interface SwitchoverOptions extends LinkCommandOptions {
   readonly yes?: boolean
   readonly wait: string
   readonly quietSeconds: string
+  readonly movedGroup?: readonly string[]
 }
 
 const ADVICE: Readonly<Record<PromotionObstacle['kind'], string>> = {
@@ -137,7 +139,8 @@ export function promoteAction(context: LinkCliContext, options: SwitchoverOption
       quietMs,
       timeoutMs,
       // Runs once the copy has caught up, before any topic becomes writable.
-      beforeRelease: async () => {
+      beforeRelease: async (groupsAhead) => {
+        refuseGroupsAhead(groupsAhead, options.movedGroup ?? [])
         metadataNotes = await copyMetadata(context, options, chosenScope, { parts, dryRun: false })
       },
       onWaiting: ([first]) =>

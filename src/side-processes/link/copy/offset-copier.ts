@@ -135,6 +135,13 @@ export class OffsetCopier {
     return { copied: copied.length, skipped, failed }
   }
 
+  /** The groups that have read records in the destination which they have not read in the source. */
+  get groupsAhead(): string[] {
+    return [...this.#groups]
+      .filter(([, { errors, isMerged }]) => errors.has(ErrorCode.OFFSET_OUT_OF_RANGE) || isMerged === true)
+      .map(([groupId]) => groupId)
+  }
+
   /** Warns of the share groups whose progress in the two clusters was merged. */
   get problems(): LinkProblem[] {
     const merged = [...this.#groups].filter(([, { isMerged }]) => isMerged === true)

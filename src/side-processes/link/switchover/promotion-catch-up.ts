@@ -40,6 +40,10 @@ export class PromotionCatchUp {
     return this.#run.offsets.outcome
   }
 
+  get groupsAhead(): string[] {
+    return this.#run.offsets.groupsAhead
+  }
+
   /**
    * Resolves when the destination has the sample's records and group offsets. Throws PromotionRefused, LinkError and
    * client errors.
