@@ -87,6 +87,8 @@ export async function startCompany(directory: string) {
     .replaceAll('id.example.com', `localhost:${ports.keycloak}`)
     .replaceAll('https://chronik.example.com', consoleUrl)
     .replaceAll('/etc/chronik', directory)
+    // The tests refer to users by their readable names.
+    .replace(/^chronik\.oauth\.groups\.claim = /m, 'sasl.oauthbearer.sub.claim.name = "preferred_username"\n$&')
   const blocks = (language: string) =>
     page
       .split(`\`\`\`${language}\n`)

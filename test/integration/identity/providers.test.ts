@@ -23,6 +23,14 @@ const CLIENT = 'CONSOLE-ID'
 const SECRET = 'a-secret_with.marks~'
 const COGNITO_DEFAULT_SCOPES = new Set(['openid', 'email', 'phone'])
 
+const NAME_CLAIM = 'sasl.oauthbearer.sub.claim.name'
+/** The page's settings for readable names, which the recipes leave out. */
+const READABLE_NAMES: Record<string, Record<string, string>> = {
+  'Amazon Cognito': { [NAME_CLAIM]: 'username', 'chronik.oauth.application.claims': 'client_id' },
+  Google: { [NAME_CLAIM]: 'email' },
+  Dex: { [NAME_CLAIM]: 'email' },
+}
+
 type Claims = Record<string, unknown>
 
 function recipeOf(heading: string): Record<string, string> {
@@ -93,6 +101,7 @@ async function startWith(t: TestContext, heading: string, changes: Record<string
       'http.oauth.listener': 'SSO',
       'http.oidc.client.secret.file': `${directory}/secret`,
       'http.oidc.redirect.url': 'https://console.invalid/oidc/callback',
+      ...READABLE_NAMES[heading],
       ...recipe,
       ...changes,
     },
@@ -156,6 +165,10 @@ test("Cognito: the access tokens of the listed clients pass, but not their ID to
   assert.match(await logIn(program), /no user name in username; add the scope/)
   assert.match(await bearer({ ...alice, client_id: 'other' }), /chronik.oauth.client.ids/)
   for (const aud of [CLIENT, 'https://other.invalid']) assert.match(await bearer({ ...alice, aud }), /another audience/)
+})
+
+test('no recipe names users by a claim that a namesake can get', () => {
+  for (const heading of Object.keys(READABLE_NAMES)) assert.equal(recipeOf(heading)[NAME_CLAIM], undefined, heading)
 })
 
 test('Cognito: a refused scope names the setting', async (t) => {
