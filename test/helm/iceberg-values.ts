@@ -19,7 +19,7 @@ export const acceptedIcebergCases: readonly AcceptedValuesCase[] = [
       objectStoreSecret: 'keys',
       backup: { run: 'backup', store: 's3://elsewhere/prefix' },
       networkPolicy: { enabled: true, clients: [{ podSelector: { matchLabels: { a: 'b' } } }] },
-      monitoring: { serviceMonitor: { enabled: true } },
+      monitoring: { serviceMonitor: { enabled: true, basicAuthSecret: 'scraper' } },
     },
     check: (rendered) => {
       const { spec, template } = rendered.one('Deployment', 'log-iceberg')

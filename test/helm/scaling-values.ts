@@ -100,7 +100,7 @@ export const acceptedScalingCases: readonly AcceptedValuesCase[] = [
       },
       backup: { run: 'backup', store: 's3://elsewhere/prefix' },
       networkPolicy: { enabled: true, clients: [{ podSelector: { matchLabels: { a: 'b' } } }] },
-      monitoring: { serviceMonitor: { enabled: true } },
+      monitoring: { serviceMonitor: { enabled: true, basicAuthSecret: 'scraper' } },
     },
     check: (rendered) => {
       const { containers, volumes } = rendered.one('Deployment', 'log-link').template.spec

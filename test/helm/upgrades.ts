@@ -15,6 +15,7 @@ import { Release } from './release.ts'
 import type { ChartTest } from './run.ts'
 
 const VALUES = { monitoring: { serviceMonitor: { enabled: true } } }
+const WITH_USER = { monitoring: { serviceMonitor: { enabled: true, basicAuthSecret: 'scraper' } } }
 
 export function upgradeTests(charts: HelmTestHarness): readonly ChartTest[] {
   return helmVersions.flatMap((version, index) => [
@@ -33,16 +34,15 @@ async function upgradesAndDowngrades(charts: HelmTestHarness, release: Release):
   const { name } = release
   const released = charts.released(RELEASE_0_3_RC)
   const template = () => release.get(`statefulset/${name}`, '{.spec.template}')
-  const scrapeSecret = () =>
-    release.get(`servicemonitor/${name}`, '{.spec.endpoints[0].authorization.credentials.name}')
+  const scrapeSecret = () => release.get(`servicemonitor/${name}`, '{.spec.endpoints[0].basicAuth.password.name}')
   await release.helm('install', VALUES, released)
   await release.untilPods(3)
   const [firstIdentity, firstTemplate] = [await identityOf(release), await template()]
 
-  await release.helm('upgrade', VALUES)
+  await release.helm('upgrade', WITH_USER)
   assert.deepEqual(await identityOf(release), firstIdentity)
   assert.match(await template(), /--set=http\.metrics=rights/)
-  assert.equal(await scrapeSecret(), `${name}-secrets`)
+  assert.equal(await scrapeSecret(), 'scraper')
 
   await release.helm('upgrade', VALUES, released)
   assert.deepEqual(await identityOf(release), firstIdentity)
@@ -61,7 +61,7 @@ async function forbidsFounding(charts: HelmTestHarness, release: Release, from: 
   await waitFor('the ready pod', 20_000, isCounted)
   const [firstIdentity, firstTemplate] = [await identityOf(release), await template()]
 
-  await release.helm('upgrade', VALUES)
+  await release.helm('upgrade', WITH_USER)
   assert.deepEqual(await identityOf(release), firstIdentity)
   assert.equal(await release.get(`configmap/${name}-nodes`, '{.data.founding}'), 'never')
   assert.match(await template(), /CHRONIK_FOUNDING/)

@@ -309,26 +309,16 @@ export const acceptedValueCases: readonly AcceptedValuesCase[] = [
         assert.equal(rendered.one(kind).metadata.labels?.['release'], 'prometheus')
       }
       assert.match(JSON.stringify(scrapeOf(rendered)), /"password":{[^}]*"scraper"/)
-      assert.equal(scrapeOf(rendered)['authorization'], undefined)
+      assert.equal(scrapeOf(rendered)['scheme'], 'https')
       assert.ok((rendered.one('PrometheusRule').spec['groups'] as object[]).length > 3)
     },
   },
-  {
-    name: 'a ServiceMonitor without a user sends the HTTP token over TLS',
-    values: MONITORED,
-    check: (rendered) => {
-      assert.partialDeepStrictEqual(scrapeOf(rendered), {
-        scheme: 'https',
-        authorization: { credentials: { name: 'log-secrets', key: 'http-token' } },
-      })
-    },
-  },
   ...[{ access: 'open' }, { config: { 'http.metrics': 'all' } }].map((values) => ({
-    name: `with ${JSON.stringify(values)}, /metrics is open and Prometheus gets no token`,
+    name: `with ${JSON.stringify(values)}, /metrics is open and Prometheus needs no user`,
     values: { ...MONITORED, ...values },
     check: (rendered: RenderedChart) => {
       assert.equal(rendered.startOf(0).httpMetrics, 'access' in values ? 'auto' : 'all')
-      assert.equal(scrapeOf(rendered)['authorization'], undefined)
+      assert.equal(scrapeOf(rendered)['basicAuth'], undefined)
     },
   })),
   {
@@ -360,6 +350,7 @@ export const acceptedValueCases: readonly AcceptedValuesCase[] = [
 ]
 
 export const rejectedValueCases: readonly RejectedValuesCase[] = [
+  { values: MONITORED, why: /basicAuthSecret: \/metrics requires authentication/ },
   { values: { replicas: 3 }, why: /replicas/ },
   // The chart must reject null, because Helm would drop the default value and leave the cluster unsecured.
   { values: { access: null }, why: /access/ },

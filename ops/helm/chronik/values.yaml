@@ -168,7 +168,7 @@ monitoring:
     enabled: false
     labels: {}
     # A Secret with the `username` and `password` of the Chronik user that Prometheus scrapes as (docs/operations/kubernetes.md).
-    # Empty: with access: secured, Prometheus gets the cluster's HTTP token, which is a superuser.
+    # Required with access: secured, unless config has http.metrics: all.
     basicAuthSecret: ""
   # The alert rules of ops/prometheus/alerts.yaml.
   rules:

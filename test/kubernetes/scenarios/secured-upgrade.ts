@@ -47,7 +47,7 @@ export const securedUpgradeScenario: Scenario = {
     const page = await scrape(plane, { authorization: `Bearer ${token}` })
     assert.equal(page.status, 200)
     assert.match(page.text, /topic="orders"/)
-    say('upgraded: the probes pass, and /metrics needs the token that the ServiceMonitor sends')
+    say('upgraded: the probes pass, and /metrics needs authentication')
 
     await plane.helm(['rollback', release, '1', ...WAIT])
     await chronik('produce orders', 'rolled back\n')

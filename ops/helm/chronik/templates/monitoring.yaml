@@ -26,8 +26,7 @@ spec:
         username: { name: {{ quote .basicAuthSecret }}, key: username }
         password: { name: {{ quote .basicAuthSecret }}, key: password }
       {{- else if include "chronik.guardsMetrics" $ }}
-      authorization:
-        credentials: { name: {{ $.Release.Name }}-secrets, key: http-token }
+      {{- fail "monitoring.serviceMonitor.basicAuthSecret: /metrics requires authentication. Name a Secret with the username and password of a user that has only Describe ACLs (docs/operations/kubernetes.md, Metrics)." }}
       {{- end }}
       relabelings:
         # The alert rules know clusters by jobs of such names, and nodes keep theirs when they get other addresses.
