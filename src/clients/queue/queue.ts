@@ -181,7 +181,8 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
   /**
    * Cancels the delayed job with this id. Resolves with true if that job will never run. With false, no such job was
    * delayed, so one in the queue still runs. Undefined means that the job was just due, or could not be looked up, as
-   * without the Read ACL; it is cancelled unless it has reached the queue. Its deduplication id stays taken, unless `keepDeduplication` is false,
+   * without the Read ACL; it is cancelled unless it has reached the queue.
+   * Its deduplication id stays taken, unless `keepDeduplication` is false,
    * which is the default with `compatibility: 'bullmq'`.
    */
   async remove(

@@ -5,7 +5,7 @@ import type { Cluster } from '../cluster.ts'
 import { retryKafkaRequest } from '../retrying.ts'
 import { fetchAllGroupOffsets } from './all-offsets.ts'
 
-export interface TopicReader {
+export interface ReadingGroup {
   readonly group: string
   readonly isShareGroup: boolean
   /** By partition. For a share group, they are start offsets. */
@@ -13,7 +13,7 @@ export interface TopicReader {
 }
 
 /** The groups that have an offset in the topic, of those that the caller may describe. Throws KafkaError, RequestError. */
-export async function findTopicReaders(cluster: Cluster, topic: string): Promise<TopicReader[]> {
+export async function findTopicReaders(cluster: Cluster, topic: string): Promise<ReadingGroup[]> {
   const onFailure = (_group: string | null, error: unknown): void => {
     if (!(error instanceof KafkaError && error.error.endsWith('_AUTHORIZATION_FAILED'))) throw error
   }
