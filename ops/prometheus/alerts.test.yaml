@@ -307,6 +307,20 @@ tests:
           - { labels: '{alertname="ChronikBackupBehind", instance="backup-ill"}', value: 1 }
           - { labels: '{alertname="ChronikBackupCutStale", instance="cut-ill"}', value: 1 }
 
+  - name: a backup process dies, never starts, or moves to another pod
+    interval: 1m
+    input_series:
+      - { series: 'chronik_backup_behind_seconds{job="gone", instance="a"}', values: 5x10 stale }
+      - { series: 'up{job="backup-unstarted", instance="a"}', values: 0x30 }
+      - { series: 'chronik_backup_behind_seconds{job="backup-moved", instance="a"}', values: 5x10 stale }
+      - { series: 'chronik_backup_behind_seconds{job="backup-moved", instance="b"}', values: _x14 5x16 }
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples:
+          - { labels: '{alertname="ChronikBackupDown", job="gone"}', value: 1 }
+          - { labels: '{alertname="ChronikBackupDown", job="backup-unstarted"}', value: 1 }
+
   - name: slow sync, a disk that does not answer, a late event loop
     interval: 15s
     input_series:

@@ -331,6 +331,21 @@ groups:
             The objects of {{ $value }} partitions have not been checked in time, so a loss would go unnoticed.
           runbook: docs/operations/alerts.md#chronikbucketnotchecked
 
+      - alert: ChronikBackupDown
+        # A pod that is gone has no `up`, so a backup that ran during the last week is expected to run.
+        expr: >-
+          (
+            group by (job) (last_over_time(chronik_backup_behind_seconds[7d]))
+            unless group by (job) (chronik_backup_behind_seconds)
+          ) or group by (job) (max by (job) (up{job=~"backup.*"}) == 0)
+        for: 10m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.job }}: the backup is not running"
+          description: >-
+            If the cluster were lost now, the records that it has acknowledged since the backup stopped would be lost too.
+          runbook: docs/operations/alerts.md#chronikbackupdown
+
       - alert: ChronikBackupBehind
         expr: chronik_backup_behind_seconds > 60
         for: 10m
