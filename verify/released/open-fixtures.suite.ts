@@ -1,8 +1,9 @@
-// Data of released builds must always open. Current nodes start on the directories that released nodes left when they were stopped,
-// or killed under load, and must serve everything that was acknowledged. Then they write more, stop, and open the data again. If a
-// fixture has a bucket, its tiered records are read and its backup is restored. Its open transactions, groups, schemas and link must
-// continue to work (`features.ts`), and so must each later feature that it has, such as schedules, queues and webhook secrets.
-// `CHRONIK_FIXTURES` names another directory of fixtures.
+// Data of released builds must always open. Current nodes start on the directories that released nodes left when they
+// were stopped, or killed under load, and must serve everything that was acknowledged. Then they reach the newest
+// feature level, write more, stop, and open the data again. If a fixture has a bucket, its tiered records are read and
+// its backup is restored. Its open transactions, groups, schemas and link must continue to work (`features.ts`), and so
+// must each later feature that it has, such as schedules, queues and webhook secrets. `CHRONIK_FIXTURES` names another
+// directory of fixtures.
 
 import assert from 'node:assert/strict'
 import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
@@ -46,7 +47,7 @@ import { checkSavedProgress, SKIPPED_TOPIC } from './saved-progress.ts'
 import { checkRepeatingSchedules, checkSchedules, REPEATED_TARGET } from './schedules.ts'
 import { backupArguments, bucketPath, describeSecurity, storeConfigs, TIERED_TOPIC } from './stores.ts'
 import { checkStreamsGroup, STREAMS_INPUT } from './streams.ts'
-import { checkWebhook, WEBHOOK_TOPIC } from './webhooks.ts'
+import { checkWebhook, WEBHOOK_TOPIC, withFinalizedWebhook } from './webhooks.ts'
 
 const ANSWER_MS_MAX = 20_000
 const SESSION_MS_MIN = 6_000
@@ -80,12 +81,14 @@ async function open(directory: string, raftPort: number): Promise<void> {
     const place = { root, raftPort }
     const { stores, features } = fixture.state
     const added = await started(place, fixture, async (nodes) => {
+      await nodes.finalize()
       if (features !== undefined) await resumeTransactionAndGroups(nodes, features, CURRENT_EXECUTABLE)
       if (hasTopic(fixture.state, QUEUE)) await resumeQueue(nodes.cluster)
       return writeOn(nodes.cluster, fixture)
     })
     const records = [...fixture.records, ...added]
-    await started(place, { ...fixture, records }, async (nodes) => {
+    await started(place, { state: withFinalizedWebhook(fixture.state), records }, async (nodes) => {
+      assert.ok(nodes.isFinalized)
       if (features !== undefined) await checkStateAfterSecondStart(nodes)
       if (hasTopic(fixture.state, QUEUE)) await checkResumedQueue(nodes.cluster)
       if (hasTopic(fixture.state, UNIQUE_QUEUE)) await resumeJobRules(nodes, 'disk')
@@ -178,7 +181,8 @@ async function checkBackup(
     storeConfigs(root),
   )
   try {
-    const restore = ['restore', '--expired', 'keep', '--bootstrap', node.bootstrap]
+    // The node has no user groups, so the backup's Deny for one has no effect there.
+    const restore = ['restore', '--expired', 'keep', '--skip-acl-check', '--bootstrap', node.bootstrap]
     await runOrThrow(CURRENT_EXECUTABLE, [...restore, ...backupArguments(place.root)])
     assert.deepEqual(await describeSecurity(node.cluster), stores.security)
     const backedUp = records.filter(({ topic, partition, offset }) =>
@@ -191,6 +195,7 @@ async function checkBackup(
     assert.deepEqual(diffFixtureRecords({ state, records: backedUp }, read), { missing: [], strange: [] })
     if (state.features !== undefined) await checkRestoredFeatureState(node)
     await checkLaterFeatures(node, state, 'backup')
+    assert.ok(node.isFinalized)
     if (hasTopic(state, QUEUE)) await resumeQueue(node.cluster)
     if (hasTopic(state, UNIQUE_QUEUE)) await unpauseJobRules(node.cluster)
     await checkProtectionAndJobRules(node, state)

@@ -1,7 +1,9 @@
 // Runs current nodes on a fixture's data, in this process, with the clock set to the time when the fixture's nodes stopped.
 
 import path from 'node:path'
+import { waitFor } from '../../harness/wait.ts'
 import { Cluster } from '#clients/client/cluster.ts'
+import { SUPPORTED_FEATURE_LEVELS } from '#foundation/base/format-level.ts'
 import type { Env } from '#foundation/env/env.ts'
 import { nodeEnv } from '#foundation/env/node/node-env.ts'
 import { Chronik } from '#node/server/chronik.ts'
@@ -13,6 +15,8 @@ export interface FixtureLocation {
   /** The first node's Raft port. The other nodes use the following ports. */
   readonly raftPort: number
 }
+
+const FINALIZE_MS_MAX = 20_000
 
 export class FixtureCluster {
   readonly cluster: Cluster
@@ -82,6 +86,19 @@ export class FixtureCluster {
       admin.view().nodes.some((view) => view.nodeId === nodeId && view.rollback !== undefined),
     )
     return reporting.map(({ nodeId }) => nodeId)
+  }
+
+  /** Whether every node has activated the newest feature level. */
+  get isFinalized(): boolean {
+    return this.#nodes.every(({ admin }) => admin.view().level?.inForce === SUPPORTED_FEATURE_LEVELS.max)
+  }
+
+  /** Does what `chronik cluster upgrade` does, which is refused until all nodes have reported their builds. */
+  async finalize(): Promise<void> {
+    await waitFor('the newest feature level', FINALIZE_MS_MAX, async () => {
+      await this.#nodes[0]!.admin.upgrade({ dryRun: false })
+      return this.isFinalized || undefined
+    })
   }
 
   async stop(): Promise<void> {

@@ -6,7 +6,7 @@ import { createTopic } from '#clients/client/admin/topics.ts'
 import { postEvents, signatureHeaders } from '#node/admin/testing/post-events.ts'
 import { consumeAllValues } from '#node/server/testing/transaction-script.ts'
 import { type FixtureEndpoints, requestJson, waitForValues } from './features.ts'
-import { FEATURE_PREFIX } from './fixture.ts'
+import { FEATURE_PREFIX, type FixtureState } from './fixture.ts'
 
 export const WEBHOOK_TOPIC = `${FEATURE_PREFIX}webhook`
 const WEBHOOKS = '/api/v1/cluster/webhooks'
@@ -31,6 +31,15 @@ export async function writeWebhook(nodes: FixtureEndpoints, replicationFactor: n
   await requestJson(nodes, `POST ${WEBHOOKS}/set`, { topic, scheme: SCHEME, secret: SECRETS.previous })
   await requestJson(nodes, `POST ${WEBHOOKS}/rotate`, { topic, secret: SECRETS.current })
   assert.equal(await post(nodes, 'current'), 201)
+}
+
+/** Feature level 37 adds configs to a topic that has a secret. */
+export function withFinalizedWebhook(state: FixtureState): FixtureState {
+  const added = { 'chronik.webhook.parameters': 'none', 'chronik.webhook.signature.required': 'true' }
+  const topics = state.topics.map((topic) =>
+    topic.name === WEBHOOK_TOPIC ? { ...topic, configs: { ...added, ...topic.configs } } : topic,
+  )
+  return { ...state, topics }
 }
 
 /** A restore brings back the topic's records, but no secret. */
