@@ -38,7 +38,7 @@ const guest = (names: string): Command => scenarios('guest', names)
 export const shippingParts = (): Part[] => [
   {
     name: 'package',
-    what: 'four package managers install it; `chronik/testing` works in three runners, `chronik/queue` too, the site in a browser',
+    what: 'package managers install it; `chronik/testing` works in three runners, `chronik/queue` too, the site in Chromium',
     gate: [slot(90, ...PACKAGE), slot(60, PACKAGE_MANAGERS)],
     sample: [],
     runsManual: true,
