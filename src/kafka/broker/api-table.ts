@@ -72,7 +72,11 @@ const configs = (operation: AclOperation): PerResourcePermissions => ({
 })
 
 /** Setting a group's dead-letter topic also needs the Write ACL on that topic. */
-const changedConfigs: PerResourcePermissions = { ...configs(alterConfigs), topic: [alterConfigs, write] }
+const changedConfigs: PerResourcePermissions = {
+  ...configs(alterConfigs),
+  topic: [alterConfigs, write],
+  group: [alterConfigs, read],
+}
 
 export function servedApis(services: Services): readonly ServedApi[] {
   const versions = new ApiVersionsHandler(services, () => advertised(table))

@@ -170,7 +170,7 @@ test('an id stays taken in a paused topic and across a restart, and is free once
   await add('again', ONCE)
   await configure({ 'chronik.schedule.paused': null })
   await app.cluster.pass(1500)
-  assert.equal(await stored(), 'other held again')
+  assert.equal(await stored(), 'other again')
   await app.settle(queue.close())
 })
 

@@ -60,7 +60,7 @@ test('no occurrence is skipped for a job that runs, has finished behind a retry,
   await app.settle(deleteTopic(app.admin, 'q'))
   await app.add('q', ...Array.from({ length: 9 }, () => 'other'))
   await cluster.pass(60_000)
-  assert.equal(await stored(), 1)
+  assert.equal(await stored(), 0, "a new topic gets none of the deleted one's occurrences")
   await app.settle(queue.close())
 })
 

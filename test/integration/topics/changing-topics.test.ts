@@ -19,6 +19,8 @@ import { type Operations, operations } from '#node/admin/api/operations.ts'
 import { QuotaMeter } from '#node/admin/api/quota-meter.ts'
 import { offsetsText, parseOffsets } from '#node/admin/api/record-pages.ts'
 import { AdminHttp } from '#node/server/admin/admin-http.ts'
+import { ANONYMOUS } from '#foundation/security/identity/principal.ts'
+import { HTTP_LISTENER } from '#node/admin/callers/credentials.ts'
 import { LazyAdminKafkaClient, type LazyAdminKafkaClientOptions } from '#node/server/client/kafka-access.ts'
 import { declareRollback, snapshotDisk } from '#node/server/testing/rollbacks.ts'
 import { SimCluster } from '#node/server/testing/sim-cluster.ts'
@@ -53,10 +55,11 @@ async function site(t: TestContext, nodes = 1, partitions = 1) {
   const settle = <T>(promise: Promise<T>): Promise<T> => cluster.settle(promise, WAIT_MS)
   const call = async <Name extends 'records' | 'produce'>(name: Name, input: object, node = 1) => {
     const handle = handlers[name] as (...args: unknown[]) => Promise<unknown>
-    const meter = new QuotaMeter(undefined, { type: 'User', name: 'ANONYMOUS' }, operations[name].quota)
+    const meter = new QuotaMeter(undefined, ANONYMOUS, operations[name].quota)
     const response = handle(
       { params: { name: topic }, ...input },
-      apis.get(node)!.context,
+      apis.get(node)!.context.onBehalfOf!({ principal: ANONYMOUS, clientHost: '', listener: HTTP_LISTENER }, undefined)
+        .context,
       () => true,
       undefined,
       meter,

@@ -7,6 +7,7 @@ import { createHttpApiHandler } from '#node/admin/http-api.ts'
 import type { DataLossAdmin, DataLossReport, AcceptDataLossRequest } from '#node/admin/loss-admin.ts'
 import { testAuthenticator } from '#node/admin/testing/test-authenticator.ts'
 import { FakeCluster } from '#node/admin/testing/fake-cluster.ts'
+import type { ApiContext } from '#node/admin/api/context.ts'
 import { testApiContext } from '#node/admin/testing/test-api-context.ts'
 import { hostPort } from '#foundation/base/hosts.ts'
 import { NetError } from '#foundation/env/network.ts'
@@ -53,6 +54,9 @@ const losses: DataLossAdmin = {
 /** The bearer token that the nodes require. */
 let token: string | undefined
 
+const withStrictReach = (context: ApiContext): ApiContext =>
+  Object.defineProperty(context, 'controller', { value: { aclReach: 'strict' } })
+
 const callHttp: HttpRequestSender = async (address, { method, path, body, headers }) => {
   const at = hostPort(address)
   const node = nodes.get(at)
@@ -67,7 +71,7 @@ const callHttp: HttpRequestSender = async (address, { method, path, body, header
   const answer = createHttpApiHandler({
     authorizer: ALLOWS_ALL,
     readiness: () => ({ ready: false, reason: 'waiting' }),
-    context: () => (node === 'starting' ? undefined : testApiContext(node, losses)),
+    context: () => (node === 'starting' ? undefined : testApiContext(node, losses).then(withStrictReach)),
     guard: { access: 'loopback', names: new Set() },
     callers: testAuthenticator({ token }),
     metrics: () => assert.fail('not asked for'),

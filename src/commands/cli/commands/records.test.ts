@@ -67,7 +67,7 @@ test('a file is given by name or on standard input', async () => {
 test("a spreadsheet's table becomes JSON with keys", async () => {
   const file = Buffer.from('Stock\r\n\r\nsku;name;price\r\n7;Tee;1,50\r\n8;"Caf\xe9";2\r\n', 'latin1')
   const args = 'produce stock --csv --key-column sku'
-  assert.match((await run(args, { file })).said, /line 5: this is not UTF-8.*"Café"/)
+  assert.match((await run(args, { file })).said, /line 5: this is not UTF-8.*--encoding windows-1252/)
   const sent = await run(`${args} --encoding latin1`, { file })
   assert.match(
     sent.said,

@@ -47,7 +47,7 @@ export const clusterHandlers: Handlers<typeof clusterOperations> = {
     const { controller } = context
     const { image, aclReach } = controller
     const done = unwrapAdminResult(await context.admin.upgrade({ dryRun }))
-    if (endsInheritedAclReach(image, done.level) && aclReach !== 'strict' && image.accessRules.size > 0) {
+    if (aclReach !== 'strict' && endsInheritedAclReach(image, done.level) && image.accessRules.size > 0) {
       const warning =
         `at the new feature level, the reach of the ACLs is strict instead of ${aclReach}, ` +
         'so users may lose access (docs/operations/acls.md#the-reach-of-acls)'
