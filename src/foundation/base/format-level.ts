@@ -195,7 +195,10 @@ export const FeatureLevel = {
   PAYLOAD_VALIDATION: 35,
   /** Shards that do not depend on each other may be quiet, and a cluster may have 256 members (decision 0226). */
   QUIET_PEERS: 36,
-  /** The metadata and the internal topics hold what the safe defaults need. */
+  /**
+   * Brokers authorize HTTP callers (decision 0239), topics remember that they need signatures, dead letters name their
+   * topic's id (decision 0237), and an inherited reach of ACLs becomes strict (decision 0190).
+   */
   SAFE_DEFAULTS: 37,
 } as const
 
