@@ -8,7 +8,6 @@ import {
   chmodSync,
   chownSync,
   cpSync,
-  existsSync,
   globSync,
   lutimesSync,
   mkdirSync,

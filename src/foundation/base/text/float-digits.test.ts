@@ -25,9 +25,9 @@ test('a number is rounded only if a written digit changes', () => {
   assert.match(String(encodePrimitive('16777217', 'float')), /would be rounded to 16777216/)
 })
 
-test('every number is accepted as programs print it', () => {
+test('every number is accepted as programs print it', async () => {
   const finite = { noNaN: true, noDefaultInfinity: true }
-  fc.assert(
+  await fc.assert(
     fc.property(fc.double(finite), fc.float(finite), (double, float) => {
       for (const text of [String(double), double.toPrecision(17)]) assert.equal(roundedAs('double', text), undefined)
       for (const text of [String(float), String(shortestFloat(float)), float.toPrecision(9)])

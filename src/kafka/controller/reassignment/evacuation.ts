@@ -230,8 +230,10 @@ class TargetPlanner {
   #sizeMin(topic: TopicImage, target: readonly NodeId[]): number {
     if (!hasAutoReplicationFactor(topic, this.#context.broker)) return 0
     const nodes = this.#context.nodes.filter(({ nodeId, up }) => up || target.includes(nodeId))
-    if (machineCount(nodes) === 2)
-      return (this.#needsBothMachines ??= needsBothMachines(this.#image, this.#context)) ? 2 : 0
+    if (machineCount(nodes) === 2) {
+      this.#needsBothMachines ??= needsBothMachines(this.#image, this.#context)
+      return this.#needsBothMachines ? 2 : 0
+    }
     if (!growsWithCluster(this.#image, topic, this.#context.broker)) return 0
     const factor = autoReplicationFactor(this.#image, { topic, target }, { ...this.#context, nodes })
     return replicationFactorForRacks(this.#image, { topic, target, factor }, this.#context)
