@@ -8,7 +8,6 @@ import path from 'node:path'
 import { createInterface } from 'node:readline'
 import { cachePath } from '../../harness/paths.ts'
 import { sleep } from '#commands/testbed/processes/process.ts'
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import type * as server from '#node/server/chronik.ts'
 import type * as serverOptions from '#node/server/options.ts'
 
@@ -109,7 +108,8 @@ const clusters = new Map<number, HostedCluster>()
 type Command = ['start', number, HostedNode[]] | ['stop' | 'end', number, number]
 
 async function obey([verb, clusterId, argument]: Command): Promise<void> {
-  if (verb === 'start') return getOrInsert(clusters, clusterId, () => new HostedCluster(argument)).start(argument)
+  if (verb === 'start')
+    return clusters.getOrInsertComputed(clusterId, () => new HostedCluster(argument)).start(argument)
   const cluster = clusters.get(clusterId)
   if (verb === 'stop') return cluster?.stop(argument)
   // The next cluster has other ports, and need not wait.

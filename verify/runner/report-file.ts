@@ -2,7 +2,6 @@
 // the checked-out sources match its commit.
 
 import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import type { Checkout } from './checkout.ts'
 import {
   formatReport,
@@ -63,11 +62,11 @@ export class ReportFile {
     const { checkout, file, plan, manualSuites } = this.#options
     const known = new Map<string, boolean>()
     const isCurrent: IsCurrent = (one) =>
-      getOrInsert(known, `${one.commit} ${manualSuites.includes(one.suite)}`, () => this.#isCurrent(one))
+      known.getOrInsertComputed(`${one.commit} ${manualSuites.includes(one.suite)}`, () => this.#isCurrent(one))
     if (!isCurrent(row)) return false
     // Git may take seconds on a busy machine, so ask it first, and then read what other runs have recorded meanwhile.
     const times = new Map<string, string | undefined>()
-    const timeOf: TimeOfCommit = (commit) => getOrInsert(times, commit, () => checkout.timeOf(commit))
+    const timeOf: TimeOfCommit = (commit) => times.getOrInsertComputed(commit, () => checkout.timeOf(commit))
     for (const earlier of [...this.#read(), row]) {
       isCurrent(earlier)
       timeOf(earlier.commit)

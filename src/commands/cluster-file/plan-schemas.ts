@@ -2,7 +2,6 @@
 // registry can't check it against references, earlier versions or a compatibility level that the same plan has yet to
 // store.
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { contextOfSubject, qualifySubject } from '#kafka/schema-registry/subjects.ts'
 import {
   asSchemaResult,
@@ -204,7 +203,7 @@ export class SchemaPlanner {
 
   #storedVersion(subject: string, version: number | 'latest'): Promise<Version | undefined> {
     const path = `${subjectUrlPath(subject)}/versions/${version}`
-    return getOrInsert(this.#stored, path, async () => {
+    return this.#stored.getOrInsertComputed(path, async () => {
       const found = await this.#registry.find<VersionJson>(path)
       if (found === undefined) return undefined
       const { schemaType: type = 'AVRO', schema: text, references = [] } = found

@@ -1,8 +1,6 @@
 // Removes repeated names from the requests that describe state. A group's members or a partition's producers can take
 // megabytes, so answering every repetition would let a small request build a response of any size.
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
-
 /**
  * What the dispatcher does with a name that a request repeats. Every entry of the API table chooses:
  * - `drop-repeats`: the handler sees each name once. For read-only APIs whose clients find results by name.
@@ -29,7 +27,7 @@ type Seen = Map<unknown, Seen | undefined>
 
 const WHOLE = Symbol('all parts')
 const NO_PARTS = Symbol('no parts')
-const below = (seen: Seen, key: unknown): Seen => getOrInsert<unknown, Seen>(seen, key, () => new Map())
+const below = (seen: Seen, key: unknown): Seen => seen.getOrInsertComputed(key, () => new Map())
 
 /** Returns the request with each name only at its first occurrence, at every depth. */
 export function withoutRepeatedNames<Request>(request: Request): Request {

@@ -1,7 +1,6 @@
 // The highest leader epoch that this node has reported for each partition, which never decreases (law R15 in
 // docs/laws.md). A client that gets -1 forgets the epoch that it had, and then believes any older response.
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import type { TopicImage } from '#kafka/controller/metadata/metadata-image.ts'
 import type { Clock } from '#foundation/env/env.ts'
 
@@ -59,7 +58,7 @@ export class ReportedEpochs {
   }
 
   #of(topicId: string): TopicEpochs {
-    return getOrInsert(this.#byTopicId, topicId, this.#create)
+    return this.#byTopicId.getOrInsertComputed(topicId, this.#create)
   }
 
   readonly #create = (): TopicEpochs => {

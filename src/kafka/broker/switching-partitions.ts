@@ -3,7 +3,6 @@
 // would always show some as offline.
 
 import type { NodeId } from '#foundation/base/brand.ts'
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import type { PartitionImage } from '#kafka/controller/metadata/metadata-image.ts'
 import { hasMajority } from '#kafka/controller/reassignment/steps.ts'
 import type { Clock } from '#foundation/env/env.ts'
@@ -27,7 +26,7 @@ export class VoterChangeElectionTracker {
     if (membership === undefined || step === undefined) return false
     if (![membership, step].every(({ voters }) => hasMajority(voters, this.#isUp))) return false
     const nowMs = this.#clock.monotonicMs()
-    const sinceMs = getOrInsert(this.#sinceMs, step, () => nowMs)
+    const sinceMs = this.#sinceMs.getOrInsertComputed(step, () => nowMs)
     return nowMs - sinceMs < ELECTION_MS_MAX
   }
 }

@@ -1,7 +1,6 @@
 // Derives the secrets (HMACs) of delegation tokens from this node's key. A client that presents one authenticates as
 // the token's owner.
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import type { MetadataView } from '#kafka/controller/metadata/metadata-view.ts'
 import { type DelegationToken, tokenCredential, tokenSecret } from '#foundation/security/identity/delegation-token.ts'
 import type { ScramCredential, ScramMechanism } from '#foundation/security/sasl/scram-credential.ts'
@@ -51,7 +50,7 @@ export class TokenSecrets {
     if (!this.areEnabled || !tokens.has(id)) return undefined
     if (this.#computed.size > 2 * tokens.size) this.#evictDeleted(tokens)
     const { secret, credentials } = this.#of(id)
-    return getOrInsert(credentials, mechanism, () => tokenCredential(mechanism, secret))
+    return credentials.getOrInsertComputed(mechanism, () => tokenCredential(mechanism, secret))
   }
 
   get #key(): string {

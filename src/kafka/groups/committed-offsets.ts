@@ -1,6 +1,5 @@
 // The committed offsets of one partition of `__consumer_offsets`: the last committed record of every key.
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import type { OffsetEntry, OffsetRecord } from './group-records.ts'
 import { type ObservedReset, UnseenResets } from './unseen-resets.ts'
 
@@ -100,7 +99,7 @@ export class CommittedOffsets {
         times.previousRepeatMs = times.repeatMs
         times.repeatMs = entry.commitTimestampMs - previous.commitTimestampMs
       }
-      const firstMs = getOrInsert((times.firstMs ??= new Map()), topic, () => new Map<number, number>())
+      const firstMs = (times.firstMs ??= new Map()).getOrInsertComputed(topic, () => new Map<number, number>())
       if (!firstMs.has(partition)) firstMs.set(partition, previous.commitTimestampMs)
       return
     }

@@ -1,7 +1,6 @@
 // The connections that have fetched a mended offset since the last loss. A consumer outside its group can't be removed
 // from it, so this is the only sign that it no longer holds a position among the lost records (law R17.8).
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import type { CommittedOffsetEntry } from './committed-offsets.ts'
 
 interface GroupClient {
@@ -18,7 +17,7 @@ export class MendedOffsetFetchers {
 
   note({ groupId, connection }: GroupClient, offset: TopicPartition): void {
     if (connection === undefined) return
-    getOrInsert(this.#connections, keyOf(groupId, offset), () => new WeakSet()).add(connection)
+    this.#connections.getOrInsertComputed(keyOf(groupId, offset), () => new WeakSet()).add(connection)
   }
 
   has({ groupId, connection }: GroupClient, offset: TopicPartition): boolean {

@@ -3,7 +3,6 @@
 // The tracker of an inherited group continues from what the last coordinator has saved, or else from the commit times
 // in the log.
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import {
   type GroupProgress,
   type GroupVerdict,
@@ -121,7 +120,7 @@ export class GroupTracker {
 
   #topicTrackerOf(topicId: string, name: string): TopicTracker {
     const wasRead = this.#sampleCount === 0 && this.#advancesToLearn > 0 && this.#source.group.protocolType !== null
-    return getOrInsert(this.#topics, topicId, () => TopicTracker.create(name, wasRead))
+    return this.#topics.getOrInsertComputed(topicId, () => TopicTracker.create(name, wasRead))
   }
 
   begin(topics: readonly TopicPositions[]): Sample {
@@ -294,7 +293,8 @@ export class GroupTracker {
     return (status, throttled) => {
       if (constant !== null || status === 'ok' || status === 'unknown' || status === 'stopped') return constant
       return (
-        (throttled && getOrInsert((quotas ??= new Map()), throttled, () => quotaCause(this.#source, throttled))) ??
+        (throttled &&
+          (quotas ??= new Map()).getOrInsertComputed(throttled, () => quotaCause(this.#source, throttled))) ??
         repeated
       )
     }

@@ -1,7 +1,6 @@
 // Sends probes (`probe-rpc.ts`) to the partitions' leaders, in batches, and serves those of other nodes.
 
 import type { NodeId } from '#foundation/base/brand.ts'
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { logIdOf, type TopicImage } from '#kafka/controller/metadata/metadata-image.ts'
 import type { MetadataView } from '#kafka/controller/metadata/metadata-view.ts'
 import type { PeerBuild, RpcResponseOf } from '#log/peers/define-rpc.ts'
@@ -55,7 +54,7 @@ export class LeaderProbes {
       const leader = host.leaderOf(logIdOf(entry.topic, entry.probe.partition))
       entry.leaderEpoch = leader?.epoch ?? -1
       if (leader === undefined || !host.isUp(leader.nodeId)) entry.result = 'offline'
-      else getOrInsert(byLeader, leader.nodeId, () => []).push(entry)
+      else byLeader.getOrInsertComputed(leader.nodeId, () => []).push(entry)
     }
     const sent = Array.from(byLeader, async ([leader, entries]) => {
       for (let first = 0; first < entries.length; first += PROBES_PER_CALL) {

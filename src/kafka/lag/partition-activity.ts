@@ -4,7 +4,6 @@
 // A replica reports only its first commit in each *reporting window* of a few seconds. One that gets no records has no
 // state here, and no timer runs while no replica gets any.
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import type { Env, Timer } from '#foundation/env/env.ts'
 import { forEachInTurns } from '#foundation/env/turns.ts'
 import { shortenClientText } from '#kafka/groups/rebalance-log.ts'
@@ -186,7 +185,7 @@ export class PartitionActivity implements PartitionActivityObserver {
   }
 
   #stateOf(partition: Partition): ReplicaActivity {
-    return getOrInsert(this.#replicas, partition, () => ({
+    return this.#replicas.getOrInsertComputed(partition, () => ({
       timeline: new AppendTimeline(),
       exactFrom: 0,
       skips: undefined,

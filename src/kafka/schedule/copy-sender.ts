@@ -2,7 +2,6 @@
 // partition's leader. With a `search`, that leader first looks in its log for copies from an earlier attempt.
 
 import type { NodeId } from '#foundation/base/brand.ts'
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { partitionOfKey } from '#foundation/records/partitioner.ts'
 import type { Clock } from '#foundation/env/env.ts'
 import { Limiter } from '#foundation/env/limiter.ts'
@@ -97,7 +96,7 @@ export class CopySender {
     bytes: number,
     build: () => Uint8Array | undefined,
   ): Promise<CopyOutcome | undefined> {
-    const load = getOrInsert(this.#loads, keyOf(to), (): TargetLoad => ({ sentAtMs: [], hasStalled: false }))
+    const load = this.#loads.getOrInsertComputed(keyOf(to), (): TargetLoad => ({ sentAtMs: [], hasStalled: false }))
     const sentAtMs = this.#clock.monotonicMs()
     load.sentAtMs.push(sentAtMs)
     try {
@@ -125,7 +124,7 @@ export class CopySender {
   /** A recent offset below which the partition is committed. Undefined if its leader does not tell. */
   committedEndOf({ topicId, partition }: TargetPartition): Promise<number | undefined> {
     const key = keyOf({ topicId, partition })
-    return getOrInsert(this.#askedEnds, key, () => {
+    return this.#askedEnds.getOrInsertComputed(key, () => {
       const batch = buildBatch([{ key: null, value: null, timestampMs: 0 }])
       return this.find({ topicId, partition, batch, search: { fromOffset: Number.MAX_SAFE_INTEGER, sinceMs: 0 } })
         .then(({ errorCode, searched }) => (errorCode === ErrorCode.NONE ? searched?.nextOffset : undefined))
@@ -156,7 +155,7 @@ export class CopySender {
       )
     }
     if (isLocal) return call()
-    const { calls, large } = getOrInsert(this.#peers, leader, () => ({
+    const { calls, large } = this.#peers.getOrInsertComputed(leader, () => ({
       calls: new Limiter(CALLS_PER_PEER_MAX),
       large: new Limiter(1),
     }))

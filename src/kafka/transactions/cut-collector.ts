@@ -10,7 +10,6 @@
 import { assert } from '#foundation/base/assert.ts'
 import type { NodeId } from '#foundation/base/brand.ts'
 import { FeatureLevel } from '#foundation/base/format-level.ts'
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { Condition } from '#foundation/env/condition.ts'
 import type { Env } from '#foundation/env/env.ts'
 import { ErrorCode, errorName } from '#foundation/protocol/error-codes.ts'
@@ -104,7 +103,7 @@ export class CutCollector {
     for (let partition = 0; partition < (cluster.statePartitionCount() ?? 0); partition++) {
       const node = cluster.coordinatorOf(partition)
       if (node === undefined) return { kind: 'failed', reason: `__transaction_state-${partition} has no leader` }
-      getOrInsert(partitionsByNode, node, () => []).push(partition)
+      partitionsByNode.getOrInsertComputed(node, () => []).push(partition)
     }
     const positions = await this.#closedPositions(partitionsByNode)
     return Array.isArray(positions) ? { kind: 'closed', cut: { clusterId, stateTopicId, positions } } : positions

@@ -2,7 +2,6 @@
 // write in flight; otherwise a timeout and an EndTxn could both decide its transaction. Commands that arrive meanwhile
 // are decided in order once that write is applied, and share the next write.
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import type { Clock } from '#foundation/env/env.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { outcomeErrorCode } from '#log/replicated-log/coordinator-errors.ts'
@@ -107,7 +106,7 @@ export class TransitionQueue {
     return new Promise((resolve) => {
       if (coordinatorPartition.unavailable !== ErrorCode.NONE)
         return resolve({ errorCode: coordinatorPartition.unavailable })
-      const lane = getOrInsert(this.#lanes, id, () => ({ waiting: [], writtenOffset: -1, isScheduled: false }))
+      const lane = this.#lanes.getOrInsertComputed(id, () => ({ waiting: [], writtenOffset: -1, isScheduled: false }))
       const command = { ...asked, deadlineMs: clock.monotonicMs() + WAIT_MS_MAX, resolve }
       if (first) lane.waiting.unshift(command)
       else lane.waiting.push(command)

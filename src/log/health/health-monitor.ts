@@ -10,7 +10,6 @@
 // (`bucket`), and any rollback.
 
 import type { NodeId } from '#foundation/base/brand.ts'
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import type { BucketFindings } from '#foundation/base/features/bucket-findings.ts'
 import { describeReplicaFault, hasAbility, type ReplicaFault } from '#foundation/base/features/replica-faults.ts'
 import type { NodeDamage } from '#foundation/base/features/scrub-terms.ts'
@@ -403,7 +402,10 @@ export class HealthMonitor implements NodeHealthView {
     for (const peer of this.#links.keys()) if (!peers.includes(peer)) this.#links.delete(peer)
     for (const peer of peers) {
       const onReport = (report: HealthReport, askedMs: number): void => this.#freshness.reported(peer, report, askedMs)
-      const link = getOrInsert(this.#links, peer, () => new PeerLink({ peer, clock: env.clock, cluster, onReport }))
+      const link = this.#links.getOrInsertComputed(
+        peer,
+        () => new PeerLink({ peer, clock: env.clock, cluster, onReport }),
+      )
       if (!cluster.isUp(peer)) this.#outages.stillDown(peer, this.#nowMs)
       if (!cluster.isUp(peer) || !this.#reports(peer)) link.skip()
       else if (this.#isComparedWith(peer)) probed.set(peer, link)

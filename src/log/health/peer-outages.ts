@@ -2,7 +2,6 @@
 // lead until a back-off has passed. A node can't count its own outages, because a crash erases its count.
 
 import type { NodeId } from '#foundation/base/brand.ts'
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { Incidents } from './incidents.ts'
 import { minorityOf } from './symptoms.ts'
 
@@ -42,7 +41,7 @@ export class PeerOutages {
       outage.isSettled = true
       const together = this.#recent.filter(({ atMs }) => Math.abs(atMs - outage.atMs) <= SETTLE_MS)
       if (together.length > minorityOf(nodes) || this.#pausedAtMs >= outage.atMs - SETTLE_MS) continue
-      getOrInsert(this.#incidents, outage.peer, () => new Incidents(1)).add(nowMs)
+      this.#incidents.getOrInsertComputed(outage.peer, () => new Incidents(1)).add(nowMs)
     }
     this.#recent = this.#recent.filter(({ atMs }) => nowMs - atMs <= 2 * SETTLE_MS)
   }

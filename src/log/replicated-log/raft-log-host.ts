@@ -3,7 +3,6 @@
 
 import { assert } from '#foundation/base/assert.ts'
 import type { LeaderEpoch, LogId, NodeId } from '#foundation/base/brand.ts'
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { eraStartsOf } from '#foundation/base/era.ts'
 import type { Metrics } from '#foundation/base/metrics/registry.ts'
 import type { Host } from '#foundation/env/env.ts'
@@ -182,7 +181,7 @@ export class RaftLogHost implements ReplicatedLogHost {
     if (this.#closed) return Promise.reject(new StoreError('closed', `${spec.id} is opened on a closed host`))
     const open = this.#logs.get(spec.id)
     if (open !== undefined) return Promise.resolve(open)
-    return getOrInsert(this.#opening, spec.id, () => this.#open(spec))
+    return this.#opening.getOrInsertComputed(spec.id, () => this.#open(spec))
   }
 
   async #open({ voters, clusterId, ...spec }: LogSpec): Promise<ReplicatedLog> {

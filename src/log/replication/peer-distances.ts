@@ -2,7 +2,6 @@
 // extension, so that latency does not limit throughput. No safety rule depends on these figures.
 
 import type { NodeId } from '#foundation/base/brand.ts'
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import type { Clock } from '#foundation/env/env.ts'
 import { SendWindowExtension } from './send-window-extension.ts'
 
@@ -51,6 +50,6 @@ export class PeerDistances {
       Math.min(EXTENSION_BYTES_MAX, memoryBytes / (WINDOW_KINDS.length * this.#distancesMs.size))
     const create = (): SendWindowExtension =>
       new SendWindowExtension({ clock, distanceMs: () => this.msTo(peer), bytesMax })
-    return getOrInsert(this.#extensions[kind], peer, create)
+    return this.#extensions[kind].getOrInsertComputed(peer, create)
   }
 }

@@ -5,7 +5,6 @@
 import { assert } from '#foundation/base/assert.ts'
 import { binarySearchBoundary } from '#foundation/base/collections/binary-search.ts'
 import { crc32c } from '#foundation/base/crc32c.ts'
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import type { ByteRange, ObjectBody } from '#foundation/objects/object-store.ts'
 import {
   type ChunkIndex,
@@ -76,8 +75,8 @@ export class ChunkDraft {
 
   take({ topicId, batches, ...range }: FetchedRecordRange): BatchTraits {
     const taken = { ...UNCHECKED, ...range }
-    const partitions = getOrInsert(this.#topics, topicId, () => new Map<number, DraftPiece[]>())
-    const pieces = getOrInsert(partitions, taken.partition, () => [])
+    const partitions = this.#topics.getOrInsertComputed(topicId, () => new Map<number, DraftPiece[]>())
+    const pieces = partitions.getOrInsertComputed(taken.partition, () => [])
     const last = pieces.at(-1)
     this.#bytes += batches.length
     const traits = traitsOfBatches(batches, taken)

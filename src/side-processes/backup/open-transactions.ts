@@ -1,6 +1,5 @@
 // Follows the transactions in the batches of a backup, to count those that a restore will abort.
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { batchPositionsIn, isControlAt, isTransactionalAt, producerIdAt } from '#foundation/records/batch-header.ts'
 
 export class OpenTransactions {
@@ -11,7 +10,7 @@ export class OpenTransactions {
   add(partition: string, batches: Uint8Array): void {
     for (const at of batchPositionsIn(batches)) {
       if (!isTransactionalAt(batches, at)) continue
-      const producers = getOrInsert(this.#open, partition, () => new Set<number>())
+      const producers = this.#open.getOrInsertComputed(partition, () => new Set<number>())
       if (isControlAt(batches, at)) producers.delete(producerIdAt(batches, at))
       else producers.add(producerIdAt(batches, at))
     }

@@ -1,7 +1,6 @@
 // Reads one partition of a backup copy and compares it with a newer copy, before `--keep` deletes the old one. The
 // methods throw ObjectStoreError.
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import type { ObjectStore } from '#foundation/objects/object-store.ts'
 import {
   baseOffsetAt,
@@ -178,7 +177,8 @@ async function removeReplacedKeys(
       if (wanted === undefined || record.offset < wanted.offset) continue
       if (record.offset === wanted.offset) {
         if (contentOf(record) === wanted.content) keys.delete(key)
-      } else if (isTransactionalAt(batch.bytes, 0)) getOrInsert(uncommitted, producerId, () => new Set()).add(key)
+      } else if (isTransactionalAt(batch.bytes, 0))
+        uncommitted.getOrInsertComputed(producerId, () => new Set()).add(key)
       else keys.delete(key)
     }
   }

@@ -1,8 +1,6 @@
 // A map keyed by topic id and partition. It nests two maps to avoid building string keys, because a scan of a backup's
 // index makes millions of lookups.
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
-
 export class PartitionMap<T> {
   readonly #topics = new Map<string, Map<number, T>>()
 
@@ -11,8 +9,8 @@ export class PartitionMap<T> {
   }
 
   getOrInsert(topicId: string, partition: number, create: () => T): T {
-    const partitions = getOrInsert(this.#topics, topicId, () => new Map<number, T>())
-    return getOrInsert(partitions, partition, create)
+    const partitions = this.#topics.getOrInsertComputed(topicId, () => new Map<number, T>())
+    return partitions.getOrInsertComputed(partition, create)
   }
 
   *values(): Generator<T> {

@@ -1,7 +1,6 @@
 // Finds a partition's pieces in a backup by offset. The backup's index may not fit in memory, so it is read in
 // sections. This class remembers only the offset ranges of each section, and caches the recently used sections.
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import type { PointInTimeBackupView } from './open-backup.ts'
 import { partIn, type BackedUpLog, type StoredRecordRange } from './partition-history.ts'
 import { PartitionMap } from './partition-map.ts'
@@ -77,7 +76,7 @@ export class PieceIndex {
   }
 
   #section(number: number): Promise<Section> {
-    const section = getOrInsert(this.#cache, number, () => this.#readSection(number))
+    const section = this.#cache.getOrInsertComputed(number, () => this.#readSection(number))
     this.#cache.delete(number)
     let cached = [...this.#cache.keys()].reduce((sum, key) => sum + this.#pieceCounts[key]!, 0)
     for (const oldest of this.#cache.keys()) {

@@ -1,7 +1,6 @@
 // Tracks how far a backup has copied each partition, so that a restarted process can resume. A position is the end of
 // the partition's last piece. It includes the anchor, and the progress of a recopy.
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { type ChainTail, decodeChunks } from './chain.ts'
 import type { ChunkIndex, ChunkRecordRange, BackupIndexPage } from './chunk-index.ts'
 import type { FollowedPosition } from '#side-processes/cluster-reader/followed-partition.ts'
@@ -56,6 +55,6 @@ export class BackupPositions {
   }
 
   #set(topicId: string, partition: number, position: BackupPosition): void {
-    getOrInsert(this.#topics, topicId, () => new Map<number, BackupPosition>()).set(partition, position)
+    this.#topics.getOrInsertComputed(topicId, () => new Map<number, BackupPosition>()).set(partition, position)
   }
 }

@@ -6,7 +6,6 @@
 //
 // A marker's stamp shows whether its transaction is in the cut. A *plain* commit is one outside any transaction.
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { decodeGroupRecord, type OffsetRecord } from '#kafka/groups/group-records.ts'
 import { ZERO_UUID } from '#foundation/protocol/schema.ts'
 import { baseOffsetAt, isControlAt, isTransactionalAt, producerIdAt } from '#foundation/records/batch-header.ts'
@@ -84,7 +83,7 @@ export class OffsetsReplay {
     const isTransactional = isTransactionalAt(bytes, at)
     if (!isTransactional && this.#keys.size === 0) return
     const outcome: Outcome = isTransactional
-      ? getOrInsert(this.#open, producerId, (): Outcome => ({ state: 'open', endOffset: Infinity }))
+      ? this.#open.getOrInsertComputed(producerId, (): Outcome => ({ state: 'open', endOffset: Infinity }))
       : { state: 'plain', endOffset: baseOffsetAt(bytes, at) }
     for (const stored of recordsWithoutHeaders(bytes, at)) {
       const record = decodeGroupRecord(stored)
@@ -92,7 +91,7 @@ export class OffsetsReplay {
       const change = changeOf(record)
       const key = `${change.partition} ${change.topic} ${change.group}`
       if (isTransactional) {
-        getOrInsert(this.#keys, key, () => ({ settled: undefined, later: [] }))
+        this.#keys.getOrInsertComputed(key, () => ({ settled: undefined, later: [] }))
         this.#onInput(change)
       }
       this.#keys.get(key)?.later.push({ change, outcome })

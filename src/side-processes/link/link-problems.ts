@@ -3,7 +3,6 @@
 // failed or is too old.
 
 import { messageOfError } from '#foundation/base/error-text.ts'
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import {
   LINK_PROBLEM_KIND_TITLES,
   type LinkProblem,
@@ -126,6 +125,6 @@ export class LinkProblems {
   }
 
   #partOf(kind: LinkPart): Part {
-    return getOrInsert(this.#parts, kind, () => ({ problems: [], failure: undefined, copied: undefined }))
+    return this.#parts.getOrInsertComputed(kind, () => ({ problems: [], failure: undefined, copied: undefined }))
   }
 }

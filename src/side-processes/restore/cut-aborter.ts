@@ -3,7 +3,6 @@
 // abort markers, and notes their producers. A marker's stamp shows on which side it lies.
 
 import { assert } from '#foundation/base/assert.ts'
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { baseOffsetAt, batchPositionsIn, isControlAt, producerIdAt } from '#foundation/records/batch-header.ts'
 import { type Cut, isCommitBeyondCutAt } from '#foundation/records/cut.ts'
 import { isTransactionalOrControlAt, markerAt, turnIntoAbortMarker } from '#foundation/records/markers.ts'
@@ -45,14 +44,14 @@ export class CutAborter {
       if (!isTransactionalOrControlAt(batches, at)) continue
       const [producerId, offset] = [producerIdAt(batches, at), baseOffsetAt(batches, at)]
       if (offset >= to) break
-      const firstOffset = getOrInsert(this.#open, producerId, () => offset)
+      const firstOffset = this.#open.getOrInsertComputed(producerId, () => offset)
       if (!isControlAt(batches, at)) continue
       this.#open.delete(producerId)
       if (!isAbortedByCutAt(batches, at, this.#cut)) continue
       if (rewritten === batches) rewritten = new Uint8Array(batches)
       turnIntoAbortMarker(rewritten, at)
       assert(markerAt(rewritten, at)?.committed === false, 'law R13: a commit beyond the cut is restored as an abort')
-      getOrInsert(this.aborted, producerId, () => ({ firstOffset, commits: 0 })).commits += 1
+      this.aborted.getOrInsertComputed(producerId, () => ({ firstOffset, commits: 0 })).commits += 1
     }
     return rewritten
   }

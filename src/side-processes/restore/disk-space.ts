@@ -1,7 +1,6 @@
 // Compares the logs that a restore writes with the target's disks. The placement of their replicas is not known yet. A
 // node can't use all of its free space for logs: it keeps a reserve free, and needs space for its journal.
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { describeMachines } from '#clients/client/admin/machines.ts'
 import { throwIfError } from '#clients/client/client-error.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
@@ -40,7 +39,7 @@ export async function describeTargetDisks(cluster: Cluster, begun: readonly Topi
       throwIfError(errorCode, `disk space of node ${node.id}`)
       const { usableBytes = -1, totalBytes = -1, topics: stored = [] } = results[0] ?? {}
       const availableBytes = usableBytes < 0 ? Infinity : bytesForRecords({ usableBytes, totalBytes })
-      const disk = getOrInsert(disks, machine?.name ?? node.id, () => ({ nodeId: node.id, availableBytes }))
+      const disk = disks.getOrInsertComputed(machine?.name ?? node.id, () => ({ nodeId: node.id, availableBytes }))
       for (const { partitionSize } of stored.flatMap(({ partitions }) => partitions))
         disk.availableBytes += partitionSize
     }

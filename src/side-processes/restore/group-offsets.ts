@@ -9,7 +9,6 @@ import {
 } from '#side-processes/backup/held-back-offsets.ts'
 import type { PointInTimeBackupView } from '#side-processes/backup/open-backup.ts'
 import { assert } from '#foundation/base/assert.ts'
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { KafkaError } from '#clients/client/client-error.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
 import { Coordinator } from '#clients/client/coordinator.ts'
@@ -80,7 +79,7 @@ export async function shareGroupsByTopic(
   const groups = new Map<string, string[]>()
   if (restored.length === 0) return groups
   for await (const { group, isShareGroup, topic } of readBackedUpGroupOffsets(backup, restored))
-    if (isShareGroup) getOrInsert(groups, topic, () => []).push(group)
+    if (isShareGroup) groups.getOrInsertComputed(topic, () => []).push(group)
   return groups
 }
 
@@ -156,7 +155,7 @@ export class GroupOffsetsRestorer {
         offsets.every(({ partition, offset }) => offset <= (logs[partition]?.end ?? Infinity)),
         'a group whose offset is beyond the restored log would skip new records',
       )
-      const coordinator = getOrInsert(this.#coordinators, group, () => new Coordinator(this.#cluster, group))
+      const coordinator = this.#coordinators.getOrInsertComputed(group, () => new Coordinator(this.#cluster, group))
       try {
         const { requestTimeoutMs } = this.#cluster
         if (isShareGroup) await resetShareOffsets(this.#cluster, group, offsets)

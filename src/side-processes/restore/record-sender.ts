@@ -2,7 +2,6 @@
 // requests at a time, each on its own connection (`lane`) and for many partitions. A partition has one write in flight,
 // which the code calls a `cut`.
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { isTransient, KafkaError, RequestError } from '#clients/client/client-error.ts'
 import type { Cluster, NodeInfo, ConnectionPoolKey } from '#clients/client/cluster.ts'
 import type { BrokerConnection } from '#clients/client/connection.ts'
@@ -132,7 +131,7 @@ export class RecordSender<P extends SendablePartition, Result> {
       }
       const { node } = leader
       if (this.#lanesOf(node).free.length === 0) continue
-      const request = getOrInsert(requests, node.id, () => new NextRequest<P>(node))
+      const request = requests.getOrInsertComputed(node.id, () => new NextRequest<P>(node))
       try {
         request.add(partition, this.#host.partitionBytes)
       } catch (error) {

@@ -2,7 +2,6 @@
 // `cut`) must start, so retries can't duplicate records. If the log is already longer, the leader responds with
 // DUPLICATE_SEQUENCE_NUMBER and its log end offset, from which the restore continues.
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { KafkaError } from '#clients/client/client-error.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
 import type { BrokerConnection } from '#clients/client/connection.ts'
@@ -63,7 +62,7 @@ export class RestoreSender {
         const context = `restore ${partition.topic}-${partition.partition}`
         const error = new KafkaError(ErrorCode.LEADER_NOT_AVAILABLE, context)
         const nowMs = host.cluster.env.clock.monotonicMs()
-        const sinceMs = getOrInsert(this.#leaderlessSinceMs, partition, () => nowMs)
+        const sinceMs = this.#leaderlessSinceMs.getOrInsertComputed(partition, () => nowMs)
         if (nowMs - sinceMs > LEADERLESS_MS_MAX) host.failed(error, partition)
         else host.delayed(error)
       },
@@ -127,7 +126,7 @@ export class RestoreSender {
   #hasTimedOut(partition: PartitionRestore): boolean {
     const { env, requestTimeoutMs } = this.#host.cluster
     const nowMs = env.clock.monotonicMs()
-    const sinceMs = getOrInsert(this.#failingSinceMs, partition, () => nowMs)
+    const sinceMs = this.#failingSinceMs.getOrInsertComputed(partition, () => nowMs)
     return nowMs - sinceMs > requestTimeoutMs
   }
 }

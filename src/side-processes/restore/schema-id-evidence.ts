@@ -2,7 +2,6 @@
 // the bytes 0 0 0 0 1, as does a record of schema 1. A restore uses this to decide whether a topic really uses an id
 // that conflicts with the target's registry. A `part` is a record's key or value.
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import {
   frameOf,
   isSchemaIdHeader,
@@ -72,7 +71,7 @@ export class SchemaIdEvidence {
         this.#provenId = id
         return
       }
-      const tally = getOrInsert(this.#tallies, `${id} ${part} ${hasIntegerSize}`, () => ({
+      const tally = this.#tallies.getOrInsertComputed(`${id} ${part} ${hasIntegerSize}`, () => ({
         id,
         part,
         hasIntegerSize,

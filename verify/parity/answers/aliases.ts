@@ -1,6 +1,5 @@
 // Translates between the values that one broker chooses and aliases that are the same for both. Sequences see only the aliases.
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { ZERO_UUID } from '#foundation/protocol/schema.ts'
 import * as header from '#foundation/records/batch-header.ts'
 import { type BatchOptions, buildBatch } from '#foundation/records/build.ts'
@@ -82,7 +81,7 @@ export class Aliases {
       }
       const kind = ID_KINDS[name]
       if (kind === undefined || LITERAL_IDS.includes(value)) return value
-      const ids = getOrInsert(this.#ids, kind, () => [])
+      const ids = this.#ids.getOrInsertComputed(kind, () => [])
       const alias = ids.indexOf(value) + 1 || ids.push(value)
       return typeof value === 'number' ? alias : String(alias)
     }) as T

@@ -1,7 +1,6 @@
 // What a sequence knows of its topics, producers and group, and the random choices that its requests share. This knowledge
 // steers requests towards interesting cases, and narrows the listed differences. No expected response is derived from it.
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { Prng } from '#foundation/env/sim/prng.ts'
 import type { AnyApi, Api } from '#foundation/protocol/message.ts'
 import { type BatchPlan, FUTURE_EPOCH, UNKNOWN_MEMBER_ID, UNKNOWN_TOPIC_IDS } from './aliases.ts'
@@ -68,7 +67,7 @@ export class Producer {
   readonly #sent = new Map<string, Sent>()
 
   sentTo(topic: Topic, partition: number): Sent {
-    return getOrInsert(this.#sent, [this.producerId, this.producerEpoch, topic.name, partition].join(), () => ({
+    return this.#sent.getOrInsertComputed([this.producerId, this.producerEpoch, topic.name, partition].join(), () => ({
       batches: [],
       next: 0,
     }))

@@ -1,6 +1,5 @@
 // Random requests of plain, idempotent and transactional producers, and DeleteRecords.
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { APIS } from '#foundation/protocol/apis.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { DAY_MS } from '../systems.ts'
@@ -102,7 +101,7 @@ function produce(s: SequenceState, version: number, producer?: Producer): Step {
         }
         if (result?.errorCode === ErrorCode.NONE) {
           if (sent) {
-            getOrInsert(s.acknowledged, sequenceKey(plan, topic, index), () => []).push(plan)
+            s.acknowledged.getOrInsertComputed(sequenceKey(plan, topic, index), () => []).push(plan)
             const earlier = sent.acceptedIn === topic.ids.at(-1) ? sent.next : 0
             sent.next = Math.max(earlier, plan.producer!.baseSequence + plan.entries.length)
             sent.acceptedIn = topic.ids.at(-1)

@@ -1,6 +1,5 @@
 // Checks what the nodes report about one sequence's topics and their leaders.
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import type { Report } from './invariants.ts'
 
@@ -40,8 +39,8 @@ export class LeaderHistory {
   }
 
   described(node: number, api: string, { errorCode, name, topicId, partitions }: DescribedTopic): void {
-    const view = getOrInsert(this.#views, node, () => ({ leaders: new Map(), topicIds: new Map() }))
-    const ids = getOrInsert(view.topicIds, name, () => [])
+    const view = this.#views.getOrInsertComputed(node, () => ({ leaders: new Map(), topicIds: new Map() }))
+    const ids = view.topicIds.getOrInsertComputed(name, () => [])
     const source = `${api} of node ${node}`
     if (errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION && ids.length > 0 && name !== this.#recreatedTopic)
       this.#report('topic-known', `${source} no longer knows ${name}`)
@@ -65,7 +64,7 @@ export class LeaderHistory {
 
   named(source: string, topicId: string, partition: number, { leaderId, leaderEpoch }: Leadership): void {
     if (leaderId < 0) return
-    const first = getOrInsert(this.#leaderOfEpoch, `${topicId}/${partition}/${leaderEpoch}`, () => leaderId)
+    const first = this.#leaderOfEpoch.getOrInsertComputed(`${topicId}/${partition}/${leaderEpoch}`, () => leaderId)
     if (first !== leaderId)
       this.#report('one-leader', `${source} names leader ${leaderId} in epoch ${leaderEpoch}, which node ${first} led`)
   }

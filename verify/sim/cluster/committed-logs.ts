@@ -3,7 +3,6 @@
 
 import assert from 'node:assert/strict'
 import { asLogId, type LogId } from '#foundation/base/brand.ts'
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { RaftGroup } from '#log/replication/group/group.ts'
 import type { SimTopicPartition } from '../client/client.ts'
 import { replaceMethod } from '../world/replace.ts'
@@ -66,6 +65,6 @@ export class CommittedLogs {
   }
 
   #historyOf(id: LogId): LogHistory {
-    return getOrInsert(this.#histories, id, () => ({ appends: [], advances: [], logStart: 0 }))
+    return this.#histories.getOrInsertComputed(id, () => ({ appends: [], advances: [], logStart: 0 }))
   }
 }

@@ -5,7 +5,6 @@
 // A position belongs to one topic id and one history of its log. If either changes, the consumer moves and says so. It
 // does that only within `poll`, so that the caller never holds records from before a move that it has been told of.
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import type { Timer } from '#foundation/env/env.ts'
 import { ErrorCode, isRetriable } from '#foundation/protocol/error-codes.ts'
 import { ZERO_UUID } from '#foundation/protocol/schema.ts'
@@ -187,7 +186,7 @@ export class Consumer {
       const leader = this.#cluster.leaderOf(progress.topic, progress.partition)
       if (leader === undefined) leaderless.push(progress)
       else if (this.#checker.isDue(progress, leader.epoch)) this.#check(progress, progress.position, leader)
-      else if (!this.#fetching.has(leader.node.id)) getOrInsert(groups, leader.node, () => []).push(progress)
+      else if (!this.#fetching.has(leader.node.id)) groups.getOrInsertComputed(leader.node, () => []).push(progress)
     }
     for (const progress of leaderless) this.#reportIfRemoved(progress)
     if (leaderless.length > 0) this.#refresh(leaderless)

@@ -1,7 +1,6 @@
 // Asks leaders where their epochs end (OffsetForLeaderEpoch), for the rule in `log-history.ts`. After a rollback every
 // partition needs that, so the questions of one event loop turn share requests.
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import type { NetAddress } from '#foundation/env/network.ts'
 import { nextTurn } from '#foundation/env/turns.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
@@ -75,7 +74,7 @@ export class EpochEndReader {
 
   #ask(node: NetAddress, question: Question): Batch['response'] {
     const key = formatBrokerAddress(node)
-    const batch = getOrInsert(this.#open, key, () => {
+    const batch = this.#open.getOrInsertComputed(key, () => {
       const questions: Question[] = []
       return { questions, response: this.#send(node, questions) }
     })

@@ -1,6 +1,5 @@
 // Keeps a redrive from sending the failed records of a deleted topic to a new topic of the same name (decision 0237).
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { describeTopics } from '../admin/topics.ts'
 import type { Cluster, TopicInfo } from '../cluster.ts'
 import { clientPartitionKey, findOffsets } from '../partition-offsets.ts'
@@ -41,7 +40,7 @@ export class RecreatedTopicCheck {
     if (isReplaced || (source.kind === 'copy' && source.isOffsetReused) || partition >= topic.partitions.length)
       return true
     const place = { topic: topic.name, partition }
-    const endOffset = getOrInsert(this.#endOffsets, clientPartitionKey(place), async () => {
+    const endOffset = this.#endOffsets.getOrInsertComputed(clientPartitionKey(place), async () => {
       const [end] = await findOffsets(this.#cluster, [{ ...place, at: 'end' }])
       return end!.offset
     })

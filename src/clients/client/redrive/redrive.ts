@@ -7,7 +7,6 @@
 
 import { DELIVER_AT_HEADER } from '#foundation/base/features/schedule-terms.ts'
 import { messageOfError } from '#foundation/base/error-text.ts'
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { redriveTopicOf, retryHeaderProblem } from '#foundation/base/features/queue-terms.ts'
 import { contentBytes } from '#foundation/records/content-bytes.ts'
 import { findTopicReaders } from '../admin/topic-readers.ts'
@@ -199,14 +198,14 @@ export class Redrive {
     const doubt = to === undefined ? await this.#renamed.problemOf(origin, source.content) : undefined
     if (doubt !== undefined) return { ...about, outcome: 'failed', message: doubt }
     const topic = to ?? origin.topic
-    const target = await getOrInsert(this.#targets, topic, () => findTopic(this.#cluster, topic))
+    const target = await this.#targets.getOrInsertComputed(topic, () => findTopic(this.#cluster, topic))
     const problem = target === undefined ? `topic ${topic} does not exist` : denial?.(topic, 'write')
     if (target === undefined || problem !== undefined) return { ...about, outcome: 'failed', message: problem }
     const staleness = to === undefined ? await this.#recreated.problemOf(letter, source, target) : undefined
     if (staleness !== undefined) return { ...about, outcome: 'failed', message: staleness }
     const repetition =
       topic === origin.topic && allGroups !== true
-        ? await getOrInsert(this.#sharedTopics, topic, () => this.#otherReadersProblem(topic))
+        ? await this.#sharedTopics.getOrInsertComputed(topic, () => this.#otherReadersProblem(topic))
         : undefined
     if (repetition !== undefined) return { ...about, outcome: 'failed', message: repetition }
     scan.noteRedriven(origin)

@@ -4,7 +4,6 @@
 // A restore keeps offsets. So this checks whether the queue that owns the dead-letter
 // topic has the failed job at the dead letter's original offset.
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { defaultDeadLetterTopic } from '#foundation/base/features/queue-terms.ts'
 import { readCompanionTopics } from '../admin/companions.ts'
 import { KafkaError } from '../client-error.ts'
@@ -31,7 +30,7 @@ export class RenamedQueueCheck {
    * KafkaError, RequestError.
    */
   problemOf(origin: DeadLetterOrigin, job: RecordContent): Promise<string | undefined> {
-    return getOrInsert(this.#problems, origin.topic, () => unlessUnknown(this.#check(origin, job)))
+    return this.#problems.getOrInsertComputed(origin.topic, () => unlessUnknown(this.#check(origin, job)))
   }
 
   async #check(origin: DeadLetterOrigin, job: RecordContent): Promise<string | undefined> {

@@ -2,7 +2,6 @@
 // rejects each one. Nothing is acknowledged implicitly. A record that is not acknowledged is delivered again once its
 // lock expires.
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { Condition } from '#foundation/env/condition.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { AcknowledgeType } from '#foundation/protocol/messages/share-acknowledge.ts'
@@ -219,7 +218,7 @@ export class ShareConsumer {
         )
         this.#refresh()
       } else if (!this.#fetching.has(node.id) && (this.#notBeforeMs.get(node.id) ?? 0) <= nowMs) {
-        getOrInsert(nodes, node.id, (): [NodeInfo, OwnedPartition[]] => [node, []])[1].push(partition)
+        nodes.getOrInsertComputed(node.id, (): [NodeInfo, OwnedPartition[]] => [node, []])[1].push(partition)
       }
     }
     return this.#isClosed || !this.#isAcquiring ? [] : [...nodes.values()]

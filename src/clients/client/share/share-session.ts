@@ -4,7 +4,6 @@
 // node then releases its records.
 
 import { messageOfError } from '#foundation/base/error-text.ts'
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { FeatureLevel } from '#foundation/base/format-level.ts'
 import type { Timer } from '#foundation/env/env.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
@@ -151,7 +150,7 @@ export class ClientShareSession {
     if (this.#latest?.partition !== partition)
       this.#latest = { partition, id: idOf(partition.topicId, partition.partition) }
     const { id } = this.#latest
-    const pending = getOrInsert(this.#pending, id, () => new PendingAcknowledgements(partition))
+    const pending = this.#pending.getOrInsertComputed(id, () => new PendingAcknowledgements(partition))
     this.#scheduleFlush()
     const message = 'another delivery of the record is being acknowledged'
     const added = pending.add(range, type, detail) ?? Promise.resolve<AcknowledgeOutcome>({ kind: 'refused', message })
@@ -244,7 +243,7 @@ export class ClientShareSession {
   async #outcomeOfDeferred(id: string, partition: OwnedPartition): Promise<AcknowledgeOutcome> {
     if (this.#hasEnded) return { ...ENDED, kind: 'unknown' }
     this.#deferralTimer ??= this.#cluster.env.timers.after(DEFERRAL_MS, () => this.#confirmDeferred())
-    const outcome = await getOrInsert(this.#deferred, id, () => new PendingAcknowledgements(partition)).outcome
+    const outcome = await this.#deferred.getOrInsertComputed(id, () => new PendingAcknowledgements(partition)).outcome
     return outcome.kind === 'refused' ? { ...outcome, kind: 'unknown' } : outcome
   }
 

@@ -3,7 +3,6 @@
 // refuses a local schema that has the same id but belongs to another topic. A link's process regularly stores a report
 // of its problems, which also shows that it is running.
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { isLinkReportLive } from '#foundation/base/features/link-report.ts'
 import { isLinked } from '#foundation/base/features/topic-link.ts'
 import type { Clock } from '#foundation/env/env.ts'
@@ -100,11 +99,11 @@ export class LinkedSchemas {
   /** Time counts only while the link runs and reaches the source's registry. */
   #mustWait(topic: string, id: string, isCopying: boolean): boolean {
     const nowMs = this.#options.clock.monotonicMs()
-    const waits = getOrInsert(this.#waits, topic, (): Waits => new Map())
+    const waits = this.#waits.getOrInsertComputed(topic, (): Waits => new Map())
     for (const [other, { endedMs = nowMs }] of waits) if (nowMs - endedMs >= HOUR_MS) waits.delete(other)
     const vain = [...waits.values()].filter(({ endedMs }) => endedMs !== undefined)
     if (vain.length >= VAIN_WAITS_MAX) return false
-    const wait = getOrInsert(waits, id, () => ({ sinceMs: nowMs }))
+    const wait = waits.getOrInsertComputed(id, () => ({ sinceMs: nowMs }))
     if (!isCopying) wait.sinceMs = nowMs
     if (nowMs - wait.sinceMs >= LINKED_SCHEMA_WAIT_MS) wait.endedMs ??= nowMs
     return wait.endedMs === undefined

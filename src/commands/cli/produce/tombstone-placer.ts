@@ -1,7 +1,6 @@
 // Sends tombstones to the partitions that hold their keys, because compaction works within a partition. A key is not where
 // it hashes to if its producer hashes differently, as librdkafka does, or if partitions were added.
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { Failure } from '#foundation/base/failure.ts'
 import { KafkaError } from '#clients/client/client-error.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
@@ -78,7 +77,7 @@ export class TombstonePlacer implements InputFitter {
       for (let progress = { left: Infinity, atMs: 0 }; progress.left > 0;) {
         for (const { key, value, partition } of await consumer.poll(POLL_MS)) {
           if (key === null || value === null || !ids.has(idOf(key))) continue
-          getOrInsert(found, idOf(key), () => new Set<number>()).add(partition)
+          found.getOrInsertComputed(idOf(key), () => new Set<number>()).add(partition)
         }
         const left = ends.reduce((sum, end) => sum + Math.max(0, end.offset - (consumer.position(end) ?? 0)), 0)
         if (left !== progress.left) progress = { left, atMs: clock.monotonicMs() }

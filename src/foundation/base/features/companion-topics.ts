@@ -4,7 +4,6 @@
 //
 // All code that selects, protects or deletes topics uses this file (decision 0157).
 
-import { getOrInsert } from '../collections/get-or-insert.ts'
 import { takesDeadLetters } from '../config/topic/dead-letter-retention.ts'
 import { isProtected, protectedTopicMessage } from '../config/topic/deletion-protection.ts'
 import { formerSourcesIn } from '../config/topic/former-sources.ts'
@@ -193,10 +192,11 @@ export class CompanionTopics {
     for (const [name, { configs }] of topics) {
       if (configs?.has(QUEUE_CONFIG) !== true) continue
       const letters = deadLetterTopicOfQueue(name, Object.fromEntries(configs), deadLetterPrefix)
-      if (letters !== undefined) getOrInsert(sources, letters, () => []).push(name)
+      if (letters !== undefined) sources.getOrInsertComputed(letters, () => []).push(name)
     }
     for (const overrides of groupConfigs?.values() ?? []) {
-      for (const [source, letters] of deadLetterListOf(overrides)) getOrInsert(sources, letters, () => []).push(source)
+      for (const [source, letters] of deadLetterListOf(overrides))
+        sources.getOrInsertComputed(letters, () => []).push(source)
     }
     return sources
   }

@@ -1,7 +1,6 @@
 // Checks binary Avro without building output. `read.ts` parses the bytes, and the sink here only validates strings.
 // Logical types are not checked: any value of the underlying type can be written and read.
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { InvalidRecordError, RECORD_DEPTH_MAX, type RecordProblem, recordProblem } from '../records/codec.ts'
 import { isUtf8Range, NOT_UTF8 } from '../records/utf8.ts'
 import { AvroCursor, AvroDataError } from './cursor.ts'
@@ -42,7 +41,7 @@ function checkingSink(): AvroSink<void> {
   const empty = new Map<AvroType, boolean>()
   const takesNoBytes = (type: AvroType, depth = 0): boolean => {
     if (type.kind !== 'record') return type.kind === 'null' || (type.kind === 'fixed' && type.size === 0)
-    return getOrInsert(empty, type, () => {
+    return empty.getOrInsertComputed(type, () => {
       // A record that contains itself has no finite value, so it must be read until the depth limit refuses it.
       empty.set(type, false)
       return depth < RECORD_DEPTH_MAX && type.fields.every((field) => takesNoBytes(field.type, depth + 1))

@@ -2,7 +2,6 @@
 // rule names match Apache Avro's Java checker, against which test/compat/schemas compares them. Unlike that checker, it
 // refuses a logical type that gives the same number another meaning.
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { SchemaTraversalBudget } from '../errors.ts'
 import { SCHEMA_LIMITS } from '../limits.ts'
 import type { SchemaDifference } from '../schema.ts'
@@ -107,7 +106,7 @@ class Resolution {
   }
 
   #record(reader: AvroRecord, writer: AvroRecord): Differences {
-    const results = getOrInsert(this.#records, reader, () => new Map<AvroRecord, Differences>())
+    const results = this.#records.getOrInsertComputed(reader, () => new Map<AvroRecord, Differences>())
     const known = results.get(writer)
     if (known !== undefined) return known
     // Assume that the pair is compatible while comparing it, so that recursive types terminate.

@@ -1,6 +1,5 @@
 // Decodes binary Avro to JSON text. `read.ts` parses the bytes, and passes each value to the callbacks (the sink) here.
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { shortestFloat } from '#foundation/base/text/float-digits.ts'
 import { decimalTextOfBytes } from '../decimals.ts'
 import type { JsonKind } from '../records/codec.ts'
@@ -108,7 +107,7 @@ export class AvroDecoder {
   }
 
   #record(type: AvroRecord, { before, after }: Frame): RecordSink<Output> {
-    const sinks = getOrInsert(this.#fieldSinks, type, () =>
+    const sinks = this.#fieldSinks.getOrInsertComputed(type, () =>
       type.fields.map(({ name }, i) => {
         const frame = { before: `${i > 0 ? ',' : ''}${JSON.stringify(name)}:`, after: '' }
         return this.#sink(() => frame)

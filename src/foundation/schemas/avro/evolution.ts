@@ -1,7 +1,6 @@
 // Works out how to present old Avro records under the later versions of their schema. It finds the new names of renamed
 // fields, and the defaults of fields that were added since (Avro specification, "Schema Resolution").
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { InvalidSchemaError, SchemaTooComplexError } from '../errors.ts'
 import { InvalidRecordError } from '../records/codec.ts'
 import type { SchemaWithReferences } from '../schema.ts'
@@ -44,7 +43,7 @@ export class AvroVersions {
   evolution(later: readonly SchemaWithReferences[]): AvroEvolution {
     const versions = later.filter(({ type }) => type === 'AVRO')
     return new AvroEvolution(
-      versions.map((version) => getOrInsert(this.#records, version, () => collectRecords(version))),
+      versions.map((version) => this.#records.getOrInsertComputed(version, () => collectRecords(version))),
     )
   }
 }
@@ -58,7 +57,7 @@ export class AvroEvolution {
   }
 
   of(record: AvroRecord): RecordEvolution {
-    return getOrInsert(this.#known, record, () => this.#follow(record))
+    return this.#known.getOrInsertComputed(record, () => this.#follow(record))
   }
 
   /** Follows the record from version to version, so that a field keeps its values through several renames. */
@@ -85,7 +84,8 @@ export class AvroEvolution {
       }
     }
     const laterNames = new Map<string, string[]>()
-    for (const [name, origin] of origins) if (name !== origin) getOrInsert(laterNames, origin, () => []).push(name)
+    for (const [name, origin] of origins)
+      if (name !== origin) laterNames.getOrInsertComputed(origin, () => []).push(name)
     return { laterNames, added: [...new Set(added.values())].flatMap((field) => defaultedField(field) ?? []) }
   }
 }
@@ -124,7 +124,7 @@ function collectRecords(version: SchemaWithReferences): RecordsByName {
     else if ('element' in type) types.add(type.element)
     else if (type.kind === 'record') {
       const names = new Set([type, ...type.aliases].map(({ name }) => name))
-      for (const name of names) getOrInsert(records, name, () => []).push(type)
+      for (const name of names) records.getOrInsertComputed(name, () => []).push(type)
       for (const field of type.fields) types.add(field.type)
     }
   }

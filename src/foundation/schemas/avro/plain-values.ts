@@ -2,14 +2,14 @@
 // an object, a map is an array of `{key, value}`, a long is a bigint, bytes are a Uint8Array, and a union is its
 // branch's value. Logical types are ignored.
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { type AvroRead, AvroReader, type AvroSink } from './read.ts'
 import type { AvroField, AvroType } from './types.ts'
 
 /** Returns a reader that appends the value to an array. `nameOf` gives a field's key. */
 export function plainAvroReader(root: AvroType, nameOf: (field: AvroField) => string): AvroRead<unknown[]> {
   const ofFields = new Map<AvroField, AvroSink<object>>()
-  const ofField = (field: AvroField): AvroSink<object> => getOrInsert(ofFields, field, () => keyed(nameOf(field)))
+  const ofField = (field: AvroField): AvroSink<object> =>
+    ofFields.getOrInsertComputed(field, () => keyed(nameOf(field)))
   const keyed = (key: string) => sinkOf((object, value) => ((object as Record<string, unknown>)[key] = value))
   const sinkOf = (set: (parent: object, value: unknown) => void): AvroSink<object> => {
     const added = (parent: object, child: object): object => {

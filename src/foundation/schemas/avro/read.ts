@@ -2,7 +2,6 @@
 // to a sink: a set of callbacks that builds the output. JSON text, SQL columns and Iceberg's manifests each have their
 // own sink, so all accept the same data and report the same errors.
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { InvalidRecordError } from '../records/codec.ts'
 import { type AvroCursor, AvroDataError } from './cursor.ts'
 import type { AvroCollection, AvroField, AvroRecord, AvroType, AvroUnion } from './types.ts'
@@ -51,8 +50,8 @@ export class AvroReader<At> {
   readonly #reads = new Map<AvroSink<At> | undefined, Map<AvroType, AvroRead<At>>>()
 
   of(type: AvroType, sink: AvroSink<At> | undefined): AvroRead<At> {
-    const reads = getOrInsert(this.#reads, sink, () => new Map<AvroType, AvroRead<At>>())
-    return getOrInsert(reads, type, () => sink?.instead?.(type) ?? this.usual(type, sink))
+    const reads = this.#reads.getOrInsertComputed(sink, () => new Map<AvroType, AvroRead<At>>())
+    return reads.getOrInsertComputed(type, () => sink?.instead?.(type) ?? this.usual(type, sink))
   }
 
   /** Like `of`, without asking the sink for a reader of its own. */

@@ -4,7 +4,6 @@
 // `anyOf`.
 
 import { RE2JS, RE2JSException } from 're2js'
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { SchemaTraversalBudget } from '../errors.ts'
 import { type ExactJson, ExactJsonNumber, ExactJsonObject, printExactJson } from '../exact-json.ts'
 import { SCHEMA_LIMITS } from '../limits.ts'
@@ -254,7 +253,7 @@ class Inclusion {
   }
 
   #idOf(schema: ExactJson): number {
-    return getOrInsert(this.#ids, schema, () => this.#ids.size)
+    return this.#ids.getOrInsertComputed(schema, () => this.#ids.size)
   }
 }
 

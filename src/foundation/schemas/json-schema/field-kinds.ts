@@ -1,6 +1,5 @@
 // The JSON kinds of a top-level field, by which a CSV cell is converted.
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { type ExactJson, ExactJsonObject } from '../exact-json.ts'
 import { type JsonKind, jsonKindOf } from '../records/codec.ts'
 import { SCHEMA_LIMITS } from '../limits.ts'
@@ -53,7 +52,7 @@ function exclusionTest(
   const known = new Map<ExactJsonObject, boolean>()
   const test = (schema: ExactJson, depth: number): boolean => {
     if (!(schema instanceof ExactJsonObject) || depth > SCHEMA_LIMITS.depthMax) return schema === false
-    return getOrInsert(known, schema, () => {
+    return known.getOrInsertComputed(schema, () => {
       // This ends a loop of references.
       known.set(schema, false)
       const inner = (each: ExactJson): boolean => test(each, depth + 1)

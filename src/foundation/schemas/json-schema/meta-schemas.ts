@@ -1,7 +1,6 @@
 // Validates a schema against its draft's meta-schema. Ajv compiles only the meta-schemas, never the user's schema.
 
 import type { Ajv } from 'ajv'
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { InvalidSchemaError, quoteExcerpt } from '../errors.ts'
 import { type ExactJson, ExactJsonObject, toPlainJson } from '../exact-json.ts'
 import { createAjv } from './ajv.ts'
@@ -14,7 +13,7 @@ export class MetaSchemaValidator {
   check(root: ExactJson, text: string): void {
     const draft = draftOf(root)
     // Disable `uniqueItems`, because it takes quadratic time, and duplicates in `enum` or `required` are harmless.
-    const ajv = getOrInsert(this.#validators, draft, () => createAjv(draft).removeKeyword('uniqueItems'))
+    const ajv = this.#validators.getOrInsertComputed(draft, () => createAjv(draft).removeKeyword('uniqueItems'))
     if (ajv.validate(metaSchemaUri(draft), toPlainJson(root))) return
     // Report the error with the longest path, which is usually the most specific one.
     const [error] = (ajv.errors ?? []).toSorted((a, b) => b.instancePath.length - a.instancePath.length)

@@ -6,7 +6,6 @@
 // and a leading `(?i)`. These are accepted where their meaning is clear.
 
 import { RE2JS, RE2JSException } from 're2js'
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { InvalidSchemaError, quoteExcerpt } from '../errors.ts'
 
 export interface Pattern {
@@ -31,8 +30,11 @@ export class PatternCompiler {
 
   /** Throws InvalidSchemaError. */
   compile(pattern: string): Pattern {
-    const setOf = (js: string): Piece => ({ js, re2: getOrInsert(this.#membersByEscape, js, () => re2Members(js)) })
-    return getOrInsert(this.#patterns, pattern, () => compilePattern(pattern, setOf))
+    const setOf = (js: string): Piece => ({
+      js,
+      re2: this.#membersByEscape.getOrInsertComputed(js, () => re2Members(js)),
+    })
+    return this.#patterns.getOrInsertComputed(pattern, () => compilePattern(pattern, setOf))
   }
 }
 

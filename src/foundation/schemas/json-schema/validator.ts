@@ -2,7 +2,6 @@
 // keywords and follows references, and the `-checks` files compile the other keywords. `format` and `content…` are
 // annotations.
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { InvalidSchemaError, quoteExcerpt } from '../errors.ts'
 import { type ExactJson, ExactJsonObject } from '../exact-json.ts'
 import { allOf, type Check, type CompiledSchema, type Violation, violation, type SchemaSite } from './checks.ts'
@@ -103,7 +102,7 @@ class SchemaCompiler {
   #compile(schema: ExactJson | undefined): CompiledSchema | undefined {
     if (typeof schema === 'boolean') return schema ? ACCEPTS_ALL : REJECTS_ALL
     if (!(schema instanceof ExactJsonObject)) return undefined
-    return getOrInsert(this.#compiled, schema, () => ({ check: REJECTS_ALL.check }))
+    return this.#compiled.getOrInsertComputed(schema, () => ({ check: REJECTS_ALL.check }))
   }
 
   #build(schema: ExactJsonObject, place: SchemaPlace): Check {
@@ -164,8 +163,7 @@ class SchemaCompiler {
     if (typeof value !== 'object' || dependsOnContext || ++this.#refsFollowed <= UNREMEMBERED_REFS_MAX) {
       return target.check(value, evaluated)
     }
-    const verdicts = getOrInsert(
-      (this.#verdicts ??= new Map()),
+    const verdicts = (this.#verdicts ??= new Map()).getOrInsertComputed(
       target,
       () => new Map<unknown, Violation | undefined>(),
     )

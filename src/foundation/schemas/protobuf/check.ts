@@ -12,7 +12,6 @@ import {
 } from '@bufbuild/protobuf'
 import { isReflectMessage, reflect, type ReflectMessage } from '@bufbuild/protobuf/reflect'
 import { FeatureSet_FieldPresence } from '@bufbuild/protobuf/wkt'
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { InvalidRecordError, type RecordProblem, recordProblem } from '../records/codec.ts'
 import { isUtf8Range, NOT_UTF8 } from '../records/utf8.ts'
 import { ProtoCursor, WIRE } from './cursor.ts'
@@ -119,7 +118,7 @@ export class ProtobufChecker {
   }
 
   #rulesOf(type: DescMessage): MessageRules {
-    return getOrInsert(this.#rules, type, () => {
+    return this.#rules.getOrInsertComputed(type, () => {
       const fields = new Map<number, FieldRule>()
       let required = 0
       let count = 0

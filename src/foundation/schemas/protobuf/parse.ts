@@ -3,7 +3,6 @@
 
 import { create } from '@bufbuild/protobuf'
 import * as pb from '@bufbuild/protobuf/wkt'
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { quoteExcerpt } from '../errors.ts'
 import { defaultJsonName, ENUM_NUMBER_MAX, FIELD_NUMBER_MAX, mapEntryName, PROTO_SCALARS, ProtoFile } from './file.ts'
 import { parseProtoOption } from './options.ts'
@@ -337,6 +336,6 @@ class ProtoParser {
   }
 
   #option(element: object): void {
-    getOrInsert(this.#file.options, element, () => []).push(parseProtoOption(this.#tokens))
+    this.#file.options.getOrInsertComputed(element, () => []).push(parseProtoOption(this.#tokens))
   }
 }

@@ -1,7 +1,6 @@
 // Decodes the keys and values of many records: finds their schemas, caches them, and sends each schema's payloads to
 // the worker thread in batches.
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import type { Clock } from '#foundation/env/env.ts'
 import { schemaTextLength } from '../worker.ts'
 import type { RecordCodecs } from './codecs.ts'
@@ -127,7 +126,7 @@ export class RecordDecoder<Schema extends RecordSchema = RecordSchema> {
         if (payload === null || (frame ?? this.#unframed.get(`${topic}-${part}`)) === undefined) continue
         const schemaId = frame?.schemaId
         const name = `${part} ${schemaId === undefined ? '' : schemaIdText(schemaId)}`
-        const group = getOrInsert(groups, name, () => ({ schemaId, part, indexes: [], payloads: [] }))
+        const group = groups.getOrInsertComputed(name, () => ({ schemaId, part, indexes: [], payloads: [] }))
         group.indexes.push(index)
         group.payloads.push(payload)
       }

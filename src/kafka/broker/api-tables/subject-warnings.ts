@@ -1,7 +1,6 @@
 // Finds the topics whose `chronik.value.schema.subject` has no JSON Schema, so that all their plain JSON is invalid.
 // Such a config is not refused, because a subject may be registered after its topic is created.
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { PLAIN_JSON_SUBJECT_CONFIG } from '#foundation/base/config/broker/schema-registry-configs.ts'
 import { type PayloadScope, payloadRulesOf } from '#foundation/base/features/payload-rules.ts'
 import { raceTimeout } from '#foundation/env/retry.ts'
@@ -31,7 +30,7 @@ export async function subjectWarningsOf(
     ]
     if (!asked.has(key) && asked.size === SUBJECTS_MAX)
       return unchecked(`a report checks only ${SUBJECTS_MAX} subjects; describe this topic alone`)
-    const problem = await getOrInsert(asked, key, () =>
+    const problem = await asked.getOrInsertComputed(key, () =>
       raceTimeout(env.timers, registry.plainJsonProblem(scope, waitMs), waitMs),
     )
     if (problem === null) return []

@@ -1,6 +1,5 @@
 // DescribeAcls: returns the ACL bindings that match a filter.
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '#foundation/protocol/message.ts'
 import type { describeAcls } from '#foundation/protocol/messages/describe-acls.ts'
@@ -42,7 +41,7 @@ function byResource(rules: Iterable<AclBinding>): Resource[] {
   for (const rule of rules) {
     const { resourceType, resourceName, patternType, principal, host, operation } = rule
     const key = `${resourceType} ${patternType} ${resourceName}`
-    const resource = getOrInsert(resources, key, () => ({ resourceType, resourceName, patternType, acls: [] }))
+    const resource = resources.getOrInsertComputed(key, () => ({ resourceType, resourceName, patternType, acls: [] }))
     resource.acls.push({ principal, host, operation, permissionType: rule.permission })
   }
   return [...resources.values()]

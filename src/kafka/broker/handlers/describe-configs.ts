@@ -9,7 +9,6 @@ import {
   ConfigSource,
   type DescribedConfig,
 } from '#foundation/base/config/resolve.ts'
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { topicNameProblem } from '#foundation/base/topic-names.ts'
 import { ResourceType } from '#kafka/controller/commands.ts'
 import { ErrorCode, errorMessage } from '#foundation/protocol/error-codes.ts'
@@ -77,7 +76,7 @@ export class DescribeConfigsHandler extends BrokerHandler<Request, Response> {
         const configs =
           keys !== null && keys.length > 0
             ? describe(keys)
-            : getOrInsert(descriptions, JSON.stringify([resourceType, ...found.overrides]), describe)
+            : descriptions.getOrInsertComputed(JSON.stringify([resourceType, ...found.overrides]), () => describe())
         const result = { errorCode: ErrorCode.NONE, errorMessage: null, resourceType, resourceName, configs }
         if (!request.includeWebhooks || resourceType !== ResourceType.topic) return result
         const { topics, webhooks } = this.services.controller.image

@@ -1,6 +1,5 @@
 // DescribeLogDirs: the size of each partition on this node (KIP-113), and the disk's total and usable space (KIP-827).
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { DiskError, type Disk } from '#foundation/env/disk.ts'
 import type { Partition } from '#kafka/partition/partition.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
@@ -51,13 +50,15 @@ export class DescribeLogDirsHandler extends BrokerHandler<Request, Response> {
     const { tiers } = this.services.controller.image
     for (const { topic, index, log } of this.#requestedPartitions(request)) {
       const tier = tiers.get(log.id)
-      getOrInsert(topics, topic, () => []).push({
-        partitionIndex: index,
-        partitionSize: log.bytes,
-        offsetLag: Math.max(0, log.highWatermark - log.logEnd.offset),
-        isFutureKey: false,
-        ...(tier === undefined ? {} : { tier: { start: tier.start, end: tier.end.offset, bytes: tier.bytes } }),
-      })
+      topics
+        .getOrInsertComputed(topic, () => [])
+        .push({
+          partitionIndex: index,
+          partitionSize: log.bytes,
+          offsetLag: Math.max(0, log.highWatermark - log.logEnd.offset),
+          isFutureKey: false,
+          ...(tier === undefined ? {} : { tier: { start: tier.start, end: tier.end.offset, bytes: tier.bytes } }),
+        })
     }
     return [...topics].map(([name, described]) => ({ name, partitions: described }))
   }

@@ -2,7 +2,6 @@
 // partitions send the same request every few seconds, which would flood the audit log. So a commit is not audited if it
 // continues a run of commits on one connection and only advances offsets that the run has already committed.
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import type { Clock } from '#foundation/env/env.ts'
 import { truncateForAudit } from '#foundation/security/audit.ts'
 import type { RequestContext } from '../handler.ts'
@@ -43,7 +42,7 @@ export class NonMemberCommitTracker {
     groupId: string,
     offsets: ReadonlyMap<string, number>,
   ): 'audited' | 'last' | 'routine' {
-    const connection = getOrInsert(this.#connections, onConnectionClosed, () => this.#nextConnection++)
+    const connection = this.#connections.getOrInsertComputed(onConnectionClosed, () => this.#nextConnection++)
     const key = `${connection} ${truncateForAudit(groupId)}`
     const nowMs = this.#clock.monotonicMs()
     const known = this.#take(key)

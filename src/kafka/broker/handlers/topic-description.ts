@@ -1,6 +1,5 @@
 // Describes a topic's partitions for Metadata and DescribeTopicPartitions.
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import type { TopicImage } from '#kafka/controller/metadata/metadata-image.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import type { ClusterView } from '../cluster-view.ts'
@@ -54,6 +53,7 @@ export function describePartitions(
 ): PartitionDescription[] {
   const known = new Map<number, boolean>()
   const check = (nodeId: number): boolean => cluster.node(nodeId, on.listener) !== undefined
-  const isReachable = (nodeId: number): boolean => known.get(nodeId) ?? getOrInsert(known, nodeId, () => check(nodeId))
+  const isReachable = (nodeId: number): boolean =>
+    known.get(nodeId) ?? known.getOrInsertComputed(nodeId, () => check(nodeId))
   return topic.partitions.map((_, index) => describePartition(cluster, on, topic, index, isReachable))
 }

@@ -2,7 +2,6 @@
 // After a leader change, librdkafka sends a request for each affected partition. Describing thousands of partitions for
 // each would stall the node until its peers take it for dead, which changes more leaders.
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import type { TopicImage } from '#kafka/controller/metadata/metadata-image.ts'
 import type { Services } from '../services.ts'
 import { describePartitions, type DescribePartitionOptions, type PartitionDescription } from './topic-description.ts'
@@ -23,8 +22,8 @@ export class WideTopicDescriptions {
     if (topic.partitions.length < WIDE_TOPIC_PARTITIONS) return describePartitions(cluster, on, topic)
     if (this.#described.size === 0) env.timers.soon(() => this.#described.clear())
     if (this.#epochsVersion !== cluster.epochs.version) this.#described.clear()
-    const byOptions = getOrInsert(this.#described, topic, () => new Map())
-    const described = getOrInsert(byOptions, `${on.unreachable} ${on.listener}`, () =>
+    const byOptions = this.#described.getOrInsertComputed(topic, () => new Map())
+    const described = byOptions.getOrInsertComputed(`${on.unreachable} ${on.listener}`, () =>
       describePartitions(cluster, on, topic),
     )
     this.#epochsVersion = cluster.epochs.version

@@ -2,7 +2,6 @@
 // may read different groups and user names from one OAuth token, and a delegation token has no groups. This file finds
 // the groups that a credential does not show, and stores a token's groups in the cluster metadata.
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import type { BrokerConfigs } from '#foundation/base/config/broker/broker-configs.ts'
 import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { activeFeatureLevelOf } from '#kafka/controller/metadata/metadata-image.ts'
@@ -104,7 +103,7 @@ export class ProviderGroups {
     // No ACL can allow a longer name, so `hasUnknownGroups` is enough for it.
     if (user.length > ACL_NAME_LENGTH_MAX || !changesSeenGroups(deniedGroups.get(user), seen)) return
     const key = JSON.stringify([user, groups])
-    const stored = getOrInsert(this.#storing, key, () =>
+    const stored = this.#storing.getOrInsertComputed(key, () =>
       this.#store(user, seen).finally(() => this.#storing.delete(key)),
     )
     await raceTimeout(this.#env.timers, stored, REMEMBER_WAIT_MS_MAX)

@@ -2,7 +2,6 @@
 // of the throttled clients.
 
 import { shortenClientText } from '#kafka/groups/rebalance-log.ts'
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { Counter, type Metrics } from '#foundation/base/metrics/registry.ts'
 import type { Env } from '#foundation/env/env.ts'
 import { QuietLog } from '#foundation/env/quiet-log.ts'
@@ -76,7 +75,7 @@ export class ThrottleMetrics {
     const known = this.#byQuota.get(JSON.stringify(own))
     if (known !== undefined) return known.ms
     const key = JSON.stringify(otherwise)
-    const counted = getOrInsert(this.#byQuota, key, () => ({ labels: otherwise, ms: new Counter() }))
+    const counted = this.#byQuota.getOrInsertComputed(key, () => ({ labels: otherwise, ms: new Counter() }))
     return counted.ms
   }
 

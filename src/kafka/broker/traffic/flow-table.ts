@@ -7,7 +7,6 @@
 // rates are counted separately, and are never too high. Rates cover a sliding window of ten seconds, which is divided
 // into slots (`rate-counter.ts`).
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { RATE_WINDOW_SECONDS, RateCounter } from '#foundation/base/metrics/rate-counter.ts'
 import type { Clock } from '#foundation/env/env.ts'
 import type { Requester } from '#foundation/security/acls/authorizer.ts'
@@ -101,9 +100,9 @@ export class FlowTable {
   }
 
   #insert(flow: Flow): void {
-    const ofType = getOrInsert(this.#index, flow.principal.type, () => new Map())
-    const ofUser = getOrInsert(ofType, flow.principal.name, () => new Map())
-    getOrInsert(ofUser, flow.topic, () => new Map()).set(flow.clientId, flow)
+    const ofType = this.#index.getOrInsertComputed(flow.principal.type, () => new Map())
+    const ofUser = ofType.getOrInsertComputed(flow.principal.name, () => new Map())
+    ofUser.getOrInsertComputed(flow.topic, () => new Map()).set(flow.clientId, flow)
     this.#flows.push(flow)
     this.#usedBytes += memoryOf(flow)
   }

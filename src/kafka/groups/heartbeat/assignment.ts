@@ -1,7 +1,5 @@
 // Sets of partitions, in the shape that records and messages share.
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
-
 interface TopicPartitions {
   readonly topicId: string
   readonly partitions: readonly number[]
@@ -22,7 +20,7 @@ export function partitionCountOf(assignment: Assignment): number {
 export function buildAssignmentLookup(assignment: Assignment): (topicId: string, partition: number) => boolean {
   const topics = new Map<string, Set<number>>()
   for (const { topicId, partitions } of assignment) {
-    const known = getOrInsert(topics, topicId, () => new Set())
+    const known = topics.getOrInsertComputed(topicId, () => new Set())
     for (const partition of partitions) known.add(partition)
   }
   return (topicId, partition) => topics.get(topicId)?.has(partition) === true

@@ -4,7 +4,6 @@
 // or close a share session.
 
 import { assert } from '#foundation/base/assert.ts'
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import type { Assignment } from '../heartbeat/assignment.ts'
 import type { NamedTopicPartitions } from './state-partitions.ts'
 
@@ -58,7 +57,7 @@ function poolsOf(members: readonly AssignableShareMember[], topics: readonly Nam
     const indexes = subscribers.get(topic.topicName) ?? []
     if (indexes.length === 0 || topic.partitions.length === 0) continue
     const key = indexes.join()
-    getOrInsert(pools, key, () => ({ members: indexes.map((i) => members[i]!), topics: [] })).topics.push(topic)
+    pools.getOrInsertComputed(key, () => ({ members: indexes.map((i) => members[i]!), topics: [] })).topics.push(topic)
   }
   return pools.values()
 }

@@ -5,7 +5,6 @@
 // topics from a Kafka cluster. Some counts also depend on the order in which the subtopologies are visited. Kafka's
 // coordinator and its classic assignor each have their own order, so existing topics may have the count of any order.
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { StreamsStatusCode } from '#foundation/protocol/messages/streams-group-heartbeat.ts'
 import { inputsOf, type InternalTopic, type Subtopology } from './topology.ts'
 
@@ -120,7 +119,7 @@ function writersOf(
     for (const topic of sourceTopics) writer.count = Math.max(writer.count, existingCountOf(topic) ?? 0)
     for (const { name } of repartitionSourceTopics) {
       writer.count = Math.max(writer.count, stated.get(name) ?? 0)
-      getOrInsert(readers, name, () => []).push(writer)
+      readers.getOrInsertComputed(name, () => []).push(writer)
     }
     writers.add(writer)
   }
@@ -178,7 +177,9 @@ function adoptExistingCounts(
     for (const { name } of repartitionSourceTopics) {
       const count = existingCountOf(name) ?? ofState
       if (count === undefined || count === counts.get(name)) continue
-      const topics = getOrInsert(topicsByCount, count, () => topicsThatCanGet(count, subtopologies, existingCountOf))
+      const topics = topicsByCount.getOrInsertComputed(count, () =>
+        topicsThatCanGet(count, subtopologies, existingCountOf),
+      )
       if (topics.has(name)) counts.set(name, count)
     }
   }

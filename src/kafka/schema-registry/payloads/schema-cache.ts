@@ -1,7 +1,6 @@
 // A node's cache of the schemas that payloads are checked with. An answer that accepts is reused for a while. One that
 // refuses is never cached, so a schema may be used as soon as its registration has returned, through any node.
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import type { PayloadScope } from '#foundation/base/features/payload-rules.ts'
 import type { Timer } from '#foundation/env/env.ts'
 import { NO_ID, type SchemaBinding, type SchemaRef } from './jobs.ts'
@@ -112,7 +111,7 @@ export class PayloadSchemaCache {
     const binding = found.problem === null ? { keys: [...schemas.keys()] } : { problem: found.problem }
     const answer = { binding, schemas, fingerprints, lookup, askedMs }
     const scopeKey = JSON.stringify(scope)
-    if (found.problem === null) getOrInsert(this.#answers, scopeKey, () => new Map()).set(ref, answer)
+    if (found.problem === null) this.#answers.getOrInsertComputed(scopeKey, () => new Map()).set(ref, answer)
     else this.#answers.get(scopeKey)?.delete(ref)
     this.#sweepLater()
     return answer

@@ -2,7 +2,6 @@
 // 0225). Every topic begins on the *fast* thread, where topics take turns and a job gets little CPU time. A topic whose
 // job exceeds it moves to the *slow* thread for a while. Only there can a batch exhaust its limit, and only on its own.
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import type { Env } from '#foundation/env/env.ts'
 import { type QueuedOutcome, type WorkerEnv, WorkerQueue } from '#foundation/env/worker-queue.ts'
 import type { SchemaWithReferences } from '#foundation/schemas/schema.ts'
@@ -104,7 +103,7 @@ export class PayloadThreads {
 
   #enqueue(lane: Lane, check: Queued): void {
     if (lane === this.#slow) check.onSlow()
-    const waiting = getOrInsert(lane.waiting, check.topic, () => [])
+    const waiting = lane.waiting.getOrInsertComputed(check.topic, () => [])
     waiting.push(check)
     void check.abandoned?.then(() => {
       const at = waiting.indexOf(check)

@@ -3,7 +3,6 @@
 
 import { assert, unreachable } from '#foundation/base/assert.ts'
 import { binarySearchBoundary } from '#foundation/base/collections/binary-search.ts'
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import type { RegistryConfig, RegistryMode, SchemaReference, SubjectVersion } from '../model.ts'
 import { contextOfSubject, GLOBAL_SCOPE, joinSubject, qualifySubject } from '../subjects.ts'
 import type { MinimumSchemaIds, RegistryRecord } from './records.ts'
@@ -166,7 +165,7 @@ export class RegistryTable {
   }
 
   #noteId(context: string, id: number): ContextIds {
-    const ids = getOrInsert(this.#ids, context, () => ({ versions: new Map(), retired: new Map(), highest: 0 }))
+    const ids = this.#ids.getOrInsertComputed(context, () => ({ versions: new Map(), retired: new Map(), highest: 0 }))
     ids.highest = Math.max(ids.highest, id)
     return ids
   }

@@ -1,7 +1,6 @@
 // The share partitions loaded on this node, which leads their topic partitions. Each stays in memory while a session
 // uses it, a record is locked, or its dead letters are pending.
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import {
   SHARE_NOT_LEADER,
   SHARE_SUCCESS,
@@ -41,7 +40,7 @@ export class SharePartitions {
     if (leaderEpoch === undefined || this.#isClosed) return undefined
     const key = sharePartitionKey(id)
     this.#closeIfDeposed(key)
-    return getOrInsert(this.#all, key, () => new SharePartition(id, source, leaderEpoch, this.#context))
+    return this.#all.getOrInsertComputed(key, () => new SharePartition(id, source, leaderEpoch, this.#context))
   }
 
   /** Loads the share partition, so that it writes its pending dead letters even if no consumer fetches from it. */

@@ -13,7 +13,6 @@
 
 import { assert } from '#foundation/base/assert.ts'
 import type { NodeId } from '#foundation/base/brand.ts'
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import type { Env, Timer } from '#foundation/env/env.ts'
 import type { SharePartition } from '../delivery/share-partition.ts'
 import type { ShareCluster } from '../ports.ts'
@@ -191,7 +190,7 @@ export class LastAttemptIsolation {
     const key = sessionKey(request)
     const own = this.#reservations.get(key)
     if (own !== undefined && (own.phase === 'delivered' || cluster.nodeId < from)) return false
-    const leases = getOrInsert(this.#pauses, key, () => new Map<NodeId, Timer>())
+    const leases = this.#pauses.getOrInsertComputed(key, () => new Map<NodeId, Timer>())
     leases.get(from)?.cancel()
     leases.set(
       from,

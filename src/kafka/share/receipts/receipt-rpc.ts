@@ -6,7 +6,6 @@
 
 import type { NodeId } from '#foundation/base/brand.ts'
 import { FeatureLevel } from '#foundation/base/format-level.ts'
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { Limiter } from '#foundation/env/limiter.ts'
 import { defineRpc, type RpcDefinition, type RpcRequestOf, type RpcResponseOf } from '#log/peers/define-rpc.ts'
 import { emptyBody, structBody } from '#log/peers/rpc-bodies.ts'
@@ -189,8 +188,10 @@ export class ReceiptRpc {
   ): Promise<Response | undefined> {
     const { calls, nodeId } = this.#cluster
     if (node === nodeId || calls === undefined) return serveHere()
-    return getOrInsert(this.#limiters, node, () => new Limiter(CALLS_PER_NODE_MAX)).within(async () =>
-      this.isSupportedBy(node) === true ? rpc.tryCall(calls, node, request, timeoutMs) : undefined,
-    )
+    return this.#limiters
+      .getOrInsertComputed(node, () => new Limiter(CALLS_PER_NODE_MAX))
+      .within(async () =>
+        this.isSupportedBy(node) === true ? rpc.tryCall(calls, node, request, timeoutMs) : undefined,
+      )
   }
 }

@@ -1,8 +1,6 @@
 // An index of the read cache of tiered storage. It finds an object's cached parts by position. Parts can start and end
 // anywhere, and may overlap.
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
-
 /** A byte range of an object whose size is known. */
 export interface ObjectPart {
   readonly name: string
@@ -24,7 +22,7 @@ export class PartIndex {
   }
 
   add(part: ObjectPart): void {
-    const parts = getOrInsert(this.#parts, part.name, () => [])
+    const parts = this.#parts.getOrInsertComputed(part.name, () => [])
     if (parts.some(({ from, to }) => from === part.from && to === part.to)) return
     parts.push(part)
     if (--this.#addsUntilSweep === 0) this.#sweep()

@@ -3,7 +3,6 @@
 // of in-flight frames is reached.
 
 import type { NodeId } from '#foundation/base/brand.ts'
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { CallError, type RpcTransport } from '#log/peers/rpc.ts'
 import type { Env, Timer } from '#foundation/env/env.ts'
 import type { BatchedRpcSpec } from './messages.ts'
@@ -73,7 +72,7 @@ export class BatchedRpcs {
     }
     return (to, item) =>
       new Promise((resolve) => {
-        const outbox = getOrInsert(outboxes, to, () => ({ queued: [], inFlight: 0, isScheduled: false }))
+        const outbox = outboxes.getOrInsertComputed(to, () => ({ queued: [], inFlight: 0, isScheduled: false }))
         outbox.queued.push({ item, resolve })
         if (outbox.isScheduled) return
         outbox.isScheduled = true

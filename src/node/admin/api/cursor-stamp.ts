@@ -4,7 +4,6 @@
 
 import { type HistoryEra, HISTORY_ERAS_MAX, LogHistory } from '#clients/client/consumer/log-history.ts'
 import { asLeaderEpoch } from '#foundation/base/brand.ts'
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { crc32c } from '#foundation/base/crc32c.ts'
 import { epochEraOf } from '#foundation/base/era.ts'
 import { offsetsText, parseOffsets } from './record-pages.ts'
@@ -132,7 +131,7 @@ function historyBits(histories: readonly LogHistory[]): string {
     const bits = eras.map(({ firstEpoch, lastEpoch, startOffset = -1 }) =>
       firstEpoch === 0 ? numberBits(0) : [firstEpoch, lastEpoch - firstEpoch, startOffset + 1].map(numberBits).join(''),
     )
-    return getOrInsert(distinct, numberBits(eras.length) + bits.join(''), () => distinct.size)
+    return distinct.getOrInsertComputed(numberBits(eras.length) + bits.join(''), () => distinct.size)
   })
   const width = widthOf(distinct.size - 1)
   return `1${numberBits(distinct.size)}${[...distinct.keys()].join('')}${indexes.map((i) => bitsOf(i, width)).join('')}`

@@ -2,7 +2,6 @@
 // counts.
 
 import { describeOrderBlock } from '#foundation/base/features/order-terms.ts'
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { partitionsWithoutCommit, emptyShareProgress } from '#clients/client/admin/groups.ts'
 import type { Coordinator } from '#clients/client/coordinator.ts'
 import type { DescribedGroup } from '#clients/client/admin/group-descriptions.ts'
@@ -35,7 +34,7 @@ export async function offsetRowsOf(
   const byTopic = new Map<string, Record<number, OffsetRow>>()
   // `Turns` yields to the event loop now and then, because a group may have thousands of partitions.
   for await (const row of new Turns(context.timers).each(rows)) {
-    const ofTopic = getOrInsert(byTopic, row.topic, () => ({}))
+    const ofTopic = byTopic.getOrInsertComputed(row.topic, () => ({}))
     ofTopic[row.partition] = row
   }
   const topics = [...byTopic].toSorted(([a], [b]) => compareByCodeUnit(a, b))

@@ -1,7 +1,6 @@
 // Turns the key and value of a produce request into bytes: as given, in a primitive format, or with a schema of the
 // registry.
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { PLAIN_JSON_SUBJECT_CONFIG } from '#foundation/base/config/broker/schema-registry-configs.ts'
 import { encodePrimitive } from '#foundation/base/text/primitive-formats.ts'
 import { tryDecodeUtf8 } from '#foundation/base/try-parse.ts'
@@ -126,7 +125,9 @@ export class RecordEncoder {
     }
     const loaded = await registry.load()
     const version = this.#encoding[`${part}Version`]
-    const schema = await getOrInsert(this.#schemas, part, () => schemaOfSubject(loaded, requester, subject, version))
+    const schema = await this.#schemas.getOrInsertComputed(part, () =>
+      schemaOfSubject(loaded, requester, subject, version),
+    )
     if (message !== undefined && schema.type !== 'PROTOBUF') {
       throw bad(`${part}Message is for Protobuf, but the type of ${subject} is ${schema.type}`)
     }

@@ -1,6 +1,5 @@
 // Routes a request to its operation, authorizes and validates it, and turns the handler's result into a response.
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import type { Logger } from '#foundation/env/env.ts'
 import type { HttpRequest, HttpResponse } from '#foundation/env/http.ts'
 import { ALLOWS_ALL } from '#foundation/security/acls/authorizer.ts'
@@ -87,7 +86,7 @@ function routesOf(): readonly Route[] {
   const paths = new Map<string, Map<Method, Served>>()
   for (const name of Object.keys(operations) as OperationName[]) {
     const operation: Operation = operations[name]
-    const byMethod = getOrInsert(paths, operation.path, () => new Map<Method, Served>())
+    const byMethod = paths.getOrInsertComputed(operation.path, () => new Map<Method, Served>())
     byMethod.set(operation.method, { operation, handle: handlers[name], failureOf: partialFailures[name] })
   }
   return [...paths].map(([path, byMethod]) => ({ segments: path.split('/'), byMethod }))

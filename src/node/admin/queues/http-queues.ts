@@ -8,7 +8,6 @@
 import type { NodeId } from '#foundation/base/brand.ts'
 import { scheduleTargetOf } from '#foundation/base/config/topic/schedule-configs.ts'
 import { FeatureLevel } from '#foundation/base/format-level.ts'
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import type { MemoryBudget } from '#foundation/base/memory-budget.ts'
 import type { Cluster, ConnectionPoolKey } from '#clients/client/cluster.ts'
 import { isRequestFailure } from '#clients/client/share/share-session.ts'
@@ -81,7 +80,7 @@ export class HttpQueues {
     const services: ReceiveServices = {
       ...this.#options,
       lane: this.#lane,
-      readsAt: (leader) => getOrInsert(this.#reads, leader, () => new Limiter(READS_PER_LEADER_MAX)),
+      readsAt: (leader) => this.#reads.getOrInsertComputed(leader, () => new Limiter(READS_PER_LEADER_MAX)),
       reserve: (bytes) => {
         if (signal.aborted || !this.#hasMemoryFor(bytes, heldBytes)) return false
         heldBytes += bytes
@@ -160,7 +159,7 @@ export class HttpQueues {
   }
 
   #membership(queue: NamedQueue): QueueMembership {
-    return getOrInsert(this.#memberships, keyOf(queue), () => {
+    return this.#memberships.getOrInsertComputed(keyOf(queue), () => {
       if (this.#memberships.size >= MEMBERSHIPS_MAX) {
         const idle = [...this.#memberships.values()].filter(({ users }) => users === 0)
         this.#leave(idle.reduce((oldest, membership) => (membership.untilMs < oldest.untilMs ? membership : oldest)))

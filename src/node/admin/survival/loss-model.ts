@@ -12,7 +12,6 @@ import {
   spareVoters,
 } from '#foundation/base/availability.ts'
 import type { LogId } from '#foundation/base/brand.ts'
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { parseReplicaFault, type ReplicaFault } from '#foundation/base/features/replica-faults.ts'
 import type { UncountedReplicas } from '#foundation/base/features/survival-text.ts'
 import { logIdOf, METADATA_LOG_ID } from '#kafka/controller/metadata/metadata-image.ts'
@@ -107,7 +106,7 @@ export class LossModel {
       this.#states.set(nodeId, indexReport(report))
       const unreached = report.unreachable.filter((peer) => this.#up.has(peer))
       if (unreached.length > 0) this.#unreached.set(nodeId, new Set(unreached))
-      for (const { log, sets } of report.voters) getOrInsert(this.#reportedSets, log, () => []).push(...sets)
+      for (const { log, sets } of report.voters) this.#reportedSets.getOrInsertComputed(log, () => []).push(...sets)
     }
     const { sets, inSync } = admin.metadataQuorum()
     const { leader } = controller
@@ -178,7 +177,7 @@ export class LossModel {
       if (found.length === 0) continue
       faults = (faults ?? new Map<number, readonly ReplicaFault[]>()).set(voter, found)
       if (!this.#up.has(voter)) continue
-      const counts = getOrInsert(this.#uncounted, voter, () => new Map<ReplicaFault, number>())
+      const counts = this.#uncounted.getOrInsertComputed(voter, () => new Map<ReplicaFault, number>())
       counts.set(found[0]!, (counts.get(found[0]!) ?? 0) + 1)
     }
     const followers = leader === null ? undefined : this.#states.get(leader)?.followers

@@ -3,7 +3,6 @@
 // failures the cluster survives.
 
 import type { LogId, NodeId } from '#foundation/base/brand.ts'
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import type { ReplicaFault } from '#foundation/base/features/replica-faults.ts'
 import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { comparePositions } from '#foundation/base/position.ts'
@@ -90,7 +89,7 @@ class ReportBuilder {
 
   add(group: RaftGroup): void {
     const fault = faultOf(group)
-    if (fault !== undefined) getOrInsert(this.#replicas, fault, () => []).push(group.id)
+    if (fault !== undefined) this.#replicas.getOrInsertComputed(fault, () => []).push(group.id)
     if (group.raft.role === 'leader') this.#addFollowers(group)
     if (this.#isAheadOfMetadata(group)) this.#voters.push({ log: group.id, sets: group.voterSet.sets })
   }
@@ -120,7 +119,11 @@ class ReportBuilder {
       // A leader knows the commit position only once it has committed an entry of its own epoch (law R9).
       const lacksCommit = !raft.established || durableEnd === undefined || durableEnd < raft.commit.offset
       if (!isLagging && !lacksCommit) continue
-      const lists = getOrInsert(this.#followers, voter, () => ({ lagging: [], unconfirmed: [], lacksCommit: [] }))
+      const lists = this.#followers.getOrInsertComputed(voter, () => ({
+        lagging: [],
+        unconfirmed: [],
+        lacksCommit: [],
+      }))
       if (isLagging) lists[isr.inSync(id, [voter]).length > 0 ? 'unconfirmed' : 'lagging'].push(id)
       if (lacksCommit) lists.lacksCommit.push(id)
     }

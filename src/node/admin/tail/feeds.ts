@@ -1,7 +1,6 @@
 // The reads of all tails of a node. However many tails follow a partition, the node fetches its new records once.
 
 import type { ConnectionPoolKey } from '#clients/client/cluster.ts'
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { Condition } from '#foundation/env/condition.ts'
 import type { Clock } from '#foundation/env/env.ts'
 import type { ApiContext } from '../api/context.ts'
@@ -27,7 +26,7 @@ export class TopicFeeds {
   }
 
   feedOf(partition: number, leaderEpoch: number): PartitionFeed {
-    const feed = getOrInsert(this.feeds, partition * EPOCHS + leaderEpoch, () => {
+    const feed = this.feeds.getOrInsertComputed(partition * EPOCHS + leaderEpoch, () => {
       const { topic, isolation } = this.#source
       return new PartitionFeed({ topic, topicId: this.#topicId, partition, leaderEpoch }, isolation, this.changed)
     })
@@ -58,7 +57,10 @@ export class Feeds {
 
   /** Do not keep the result across a wait, because unused feeds are dropped. */
   of(source: TailSource, topicId: string): TopicFeeds {
-    const topic = getOrInsert(this.#topics, `${topicId} ${source.isolation}`, () => new TopicFeeds(source, topicId))
+    const topic = this.#topics.getOrInsertComputed(
+      `${topicId} ${source.isolation}`,
+      () => new TopicFeeds(source, topicId),
+    )
     topic.usedMs = this.#clock.monotonicMs()
     return topic
   }
@@ -114,7 +116,7 @@ export class Feeds {
 
   #follow(key: string, parts: FetcherParts, feed: PartitionFeed, offset: number): void {
     if (feed.live !== undefined) return
-    const polls = getOrInsert(this.#polls, key, () => new Set<LiveFetcher>())
+    const polls = this.#polls.getOrInsertComputed(key, () => new Set<LiveFetcher>())
     for (const poll of polls) if (poll.add(feed, offset)) return
     const poll = new LiveFetcher(parts)
     poll.add(feed, offset)

@@ -4,7 +4,6 @@
 // A row's *weight* is its bytes or its records, whichever the caller sorts by. `visitInTurns` yields to the event loop
 // between rows.
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { groupByMachine, type NodeOnMachine } from '#foundation/base/features/machine-text.ts'
 import { RATE_WINDOW_SECONDS, type TrafficAmount } from '#foundation/base/metrics/rate-counter.ts'
 import type { PassEnv } from '#foundation/env/turns.ts'
@@ -59,19 +58,22 @@ export class TrafficRanking {
 
   async add(env: PassEnv, nodeId: number, report: TrafficReport): Promise<void> {
     const { topics, partitions, producers, consumers } = report
-    const ofNode = getOrInsert(this.#byNode, nodeId, () => ({ ...NO_TRAFFIC }))
+    const ofNode = this.#byNode.getOrInsertComputed(nodeId, () => ({ ...NO_TRAFFIC }))
     this.#omittedPartitionMax = Math.max(this.#omittedPartitionMax, partitions.omittedMax)
     this.#hasAllTopicsAndClients &&= topics.omittedMax === 0 && producers.isComplete && consumers.isComplete
     await visitInTurns(env, topics.rows, (row) => {
       if (!this.#shows(row.topic)) return
-      const sum = getOrInsert(this.#topics, row.topic, () => ({ ...row, ...NO_TRAFFIC }))
+      const sum = this.#topics.getOrInsertComputed(row.topic, () => ({ ...row, ...NO_TRAFFIC }))
       addTraffic(sum, row)
       addTraffic(ofNode, row)
       addTraffic(this.#total, row)
     })
     await visitInTurns(env, partitions.rows, (row) => {
       if (!this.#shows(row.topic)) return
-      const sum = getOrInsert(this.#partitions, `${row.topic} ${row.partition}`, () => ({ ...row, ...NO_TRAFFIC }))
+      const sum = this.#partitions.getOrInsertComputed(`${row.topic} ${row.partition}`, () => ({
+        ...row,
+        ...NO_TRAFFIC,
+      }))
       addTraffic(sum, row)
     })
     await visitInTurns(env, producers.rows, (flow) => this.#addFlow(this.#producers, flow))
@@ -114,14 +116,20 @@ export class TrafficRanking {
   }
 
   #shows(topic: string): boolean {
-    return getOrInsert(this.#isTopicShown, topic, () => this.#request.showsTopic(topic))
+    return this.#isTopicShown.getOrInsertComputed(topic, () => this.#request.showsTopic(topic))
   }
 
   #addFlow(clients: Map<string, ClientSum>, flow: FlowRow): void {
     const { clientId, user, topic } = flow
     if (!this.#shows(topic) || !this.#request.showsUser(user)) return
     const key = JSON.stringify([clientId, user])
-    const sum = getOrInsert(clients, key, () => ({ clientId, user, bytes: 0, records: 0, weightByTopic: new Map() }))
+    const sum = clients.getOrInsertComputed(key, () => ({
+      clientId,
+      user,
+      bytes: 0,
+      records: 0,
+      weightByTopic: new Map(),
+    }))
     sum.bytes += flow.bytes
     sum.records += flow.records
     sum.weightByTopic.set(topic, (sum.weightByTopic.get(topic) ?? 0) + flow[this.#request.sort])

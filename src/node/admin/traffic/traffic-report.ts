@@ -1,7 +1,6 @@
 // A node's report of its recent traffic, and the RPC that asks for it. The amounts are sums over the rate window of
 // `rate-counter.ts`.
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { FeatureLevel } from '#foundation/base/format-level.ts'
 import type { RateCounter, TrafficAmount } from '#foundation/base/metrics/rate-counter.ts'
 import { forEachInTurns, type PassEnv } from '#foundation/env/turns.ts'
@@ -74,7 +73,7 @@ export async function reportTraffic(
     if (bytesIn + bytesOut === 0) return
     const row = { topic, partition: index, bytesIn, recordsIn, bytesOut, recordsOut }
     partitions.push(row)
-    const ofTopic = getOrInsert(topics, topic, () => ({ topic, ...NO_TRAFFIC }))
+    const ofTopic = topics.getOrInsertComputed(topic, () => ({ topic, ...NO_TRAFFIC }))
     addTraffic(ofTopic, row)
   })
   return {

@@ -4,7 +4,6 @@
 
 import type { Readiness } from '#node/admin/cluster-admin.ts'
 import type { LogId } from '#foundation/base/brand.ts'
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import type { Clock, Timers } from '#foundation/env/env.ts'
 import { RetryLoop } from '#foundation/env/retry.ts'
 import { filterInTurns, forEachInTurns } from '#foundation/env/turns.ts'
@@ -104,7 +103,7 @@ export class StartupCatchUpTracker {
       return inSync.includes(nodeId)
     }
     const nowMs = env.clock.monotonicMs()
-    const sinceMs = getOrInsert(this.#leaderlessSinceMs, id, () => nowMs)
+    const sinceMs = this.#leaderlessSinceMs.getOrInsertComputed(id, () => nowMs)
     return nowMs - sinceMs >= LEADERLESS_MS_MAX
   }
 }

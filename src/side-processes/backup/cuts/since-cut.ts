@@ -2,7 +2,6 @@
 // missing records, which decide whether the cut is usable. The backup tracks this until it stores the cut, and a
 // restore continues from there to the restored point in time.
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { fetchPositionKey } from '#clients/client/consumer/fetch-session.ts'
 import type { ChunkRecordRange } from '../chunk-index.ts'
 import type { BackupPosition } from '../positions.ts'
@@ -43,7 +42,7 @@ export class SinceCut {
   /** Effects must be added in order. */
   add(effect: PartitionSinceCut): void {
     const key = fetchPositionKey(effect)
-    const first = getOrInsert(this.partitions, key, () => effect)
+    const first = this.partitions.getOrInsertComputed(key, () => effect)
     this.partitions.set(key, {
       ...first,
       hasTransactions: first.hasTransactions || effect.hasTransactions,

@@ -2,7 +2,6 @@
 // warehouse, and the controller then replaces the current file's name by compare-and-swap. So the object store needs no
 // conditional writes. The swap also gives the controller the checkpoint.
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { ICEBERG_METADATA_BYTES_MAX } from '#foundation/base/features/iceberg-table.ts'
 import type { Random } from '#foundation/env/env.ts'
 import { objectBody } from '#foundation/objects/object-body.ts'
@@ -164,7 +163,7 @@ export class BuiltInCatalog implements TableCatalog {
   /** The history is linear, so the snapshot log follows from the snapshots. */
   #print(metadata: IcebergMetadata): string {
     const printed = (metadata.snapshots ?? []).map((snapshot) =>
-      getOrInsert(this.#printed, snapshot, () => ({
+      this.#printed.getOrInsertComputed(snapshot, () => ({
         snapshot: printIcebergJson(snapshot),
         logEntry: `{"snapshot-id":${snapshot['snapshot-id']},"timestamp-ms":${snapshot['timestamp-ms']}}`,
       })),

@@ -3,7 +3,6 @@
 // still exist.
 
 import { tryParseJson } from '#foundation/base/try-parse.ts'
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { objectBody } from '#foundation/objects/object-body.ts'
 import { json } from '#foundation/protocol/json.ts'
 import type { ErasedRow } from '../convert/converter.ts'
@@ -37,7 +36,8 @@ export async function loadErasedOffsets({ context, manifestStore }: IcebergTable
     const lists = tryParseJson(new TextDecoder().decode(await store.get(name)))
     if (stored(lists) !== undefined) throw new IcebergTableError('invalid', `${name} is not a list of erased offsets.`)
     for (const [partition, offsets] of lists as json.Infer<typeof stored>) {
-      for (const offset of offsets) getOrInsert(sets, setName(partition, offset), () => new Set<number>()).add(offset)
+      for (const offset of offsets)
+        sets.getOrInsertComputed(setName(partition, offset), () => new Set<number>()).add(offset)
     }
   }
   return ({ partition, offset }) => sets.get(setName(partition, offset))?.has(offset) === true

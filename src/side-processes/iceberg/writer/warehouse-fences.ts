@@ -1,7 +1,6 @@
 // One fence for each warehouse that an Iceberg writer uses. A fence checks and renews the cluster's lease on the
 // warehouse, which keeps a clone of the cluster from changing the original's tables.
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { changeWarehouseLease, describeIceberg } from '#clients/client/admin/iceberg.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
 import { ObjectFolder } from '#foundation/objects/object-folder.ts'
@@ -20,8 +19,7 @@ export class WarehouseFences {
 
   of(warehouse: Warehouse, clusterId: string): WarehouseFence {
     const cluster = this.#cluster
-    return getOrInsert(
-      this.#fences,
+    return this.#fences.getOrInsertComputed(
       warehouse,
       () =>
         new WarehouseFence({

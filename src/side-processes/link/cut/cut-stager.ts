@@ -3,7 +3,6 @@
 // The staging topic receives the batches of each release before their partition does, so that a failover can finish
 // appending them.
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { LinkPhase } from '#foundation/base/features/topic-link.ts'
 import type { GroupCommittedOffsets } from '#clients/client/admin/all-offsets.ts'
 import type { PartitionCopyState } from '../copy/partition-copy.ts'
@@ -129,7 +128,7 @@ function offsetsByTopic(
   const byTopic = new Map<string, StagedOffset[]>()
   for (const { group, topics } of groups.filter((group) => includesGroup(group.group))) {
     for (const { name, partitions } of topics) {
-      const offsets = getOrInsert(byTopic, name, () => [])
+      const offsets = byTopic.getOrInsertComputed(name, () => [])
       for (const { partition, offset, metadata } of partitions) offsets.push({ group, partition, offset, metadata })
     }
   }

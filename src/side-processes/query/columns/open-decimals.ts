@@ -2,7 +2,6 @@
 // digits or each value has its own scale. As text they would compare wrongly. So a probe decodes just those fields from
 // the records that a query samples, and their digit counts go to the field's shape, which derives the column type.
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { InvalidRecordError } from '#foundation/schemas/records/codec.ts'
 import { ColumnBuffer, type FieldBuffers, MisfitError, type ScanState } from './buffer.ts'
 import { utf8Text } from './json/cursor.ts'
@@ -39,7 +38,8 @@ export class OpenDecimalSample {
     if (!probe) return
     try {
       probe.read(payload, 0)
-      for (const [name, buffer] of probe.buffers) collect(buffer, 1, getOrInsert(this.#seen.fields, name, nothingSeen))
+      for (const [name, buffer] of probe.buffers)
+        collect(buffer, 1, this.#seen.fields.getOrInsertComputed(name, nothingSeen))
     } catch (error) {
       // The scan reports the record.
       if (!(error instanceof InvalidRecordError || error instanceof MisfitError)) throw error
@@ -88,7 +88,7 @@ function collect(buffer: ColumnBuffer, rows: number, seen: Seen): void {
   if ('element' in type) collect(children.at(-1)!, buffer.elementCount, seen)
   else if (type.kind === 'STRUCT') {
     for (const [i, { source }] of type.fields.entries()) {
-      collect(children[i]!, rows, getOrInsert(seen.fields, source, nothingSeen))
+      collect(children[i]!, rows, seen.fields.getOrInsertComputed(source, nothingSeen))
     }
   } else
     for (let row = 0; row < rows; row++) if (buffer.valid[row] === 1) seen.digits.add(utf8Text(buffer.bytesAt(row)))

@@ -2,7 +2,6 @@
 // into a format, which decodes payloads into columns. It comes from the registry, from the user, or from an envelope:
 // Kafka Connect's JSON with `schema` and `payload`.
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { AvroVersions } from '#foundation/schemas/avro/evolution.ts'
 import { InvalidSchemaError, SchemaTooComplexError } from '#foundation/schemas/errors.ts'
 import {
@@ -138,7 +137,7 @@ export class RecordSchemas {
     const { subject = this.#subject } = schema
     return versionsAfter(
       schema,
-      getOrInsert(this.#versions, subject, () => versionsOf(subject)),
+      this.#versions.getOrInsertComputed(subject, () => versionsOf(subject)),
     )
   }
 

@@ -2,7 +2,6 @@
 // An undecodable record becomes a row with `_kafka_error`. A misfit throws.
 
 import { assert } from '#foundation/base/assert.ts'
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { decodePrimitive } from '#foundation/base/text/primitive-formats.ts'
 import type { LogRecord } from '#foundation/records/read.ts'
 import { InvalidRecordError } from '#foundation/schemas/records/codec.ts'
@@ -352,7 +351,7 @@ export class TopicScan {
   #warnOfEncodedField(part: FormattedPart, format: ValueFormat, payload: Uint8Array): void {
     const { rawText, topic, warn } = this.#options
     if (!rawText.isExamined(part)) return
-    const messages = getOrInsert(this.#examined, format, () => new Set())
+    const messages = this.#examined.getOrInsertComputed(format, () => new Set())
     const message = format.messageOf?.(payload)
     if (messages.has(message)) return
     messages.add(message)

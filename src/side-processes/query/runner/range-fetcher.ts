@@ -3,7 +3,6 @@
 // advanced, which holds its committed batches.
 
 import { hostPort } from '#foundation/base/hosts.ts'
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { isTransient, KafkaError, throwIfError } from '#clients/client/client-error.ts'
 import type { ConnectionPoolKey, NodeInfo } from '#clients/client/cluster.ts'
 import { fetchBatches, type FetchedBatches } from '#clients/client/consumer/fetch-request.ts'
@@ -176,7 +175,7 @@ export class RangeFetcher {
     limits: SessionFetchLimits,
   ): Promise<Map<string, FetchedBatches>> {
     const { cluster } = this.#context
-    const fetcher = getOrInsert(this.#rackFetchers, hostPort(at.node), () => new RackFetcher(cluster, at.node))
+    const fetcher = this.#rackFetchers.getOrInsertComputed(hostPort(at.node), () => new RackFetcher(cluster, at.node))
     const places = new Map(wanted.map((place) => [fetchPositionKey(place), place]))
     const session = new FetchSession(cluster, at)
     const { partitions } = await fetcher.fetch({ lane: at.lane, session, places, limits, topicOf: () => topic })

@@ -1,7 +1,6 @@
 // Detects log truncation during a query. After an unclean leader election or a data loss that an operator has accepted,
 // a partition has other records at offsets that the query has read (KIP-320).
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { throwIfError } from '#clients/client/client-error.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
 import { clientPartitionKey, groupByLeader, type TopicPartition } from '#clients/client/partition-offsets.ts'
@@ -27,7 +26,7 @@ export class ReadPositions {
   /** `leaderEpoch` is the one with which the fetch was fenced. */
   add({ topic, partition, leaderEpoch }: TopicPartition & { readonly leaderEpoch: number }, batches: Uint8Array): void {
     const key = clientPartitionKey({ topic, partition })
-    const { furthest } = getOrInsert(this.#partitions, key, () => ({ topic, partition, furthest: new Map() }))
+    const { furthest } = this.#partitions.getOrInsertComputed(key, () => ({ topic, partition, furthest: new Map() }))
     let last: number | undefined
     for (let at = 0, size; (size = completeBatchSizeAt(batches, at)) !== undefined; at += size) last = at
     if (last === undefined) return

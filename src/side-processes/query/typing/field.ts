@@ -4,7 +4,6 @@
 // A query's plan is made from a sample. These notes tell a scan whether a field that the sample lacked requires a new
 // plan.
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { type Column, type ColumnType, isIntegerKind, UNKNOWN_TYPE } from '../columns/types.ts'
 import { foldName } from '../engine/syntax-tree.ts'
 import { Seen, SeenValues } from './seen-values.ts'
@@ -66,7 +65,7 @@ export class TopicUse {
   }
 
   seenAt(id: string): SeenValues {
-    return getOrInsert(this.#seen, id, () => new SeenValues())
+    return this.#seen.getOrInsertComputed(id, () => new SeenValues())
   }
 
   expectColumn(name: string): void {
@@ -156,8 +155,7 @@ export class TopicField {
       this.use.missingNames.add(foldName(name))
       return undefined
     }
-    return getOrInsert(
-      this.children,
+    return this.children.getOrInsertComputed(
       column?.name ?? name,
       () => new TopicField(this.use, this, column?.name ?? name, column?.type),
     )

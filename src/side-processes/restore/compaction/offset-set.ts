@@ -3,7 +3,6 @@
 
 import { assert } from '#foundation/base/assert.ts'
 import { binarySearchBoundary } from '#foundation/base/collections/binary-search.ts'
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { crc32c } from '#foundation/base/crc32c.ts'
 
 const BLOCK_OFFSETS = 2 ** 16
@@ -20,7 +19,7 @@ export class OffsetSet {
 
   /** The offset must be new. */
   add(offset: number): void {
-    const block = getOrInsert(this.#blocks, Math.floor(offset / BLOCK_OFFSETS), newBlock)
+    const block = this.#blocks.getOrInsertComputed(Math.floor(offset / BLOCK_OFFSETS), newBlock)
     if (block.length === block.distances.length) {
       const grown = new Uint16Array(2 * block.length)
       grown.set(block.distances)

@@ -1,7 +1,6 @@
 // Records which versions of each table were ever current, and checks each of them: every retained snapshot holds each committed record
 // below its offsets exactly once, apart from recorded gaps and erased rows, and every file that it refers to exists.
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { BuiltInCatalog } from '#side-processes/iceberg/catalog/built-in-catalog.ts'
 import { erasureOf, REWRITE_ID_PROPERTY } from '#side-processes/iceberg/maintenance/erasure.ts'
 import { isCheckpointSuccessor, type TableCheckpoint } from '#side-processes/iceberg/table/checkpoint.ts'
@@ -137,7 +136,7 @@ export class TableHistory {
       this.#lake.report('table-file-missing', folder, `${name} refers to ${object}, which was ${times}`)
     }
     const rowsOf = (file: string): readonly MemoryRow[] =>
-      getOrInsert(this.#rows, file, () => memoryRowsOf(warehouse.written.get(file) ?? Buffer.from('[]')))
+      this.#rows.getOrInsertComputed(file, () => memoryRowsOf(warehouse.written.get(file) ?? Buffer.from('[]')))
     return { name, table, rows: files.flatMap(rowsOf) }
   }
 

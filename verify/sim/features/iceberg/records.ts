@@ -1,6 +1,5 @@
 // The records of the workload, the schemas that they name, and what is known about each record's fate.
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import type { SchemaWithReferences } from '#foundation/schemas/schema.ts'
 
 const avro = (...fields: (readonly [name: string, type: string])[]): SchemaWithReferences => ({
@@ -33,6 +32,6 @@ export class RecordHistory {
   readonly #committed = new Map<string, Map<number, string>>()
 
   committedIn(topic: string, partition: number): Map<number, string> {
-    return getOrInsert(this.#committed, `${topic}-${partition}`, () => new Map<number, string>())
+    return this.#committed.getOrInsertComputed(`${topic}-${partition}`, () => new Map<number, string>())
   }
 }

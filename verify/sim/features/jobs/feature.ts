@@ -1,7 +1,6 @@
 // A queue whose retention expires every job at once, with two groups that have no config but their lock duration. Jobs have their own
 // attempts and back-off. After the faults, the cluster is maintained under running jobs.
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { ATTEMPTS_HEADER, BACKOFF_HEADER, QUEUE_CONFIG } from '#foundation/base/features/queue-terms.ts'
 import { resetShareOffsets } from '#clients/client/share/admin-share-offsets.ts'
 import { produce } from '#foundation/protocol/messages/produce.ts'
@@ -216,7 +215,7 @@ class JobWorkload implements FeatureHooks {
   }
 
   #progressOf(group: string, token: string): Progress {
-    return getOrInsert(this.#progress, `${group} ${token}`, () => ({}))
+    return this.#progress.getOrInsertComputed(`${group} ${token}`, () => ({}))
   }
 
   #report(name: ProblemName, group: string, token: string): void {

@@ -1,6 +1,5 @@
 // A queue with a rate limit and a concurrency limit. One group runs long jobs over HTTP, and another has library workers with a limiter.
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import {
   CONCURRENCY_LIMIT_CONFIG,
   formatRateLimit,
@@ -178,7 +177,7 @@ class LimitWorkload implements FeatureHooks {
 
   #onDelivered(group: string): void {
     const world = this.#world
-    const times = getOrInsert(this.#deliveredMs, group, () => [])
+    const times = this.#deliveredMs.getOrInsertComputed(group, () => [])
     times.push(world.nowMs)
     for (const limit of group === LIBRARY ? [this.#rate, LIMITER] : [this.#rate]) {
       const count = times.filter((ms) => ms > world.nowMs - limit.durationMs).length

@@ -4,7 +4,6 @@ import { CutGate } from '#side-processes/backup/cuts/cut-gate.ts'
 import { type OffsetChange, OffsetsReplay } from '#side-processes/cluster-reader/offsets-replay.ts'
 import { SinceCut } from '#side-processes/backup/cuts/since-cut.ts'
 import { PointInTimeBackupView } from '#side-processes/backup/open-backup.ts'
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { decodeGroupRecord } from '#kafka/groups/group-records.ts'
 import { CommitGate } from '#side-processes/link/cut/commit-gate.ts'
 import { CutStager } from '#side-processes/link/cut/cut-stager.ts'
@@ -134,7 +133,7 @@ function countLatePlainCommits(): () => void {
         }
         // Change the object that the pending cuts refer to.
         Object.assign(
-          getOrInsert(commits, `${group} ${topic} ${partition}`, () => change),
+          commits.getOrInsertComputed(`${group} ${topic} ${partition}`, () => change),
           change,
         )
       }

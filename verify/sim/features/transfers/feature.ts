@@ -1,7 +1,6 @@
 // Transfers: an exactly-once pipeline through a chain of topics. It checks its data in every cut that any node takes, and in whatever
 // the backup and the link recover with a cut (law R13).
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { takeCut } from '#clients/client/transactions/take-cut.ts'
 import type { Cut } from '#foundation/records/cut.ts'
 import { CutCollector } from '#kafka/transactions/cut-collector.ts'
@@ -123,7 +122,7 @@ class TransferWorkload implements FeatureHooks {
       'the stages of the transfers',
     )
     const logs = new Map<SimTopicPartition, CommittedLog>()
-    const logOf = (place: SimTopicPartition) => getOrInsert(logs, place, () => this.#logs.of(place))
+    const logOf = (place: SimTopicPartition) => logs.getOrInsertComputed(place, () => this.#logs.of(place))
     for (const { cut, closedMs } of this.#cuts) {
       // The shortest copy that rule 5 allows.
       const partitionOf = (place: SimTopicPartition) =>

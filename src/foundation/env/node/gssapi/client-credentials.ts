@@ -4,7 +4,6 @@
 // tickets stay in this process's memory. A cached TGT can be renewed only before it expires, even if no login is due,
 // so a timer does that, as Kafka's Java client does with `kinit -R`.
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import type { KerberosIdentity } from '../../gssapi-client.ts'
 import { realTime } from '../real-time.ts'
 import type { GssBindings } from './bindings.ts'
@@ -25,7 +24,8 @@ type Acquired = ReturnType<GssScope['acquire']>
 export function clientCredentials(gss: GssBindings): (scope: GssScope, identity: KerberosIdentity) => bigint | null {
   const known = new Map<string, ClientCredential>()
   return (scope, identity) =>
-    getOrInsert(known, JSON.stringify(identity), () => new ClientCredential(gss, identity)).acquire(scope).credential
+    known.getOrInsertComputed(JSON.stringify(identity), () => new ClientCredential(gss, identity)).acquire(scope)
+      .credential
 }
 
 class ClientCredential {

@@ -6,7 +6,6 @@
 
 import type { ChildProcess } from 'node:child_process'
 import path from 'node:path'
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import type { GssClient, GssClientFailure, GssClientRequest, GssClientResponse } from '../../gssapi-client.ts'
 import { realTime } from '../real-time.ts'
 
@@ -24,7 +23,7 @@ const helpers = new Map<string, HelperProcess>()
 
 /** `configFile` is the path of krb5.conf. If it is empty, the library looks in its usual places. */
 export function nodeGssClient(configFile: string): GssClient {
-  return (request) => getOrInsert(helpers, configFile, () => new HelperProcess(configFile)).run(request)
+  return (request) => helpers.getOrInsertComputed(configFile, () => new HelperProcess(configFile)).run(request)
 }
 
 const failed = (cause: GssClientFailure['cause'], why: string): GssClientFailure => ({ kind: 'failed', cause, why })

@@ -5,7 +5,6 @@
 // Topics with the same subscribers form a *pool*. A *share* is one member's part of a pool, and its *quota* is the
 // number of partitions that it should get.
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import type { Assignment } from '../../heartbeat/assignment.ts'
 import type { AssignableMember, AssignableTopic, AssignorInput } from './assignor.ts'
 import { balancePartitionQuotas, type MemberPartitionQuota } from './quotas.ts'
@@ -82,7 +81,7 @@ function poolsOf(members: readonly Member[]): Pool[] {
   const pools = new Map<string, Pool>()
   for (const [{ topicId, partitionCount }, indexes] of subscribedBy) {
     const key = indexes.join()
-    const pool = getOrInsert(pools, key, () => newPool(indexes.flatMap((index) => subscriptions[index]![1])))
+    const pool = pools.getOrInsertComputed(key, () => newPool(indexes.flatMap((index) => subscriptions[index]![1])))
     pool.partitionCount += partitionCount
     pool.topics.push({ topicId, pool, targets: Array.from({ length: partitionCount }) })
   }

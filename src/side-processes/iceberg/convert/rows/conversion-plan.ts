@@ -4,7 +4,6 @@
 // field to its column, and collects remarks, which become warnings in the table's status.
 
 import { assert } from '#foundation/base/assert.ts'
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { givesKeyFields, UNKNOWN_KEY_IDS_MAX } from '#side-processes/query/columns/key-fields.ts'
 import type { Column } from '#side-processes/query/columns/types.ts'
 import * as header from '#foundation/records/batch-header.ts'
@@ -199,10 +198,10 @@ class Prefix {
     this.#partsLeft -= 1 + row.record.headers.length
     let last = this.#last
     if (last === undefined || last.day !== day || last.source !== source || last.keySource !== keySource) {
-      const byKey = getOrInsert(this.#pairs, source, () => new Map<SourceSchema | undefined, Sources>())
-      const sources = getOrInsert(byKey, keySource, () => ({ source, keySource }))
-      const bySources = getOrInsert(this.days, day, () => new Map<Sources, PlannedRow[]>())
-      this.#last = last = { day, source, keySource, rows: getOrInsert(bySources, sources, () => []) }
+      const byKey = this.#pairs.getOrInsertComputed(source, () => new Map<SourceSchema | undefined, Sources>())
+      const sources = byKey.getOrInsertComputed(keySource, () => ({ source, keySource }))
+      const bySources = this.days.getOrInsertComputed(day, () => new Map<Sources, PlannedRow[]>())
+      this.#last = last = { day, source, keySource, rows: bySources.getOrInsertComputed(sources, () => []) }
     }
     last.rows.push(row)
   }

@@ -2,7 +2,6 @@
 // schema declares. A schema comes from the registry, from the command's options, or from an envelope: Kafka Connect's
 // JSON with `schema` and `payload`.
 
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { envelopeFormats, formatOf } from '#side-processes/query/columns/record-schemas.ts'
 import { Shape } from '#side-processes/query/columns/shape.ts'
 import { type Column, COLUMN_LIMITS } from '#side-processes/query/columns/types.ts'
@@ -118,7 +117,7 @@ export class SourceSchemas {
       const message = found.format.messageOf?.(payload)
       return (
         found.described.get(message) ??
-        getOrInsert(found.described, message, () => {
+        found.described.getOrInsertComputed(message, () => {
           found.check(payload, 0)
           return describe(found, named, message)
         })
@@ -131,7 +130,7 @@ export class SourceSchemas {
 
   #ofEnvelope(payload: Uint8Array): Found | undefined {
     const format = this.#envelopes.of(payload)
-    return format && getOrInsert(this.#ofEnvelopes, format, () => foundOf(format, undefined))
+    return format && this.#ofEnvelopes.getOrInsertComputed(format, () => foundOf(format, undefined))
   }
 
   async #load(schema: RecordSchema): Promise<Found | string> {
@@ -150,7 +149,7 @@ export class SourceSchemas {
 
   #versionsOf(subject: string, mayBeStale: boolean): Promise<readonly SchemaWithReferences[]> {
     if (!mayBeStale) this.#versions.delete(subject)
-    return getOrInsert(this.#versions, subject, () => this.#registry.versions(subject, { mayBeStale }))
+    return this.#versions.getOrInsertComputed(subject, () => this.#registry.versions(subject, { mayBeStale }))
   }
 
   async #unnamedSchema(): Promise<RecordSchema | string> {

@@ -3,7 +3,6 @@
 
 import { type DescField, type DescMessage } from '@bufbuild/protobuf'
 import { FeatureSet_FieldPresence, type FieldMask, FieldMaskSchema } from '@bufbuild/protobuf/wkt'
-import { getOrInsert } from '#foundation/base/collections/get-or-insert.ts'
 import { ProtoCursor, WIRE } from '#foundation/schemas/protobuf/cursor.ts'
 import type { ProtoSchema } from '#foundation/schemas/protobuf/load.ts'
 import { readProtobufMessage } from '#foundation/schemas/protobuf/read-message.ts'
@@ -134,7 +133,7 @@ export class ProtoReaders {
   }
 
   #skip(type: DescMessage): ProtoRead {
-    return getOrInsert(this.#skips, type, () => this.message(type, NO_FIELDS))
+    return this.#skips.getOrInsertComputed(type, () => this.message(type, NO_FIELDS))
   }
 
   #messageValue(type: DescMessage, buffer: ColumnBuffer): ProtoRead {
