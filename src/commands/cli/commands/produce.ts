@@ -31,7 +31,7 @@ import {
   TRANSACTIONAL_ID_PREFIX,
   type ProduceTransactionOptions,
 } from '../produce/in-transaction.ts'
-import { isCompacted } from '../produce/copy-retention.ts'
+import { hasCompaction } from '../produce/copy-retention.ts'
 import type { EncodingOptions } from '../produce/encoding.ts'
 import { createEncodingCheck } from '../produce/expected-encoding.ts'
 import { checkInputFile, destinationText, InputSender, REST_NOT_SENT } from '../produce/input-sender.ts'
@@ -233,7 +233,7 @@ async function run(
 
 async function checkIsCompacted(cluster: Cluster, topic: string): Promise<void> {
   const configs = await new DestinationTopic(cluster, topic).configs()
-  if (configs === undefined || isCompacted(configs)) return
+  if (configs === undefined || hasCompaction(configs)) return
   throw new Failure(
     `${topic} is not a compacted topic, so a tombstone would delete nothing; ` +
       'to send a null value all the same, use --json with {"key": …, "value": null}',

@@ -7,7 +7,7 @@ import { cleanupPoliciesOf, type TopicConfigTexts } from '#foundation/base/confi
 const LIMITS = ['retention.ms', 'retention.bytes'] as const
 const RETENTION_CONFIGS: readonly TopicConfigName[] = ['cleanup.policy', ...LIMITS, 'chronik.queue.enable']
 
-export const isCompacted = (topic: TopicConfigTexts): boolean => cleanupPoliciesOf(topic).includes('compact')
+export const hasCompaction = (topic: TopicConfigTexts): boolean => cleanupPoliciesOf(topic).includes('compact')
 
 /** Infinity if the limit deletes nothing. A queue keeps its jobs until they are finished. */
 export function retentionLimitOf(topic: TopicConfigTexts, name: (typeof LIMITS)[number]): number {
@@ -20,7 +20,7 @@ export function retentionLimitOf(topic: TopicConfigTexts, name: (typeof LIMITS)[
 export function missingRetentionConfigs(source: TopicConfigTexts, target: TopicConfigTexts): string[] {
   const keepsLess =
     LIMITS.some((name) => retentionLimitOf(target, name) < retentionLimitOf(source, name)) ||
-    (isCompacted(target) && !isCompacted(source))
+    (hasCompaction(target) && !hasCompaction(source))
   if (!keepsLess) return []
   return RETENTION_CONFIGS.filter((name) => source(name) !== target(name)).map((name) => `${name}=${source(name)}`)
 }

@@ -8,7 +8,7 @@ import { Consumer } from '#clients/client/consumer/consumer.ts'
 import { findOffsets } from '#clients/client/partition-offsets.ts'
 import type { CliContext } from '#commands/cli-common/cli-context.ts'
 import type { InputRecord } from '../record-text.ts'
-import { isCompacted } from './copy-retention.ts'
+import { hasCompaction } from './copy-retention.ts'
 import type { InputFitter } from './record-input.ts'
 import { DestinationTopic, fetchPartitionCount } from './target-topic.ts'
 
@@ -47,7 +47,7 @@ export class TombstonePlacer implements InputFitter {
     const count = (await fetchPartitionCount(this.#cluster, this.#topic)) ?? 1
     if (count === 1) return tombstones
     const configs = await new DestinationTopic(this.#cluster, this.#topic).configs()
-    if (configs !== undefined && !isCompacted(configs)) return tombstones
+    if (configs !== undefined && !hasCompaction(configs)) return tombstones
     const found = await this.#find(new Set(tombstones.map(({ key }) => idOf(key!))), count).catch((error: unknown) => {
       if (!(error instanceof KafkaError)) throw error
       throw new Failure(`can't read ${this.#topic} to find the keys: ${error.message}; ${BY_HASH}`, { cause: error })

@@ -10,7 +10,7 @@ import { partitionOfKey } from '#foundation/records/partitioner.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
 import { sampleNewestRecords } from '#clients/client/consumer/newest-sample.ts'
 import type { InputRecord } from '../record-text.ts'
-import { isCompacted, missingRetentionConfigs, retentionLimitOf } from './copy-retention.ts'
+import { hasCompaction, missingRetentionConfigs, retentionLimitOf } from './copy-retention.ts'
 import type { EncodingCheck } from './expected-encoding.ts'
 import type { InputFitter } from './record-input.ts'
 import { fetchConfigs, fetchPartitionCount, DestinationTopic } from './target-topic.ts'
@@ -98,7 +98,7 @@ export class TopicFitter implements InputFitter {
     const missing = from === undefined || to === undefined ? [] : missingRetentionConfigs(from, to)
     if (missing.length === 0) return undefined
     // Events that join a topic in use, such as dead letters, are replayed rather than moved.
-    if (!isCompacted(from!) && (await sampleNewestRecords(cluster, topic, cluster.requestTimeoutMs)).length > 0)
+    if (!hasCompaction(from!) && (await sampleNewestRecords(cluster, topic, cluster.requestTimeoutMs)).length > 0)
       return undefined
     const exists = (await fetchPartitionCount(cluster, topic)) !== undefined
     const words = [exists ? 'alter' : `create --partitions ${partitionCount}`, ...missing].join(' --config ')

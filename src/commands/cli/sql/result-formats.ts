@@ -76,7 +76,9 @@ function csvFormatter(
   const warnings = (): string[] => {
     const remedy = marksText ? '--verbatim prints values unaltered' : 'they stay unaltered in a pipe or a file'
     const column = JSON.stringify(marked.column)
-    const apostrophes = `${plural(marked.count, 'value')} got a leading apostrophe, so that no spreadsheet runs a formula, first in the column ${column}`
+    const apostrophes =
+      `${plural(marked.count, 'value')} got a leading apostrophe, so that no spreadsheet runs a formula, ` +
+      `first in the column ${column}`
     return [
       ...(marked.count === 0 ? [] : [`${apostrophes}; ${remedy}`]),
       ...(escapedLines === 0 ? [] : [`control characters were escaped in ${plural(escapedLines, 'row')}; ${remedy}`]),

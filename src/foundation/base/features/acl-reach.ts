@@ -72,7 +72,8 @@ function aclReachWarning(reach: Exclude<AclReach, 'strict'>, level: number): str
   const copies = reach === 'direct' ? "a topic's Deny does not cover its dead-letter and schedule topics, and " : ''
   const remedy =
     level < FeatureLevel.SAFE_DEFAULTS
-      ? `Finalizing the upgrade makes it strict, unless ${ACL_REACH} is set; if that extends a Deny, only "chronik cluster upgrade" finalizes it`
+      ? `Finalizing the upgrade makes it strict, unless ${ACL_REACH} is set; ` +
+        'if that extends a Deny, only "chronik cluster upgrade" finalizes it'
       : `To change that, run ${commandFor('strict')}`
   return `The reach of the ACLs is ${reach}: ${copies}a group's Deny does not cover credentials without that group. ${remedy} (${MANUAL}).`
 }
