@@ -80,14 +80,15 @@ async function open(directory: string, raftPort: number): Promise<void> {
     unpackFixtureDataDirs(directory, root)
     const place = { root, raftPort }
     const { stores, features } = fixture.state
-    const added = await started(place, fixture, async (nodes) => {
+    const { added, endedMs } = await started(place, fixture, async (nodes) => {
       await nodes.finalize()
       if (features !== undefined) await resumeTransactionAndGroups(nodes, features, CURRENT_EXECUTABLE)
       if (hasTopic(fixture.state, QUEUE)) await resumeQueue(nodes.cluster)
-      return writeOn(nodes.cluster, fixture)
+      return { added: await writeOn(nodes.cluster, fixture), endedMs: nodes.cluster.env.clock.nowMs() }
     })
     const records = [...fixture.records, ...added]
-    await started(place, { state: withFinalizedWebhook(fixture.state), records }, async (nodes) => {
+    // A clock that went back would leave a repeating schedule waiting for as long as the first start took.
+    await started(place, { state: { ...withFinalizedWebhook(fixture.state), endedMs }, records }, async (nodes) => {
       assert.ok(nodes.isFinalized)
       if (features !== undefined) await checkStateAfterSecondStart(nodes)
       if (hasTopic(fixture.state, QUEUE)) await checkResumedQueue(nodes.cluster)
