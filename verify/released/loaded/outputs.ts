@@ -56,8 +56,8 @@ export async function recordRoutes(site: Site, hasQueues: boolean): Promise<Outp
   return outputs.set('a new schedule', await site.create('/api/v1/topics/reports/schedules', schedule))
 }
 
-/** Keys that a command prints only while they are not zero. One recording can't tell them from keys that are always there. */
-const MOMENTARY_KEYS = ['.progress[].retrying']
+/** Keys that an output has only while they are not zero. One recording can't tell them from keys that are always there. */
+const MOMENTARY_KEYS = ['.progress[].retrying', '.summary.added-records']
 
 const kindOf = (value: unknown): string => (Array.isArray(value) ? 'array' : typeof value)
 
