@@ -56,14 +56,9 @@ async function site(t: TestContext, nodes = 1, partitions = 1) {
   const call = async <Name extends 'records' | 'produce'>(name: Name, input: object, node = 1) => {
     const handle = handlers[name] as (...args: unknown[]) => Promise<unknown>
     const meter = new QuotaMeter(undefined, ANONYMOUS, operations[name].quota)
-    const response = handle(
-      { params: { name: topic }, ...input },
-      apis.get(node)!.context.onBehalfOf!({ principal: ANONYMOUS, clientHost: '', listener: HTTP_LISTENER }, undefined)
-        .context,
-      () => true,
-      undefined,
-      meter,
-    )
+    const requester = { principal: ANONYMOUS, clientHost: '', listener: HTTP_LISTENER }
+    const { context } = apis.get(node)!.context.onBehalfOf!(requester, undefined)
+    const response = handle({ params: { name: topic }, ...input }, context, () => true, undefined, meter)
     return operations[name].answer.parse(await settle(response)) as OperationResponse<Operations[Name]>
   }
   let turn = 0
