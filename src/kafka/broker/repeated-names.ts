@@ -27,7 +27,12 @@ type Seen = Map<unknown, Seen | undefined>
 
 const WHOLE = Symbol('all parts')
 const NO_PARTS = Symbol('no parts')
-const below = (seen: Seen, key: unknown): Seen => seen.getOrInsertComputed(key, () => new Map())
+
+function below(seen: Seen, key: unknown): Seen {
+  const parts: Seen = seen.get(key) ?? new Map()
+  seen.set(key, parts)
+  return parts
+}
 
 /** Returns the request with each name only at its first occurrence, at every depth. */
 export function withoutRepeatedNames<Request>(request: Request): Request {
