@@ -88,7 +88,7 @@ function bringNode(context: TestContext): void {
 }
 
 /** A preload script that makes this Node report an older version. */
-const OLDER_NODE = 
+const OLDER_NODE =
   "data:text/javascript,Object.defineProperties(process, { version: { value: 'v24.0.0' }, versions: { value: { node: '24.0.0' } } })"
 
 describe('the package', () => {
