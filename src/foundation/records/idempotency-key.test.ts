@@ -21,7 +21,9 @@ const LATER = { offset: asOffset(18), timestampMs: 1_800_000_000_001 }
 
 test('the keys that applications have stored stay valid', () => {
   assert.deepEqual(
-    [{ trace: 't' }, COPY, OCCURRENCE, { 'chronik-origin': '0/1/2' }].map((one) => idempotencyKeyOf(3, recordOf(one))),
+    [{ trace: 't' }, COPY, OCCURRENCE, { 'chronik-origin': '0/1/2' }].map((headers) =>
+      idempotencyKeyOf(3, recordOf(headers)),
+    ),
     [
       '48088dde02cc9018c63b22ef79577c60',
       '3a80ef003cc1477bb135702c9b6ef6d4',

@@ -7,7 +7,7 @@ import type { CliContext } from '#commands/cli-common/cli-context.ts'
 
 /** Long enough for `head`, or a script that fails on its input, to exit. */
 const READER_EXIT_MS = 100
-/** A larger write outlasts the buffers of the pipe and of its reader, so it fails by itself if the reader quits early. */
+/** A larger write outlasts the buffers of the pipe and of its reader, so it fails if the reader quits early. */
 const BUFFERED_BYTES_MAX = 256 * 1024
 
 /** The records may be finished if the output is still open afterwards. */

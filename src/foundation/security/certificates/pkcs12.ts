@@ -30,7 +30,7 @@ export function readPkcs12(bytes: Uint8Array, passphrase: string): KeyStoreConte
   try {
     const { privateKey, certificate, additionalCertificates } = parsePKCS12(bytes, { passphrase })
     return {
-      certificates: [certificate, ...additionalCertificates].flatMap((one) => (one === null ? [] : [one.raw])),
+      certificates: [certificate, ...additionalCertificates].flatMap((x509) => (x509 === null ? [] : [x509.raw])),
       keys: privateKey === null ? [] : [privateKey.export({ format: 'der', type: 'pkcs8' })],
     }
   } catch (cause) {

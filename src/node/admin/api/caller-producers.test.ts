@@ -17,7 +17,9 @@ async function start(bufferBytes = 1 << 20) {
     /** Each caller sends one record at the same time. Returns the messages of the failures. */
     async send(callers: readonly string[], bytes = 1): Promise<string[]> {
       const record = { topic: 'events', key: null, value: new Uint8Array(bytes) }
-      const results = await simulation.settle(Promise.allSettled(callers.map((one) => producers.send(one, record))))
+      const results = await simulation.settle(
+        Promise.allSettled(callers.map((caller) => producers.send(caller, record))),
+      )
       return results.flatMap((result) => (result.status === 'rejected' ? (result.reason as Error).message : []))
     },
     producerIds: () => broker.requests.get(API_KEYS.InitProducerId.key),

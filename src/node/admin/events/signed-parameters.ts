@@ -1,4 +1,4 @@
-// The key and headers of a signed post. No signature covers the URL, so whoever has captured a post could repeat it with
+// The key and headers of a signed post. No signature covers the URL, so anyone with a captured post could repeat it with
 // others. The topic therefore stores the parameters of its first signed post, and they apply to all later ones.
 
 import {

@@ -1,5 +1,5 @@
 // The broker copies a share group's failed records to its dead-letter topic (KIP-1191) without an ACL check, which
-// exposes them to whoever may read that topic. So a change of a group's configs needs Read on each topic whose failed
+// exposes them to that topic's readers. So a change of a group's configs needs Read on each topic whose failed
 // records it sends somewhere new (decision 0197).
 
 import { deadLetterListOf } from '#foundation/base/config/topic/queue-configs.ts'
