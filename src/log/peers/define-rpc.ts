@@ -11,8 +11,8 @@ export interface RpcDefinitionOptions<Request, Response> {
   readonly name: keyof typeof RpcMethodId
   /** Tells apart RPCs that share a number. It is sent as the first byte of the request. */
   readonly kind?: number
-  /** The feature level that introduced the RPC, or else `FeatureLevel.FIRST`. */
-  readonly since: number
+  /** The feature level that introduced the RPC, if a peer may lack that level. */
+  readonly since?: number
   readonly request: RpcBody<Request>
   readonly response: RpcBody<Response, NoInfer<Request>>
 }
@@ -28,11 +28,6 @@ export type RpcResponseOf<Rpc> = Rpc extends RpcDefinition<infer _, infer Respon
 
 export class MalformedRpcError extends CallError {}
 
-/**
- * The highest RPC number that the first release supports. Assumed for that release, which does not report `lastCall`.
- */
-const LAST_CALL_OF_FIRST_RELEASE = RpcMethodId.ACCEPT_NEW_DISK
-
 export class RpcDefinition<Request, Response> {
   /** The RPC's name, followed by its kind if it has one. */
   readonly name: string
@@ -42,7 +37,7 @@ export class RpcDefinition<Request, Response> {
   readonly request: RpcBody<Request>
   readonly response: RpcBody<Response, Request>
 
-  constructor({ name, kind, since, request, response }: RpcDefinitionOptions<Request, Response>) {
+  constructor({ name, kind, since = 0, request, response }: RpcDefinitionOptions<Request, Response>) {
     this.name = kind === undefined ? name : `${name}/${kind}`
     this.id = RpcMethodId[name]
     this.kind = kind
@@ -57,7 +52,7 @@ export class RpcDefinition<Request, Response> {
    */
   isSupportedBy(build: PeerBuild | undefined): boolean {
     if (build === undefined) return false
-    return this.id <= Math.max(build.lastCall, LAST_CALL_OF_FIRST_RELEASE) && this.since <= build.levels.max
+    return this.id <= build.lastCall && this.since <= build.levels.max
   }
 
   /** Fails with CallError if the outcome is unknown, which includes a malformed response. */

@@ -183,7 +183,7 @@ test('a response to one process is not delivered to its successor', async () => 
 
 const numbers = jsonBody(json.array(json.number))
 const testRpc = (options: Partial<Pick<RpcDefinitionOptions<never, never>, 'name' | 'kind' | 'since'>> = {}) =>
-  defineRpc({ name: 'WATCH', since: 1, request: numbers, response: numbers, ...options })
+  defineRpc({ name: 'WATCH', request: numbers, response: numbers, ...options })
 
 test('a malformed request fails without reaching the handler, and is logged once per session', async () => {
   const [pair, rpc] = [new Pair(), testRpc()]
@@ -225,9 +225,7 @@ test("a peer supports an RPC if its build has the RPC's number and feature level
   const late = testRpc({ name: 'CATCH_UPS', since: 12 })
   const builds = [undefined, build(19, 12), build(20, 11), build(20, 12)]
   assert.deepEqual(
-    builds.map((one) => late.isSupportedBy(one)),
+    builds.map((peerBuild) => late.isSupportedBy(peerBuild)),
     [false, false, false, true],
   )
-  assert.ok(testRpc({ name: 'ACCEPT_NEW_DISK' }).isSupportedBy(build(0, 1)))
-  assert.ok(!testRpc({ name: 'BUILD' }).isSupportedBy(build(0, 1)))
 })
