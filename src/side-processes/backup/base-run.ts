@@ -354,7 +354,7 @@ export class BackupBaseRun {
     // copy would hide the older one, which the next process has continued meanwhile.
     const isSplit = this.#writer.isEmpty && Math.max(upToMs, coverage.recordsUpToMs) >= 0
     const whole = { upToMs, coverage, persist }
-    const parts = { ...this.#parts.drain(), ...this.#cutGate.drain(), expectsCuts: this.#cuts.isSupported }
+    const parts = { ...this.#parts.drain(), ...this.#cutGate.drain(), expectsCuts: true }
     const sealedMs = env.clock.nowMs()
     await this.#writer.write(draft, parts, isSplit ? { upToMs: -1, persist } : whole)
     if (isSplit) await this.#writer.write(new ChunkDraft(), {}, whole)

@@ -2,7 +2,6 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { CHRONIK_FEATURE_NAME } from '#foundation/base/format-level.ts'
 import { EMPTY_METADATA } from '#kafka/controller/metadata/metadata-state.ts'
 import { filterBatch } from '#foundation/records/filter.ts'
 import { RecopyPart } from './chunk-index.ts'
@@ -156,24 +155,16 @@ test('an unknown delete.retention.ms can leave a fast recopy unproven, so the me
   assert.match(lackingTombstonesText('orders'), /DescribeConfigs ACL/)
 })
 
-test('at feature level 1 and after a restore, a hole is trusted only once the backup has caught up since', () => {
-  const metadataOf = (level: number, isRestoring = false) => {
+test('after a restore, a hole is trusted only once the backup has caught up since', () => {
+  const metadataOf = (isRestoring: boolean) => {
     const configs = new Map([['chronik.restoring', String(isRestoring)]])
     const topic = { id: TOPIC_ID, name: 'orders', isInternal: false, partitions: [], configs }
-    const { topicsById, features } = EMPTY_METADATA
-    return {
-      ...EMPTY_METADATA,
-      topicsById: topicsById.with(TOPIC_ID, topic),
-      features: features.with(CHRONIK_FEATURE_NAME, level),
-    }
+    return { ...EMPTY_METADATA, topicsById: EMPTY_METADATA.topicsById.with(TOPIC_ID, topic) }
   }
   for (const [before, after, caughtUpMs, expected] of [
-    [metadataOf(6), metadataOf(6), 5, []],
-    [metadataOf(1), metadataOf(1), 15, ['compacted']],
-    [metadataOf(1), metadataOf(6), 5, ['compacted']],
-    [metadataOf(1), metadataOf(6), 15, []],
-    [metadataOf(6, true), metadataOf(6), 5, ['compacted']],
-    [metadataOf(6, true), metadataOf(6), 15, []],
+    [metadataOf(false), metadataOf(false), 5, []],
+    [metadataOf(true), metadataOf(false), 5, ['compacted']],
+    [metadataOf(true), metadataOf(false), 15, []],
   ] as const) {
     const cleanups = new TopicCleanups()
     cleanups.takeMetadata(before, 0)

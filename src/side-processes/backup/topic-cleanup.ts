@@ -6,8 +6,7 @@
 // before `unprotectedBeforeMs` may be removed sooner than `delete.retention.ms`. A topic has `chronik.restoring` while
 // a restore writes it.
 
-import { FeatureLevel } from '#foundation/base/format-level.ts'
-import { activeFeatureLevelOf, type TopicImage } from '#kafka/controller/metadata/metadata-image.ts'
+import type { TopicImage } from '#kafka/controller/metadata/metadata-image.ts'
 import type { MetadataState } from '#kafka/controller/metadata/metadata-state.ts'
 import type { TopicCleanup } from './continuity.ts'
 import type { PointInTimeBackupView } from './open-backup.ts'
@@ -18,10 +17,10 @@ import {
   topicDefaultsFromBroker,
 } from '#side-processes/cluster-reader/topic-defaults.ts'
 
-type Metadata = Pick<MetadataState, 'topicsById' | 'brokerConfigs' | 'features'>
+type Metadata = Pick<MetadataState, 'topicsById' | 'brokerConfigs'>
 
 function topicCleanupOf(
-  metadata: Omit<Metadata, 'features'> | undefined,
+  metadata: Metadata | undefined,
   topicId: string,
   ofNodes: TopicDefaults | undefined,
 ): TopicCleanup {
@@ -44,11 +43,6 @@ export class TopicCleanups {
    * horizons.
    */
   readonly #restoredMs = new Map<string, number>()
-  /**
-   * Since when all nodes have supported delete horizons. Without those, a tombstone expires by its producer's
-   * timestamp, possibly at once.
-   */
-  #horizonsSinceMs = -Infinity
 
   takeMetadata(metadata: Metadata, monotonicMs: number): void {
     for (const before of this.#metadata?.topicsById.values() ?? []) {
@@ -56,13 +50,11 @@ export class TopicCleanups {
       if (topic === undefined) this.#restoredMs.delete(before.id)
       else if (isRestoring(before) && !isRestoring(topic)) this.#restoredMs.set(topic.id, monotonicMs)
     }
-    const hasHorizons = activeFeatureLevelOf(metadata) >= FeatureLevel.DELETE_HORIZONS
-    this.#horizonsSinceMs = hasHorizons ? Math.min(this.#horizonsSinceMs, monotonicMs) : Infinity
     this.#metadata = metadata
   }
 
   of(topicId: string, defaults: TopicDefaults | undefined): TopicCleanup {
-    const unprotectedBeforeMs = Math.max(this.#horizonsSinceMs, this.#restoredMs.get(topicId) ?? -Infinity)
+    const unprotectedBeforeMs = this.#restoredMs.get(topicId) ?? -Infinity
     return { ...topicCleanupOf(this.#metadata, topicId, defaults), unprotectedBeforeMs }
   }
 }
@@ -72,7 +64,7 @@ const isRestoring = ({ configs }: TopicImage): boolean => configs.get('chronik.r
 /** Returns the names of the topics whose restore may bring back deleted keys or aborted records. */
 export function topicsLackingTombstones(
   { topicDefaults }: Pick<PointInTimeBackupView, 'topicDefaults'>,
-  metadata: Omit<Metadata, 'features'>,
+  metadata: Metadata,
   partitions: Iterable<PartitionSummary>,
 ): string[] {
   const defaults = topicDefaults ?? topicDefaultsFromBroker(new Map(), true)

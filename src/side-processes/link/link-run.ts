@@ -9,7 +9,6 @@
 
 import { messageOfError } from '#foundation/base/error-text.ts'
 import { Condition } from '#foundation/env/condition.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import type { LinkProblem, LinkProblemKind } from '#foundation/base/features/link-report.ts'
 import { fetchAllGroupOffsets, type GroupCommittedOffsets } from '#clients/client/admin/all-offsets.ts'
 import { isTransient } from '#clients/client/client-error.ts'
@@ -24,7 +23,6 @@ import { type DiscoveryOptions, TopicDiscovery } from './copy/topic-discovery.ts
 import { UnconfirmedTopics } from './copy/unconfirmed-topics.ts'
 import { CutKeeper } from './cut/cut-keeper.ts'
 import { isGapInReading } from './cut/source-cuts.ts'
-import { DestinationFeatureLevel } from './destination-level.ts'
 import { LINK_COMPLETE_ADVICE, LinkCompletionDetector } from './link-completion.ts'
 import { LinkProblems } from './link-problems.ts'
 import { isExpectedLinkError, type LinkProgress } from './link-types.ts'
@@ -54,7 +52,6 @@ export class RunningClusterLink {
   readonly routes: DeadLetterRouteCopier
   readonly problems: LinkProblems
   readonly completion: LinkCompletionDetector
-  readonly level: DestinationFeatureLevel
   readonly #unconfirmed: UnconfirmedTopics
   readonly #reports: LinkProblemReportWriter
   readonly #confirmedOffsets = new GroupOffsetHoldback()
@@ -78,7 +75,6 @@ export class RunningClusterLink {
     const { source, destination, log } = options
     this.#options = options
     this.#quietLog = new QuietLog({ clock: source.env.clock, log, intervalMs: LOG_INTERVAL_MS })
-    this.level = new DestinationFeatureLevel(destination)
     this.copier = new RecordCopier(options, {
       reportDue: () => {
         this.#isReportDue = true
@@ -88,16 +84,16 @@ export class RunningClusterLink {
     })
     this.writer = new LinkStateWriter(destination, this.copier, this.#quietLog)
     this.#unconfirmed = new UnconfirmedTopics(destination, this.copier.topics, this.#quietLog)
-    this.offsets = new OffsetCopier(options, this.level)
+    this.offsets = new OffsetCopier(options)
     this.routes = new DeadLetterRouteCopier(options)
     this.problems = new LinkProblems(source.env.clock, log)
     this.completion = new LinkCompletionDetector(options)
     this.#reports = new LinkProblemReportWriter(options)
     this.#discovery = new TopicDiscovery(options, this)
-    const { copier, writer, level } = this
+    const { copier, writer } = this
     if (options.transactions === 'latest') this.problems.warnOfOption('--transactions', 'transaction', [TORN_BY_CHOICE])
     else if (options.isDraining !== true)
-      this.#cuts = new CutKeeper(options, { copier, writer, level, discovery: this.#discovery })
+      this.#cuts = new CutKeeper(options, { copier, writer, discovery: this.#discovery })
   }
 
   get progress(): LinkProgress {
@@ -224,7 +220,6 @@ export class RunningClusterLink {
     }
     const startMs = source.env.clock.monotonicMs()
     try {
-      await this.level.refresh()
       await this.#discovery.reconcile()
     } finally {
       this.#isStarting = false
@@ -245,7 +240,7 @@ export class RunningClusterLink {
     // Do not overwrite the stored report while another process owns the topics, or after a failover, when it must keep
     // showing what was missing.
     if (clusterId === undefined || isStandingBy || this.completion.isComplete) return
-    if (this.level.has(FeatureLevel.LINK_REPORTS)) await this.#reports.write(clusterId, this.#allProblems(), leaseMs)
+    await this.#reports.write(clusterId, this.#allProblems(), leaseMs)
   }
 
   /**

@@ -29,12 +29,7 @@ import {
 import { completeStagedCuts, SKIP_CUT_ADVICE } from './switchover/complete-cut.ts'
 import { PromotionCatchUp } from './switchover/promotion-catch-up.ts'
 import { makeLinkedTopicsWritable } from './switchover/release.ts'
-import {
-  findScheduleLevelProblems,
-  findUnpausedSchedules,
-  pauseIncompleteSchedules,
-  recoverSchedules,
-} from './switchover/schedule-topics.ts'
+import { findUnpausedSchedules, pauseIncompleteSchedules, recoverSchedules } from './switchover/schedule-topics.ts'
 import {
   findLastingPromotionObstacles,
   SourceActivityMonitor,
@@ -199,12 +194,10 @@ async function drainAndRelease(
   const drain = new PromotionCatchUp(options, linked)
   try {
     await drain.copyUpTo(quiet)
-    // Warns if the destination may have nodes that are too old for repeating schedules.
-    const levelProblems = await findScheduleLevelProblems(options.destination, linked)
     await options.beforeRelease?.(drain.groupsAhead)
     refuseIfAny(watch.compare(quiet, await watch.sample()))
     const { sourceClusterId } = linked[0]!
-    const found = [...drain.problems, ...levelProblems]
+    const found = [...drain.problems]
     const { cuts: _cuts, ...released } = await makeLinkedTopicsWritable(options.destination, linked)
     // Check the source once more, because the link cannot stop its producers, and they may have written during the
     // promotion.

@@ -24,10 +24,7 @@ export class LinkProblemReportWriter {
     this.#options = options
   }
 
-  /**
-   * The destination's format version must be at least `FeatureLevel.LINK_REPORTS`, from which its metadata can hold
-   * reports. A lease of 0 means that the process is exiting. Throws as `alterLinks` does.
-   */
+  /** A lease of 0 means that the process is exiting. Throws as `alterLinks` does. */
   async write(sourceClusterId: string, all: readonly LinkProblem[], leaseMs: number): Promise<void> {
     // `selection` identifies the set of topics that this link copies.
     const { destination, selection = '' } = this.#options

@@ -3,7 +3,6 @@
 
 import type { PointInTimeBackupView } from '#side-processes/backup/open-backup.ts'
 import { aclReachOf } from '#foundation/base/features/acl-reach.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { readAcls } from '#clients/client/admin/acls.ts'
 import { fetchClusterFeatures } from '#clients/client/admin/feature-level.ts'
 import { unmatchedUserGroupWarnings } from '#clients/client/admin/user-groups.ts'
@@ -30,7 +29,6 @@ interface Facts {
   readonly topics: readonly TopicToRestore[]
   /** True if the target is the cluster that was backed up. What it lacks of the backup's ACLs was removed on purpose. */
   readonly isSameCluster: boolean
-  readonly level: number
 }
 
 const isDeny = ({ permission }: AclBinding): boolean => permission === Permission.deny
@@ -68,7 +66,7 @@ export async function aclRefusals(options: Options, facts: Facts): Promise<strin
 }
 
 async function findUnenforcedAcls({ cluster, topics: names }: Options, facts: Facts): Promise<string[]> {
-  const { metadata, topics, isSameCluster, level } = facts
+  const { metadata, topics, isSameCluster } = facts
   const backedUp = isSameCluster ? [] : restoredAclsOf(metadata).acls
   if (backedUp.length === 0 && !topics.some(isRenamed)) return []
   const restored = names === undefined ? backedUp : []
@@ -77,8 +75,7 @@ async function findUnenforcedAcls({ cluster, topics: names }: Options, facts: Fa
     return ['the backup has ACLs, but this cluster has no authorizer: set authorizer.class.name on its nodes']
   }
   const denies = [...(own ?? []), ...restored].filter(isTopicDeny)
-  const coversCopies =
-    level >= FeatureLevel.FORMER_SOURCES && aclReachOf(await fetchClusterFeatures(cluster)) !== 'direct'
+  const coversCopies = aclReachOf(await fetchClusterFeatures(cluster)) !== 'direct'
   const expected = [...(own ?? []), ...backedUp].filter(isTopicDeny)
   const escapes = topics.flatMap((topic) => {
     const { name, formerName } = topic

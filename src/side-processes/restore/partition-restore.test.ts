@@ -4,20 +4,9 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as fc from 'fast-check'
 import { asLeaderEpoch, asOffset } from '#foundation/base/brand.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { testRecordRange } from '#side-processes/cluster-reader/testing/ranges.ts'
-import {
-  baseOffsetAt,
-  batchPositionsIn,
-  int64At,
-  MAX_TIMESTAMP_FIELD_POS,
-  nextOffsetAt,
-  putInt64,
-  producerIdAt,
-  recordCountAt,
-} from '#foundation/records/batch-header.ts'
+import { baseOffsetAt, batchPositionsIn, nextOffsetAt, recordCountAt } from '#foundation/records/batch-header.ts'
 import { fillerBatch } from '#foundation/records/filler.ts'
-import { setProducer } from '#foundation/records/rewrite.ts'
 import { DamagedPiece } from './batch-write-builder.ts'
 import { PartitionRestore } from './partition-restore.ts'
 
@@ -27,10 +16,7 @@ interface Given {
   readonly batches: readonly Uint8Array[]
 }
 
-function partitionOf(
-  given: readonly Given[],
-  { logStart = 0, next = 0, level = FeatureLevel.WIDE_BATCH_HEADERS as number } = {},
-): PartitionRestore {
+function partitionOf(given: readonly Given[], { logStart = 0, next = 0 } = {}): PartitionRestore {
   const pieces = given.map(({ from, to, batches }) => {
     const bytes = Buffer.concat(batches)
     const place = { object: 'a chunk', at: 0, crc: 0, maxTimestampMs: 0 }
@@ -40,7 +26,6 @@ function partitionOf(
   const partition = new PartitionRestore(
     { topic: 'orders', partition: 0 },
     { logStart, next: end, isTransactional: false },
-    level,
   )
   for (const { piece, bytes } of pieces) partition.take(piece, bytes)
   partition.endRead()
@@ -110,24 +95,4 @@ test('a filler may start below the log end, but a batch with records that does s
   assert.deepEqual(sendAll(partitionOf([first, joined]), 1000).sent, ['0-1', '6-6'])
   const within = { from: 2, to: 4, batches: [records(1, 4)] }
   assert.throws(() => sendAll(partitionOf([first, within]), 1000), DamagedPiece)
-})
-
-test('producer ids are retired before batches are sent, since nodes of version 0.2.0 store them as they come', () => {
-  const batch = records(0, 2)
-  setProducer(batch, 0, { producerId: 7, producerEpoch: 0, baseSequence: 0 })
-  const { parts } = partitionOf([{ from: 0, to: 2, batches: [batch] }]).nextWrite(1000)
-  assert.deepEqual(
-    parts.map((part) => producerIdAt(part, 0)),
-    [2 ** 52 + 7],
-  )
-})
-
-test('a cluster of an earlier feature level gets no header timestamp that would crash it', () => {
-  const batch = records(0, 2)
-  putInt64(batch, MAX_TIMESTAMP_FIELD_POS, -5)
-  const sentAt = (level: number): number => {
-    const { parts } = partitionOf([{ from: 0, to: 2, batches: [batch] }], { level }).nextWrite(1000)
-    return int64At(parts[0]!, MAX_TIMESTAMP_FIELD_POS)
-  }
-  assert.deepEqual([FeatureLevel.WIDE_BATCH_HEADERS - 1, FeatureLevel.WIDE_BATCH_HEADERS].map(sentAt), [-1, -5])
 })

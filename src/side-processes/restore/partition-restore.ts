@@ -5,12 +5,9 @@
 
 import { assert } from '#foundation/base/assert.ts'
 import type { PartitionSummary, StoredRecordRange } from '#side-processes/backup/partition-history.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
-import { hasTimestampsBeyondSafeRange, withClampedMaxTimestamp } from '#foundation/records/copied-batches.ts'
 import type { Cut } from '#foundation/records/cut.ts'
 import { withoutDeleteHorizon } from '#foundation/records/filter.ts'
 import { hasTransactionalBatch } from '#foundation/records/markers.ts'
-import { hasUnreservedProducerIdAt, remapRestoredProducerIds } from '#foundation/records/restored-producer-ids.ts'
 import { BatchWriteBuilder, type BatchesToWrite, type BufferedRecordRange } from './batch-write-builder.ts'
 import type { KeptRecords } from './compaction/kept-records.ts'
 import { type AbortedCommits, CutAborter } from './cut-aborter.ts'
@@ -31,18 +28,12 @@ export class PartitionRestore {
   #isRead = false
   #isAbandoned = false
   #isTransactional: boolean
-  readonly #level: number
   readonly #aborter: CutAborter | undefined
-  #needsWideTimestamps = false
 
-  /**
-   * `level`: the feature level of the cluster. The transactions beyond `cut` are aborted. Without `kept`, all records
-   * are written.
-   */
+  /** The transactions beyond `cut` are aborted. Without `kept`, all records are written. */
   constructor(
     of: { readonly topic: string; readonly partition: number },
     contents: Contents | undefined,
-    level: number,
     cut?: Cut,
     kept?: KeptRecords,
   ) {
@@ -52,7 +43,6 @@ export class PartitionRestore {
     )
     this.#kept = kept
     this.#aborter = cut && new CutAborter(cut)
-    this.#level = level
     this.topic = of.topic
     this.partition = of.partition
     this.#contents = contents
@@ -67,11 +57,6 @@ export class PartitionRestore {
   /** The commits that this run has turned into aborts, by producer id. */
   get abortedCommits(): ReadonlyMap<number, AbortedCommits> {
     return this.#aborter?.aborted ?? new Map()
-  }
-
-  /** True once a record was read whose timestamp the cluster's feature level does not allow. */
-  get needsWideTimestamps(): boolean {
-    return this.#needsWideTimestamps
   }
 
   /** The log end offset in the target cluster. */
@@ -105,7 +90,6 @@ export class PartitionRestore {
   take(piece: StoredRecordRange, bytes: Uint8Array): void {
     assert(!this.#isRead, 'a record range arrives after its offsets were free to be filled')
     this.#isTransactional ||= hasTransactionalBatch(bytes)
-    this.#needsWideTimestamps ||= this.#level < FeatureLevel.WIDE_TIMESTAMPS && hasTimestampsBeyondSafeRange(bytes)
     const settled = this.#aborter?.rewrite(bytes, piece.to) ?? bytes
     const { bytes: kept, to } = this.#kept?.filter(piece, settled) ?? { bytes: settled, to: piece.to }
     if (kept.length === 0) this.#skippedBytes += bytes.length
@@ -151,9 +135,7 @@ export class PartitionRestore {
    * tombstones (law R10 in docs/laws.md).
    */
   rewrite(stored: Uint8Array): Uint8Array {
-    const batch = withoutDeleteHorizon(stored)
-    // Clamp the batch's max timestamp for earlier versions, which crash if it is not a safe integer.
-    return retired(this.#level < FeatureLevel.WIDE_BATCH_HEADERS ? withClampedMaxTimestamp(batch) : batch)
+    return withoutDeleteHorizon(stored)
   }
 
   /** Returns the next write after the log end: about `bytesMax` bytes, and at least one batch. Throws DamagedPiece. */
@@ -166,15 +148,4 @@ export class PartitionRestore {
     if (this.#isRead) cut.fillTo(this.end)
     return cut
   }
-}
-
-/**
- * Returns the batch with its producer id moved to a reserved range, because 0.2.0 nodes do not do that on restore. The
- * input is not modified.
- */
-function retired(batch: Uint8Array): Uint8Array {
-  if (!hasUnreservedProducerIdAt(batch, 0)) return batch
-  const copy = new Uint8Array(batch)
-  remapRestoredProducerIds(copy)
-  return copy
 }

@@ -14,15 +14,10 @@ import { PartitionRestore } from './partition-restore.ts'
 import { type TransactionAbortedByRestore, type TopicRestore, finishTopicRestore } from './finish-topic.ts'
 import type { GroupOffsetsRestorer } from './group-offsets.ts'
 import { BackupRecordReader, type BackupRecordReaderOptions } from './backup-record-reader.ts'
-import { isPerItemRestoreError, type RestoreFailure, TopicNotRestored } from './restore-failures.ts'
+import { isPerItemRestoreError, type RestoreFailure } from './restore-failures.ts'
 import { forEachPipelined } from './pipelined.ts'
 import type { SpacePlan } from './space-plan.ts'
 import { RestoreSender } from './restore-sender.ts'
-import {
-  describeUnmetFeatureLevels,
-  transactionsLevelRequirement,
-  int64TimestampLevelRequirement,
-} from './required-level.ts'
 import type { PartitionSummary } from '#side-processes/backup/partition-history.ts'
 
 const FINISHED_AT_ONCE = 32
@@ -30,8 +25,6 @@ const FINISHED_AT_ONCE = 32
 export interface TopicSetRestorerOptions extends BackupRecordReaderOptions {
   readonly cluster: Cluster
   readonly positions: GroupOffsetsRestorer
-  /** The cluster's feature level, which says which formats all of its nodes support. */
-  readonly level: number
   readonly compactions: SpacePlan['compactions']
   /** Called when another `bytes` of the backup have been written to the cluster. */
   onBytes(bytes: number): void
@@ -89,13 +82,7 @@ export class TopicSetRestorer {
       const partitions = Array.from({ length: count }, (_, partition) => {
         const summary = stored.get(fetchPositionKey({ topicId: formerId, partition }))
         const kept = this.#options.compactions.get(formerId)?.partitions.get(partition)?.kept
-        const restore = new PartitionRestore(
-          { topic: name, partition },
-          summary,
-          this.#options.level,
-          backup.cut?.cut,
-          kept,
-        )
+        const restore = new PartitionRestore({ topic: name, partition }, summary, backup.cut?.cut, kept)
         all.set(restore, summary)
         return restore
       })
@@ -118,7 +105,7 @@ export class TopicSetRestorer {
         .read(
           backup,
           all,
-          (partition) => this.#send(partition),
+          (partition) => this.#sender.wake(partition),
           ({ topic }, error) => this.#fail(topic, error),
         )
         .catch((error: unknown) => this.end(error))
@@ -131,21 +118,6 @@ export class TopicSetRestorer {
 
   end(reason: unknown): void {
     this.#over.reject(reason)
-  }
-
-  /**
-   * Sends the partition's batches after rechecking the feature level against them. The plan used only the backup's
-   * index, which omits out-of-range timestamps and, if written by 0.2.0, transactions.
-   */
-  #send(partition: PartitionRestore): void {
-    const { topic, isTransactional, needsWideTimestamps } = partition
-    const requirements = [
-      ...(isTransactional ? [transactionsLevelRequirement(topic)] : []),
-      ...(needsWideTimestamps ? [int64TimestampLevelRequirement(topic)] : []),
-    ]
-    const problems = describeUnmetFeatureLevels(requirements, this.#options.level)
-    if (problems.length > 0) return this.#fail(topic, new TopicNotRestored(problems.join('; ')))
-    this.#sender.wake(partition)
   }
 
   async #findEnds(partitions: readonly PartitionRestore[]): Promise<void> {

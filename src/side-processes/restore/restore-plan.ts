@@ -3,9 +3,7 @@
 
 import type { PointInTimeBackupView } from '#side-processes/backup/open-backup.ts'
 import { listStaleItems, type StaleItem } from '#side-processes/backup/stale-items.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { RESTORE_STATE_TOPIC } from '#foundation/base/features/link-status.ts'
-import { fetchClusterFeatureLevel } from '#clients/client/admin/feature-level.ts'
 import { createTopic } from '#clients/client/admin/topics.ts'
 import { KafkaError } from '#clients/client/client-error.ts'
 import type { Cluster, ClusterInfo } from '#clients/client/cluster.ts'
@@ -37,17 +35,10 @@ import { createRestoreTopics, withCutId } from './target-topics.ts'
 import { checkSubjects } from './missing-subjects.ts'
 import { type RestorePlanWarning, restorePlanWarnings } from './plan-warnings.ts'
 import { authorizationProblems, findClusterLimitProblems } from './preflight.ts'
-import {
-  aclLevelRequirements,
-  REVOCATIONS_LEVEL_REQUIREMENT,
-  describeUnmetFeatureLevels,
-  restoreLevelRequirements,
-} from './required-level.ts'
 import { planResumedConfigs, type ResumedConfigs } from './resumed-configs.ts'
 import { checkSchemaIds, SCHEMA_CONFLICT_ADVICE } from './schema-conflicts.ts'
 import { planSpace, type SpacePlan, type SpacePlanOptions } from './space-plan.ts'
 import { type BackupRecordSizes, backupRecordSizes } from './topic-rounds.ts'
-import { restoredAclsOf } from './restored-acls.ts'
 
 /** Thrown when a restore cannot start. Nothing was changed. */
 export class RestoreRefused extends Error {
@@ -85,8 +76,6 @@ export interface RestorePlan {
   readonly access: AccessPlan
   /** True if a full restore leaves a new cluster without a registry, whose ids would therefore begin at 1. */
   readonly lacksRegistry: boolean
-  /** The cluster's feature level. */
-  readonly level: number
   /** True if any topic to be restored has transactional records. */
   readonly hasTransactions: boolean
   /** Computes the overrides that pin the old cluster's defaults where the target's differ. */
@@ -119,8 +108,7 @@ export async function planRestore(options: RestorePlanOptions): Promise<RestoreP
   const there = await retryKafkaRequest(cluster, { timeoutMs }, () => cluster.refresh('all'))
   const denied = await authorizationProblems(cluster)
   if (denied.length > 0) throw new RestoreRefused(denied)
-  const level = await fetchClusterFeatureLevel(cluster)
-  const { nodes, wanted, existing, transactions } = await planTopics(options, { metadata, there, level })
+  const { nodes, wanted, existing, transactions } = await planTopics(options, { metadata, there })
   const { begun, complete, skipped } = existing
   const backup = transactions.cut === undefined ? options.backup : options.backup.withCut(transactions.cut)
   const effective = await EffectiveConfigs.read(cluster, backup.topicDefaults, metadata)
@@ -132,17 +120,10 @@ export async function planRestore(options: RestorePlanOptions): Promise<RestoreP
   const access = isFull
     ? await planAccess(cluster, metadata, { isSameCluster, isEmpty, restoresRemoved: options.restoresRemoved === true })
     : NO_ACCESS_CHANGES
-  const groupConfigs = isFull ? [...metadata.groupConfigs.values()] : []
-  const requirements = [
-    ...(await restoreLevelRequirements(backup, [...begun, ...wanted], groupConfigs)),
-    ...aclLevelRequirements(isFull ? restoredAclsOf(metadata).acls : []),
-    ...(isFull && metadata.revocations.size > 0 ? [REVOCATIONS_LEVEL_REQUIREMENT] : []),
-  ]
   const topics = [...resumed.topics, ...validated.missing]
-  const facts = { backup, metadata, effective, topics, isSameCluster, level, nodes, nowMs: cluster.env.clock.nowMs() }
+  const facts = { backup, metadata, effective, topics, isSameCluster, nodes, nowMs: cluster.env.clock.nowMs() }
   const retention = await planRetention(options, facts)
   const reasons = [
-    ...describeUnmetFeatureLevels(requirements, level),
     ...(access.refusal === undefined ? [] : [access.refusal]),
     ...existing.refusals,
     ...(options.skipsExisting === true ? [] : await shortTopicRefusals(cluster, backup, complete)),
@@ -169,14 +150,13 @@ export async function planRestore(options: RestorePlanOptions): Promise<RestoreP
     transactions,
     metadata,
     access,
-    level,
     effective,
     stale: await listStaleItems(backup),
     holdsOffsetsBack: backup.holdsOffsetsBack,
     groupsAhead: await listGroupsAhead(backup, topics),
     isInUse: there.topics.some(({ name, internal }) => !internal && !own.has(name)),
     lacksRegistry: isFull && !isSameCluster && !hasRegistry(metadata, there),
-    hasTransactions: requirements.some((requirement) => requirement.level === FeatureLevel.TRANSACTIONS),
+    hasTransactions: await hasTransactions(backup, [...begun, ...wanted]),
     bytes: await backupRecordSizes(backup),
     warnings: [...(await restorePlanWarnings(facts)), ...records.warnings],
     leftOut: [...validated.leftOut, ...resumed.leftOut, ...surviving],
@@ -216,13 +196,18 @@ async function planRecords(
   return { missing, space, warnings: [...(schemas?.warnings ?? []), ...subjects.warnings] }
 }
 
+async function hasTransactions(backup: PointInTimeBackupView, topics: readonly TopicToRestore[]): Promise<boolean> {
+  const partitions = await backup.partitions(new Set(topics.map(({ formerId }) => formerId)))
+  return [...partitions.values()].some(({ isTransactional }) => isTransactional)
+}
+
 const hasRegistry = ({ topics }: MetadataState, there: ClusterInfo): boolean =>
   topics.has(SCHEMAS_TOPIC) || there.topics.some(({ name }) => name === SCHEMAS_TOPIC)
 
 /** Chooses the topics, and the one cut that serves them all. `wanted` are those that do not exist yet. */
 async function planTopics(
   options: RestorePlanOptions,
-  { metadata, there, level }: Pick<RestorePlan, 'metadata' | 'level'> & { readonly there: ClusterInfo },
+  { metadata, there }: { readonly metadata: MetadataState; readonly there: ClusterInfo },
 ) {
   const { cluster, backup, transactions: mode } = options
   const selection = { ...options, topics: await withNeededTopics(options, metadata) }
@@ -234,7 +219,7 @@ async function planTopics(
   const nodes = sample === undefined ? brokers : await replicationFactorMax(cluster, sample, brokers)
   const { chosen: plain, problems } = chooseTopics(metadata, selection, nodes)
   if (problems.length > 0) throw new RestoreRefused(problems)
-  const chosen = level >= FeatureLevel.FORMER_SOURCES ? withFormerNames(metadata, plain) : plain
+  const chosen = withFormerNames(metadata, plain)
   const existing = await classifyExistingTopics(options, { metadata, there, chosen })
   const { begun, complete, earlierCuts } = existing
   const absent = await withRaisedFactors(

@@ -297,7 +297,7 @@ export class RestoreRun {
 
   async #fill(
     topics: readonly TopicToRestore[],
-    { backup, begun, level, space, transactions }: RestorePlan,
+    { backup, begun, space, transactions }: RestorePlan,
     positions: GroupOffsetsRestorer,
   ): Promise<void> {
     const { cluster, store, memoryBytes = MEMORY_BYTES } = this.#options
@@ -307,7 +307,6 @@ export class RestoreRun {
       store,
       memoryBytes,
       positions,
-      level,
       compactions: space.compactions,
       persist: this.#retrier.persist,
       onBytes: (bytes) => {

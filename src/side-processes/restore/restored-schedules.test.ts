@@ -7,7 +7,7 @@ import { SCHEDULE_TARGET_CONFIG } from '#foundation/base/features/schedule-terms
 import type { Cluster } from '#clients/client/cluster.ts'
 import { finishRestoredSchedules } from './restored-schedules.ts'
 
-test('restored schedules get a warning below level 22, and until those of an earlier version are copied again', async () => {
+test('restored schedules get a warning until those of an earlier version are copied again', async () => {
   const topic = {
     name: 'orders',
     formerName: 'orders',
@@ -27,10 +27,7 @@ test('restored schedules get a warning below level 22, and until those of an ear
     backup.take(piece)
     const view = await backup.write()
     const source = { backup: view, metadata: await view.metadata() }
-    const { notes } = await finishRestoredSchedules({} as Cluster, { ...source, level: 22 }, [topic])
+    const { notes } = await finishRestoredSchedules({} as Cluster, source, [topic])
     assert.equal(notes.join().includes('check the overdue ones'), warns)
-    assert.doesNotMatch(notes.join(), /repeating schedule/)
-    const older = await finishRestoredSchedules({} as Cluster, { ...source, level: 21 }, [topic])
-    assert.match(older.notes.join(), /orders: below feature level 22, .* repeating schedule/)
   }
 })

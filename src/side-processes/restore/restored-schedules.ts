@@ -4,12 +4,10 @@
 import type { PointInTimeBackupView } from '#side-processes/backup/open-backup.ts'
 import { scheduleTargetOf } from '#foundation/base/config/topic/schedule-configs.ts'
 import { SCHEDULE_PAUSED_CONFIG, SCHEDULE_TARGET_CONFIG } from '#foundation/base/features/schedule-terms.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
 import type { MetadataImage } from '#kafka/controller/metadata/metadata-image.ts'
 import type { TopicToRestore } from './chosen-topics.ts'
 import { type CopiedEndOf, rescheduledMessage, rescheduleMissingCopies } from './missing-copies.ts'
-import { REPEATING_SCHEDULES_WARNING } from './required-level.ts'
 import { type RestoreFailure, TopicNotRestored } from './restore-failures.ts'
 
 /** Formats a command for the restored cluster, in double quotes. */
@@ -17,19 +15,16 @@ export type SuggestCommand = (words: string, ...operands: readonly string[]) => 
 
 /**
  * Makes the schedules pending again whose copy the backup lacks, and returns notes for the operator. `metadata` is the
- * backup's, and a topic's `formerId` is its id in the backup. `level` is the cluster's feature level. Below
- * `REPEATING_JOBS`, an older node may end a repeating schedule after one delivery.
+ * backup's, and a topic's `formerId` is its id in the backup.
  */
 export async function finishRestoredSchedules(
   cluster: Cluster,
   {
     backup,
     metadata,
-    level,
   }: {
     readonly backup: Pick<PointInTimeBackupView, 'partitions'>
     readonly metadata: Pick<MetadataImage, 'topics' | 'topicsById'>
-    readonly level: number
   },
   restored: readonly TopicToRestore[],
   suggest: SuggestCommand = (words) => `"chronik ${words}"`,
@@ -41,7 +36,6 @@ export async function finishRestoredSchedules(
     if (target === '') continue
     const resume = suggest(`topic alter ${topic} --reset-config ${SCHEDULE_PAUSED_CONFIG}`)
     notes.push(`${topic} is paused; to deliver its schedules to ${target}, run ${resume}`)
-    if (level < FeatureLevel.REPEATING_JOBS) notes.push(`${topic}: ${REPEATING_SCHEDULES_WARNING}`)
     const copied = await backup.partitions(new Set([formerId]))
     // Version 0.4.0 and earlier stored no anchors, the batch fingerprints that prove that a backup missed nothing.
     if ([...copied.values()].some(({ lacksAnchors }) => lacksAnchors)) {

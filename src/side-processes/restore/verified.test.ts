@@ -12,7 +12,6 @@ import { testRecordRange } from '#side-processes/cluster-reader/testing/ranges.t
 import { topicsLackingTombstones } from '#side-processes/backup/topic-cleanup.ts'
 import { verifyBackup } from '#side-processes/backup/verify.ts'
 import { asLeaderEpoch, asOffset } from '#foundation/base/brand.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { copiedBatchesProblem } from '#foundation/records/copied-batches.ts'
 import { fillerBatch } from '#foundation/records/filler.ts'
 import { DamagedPiece } from './batch-write-builder.ts'
@@ -20,7 +19,7 @@ import { PartitionRestore } from './partition-restore.ts'
 
 async function isRestorable(store: MemoryStore, backup: PointInTimeBackupView): Promise<boolean> {
   const [stored] = (await piecesOf(backup, 'all')).values()
-  const partition = new PartitionRestore({ topic: 'orders', partition: 0 }, stored, FeatureLevel.CUTS)
+  const partition = new PartitionRestore({ topic: 'orders', partition: 0 }, stored)
   for (const piece of stored!.pieces) partition.take(piece, await readRangeWithCrc(store, piece))
   partition.endRead()
   try {

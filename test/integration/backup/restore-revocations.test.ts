@@ -2,13 +2,12 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { listRevocations, revokeUser } from '#clients/client/admin/revocations.ts'
 import { BackedUpCluster } from '#node/server/testing/backed-up.ts'
 import { copyBackupStore, newClient, newRestoreRun } from '#node/server/testing/restored.ts'
 import { SimCluster } from '#node/server/testing/sim-cluster.ts'
 
-test('a restore keeps a revocation with its time, and refuses a cluster that could not', async () => {
+test('a restore keeps a revocation with its time', async () => {
   const old = await SimCluster.start({ nodes: 1 })
   const world = await BackedUpCluster.of(old)
   await old.create('orders')
@@ -24,12 +23,4 @@ test('a restore keeps a revocation with its time, and refuses a cluster that cou
   assert.partialDeepStrictEqual(await target.settle(listRevocations(newClient(target))), [
     { user: 'sso:eve', notBeforeMs },
   ])
-
-  const older = SimCluster.off({ nodes: 1, seed: 3 })
-  older.levels.set(1, { min: FeatureLevel.FIRST, max: FeatureLevel.REVOCATIONS - 1 })
-  await older.boot(1)
-  await assert.rejects(
-    older.settle((await newRestoreRun(older, store)).plan()),
-    /revocations of users need feature level 24/,
-  )
 })

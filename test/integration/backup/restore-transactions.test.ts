@@ -3,9 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { collectAsync } from '#side-processes/backup/testing/written-backup.ts'
-import { PointInTimeBackupView } from '#side-processes/backup/open-backup.ts'
 import { verifyBackup } from '#side-processes/backup/verify.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { alterConfig, describeConfig } from '#clients/client/admin/configs.ts'
 import { Coordinator } from '#clients/client/coordinator.ts'
 import { GroupConsumer } from '#clients/client/consumer/group-consumer.ts'
@@ -31,14 +29,7 @@ async function restore(cluster: SimCluster, ...args: RestoreArguments) {
 
 type RestoreArguments = Parameters<typeof newRestoreRun> extends [unknown, ...infer Rest] ? Rest : never
 
-async function clusterAt(level: number): Promise<SimCluster> {
-  const cluster = SimCluster.off({ ...ALONE, seed: 3 })
-  cluster.levels.set(1, { min: FeatureLevel.FIRST, max: level })
-  await cluster.boot(1)
-  return cluster
-}
-
-test('a restore keeps decided transactions, aborts and lists open ones, and needs the feature level', async () => {
+test('a restore keeps decided transactions, and aborts and lists open ones', async () => {
   const old = await SimCluster.start(ALONE)
   for (const topic of ['out', 'plain']) await old.create(topic)
   const world = await BackedUpCluster.of(old)
@@ -79,23 +70,6 @@ test('a restore keeps decided transactions, aborts and lists open ones, and need
   assert.deepEqual((await restore(cluster, store, { topics: ['out'], renames })).aborted, [])
   assert.deepEqual(await cluster.settle(consumeAllValues(reader, 'whole')), ['a', 'late', 'b'])
   assert.deepEqual(await offsetsOf(), ['whole 1'])
-
-  const older = await clusterAt(FeatureLevel.TRANSACTIONS - 1)
-  await assert.rejects(restore(older, store), {
-    name: 'RestoreRefused',
-    message: /^the transactional records of topic out need feature level 8\n.* level 7: .*cluster upgrade/,
-  })
-  assert.equal((await restore(older, store, { topics: ['plain'] })).topics, 1)
-
-  // Rewrite the backup into the form that version 0.2.0 would have written.
-  const backup = (await PointInTimeBackupView.open(store, { backup: 'test' }))!
-  const marked = await backup.partitions('all')
-  for (const one of marked.values()) Object.assign(one, { isTransactional: false })
-  backup.partitions = () => Promise.resolve(marked)
-  await assert.rejects(restore(older, store, { topics: ['out'], backup, transactions: 'latest' }), {
-    name: 'RestoreIncomplete',
-    message: /^topic out: the transactional records .* need feature level 8/,
-  })
 })
 
 test('consumer groups, share groups and group configs continue in the restored cluster', async () => {
@@ -138,11 +112,6 @@ test('consumer groups, share groups and group configs continue in the restored c
     if (record !== undefined) next = Buffer.from(record.value!).toString()
   }
   assert.equal(next, 'c')
-
-  await assert.rejects(
-    restore(await clusterAt(FeatureLevel.TRANSACTIONS), store),
-    /group configs need feature level 9\nthe offsets of share group workers need feature level 10\n/,
-  )
 })
 
 test('offsets wait for the records that were acknowledged before them, and only the latest ones pass a stale partition', async () => {

@@ -5,14 +5,11 @@ import { test } from 'node:test'
 import { increasePartitionCount } from '#clients/client/admin/topics.ts'
 import { Producer } from '#clients/client/producer/producer.ts'
 import { restorePlanText } from '#commands/cli/backup/restore-report.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { BackedUpCluster } from '#node/server/testing/backed-up.ts'
-import { LinkedClusters, linkOptions, writeBatch } from '#node/server/testing/linked.ts'
+import { LinkedClusters, writeBatch } from '#node/server/testing/linked.ts'
 import { copyBackupStore, newClient, newRestoreRun } from '#node/server/testing/restored.ts'
 import { SimCluster } from '#node/server/testing/sim-cluster.ts'
 import { LinkCheck } from '#side-processes/link/inspect/check.ts'
-import { RunningClusterLink } from '#side-processes/link/link-run.ts'
-import { readLinkStates } from '#side-processes/link/link-state.ts'
 import { TopicPlanner } from '#side-processes/link/metadata/topic-planner.ts'
 import { promote } from '#side-processes/link/promotion.ts'
 import type { RestoreOptions } from '#side-processes/restore/restore-run.ts'
@@ -64,39 +61,6 @@ test('link check only warns of a schema that the destination cannot check, becau
     check.findings.map(({ severity, message }) => `${severity} ${message}`).join('\n'),
     /^warning .*subject order cannot be checked.*$/,
   )
-})
-
-test('a link into a cluster below the level copies the records, warns, and sets the configs after the upgrade', async () => {
-  const source = await SimCluster.start({ nodes: 1, hostPrefix: 'source' })
-  const older = SimCluster.off({ nodes: 1, hostPrefix: 'older', simulation: source.simulation })
-  older.levels.set(1, { min: FeatureLevel.FIRST, max: FeatureLevel.PAYLOAD_VALIDATION - 1 })
-  await older.boot(1)
-  await seed(source)
-  const env = source.simulation.host('link').boot()
-  const options = () => planned(linkOptions(env, source.client(env), older.client(env)))
-  void new RunningClusterLink(options()).run()
-  await source.pass(3000)
-  assert.deepEqual(await valuesOf(older, 'orders'), [BAD, GOOD])
-  const problems = async () => {
-    const { reports } = await older.settle(readLinkStates(newClient(older)))
-    return reports
-      .flatMap((report) => report.problems.map(({ severity, message }) => `${severity} ${message}`))
-      .join('\n')
-  }
-  await source.pass(10_000)
-  assert.match(await problems(), /^warning not copied: chronik.value.payload.validation=reject: .*cluster upgrade/m)
-
-  await older.stop(1)
-  older.levels.delete(1)
-  await older.boot(1)
-  await older.settle(older.node(1).admin.upgrade({ dryRun: false }))
-  await source.pass(25_000)
-  assert.doesNotMatch(await problems(), /not copied/)
-  await registerOrder(older)
-  source.simulation.host('link').kill()
-  const operator = source.simulation.host('operator').boot()
-  await source.settle(promote(planned(linkOptions(operator, source.client(operator), older.client(operator)))), 90_000)
-  assert.deepEqual(await probe(older, 'orders'), VALIDATES)
 })
 
 test('a restore brings back invalid records and schedules, and names the subjects that producers would miss', async () => {

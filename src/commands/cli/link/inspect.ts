@@ -53,7 +53,7 @@ export function linkCheckAction(context: LinkCliContext, options: LinkCommandOpt
     for (const text of await unmatchedTopicPatternWarnings(options, 'exclude', scope.source)) checker.warn(text)
     const groups = isDataKindCopied(options, 'groups') ? await checker.groups() : null
     // Cuts are the consistent sets of committed transactions that let a failover keep each transaction whole.
-    await checker.cuts(groups !== null)
+    if (groups !== null) await checker.cuts()
     const counts: Partial<Record<LinkDataKind, number | null>> = { groups, acls: null, quotas: null, schemas: null }
     for (const part of metadataKindsToSync(options)) {
       try {

@@ -3,8 +3,6 @@
 // The taker requests each cut, and derives its group offsets from an earlier reading. The gate then holds the cut until
 // its records are backed up, or drops it if some are missing.
 
-import { FeatureLevel } from '#foundation/base/format-level.ts'
-import { fetchClusterFeatureLevel } from '#clients/client/admin/feature-level.ts'
 import { ClientError, KafkaError, RequestError } from '#clients/client/client-error.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
 import { fetchPositionKey } from '#clients/client/consumer/fetch-session.ts'
@@ -52,8 +50,6 @@ export class CutPoller {
   readonly #taker: CutTaker
   readonly #changed = new Condition()
   readonly #startedMs: number
-  /** Whether all nodes support cuts. Undefined until the cluster has reported that, as its feature level. */
-  #isSupported: boolean | undefined
   #hasStateTopic = false
   #hasCaughtUp = false
   /** When the last reading began that had every group which the backup can read at all. */
@@ -75,13 +71,9 @@ export class CutPoller {
     this.#options.gate.keepOnly(topicIds)
   }
 
-  get isSupported(): boolean {
-    return this.#isSupported === true
-  }
-
   /** True if a restore of this cluster may look for a cut. */
   get isNeeded(): boolean {
-    return this.#isSupported !== false && (this.#hasStateTopic || this.#options.gate.hasSeenTransactions)
+    return this.#hasStateTopic || this.#options.gate.hasSeenTransactions
   }
 
   /**
@@ -105,7 +97,7 @@ export class CutPoller {
     const { env } = this.#options.cluster
     try {
       while (!this.#isClosed) {
-        const waitMs = this.isSupported ? await this.#attempt() : await this.#readLevel()
+        const waitMs = await this.#attempt()
         await this.#changed.until(() => this.#isClosed, waitMs, env)
       }
     } catch (error) {
@@ -123,23 +115,11 @@ export class CutPoller {
    * reading.
    */
   untilStarted(): Promise<void> {
-    const isOver = (): boolean => this.#isClosed || this.#isSupported === false || this.#taker.startedMs !== undefined
+    const isOver = (): boolean => this.#isClosed || this.#taker.startedMs !== undefined
     return this.#changed.until(isOver, START_WAIT_MS, this.#options.cluster.env)
   }
 
-  /** Returns the delay before the next step in ms, as `#attempt` does. */
-  async #readLevel(): Promise<number> {
-    try {
-      this.#isSupported = (await fetchClusterFeatureLevel(this.#options.cluster)) >= FeatureLevel.CUTS
-      this.#failure = undefined
-      this.#changed.wake()
-      return this.#isSupported ? 0 : INTERVAL_MS
-    } catch (error) {
-      if (!isOfClient(error)) throw error
-      return this.#failed({ kind: 'failed', reason: error.message })
-    }
-  }
-
+  /** Returns the delay before the next attempt in ms. */
   async #attempt(): Promise<number> {
     const { cluster, gate, offsets, intervalMs = INTERVAL_MS } = this.#options
     const { clock } = cluster.env

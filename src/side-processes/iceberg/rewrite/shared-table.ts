@@ -4,11 +4,9 @@
 // of the cluster changes nothing.
 
 import { Failure } from '#foundation/base/failure.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { ICEBERG_UNCLAIMED, type IcebergTableState } from '#foundation/base/features/iceberg-table.ts'
 import { describeIceberg } from '#clients/client/admin/iceberg.ts'
 import { RetryLoop, wideJitter } from '#foundation/env/retry.ts'
-import { fetchClusterFeatureLevel } from '#clients/client/admin/feature-level.ts'
 import { REWRITE_ID_PROPERTY } from '../maintenance/erasure.ts'
 import type { WarehouseFence } from '../maintenance/warehouse-fence.ts'
 import { MANIFEST_DATA_CONTENT, liveFileCountOf } from '../table/manifests/manifest-schemas.ts'
@@ -47,13 +45,6 @@ export class SharedTable {
   }
 
   static async open(options: SharedTableOptions): Promise<SharedTable> {
-    // Check first that all nodes support rewrites: this feature level lets the controller take a commit without a
-    // claim. The controller would refuse only after the upload, and an external catalog not at all.
-    if ((await fetchClusterFeatureLevel(options.cluster)) < FeatureLevel.ICEBERG_WARNINGS) {
-      throw new Failure(
-        `a rewrite needs feature level ${FeatureLevel.ICEBERG_WARNINGS}: upgrade all nodes and writers, and run "chronik cluster upgrade"`,
-      )
-    }
     const context = await new TableContexts(options).of({ ...options.state, generation: ICEBERG_UNCLAIMED })
     return new SharedTable(options, context)
   }

@@ -10,12 +10,10 @@
 
 import { ICEBERG_MODE_CONFIG } from '#foundation/base/config/topic/iceberg-configs.ts'
 import { Failure } from '#foundation/base/failure.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { alterConfig } from '#clients/client/admin/configs.ts'
 import { adoptIcebergTable, dropIcebergTable } from '#clients/client/admin/iceberg.ts'
 import { RetryLoop, wideJitter } from '#foundation/env/retry.ts'
 import { ObjectFolder } from '#foundation/objects/object-folder.ts'
-import { fetchClusterFeatureLevel } from '#clients/client/admin/feature-level.ts'
 import { listLeaseMarkers, newestGeneration, publishLeaseMarker } from '#kafka/tiering/fence/lease-markers.ts'
 import { BuiltInCatalog, type MetadataPointer } from '../catalog/built-in-catalog.ts'
 import { RestCatalog } from '../catalog/rest/rest-catalog.ts'
@@ -63,12 +61,6 @@ export class TableTakeover {
 
   static async open(options: TakeoverOptions): Promise<TableTakeover> {
     const { cluster, topic, externalCatalog, from } = options
-    // From this format version on, the controller accepts a commit that no writer process makes.
-    if ((await fetchClusterFeatureLevel(cluster)) < FeatureLevel.ICEBERG_WARNINGS) {
-      throw new Failure(
-        `a takeover needs feature level ${FeatureLevel.ICEBERG_WARNINGS}: run "chronik cluster upgrade"`,
-      )
-    }
     const target = await describeTarget(cluster, topic)
     const { record } = target
     if (record !== undefined && record.committedAtMs >= 0) requireCatalogOf(record, externalCatalog)

@@ -180,8 +180,7 @@ export class IcebergWriter {
 
   #mayPass(error: unknown): boolean {
     if (this.#hasLease) return [KafkaError, RequestError, ClientError].some((type) => error instanceof type)
-    // A cluster in the middle of a rolling upgrade does not support tables yet.
-    return isTransient(error) || (error instanceof KafkaError && error.error === 'UNSUPPORTED_VERSION')
+    return isTransient(error)
   }
 
   #warn(task: string, error: unknown): void {

@@ -8,7 +8,6 @@
 import { assert } from '#foundation/base/assert.ts'
 import { messageOfError } from '#foundation/base/error-text.ts'
 import type { LinkProblem } from '#foundation/base/features/link-report.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { type GroupCommittedOffsets, startOffsetsOf } from '#clients/client/admin/all-offsets.ts'
 import { KafkaError } from '#clients/client/client-error.ts'
 import type { ConnectionPoolKey } from '#clients/client/cluster.ts'
@@ -20,7 +19,6 @@ import { ErrorCode, errorMessage, isRetriable } from '#foundation/protocol/error
 import type { RequestInputOf } from '#foundation/protocol/message.ts'
 import { commitLinkedOffsets } from '#foundation/protocol/messages/link.ts'
 import { type CopiedShareState, copiedStateBelow, NO_COPIED_STATE } from '#foundation/protocol/share-state-port.ts'
-import type { DestinationFeatureLevel } from '../destination-level.ts'
 import { isExpectedLinkError, type LinkOptions } from '../link-types.ts'
 import type { PartitionCopyState } from './partition-copy.ts'
 import { compareShareProgress, type DestinationProgress, type ShareProgress } from './share-progress.ts'
@@ -107,14 +105,12 @@ interface GroupCopy {
 
 export class OffsetCopier {
   readonly #options: LinkOptions
-  readonly #level: DestinationFeatureLevel
   #groups = new Map<string, GroupCopy>()
   readonly #lanes: readonly ConnectionPoolKey[]
   #isCopying = false
   readonly #closing = new AbortController()
 
-  constructor(options: LinkOptions, level: DestinationFeatureLevel) {
-    this.#level = level
+  constructor(options: LinkOptions) {
     this.#options = options
     this.#lanes = Array.from({ length: LANES }, () => options.destination.openLane())
   }
@@ -316,9 +312,7 @@ export class OffsetCopier {
       const comparison = hasState && destination ? compareShareProgress({ source, destination, lastCopied }) : undefined
       if (comparison?.kind === 'both') {
         const { union, isDestinationFurther } = comparison
-        // The feature level `QUEUES` extends the stored share state, as with the retries that wait in a back-off.
-        const canStore = union !== undefined && this.#level.has(FeatureLevel.QUEUES)
-        if (canStore) writes.due.push({ ...source, union, isDestinationFurther })
+        if (union !== undefined) writes.due.push({ ...source, union, isDestinationFurther })
         else writes.unmerged = NOT_MERGED
         continue
       }

@@ -5,7 +5,6 @@
 
 import type { FetchablePartition } from '#side-processes/cluster-reader/broker-partition-fetcher.ts'
 import { assert } from '#foundation/base/assert.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { truncateWithEllipsis } from '#foundation/base/features/link-report.ts'
 import {
   isLinkStoppedPermanently,
@@ -16,7 +15,6 @@ import {
 } from '#foundation/base/features/topic-link.ts'
 import type { SessionFetchResult, SessionFetchPosition } from '#clients/client/consumer/fetch-session.ts'
 import { ZERO_UUID } from '#foundation/protocol/schema.ts'
-import { withClampedMaxTimestamp } from '#foundation/records/copied-batches.ts'
 import type { BatchesToWrite } from '#side-processes/restore/batch-write-builder.ts'
 import type { SendablePartition } from '#side-processes/restore/record-sender.ts'
 import { CommitGate } from '../cut/commit-gate.ts'
@@ -193,10 +191,7 @@ export class PartitionCopyState implements FetchablePartition, SendablePartition
 
   nextWrite(bytesMax: number): BatchesToWrite {
     if (!this.isOpen) return { from: 0, to: 0, parts: [] }
-    // Until all destination nodes support out-of-range max timestamps, clamp them. They would crash a leader that runs
-    // an earlier version.
-    const isWide = this.owner.level.has(FeatureLevel.WIDE_BATCH_HEADERS)
-    return this.queue.nextWrite(bytesMax, isWide ? undefined : withClampedMaxTimestamp)
+    return this.queue.nextWrite(bytesMax)
   }
 
   /** Records the destination's log bounds after a write. Returns the bytes and records removed from the queue. */

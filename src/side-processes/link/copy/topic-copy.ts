@@ -3,7 +3,6 @@
 
 import { initialPartitionLink } from '#foundation/base/features/topic-link.ts'
 import type { Clock } from '#foundation/env/env.ts'
-import type { DestinationFeatureLevel } from '../destination-level.ts'
 import type { LinkChangeRequest } from '../link-state.ts'
 import type { LinkedTopic, DestinationTopicSettings } from '../link-types.ts'
 import { PartitionCopyState } from './partition-copy.ts'
@@ -17,8 +16,6 @@ export class TopicCopyState {
   /** Differs from the stored id if the source has since been upgraded to topic ids. */
   readonly sourceTopicId: string
   readonly clock: Clock
-  /** Says which formats all nodes of the destination support. */
-  readonly level: DestinationFeatureLevel
   /** The monotonic time since which source records may have been waiting to be copied. */
   readonly behindSinceMs: number
   readonly partitions: PartitionCopyState[] = []
@@ -36,8 +33,7 @@ export class TopicCopyState {
   #sequence = 0
   #copiedUpToMs = -Infinity
 
-  constructor(link: LinkedTopic, sourceTopicId: string, clock: Clock, level: DestinationFeatureLevel) {
-    this.level = level
+  constructor(link: LinkedTopic, sourceTopicId: string, clock: Clock) {
     this.link = link
     this.sourceTopicId = sourceTopicId
     this.clock = clock

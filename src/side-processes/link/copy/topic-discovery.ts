@@ -9,7 +9,6 @@ import type { TopicInfo } from '#clients/client/cluster.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { LinkAction } from '#foundation/protocol/messages/link.ts'
 import { ZERO_UUID } from '#foundation/protocol/schema.ts'
-import type { DestinationFeatureLevel } from '../destination-level.ts'
 import type { LinkCompletionDetector } from '../link-completion.ts'
 import { alterLinks, readLinkStates } from '../link-state.ts'
 import { type LinkedTopic, LinkError, type LinkOptions, type DestinationTopicSettings } from '../link-types.ts'
@@ -47,7 +46,6 @@ interface LinkParts {
   readonly copier: RecordCopier
   readonly writer: LinkStateWriter
   readonly completion: LinkCompletionDetector
-  readonly level: DestinationFeatureLevel
 }
 
 type Planned = readonly (readonly [TopicInfo, DestinationTopicSettings])[]
@@ -60,7 +58,6 @@ export class TopicDiscovery {
   readonly #options: DiscoveryOptions
   readonly #copier: RecordCopier
   readonly #writer: LinkStateWriter
-  readonly #level: DestinationFeatureLevel
   readonly #completion: LinkCompletionDetector
   /** The source configs that were not copied, by topic name. */
   readonly #dropped = new Map<string, readonly string[]>()
@@ -71,8 +68,7 @@ export class TopicDiscovery {
   #clusterId: string | undefined
   #plannedMs = -Infinity
 
-  constructor(options: DiscoveryOptions, { copier, writer, completion, level }: LinkParts) {
-    this.#level = level
+  constructor(options: DiscoveryOptions, { copier, writer, completion }: LinkParts) {
     this.#options = options
     this.#copier = copier
     this.#writer = writer
@@ -301,7 +297,7 @@ export class TopicDiscovery {
       assert(link.sourceClusterId === source.clusterId, 'a link claims a topic of another source')
       this.#claims.note(link)
       this.problems.delete(name)
-      this.#copier.copy(new TopicCopyState(link, sourceId, destination.env.clock, this.#level), link.partitionCount)
+      this.#copier.copy(new TopicCopyState(link, sourceId, destination.env.clock), link.partitionCount)
     }
   }
 

@@ -162,8 +162,8 @@ export class WriteQueue {
     this.#bytes += bytes.length + RUN_OVERHEAD_BYTES
   }
 
-  nextWrite(bytesMax: number, rewrite?: (batch: Uint8Array) => Uint8Array): BatchesToWrite {
-    const builder = new BatchWriteBuilder(this.#end, bytesMax, rewrite)
+  nextWrite(bytesMax: number): BatchesToWrite {
+    const builder = new BatchWriteBuilder(this.#end, bytesMax)
     for (const queued of this.#queue) {
       const isLast = queued.piece.to > this.limit
       const range = isLast ? { ...queued, piece: { ...queued.piece, to: this.limit } } : queued

@@ -11,7 +11,6 @@
 // partitions, whose transactions the source itself copies from a third cluster. Times are on the monotonic clock.
 
 import { messageOfError } from '#foundation/base/error-text.ts'
-import { CHRONIK_FEATURE_NAME, FeatureLevel } from '#foundation/base/format-level.ts'
 import type { LinkProblem } from '#foundation/base/features/link-report.ts'
 import { isoTimeOf } from '#foundation/objects/iso-time.ts'
 import type { PartitionCopyState } from '../copy/partition-copy.ts'
@@ -19,7 +18,6 @@ import type { RecordCopier } from '../copy/record-copier.ts'
 import { SOURCE_TOPIC_MISSING_MESSAGE } from '../copy/source-topics.ts'
 import type { LinkStateWriter } from '../copy/state-writer.ts'
 import type { TopicDiscovery } from '../copy/topic-discovery.ts'
-import type { DestinationFeatureLevel } from '../destination-level.ts'
 import { isExpectedLinkError, type LinkOptions } from '../link-types.ts'
 import type { GateRelease, TimedCut } from './commit-gate.ts'
 import { CutStager, type PlannedReleases } from './cut-stager.ts'
@@ -40,7 +38,6 @@ const LEFT_OUT = `${TORN} that include it: the link's cuts leave it out, because
 interface LinkParts {
   readonly copier: RecordCopier
   readonly writer: LinkStateWriter
-  readonly level: DestinationFeatureLevel
   readonly discovery: Pick<TopicDiscovery, 'problems' | 'promoted' | 'clusterId'>
 }
 
@@ -126,13 +123,8 @@ export class CutKeeper {
 
   /** Takes one cut. The link must have a topic. */
   async take(): Promise<void> {
-    const { copier, level, discovery } = this.#parts
+    const { copier, discovery } = this.#parts
     try {
-      // `CUTS` is the feature level that the destination needs to take part in cuts.
-      if (!level.has(FeatureLevel.CUTS)) {
-        const reason = `this cluster is below ${CHRONIK_FEATURE_NAME} ${FeatureLevel.CUTS}; run "chronik cluster upgrade"`
-        return await this.#giveUp('warning', reason)
-      }
       const outcome = await this.#source.take(copier.partitions, discovery.clusterId!)
       if (outcome.kind === 'failed') return void this.#failures.set('take', outcome.reason)
       if (outcome.kind === 'unsupported') return await this.#giveUp('warning', outcome.reason)

@@ -2,7 +2,6 @@
 // destination. It writes to neither cluster.
 
 import { payloadValidationConfigOf } from '#foundation/base/config/broker/schema-registry-configs.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { isLinked, isLinkStoppedPermanently } from '#foundation/base/features/topic-link.ts'
 import { readAcls } from '#clients/client/admin/acls.ts'
 import { createTopic, listTopics } from '#clients/client/admin/topics.ts'
@@ -15,7 +14,6 @@ import { OFFSETS_TOPIC } from '#kafka/controller/metadata/metadata-image.ts'
 import { ErrorCode, errorName } from '#foundation/protocol/error-codes.ts'
 import { ZERO_UUID } from '#foundation/protocol/schema.ts'
 import { BadBatchError } from '#foundation/records/read.ts'
-import { fetchClusterFeatureLevel } from '#clients/client/admin/feature-level.ts'
 import { readAllSourceGroupOffsets } from '../copy/source-groups.ts'
 import { listTopicsAwaitingLeaders } from '../copy/source-topics.ts'
 import { LINK_COMPLETE_ADVICE, LinkCompletionDetector } from '../link-completion.ts'
@@ -80,11 +78,8 @@ export class LinkCheck {
     const { source, destination, includesTopic } = this.#scope
     const topics = await listTopicsAwaitingLeaders(source, includesTopic)
     const existing = await this.#existing(topics)
-    if ((await fetchClusterFeatureLevel(destination)) < FeatureLevel.LINK) {
-      this.problem(
-        `this cluster is below feature level ${FeatureLevel.LINK}: upgrade its nodes, and run "chronik cluster upgrade"`,
-      )
-    } else await this.#permissions(topics)
+    if ((await destination.anyConnection()).isChronik) await this.#permissions(topics)
+    else this.problem('this cluster is not Chronik, so it cannot be the destination of a link')
     if (topics.length === 0) this.warn("the source has no matching topic that the link's user may describe")
     for (const { topic, message } of this.#scope.topicSelection?.hidden ?? []) this.problem(message, topic)
     const plans = await new TopicPlanner(this.#scope).plan(topics)
@@ -147,17 +142,13 @@ export class LinkCheck {
    * Warns if the link could not take cuts, the consistent sets of committed transactions that let a failover keep each
    * transaction whole. Only a Chronik source offers cuts, so others get no warning.
    */
-  async cuts(readsOffsets: boolean): Promise<void> {
-    const { source, destination } = this.#scope
+  async cuts(): Promise<void> {
+    const { source } = this.#scope
     if (!(await source.anyConnection()).isChronik) return
-    const warn = (why: string): void => this.warn(`a failover may tear transactions: ${why}`)
-    for (const [name, cluster] of Object.entries({ 'the source': source, 'this cluster': destination })) {
-      if ((await fetchClusterFeatureLevel(cluster)) >= FeatureLevel.CUTS) continue
-      warn(`${name} is below feature level ${FeatureLevel.CUTS}: upgrade its nodes, and run "chronik cluster upgrade"`)
-    }
-    if (!readsOffsets) return
     await refusalOr(readOffsetsTopic(source), (why) =>
-      warn(`the link's user must be able to read topic ${OFFSETS_TOPIC} in the source (${why})`),
+      this.warn(
+        `a failover may tear transactions: the link's user must be able to read topic ${OFFSETS_TOPIC} in the source (${why})`,
+      ),
     )
   }
 

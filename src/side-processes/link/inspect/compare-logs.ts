@@ -164,7 +164,7 @@ class Comparer {
   }
 }
 
-/** Below `FeatureLevel.WIDE_BATCH_HEADERS`, the copy has a clamped maximum timestamp. */
+/** A batch that was copied into a cluster below feature level 15 has a clamped maximum timestamp. */
 function isSameBatch(original: Uint8Array, copy: Uint8Array): boolean {
   if (original.length !== copy.length) return false
   const crc = crcAt(copy, 0)

@@ -26,12 +26,7 @@ import {
   ACL_WILDCARD,
 } from '#foundation/security/acls/acl-binding.ts'
 import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
-import {
-  INACTIVE_HOST_PREFIX,
-  isSubnetAcl,
-  SUBNET_LEVEL_NEEDED,
-  subnetProblem,
-} from '#foundation/security/acls/subnet-acls.ts'
+import { INACTIVE_HOST_PREFIX, isSubnetAcl, subnetProblem } from '#foundation/security/acls/subnet-acls.ts'
 import { isUserGroupAcl } from '#foundation/security/acls/user-group-acls.ts'
 import { LinkError } from '../link-types.ts'
 import { exposedBy } from './acl-exposure.ts'
@@ -66,9 +61,9 @@ const isWriteFence = (acl: AclBinding): boolean =>
   acl.principal === 'User:*' &&
   acl.host === ACL_WILDCARD
 
-function whyMatchesNobody(acl: AclBinding, { canEnforceSubnets, userGroupProblem }: SourceAcls): string | undefined {
+function whyMatchesNobody(acl: AclBinding, { userGroupProblem }: SourceAcls): string | undefined {
   if (isSubnetAcl(acl)) {
-    const problem = canEnforceSubnets ? subnetProblem(acl) : SUBNET_LEVEL_NEEDED
+    const problem = subnetProblem(acl)
     if (problem !== undefined) return problem
   }
   if (isAllow(acl) && acl.host.startsWith(INACTIVE_HOST_PREFIX)) {

@@ -9,7 +9,6 @@ import { parseConfig } from '#foundation/base/config/parse.ts'
 import { topicConfigs } from '#foundation/base/config/topic/topic-configs.ts'
 import { topicPolicyOf } from '#foundation/base/config/topic/topic-policy.ts'
 import { configDefinitionOf } from '#foundation/base/config/validate.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import type { ConfigEntry } from '#clients/client/admin/configs.ts'
 
 type Entry = Pick<ConfigEntry, 'name' | 'value' | 'source'>
@@ -18,8 +17,6 @@ export interface DestinationClusterSettings {
   /** Each node's defaults for the configs that decide which records are deleted or rejected. */
   readonly defaults: readonly TopicDefaults[]
   readonly hasTieredStorage: boolean
-  /** True below the feature level of payload validation. The records are copied all the same. */
-  readonly lacksPayloadValidation?: boolean
 }
 
 export interface TranslatedTopicConfigs {
@@ -34,17 +31,11 @@ const TIMESTAMP_LIMITS = ['message.timestamp.before.max.ms', 'message.timestamp.
 /** Kafka's configs of record formats that no linked topic has. */
 const OLD_FORMATS = /^message\.(format\.version|downconversion\.enable)$/
 const TIERING = /^(remote|local\.retention)\./
-const PAYLOAD_LEVEL_NEEDED =
-  `this cluster validates no payloads below feature level ${FeatureLevel.PAYLOAD_VALIDATION}; ` +
-  'upgrade its nodes and run "chronik cluster upgrade" before a promotion'
 
 const valueIn = (entries: readonly Entry[], name: string): string | undefined =>
   entries.find((entry) => entry.name === name)?.value ?? undefined
 
 export const usesTiering = (entries: readonly Entry[]): boolean => valueIn(entries, 'remote.storage.enable') === 'true'
-const isPayloadConfig = (name: string): boolean => topicPolicyOf(name)?.level === FeatureLevel.PAYLOAD_VALIDATION
-export const setsPayloadConfigs = (entries: readonly Entry[]): boolean =>
-  entries.some(({ name, source }) => source === 'topic' && isPayloadConfig(name))
 export const isCompacted = (entries: readonly Entry[]): boolean =>
   valueIn(entries, 'cleanup.policy')?.includes('compact') === true
 
@@ -72,8 +63,7 @@ export function translateConfigs(
     // A link never copies the configs that describe the source's nodes or state.
     if (value === null || topicPolicyOf(name)?.link === 'never') continue
     if (OLD_FORMATS.test(name) || (TIERING.test(name) && !keepsTiering)) continue
-    const isBeyondLevel = destination.lacksPayloadValidation === true && isPayloadConfig(name)
-    const refusal = isBeyondLevel ? PAYLOAD_LEVEL_NEEDED : refusalOf(name, value)
+    const refusal = refusalOf(name, value)
     if (refusal === undefined) {
       if (source === 'topic' || mustPin({ name, value, source }, destination)) configs[name] = value
     } else if (source !== 'built in') {

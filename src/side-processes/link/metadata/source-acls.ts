@@ -1,23 +1,19 @@
 // Translates ACLs for subnets and user groups before a cluster link copies them. A cluster may store such an Allow
 // without enforcing it, and the copy must not grant more than the original. So unless both clusters enforce it, it is
-// copied in an inactive form that matches no client. Enforcement depends on the feature level.
+// copied in an inactive form that matches no client.
 //
 // What a Deny covers beyond what it names, such as a topic's companions, depends on each cluster's `chronik.acl.reach`.
 
 import { ACL_REACHES, aclReachDifference, aclReachOf } from '#foundation/base/features/acl-reach.ts'
 import type { LinkProblem } from '#foundation/base/features/link-report.ts'
-import { CHRONIK_FEATURE_NAME, FeatureLevel } from '#foundation/base/format-level.ts'
+import { CHRONIK_FEATURE_NAME } from '#foundation/base/format-level.ts'
 import { findAclsWithFeatures } from '#clients/client/admin/acls.ts'
-import { fetchClusterFeatureLevel, fetchClusterFeatures } from '#clients/client/admin/feature-level.ts'
+import { fetchClusterFeatures } from '#clients/client/admin/feature-level.ts'
 import { describeUserGroupNames } from '#clients/client/admin/user-groups.ts'
 import type { AclBinding } from '#foundation/security/acls/acl-binding.ts'
 import { MATCH_ALL_ACL_FILTER } from '#foundation/security/acls/acl-index.ts'
 import { inactiveAclOf, isSubnetAcl, isSubnetAllow, subnetProblem } from '#foundation/security/acls/subnet-acls.ts'
-import {
-  isUserGroupAcl,
-  isUserGroupAllow,
-  USER_GROUPS_LEVEL_NEEDED,
-} from '#foundation/security/acls/user-group-acls.ts'
+import { isUserGroupAcl, isUserGroupAllow } from '#foundation/security/acls/user-group-acls.ts'
 import { type LinkClusters, withAclHint } from './scope.ts'
 
 /** Kafka enforces subnets from `metadata.version` 4.4-IV1 on (KIP-1276). */
@@ -26,8 +22,6 @@ const KAFKA_SUBNETS_METADATA_VERSION = 32
 export interface SourceAcls {
   /** An Allow for a subnet or a user group is inactive here unless both clusters enforce it. */
   readonly acls: readonly AclBinding[]
-  /** False if the source has an ACL for a subnet, and the destination's feature level is too low for it. */
-  readonly canEnforceSubnets: boolean
   /** Why the destination can't enforce the source's Deny for a user group. */
   readonly userGroupProblem?: (principal: string) => string | undefined
 }
@@ -37,27 +31,24 @@ export async function resolveSourceAcls(
   { source, destination }: LinkClusters,
   acls: readonly AclBinding[],
 ): Promise<SourceAcls> {
-  if (!acls.some(isSubnetAcl) && !acls.some(isUserGroupAcl)) return { acls, canEnforceSubnets: true }
-  // Read the ACLs again after the features, because the source may just have been upgraded, which deactivates its
-  // Allows.
+  if (!acls.some(isSubnetAcl) && !acls.some(isUserGroupAcl)) return { acls }
+  // Read the ACLs again after the features, because an upgrade of the source changes which of them it enforces.
   const current = await findAclsWithFeatures(source, MATCH_ALL_ACL_FILTER)
-  const isEnforcedInSource = enforcesSubnets(current.features)
-  const sourceLevel = current.features.get(CHRONIK_FEATURE_NAME)
-  const level = await fetchClusterFeatureLevel(destination)
-  const bothEnforceGroups = Math.min(sourceLevel ?? 0, level) >= FeatureLevel.USER_GROUPS
-  const canEnforceSubnets = level >= FeatureLevel.SUBNET_ACLS
+  const isChronik = current.features.has(CHRONIK_FEATURE_NAME)
+  const enforcesSubnets = isChronik || (current.features.get('metadata.version') ?? 0) >= KAFKA_SUBNETS_METADATA_VERSION
   const names = current.acls.some(isUserGroupAcl)
     ? await withAclHint('DescribeConfigs on this cluster', describeUserGroupNames(destination))
     : undefined
-  const isActive = (acl: AclBinding): boolean =>
-    isEnforcedInSource && canEnforceSubnets && subnetProblem(acl) === undefined
+  const isActive = (acl: AclBinding): boolean => enforcesSubnets && subnetProblem(acl) === undefined
   const isInactive = (acl: AclBinding): boolean =>
-    (isSubnetAllow(acl) && !isActive(acl)) || (isUserGroupAllow(acl) && !bothEnforceGroups)
+    (isSubnetAllow(acl) && !isActive(acl)) || (isUserGroupAllow(acl) && !isChronik)
   return {
     acls: current.acls.map((acl) => (isInactive(acl) ? inactiveAclOf(acl) : acl)),
-    canEnforceSubnets,
-    userGroupProblem: (principal) =>
-      versionProblem(sourceLevel, level) ?? (names?.hasProvider === true ? names.problemOf(principal) : undefined),
+    userGroupProblem: (principal) => {
+      // Kafka has groups only through a plug-in, which may also put users with passwords or certificates in them.
+      if (!isChronik) return "the members of the source's user groups are not known here"
+      return names?.hasProvider === true ? names.problemOf(principal) : undefined
+    },
   }
 }
 
@@ -73,16 +64,4 @@ export async function aclReachProblem(clusters: LinkClusters): Promise<LinkProbl
   if (source === target) return undefined
   const severity = ACL_REACHES.indexOf(target) < ACL_REACHES.indexOf(source) ? 'error' : 'warning'
   return { kind: 'acl', severity, name: null, message: aclReachDifference({ source, target }) }
-}
-
-function versionProblem(sourceLevel: number | undefined, level: number): string | undefined {
-  // Kafka has groups only through a plug-in, which may also put users with passwords or certificates in them.
-  if (sourceLevel === undefined) return "the members of the source's user groups are not known here"
-  return level < FeatureLevel.USER_GROUPS ? USER_GROUPS_LEVEL_NEEDED : undefined
-}
-
-function enforcesSubnets(features: ReadonlyMap<string, number>): boolean {
-  const level = features.get(CHRONIK_FEATURE_NAME)
-  if (level !== undefined) return level >= FeatureLevel.SUBNET_ACLS
-  return (features.get('metadata.version') ?? 0) >= KAFKA_SUBNETS_METADATA_VERSION
 }

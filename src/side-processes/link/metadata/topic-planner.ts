@@ -3,9 +3,7 @@
 
 import { readTopicDefaults } from '#side-processes/cluster-reader/topic-defaults.ts'
 import { LINK_STATE_TOPIC } from '#foundation/base/features/link-status.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { configsOfTopics } from '#clients/client/admin/configs.ts'
-import { fetchClusterFeatureLevel } from '#clients/client/admin/feature-level.ts'
 import { createTopic } from '#clients/client/admin/topics.ts'
 import { KafkaError } from '#clients/client/client-error.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
@@ -13,7 +11,6 @@ import { retryKafkaRequest } from '#clients/client/retrying.ts'
 import type { DestinationTopicSettings } from '../link-types.ts'
 import {
   type DestinationClusterSettings,
-  setsPayloadConfigs,
   usesTiering,
   translateConfigs,
   type TranslatedTopicConfigs,
@@ -49,9 +46,6 @@ export class TopicPlanner {
     const destinationFacts = {
       defaults: await this.#defaults(),
       hasTieredStorage: readable.some(usesTiering) && (await hasTieredStorage(destination)),
-      lacksPayloadValidation:
-        readable.some(setsPayloadConfigs) &&
-        (await fetchClusterFeatureLevel(destination)) < FeatureLevel.PAYLOAD_VALIDATION,
     }
     return new Map(
       Array.from(described, ([name, entries]): [string, TopicPlan] => {

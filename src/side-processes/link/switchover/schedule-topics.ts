@@ -4,16 +4,13 @@
 // Delivery starts as soon as a schedule topic is writable, so these checks guard against duplicate and lost deliveries.
 
 import { messageOfError } from '#foundation/base/error-text.ts'
-import type { LinkProblem, LinkProblemWithSource } from '#foundation/base/features/link-report.ts'
+import type { LinkProblemWithSource } from '#foundation/base/features/link-report.ts'
 import { SCHEDULE_PAUSED_CONFIG } from '#foundation/base/features/schedule-terms.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { alterConfig } from '#clients/client/admin/configs.ts'
-import { fetchClusterFeatureLevel } from '#clients/client/admin/feature-level.ts'
 import { listScheduleTopics, type ScheduleTopic } from '#clients/client/admin/schedules.ts'
 import { KafkaError } from '#clients/client/client-error.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
 import { rescheduledMessage, rescheduleMissingCopies } from '#side-processes/restore/missing-copies.ts'
-import { REPEATING_SCHEDULES_WARNING } from '#side-processes/restore/required-level.ts'
 import { describeLinks } from '../link-state.ts'
 import { isExpectedLinkError, type LinkedTopic, type PromotionObstacle } from '../link-types.ts'
 
@@ -46,24 +43,6 @@ export async function findUnpausedSchedules(
     .filter(([{ isPaused }]) => !isPaused)
     .map(([{ topic }]) => ({ kind: 'written', topic, partition: null, message }))
 }
-
-/** Warns of each schedule topic if the destination may still have nodes that are too old for repeating schedules. */
-export async function findScheduleLevelProblems(
-  destination: Cluster,
-  links: readonly LinkedTopic[],
-): Promise<LinkProblem[]> {
-  const topics = await scheduleTopicsAmong(destination, links)
-  if (topics.length === 0 || (await supportsRepeats(destination))) return []
-  return topics.map(([{ topic: name }]) => ({
-    kind: 'topic',
-    severity: 'warning',
-    name,
-    message: REPEATING_SCHEDULES_WARNING,
-  }))
-}
-
-const supportsRepeats = async (cluster: Cluster): Promise<boolean> =>
-  (await fetchClusterFeatureLevel(cluster)) >= FeatureLevel.REPEATING_JOBS
 
 /**
  * Pauses the schedule topics that may lack tombstones, which would deliver cancelled or already delivered schedules.
@@ -108,9 +87,7 @@ export async function recoverSchedules(
       const { copiedEnd = -1, end = 0 } = link?.partitions.get(partition) ?? {}
       return link && (copiedEnd < 0 ? end : copiedEnd)
     }
-    const isBelowLevel = !(await supportsRepeats(destination))
     for (const [topic, link] of topics) {
-      if (isBelowLevel) report(link, 'warning', REPEATING_SCHEDULES_WARNING)
       if (topic.isPaused && mayLackTombstones(link)) {
         const advice = `check its overdue schedules, and then delete its config ${SCHEDULE_PAUSED_CONFIG}`
         report(link, 'error', `it is paused, because it may hold schedules that were cancelled or delivered: ${advice}`)

@@ -3,8 +3,6 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
-import type { IcebergTableState } from '#foundation/base/features/iceberg-table.ts'
 import { alterConfig } from '#clients/client/admin/configs.ts'
 import { describeIceberg } from '#clients/client/admin/iceberg.ts'
 import { Producer } from '#clients/client/producer/producer.ts'
@@ -18,7 +16,6 @@ import { frameWithSchemaId } from '#foundation/schemas/records/framing.ts'
 import type { RecordSchema } from '#foundation/schemas/records/record-schema.ts'
 import { IcebergCluster } from '#node/server/testing/iceberg-writers.ts'
 import { writeBatch } from '#node/server/testing/linked.ts'
-import { SimCluster } from '#node/server/testing/sim-cluster.ts'
 
 const A = { topic: 'a', partition: 0 }
 const SHORT_HISTORY = { 'chronik.iceberg.snapshot.retention.ms': '1000' }
@@ -142,20 +139,6 @@ test('the status names the day of records that arrive beyond the retention', asy
   )
   await lake.nodes.pass(3_000)
   assert.match((await warningsOf(lake)).join(), /^note expired-rows: .*: 1970-01-21$/)
-})
-
-test('a rewrite opens no warehouse below its feature level', async () => {
-  const nodes = SimCluster.off({ nodes: 1 })
-  nodes.levels.set(1, { min: FeatureLevel.FIRST, max: FeatureLevel.ICEBERG_WARNINGS - 1 })
-  await nodes.boot(1)
-  const opened = SharedTable.open({
-    cluster: nodes.client(),
-    state: {} as IcebergTableState,
-    clusterId: '',
-    openWarehouse: () => assert.fail('opened'),
-    signal: new AbortController().signal,
-  })
-  await assert.rejects(nodes.settle(opened), /needs feature level 19/)
 })
 
 test('the status says when the cap may shorten the snapshot retention, and when it has', async () => {

@@ -4,7 +4,6 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { FakeLogger } from '#foundation/env/testing/fake-logger.ts'
 import { produceAll } from '#node/server/testing/schedules.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { LinkPhase } from '#foundation/base/features/topic-link.ts'
 import { addAcls } from '#clients/client/admin/acls.ts'
 import { alterConfig, describeConfig } from '#clients/client/admin/configs.ts'
@@ -242,14 +241,9 @@ test('configs are synced, a local topic is left alone, and a deleted copy is re-
   assert.deepEqual((await settle(promote(pair.process()))).notLinked, ['own'])
 })
 
-test('a link refuses its own cluster, and a destination below the feature level', async () => {
+test('a link refuses its own cluster', async () => {
   const { pair, from, to, settle } = await started()
   await assert.rejects(settle(pair.link({ destination: from }).ended), /same cluster/)
-  const old = SimCluster.off({ simulation: pair.source.simulation, hostPrefix: 'old' })
-  old.levels.set(3, { min: FeatureLevel.FIRST, max: FeatureLevel.MEMBERSHIP })
-  await old.boot(...old.ids)
-  const destination = old.client(old.simulation.host('operator').boot())
-  await assert.rejects(settle(pair.link({ destination }).ended), /upgrade/)
   await assert.rejects(settle(failover(pair.process({ destination: to }))), /no linked topics/)
 })
 

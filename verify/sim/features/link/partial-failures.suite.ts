@@ -2,13 +2,11 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { addAcls, removeAcls } from '#clients/client/admin/acls.ts'
 import { findOffsets } from '#clients/client/partition-offsets.ts'
 import { LinkCheck } from '#side-processes/link/inspect/check.ts'
 import { mapConcurrently } from '#side-processes/link/inspect/map-concurrently.ts'
 import { verifyLink } from '#side-processes/link/inspect/verify.ts'
-import { readLinkStates } from '#side-processes/link/link-state.ts'
 import { PromotionUnfinished } from '#side-processes/link/link-types.ts'
 import { TopicPlanner } from '#side-processes/link/metadata/topic-planner.ts'
 import { failover, promote } from '#side-processes/link/promotion.ts'
@@ -26,7 +24,6 @@ import {
   rewriteResponses,
   writeBatch,
 } from '#node/server/testing/linked.ts'
-import { SimCluster } from '#node/server/testing/sim-cluster.ts'
 import { replaceMethod } from '../../world/replace.ts'
 
 const A = { topic: 'a', partition: 0 }
@@ -210,17 +207,6 @@ test('a topic that the user may not write fails the check, and holds back neithe
   assert.deepEqual([error.result.promoted.map(({ name }) => name), [...error.result.unfinished.keys()]], [['b'], ['a']])
   await settle(removeAcls(to, acls))
   assert.equal((await settle(failover(pair.process()))).promoted.length, 1)
-})
-
-test('below the feature level that adds reports, a link copies records but stores no report', async () => {
-  const { pair, settle, pass } = await started()
-  const old = SimCluster.off({ simulation: pair.source.simulation, hostPrefix: 'old' })
-  old.levels.set(3, { min: FeatureLevel.FIRST, max: FeatureLevel.LINK })
-  await old.boot(...old.ids)
-  const destination = old.client(old.simulation.host('operator').boot())
-  const { run } = pair.link({ destination })
-  await pass(5_000)
-  assert.deepEqual([run.progress.copiedRecords, (await settle(readLinkStates(destination))).reports], [2, []])
 })
 
 test('verify reports a partition whose leader is unreachable, and compares the others', async () => {
