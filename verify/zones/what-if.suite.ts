@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { LISTED_LOGS_MAX, REPLICA_REPORT_RPC } from '#node/admin/survival/replica-report.ts'
+import { LISTED_LOGS_MAX } from '#node/admin/survival/replica-report.ts'
 import { computeWhatIf } from '#node/admin/survival/what-if.ts'
 import { replaceDisks } from '#node/server/testing/lost-disks.ts'
 import { corruptBatch, scrubAll } from '#node/server/testing/scrubbed.ts'
@@ -59,20 +59,4 @@ test('the leader moves of a drain raise no alarm, although each takes some round
   await cluster.pass(3_000)
   await cluster.settle(cluster.node(1).admin.drain(1))
   for (let look = 0; look < 3; look++) assert.ok((await whatIf(2, 1)).staysOnline)
-})
-
-test('nodes of an earlier version count while they are healthy, and not with a full disk', async (t) => {
-  t.mock.method(REPLICA_REPORT_RPC, 'isSupportedBy', () => false)
-  const cluster = await SimCluster.start()
-  const whatIf = whatIfOf(cluster)
-  await cluster.create('t', { assignments: [[2, 1, 3]] })
-  await cluster.pass(3_000)
-  const healthy = await whatIf(1, 2)
-  assert.deepEqual([healthy.staysOnline, healthy.topics], [true, []])
-  assert.match(healthy.warnings.join(), /Node 3 runs an earlier version/)
-  const { files } = cluster.host(3)
-  files.capacityBytes = files.usedBytes + 8e6
-  await cluster.writeEach('t', ['a'])
-  await cluster.pass(1_000)
-  assert.equal((await whatIf(1, 2)).staysOnline, false)
 })

@@ -116,9 +116,7 @@ function allows(acls: AclIndex, caller: PossibleCaller, { operation, resourceTyp
   const isTopicCreation = operation === AclOperation.create && resourceType === AclResource.topic
   if (isTopicCreation && allows(acls, caller, onCluster(operation))) return true
   const { principals, host, allowsUnruled } = caller
-  const decisions = principals.map((principal) =>
-    acls.decide({ principal, host, allowsSubnets: true }, operation, resourceType, name),
-  )
+  const decisions = principals.map((principal) => acls.decide({ principal, host }, operation, resourceType, name))
   if (decisions.includes(AclDecision.denied)) return false
   return decisions.includes(AclDecision.allowed) || (allowsUnruled && !acls.hasAclsFor(resourceType, name))
 }

@@ -23,7 +23,7 @@ export function firstEpochOfNextEra(epoch: LeaderEpoch): LeaderEpoch {
 
 /**
  * A *tracked* era is one during which coordinators record the era with every position that they store
- * (`StoredPosition.checkedEra`). Eras are tracked from `FeatureLevel.TRACKED_ERAS` on. A tracked era skips at least
+ * (`StoredPosition.checkedEra`). Releases before 0.7.0 did not track eras. A tracked era skips at least
  * this many epochs, so an epoch alone shows the difference.
  */
 const TRACKED_EPOCHS_FROM = 100_000

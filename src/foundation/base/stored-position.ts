@@ -20,7 +20,7 @@ export interface StoredPosition {
   readonly leaderEpoch: number
   /** The latest era whose loss offset the position takes into account. Absent if there is none. */
   readonly checkedEra?: number | undefined
-  /** Absent or empty in era 0, below `FeatureLevel.ANCESTRIES`, and until the coordinator has asked the leader. */
+  /** Absent or empty in era 0, in positions of older releases, and until the coordinator has asked the leader. */
   readonly ancestry?: Ancestry | undefined
 }
 

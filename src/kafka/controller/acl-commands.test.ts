@@ -1,11 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
-import { applyRecord } from './metadata/metadata-state.ts'
 import { LoglessController } from './testing/logless-controller.ts'
 
-test('no ACL is written below its feature level or beyond the limits', async () => {
+test('no ACL is written beyond the limits', async () => {
   const commands = new LoglessController({ 'chronik.acls.max': '2' })
   const rule = {
     resourceType: 2,
@@ -16,11 +14,6 @@ test('no ACL is written below its feature level or beyond the limits', async () 
     operation: 3,
     permission: 3,
   }
-  const [refused] = await commands.createAccessRules([rule])
-  assert.equal(refused?.errorCode, ErrorCode.UNSUPPORTED_VERSION)
-  assert.match(refused.errorMessage ?? '', /chronik cluster upgrade/)
-  assert.equal(commands.state.accessRules.size, 0)
-  commands.state = applyRecord(commands.state, { type: 'level', level: FeatureLevel.ACCESS_RULES })
   assert.equal((await commands.createAccessRules([rule]))[0]?.errorCode, ErrorCode.NONE)
   assert.equal(commands.state.accessRules.size, 1)
   const named = (resourceName: string) => ({ ...rule, resourceName })

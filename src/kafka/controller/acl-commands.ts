@@ -1,7 +1,6 @@
 // Controller commands that create and delete ACLs. One command may cover thousands of ACLs, so they are processed in
 // chunks.
 
-import { FeatureLevel, CHRONIK_FEATURE_NAME } from '#foundation/base/format-level.ts'
 import { json } from '#foundation/protocol/json.ts'
 import {
   type AclBinding,
@@ -11,7 +10,6 @@ import {
   aclBindingProblem,
 } from '#foundation/security/acls/acl-binding.ts'
 import { subnetProblem } from '#foundation/security/acls/subnet-acls.ts'
-import { aclLevelProblem } from '#foundation/security/acls/user-group-acls.ts'
 import {
   type CommandContext,
   type CommandHost,
@@ -26,7 +24,6 @@ import {
   submitDecision,
 } from './commands.ts'
 import { defineBatchCommand } from './batch-command.ts'
-import { activeFeatureLevelOf } from './metadata/metadata-image.ts'
 import type { MetadataRecord } from './metadata/metadata-records.ts'
 import type { MetadataState } from './metadata/metadata-state.ts'
 
@@ -56,7 +53,6 @@ type DeleteAclsResult = json.Infer<typeof deleteAclsResult>
 /** Adds or removes ACLs. Adding an existing ACL or removing a missing one is not an error. */
 const setAcls = (isThere: boolean) =>
   defineBatchCommand({
-    since: FeatureLevel.ACCESS_RULES,
     args: json.tuple(json.array(aclBinding)),
     result: commandResult,
     refuse: (error) => error,
@@ -66,7 +62,6 @@ const setAcls = (isThere: boolean) =>
 export const aclCommands = {
   createAccessRules: setAcls(true),
   deleteAccessRules: defineCustomCommand({
-    since: FeatureLevel.ACCESS_RULES,
     args: json.tuple(json.array(aclFilter)),
     result: json.array(deleteAclsResult),
     refuse: (error, [filters]) => filters.map(() => ({ ...error, rules: [] })),
@@ -117,20 +112,12 @@ function decide(
   isThere: boolean,
   { broker, bounds }: CommandContext,
 ): MetadataDecision<CommandResult[]> {
-  if (activeFeatureLevelOf(state) < FeatureLevel.ACCESS_RULES) {
-    const text =
-      `The cluster cannot store ACLs before ${CHRONIK_FEATURE_NAME} is ${FeatureLevel.ACCESS_RULES}: ` +
-      `run "chronik cluster upgrade".`
-    return { changes: [], response: rules.map(() => commandError('UNSUPPORTED_VERSION', text)) }
-  }
   const changes: MetadataRecord[] = []
   const max = broker['chronik.acls.max']
   let after = state.accessRules
   const response = rules.map((rule) => {
     const problem = isThere ? (aclBindingProblem(rule) ?? aclLengthProblem(rule) ?? subnetProblem(rule)) : undefined
     if (problem !== undefined) return commandError('INVALID_REQUEST', `${problem}.`)
-    const unsupported = isThere ? aclLevelProblem(rule, activeFeatureLevelOf(state)) : undefined
-    if (unsupported !== undefined) return commandError('UNSUPPORTED_VERSION', `${unsupported}.`)
     if (after.has(rule) !== isThere) {
       if (isThere && after.size >= max) {
         bounds.refused('an ACL', 'chronik.acls.max', max)

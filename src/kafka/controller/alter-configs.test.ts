@@ -2,7 +2,6 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { errorName } from '#foundation/protocol/error-codes.ts'
 import { ConfigOperation, ResourceType } from './commands.ts'
 import { openController } from './testing/controller-double.ts'
@@ -101,44 +100,9 @@ test('dynamic broker configs provide the defaults of topics', async () => {
   assert.equal((await set('log.retention.ms', 'x'))[0]?.errorCode, 40)
 })
 
-test('a value that older builds cannot read is written in a form that they can', async () => {
-  for (const [max, written] of [
-    [2, '-1'],
-    [3, '-5'],
-  ] as const) {
-    const rig = await openController({ levels: { min: 1, max } })
-    const { controller } = rig
-    const ofTopic = () => controller.image.topics.get('a')?.configs.get('retention.bytes')
-    await createTopic(rig, { 'retention.bytes': '-5' })
-    assert.equal(ofTopic(), written)
-    const setOn = async (resourceType: number, resourceName: string, name: string) => {
-      const configs = [{ name, configOperation: ConfigOperation.set, value: '-5' }]
-      const [set] = await controller.incrementalAlterConfigs([{ resourceType, resourceName, configs }])
-      assert.equal(set?.errorCode, 0)
-    }
-    await setOn(ResourceType.topic, 'a', 'retention.bytes')
-    await setOn(ResourceType.broker, '', 'log.retention.bytes')
-    assert.equal(ofTopic(), written)
-    assert.equal(controller.image.brokerConfigs.get('')?.get('log.retention.bytes'), written)
-  }
-})
-
-test('max.decompressed.message.bytes takes only its default until every node enforces it', async () => {
-  const name = 'max.decompressed.message.bytes'
-  for (const [max, expected] of [
-    [FeatureLevel.RECORD_SIZE_LIMIT - 1, 'INVALID_CONFIG'],
-    [FeatureLevel.RECORD_SIZE_LIMIT, 'NONE'],
-  ] as const) {
-    const rig = await openController({ levels: { min: 1, max } })
-    await createTopic(rig, { [name]: '2147483639' })
-    const configs = [{ name, configOperation: ConfigOperation.set, value: '512' }]
-    const results = await rig.controller.incrementalAlterConfigs([
-      { resourceType: ResourceType.topic, resourceName: 'a', configs },
-      { resourceType: ResourceType.broker, resourceName: '', configs },
-    ])
-    assert.deepEqual(
-      results.map(({ errorCode }) => errorName(errorCode)),
-      [expected, expected],
-    )
-  }
+test('a negative retention size and a record size limit are stored as given', async () => {
+  const rig = await openController()
+  const configs = { 'retention.bytes': '-5', 'max.decompressed.message.bytes': '512' }
+  await createTopic(rig, configs)
+  assert.deepEqual(Object.fromEntries(rig.controller.image.topics.get('a')!.configs), configs)
 })

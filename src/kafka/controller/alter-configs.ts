@@ -23,7 +23,6 @@ import { groupConfigs } from '#foundation/base/config/group/group-configs.ts'
 import { validateGroupConfigs } from '#foundation/base/config/group/validate-group.ts'
 import { ACL_REACH } from '#foundation/base/features/acl-reach.ts'
 import { ICEBERG_TABLES_MAX } from '#foundation/base/features/iceberg-table.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { isLimitConfig } from '#foundation/base/features/queue-limits.ts'
 import { FORMER_SOURCES_CONFIG } from '#foundation/base/features/queue-terms.ts'
 import { isLinked, linkedTopicReadOnlyMessage } from '#foundation/base/features/topic-link.ts'
@@ -40,12 +39,7 @@ import {
   validateOnlyOption,
 } from './commands.ts'
 import { configEntryJson } from './create-topics.ts'
-import {
-  deadLetterNameProblem,
-  checkConfiguredGroupLimit,
-  checkConfigurableGroupId,
-  streamsConfigLevelProblem,
-} from './group-config-rules.ts'
+import { deadLetterNameProblem, checkConfiguredGroupLimit, checkConfigurableGroupId } from './group-config-rules.ts'
 import { type BatchCommandContext, defineBatchCommand } from './batch-command.ts'
 import { restoredTableRecords } from './iceberg/successor-tables.ts'
 import { whyTopicConfigIsImmutable } from './internal-topics.ts'
@@ -61,7 +55,7 @@ import {
   checkProtectionDeletion,
   protectedDefaultsChange,
 } from './topic-rules/protection.ts'
-import { featureLevelProblem, topicConfigProblem } from './topic-rules/validate.ts'
+import { topicConfigProblem } from './topic-rules/validate.ts'
 import { webhookTopicConfigs } from '#foundation/base/config/topic/webhook-configs.ts'
 import { listsGssapi } from '#foundation/base/config/security/kerberos-configs.ts'
 
@@ -87,7 +81,6 @@ const alterConfigsResult = json.object({ ...COMMAND_RESULT_FIELDS, ...RESOURCE_F
 export type AlterConfigsResult = json.Infer<typeof alterConfigsResult>
 
 const BY_RESOURCE = {
-  since: FeatureLevel.FIRST,
   result: alterConfigsResult,
   refuse: (error: CommandResult, { resourceType, resourceName }: NamedResource) => ({
     ...error,
@@ -306,7 +299,7 @@ function resourceOf(
   { initial, tiering, broker }: BatchCommandContext,
 ): Resource | CommandResult {
   if (resourceType === ResourceType.group) {
-    return checkConfigurableGroupId(state, resourceName) ?? groupResource(state, resourceName, broker)
+    return checkConfigurableGroupId(resourceName) ?? groupResource(state, resourceName, broker)
   }
   if (resourceType === ResourceType.topic) {
     if (resourceName === '') {
@@ -344,8 +337,6 @@ function resourceOf(
     lockedBecause: () => undefined,
     validate: (texts) =>
       validateDynamic(texts, resourceName === '', broker) ??
-      featureLevelProblem(state, texts) ??
-      streamsConfigLevelProblem(state, texts) ??
       dynamicAclReachProblem(state, texts, {
         isForOneBroker: resourceName !== '',
         staticBroker: initial.brokerLayers.staticBroker,
@@ -363,9 +354,8 @@ function groupResource(state: MetadataState, groupId: string, broker: BrokerConf
     lockedBecause: () => undefined,
     validate: (texts, after) =>
       validateGroupConfigs(texts, after, broker) ??
-      streamsConfigLevelProblem(state, texts) ??
       deadLetterNameProblem(texts, broker) ??
-      deadLetterListProblem(state, texts, broker),
+      deadLetterListProblem(texts, broker),
     record: (name, value) => ({ type: 'groupConfig', groupId, name, value }),
   }
 }
@@ -378,7 +368,7 @@ function validateDynamic(
   for (const [name, text] of texts) {
     const problem = dynamicBrokerConfigProblem(name, forAll) ?? validateBrokerConfigs([[name, text]], broker)
     if (problem !== undefined) return problem
-    // A node checks its keytab at startup, and older nodes could not read this value from the metadata.
+    // A node checks its keytab only at startup.
     if (name === 'sasl.enabled.mechanisms' && listsGssapi(text)) {
       return `Configuration ${name} cannot list GSSAPI while the broker runs; set it at startup`
     }

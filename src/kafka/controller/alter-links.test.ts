@@ -2,7 +2,6 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { LINK_REPORTS_MAX, LINK_REPORT_LENGTH_MAX } from '#foundation/base/features/link-report.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { LinkAction } from '#foundation/protocol/messages/link.ts'
@@ -10,8 +9,8 @@ import { ZERO_UUID } from '#foundation/protocol/schema.ts'
 import { decideAlterLinks, type LinkChange } from './alter-links.ts'
 import { applyRecord, EMPTY_METADATA } from './metadata/metadata-state.ts'
 
-function controllerAt(level: number) {
-  let state = applyRecord(EMPTY_METADATA, { type: 'level', level })
+function emptyController() {
+  let state = EMPTY_METADATA
   return {
     selections: (): string[] => Array.from(state.linkReports.values(), ({ selection }) => selection).toSorted(),
     report(sourceClusterId: string, selection: string, nowMs: number, message = ''): number {
@@ -39,15 +38,14 @@ function controllerAt(level: number) {
   }
 }
 
-test('a report is rejected below its feature level or above its size limit', () => {
-  assert.equal(controllerAt(FeatureLevel.LINK).report('east', 'a', 0), ErrorCode.INVALID_REQUEST)
-  const controller = controllerAt(FeatureLevel.LINK_REPORTS)
+test('a report is rejected above its size limit', () => {
+  const controller = emptyController()
   assert.equal(controller.report('east', 'a', 0, 'm'.repeat(LINK_REPORT_LENGTH_MAX)), ErrorCode.INVALID_REQUEST)
   assert.deepEqual(controller.selections(), [])
 })
 
 test("a report removes its source's expired reports, and the oldest one above the limit", () => {
-  const controller = controllerAt(FeatureLevel.LINK_REPORTS)
+  const controller = emptyController()
   controller.report('east', 'expired', 0)
   controller.report('west', 'other source', 0)
   controller.report('east', 'live', 900)

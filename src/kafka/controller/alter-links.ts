@@ -2,11 +2,9 @@
 //
 // A link process claims the topic, and numbers its requests by `sequence`. Promotion makes the topic writable once each
 // partition is sealed. A report's `selection` identifies the topics that its process copies. `leaseMs` is the time
-// within which the process must report again, and is 0 while no process holds the topic. Feature level `LINK` adds
-// linked topics to the metadata, and `LINK_REPORTS` adds the reports of what a process could not copy.
+// within which the process must report again, and is 0 while no process holds the topic.
 
 import { isDestinationOwnedConfig } from '#foundation/base/config/topic/topic-policy.ts'
-import { FeatureLevel, CHRONIK_FEATURE_NAME } from '#foundation/base/format-level.ts'
 import {
   isLinkReportLive,
   LINK_REPORTS_MAX,
@@ -34,12 +32,12 @@ import { decideCreateTopics } from './create-topics.ts'
 import { decideCreatePartitions } from './delete-topics.ts'
 import { type BatchCommandContext, defineBatchCommand, topicChunkWeight } from './batch-command.ts'
 import { internalTopicSpec } from './internal-topics.ts'
-import { activeFeatureLevelOf, type TopicImage } from './metadata/metadata-image.ts'
+import type { TopicImage } from './metadata/metadata-image.ts'
 import type { MetadataRecord } from './metadata/metadata-records.ts'
 import { applyRecord, type MetadataState } from './metadata/metadata-state.ts'
 import { splitIntoLinkRecords } from './records/topic-link.ts'
 
-/** `report` is optional, because nodes of earlier versions omit it when they forward the command. */
+/** Only `LinkAction.reportProblems` needs `report`. */
 export type LinkChange = Omit<DecodedValue<typeof linkChange>, 'report'> &
   Partial<Pick<DecodedValue<typeof linkChange>, 'report'>>
 type Decided = CommandDecision<MetadataRecord, CommandResult>
@@ -51,7 +49,6 @@ const UNCHANGED: Decided = { changes: [], response: COMMAND_OK }
 export const linkCommands = {
   /** Fails with FENCED_STATE_EPOCH if the topic was deleted or promoted, or another link process took it over. */
   alterLinks: defineBatchCommand({
-    since: FeatureLevel.LINK,
     args: json.tuple(json.array(jsonTypeOf(linkChange) as json.Type<LinkChange>)),
     result: commandResult,
     refuse: (error) => error,
@@ -104,12 +101,6 @@ export function decideAlterLinks(
 }
 
 function decideOne(state: MetadataState, change: LinkChange, context: BatchCommandContext): Decided {
-  if (activeFeatureLevelOf(state) < FeatureLevel.LINK) {
-    return refused(
-      'UNSUPPORTED_VERSION',
-      `A cluster link needs ${CHRONIK_FEATURE_NAME} ${FeatureLevel.LINK}: run "chronik cluster upgrade".`,
-    )
-  }
   const { action, name, topicId, partitions } = change
   if (action === LinkAction.create) return create(state, change, context)
   if (action === LinkAction.reportProblems) return reportProblems(state, change, context)
@@ -182,9 +173,6 @@ function create(state: MetadataState, change: LinkChange, context: BatchCommandC
  */
 function reportProblems(state: MetadataState, change: LinkChange, { nowMs }: BatchCommandContext): Decided {
   const { sourceClusterId, leaseMs, report = null } = change
-  if (activeFeatureLevelOf(state) < FeatureLevel.LINK_REPORTS) {
-    return refused('INVALID_REQUEST', `A link's report needs ${CHRONIK_FEATURE_NAME} ${FeatureLevel.LINK_REPORTS}.`)
-  }
   if (
     report === null ||
     sourceClusterId.length > CLUSTER_ID_LENGTH_MAX ||

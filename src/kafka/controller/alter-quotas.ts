@@ -1,12 +1,10 @@
 // Decides AlterClientQuotas (KIP-546), following Kafka's ClientQuotaControlManager.
 
-import { FeatureLevel, CHRONIK_FEATURE_NAME } from '#foundation/base/format-level.ts'
 import { json } from '#foundation/protocol/json.ts'
 import type { CommandDecision } from '#log/replicated-log/state-machine.ts'
 import { quotaEntityKey, quotaEntityProblem, quotaValueProblem } from '#foundation/security/client-quota.ts'
 import { type CommandResult, commandResult, COMMAND_OK, commandError, validateOnlyOption } from './commands.ts'
 import { type BatchCommandContext, defineBatchCommand } from './batch-command.ts'
-import { activeFeatureLevelOf } from './metadata/metadata-image.ts'
 import type { MetadataRecord } from './metadata/metadata-records.ts'
 import type { MetadataState } from './metadata/metadata-state.ts'
 import { quotaRecordFields } from './records/client-quota.ts'
@@ -22,7 +20,6 @@ export type QuotaAlteration = json.Infer<typeof quotaAlteration>
 export const quotaCommands = {
   /** Each alteration is atomic. */
   alterClientQuotas: defineBatchCommand({
-    since: FeatureLevel.QUOTAS,
     args: json.tuple(json.array(quotaAlteration), validateOnlyOption),
     result: commandResult,
     refuse: (error) => error,
@@ -45,7 +42,6 @@ function decideAlterQuotas(
     if (problem !== undefined) return commandError('INVALID_REQUEST', `${problem}.`)
     const key = quotaEntityKey(entity)
     if (twice.has(key)) return commandError('INVALID_REQUEST', 'The request changes these quotas twice.')
-    if (activeFeatureLevelOf(state) < FeatureLevel.QUOTAS) return commandError('UNSUPPORTED_VERSION', TOO_EARLY)
     const before = state.clientQuotas.get(key)?.values ?? new Map<string, number>()
     const after = new Map(before)
     for (const { name, value, remove } of changes) {
@@ -63,8 +59,6 @@ function decideAlterQuotas(
   })
   return { changes: records, response }
 }
-
-const TOO_EARLY = `The cluster cannot store quotas before ${CHRONIK_FEATURE_NAME} is ${FeatureLevel.QUOTAS}: run "chronik cluster upgrade".`
 
 function problemOf({ entity, changes }: QuotaAlteration): string | undefined {
   const parts = Object.entries(entity).map(([entityType, entityName]) => ({ entityType, entityName }))

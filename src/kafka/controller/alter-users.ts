@@ -1,7 +1,6 @@
 // Decides AlterUserScramCredentials (KIP-554). Follows Kafka's ScramControlManager, except that one request may set
 // both mechanisms for a user.
 
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { json } from '#foundation/protocol/json.ts'
 import type { CommandDecision } from '#log/replicated-log/state-machine.ts'
 import { type DelegationToken, isSamePrincipal } from '#foundation/security/identity/delegation-token.ts'
@@ -20,7 +19,7 @@ import {
   commandError,
   COMMAND_RESULT_FIELDS,
 } from './commands.ts'
-import { activeFeatureLevelOf, type UserImage } from './metadata/metadata-image.ts'
+import type { UserImage } from './metadata/metadata-image.ts'
 import type { MetadataRecord } from './metadata/metadata-records.ts'
 import type { MetadataState } from './metadata/metadata-state.ts'
 import { tokenDeletionRecords } from './token-commands.ts'
@@ -55,7 +54,6 @@ export const userCommands = {
    * cluster has ever had users.
    */
   alterUsers: defineCommand({
-    since: FeatureLevel.USERS,
     args: json.tuple(json.array(userChange), json.optional(json.object({ firstOnly: json.optional(json.boolean) }))),
     result: json.array(json.object({ ...COMMAND_RESULT_FIELDS, user: json.string })),
     refuse: (error, [changes]) => usersOf(changes).map((user) => ({ ...error, user })),
@@ -89,7 +87,6 @@ function decideAlterUsers(
       changes.filter((change) => change.user === user),
     )
     if ('errorCode' in after) return after
-    if (activeFeatureLevelOf(state) < FeatureLevel.USERS) return commandError('UNSUPPORTED_VERSION', TOO_EARLY)
     if (before === undefined && ++count > usersMax) {
       const text = `The cluster has reached its limit of ${usersMax} users (chronik.users.max).`
       return commandError('POLICY_VIOLATION', text)
@@ -106,9 +103,6 @@ function decideAlterUsers(
 /** Returns the user's delegation tokens. They are deleted with the user, who could otherwise still authenticate. */
 const tokensOf = (state: MetadataState, user: string): DelegationToken[] =>
   [...state.delegationTokens.values()].filter(({ owner }) => isSamePrincipal(owner, { type: 'User', name: user }))
-
-const TOO_EARLY =
-  'The feature level of the cluster is too low for users. Install this version on all nodes and run "chronik cluster upgrade".'
 
 export function encodeCredentialText(credential: ScramCredential): CredentialText {
   const base64 = (bytes: Uint8Array): string => Buffer.from(bytes).toString('base64')

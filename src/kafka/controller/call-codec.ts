@@ -8,9 +8,9 @@ import { type CommandArgsOf, type CommandName, COMMANDS } from './command-table.
 export interface CommandCall {
   readonly name: CommandName
   readonly args: CommandArgsOf<CommandName>
-  /** The caller's applied metadata offset when it authorized the command. Older versions neither send nor check it. */
+  /** The caller's applied metadata offset when it authorized the command. A read barrier may omit it. */
   readonly authorizedAt?: number
-  /** Null for a node's own command. Versions up to 0.7.0 neither send nor check it. */
+  /** Null or absent for a node's own command. */
   readonly stamp?: AccountStamp | null
 }
 

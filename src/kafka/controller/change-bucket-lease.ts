@@ -5,11 +5,10 @@
 // random id and a higher generation, and is also written to the bucket as a marker object.
 
 import type { ObjectStoreLease, ObjectStoreLeaseChange } from '#foundation/base/features/bucket-lease.ts'
-import { FeatureLevel, CHRONIK_FEATURE_NAME } from '#foundation/base/format-level.ts'
 import { json } from '#foundation/protocol/json.ts'
 import type { CommandDecision } from '#log/replicated-log/state-machine.ts'
 import { type CommandResult, commandResult, defineCommand, COMMAND_OK, commandError } from './commands.ts'
-import { activeFeatureLevelOf, type MetadataImage } from './metadata/metadata-image.ts'
+import type { MetadataImage } from './metadata/metadata-image.ts'
 import type { MetadataRecord } from './metadata/metadata-records.ts'
 
 /**
@@ -17,7 +16,6 @@ import type { MetadataRecord } from './metadata/metadata-records.ts'
  * behind.
  */
 const IDS_MAX = 8
-const TOO_EARLY = `The bucket lease needs ${CHRONIK_FEATURE_NAME} ${FeatureLevel.BUCKET_LEASE}: run "chronik cluster upgrade".`
 
 export const leaseChangeJson = json.object({
   replaces: json.nullable(json.string),
@@ -28,7 +26,6 @@ export const leaseChangeJson = json.object({
 export const bucketLeaseCommands = {
   /** Returns INVALID_UPDATE_VERSION if the active lease is not the one named in `replaces`. */
   changeBucketLease: defineCommand({
-    since: FeatureLevel.BUCKET_LEASE,
     args: json.tuple(leaseChangeJson),
     result: commandResult,
     refuse: (error) => error,
@@ -37,12 +34,9 @@ export const bucketLeaseCommands = {
 }
 
 function decideBucketLease(
-  state: Pick<MetadataImage, 'bucketLease' | 'features'>,
+  state: Pick<MetadataImage, 'bucketLease'>,
   change: ObjectStoreLeaseChange,
 ): CommandDecision<MetadataRecord, CommandResult> {
-  if (activeFeatureLevelOf(state) < FeatureLevel.BUCKET_LEASE) {
-    return { changes: [], response: commandError('UNSUPPORTED_VERSION', TOO_EARLY) }
-  }
   const lease = leaseAfter(state.bucketLease, change)
   if (lease === undefined) {
     const response = commandError('INVALID_UPDATE_VERSION', 'Another node has renewed the bucket lease.')

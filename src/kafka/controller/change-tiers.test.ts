@@ -120,10 +120,3 @@ test('when tiering is turned off, the first leader to report fixes the start off
   assert.deepEqual(await ask(change(log, 'b', 'c', 2)), ['NONE'])
   assert.equal(said(), undefined)
 })
-
-test('nothing is written below the feature level, and the error says what to do', async () => {
-  const { controller } = await openController({ levels: { min: 1, max: 5 } })
-  const [result] = await controller.changeTiers([change(asLogId('x-0'), null, 'a')])
-  assert.equal(errorName(result!.errorCode), 'UNSUPPORTED_VERSION')
-  assert.match(result!.errorMessage!, /chronik cluster upgrade/)
-})

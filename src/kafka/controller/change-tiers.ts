@@ -5,13 +5,11 @@
 // A change's `before` is the manifest that it replaces, or null if the log has none. Its `to` is the new state, or null
 // to remove the log's state.
 
-import { FeatureLevel, CHRONIK_FEATURE_NAME } from '#foundation/base/format-level.ts'
 import type { TierStateUpdate, TierState } from '#foundation/base/features/tier-state.ts'
 import { json } from '#foundation/protocol/json.ts'
 import type { CommandDecision } from '#log/replicated-log/state-machine.ts'
 import { type CommandResult, commandResult, COMMAND_OK, commandError } from './commands.ts'
 import { defineBatchCommand } from './batch-command.ts'
-import { activeFeatureLevelOf } from './metadata/metadata-image.ts'
 import type { MetadataRecord } from './metadata/metadata-records.ts'
 import { applyRecord, type MetadataState } from './metadata/metadata-state.ts'
 import { tierRecordFields, partitionOfLog } from './records/tier.ts'
@@ -50,7 +48,6 @@ export const tierCommands = {
    * instead of retrying.
    */
   changeTiers: defineBatchCommand({
-    since: FeatureLevel.TIERS,
     args: json.tuple(json.array(seenTierChange)),
     result: commandResult,
     refuse: (error) => error,
@@ -76,7 +73,6 @@ function decideChangeTiers(
 
 function decideOne(state: MetadataState, change: ConditionalTierChange): MetadataRecord | CommandResult {
   const { log, before, to, epoch } = change
-  if (activeFeatureLevelOf(state) < FeatureLevel.TIERS) return commandError('UNSUPPORTED_VERSION', TOO_EARLY)
   const now = state.tiers.get(log)
   const ends = to?.endedAt !== undefined && now !== undefined && now.endedAt === undefined
   if (to === null ? now === undefined : now?.manifest === to.manifest && !ends) return COMMAND_OK
@@ -116,8 +112,6 @@ function decideOne(state: MetadataState, change: ConditionalTierChange): Metadat
   const endedAt = goesOn ? undefined : (now?.endedAt ?? to.endedAt)
   return { type: 'tier', ...tierRecordFields(log, to.manifest, { ...to, epoch, endedAt }) }
 }
-
-const TOO_EARLY = `Tiered storage needs ${CHRONIK_FEATURE_NAME} ${FeatureLevel.TIERS}: run "chronik cluster upgrade".`
 
 /**
  * Whether the change adds data to tiered storage, as opposed to trimming it. Without segments, `end` only tracks the

@@ -4,11 +4,9 @@ import assert from 'node:assert/strict'
 import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { asNodeId } from '#foundation/base/brand.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { userPrincipal } from '#foundation/security/identity/principal.ts'
 import { CHUNK_WEIGHT_MAX } from './batch-command.ts'
-import { type CommandCall, decodeCommandResponse, encodeCommandCall } from './call-codec.ts'
 import { COMMANDS } from './command-table.ts'
 import type { CommandResult } from './commands.ts'
 import { openController } from './testing/controller-double.ts'
@@ -25,14 +23,12 @@ const codesOf = (results: readonly CommandResult[]) => [...new Set(results.map((
 
 async function rig() {
   const { controller, time } = await openController()
-  const served = Promise.withResolvers<(body: Uint8Array) => Promise<Uint8Array>>()
   controller.connect({
     isUp: () => true,
     buildOf: () => undefined,
     call: () => assert.fail('this node is the controller'),
-    onCall: (handler) => served.resolve((body) => handler(asNodeId(2), body)),
+    onCall: () => undefined,
   })
-  const serve = await served.promise
   const settled = async <T>(promise: Promise<T>): Promise<T> => {
     await time.advance(1)
     return promise
@@ -45,8 +41,6 @@ async function rig() {
     revoke: () => controller.revokeUser({ user: 'eve', by: 'User:admin' }),
     asEve: (holds = () => controller.image.users.has('eve')) =>
       controller.onBehalfOf({ principal: userPrincipal('eve'), holds }),
-    forward: async (call: CommandCall) =>
-      codesOf(decodeCommandResponse(await settled(serve(encodeCommandCall(call)))).result as CommandResult[]),
   }
 }
 
@@ -84,21 +78,6 @@ test('a connection outlives the replacement of its password, but not a revocatio
   await settled(revoke())
   await settled(controller.alterUsers(password('eve')))
   assert.deepEqual(await change(), [ErrorCode.CLUSTER_AUTHORIZATION_FAILED])
-})
-
-test('a node that sends no stamp must know every revocation, and waits to give the user a password', async () => {
-  const { controller, time, revoke, forward } = await rig()
-  const call = { name: 'alterClientQuotas', args: [[quota(0)]], authorizedAt: controller.image.offset } as const
-  void revoke()
-  assert.deepEqual(await forward(call), [ErrorCode.NOT_CONTROLLER], 'uncommitted')
-  assert.deepEqual(await forward(call), [ErrorCode.NOT_CONTROLLER], 'committed')
-  assert.deepEqual(await forward({ ...call, stamp: null }), [ErrorCode.NONE])
-  const authorizedAt = controller.image.offset
-  assert.deepEqual(await forward({ ...call, authorizedAt }), [ErrorCode.NONE])
-  const setPassword = () => forward({ name: 'alterUsers', args: [password('eve')], authorizedAt })
-  assert.deepEqual(await setPassword(), [ErrorCode.POLICY_VIOLATION])
-  await time.advance(3_000)
-  assert.deepEqual(await setPassword(), [ErrorCode.NONE])
 })
 
 test('Kafka handlers run every command on behalf of their caller', () => {

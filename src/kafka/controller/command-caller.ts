@@ -106,24 +106,3 @@ function isRefusedAsWhole(result: CommandResult | readonly CommandResult[]): boo
   const results = [result].flat()
   return results.length > 0 && results.every(({ errorCode }) => errorCode === ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
 }
-
-/** An older node serves a revoked user's connections for a moment after it has applied the revocation. */
-const OLDER_NODE_PAUSE_MS = 3_000
-
-/**
- * For a command from a version that sends no stamp, so that anybody may be its caller. `isMissed` tells whether the
- * state has a revocation that its node did not know.
- */
-export const guardOfOlderNode =
-  (nowMs: () => number, isMissed: (state: Accounts) => boolean): DecisionGuard =>
-  (state, changes) => {
-    for (const change of changes) {
-      if (change.type !== 'user' || change.credentials.length === 0) continue
-      if (nowMs() - (state.revocations.get(change.name)?.notBeforeMs ?? -Infinity) >= OLDER_NODE_PAUSE_MS) continue
-      // The error is not retriable, because the older node would retry for the revoked user until the pause is over.
-      const text = `User ${change.name} was revoked a moment ago. Set its password again in a few seconds.`
-      return commandError('POLICY_VIOLATION', text)
-    }
-    const text = 'The node that received the request had not applied the latest revocation. Try again.'
-    return isMissed(state) ? commandError('NOT_CONTROLLER', text) : undefined
-  }

@@ -3,19 +3,25 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asNodeId } from '#foundation/base/brand.ts'
+import { FeatureLevel, SUPPORTED_FEATURE_LEVELS } from '#foundation/base/format-level.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { decodeCommandResponse, encodeCommandResponse, encodeCommandCall } from './call-codec.ts'
 import { COMMAND_OK } from './commands.ts'
-import { openController } from './testing/controller-double.ts'
+import type { NodeBuildLookup } from './levels.ts'
+import { type ControllerRig, openController } from './testing/controller-double.ts'
 
 const topic = (name: string) => ({ name, numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] })
+const buildUpTo = (max: number) => ({ levels: { ...SUPPORTED_FEATURE_LEVELS, max }, version: null })
 
-async function clusterRig(call: (rig: Awaited<ReturnType<typeof openController>>) => Promise<Uint8Array>) {
+async function clusterRig(
+  call: (rig: ControllerRig) => Promise<Uint8Array>,
+  buildOf: NodeBuildLookup = () => buildUpTo(SUPPORTED_FEATURE_LEVELS.max),
+) {
   const rig = await openController()
   const served = Promise.withResolvers<(body: Uint8Array) => Promise<Uint8Array>>()
   rig.controller.connect({
     isUp: () => true,
-    buildOf: () => undefined,
+    buildOf,
     call: () => call(rig),
     onCall: (handler) => served.resolve((body) => handler(asNodeId(2), body)),
   })
@@ -35,6 +41,29 @@ test('a command whose response is lost is not repeated on the next controller', 
   assert.equal(created.errorCode, ErrorCode.REQUEST_TIMED_OUT)
   assert.match(created.errorMessage ?? '', /may still take effect: node 2 disconnected/)
   assert.equal(controller.image.topics.has('t'), false)
+})
+
+test('a command waits for the next controller while the last one is disconnected', async () => {
+  const { controller, log, time } = await clusterRig(
+    () => assert.fail('node 2 is disconnected'),
+    () => undefined,
+  )
+  log.loseLeadership({ leader: asNodeId(2) })
+  const creating = controller.createTopics([topic('t')])
+  await time.advance(100)
+  log.lead()
+  await time.advance(100)
+  assert.equal((await creating)[0]?.errorCode, ErrorCode.NONE)
+})
+
+test('a command is not sent to a controller that lacks its feature level', async () => {
+  const { controller, log } = await clusterRig(
+    () => assert.fail('node 2 lacks the command'),
+    () => buildUpTo(FeatureLevel.SAFE_DEFAULTS - 1),
+  )
+  log.loseLeadership({ leader: asNodeId(2) })
+  const { errorCode } = await controller.pinWebhookParameters({ topic: 't', parameters: '' })
+  assert.equal(errorCode, ErrorCode.UNSUPPORTED_VERSION)
 })
 
 test('an unreadable response leaves the outcome unknown', async () => {

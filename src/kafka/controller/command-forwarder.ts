@@ -3,7 +3,6 @@
 
 import type { NodeId } from '#foundation/base/brand.ts'
 import { messageOfError } from '#foundation/base/error-text.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import type { Clock, Timers } from '#foundation/env/env.ts'
 import { poll, raceTimeout } from '#foundation/env/retry.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
@@ -16,7 +15,7 @@ import {
   encodeCommandResponse,
   encodeCommandCall,
 } from './call-codec.ts'
-import { type AccountStamp, guardOfOlderNode, guardOfStamp } from './command-caller.ts'
+import { type AccountStamp, guardOfStamp } from './command-caller.ts'
 import { type CommandArgsOf, type CommandName, COMMANDS, type CommandResultOf } from './command-table.ts'
 import { type CommandResult, commandError, type DecisionGuard } from './commands.ts'
 import type { NodeBuildLookup } from './levels.ts'
@@ -67,8 +66,6 @@ export class CommandForwarder {
   readonly #env: ForwarderOptions['env']
   readonly #link: ControllerTransport
   readonly #accessChanges: AccessChanges
-  /** The offset after the latest applied change of the revocations. */
-  #revocationsChangedBelow = 0
 
   constructor({ controller, runLocally, nodeId, env, link }: ForwarderOptions) {
     this.#controller = controller
@@ -79,8 +76,7 @@ export class CommandForwarder {
     this.#accessChanges = new AccessChanges(env.clock)
     // What was replayed before now may have ended with such a change.
     this.#accessChanges.applied(controller.image.offset)
-    controller.onChange(({ before, image, accessRulesChanged, usersChanged }) => {
-      if (before.revocations !== image.revocations) this.#revocationsChangedBelow = image.offset
+    controller.onChange(({ image, accessRulesChanged, usersChanged }) => {
       if (accessRulesChanged || usersChanged) this.#accessChanges.applied(image.offset)
     })
     link.onCall((_from, body) => this.#serve(body))
@@ -134,15 +130,12 @@ export class CommandForwarder {
     return { done: true, result: command.refuse(unconfirmed, args) }
   }
 
-  /** Returns an error unless the controller's build is known to support the command. */
+  /** Returns an error unless the controller is connected and supports the command. Nothing was sent, so a retry is safe. */
   #checkControllerSupport(leader: NodeId, name: CommandName): CommandResult | undefined {
-    const level = COMMANDS[name].since
-    if (level === FeatureLevel.FIRST) return undefined
     const build = this.#link.buildOf(leader)
-    if (build === undefined) {
-      return commandError('NOT_CONTROLLER', `Node ${leader} has not reported its version yet.`)
-    }
-    if (build.levels.max >= level) return undefined
+    if (build === undefined) return commandError('NOT_CONTROLLER', `Node ${leader} has not reported its version yet.`)
+    const { since } = COMMANDS[name]
+    if (since === undefined || build.levels.max >= since) return undefined
     const text = `Node ${leader} is the controller, and its version of Chronik does not support this operation. Upgrade that node first.`
     return commandError('UNSUPPORTED_VERSION', text)
   }
@@ -158,27 +151,15 @@ export class CommandForwarder {
     args: CommandArgsOf<Name>,
     authorization: Authorization,
   ): Promise<CommandResultOf<Name>> {
-    const { authorizedAt } = authorization
+    const { authorizedAt, stamp } = authorization
     // `catchUp` changes nothing, and is how a node that is behind learns what it lacks.
     if (name !== 'catchUp' && authorizedAt !== undefined && this.#accessChanges.isMissedAt(authorizedAt)) {
       const text = 'The node that received the request had not applied the latest ACLs and users. Try again.'
       return COMMANDS[name].refuse(commandError('NOT_CONTROLLER', text), args)
     }
-    const result = await this.#runLocally(name, args, this.#guardOf(authorization))
+    const result = await this.#runLocally(name, args, stamp ? guardOfStamp(stamp) : undefined)
     if (COMMANDS[name].waitsForAllNodes?.(args) === true && !isNotController(result)) await this.#waitForAllNodes()
     return result
-  }
-
-  #guardOf({ stamp, authorizedAt = Infinity }: Authorization): DecisionGuard | undefined {
-    if (stamp !== undefined) return stamp === null ? undefined : guardOfStamp(stamp)
-    return guardOfOlderNode(
-      () => this.#env.clock.nowMs(),
-      ({ revocations }) => {
-        const applied = this.#controller.image.revocations
-        const isUncommitted = [...revocations].some(([user, its]) => applied.get(user)?.notBeforeMs !== its.notBeforeMs)
-        return isUncommitted || authorizedAt < this.#revocationsChangedBelow
-      },
-    )
   }
 
   /**

@@ -1,4 +1,4 @@
-// The definition of a controller command: its feature level, its argument and result types, and its decision function.
+// The definition of a controller command: its argument and result types, and its decision function.
 // `command-table.ts` lists the definitions. Every result carries a Kafka error code and a human-readable message.
 
 import type { NodeId } from '#foundation/base/brand.ts'
@@ -11,10 +11,8 @@ import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { json } from '#foundation/protocol/json.ts'
 import type { CommandOutcome, CommandDecision, ReplicatedStateMachine } from '#log/replicated-log/state-machine.ts'
 import type { NodeBuildLookup } from './levels.ts'
-import { activeFeatureLevelOf } from './metadata/metadata-image.ts'
 import type { MetadataRecord } from './metadata/metadata-records.ts'
 import type { MetadataState } from './metadata/metadata-state.ts'
-import { downgradeConfigRecord } from './metadata/older-configs.ts'
 import type { PlacementNode } from './placement.ts'
 import type { TieringRules } from './tiering-rules.ts'
 
@@ -108,11 +106,11 @@ export type MetadataDecision<Result> = CommandDecision<MetadataRecord, Result>
 
 export interface Command<Args, Result> {
   /**
-   * The feature level that introduced the command. It is forwarded only to a controller whose build supports that
-   * level.
+   * The feature level that introduced the command, if some supported build lacks it. It is forwarded only to a
+   * controller whose build supports that level.
    */
-  readonly since: number
-  /** A `json.tuple`. It must accept what every released version sends, so a field that is added later is optional. */
+  readonly since?: number
+  /** A `json.tuple`. It must accept what the last release sends, so a field that is added later is optional. */
   readonly args: json.Type<Args>
   readonly result: json.Type<Result>
   /** Builds the result for a command that was not executed, or whose outcome is unknown. */
@@ -161,9 +159,7 @@ export async function submitDecision<Result>(
     const { changes, response } = decide(state)
     const error = guard?.(state, changes)
     if (error !== undefined) return { changes: [], response: { kind: 'refused', error } }
-    const level = activeFeatureLevelOf(state)
-    const records = changes.map((change) => downgradeConfigRecord(change, level))
-    return { changes: records, response: { kind: 'done', response } }
+    return { changes, response: { kind: 'done', response } }
   })
   return outcome.kind === 'done' ? outcome.response : outcome
 }

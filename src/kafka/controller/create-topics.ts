@@ -4,7 +4,6 @@
 // `bounds.refused` logs that a limit has caused a refusal.
 
 import type { BrokerConfigs } from '#foundation/base/config/broker/broker-configs.ts'
-import { FeatureLevel, CHRONIK_FEATURE_NAME } from '#foundation/base/format-level.ts'
 import { hasCollisionCharacters, topicNameProblem, unifyCollisionCharacters } from '#foundation/base/topic-names.ts'
 import { json } from '#foundation/protocol/json.ts'
 import { ZERO_UUID } from '#foundation/protocol/schema.ts'
@@ -12,13 +11,12 @@ import type { CommandDecision } from '#log/replicated-log/state-machine.ts'
 import { type CommandResult, COMMAND_OK, commandError, COMMAND_RESULT_FIELDS, validateOnlyOption } from './commands.ts'
 import { type BatchCommandContext, defineBatchCommand, topicChunkWeight } from './batch-command.ts'
 import { internalTopicsIn, internalTopicSpec } from './internal-topics.ts'
-import { activeFeatureLevelOf, METADATA_TOPIC } from './metadata/metadata-image.ts'
+import { METADATA_TOPIC } from './metadata/metadata-image.ts'
 import { type MetadataRecord, newTopicRecords } from './metadata/metadata-records.ts'
 import { applyRecord, type MetadataState } from './metadata/metadata-state.ts'
 import { checkAssignments, machineCount, type Placement, type PlacementNode } from './placement.ts'
 import { autoReplicationFactor } from './reassignment/internal-replication.ts'
 import { checkReplicaLimits, placeAroundFullNodes } from './replica-limits.ts'
-import { whyLevelUpgradeBlocked } from './levels.ts'
 import { protectedDefaultsChange } from './topic-rules/protection.ts'
 import { topicConfigProblem } from './topic-rules/validate.ts'
 
@@ -59,7 +57,6 @@ export type CreateTopicResult = json.Infer<typeof createTopicResult>
 
 export const topicCreationCommands = {
   createTopics: defineBatchCommand({
-    since: FeatureLevel.FIRST,
     args: json.tuple(json.array(createTopic), validateOnlyOption),
     result: createTopicResult,
     refuse: (error, { name }) => failedTopic(name, error),
@@ -78,7 +75,6 @@ export const topicCreationCommands = {
    * error.
    */
   autoCreateTopics: defineBatchCommand({
-    since: FeatureLevel.FIRST,
     args: json.tuple(json.array(json.string)),
     result: createTopicResult,
     refuse: (error, name) => failedTopic(name, error),
@@ -157,7 +153,7 @@ function effectiveReplicationFactor(requested: number, broker: BrokerConfigs, ma
 type TopicDecision = CommandDecision<MetadataRecord, CreateTopicResult>
 
 function decideOne(state: MetadataState, topic: CreateTopicSpec, context: BatchCommandContext): TopicDecision {
-  const nameError = checkName(state, topic.name) ?? checkNameForOldNodes(state, topic.name, context)
+  const nameError = checkName(state, topic.name)
   if (nameError !== undefined) return refused(topic, nameError)
   const isInternal = internalTopicSpec(topic.name) !== undefined
   const changed = topic.configs.map(({ name, value }) => [name, value] as const)
@@ -207,27 +203,6 @@ function fixedConfigConflict({ name: topic, configs }: CreateTopicSpec): string 
   return `The internal topic ${topic} needs ${conflict.name}=${fixed?.get(conflict.name)}`
 }
 
-/**
- * The longest name for which a version without `LONG_TOPIC_NAMES` can always create a partition's folder (decision
- * 0088).
- */
-const NAME_LENGTH_SAFE_FOR_OLD_NODES = 238
-
-function checkNameForOldNodes(
-  state: MetadataState,
-  name: string,
-  { buildOf }: BatchCommandContext,
-): CommandResult | undefined {
-  const level = FeatureLevel.LONG_TOPIC_NAMES
-  if (name.length <= NAME_LENGTH_SAFE_FOR_OLD_NODES || activeFeatureLevelOf(state) >= level) return undefined
-  const obstacle = whyLevelUpgradeBlocked(state, level, buildOf)
-  if (obstacle === undefined) return undefined
-  const text =
-    `A topic name of more than ${NAME_LENGTH_SAFE_FOR_OLD_NODES} characters ` +
-    `would stop a node of version 0.3.0 or earlier; ${obstacle}.`
-  return commandError('POLICY_VIOLATION', text)
-}
-
 function checkName(state: MetadataState, name: string): CommandResult | undefined {
   const problem = topicNameProblem(name)
   if (problem !== undefined) return commandError('INVALID_TOPIC_EXCEPTION', problem)
@@ -237,17 +212,9 @@ function checkName(state: MetadataState, name: string): CommandResult | undefine
   if (state.topics.has(name)) {
     return commandError('TOPIC_ALREADY_EXISTS', `Topic '${name}' already exists.`)
   }
-  const internal = internalTopicSpec(name)
-  if (internal !== undefined) {
-    // Skip the '.'/'_' collision check for internal topics, so that a similarly named user topic cannot block their
-    // creation.
-    if (activeFeatureLevelOf(state) >= internal.level) return undefined
-    return commandError(
-      'INVALID_REQUEST',
-      `Topic '${name}' is an internal topic that needs ${CHRONIK_FEATURE_NAME} ${internal.level}: run "chronik cluster upgrade".`,
-    )
-  }
-  if (!hasCollisionCharacters(name)) return undefined
+  // Skip the '.'/'_' collision check for internal topics, so that a similarly named user topic cannot block their
+  // creation.
+  if (internalTopicSpec(name) !== undefined || !hasCollisionCharacters(name)) return undefined
   const other = state.namesByCollision.get(unifyCollisionCharacters(name))
   if (other === undefined) return undefined
   return commandError(

@@ -3,7 +3,6 @@
 
 import { isProtected, protectedTopicMessage } from '#foundation/base/config/topic/deletion-protection.ts'
 import { scheduleTargetOf } from '#foundation/base/config/topic/schedule-configs.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { isLinked, linkedTopicReadOnlyMessage } from '#foundation/base/features/topic-link.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { json } from '#foundation/protocol/json.ts'
@@ -53,7 +52,6 @@ export type CreatePartitionsResult = json.Infer<typeof createPartitionsResult>
 
 export const topicChangeCommands = {
   deleteTopics: defineBatchCommand({
-    since: FeatureLevel.FIRST,
     args: json.tuple(json.array(topicKey)),
     result: deleteTopicResult,
     refuse: (error, { name, id }) => ({ ...error, name: name ?? null, topicId: id ?? ZERO_UUID }),
@@ -65,7 +63,6 @@ export const topicChangeCommands = {
     waitsForAllNodes: () => true,
   }),
   createPartitions: defineBatchCommand({
-    since: FeatureLevel.FIRST,
     args: json.tuple(json.array(createPartitions), validateOnlyOption),
     result: createPartitionsResult,
     refuse: (error, { name }) => ({ ...error, name }),

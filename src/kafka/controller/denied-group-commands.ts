@@ -1,31 +1,24 @@
 // The controller command that remembers a user's groups at the identity provider, as seen in an OAuth token (decision
 // 0160). The Deny ACLs of those groups then also apply when the user authenticates without groups, such as by password.
 
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { json } from '#foundation/protocol/json.ts'
 import { changesSeenGroups } from '#foundation/security/identity/hidden-groups.ts'
 import { principalText, userPrincipal } from '#foundation/security/identity/principal.ts'
 import { COMMAND_OK, commandResult, defineCommand } from './commands.ts'
 import type { MetadataRecord } from './metadata/metadata-records.ts'
 import type { MetadataState } from './metadata/metadata-state.ts'
-import { revocationLevelRefusal } from './revocation-commands.ts'
 
 export const USERS_WITH_DENIED_GROUPS_MAX = 10_000
 
 export const deniedGroupCommands = {
   rememberDeniedGroups: defineCommand({
-    // Below this feature level, the metadata can't hold the groups.
-    since: FeatureLevel.REVOCATIONS,
     args: json.tuple(json.object({ user: json.string, groups: json.array(json.string), issuedMs: json.number })),
     result: commandResult,
     refuse: (error) => error,
     decide: (state, [{ user, groups, issuedMs }], { bounds }) => {
-      const refusal = revocationLevelRefusal(state)
       const seen = { groups: [...groups], issuedMs }
       const before = state.deniedGroups.get(user)
-      if (refusal !== undefined || !changesSeenGroups(before, seen)) {
-        return { changes: [], response: refusal ?? COMMAND_OK }
-      }
+      if (!changesSeenGroups(before, seen)) return { changes: [], response: COMMAND_OK }
       const changes: MetadataRecord[] = [{ type: 'deniedGroups', user, seen }]
       if (before === undefined && state.deniedGroups.size >= USERS_WITH_DENIED_GROUPS_MAX) {
         bounds.refused("keeping one more user's groups", 'users with remembered groups', USERS_WITH_DENIED_GROUPS_MAX)

@@ -1,20 +1,14 @@
-// Additional validation of group configs: the feature level, the group id, the number of configured groups, and the
-// dead-letter topic name.
+// Additional validation of group configs: the group id, the number of configured groups, and the dead-letter topic name.
 
 import type { BrokerConfigs } from '#foundation/base/config/broker/broker-configs.ts'
-import { FeatureLevel, CHRONIK_FEATURE_NAME } from '#foundation/base/format-level.ts'
 import { topicNameProblem } from '#foundation/base/topic-names.ts'
 import { type CommandResult, commandError } from './commands.ts'
-import { activeFeatureLevelOf, type MetadataImage } from './metadata/metadata-image.ts'
 
 /** Limited because every node keeps the group id in memory, and each of the group's config records repeats it. */
 export const CONFIGURED_GROUP_ID_LENGTH_MAX = 1_000
 
 /** Returns the reason why this group id cannot have configs, or undefined if it can. */
-export function checkConfigurableGroupId(
-  image: Pick<MetadataImage, 'features'>,
-  groupId: string,
-): CommandResult | undefined {
+export function checkConfigurableGroupId(groupId: string): CommandResult | undefined {
   if (groupId === '') {
     const text = 'The group id is empty. Set defaults for all groups with broker configs.'
     return commandError('INVALID_REQUEST', text)
@@ -23,23 +17,7 @@ export function checkConfigurableGroupId(
     const text = `The id of a group with configs can have at most ${CONFIGURED_GROUP_ID_LENGTH_MAX} characters.`
     return commandError('INVALID_REQUEST', text)
   }
-  if (activeFeatureLevelOf(image) >= FeatureLevel.GROUP_CONFIGS) return undefined
-  const text =
-    `The cluster cannot store group configs before ${CHRONIK_FEATURE_NAME} is ${FeatureLevel.GROUP_CONFIGS}: ` +
-    `run "chronik cluster upgrade".`
-  return commandError('UNSUPPORTED_VERSION', text)
-}
-
-/** Refuses the group and broker configs of streams groups until every node knows them. */
-export function streamsConfigLevelProblem(
-  image: Pick<MetadataImage, 'features'>,
-  changed: readonly (readonly [name: string, text: string])[],
-): string | undefined {
-  if (activeFeatureLevelOf(image) >= FeatureLevel.STREAMS_GROUPS) return undefined
-  const [config] = changed.find(([name]) => /^(?:group\.)?streams\./.test(name)) ?? []
-  return (
-    config && `${config} needs ${CHRONIK_FEATURE_NAME} ${FeatureLevel.STREAMS_GROUPS}: run "chronik cluster upgrade"`
-  )
+  return undefined
 }
 
 /** Enforces the limit on groups with configs. `count` excludes the group that is about to get its first config. */

@@ -5,7 +5,6 @@ import { test } from 'node:test'
 import { parseOffsetReset } from '#foundation/base/config/group/offset-reset.ts'
 import { ConfigSource, describeGroupConfigs } from '#foundation/base/config/resolve.ts'
 import { validateBrokerConfigs } from '#foundation/base/config/validate.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { ConfigOperation, ResourceType } from './commands.ts'
 import type { AlterConfigsResult } from './alter-configs.ts'
@@ -107,12 +106,6 @@ test('the number of groups with configs is limited, also within one request', as
     [0, 0, ErrorCode.POLICY_VIOLATION],
   )
   assert.equal((await alter(rig, set('a', '4')))[0]?.errorCode, 0)
-})
-
-test('no group config is stored below its feature level', async () => {
-  const rig = await openController({ levels: { min: 1, max: FeatureLevel.GROUP_CONFIGS - 1 } })
-  const [result] = await alter(rig, resource('g', { 'share.delivery.count.limit': '3' }))
-  assert.equal(result?.errorCode, ErrorCode.UNSUPPORTED_VERSION)
 })
 
 test('a broker default must lie within its bounds', () => {

@@ -1,16 +1,13 @@
-// The internal topics in which coordinators keep their state, with the feature level that introduces each and its
-// layout.
+// The internal topics in which coordinators keep their state, and their layouts.
 
 import { isLinkStagingTopic, RESTORE_STATE_TOPIC } from '#foundation/base/features/link-status.ts'
 import type { BrokerConfigs } from '#foundation/base/config/broker/broker-configs.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { SCHEMAS_TOPIC } from '#foundation/base/topic-names.ts'
 import { type MetadataImage, OFFSETS_TOPIC, type TopicImage, TRANSACTIONS_TOPIC } from './metadata/metadata-image.ts'
 
 export const SHARE_STATE_TOPIC = '__share_group_state'
 
 export interface InternalTopicSpec {
-  readonly level: number
   /** What the topic stores, for messages of the form "holds the state of all …". */
   readonly holds: string
   /** Configs that can have no other value, because the coordinator would lose state. */
@@ -29,7 +26,6 @@ const SPECS: ReadonlyMap<string, InternalTopicSpec> = new Map<string, InternalTo
   [
     OFFSETS_TOPIC,
     {
-      level: FeatureLevel.FIRST,
       holds: 'consumer groups',
       fixed: COMPACTED,
       layout: (broker) => ({
@@ -42,7 +38,6 @@ const SPECS: ReadonlyMap<string, InternalTopicSpec> = new Map<string, InternalTo
   [
     TRANSACTIONS_TOPIC,
     {
-      level: FeatureLevel.TRANSACTIONS,
       holds: 'transactions',
       fixed: COMPACTED,
       layout: (broker) => ({
@@ -55,7 +50,6 @@ const SPECS: ReadonlyMap<string, InternalTopicSpec> = new Map<string, InternalTo
   [
     SHARE_STATE_TOPIC,
     {
-      level: FeatureLevel.SHARE_GROUPS,
       holds: 'share groups',
       // Snapshots and deltas share a key, so compaction would lose state. The share coordinator advances the log start
       // offset itself.
@@ -74,7 +68,6 @@ const SPECS: ReadonlyMap<string, InternalTopicSpec> = new Map<string, InternalTo
   [
     SCHEMAS_TOPIC,
     {
-      level: FeatureLevel.SCHEMA_REGISTRY,
       holds: 'schemas',
       fixed: COMPACTED,
       layout: (broker) => ({

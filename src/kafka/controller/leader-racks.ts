@@ -5,8 +5,7 @@
 import type { NodeId } from '#foundation/base/brand.ts'
 import { LEADER_RACKS_CONFIG, leaderRackConfigs } from '#foundation/base/config/topic/leader-rack-configs.ts'
 import { parseConfig } from '#foundation/base/config/parse.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
-import { activeFeatureLevelOf, type MetadataImage, type TopicImage } from './metadata/metadata-image.ts'
+import type { MetadataImage, TopicImage } from './metadata/metadata-image.ts'
 import type { MetadataView } from './metadata/metadata-view.ts'
 
 /**
@@ -20,12 +19,7 @@ export function betterLeadersOf(
 ): NodeId[] {
   const { image } = metadata
   const racks = metadata.topicConfigs(topic)['chronik.leader.racks']
-  // Ignore the racks below the feature level that introduces them. A node's static config may set them earlier, while
-  // an older node would still hand each leadership back.
-  const inRacks =
-    racks.length > 0 && activeFeatureLevelOf(image) >= FeatureLevel.RACKS
-      ? racks.flatMap((rack) => replicas.filter((node) => image.brokers.get(String(node))?.rack === rack))
-      : []
+  const inRacks = racks.flatMap((rack) => replicas.filter((node) => image.brokers.get(String(node))?.rack === rack))
   const preferred = [...new Set([...inRacks, ...replicas.slice(0, 1)])]
   const rank = preferred.findIndex((node) => node === leader)
   return rank < 0 ? preferred : preferred.slice(0, rank)

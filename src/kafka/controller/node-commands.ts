@@ -4,7 +4,6 @@
 // The `era` of a command's context counts the accepted losses of metadata.
 
 import { ERA_MAX } from '#foundation/base/era.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { afterRandomLeap, nextProducerIdBlockStart, RANDOM_LEAP_BYTES } from '#foundation/base/producer-id-leap.ts'
 import { json } from '#foundation/protocol/json.ts'
 import {
@@ -20,7 +19,7 @@ import {
   COMMAND_RESULT_FIELDS,
   submitDecision,
 } from './commands.ts'
-import { activeFeatureLevelOf, type BrokerImage } from './metadata/metadata-image.ts'
+import type { BrokerImage } from './metadata/metadata-image.ts'
 import type { MetadataState } from './metadata/metadata-state.ts'
 
 /** The number of ids in a block, as in Kafka's ProducerIdsBlock. */
@@ -46,7 +45,6 @@ const brokerImage: json.Type<BrokerImage> = json.object({
 export const nodeCommands = {
   /** Writes a record only if the node's addresses have changed. */
   registerBroker: defineCommand({
-    since: FeatureLevel.FIRST,
     args: json.tuple(brokerImage),
     result: commandResult,
     refuse: (error) => error,
@@ -54,7 +52,6 @@ export const nodeCommands = {
   }),
   /** A node that is draining leads no partitions. */
   setDraining: defineCommand({
-    since: FeatureLevel.FIRST,
     args: json.tuple(json.nodeId, json.boolean),
     result: commandResult,
     refuse: (error) => error,
@@ -71,7 +68,6 @@ export const nodeCommands = {
    * assigned.
    */
   allocateProducerIds: defineCustomCommand({
-    since: FeatureLevel.FIRST,
     args: json.tuple(json.optional(json.object({ usedBelow: json.optional(json.number) }))),
     result: json.object({ ...COMMAND_RESULT_FIELDS, first: json.number, count: json.integer }),
     refuse: (error) => ({ ...error, ...NO_BLOCK }),
@@ -85,7 +81,6 @@ export const nodeCommands = {
    * reserved.
    */
   reserveEra: defineCustomCommand({
-    since: FeatureLevel.TRACKED_ERAS,
     args: json.tuple(json.integer),
     result: json.object({ ...COMMAND_RESULT_FIELDS, era: json.integer }),
     refuse: (error) => ({ ...error, era: 0 }),
@@ -96,7 +91,6 @@ export const nodeCommands = {
   }),
   /** A read barrier: once it succeeds, the caller's image holds everything that was committed before the call. */
   catchUp: defineCustomCommand({
-    since: FeatureLevel.FIRST,
     args: json.tuple(),
     result: commandResult,
     refuse: (error) => error,
@@ -115,12 +109,10 @@ function decideProducerIds(
   const { era, randomBytes } = host.contextOf(state)
   // Start a new id range after each accepted metadata loss, because the lost records may have allocated further blocks.
   let first = nextProducerIdBlockStart(Math.max(state.nextProducerId, era * PRODUCER_IDS_PER_ERA), usedBelow)
-  if (activeFeatureLevelOf(state) >= FeatureLevel.ROLLBACKS) {
-    // Any start but the end of this process's last block may have been used before a rollback (law R12.11 in
-    // docs/laws.md).
-    if (first !== host.producerIds.blockEnd) first = afterRandomLeap(first, randomBytes(RANDOM_LEAP_BYTES))
-    host.producerIds.blockEnd = first + PRODUCER_ID_BLOCK
-  }
+  // Any start but the end of this process's last block may have been used before a rollback (law R12.11 in
+  // docs/laws.md).
+  if (first !== host.producerIds.blockEnd) first = afterRandomLeap(first, randomBytes(RANDOM_LEAP_BYTES))
+  host.producerIds.blockEnd = first + PRODUCER_ID_BLOCK
   return {
     changes: [{ type: 'producerIds', next: first + PRODUCER_ID_BLOCK }],
     response: { ...COMMAND_OK, first, count: PRODUCER_ID_BLOCK },
@@ -135,9 +127,7 @@ function decideEra(
   const era = Math.max(eraMin, state.reservedEra + 1, (host.contextOf(state).era + 1) * FORGOTTEN_ERAS)
   // The upper half of the eras is left for partitions that advance without a reservation, so that a loss can always be
   // accepted.
-  if (activeFeatureLevelOf(state) < FeatureLevel.TRACKED_ERAS || era > ERA_MAX / 2) {
-    return { changes: [], response: { ...COMMAND_OK, era: 0 } }
-  }
+  if (era > ERA_MAX / 2) return { changes: [], response: { ...COMMAND_OK, era: 0 } }
   return { changes: [{ type: 'reservedEra', era }], response: { ...COMMAND_OK, era } }
 }
 

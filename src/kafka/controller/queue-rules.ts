@@ -2,14 +2,13 @@
 
 import type { BrokerConfigs } from '#foundation/base/config/broker/broker-configs.ts'
 import { deadLetterTopicsIn, queueTopicConfigs } from '#foundation/base/config/topic/queue-configs.ts'
-import { CHRONIK_FEATURE_NAME, FeatureLevel } from '#foundation/base/format-level.ts'
 import {
   DEAD_LETTER_TOPICS_CONFIG,
   QUEUE_CONFIG,
   QUEUE_DEAD_LETTER_TOPIC_CONFIG,
 } from '#foundation/base/features/queue-terms.ts'
 import { deadLetterNameProblem } from './group-config-rules.ts'
-import { activeFeatureLevelOf, type MetadataImage, type TopicImage } from './metadata/metadata-image.ts'
+import type { TopicImage } from './metadata/metadata-image.ts'
 
 /** Returns why the topic can't have these overrides, or undefined if it can. */
 export function queueConfigProblem(
@@ -33,17 +32,12 @@ export function queueConfigProblem(
 
 /** Returns why a group can't have the list of dead-letter topics among these changed configs, if there is one. */
 export function deadLetterListProblem(
-  state: Pick<MetadataImage, 'features'>,
   changed: readonly (readonly [name: string, text: string])[],
   broker: BrokerConfigs,
 ): string | undefined {
   const name = DEAD_LETTER_TOPICS_CONFIG
   const value = new Map(changed).get(name)
   if (value === undefined) return undefined
-  // This feature level introduces queues, and with them the group config that lists dead-letter topics.
-  if (activeFeatureLevelOf(state) < FeatureLevel.QUEUES) {
-    return `${name} needs ${CHRONIK_FEATURE_NAME} ${FeatureLevel.QUEUES}: run "chronik cluster upgrade"`
-  }
   return deadLetterTopicsIn([{ name, value }]).flatMap(
     (topic) => deadLetterNameProblem([[name, topic]], broker, name) ?? [],
   )[0]

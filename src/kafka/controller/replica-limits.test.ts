@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asNodeId } from '#foundation/base/brand.ts'
+import { SUPPORTED_FEATURE_LEVELS } from '#foundation/base/format-level.ts'
 import { type PlacementNode, placeReplicas } from './placement.ts'
 import { placeAroundFullNodes } from './replica-limits.ts'
 
@@ -12,7 +13,7 @@ const WANTED = { from: 0, count: 40, replicationFactor: 3 }
 /** Each node holds 10 replicas already. */
 function place(nodes: readonly PlacementNode[], limits: Record<number, number>) {
   const replicaCounts = new Map(nodes.map(({ nodeId }) => [nodeId, 10]))
-  const buildOf = (id: number) => ({ levels: { min: 1, max: 1 }, version: null, replicasMax: limits[id] ?? 0 })
+  const buildOf = (id: number) => ({ levels: SUPPORTED_FEATURE_LEVELS, version: null, replicasMax: limits[id] ?? 0 })
   return placeAroundFullNodes({ replicaCounts }, WANTED, { nodes, buildOf })
 }
 

@@ -12,7 +12,7 @@ import { type Placement, placeReplicas, spreadsAsWell } from './placement.ts'
 
 type ReplicaCounts = Pick<MetadataState, 'replicaCounts'>
 
-/** A node that is down, or runs an older release, reports no limit. */
+/** A node that is down reports no limit. */
 const limitOf = (node: NodeId, { buildOf }: Pick<BatchCommandContext, 'buildOf'>): number =>
   buildOf(node)?.replicasMax || Infinity
 

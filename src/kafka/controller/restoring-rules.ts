@@ -22,8 +22,6 @@ export function restoreConfigProblem(
     return value !== null && value !== before?.get(name)
   })
   if (set === undefined) return undefined
-  // Up to version 0.3.0, the restore command treats a restore's state topic as an ordinary
-  // topic, so only internal topics are refused.
   if (topic.isInternal && !isTopicIncludedInBackup(topic)) return `${set}: internal topics cannot be restored`
   return before === undefined ? undefined : `${set} can only be set when a topic is created, and removed later`
 }

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { errorName } from '#foundation/protocol/error-codes.ts'
 import { userPrincipal } from '#foundation/security/identity/principal.ts'
 import { isLoggedOut } from '#foundation/security/identity/revocation.ts'
@@ -18,25 +17,16 @@ const PASSWORD = {
   credential: { iterations: 4096, salt: KEY, storedKey: KEY, serverKey: KEY },
 }
 
-function rig(level: number = FeatureLevel.REVOCATIONS) {
+function rig() {
   const commands = new LoglessController()
   const fill = (count: number, recordOf: (i: number) => MetadataRecord): void => {
     for (let i = 0; i < count; i++) commands.state = applyRecord(commands.state, recordOf(i))
   }
-  fill(1, () => ({ type: 'level', level }))
   const revoke = async (user: string) => errorName((await commands.revokeUser({ user, by: 'User:admin' })).errorCode)
   const logOut = async (owner: string, id: string, expiresMs: number) =>
     errorName((await commands.endSession({ owner, id, expiresMs })).errorCode)
   return { commands, fill, revoke, logOut }
 }
-
-test('nothing is written below the feature level', async () => {
-  const { commands, revoke, logOut } = rig(FeatureLevel.REVOCATIONS - 1)
-  const before = commands.state
-  assert.deepEqual([await revoke('alice'), await logOut('o', 's', 1)], ['UNSUPPORTED_VERSION', 'UNSUPPORTED_VERSION'])
-  await commands.rememberDeniedGroups({ user: 'alice', groups: ['g'], issuedMs: 1 })
-  assert.equal(commands.state, before)
-})
 
 test('a revocation deletes the password, and every token whose secret the user could read', async () => {
   const { commands } = rig()

@@ -2,7 +2,6 @@
 //
 // A revocation also deletes the user's password and delegation tokens.
 
-import { CHRONIK_FEATURE_NAME, FeatureLevel } from '#foundation/base/format-level.ts'
 import { json } from '#foundation/protocol/json.ts'
 import { ACL_NAME_LENGTH_MAX, ACL_WILDCARD } from '#foundation/security/acls/acl-binding.ts'
 import { partiesOfToken } from '#foundation/security/identity/delegation-token.ts'
@@ -18,7 +17,6 @@ import {
   defineCommand,
   type MetadataDecision,
 } from './commands.ts'
-import { activeFeatureLevelOf } from './metadata/metadata-image.ts'
 import type { MetadataRecord } from './metadata/metadata-records.ts'
 import type { MetadataState } from './metadata/metadata-state.ts'
 import { tokenDeletionRecords } from './token-commands.ts'
@@ -45,7 +43,6 @@ const logoutArgs = json.object({ owner: json.string, id: json.string, expiresMs:
 
 export const revocationCommands = {
   revokeUser: defineCommand({
-    since: FeatureLevel.REVOCATIONS,
     args: json.tuple(revokeArgs),
     result: revokeResult,
     refuse: (error) => ({ ...error, revoked: null }),
@@ -53,7 +50,6 @@ export const revocationCommands = {
     waitsForAllNodes: () => true,
   }),
   reinstateUser: defineCommand({
-    since: FeatureLevel.REVOCATIONS,
     args: json.tuple(json.string),
     result: commandResult,
     refuse: (error) => error,
@@ -64,7 +60,6 @@ export const revocationCommands = {
     waitsForAllNodes: () => true,
   }),
   endSession: defineCommand({
-    since: FeatureLevel.REVOCATIONS,
     args: json.tuple(logoutArgs),
     result: commandResult,
     refuse: (error) => error,
@@ -73,18 +68,12 @@ export const revocationCommands = {
   }),
 }
 
-export function revocationLevelRefusal(state: Pick<MetadataState, 'features'>): CommandResult | undefined {
-  if (activeFeatureLevelOf(state) >= FeatureLevel.REVOCATIONS) return undefined
-  const text = `This needs ${CHRONIK_FEATURE_NAME} ${FeatureLevel.REVOCATIONS}: run "chronik cluster upgrade".`
-  return commandError('UNSUPPORTED_VERSION', text)
-}
-
 function decideRevokeUser(
   state: MetadataState,
   [{ user, by, notBeforeMs: copiedMs }]: readonly [json.Infer<typeof revokeArgs>],
   { nowMs }: CommandContext,
 ): MetadataDecision<json.Infer<typeof revokeResult>> {
-  const refusal = revocationLevelRefusal(state) ?? revocationRefusal(state, user)
+  const refusal = revocationRefusal(state, user)
   if (refusal !== undefined) return { changes: [], response: { ...refusal, revoked: null } }
   const before = state.revocations.get(user)
   // A controller whose clock is behind must not make credentials valid again.
@@ -131,8 +120,7 @@ function decideEndSession(
   { nowMs }: CommandContext,
 ): MetadataDecision<CommandResult> {
   const before = state.logouts.get(owner)
-  const refusal = revocationLevelRefusal(state)
-  if (refusal !== undefined || isLoggedOut(before, session)) return { changes: [], response: refusal ?? COMMAND_OK }
+  if (isLoggedOut(before, session)) return { changes: [], response: COMMAND_OK }
   const isNeeded = ({ expiresMs }: { readonly expiresMs: number }): boolean =>
     nowMs < expiresMs + LOGOUT_KEPT_AFTER_EXPIRY_MS
   const pruned = [...state.logouts]

@@ -43,13 +43,11 @@ test('tiering can be enabled at creation or later', async () => {
   assert.equal(await alter('b', { 'remote.storage.enable': 'TRUE' }), 'NONE')
 })
 
-test('without a bucket, or below the feature level, the error says what to do', async () => {
+test('without a bucket, the error says what to do', async () => {
   const without = await open({})
   assert.match(await without.create('a', TIERED), /^INVALID_CONFIG .*chronik\.object\.store/)
   assert.equal(await without.create('a', { 'remote.storage.enable': 'false' }), 'NONE')
   assert.match(await without.alter('a', TIERED), /^INVALID_CONFIG .*chronik\.object\.store/)
-  const early = await open({ ...WITH_STORE, levels: { min: 1, max: 5 } })
-  assert.match(await early.create('a', TIERED), /^INVALID_CONFIG .*chronik cluster upgrade/)
 })
 
 test('compacted topics and internal topics cannot be tiered', async () => {

@@ -8,8 +8,6 @@ import {
 } from '#foundation/base/config/topic/tiered-topics.ts'
 import { type TopicConfigs, topicConfigs } from '#foundation/base/config/topic/topic-configs.ts'
 import { parseConfig } from '#foundation/base/config/parse.ts'
-import { FeatureLevel, CHRONIK_FEATURE_NAME } from '#foundation/base/format-level.ts'
-import { activeFeatureLevelOf, type MetadataImage } from './metadata/metadata-image.ts'
 
 export interface TieringRules {
   readonly hasObjectStore: boolean
@@ -31,7 +29,6 @@ export interface ConfigsChange {
 }
 
 export function tieringProblem(
-  state: Pick<MetadataImage, 'features'>,
   { isInternal, before, after }: ConfigsChange,
   { hasObjectStore, inForce }: TieringRules,
 ): string | undefined {
@@ -43,10 +40,8 @@ export function tieringProblem(
   if (!is) return disableTieringProblem(configs)
   if (isInternal) return 'remote.storage.enable: internal topics cannot be tiered'
   if (!was && !hasObjectStore) return NO_STORE
-  if (!was && activeFeatureLevelOf(state) < FeatureLevel.TIERS) return TOO_EARLY
   return enableTieringProblem(configs)
 }
 
 const NO_STORE =
   'remote.storage.enable=true needs an object store: set chronik.object.store on every node, and restart them'
-const TOO_EARLY = `remote.storage.enable=true needs ${CHRONIK_FEATURE_NAME} ${FeatureLevel.TIERS}: run "chronik cluster upgrade"`

@@ -1,8 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { errorName } from '#foundation/protocol/error-codes.ts'
-import { applyRecord } from './metadata/metadata-state.ts'
 import { LoglessController } from './testing/logless-controller.ts'
 
 const alice = { type: 'User', name: 'alice' }
@@ -14,29 +12,15 @@ function rig(configs: Readonly<Record<string, string>> = {}) {
     const made = await commands.createToken({ ...asked, ...more })
     return errorName(made.errorCode)
   }
-  const raise = (): void => {
-    commands.state = applyRecord(commands.state, { type: 'level', level: FeatureLevel.DELEGATION_TOKENS })
-  }
-  return { commands, create, raise }
+  return { commands, create }
 }
 
-test('no token is written below its feature level', async () => {
-  const { commands, create, raise } = rig()
-  const refused = await commands.createToken(asked)
-  assert.equal(errorName(refused.errorCode), 'UNSUPPORTED_VERSION')
-  assert.match(refused.errorMessage ?? '', /chronik cluster upgrade/)
-  assert.equal(commands.state.delegationTokens.size, 0)
-  raise()
-  assert.equal(await create(), 'NONE')
-})
-
 test('the number of tokens, their renewers and their lifetime are limited', async () => {
-  const { commands, create, raise } = rig({
+  const { commands, create } = rig({
     'chronik.delegation.tokens.max': '2',
     'delegation.token.max.lifetime.ms': '9223372036854775807',
     'delegation.token.expiry.time.ms': '500',
   })
-  raise()
   const renewers = Array.from({ length: 101 }, () => alice)
   assert.equal(await create({ renewers }), 'INVALID_REQUEST')
   const long = { type: 'User', name: 'x'.repeat(900) }

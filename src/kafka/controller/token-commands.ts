@@ -1,7 +1,6 @@
 // Controller commands that create, renew and expire delegation tokens, following Kafka's DelegationTokenControlManager.
 
 import { LONG_MAX } from '#foundation/base/config/definition.ts'
-import { FeatureLevel, CHRONIK_FEATURE_NAME } from '#foundation/base/format-level.ts'
 import { json } from '#foundation/protocol/json.ts'
 import {
   isTokenOwnerOrRenewer,
@@ -19,7 +18,6 @@ import {
   commandError,
   COMMAND_RESULT_FIELDS,
 } from './commands.ts'
-import { activeFeatureLevelOf } from './metadata/metadata-image.ts'
 import type { MetadataRecord } from './metadata/metadata-records.ts'
 import type { MetadataState } from './metadata/metadata-state.ts'
 
@@ -77,21 +75,18 @@ export const tokenDeletionRecords = (tokens: Iterable<DelegationToken>): Metadat
 
 export const tokenCommands = {
   createToken: defineCommand({
-    since: FeatureLevel.DELEGATION_TOKENS,
     args: json.tuple(createToken),
     result: tokenResult,
     refuse: (error) => ({ ...error, token: null }),
     decide: decideCreateToken,
   }),
   changeToken: defineCommand({
-    since: FeatureLevel.DELEGATION_TOKENS,
     args: json.tuple(changeToken),
     result: tokenResult,
     refuse: (error) => ({ ...error, token: null }),
     decide: decideChangeToken,
   }),
   dropExpiredTokens: defineCommand({
-    since: FeatureLevel.DELEGATION_TOKENS,
     args: json.tuple(),
     result: commandResult,
     refuse: (error) => error,
@@ -107,10 +102,6 @@ function decideCreateToken(
   [{ owner, requester, renewers, lifetimeMs }]: readonly [CreateToken],
   { broker: configs, bounds, newId, nowMs }: CommandContext,
 ): TokenDecision {
-  if (activeFeatureLevelOf(state) < FeatureLevel.DELEGATION_TOKENS) {
-    const text = `Delegation tokens need ${CHRONIK_FEATURE_NAME} ${FeatureLevel.DELEGATION_TOKENS}: run "chronik cluster upgrade".`
-    return refused('UNSUPPORTED_VERSION', text)
-  }
   const principals = partiesOfToken({ owner, requester, renewers })
   if (!principals.every(isUser)) {
     return refused('INVALID_PRINCIPAL_TYPE', 'The owner and the renewers of a token must be User principals.')

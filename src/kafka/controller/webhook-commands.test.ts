@@ -19,22 +19,16 @@ function controllerWith(level: number, ...records: MetadataRecord[]): LoglessCon
   return commands
 }
 
-test('nothing is written below the feature level', async () => {
-  const commands = controllerWith(FeatureLevel.WEBHOOKS - 1, topic)
-  assert.equal((await commands.setWebhook(SET)).errorCode, ErrorCode.UNSUPPORTED_VERSION)
-  assert.equal(commands.state.webhooks.size, 0)
-})
-
 test('internal and schedule topics get no secret', async () => {
   const schedules = { type: 'topicConfig', topicId: ID, name: 'chronik.schedule.target.topic', value: 'other' } as const
   for (const records of [[{ ...topic, isInternal: true }], [topic, schedules]]) {
-    const { errorCode } = await controllerWith(FeatureLevel.WEBHOOKS, ...records).setWebhook(SET)
+    const { errorCode } = await controllerWith(FeatureLevel.SAFE_DEFAULTS, ...records).setWebhook(SET)
     assert.equal(errorCode, ErrorCode.INVALID_REQUEST)
   }
 })
 
 test('a deleted topic leaves no secret behind, and a dump hides the record', async () => {
-  const commands = controllerWith(FeatureLevel.WEBHOOKS, topic)
+  const commands = controllerWith(FeatureLevel.SAFE_DEFAULTS, topic)
   await commands.setWebhook(SET)
   assert.equal(commands.state.webhooks.size, 1)
   assert.equal(applyRecord(commands.state, { type: 'topicDeleted', topicId: ID }).webhooks.size, 0)

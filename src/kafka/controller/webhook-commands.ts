@@ -8,7 +8,7 @@ import {
   webhookParametersProblem,
 } from '#foundation/base/config/topic/webhook-configs.ts'
 import { isLinkOrRestoreStateTopic, isLinkStagingTopic } from '#foundation/base/features/link-status.ts'
-import { CHRONIK_FEATURE_NAME, FeatureLevel } from '#foundation/base/format-level.ts'
+import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { json } from '#foundation/protocol/json.ts'
 import {
   livePreviousSecretOf,
@@ -31,12 +31,7 @@ import type { MetadataState } from './metadata/metadata-state.ts'
 import { webhookRecordFields } from './records/webhook.ts'
 
 const SECRET_ARGS = { topic: json.string, secret: json.string, by: json.string }
-const COMMON = {
-  since: FeatureLevel.WEBHOOKS,
-  result: commandResult,
-  refuse: (error: CommandResult) => error,
-  waitsForAllNodes: () => true,
-}
+const COMMON = { result: commandResult, refuse: (error: CommandResult) => error, waitsForAllNodes: () => true }
 
 export const webhookCommands = {
   /** The earlier secrets end at once. */
@@ -117,10 +112,6 @@ function decideWebhook(
   change: (before: Webhook | undefined, topic: TopicImage) => Webhook | null | CommandResult,
 ): MetadataDecision<CommandResult> {
   const refuse = (response: CommandResult): MetadataDecision<CommandResult> => ({ changes: [], response })
-  if (activeFeatureLevelOf(state) < FeatureLevel.WEBHOOKS) {
-    const text = `Webhook secrets need ${CHRONIK_FEATURE_NAME} ${FeatureLevel.WEBHOOKS}: run "chronik cluster upgrade".`
-    return refuse(commandError('UNSUPPORTED_VERSION', text))
-  }
   const topic = state.topics.get(name)
   if (topic === undefined) return refuse(commandError('UNKNOWN_TOPIC_OR_PARTITION', `There is no topic ${name}.`))
   const after = change(state.webhooks.get(topic.id), topic)

@@ -2,14 +2,13 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asLogId } from '#foundation/base/brand.ts'
 import { eraOf } from '#foundation/base/era.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { COMMAND_OK, commandError } from '#kafka/controller/commands.ts'
 import { applyRecord, EMPTY_METADATA } from '#kafka/controller/metadata/metadata-state.ts'
 import { LossTerms } from './loss-terms.ts'
 
 function rig() {
   const controller = {
-    image: applyRecord(EMPTY_METADATA, { type: 'level', level: FeatureLevel.TRACKED_ERAS }),
+    image: EMPTY_METADATA,
     isAvailable: true,
     reserveEra: (eraMin: number) => {
       if (!controller.isAvailable) return Promise.resolve({ ...commandError('NOT_CONTROLLER', 'down'), era: 0 })

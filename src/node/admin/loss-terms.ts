@@ -7,8 +7,7 @@
 
 import type { LeaderEpoch, LogId } from '#foundation/base/brand.ts'
 import { epochEraOf, firstEpochOfLosslessEra, firstEpochOfTrackedEra } from '#foundation/base/era.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
-import { activeFeatureLevelOf, METADATA_LOG_ID } from '#kafka/controller/metadata/metadata-image.ts'
+import { METADATA_LOG_ID } from '#kafka/controller/metadata/metadata-image.ts'
 import type { MetadataView } from '#kafka/controller/metadata/metadata-view.ts'
 import type { Clock } from '#foundation/env/env.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
@@ -46,8 +45,6 @@ export class LossTerms {
   ): Promise<ReadonlyMap<LogId, LeaderEpoch> | undefined> {
     const controller = this.#options.metadata()
     if (lowest.size === 0 || controller === undefined || lowest.has(METADATA_LOG_ID)) return lowest
-    // Below this feature level, the metadata cannot reserve eras.
-    if (activeFeatureLevelOf(controller.image) < FeatureLevel.TRACKED_ERAS) return lowest
     const eraMin = [...lowest.values()].reduce((most, term) => Math.max(most, epochEraOf(term)), 0)
     // The number of eras is limited, so reuse the reserved one if none of these partitions can have used it. This
     // node's own rollback can reuse it in any case, because a second rollback would end this process.
@@ -63,10 +60,9 @@ export class LossTerms {
     }
     for (const id of lowest.keys()) reserved.offeredTo.add(id)
     const nowMs = this.#options.clock.nowMs()
-    const hasLosslessEras = activeFeatureLevelOf(controller.image) >= FeatureLevel.ANCESTRIES
     const termOf = (id: LogId, lowestTerm: LeaderEpoch): LeaderEpoch => {
       const era = Math.max(reserved.era, epochEraOf(lowestTerm))
-      return hasLosslessEras && lossless.has(id) ? firstEpochOfLosslessEra(era) : firstEpochOfTrackedEra(era, nowMs)
+      return lossless.has(id) ? firstEpochOfLosslessEra(era) : firstEpochOfTrackedEra(era, nowMs)
     }
     return new Map(Array.from(lowest, ([id, term]) => [id, termOf(id, term)]))
   }

@@ -48,7 +48,7 @@ export function scrubProblems({ nodeId, problem, scrub }: NodeScrubRow): string[
 }
 
 function stateText({ problem, scrub }: NodeScrubRow): string {
-  if (scrub === null) return problem === 'unsupported' ? 'older version' : problem === 'down' ? 'down' : 'no response'
+  if (scrub === null) return problem === 'down' ? 'down' : 'no response'
   const { running, last, damage } = scrub
   if (running !== null) return `${Math.floor((100 * running.verifiedBytes) / Math.max(1, running.totalBytes))}%`
   if (damage.some(({ state }) => state === 'repairing')) return 'repairing'

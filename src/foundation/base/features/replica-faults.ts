@@ -38,8 +38,6 @@ const FAULTS = {
   unreadable: row(true, NOT_KNOWN, false, 'reads from the disk fail or hang'),
   stale: row(true, false, true, 'the node refuses clients, because its metadata is stale'),
   stopping: row(NOT_KNOWN, NOT_KNOWN, true, 'the node is stopping'),
-  /** All that a node of version 0.6 or earlier tells its peers. */
-  ineligible: row(false, false, true, 'the node is stopping, or its disk is stalled'),
 
   suspect: row(false, false, false, 'the data was lost or rolled back, and is not recovered yet'),
   damaged: row(false, false, false, 'the data is damaged, and not repaired yet'),

@@ -1,6 +1,5 @@
 // Describes which losses of nodes or racks the cluster would survive, for `chronik cluster status` and the console.
 
-import { FeatureLevel } from '../format-level.ts'
 import { foldByMachine, nodeListText, type NodeOnMachine } from './machine-text.ts'
 import { describeReplicaFault, parseReplicaFault } from './replica-faults.ts'
 
@@ -54,7 +53,6 @@ interface Status {
   readonly spareNodes: number
   readonly controller: { readonly leader: number | null }
   readonly survival?: Survival | undefined
-  readonly level?: { readonly inForce: number } | undefined
   readonly partitions: {
     readonly offline: number
     readonly underReplicated: number
@@ -164,7 +162,7 @@ function consequences({ losesController, offline, underMinInSync, topics, topicC
   return parts.length === 0 ? 'partitions are offline already' : parts.join(', and ')
 }
 
-function remedies({ nodes, partitions, level }: Status, survival: Survival): string[] {
+function remedies({ nodes, partitions }: Status, survival: Survival): string[] {
   const { racks, misplaced, uncounted } = survival
   if (racks.length === 2 && nodes.every(({ rack }) => rack !== null)) {
     return ["With two racks, one always holds at least half of a partition's replicas. Add a third rack."]
@@ -176,9 +174,7 @@ function remedies({ nodes, partitions, level }: Status, survival: Survival): str
   if (partitions.reassigning !== undefined) found.push('Partitions are moving, so this may change.')
   if (misplaced.internal > 0) {
     found.push(
-      (level?.inForce ?? 0) < FeatureLevel.RACKS
-        ? 'To let the controller repair the internal topics and the metadata voters: chronik cluster upgrade'
-        : 'The controller repairs the internal topics and the metadata voters, unless chronik.rack.repair.enable is false.',
+      'The controller repairs the internal topics and the metadata voters, unless chronik.rack.repair.enable is false.',
     )
   }
   if (misplaced.user > 0) found.push('To repair this: chronik cluster balance --execute')

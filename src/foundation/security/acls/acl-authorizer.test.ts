@@ -9,10 +9,9 @@ import { userPrincipal } from '../identity/principal.ts'
 import { randomAclScenario } from '../testing/decision-cases.ts'
 
 function authorizerOf(acls: readonly AclBinding[]) {
-  const state = { rules: acls.reduce((all, one) => all.with(one), AclIndex.EMPTY), supportsGroups: true }
+  const state = { rules: acls.reduce((all, one) => all.with(one), AclIndex.EMPTY) }
   const authorizer = new AclAuthorizer({
     rules: () => state.rules,
-    supportsGroups: () => state.supportsGroups,
     superusers: new Set(['Group:admins']),
     allowsUnruled: false,
     onRefused: () => undefined,
@@ -59,6 +58,4 @@ test('a new Deny reaches an existing login, and groups allow nothing below their
   assert.deepEqual(guest.allowedThrough, ['Group:staff'])
   state.rules = state.rules.with({ ...pattern, principal: 'Group:guests', permission: Permission.deny })
   assert.deepEqual([guest, member('staff'), member('guests', 'admins')].map(may), [false, true, true])
-  state.supportsGroups = false
-  assert.equal(may(member('staff')), false)
 })

@@ -22,10 +22,6 @@ import { type IpAddress, parseIpAddress } from './subnet.ts'
 export interface AclAuthorizerOptions {
   /** Returns the current ACLs, or undefined if they are not loaded yet, in which case only superusers are allowed. */
   readonly rules: () => AclIndex | undefined
-  /** Whether an Allow ACL for a subnet counts, which depends on the feature level. By default it does not. */
-  readonly allowsSubnets?: () => boolean
-  /** Whether the feature level supports groups. Until it does, a user with groups is denied. By default it does not. */
-  readonly supportsGroups?: () => boolean
   /**
    * Returns the reach of the ACLs: what they deny beyond the resources and principals that they name. By default it is
    * strict.
@@ -182,7 +178,7 @@ export class AclAuthorizer implements Authorizer {
   }
 
   #verdict(requester: Requester, operation: AclOperation, resource: AclResource, name: string | null): Verdict {
-    const { superusers, allowsSubnets, supportsGroups, seenGroupsOf } = this.#options
+    const { superusers, seenGroupsOf } = this.#options
     if (isNodePrincipal(requester.principal)) {
       return requester.principal.isReadOnly === true && !READ_ONLY_OPERATIONS.has(operation) ? DENIED : ALLOWED
     }
@@ -191,9 +187,7 @@ export class AclAuthorizer implements Authorizer {
     const rules = this.#options.rules()
     const groups = requester.principal.groups && this.#relevantGroups(requester.principal.groups, rules)
     if (groups?.superuser !== undefined) return { isAllowed: true, group: groups.superuser }
-    // A node that has seen the feature level rise may forward a user's groups to one that has not. There, the group
-    // Allows from older versions are not disabled yet, and must not grant access.
-    if (rules === undefined || (groups !== undefined && supportsGroups?.() !== true)) return DENIED
+    if (rules === undefined) return DENIED
     // A cluster link's staging topic holds other topics' records, and a failover writes them back. So only those who
     // may run a link have access.
     if (resource === AclResource.topic && name !== null && isLinkStagingTopic(name)) {
@@ -203,7 +197,6 @@ export class AclAuthorizer implements Authorizer {
       principal,
       groups: groups?.inAcls,
       host: normalizeAclHost(requester.clientHost),
-      allowsSubnets: allowsSubnets?.() === true,
       addressOf: this.#addressOf,
     }
     if (isWebhookPrincipal(requester.principal)) {

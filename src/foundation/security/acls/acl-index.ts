@@ -59,8 +59,6 @@ export interface AclPrincipalAndHost {
   /** The principals of the requester's groups, such as `Group:finance`. */
   readonly groups?: readonly string[] | undefined
   readonly host: string
-  /** Whether an Allow ACL for a subnet counts. A Deny always does. */
-  readonly allowsSubnets?: boolean
   /** Parses `host`, if an ACL names a subnet. A caller that makes many decisions passes a cache. */
   readonly addressOf?: (host: string) => IpAddress | undefined
 }
@@ -400,7 +398,7 @@ function* entriesOf(
 
 function rulingAt(
   { byHost, subnets }: HostRules,
-  { host, allowsSubnets = false, addressOf = parseIpAddress }: AclPrincipalAndHost,
+  { host, addressOf = parseIpAddress }: AclPrincipalAndHost,
   operation: number,
   options?: { readonly implied: boolean },
 ): number {
@@ -412,7 +410,7 @@ function rulingAt(
   if (subnets.length === 0) return found
   const address = addressOf(host)
   // A client whose address is unknown may be in any subnet, so every Deny applies to it, and no Allow.
-  const counted = allowsSubnets && address !== undefined ? AclDecision.allowed | AclDecision.denied : AclDecision.denied
+  const counted = address === undefined ? AclDecision.denied : AclDecision.allowed | AclDecision.denied
   for (const { subnet, operations } of subnets) {
     if (address === undefined || subnetContains(subnet, address)) {
       found |= aclDecisionOf(operations, operation, options) & counted

@@ -44,7 +44,6 @@ function denied(
   const authorizer = new AclAuthorizer({
     rules: () => rules,
     companions: () => companions,
-    supportsGroups: () => true,
     superusers: new Set(),
     allowsUnruled,
     onRefused: () => undefined,

@@ -7,16 +7,13 @@ import type { Requester } from './authorizer.ts'
 const { object, optional, string } = json
 
 export const relayedRequester = object({
-  // A principal's groups are sent only from feature level USER_GROUPS on. A node of an older release would ignore the
-  // Deny ACLs of those groups.
   principal: object({
     type: string,
     name: string,
     isByToken: optional(json.oneOf(true)),
     isReadOnly: optional(json.oneOf(true)),
     groups: optional(json.array(string)),
-    // These describe groups that the credential omits, but whose Deny ACLs apply. They appear from feature level
-    // REVOCATIONS on.
+    // These describe groups that the credential omits, but whose Deny ACLs apply.
     otherGroups: optional(json.array(string)),
     hasUnknownGroups: optional(json.oneOf(true)),
     unknownGroupPrefixes: optional(json.array(string)),

@@ -35,7 +35,7 @@ test('malformed subnets are rejected', () => {
   assert.deepEqual(`${ipv4} ${ipv6} inactive-10.0.0.0/8`.split(' ').filter(parseSubnet), [])
 })
 
-test('a Deny for a subnet always counts, and an Allow only when enabled and the address is known', () => {
+test('a Deny for a subnet always counts, and an Allow only when the address is known', () => {
   const acl = (host: string, permission: number): AclBinding => ({
     resourceType: AclResource.topic,
     resourceName: 't',
@@ -48,17 +48,16 @@ test('a Deny for a subnet always counts, and an Allow only when enabled and the 
   const deny = acl('10.1.0.0/16', Permission.deny)
   const allows = ['10.0.0.0/8', '10.1.2.0/24', 'fd00::/8'].map((host) => acl(host, Permission.allow))
   const index = [deny, ...allows].reduce((all, one) => all.with(one), AclIndex.EMPTY)
-  const decisions = (rules: AclIndex, allowsSubnets: boolean): number[] =>
+  const decisions = (rules: AclIndex): number[] =>
     ['10.2.0.1', '10.1.2.3', '11.0.0.1', 'fd00:0:0:0:0:0:0:1', ''].map((host) => {
-      const requester = { principal: 'User:a', host, allowsSubnets }
+      const requester = { principal: 'User:a', host }
       const decision = rules.decide(requester, AclOperation.write, AclResource.topic, 't')
       assert.equal(rules.allowsAny(requester, AclOperation.write, AclResource.topic), decision === AclDecision.allowed)
       return decision
     })
   const { allowed, denied, none } = AclDecision
-  assert.deepEqual(decisions(index, true), [allowed, denied, none, allowed, denied])
-  assert.deepEqual(decisions(index, false), [none, denied, none, none, denied])
-  assert.deepEqual(decisions(index.without(deny), true), [allowed, allowed, none, allowed, none])
+  assert.deepEqual(decisions(index), [allowed, denied, none, allowed, denied])
+  assert.deepEqual(decisions(index.without(deny)), [allowed, allowed, none, allowed, none])
   const filter = { ...MATCH_ALL_ACL_FILTER, host: normalizeAclHost('fd00::/8') }
   assert.deepEqual([...index.matching(filter)], [allows[2]])
 })

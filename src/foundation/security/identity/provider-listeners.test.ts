@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { namesOfPerson, providerListenersOf, unknownGroupsWarning } from './provider-listeners.ts'
+import { namesOfPerson, providerListenersOf } from './provider-listeners.ts'
 
 const listenersWith = (more: Readonly<Record<string, string>> = {}) =>
   providerListenersOf(
@@ -27,13 +27,4 @@ test('another name is certain only with a prefix, the same provider and the same
   assert.deepEqual(namesOf('a', 'chronik.oauth.principal.prefix', ''), [[], ['sso:a'], []])
   assert.deepEqual(namesOf('sso:a', 'sasl.oauthbearer.sub.claim.name', 'email'), [[], [], ['OUT']])
   assert.deepEqual(namesOf('sso:a', 'sasl.oauthbearer.expected.issuer', 'other'), [[], [], []])
-})
-
-test("an upgrade warns only if a group's Deny would reach tokens without groups", () => {
-  const denied = new Set(['sso:guests'])
-  assert.match(unknownGroupsWarning(listenersWith(), denied)!, /listener IN\).*omitted\.when\.empty=true/)
-  assert.equal(unknownGroupsWarning(listenersWith(), new Set()), undefined)
-  for (const more of [{ 'chronik.oauth.groups.omitted.when.empty': 'true' }, { 'chronik.oauth.groups.claim': '' }]) {
-    assert.equal(unknownGroupsWarning(listenersWith(more), denied), undefined)
-  }
 })

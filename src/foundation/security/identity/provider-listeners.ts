@@ -11,8 +11,6 @@ import {
   listenerOverrideValue,
 } from '#foundation/base/config/security/listener-configs.ts'
 
-const GROUPS_OMITTED_CONFIG = 'chronik.oauth.groups.omitted.when.empty'
-
 export interface ProviderListener {
   readonly name: string
   /** Equal for the listeners of one provider. */
@@ -21,8 +19,6 @@ export interface ProviderListener {
   readonly prefix: string
   readonly nameClaim: string
   readonly readsGroups: boolean
-  /** Whether it accepts a token without the groups claim, and takes that user's groups as unknown. */
-  readonly admitsUnknownGroups: boolean
   readonly skewMs: number
 }
 
@@ -38,16 +34,13 @@ export function providerListenersOf(texts: ReadonlyMap<string, string>): Provide
         ).trim()
       const valueOrDefault = (config: keyof typeof saslConfigs): string =>
         valueOf(config) || (saslConfigs[config].defaultText ?? '')
-      const isOn = (config: string): boolean => valueOf(config).toLowerCase() === 'true'
       if (valueOf(JWKS_URL_CONFIG) === '') return []
-      const readsGroups = valueOf(GROUPS_CLAIM_CONFIG) !== ''
       return {
         name,
         provider: `${valueOf('sasl.oauthbearer.expected.issuer')} ${valueOf(JWKS_URL_CONFIG)}`,
         prefix: valueOf(PRINCIPAL_PREFIX_CONFIG),
         nameClaim: valueOrDefault('sasl.oauthbearer.sub.claim.name'),
-        readsGroups,
-        admitsUnknownGroups: readsGroups && !isOn(GROUPS_OMITTED_CONFIG) && !isOn('chronik.oauth.groups.required'),
+        readsGroups: valueOf(GROUPS_CLAIM_CONFIG) !== '',
         skewMs: Number(valueOrDefault('sasl.oauthbearer.clock.skew.seconds')) * 1000,
       }
     },
@@ -81,24 +74,4 @@ export function namesOfPerson(all: readonly ProviderListener[], user: string): N
   const isAmbiguous = length === 0 || origins.some(({ nameClaim }) => nameClaim !== origins[0]!.nameClaim)
   const certain = isAmbiguous ? [] : others.filter((name) => name !== bare)
   return { listeners, certain, possible: others.filter((name) => !certain.includes(name)), underivable }
-}
-
-/**
- * Returns the warning for an upgrade to `FeatureLevel.REVOCATIONS`. From that level on, a user group's Deny can also
- * cover tokens that name no groups. Returns undefined if the upgrade changes nothing.
- */
-export function unknownGroupsWarning(
-  listeners: readonly ProviderListener[],
-  groupsWithDeny: ReadonlySet<string>,
-): string | undefined {
-  const affected = listeners.filter(
-    ({ admitsUnknownGroups, prefix }) =>
-      admitsUnknownGroups && [...groupsWithDeny].some((group) => group.startsWith(prefix)),
-  )
-  if (affected.length === 0) return undefined
-  const names = affected.map(({ name }) => name).join(', ')
-  return (
-    `at the new feature level, a token without the groups claim gets the Deny ACLs of every group (listener ${names}); ` +
-    `allow such users by name, or set ${GROUPS_OMITTED_CONFIG}=true if the provider omits the claim only for users in no group`
-  )
 }

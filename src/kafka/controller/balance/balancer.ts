@@ -8,7 +8,6 @@ import { QuietLog } from '#foundation/env/quiet-log.ts'
 import type { MetadataImage } from '../metadata/metadata-image.ts'
 import type { MetadataView } from '../metadata/metadata-view.ts'
 import { locateVoters, machineCount, machineNameOf, type PlacementNode } from '../placement.ts'
-import { reassignmentLevelError } from '../reassignment/groups.ts'
 import { assertKeepsSurvival } from '../reassignment/survival-rule.ts'
 import { DowntimeTracker } from './downtime-tracker.ts'
 import { runPausableWork } from './planner.ts'
@@ -84,7 +83,7 @@ export class Balancer {
     const { env, controller, probe, controllerEpoch } = this.#options
     const { image } = controller
     const epoch = controllerEpoch()
-    if (epoch === undefined || reassignmentLevelError(image) !== undefined) return
+    if (epoch === undefined) return
     const nowMs = env.clock.monotonicMs()
     const nodes = [...image.brokers.values()].map(({ nodeId }) => nodeId)
     const down = nodes.filter((nodeId) => !probe.isUp(nodeId))

@@ -7,7 +7,6 @@ import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import type { CommandResult } from '../commands.ts'
 import type { MetadataImage } from '../metadata/metadata-image.ts'
 import type { MetadataView } from '../metadata/metadata-view.ts'
-import { reassignmentLevelError } from '../reassignment/groups.ts'
 import { membershipOf, nodeIdsOf, targetVotersOf } from '../reassignment/membership.ts'
 import { type BalancePlan, runPausableWork, planBalance } from './planner.ts'
 import type { ReplicaChange } from './replica-choice.ts'
@@ -27,8 +26,6 @@ export async function proposeBalance(
   probe: ClusterProbe,
   timers: Pick<Timers, 'soon'>,
 ): Promise<BalanceProposal> {
-  const tooOld = reassignmentLevelError(image)?.errorMessage
-  if (typeof tooOld === 'string') return { obstacle: tooOld }
   const leaving = [...image.members.values()].find((member) => member.leaving)
   if (leaving !== undefined) {
     return { obstacle: `Node ${leaving.nodeId} is being removed. Balance when it is gone.` }

@@ -1,7 +1,5 @@
-// Defines a controller command for Iceberg tables. Each takes one argument, and is refused until the cluster's feature
-// level shows that every node supports Iceberg.
+// Defines a controller command for Iceberg tables. Each takes one argument.
 
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { json } from '#foundation/protocol/json.ts'
 import {
   type Command,
@@ -13,10 +11,8 @@ import {
   defineCommand,
   type MetadataDecision,
 } from '../commands.ts'
-import { activeFeatureLevelOf } from '../metadata/metadata-image.ts'
 import type { MetadataRecord } from '../metadata/metadata-records.ts'
 import type { MetadataState } from '../metadata/metadata-state.ts'
-import { ICEBERG_LEVEL_NEEDED } from './iceberg-rules.ts'
 
 export type IcebergDecision = MetadataDecision<CommandResult>
 
@@ -25,14 +21,10 @@ export function defineIcebergCommand<Change>(
   decide: (state: MetadataState, change: Change, context: CommandContext) => IcebergDecision,
 ): Command<readonly [Change], CommandResult> {
   return defineCommand({
-    since: FeatureLevel.ICEBERG,
     args: json.tuple(change) as json.Type<readonly [Change]>,
     result: commandResult,
     refuse: (error) => error,
-    decide: (state, [asked], context) =>
-      activeFeatureLevelOf(state) < FeatureLevel.ICEBERG
-        ? refused('UNSUPPORTED_VERSION', `An Iceberg writer ${ICEBERG_LEVEL_NEEDED}.`)
-        : decide(state, asked, context),
+    decide: (state, [asked], context) => decide(state, asked, context),
   })
 }
 

@@ -2,11 +2,9 @@
 
 import type { BrokerConfigs } from '#foundation/base/config/broker/broker-configs.ts'
 import { icebergModeOf, icebergTopicConfigs } from '#foundation/base/config/topic/iceberg-configs.ts'
-import { CHRONIK_FEATURE_NAME, FeatureLevel } from '#foundation/base/format-level.ts'
 import type { TopicImage } from '../metadata/metadata-image.ts'
 import type { ConfigsChange } from '../tiering-rules.ts'
 
-export const ICEBERG_LEVEL_NEEDED = `needs ${CHRONIK_FEATURE_NAME} ${FeatureLevel.ICEBERG}: run "chronik cluster upgrade"`
 export const WAREHOUSE_NEEDED = 'needs a warehouse: set chronik.iceberg.warehouse on every node, and restart them'
 
 /** Returns why the topic may not have these configs. */

@@ -3,12 +3,11 @@
 // the origin, so that an operator can choose to continue that table (decision 0110).
 
 import { warehouseUrlOf } from '#foundation/base/config/topic/iceberg-configs.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { icebergFolderOf, type IcebergTableRecord } from '#foundation/base/features/iceberg-table.ts'
 import { LinkPhase } from '#foundation/base/features/topic-link.ts'
 import { ZERO_UUID } from '#foundation/protocol/schema.ts'
 import type { CommandContext } from '../commands.ts'
-import { activeFeatureLevelOf, type TopicImage } from '../metadata/metadata-image.ts'
+import type { TopicImage } from '../metadata/metadata-image.ts'
 import type { MetadataRecord } from '../metadata/metadata-records.ts'
 import type { MetadataState } from '../metadata/metadata-state.ts'
 import { isReadyForIceberg } from './iceberg-rules.ts'
@@ -34,9 +33,7 @@ export function newTableRecord(
 /** The source of a promoted topic, unless an operator has dropped a table of this name, and so asked for a new one. */
 export function promotedOriginOf(state: MetadataState, { id, name }: TopicImage): string | undefined {
   const link = state.links.get(id)
-  // From this feature level, `icebergRetiredNames` lists the dropped tables.
-  const remembersDrops = activeFeatureLevelOf(state) >= FeatureLevel.ICEBERG_WARNINGS
-  if (link?.phase !== LinkPhase.promoted || link.sourceTopicId === ZERO_UUID || !remembersDrops) return undefined
+  if (link?.phase !== LinkPhase.promoted || link.sourceTopicId === ZERO_UUID) return undefined
   return state.icebergRetiredNames.includes(name) ? undefined : link.sourceTopicId
 }
 

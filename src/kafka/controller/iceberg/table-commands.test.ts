@@ -2,7 +2,6 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { CHRONIK_FEATURE_NAME, FeatureLevel } from '#foundation/base/format-level.ts'
 import {
   EMPTY_ICEBERG_REPORT,
   ICEBERG_WRITERS_MAX,
@@ -12,7 +11,6 @@ import {
 import { isObjectName } from '#foundation/base/object-name.ts'
 import { errorName } from '#foundation/protocol/error-codes.ts'
 import { type CommandResult, ResourceType } from '../commands.ts'
-import { UpgradeType } from '../levels.ts'
 import { metadataImageForBackup } from '../metadata/backup-image.ts'
 import { openController } from '../testing/controller-double.ts'
 
@@ -20,18 +18,13 @@ const LEASE_MS = 30_000
 const MODE = 'chronik.iceberg.mode'
 const file = (n: number): string => `metadata/${n}.metadata.json`
 
-async function open({ level = FeatureLevel.ICEBERG as number, warehouse = '/lake/' } = {}) {
-  const { controller, time } = await openController({
-    levels: { min: 1, max: level },
-    staticConfigs: { 'chronik.iceberg.warehouse': warehouse },
-  })
+async function open({ warehouse = '/lake/' } = {}) {
+  const { controller, time } = await openController({ staticConfigs: { 'chronik.iceberg.warehouse': warehouse } })
   const settled = async (command: Promise<CommandResult | readonly CommandResult[]>): Promise<CommandResult> => {
     await time.settle()
     return [await command].flat()[0]!
   }
   const run = async (command: Parameters<typeof settled>[0]) => errorName((await settled(command)).errorCode)
-  const upgrade = { feature: CHRONIK_FEATURE_NAME, maxVersionLevel: level, upgradeType: UpgradeType.upgrade }
-  await run(controller.updateFeatures([upgrade]))
   const create = (name: string) =>
     settled(
       controller.createTopics([
@@ -58,10 +51,7 @@ async function claimed() {
   return rig
 }
 
-test('the mode needs level 16 and a warehouse, and is refused for internal topics', async () => {
-  const early = await open({ level: FeatureLevel.ICEBERG - 1 })
-  assert.match(early.created.errorMessage ?? '', /needs chronik\.version 16/)
-  assert.equal(await early.renew('a'), 'UNSUPPORTED_VERSION')
+test('the mode needs a warehouse, and is refused for internal topics', async () => {
   assert.match((await open({ warehouse: '' })).created.errorMessage ?? '', /set chronik\.iceberg\.warehouse/)
   assert.match((await (await open()).create('__consumer_offsets')).errorMessage ?? '', /internal topics cannot/)
 })
@@ -167,7 +157,7 @@ test('a table outlives its mode and its topic, but is not written then, and is n
 })
 
 test("a takeover replaces only the table that it names, and only by one of the topic's name", async () => {
-  const { renew, claim, table, ids, commit } = await open({ level: FeatureLevel.ICEBERG_WARNINGS })
+  const { renew, claim, table, ids, commit } = await open()
   await renew('a')
   await claim('a', 1)
   await commit({})

@@ -7,7 +7,6 @@
 // table.
 
 import { warehouseUrlOf } from '#foundation/base/config/topic/iceberg-configs.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import {
   ICEBERG_GAPS_MAX,
   ICEBERG_ID_LENGTH_MAX,
@@ -29,7 +28,7 @@ import { isObjectName } from '#foundation/base/object-name.ts'
 import { isLinked } from '#foundation/base/features/topic-link.ts'
 import { json } from '#foundation/protocol/json.ts'
 import type { CommandContext } from '../commands.ts'
-import { activeFeatureLevelOf, type TopicImage } from '../metadata/metadata-image.ts'
+import type { TopicImage } from '../metadata/metadata-image.ts'
 import type { MetadataState } from '../metadata/metadata-state.ts'
 import { changed, defineIcebergCommand, type IcebergDecision, refused } from './iceberg-command.ts'
 import { icebergReport, splitIntoTableRecords } from './iceberg-records.ts'
@@ -52,7 +51,7 @@ const commitJson = json.object({
   /** Null with an external catalog, which has made the commit already. */
   metadata: optionalText,
   offsets: json.array(json.object({ partition: json.integer, offset: json.integer })),
-  /** Only in a takeover. An older controller ignores it, and refuses the commit, because it does not know the table. */
+  /** Only in a takeover. */
   folder: json.optional(json.string),
 })
 const reportJson = json.object({
@@ -77,9 +76,6 @@ const TOO_MANY = refused(
   `A cluster has at most ${ICEBERG_TABLES_MAX} Iceberg tables: remove those of deleted topics with "chronik iceberg drop".`,
 )
 
-/** Whether the feature level allows stored warnings, the names of dropped tables, and commits without a claim. */
-const hasWarningsLevel = (state: MetadataState): boolean => activeFeatureLevelOf(state) >= FeatureLevel.ICEBERG_WARNINGS
-
 export const icebergTableCommands = {
   /** Gives the table to a writer under a higher generation. The first claim creates the table. */
   claimIcebergTable: defineIcebergCommand(claimJson, decideClaim),
@@ -94,7 +90,7 @@ export const icebergTableCommands = {
     const table = claimedTable(state, asked)
     if (table === undefined) return FENCED
     const { topicId } = asked
-    const report = { ...asked.report, warnings: hasWarningsLevel(state) ? (asked.report.warnings ?? []) : [] }
+    const report = { ...asked.report, warnings: asked.report.warnings ?? [] }
     if (!isWithinBounds(report)) return refused('INVALID_REQUEST', "The writer's report is out of bounds.")
     const encoded = (report: IcebergReport): Uint8Array => icebergReport.form.encode({ topicId, report })
     const isSame = Buffer.compare(encoded(report), encoded(table.report)) === 0
@@ -112,8 +108,10 @@ export const icebergTableCommands = {
     const table = state.icebergTables.get(topicId)
     if (table?.tableId !== tableId) return changed([])
     // Remember the name, so that the catalog does not resolve it to a table with a similar one.
-    const retired = hasWarningsLevel(state) ? [{ type: 'icebergNameRetired', topic: table.topic } as const] : []
-    return changed([{ type: 'icebergTableDropped', topicId }, ...retired])
+    return changed([
+      { type: 'icebergTableDropped', topicId },
+      { type: 'icebergNameRetired', topic: table.topic },
+    ])
   }),
 }
 
@@ -186,7 +184,7 @@ function decideAdoption(
   const warehouse = warehouseUrlOf(broker['chronik.iceberg.warehouse'])
   if (warehouse === undefined) return NO_WAREHOUSE
   if (before?.tableId === tableId && before.folder === folder) return changed([])
-  if (topic === undefined || !hasWarningsLevel(state) || isLinked(state.links.get(topicId))) return FENCED
+  if (topic === undefined || isLinked(state.links.get(topicId))) return FENCED
   if (before !== undefined && before.committedAtMs >= 0 && before.tableId !== replaces) return FENCED
   // ACLs go by the topic's name, so the catalog must not be pointed at the table of another name.
   const words = folder.split('/')
@@ -243,10 +241,6 @@ function decideRewrite(
   { topicId, tableId, replaces, metadata }: json.Infer<typeof commitJson>,
   { nowMs }: CommandContext,
 ): IcebergDecision {
-  if (!hasWarningsLevel(state)) {
-    const remedy = 'upgrade all nodes, and run "chronik cluster upgrade"'
-    return refused('UNSUPPORTED_VERSION', `A rewrite needs feature level ${FeatureLevel.ICEBERG_WARNINGS}: ${remedy}.`)
-  }
   const table = state.icebergTables.get(topicId)
   if (table?.tableId !== tableId || table.metadata === null) return FENCED
   if (metadata === null || !isIcebergMetadataName(metadata)) {

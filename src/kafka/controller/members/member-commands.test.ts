@@ -4,13 +4,13 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asNodeId, asOffset } from '#foundation/base/brand.ts'
 import { resolveBrokerConfigs } from '#foundation/base/config/resolve.ts'
-import { SUPPORTED_FEATURE_LEVELS, FeatureLevel } from '#foundation/base/format-level.ts'
+import { SUPPORTED_FEATURE_LEVELS } from '#foundation/base/format-level.ts'
 import { bootstrapMetadataRecords } from '../forming.ts'
 import { decodeMetadataRecord, encodeMetadataRecord, type MetadataRecord } from '../metadata/metadata-records.ts'
 import { decodeMetadataSnapshot, encodeMetadataSnapshot } from '../metadata/metadata-snapshot.ts'
 import { applyMetadata, EMPTY_METADATA } from '../metadata/metadata-state.ts'
 import { decideMemberChange, type MemberJoinChange, type MemberChange } from './member-commands.ts'
-import { MEMBERS_MAX, WATCHED_MEMBERS_MAX } from './member-image.ts'
+import { MEMBERS_MAX } from './member-image.ts'
 
 const id = asNodeId
 const broker = resolveBrokerConfigs({ staticBroker: new Map() })
@@ -20,9 +20,9 @@ class Cluster {
   voters = [1, 2, 3].map(id)
   state = EMPTY_METADATA
 
-  constructor(level: number = FeatureLevel.MEMBERSHIP) {
+  constructor() {
     const founders = this.voters.map((nodeId) => ({ nodeId, directoryId: `d${nodeId}` }))
-    this.apply(bootstrapMetadataRecords('c', founders, level))
+    this.apply(bootstrapMetadataRecords('c', founders, SUPPORTED_FEATURE_LEVELS.max))
   }
 
   apply(records: readonly MetadataRecord[]): void {
@@ -65,33 +65,20 @@ test('a directory gets one id, and the ids and directories of removed nodes are 
   assert.match(cluster.join('x', { nodeId: id(5) }), /belongs to a removed node/)
   assert.equal(cluster.join('x', { raft: 'b:9192' }), '6')
   assert.equal(cluster.join('y', { usedIds: [id(7)] }), '8')
-  for (let i = cluster.state.members.size; i < WATCHED_MEMBERS_MAX; i++) cluster.join(`n${i}`)
-  assert.match(cluster.join('z'), /has 64 nodes.* it may have 256: upgrade all nodes/)
+  for (let i = cluster.state.members.size; i < MEMBERS_MAX; i++) cluster.join(`n${i}`)
+  assert.match(cluster.join('z'), /has 256 nodes, which is the limit/)
   assert.equal(cluster.join('a'), '4')
-})
-
-test('the 65th node joins from its feature level on, and the 257th never', () => {
-  for (const [level, limit] of [
-    [FeatureLevel.QUIET_PEERS - 1, 64],
-    [FeatureLevel.QUIET_PEERS, 256],
-  ] as const) {
-    const cluster = new Cluster(level)
-    const join = (name: string): string => cluster.join(name, { levels: { min: 1, max: level } })
-    for (let i = 0; i < MEMBERS_MAX; i++) join(`n${i}`)
-    assert.equal(cluster.state.members.size, limit)
-    assert.match(join('z'), new RegExp(`has ${limit} nodes, which is the limit`))
-  }
 })
 
 test('the first shard of a machine joins only if there is room for the others', () => {
   const cluster = new Cluster()
   assert.match(
-    cluster.join('a', { joinsWith: 61 }),
-    /3 of at most 64 nodes.* no room for 62 shards.*--shards 61 or fewer; or from/,
+    cluster.join('a', { joinsWith: 253 }),
+    /3 of at most 256 nodes.* no room for 254 shards.*--shards 253 or fewer/,
   )
   assert.equal(cluster.state.members.size, 3)
-  assert.equal(cluster.join('a', { joinsWith: 60 }), '4')
-  assert.equal(cluster.join('a', { joinsWith: 60 }), '4')
+  assert.equal(cluster.join('a', { joinsWith: 252 }), '4')
+  assert.equal(cluster.join('a', { joinsWith: 252 }), '4')
 })
 
 test('a node leaves only if its replicas fit elsewhere, and is removed only when nothing depends on it', () => {

@@ -3,13 +3,13 @@
 
 import { asNodeId, type NodeId } from '#foundation/base/brand.ts'
 import type { BrokerConfigs } from '#foundation/base/config/broker/broker-configs.ts'
-import { isLevelInRange, FeatureLevel, formatLevelRange } from '#foundation/base/format-level.ts'
+import { isLevelInRange, formatLevelRange } from '#foundation/base/format-level.ts'
 import { json } from '#foundation/protocol/json.ts'
 import type { CommandDecision } from '#log/replicated-log/state-machine.ts'
 import { defineCommand, COMMAND_OK, commandError, COMMAND_RESULT_FIELDS } from '../commands.ts'
 import { activeFeatureLevelOf, type MetadataImage } from '../metadata/metadata-image.ts'
 import type { MetadataRecord } from '../metadata/metadata-records.ts'
-import { higherLimitHint, type MemberImage, membersMaxAt } from './member-image.ts'
+import { type MemberImage, MEMBERS_MAX } from './member-image.ts'
 import { whyNodesCannotLeave, whyNodeCannotBeRemoved } from './removal.ts'
 
 const memberChange = json.variants({
@@ -51,7 +51,6 @@ export type MemberChangeResult = json.Infer<typeof memberResult>
 
 export const memberCommands = {
   changeMember: defineCommand({
-    since: FeatureLevel.MEMBERSHIP,
     args: json.tuple(memberChange),
     result: memberResult,
     refuse: (error) => ({ ...error, nodeId: null }),
@@ -79,14 +78,6 @@ export function decideMemberChange(
   change: MemberChange,
   { founders, broker }: { readonly founders: readonly NodeId[]; readonly broker: BrokerConfigs },
 ): MemberDecision {
-  if (activeFeatureLevelOf(image) < FeatureLevel.MEMBERSHIP) {
-    return refused(
-      'UNSUPPORTED_VERSION',
-      `The cluster is at feature level ${activeFeatureLevelOf(image)}, ` +
-        `and nodes join and leave from level ${FeatureLevel.MEMBERSHIP} on. ` +
-        'Upgrade all nodes, then run "chronik cluster upgrade".',
-    )
-  }
   if (change.kind === 'join') return decideJoin(image, change)
   const { nodeId } = change
   const known = image.members.get(nodeId)
@@ -133,18 +124,15 @@ function decideJoin(image: MetadataImage, join: MemberJoinChange): MemberDecisio
   const problem = identityProblem(image, join, known) ?? compatibilityProblem(image, join)
   if (problem !== undefined) return refused('INVALID_REGISTRATION', problem)
   if (known !== undefined) return updated(known, { raft, machine })
-  const level = activeFeatureLevelOf(image)
-  if (members.length >= membersMaxAt(level)) {
-    const hint = higherLimitHint(level)
-    const text = `The cluster has ${members.length} nodes, which is the limit. Remove a node first${hint && `; or ${hint}`}.`
+  if (members.length >= MEMBERS_MAX) {
+    const text = `The cluster has ${members.length} nodes, which is the limit. Remove a node first.`
     return refused('INVALID_REGISTRATION', text)
   }
-  const [room, shards] = [membersMaxAt(level) - members.length, 1 + (join.joinsWith ?? 0)]
+  const [room, shards] = [MEMBERS_MAX - members.length, 1 + (join.joinsWith ?? 0)]
   if (shards > room) {
-    const hint = higherLimitHint(level)
     const text =
-      `The cluster has ${members.length} of at most ${membersMaxAt(level)} nodes, so it has no room for ${shards} shards, ` +
-      `and none has joined. Give --shards ${room} or fewer${hint && `; or ${hint}`}.`
+      `The cluster has ${members.length} of at most ${MEMBERS_MAX} nodes, so it has no room for ${shards} shards, ` +
+      `and none has joined. Give --shards ${room} or fewer.`
     return refused('INVALID_REGISTRATION', text)
   }
   const used = [...image.members.keys(), ...image.removedMembers.keys(), ...join.usedIds]

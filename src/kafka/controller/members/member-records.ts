@@ -1,5 +1,4 @@
-// The metadata records for cluster membership, from `FeatureLevel.MEMBERSHIP` on. Founding nodes become members through
-// their broker records.
+// The metadata records for cluster membership. Founding nodes become members through their broker records.
 
 import type { NodeId } from '#foundation/base/brand.ts'
 import { bool, field, nullable, string } from '#foundation/protocol/schema.ts'
@@ -25,8 +24,7 @@ export const member = defineRecord({
     return { ...state, members: new Map(state.members).set(id, entry) }
   },
   snapshot: {
-    // Omit members that their broker record fully describes, so that snapshots below `FeatureLevel.MEMBERSHIP` contain
-    // no member records.
+    // Omit members that their broker record fully describes.
     ofCluster: ({ members, brokers }) =>
       [...members.values()].filter(
         (member) => member.leaving || member.machine !== null || !brokers.has(String(member.nodeId)),

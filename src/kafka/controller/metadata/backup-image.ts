@@ -4,18 +4,16 @@
 import type { TopicConfigName } from '#foundation/base/config/topic/topic-configs.ts'
 import { ACL_REACH, ACL_REACH_CODES, aclReachOf } from '#foundation/base/features/acl-reach.ts'
 import { FeatureLevel, CHRONIK_FEATURE_NAME } from '#foundation/base/format-level.ts'
-import { activeFeatureLevelOf, type MetadataImage, type TopicImage } from './metadata-image.ts'
+import type { MetadataImage, TopicImage } from './metadata-image.ts'
 import { encodeMetadataRecord } from './metadata-records.ts'
 import { encodeMetadataSnapshot, encodeSnapshotOfRecords } from './metadata-snapshot.ts'
 import { nodeIdsOf, targetVotersOf } from '../reassignment/membership.ts'
-import { parseSubnet } from '#foundation/security/acls/subnet.ts'
-import { isUserGroupAcl } from '#foundation/security/acls/user-group-acls.ts'
 
 /**
- * The highest feature level reported to a backup: the last one that added records that backups need. With a higher
- * level, a 0.2.0 backup process would silently miss new topics.
+ * The level in a backup tells a restore whether ACLs for subnets and user groups were in effect. This is the lowest
+ * that says both, so that a backup process goes on reading the metadata after the cluster's level is raised.
  */
-const BACKUP_LEVEL = FeatureLevel.TIERS
+const BACKUP_LEVEL = FeatureLevel.USER_GROUPS
 
 /** These configs refer to this cluster's nodes and racks, so they are meaningless after a restore. */
 const LOCAL_CONFIGS: ReadonlySet<string> = new Set<TopicConfigName>([
@@ -25,13 +23,13 @@ const LOCAL_CONFIGS: ReadonlySet<string> = new Set<TopicConfigName>([
 ])
 
 /**
- * `ACL_REACH` is sent as a feature instead, because an earlier version would restore the config into a cluster in use.
+ * `ACL_REACH` is sent as a feature instead, so that a restore does not copy the config into a cluster in use.
  */
 const withoutLocalConfigs = (configs: ReadonlyMap<string, string>): ReadonlyMap<string, string> =>
   new Map([...configs].filter(([name]) => !LOCAL_CONFIGS.has(name) && name !== ACL_REACH))
 
 /**
- * Strips what a restore does not need and an older backup process cannot read: the lease on the tiered storage bucket
+ * Strips what a restore does not need: the lease on the tiered storage bucket
  * (which changes every few seconds), the members and the reassignments. A moving partition appears with its target,
  * from which a restore takes the replication factor.
  */
@@ -66,7 +64,7 @@ export function metadataImageForBackup(image: MetadataImage, aclReach = aclReach
     warehouseLease: undefined,
     features: new Map([
       ...image.features,
-      [CHRONIK_FEATURE_NAME, backupLevelOf(image)],
+      [CHRONIK_FEATURE_NAME, BACKUP_LEVEL],
       [ACL_REACH, ACL_REACH_CODES[aclReach]],
     ]),
   }
@@ -79,27 +77,12 @@ export function metadataImageForBackup(image: MetadataImage, aclReach = aclReach
 export const secretsForBackup = (image: MetadataImage): Uint8Array =>
   encodeMetadataSnapshot({ ...image, webhooks: new Map() }, 'secret')
 
-/**
- * A snapshot of only the revocations, if there are any. It is sent apart, so that revoking a user does not stop an
- * older backup.
- */
+/** A snapshot of only the revocations, if there are any. A backup stores it apart from the other metadata. */
 export function revocationsForBackup({ revocations }: MetadataImage): Uint8Array | undefined {
   if (revocations.size === 0) return undefined
   return encodeSnapshotOfRecords(
     Array.from(revocations, ([user, revocation]) => encodeMetadataRecord({ type: 'revocation', user, revocation })),
   )
-}
-
-/**
- * The level tells a restore whether ACLs for subnets and groups were in effect, and keeps it from a version that would
- * ignore them.
- */
-function backupLevelOf(image: MetadataImage): number {
-  const level = activeFeatureLevelOf(image)
-  if (level >= FeatureLevel.USER_GROUPS && [...image.accessRules].some(isUserGroupAcl)) return FeatureLevel.USER_GROUPS
-  const enforcesSubnets =
-    level >= FeatureLevel.SUBNET_ACLS && [...image.accessRules].some(({ host }) => parseSubnet(host) !== undefined)
-  return enforcesSubnets ? FeatureLevel.SUBNET_ACLS : Math.min(level, BACKUP_LEVEL)
 }
 
 function atTarget(topic: TopicImage): TopicImage {

@@ -392,7 +392,7 @@ test('secrets are in a separate part, and both parts together give the full stat
   assert.deepEqual(plain(applyMetadata(EMPTY_METADATA, records, STATE.offset)), plain(WITH_USERS))
 })
 
-test('a backup gets the revocations apart, so that an older one can read the rest', () => {
+test('a backup gets the revocations apart from the rest', () => {
   const state = REVOCATIONS.reduce(applyRecord, STATE)
   const open = encodeMetadataSnapshot(metadataImageForBackup(state), 'open')
   assert.equal(Buffer.from(open).includes('älice'), false)

@@ -10,7 +10,7 @@ import { logIdOf, type MetadataImage } from '../metadata/metadata-image.ts'
 import type { MetadataRecord } from '../metadata/metadata-records.ts'
 import { assignmentProblem } from '../placement.ts'
 import type { PartitionReassignmentSpec } from './commands.ts'
-import { reassignmentLevelError, votersForNodes, buildVoterChangeRecords } from './groups.ts'
+import { votersForNodes, buildVoterChangeRecords } from './groups.ts'
 import { replicationFactorMin } from './internal-replication.ts'
 import { type RaftGroupMembership, membershipOf, nodeIdsOf, targetVotersOf } from './membership.ts'
 import { stepIdOf, withNewTarget } from './transitions.ts'
@@ -42,7 +42,7 @@ export function decideAlterReassignments(
     const target =
       item.replicas === null
         ? cancelledTarget(group, name, context)
-        : (reassignmentLevelError(image) ?? chosenTarget(image, group, item.replicas, context))
+        : chosenTarget(image, group, item.replicas, context)
     if ('errorCode' in target) return target
     const sizeMin = replicationFactorMin(image, topic, context)
     // Accept the current size too. A partition that the controller can't safely enlarge must still be able to move.

@@ -1,6 +1,5 @@
 // The controller's commands that move partitions.
 
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { json } from '#foundation/protocol/json.ts'
 import { commandResult } from '../commands.ts'
 import { defineBatchCommand } from '../batch-command.ts'
@@ -43,7 +42,6 @@ export type VoterSetReport = json.Infer<typeof configurationReport>
 export const reassignmentCommands = {
   /** Success means that the target is recorded; the replicas move afterwards. */
   alterReassignments: defineBatchCommand({
-    since: FeatureLevel.MEMBERSHIP,
     args: json.tuple(json.array(reassignPartition), json.optional(reassignOptions)),
     result: commandResult,
     refuse: (error) => error,
@@ -56,7 +54,6 @@ export const reassignmentCommands = {
   }),
   /** A stale report, or one for a deleted topic, changes nothing and is no error. */
   reportConfigurations: defineBatchCommand({
-    since: FeatureLevel.MEMBERSHIP,
     args: json.tuple(json.array(configurationReport)),
     result: commandResult,
     refuse: (error) => error,

@@ -6,18 +6,11 @@ import type { LogId, NodeId } from '#foundation/base/brand.ts'
 import type { BrokerConfigs } from '#foundation/base/config/broker/broker-configs.ts'
 import type { ConfigLayers } from '#foundation/base/config/resolve.ts'
 import { epochEraOf } from '#foundation/base/era.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { dependsOnOneRack, RACK_REPAIR_CONFIG } from '#foundation/base/rack-rule.ts'
 import type { Env, Timer } from '#foundation/env/env.ts'
 import type { ReplicatedLog } from '#log/replicated-log/replicated-log.ts'
 import type { ReplicatedStateMachine } from '#log/replicated-log/state-machine.ts'
-import {
-  activeFeatureLevelOf,
-  logIdOf,
-  METADATA_LOG_ID,
-  type MetadataChange,
-  type MetadataImage,
-} from '../metadata/metadata-image.ts'
+import { logIdOf, METADATA_LOG_ID, type MetadataChange, type MetadataImage } from '../metadata/metadata-image.ts'
 import type { MetadataRecord } from '../metadata/metadata-records.ts'
 import { applyRecord, type MetadataState } from '../metadata/metadata-state.ts'
 import { locateVoters, nodesEligibleForReplicas, type PlacementNode } from '../placement.ts'
@@ -106,8 +99,6 @@ export class ReassignmentDriver {
     const isActive =
       !this.#closed &&
       machine.serving !== undefined &&
-      // Below this feature level, the voters of a group can't change.
-      activeFeatureLevelOf(image) >= FeatureLevel.MEMBERSHIP &&
       (image.reassignments.size > 0 || hasMembershipChanged(image, log.voters) || hasRackChoices(image))
     if (!isActive) return this.#downSinceMs.clear()
     this.#tick ??= env.timers.after(TICK_MS, () => {
@@ -203,11 +194,8 @@ export class ReassignmentDriver {
     return targets
   }
 
-  /**
-   * Repairs wait for the feature level, because an older controller would undo the change from five voters to three.
-   */
   #mayRepairRacks(image: MetadataImage, nodes: readonly PlacementNode[]): boolean {
-    if (!hasRackChoices(image) || activeFeatureLevelOf(image) < FeatureLevel.RACKS) return false
+    if (!hasRackChoices(image)) return false
     const { env, configs } = this.#options
     const nowMs = env.clock.monotonicMs()
     const text = JSON.stringify(nodes.map(({ nodeId, rack }) => [nodeId, rack]))

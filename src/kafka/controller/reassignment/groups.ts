@@ -2,10 +2,8 @@
 // partitions and for the metadata log alike.
 
 import type { LogId } from '#foundation/base/brand.ts'
-import { FeatureLevel, CHRONIK_FEATURE_NAME } from '#foundation/base/format-level.ts'
 import type { Voter } from '#foundation/base/voter.ts'
-import { type CommandResult, commandError } from '../commands.ts'
-import { activeFeatureLevelOf, METADATA_LOG_ID, type MetadataImage } from '../metadata/metadata-image.ts'
+import { METADATA_LOG_ID, type MetadataImage } from '../metadata/metadata-image.ts'
 import type { MetadataRecord } from '../metadata/metadata-records.ts'
 import { partitionOfLog } from '../records/tier.ts'
 import { type RaftGroupMembership, replicaHoldersOf, membershipOf } from './membership.ts'
@@ -49,15 +47,4 @@ export function votersForNodes(
     const { nodeId, directoryId } = holders.find((voter) => voter.nodeId === id) ?? brokers.get(String(id))!
     return { nodeId, directoryId }
   })
-}
-
-/** Returns an error unless the cluster's feature level allows voters to change. */
-export function reassignmentLevelError(image: MetadataImage): CommandResult | undefined {
-  if (activeFeatureLevelOf(image) >= FeatureLevel.MEMBERSHIP) return undefined
-  return commandError(
-    'UNSUPPORTED_VERSION',
-    `Reassigning partitions needs ${CHRONIK_FEATURE_NAME} ${FeatureLevel.MEMBERSHIP}, ` +
-      `and the cluster is at ${activeFeatureLevelOf(image)}: ` +
-      'upgrade every node, then run "chronik cluster upgrade".',
-  )
 }

@@ -3,7 +3,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asNodeId } from '#foundation/base/brand.ts'
-import { FeatureLevel, type FeatureLevelRange } from '#foundation/base/format-level.ts'
 import { OFFSETS_TOPIC } from '../metadata/metadata-image.ts'
 import { ABANDON_MOVE_AFTER_DOWN_MS } from './driver.ts'
 import { nodeIdsOf } from './membership.ts'
@@ -11,8 +10,8 @@ import { RACK_REPAIR_DELAY_MS, RACK_REPAIRS_MAX } from './rack-repair.ts'
 import { ReassignmentTestCluster } from './testing/reassignment-test-cluster.ts'
 
 /** The offsets topic is on nodes 1 to 5. Then each node gets its letter as its rack. */
-async function withRacks(layout: string, configs: Record<string, string> = {}, levels?: FeatureLevelRange) {
-  const cluster = await ReassignmentTestCluster.open(5, { 'offsets.topic.num.partitions': '6', ...configs }, levels)
+async function withRacks(layout: string, configs: Record<string, string> = {}) {
+  const cluster = await ReassignmentTestCluster.open(5, { 'offsets.topic.num.partitions': '6', ...configs })
   await cluster.settle(cluster.controller.autoCreateTopics([OFFSETS_TOPIC]))
   await cluster.finish()
   for (let id = 1; id <= layout.length; id++) await cluster.add(id, layout[id - 1])
@@ -44,17 +43,16 @@ test('internal partitions are repaired after a delay and a few at a time, and us
 
 const PRIORITY = 'chronik.survival.priority'
 
-test('five replicas become three only with the priority rack, and unless a config or the feature level forbids it', async () => {
-  const cases: [Record<string, string>, string, string, FeatureLevelRange?][] = [
+test('five replicas become three only with the priority rack, and unless a config forbids it', async () => {
+  const cases: [Record<string, string>, string, string][] = [
     [{ [PRIORITY]: 'current' }, 'aaabc', 'aaabc'],
     [{}, 'abc', 'abc'],
     [{ 'min.insync.replicas': '3' }, 'aaabc', 'abc'],
     [{ 'offsets.topic.replication.factor': '5' }, 'aaabc', 'abc'],
     [{ 'chronik.rack.repair.enable': 'false' }, 'aaabc', 'aaabc'],
-    [{}, 'aaabc', 'aaabc', { min: 1, max: FeatureLevel.RACKS - 1 }],
   ]
-  for (const [configs, offsets, voters, levels] of cases) {
-    const { settled } = await withRacks('aaabc', { [PRIORITY]: 'rack', ...configs }, levels)
+  for (const [configs, offsets, voters] of cases) {
+    const { settled } = await withRacks('aaabc', { [PRIORITY]: 'rack', ...configs })
     assert.deepEqual(await settled(), { offsets, voters })
   }
 })

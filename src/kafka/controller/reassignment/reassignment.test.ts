@@ -2,7 +2,6 @@ import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { asLeaderEpoch, asNodeId, asOffset } from '#foundation/base/brand.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { metadataImageForBackup } from '../metadata/backup-image.ts'
 import { METADATA_LOG_ID, OFFSETS_TOPIC, TRANSACTIONS_TOPIC } from '../metadata/metadata-image.ts'
@@ -133,11 +132,6 @@ test('bad targets are refused, and so is any target below the feature level', as
     cluster.controller.alterReassignments(asked, { allowReplicationFactorChange: false }),
   )
   assert.equal(fixed!.errorCode, ErrorCode.INVALID_REPLICATION_FACTOR)
-
-  const old = await ReassignmentTestCluster.open(3, {}, { min: 1, max: FeatureLevel.MEMBERSHIP - 1 })
-  await old.create('t', [[1]])
-  assert.match((await old.reassign('t', [2])).errorMessage!, /chronik cluster upgrade/)
-  assert.equal(old.image.metadataGroup, undefined)
 })
 
 test('a dead node that leaves is replaced, and so is a replacement that dies', async () => {

@@ -8,7 +8,7 @@ import { type CommandResult, COMMAND_OK, commandError } from '../commands.ts'
 import type { MetadataImage } from '../metadata/metadata-image.ts'
 import type { MetadataRecord } from '../metadata/metadata-records.ts'
 import type { VoterSetReport } from './commands.ts'
-import { raftMembershipOf, reassignmentLevelError, buildVoterChangeRecords } from './groups.ts'
+import { raftMembershipOf, buildVoterChangeRecords } from './groups.ts'
 import type { RaftGroupMembership } from './membership.ts'
 import { stepIdOf, withVoterSetReport } from './transitions.ts'
 
@@ -17,8 +17,6 @@ export function decideVoterSetReports(
   reports: readonly VoterSetReport[],
   { era }: { readonly era: number },
 ): CommandDecision<MetadataRecord, CommandResult[]> {
-  const refusal = reassignmentLevelError(image)
-  if (refusal !== undefined) return { changes: [], response: reports.map(() => refusal) }
   const changed = new Map<LogId, RaftGroupMembership>()
   const response = reports.map((report) => {
     if (report.voters.length === 0) return commandError('INVALID_REQUEST', 'A group must have voters.')

@@ -3,7 +3,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { FORMER_SOURCES_MAX } from '#foundation/base/config/topic/former-sources.ts'
-import { CHRONIK_FEATURE_NAME, FeatureLevel } from '#foundation/base/format-level.ts'
 import { PatternType, Permission } from '#foundation/security/acls/acl-binding.ts'
 import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
 import { deniedSourceOf } from '#foundation/security/acls/copied-topics.ts'
@@ -26,9 +25,8 @@ async function succeeds(request: Promise<readonly CommandResult[]>): Promise<voi
 }
 
 /** Bob may read `*`, but not `hr`. */
-async function start(topics: Record<string, Texts> = {}, level: number = FeatureLevel.FORMER_SOURCES) {
+async function start(topics: Record<string, Texts> = {}) {
   const controller = new LoglessController()
-  controller.state = { ...controller.state, features: controller.state.features.with(CHRONIK_FEATURE_NAME, level) }
   const who = { principal: 'User:bob', host: '10.0.0.1' }
   const acl = (permission: keyof typeof Permission, resourceName: string): void => {
     const accessRules = controller.state.accessRules.with({
@@ -120,13 +118,11 @@ test('only a request that names the config ends the cover', async () => {
   assert.equal(deniedFor(), 'hr')
 })
 
-test('nothing is recorded before its feature level, or for a source without ACLs', async () => {
-  const [older, open] = [await start({}, FeatureLevel.FORMER_SOURCES - 1), await start()]
-  open.controller.state = { ...open.controller.state, accessRules: new LoglessController().state.accessRules }
-  for (const { remove, recorded } of [older, open]) {
-    await remove('hr')
-    assert.equal(recorded(), undefined)
-  }
+test('nothing is recorded for a source without ACLs', async () => {
+  const { controller, remove, recorded } = await start()
+  controller.state = { ...controller.state, accessRules: new LoglessController().state.accessRules }
+  await remove('hr')
+  assert.equal(recorded(), undefined)
 })
 
 test('a full list drops a source without a Deny, and otherwise reports the one that it leaves out', async () => {

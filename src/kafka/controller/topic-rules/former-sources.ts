@@ -1,7 +1,6 @@
 // Keeps a topic's Deny ACLs applying to copies of its records in other topics, such as its dead letters (decision
 // 0157). The copies outlast the configs that tie the two topics together. So a change that ends a tie also adds the
-// source to a config of the other topic, the list of its former sources. Only a cluster at
-// `FeatureLevel.FORMER_SOURCES` or above can store that list.
+// source to a config of the other topic, the list of its former sources.
 //
 // `bounds` logs a warning when a limit is reached.
 
@@ -11,13 +10,11 @@ import {
   QUEUE_CONFIG,
 } from '#foundation/base/features/queue-terms.ts'
 import { FORMER_SOURCES_MAX, formerSourcesIn } from '#foundation/base/config/topic/former-sources.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { formatAclBinding, Permission } from '#foundation/security/acls/acl-binding.ts'
 import { AclResource } from '#foundation/security/acls/acl-operations.ts'
 import { aclCoversName } from '#foundation/security/acls/acl-overlap.ts'
 import type { CommandContext } from '../commands.ts'
 import { companionTopicsIn } from '../metadata/companions-of-image.ts'
-import { activeFeatureLevelOf } from '../metadata/metadata-image.ts'
 import type { MetadataRecord } from '../metadata/metadata-records.ts'
 import { applyRecord, type MetadataState } from '../metadata/metadata-state.ts'
 import { TYING_CONFIGS } from './protected-companions.ts'
@@ -33,7 +30,6 @@ export function formerSourceRecords(
   changes: readonly MetadataRecord[],
   { brokerLayers, bounds }: Pick<CommandContext, 'brokerLayers' | 'bounds'>,
 ): MetadataRecord[] {
-  if (activeFeatureLevelOf(state) < FeatureLevel.FORMER_SOURCES) return []
   if (state.accessRules.size === 0 || !changes.some(mayUntie)) return []
   const prefix = brokerLayers.staticBroker.get(DEAD_LETTER_PREFIX_CONFIG)?.trim()
   // A source that the request itself takes off a list stays off it.

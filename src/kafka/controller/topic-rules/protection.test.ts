@@ -7,7 +7,6 @@ import { PROTECTED_DEFAULTS_CONFIG, PROTECTION_CONFIG } from '#foundation/base/c
 import { DELETION_RULES } from '#foundation/base/config/topic/deletion-risks.ts'
 import { resolveTopicConfigs } from '#foundation/base/config/resolve.ts'
 import { topicConfigs } from '#foundation/base/config/topic/topic-configs.ts'
-import { CHRONIK_FEATURE_NAME, FeatureLevel } from '#foundation/base/format-level.ts'
 import { Prng } from '#foundation/env/sim/prng.ts'
 import { errorName } from '#foundation/protocol/error-codes.ts'
 import { type CommandResult, ConfigOperation, ResourceType } from '../commands.ts'
@@ -28,11 +27,9 @@ const errorsOf = (results: readonly CommandResult[]): string =>
   results.map(({ errorCode }) => errorName(errorCode)).join()
 
 /** Stores `overrides` without any check, because some need an object store or a warehouse. */
-async function clusterWith(overrides: Texts, staticConfigs = {}, level: number = FeatureLevel.DELETION_PROTECTION) {
+async function clusterWith(overrides: Texts, staticConfigs = {}) {
   const controller = new LoglessController(staticConfigs)
   const broker = { nodeId: asNodeId(2), rack: null, endpoints: [] } as never
-  const { state } = controller
-  controller.state = { ...state, features: state.features.with(CHRONIK_FEATURE_NAME, level) }
   const create = (name: string, configs: Texts) =>
     controller.createTopics([
       { name, numPartitions: 1, replicationFactor: 1, assignments: [], configs: entriesOf(configs) },
@@ -179,10 +176,7 @@ test('the static defaults are recorded for as long as the protection lasts, and 
   assert.deepEqual(overrides(), {})
 })
 
-test('protection needs its feature level, and begins when a restore ends', async () => {
-  const old = await clusterWith({}, {}, FeatureLevel.DELETION_PROTECTION - 1)
-  assert.equal(await old.alter([TOPIC, ON]), 'INVALID_CONFIG')
-  assert.equal(errorsOf(await old.create('b', ON)), 'INVALID_CONFIG')
+test('protection begins when a restore ends', async () => {
   const { alter } = await clusterWith({ ...ON, 'chronik.restoring': 'true' })
   assert.equal(await alter([TOPIC, { 'retention.ms': '9' }]), 'NONE')
   assert.equal(await alter([TOPIC, { 'chronik.restoring': null }]), 'NONE')

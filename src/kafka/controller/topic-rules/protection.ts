@@ -36,7 +36,7 @@ interface Owned {
 
 const NONE: ReadonlyMap<string, string> = new Map()
 
-/** Why a client may not delete the override. A controller of 0.7.0 reports a success with this message. */
+/** Why a client may not delete the override. */
 export const PROTECTION_KEPT = `the topic stays protected; to remove the protection, set ${PROTECTION_CONFIG}=false`
 
 /**

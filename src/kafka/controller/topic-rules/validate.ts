@@ -1,11 +1,9 @@
 // The one chain of checks for a topic's overrides, whether the topic is being created or altered.
 
-import { parseConfig } from '#foundation/base/config/parse.ts'
 import { PROTECTED_DEFAULTS_CONFIG } from '#foundation/base/config/topic/deletion-protection.ts'
-import { topicConfigs } from '#foundation/base/config/topic/topic-configs.ts'
 import { topicPolicyOf } from '#foundation/base/config/topic/topic-policy.ts'
-import { compactionLagProblem, configDefinitionOf, validateTopicConfigs } from '#foundation/base/config/validate.ts'
-import { CHRONIK_FEATURE_NAME, FeatureLevel } from '#foundation/base/format-level.ts'
+import { compactionLagProblem, validateTopicConfigs } from '#foundation/base/config/validate.ts'
+import { CHRONIK_FEATURE_NAME } from '#foundation/base/format-level.ts'
 import type { CommandContext } from '../commands.ts'
 import { icebergConfigProblem } from '../iceberg/iceberg-rules.ts'
 import { leaderRacksProblem } from '../leader-racks.ts'
@@ -49,32 +47,19 @@ export function topicConfigProblem(
     queueConfigProblem(topic, after, broker) ??
     orderingConfigProblem(topic, before, after, tiering) ??
     icebergConfigProblem(change, broker) ??
-    tieringProblem(state, change, tiering)
+    tieringProblem(change, tiering)
   )
 }
 
-/** Also checks a broker default that has the name of its topic config. */
-export function featureLevelProblem(
+function featureLevelProblem(
   state: Pick<MetadataImage, 'features'>,
   changed: TopicConfigChange['changed'],
 ): string | undefined {
-  for (const [name, text] of changed) {
-    const level = requiredLevelOf(name, text)
-    if (level > activeFeatureLevelOf(state)) {
+  for (const [name] of changed) {
+    const level = topicPolicyOf(name)?.level
+    if (level !== undefined && level > activeFeatureLevelOf(state)) {
       return `${name} needs ${CHRONIK_FEATURE_NAME} ${level}: run "chronik cluster upgrade"`
     }
   }
   return undefined
-}
-
-/**
- * The feature level from which all nodes understand this value of the config. Some configs need a higher level,
- * `nonDefaultLevel`, for every value but their default.
- */
-function requiredLevelOf(name: string, text: string | null): number {
-  const { level = FeatureLevel.FIRST, nonDefaultLevel } = topicPolicyOf(name) ?? {}
-  if (nonDefaultLevel === undefined || text === null) return level
-  const definition = configDefinitionOf(topicConfigs, name)!
-  const parsed = parseConfig(name, definition, text)
-  return parsed.ok && parsed.value === definition.default ? level : nonDefaultLevel
 }

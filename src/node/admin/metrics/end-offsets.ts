@@ -7,7 +7,6 @@ import type { MetadataView } from '#kafka/controller/metadata/metadata-view.ts'
 import { logIdOf } from '#kafka/controller/metadata/metadata-image.ts'
 import type { Timers } from '#foundation/env/env.ts'
 import { Measured } from '#foundation/env/measured.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { defineRpc } from '#log/peers/define-rpc.ts'
 import { jsonBody } from '#log/peers/rpc-bodies.ts'
 import type { RpcTransport } from '#log/peers/rpc.ts'
@@ -28,7 +27,6 @@ const ANSWER_MS_MAX = 1_000
 /** The response has one high watermark for each log, or null where the node is not the leader. */
 export const HIGH_WATERMARKS_RPC = defineRpc({
   name: 'HIGH_WATERMARKS',
-  since: FeatureLevel.FIRST,
   request: jsonBody(json.array(json.logId)),
   response: jsonBody(json.array(json.nullable(json.integer))),
 })

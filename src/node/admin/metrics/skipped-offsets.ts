@@ -3,12 +3,11 @@
 
 import type { NodeId } from '#foundation/base/brand.ts'
 import type { ScrapeYieldPoint } from '#foundation/base/metrics/registry.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { defineRpc } from '#log/peers/define-rpc.ts'
 import { jsonBody } from '#log/peers/rpc-bodies.ts'
 import type { RpcTransport } from '#log/peers/rpc.ts'
 import { json } from '#foundation/protocol/json.ts'
-import { activeFeatureLevelOf, logIdOf } from '#kafka/controller/metadata/metadata-image.ts'
+import { logIdOf } from '#kafka/controller/metadata/metadata-image.ts'
 import type { MetadataView } from '#kafka/controller/metadata/metadata-view.ts'
 import type { Timers } from '#foundation/env/env.ts'
 import { Measured } from '#foundation/env/measured.ts'
@@ -60,7 +59,6 @@ type Counts = json.Infer<typeof partitionCounts>
  */
 export const LAG_EXCLUSIONS_RPC = defineRpc({
   name: 'SKIPPED_OFFSETS',
-  since: FeatureLevel.TRANSACTIONS,
   request: jsonBody(json.array(partitionQuery)),
   response: jsonBody(json.array(json.nullable(partitionCounts))),
 })
@@ -110,7 +108,6 @@ export class LagExclusionCounter {
 
   async #measure(): Promise<ReadonlyMap<string, Counts>> {
     const found = new Map<string, Counts>()
-    if (activeFeatureLevelOf(this.#options.controller.image) < LAG_EXCLUSIONS_RPC.since) return found
     const known = this.#counts.value
     const asked = Array.from(await this.#queriesByNode(), async ([node, queries]) => {
       const results = await (node === 'local' ? this.#count(queries) : this.#ask(node, queries))

@@ -7,11 +7,9 @@
 
 import type { NodeId } from '#foundation/base/brand.ts'
 import { scheduleTargetOf } from '#foundation/base/config/topic/schedule-configs.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import type { MemoryBudget } from '#foundation/base/memory-budget.ts'
 import type { Cluster, ConnectionPoolKey } from '#clients/client/cluster.ts'
 import { isRequestFailure } from '#clients/client/share/share-session.ts'
-import { activeFeatureLevelOf } from '#kafka/controller/metadata/metadata-image.ts'
 import type { MetadataView } from '#kafka/controller/metadata/metadata-view.ts'
 import type { Timer } from '#foundation/env/env.ts'
 import { Limiter } from '#foundation/env/limiter.ts'
@@ -136,10 +134,6 @@ export class HttpQueues {
   #admit(topic: string): string {
     const { image } = this.#options.controller
     if (this.#isClosed) throw stopping()
-    if (activeFeatureLevelOf(image) < FeatureLevel.SHARE_GROUPS) {
-      const message = `share groups need feature level ${FeatureLevel.SHARE_GROUPS}; run "chronik cluster upgrade"`
-      throw new ApiError('UPGRADE_BLOCKED', message)
-    }
     if (this.#receives.size >= RECEIVES_MAX) {
       const message = `${RECEIVES_MAX} receives are in progress on this node; ask for more records at once, or ask another node`
       throw new ApiError('TOO_MANY_RECEIVES', message, { headers: { 'retry-after': '1' } })

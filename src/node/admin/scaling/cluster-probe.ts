@@ -1,8 +1,7 @@
 // Asks the nodes for their free disk space and for the sizes of the partitions that they lead.
 
 import type { LogId, NodeId } from '#foundation/base/brand.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
-import { defineRpc, type PeerBuild, type RpcRequestOf, type RpcResponseOf } from '#log/peers/define-rpc.ts'
+import { defineRpc, type RpcRequestOf, type RpcResponseOf } from '#log/peers/define-rpc.ts'
 import { jsonBody } from '#log/peers/rpc-bodies.ts'
 import type { RpcTransport } from '#log/peers/rpc.ts'
 import { json } from '#foundation/protocol/json.ts'
@@ -17,14 +16,12 @@ export interface ClusterProbeOptions {
   readonly dataDir: string
   readonly host: Pick<ReplicatedLogHost, 'nodeId' | 'get' | 'leaderOf' | 'isUp' | 'isDemoted' | 'isLeaderEligible'>
   readonly calls: RpcTransport
-  readonly buildOf: (peer: NodeId) => PeerBuild | undefined
   /** False if the node is down, or suspect. */
   readonly isTrusted: (nodeId: NodeId) => boolean
 }
 
 export const DISK_USAGE_RPC = defineRpc({
   name: 'DISK_USAGE',
-  since: FeatureLevel.FIRST,
   request: jsonBody(json.object({ logs: json.array(json.logId), disk: json.boolean })),
   response: jsonBody(
     json.object({
@@ -96,9 +93,9 @@ export class NodeClusterProbe implements ClusterProbe {
 
   /** Returns undefined if the node does not respond. */
   async #ask(nodeId: NodeId, request: UsageRequest): Promise<UsageResponse | undefined> {
-    const { host, calls, buildOf } = this.#options
+    const { host, calls } = this.#options
     if (nodeId === host.nodeId) return this.#respond(request)
-    if (!host.isUp(nodeId) || !DISK_USAGE_RPC.isSupportedBy(buildOf(nodeId))) return undefined
+    if (!host.isUp(nodeId)) return undefined
     return DISK_USAGE_RPC.tryCall(calls, nodeId, request, TIMEOUT_MS)
   }
 

@@ -1,10 +1,9 @@
 // Starts scrubs on all nodes, and collects their progress and findings.
 
 import type { LogId, NodeId } from '#foundation/base/brand.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import type { Timers } from '#foundation/env/env.ts'
 import { raceTimeout } from '#foundation/env/retry.ts'
-import { defineRpc, type PeerBuild, type RpcResponseOf } from '#log/peers/define-rpc.ts'
+import { defineRpc, type RpcResponseOf } from '#log/peers/define-rpc.ts'
 import { jsonBody } from '#log/peers/rpc-bodies.ts'
 import type { RpcTransport } from '#log/peers/rpc.ts'
 import { json } from '#foundation/protocol/json.ts'
@@ -15,7 +14,6 @@ import type { KnownDamage, Scrubber } from '#log/storage/scrub/scrubber.ts'
 /** Returns a node's scrub status. With `start`, the node first starts a pass. */
 export const SCRUB_RPC = defineRpc({
   name: 'SCRUB',
-  since: FeatureLevel.FIRST,
   request: jsonBody(json.object({ start: json.boolean })),
   response: jsonBody(
     json.object({
@@ -42,7 +40,7 @@ export type NodeScrub = RpcResponseOf<typeof SCRUB_RPC>
 export interface NodeScrubStatus {
   readonly nodeId: NodeId
   /** Why `scrub` is null, if it is. */
-  readonly problem: 'down' | 'no-response' | 'unsupported' | null
+  readonly problem: 'down' | 'no-response' | null
   readonly scrub: NodeScrub | null
 }
 
@@ -52,7 +50,6 @@ export interface ClusterScrubOptions {
   readonly calls: RpcTransport
   readonly nodes: () => readonly NodeId[]
   readonly isUp: (peer: NodeId) => boolean
-  readonly buildOf: (peer: NodeId) => PeerBuild | undefined
   readonly repairStateOf: (id: LogId) => RepairState
   readonly timers: Timers
 }
@@ -84,10 +81,9 @@ export class ClusterScrub {
   }
 
   async #askNode(nodeId: NodeId, request: { readonly start: boolean }): Promise<NodeScrubStatus> {
-    const { calls, isUp, buildOf, timers } = this.#options
+    const { calls, isUp, timers } = this.#options
     const isSelf = nodeId === this.#options.nodeId
     if (!isSelf && !isUp(nodeId)) return { nodeId, problem: 'down', scrub: null }
-    if (!isSelf && !SCRUB_RPC.isSupportedBy(buildOf(nodeId))) return { nodeId, problem: 'unsupported', scrub: null }
     const scrub = await (isSelf
       ? raceTimeout(timers, this.#respond(request), TIMEOUT_MS)
       : SCRUB_RPC.tryCall(calls, nodeId, request, TIMEOUT_MS))

@@ -126,11 +126,6 @@ export class LossModel {
     return this.#groupOf({ log, sets, leader, outsideIsr, minInSync, isOffline: isOffline(view) })
   }
 
-  /** The nodes whose version neither tests its disk nor reports on its followers. */
-  get earlierVersions(): readonly number[] {
-    return this.#survey.earlierVersions
-  }
-
   /** The replicas with a fault on live nodes, each under its most specific fault. */
   get uncounted(): UncountedReplicas[] {
     return [...this.#uncounted]
@@ -166,7 +161,7 @@ export class LossModel {
   #groupOf(group: SeenGroup): RaftGroupState {
     const { log, sets, leader } = group
     const voters = sets.length === 1 ? sets[0]! : [...new Set(sets.flat())]
-    const { leadsAsReported, lastLagging, earlierVersions } = this.#survey
+    const { leadsAsReported, lastLagging } = this.#survey
     const isReported = leader !== null && leadsAsReported(leader)
     // During and just after an election the ISR holds every live voter, so use the former leader's list of lagging
     // followers.
@@ -181,10 +176,9 @@ export class LossModel {
       counts.set(found[0]!, (counts.get(found[0]!) ?? 0) + 1)
     }
     const followers = leader === null ? undefined : this.#states.get(leader)?.followers
-    const knowsHolders = isReported && !earlierVersions.includes(leader)
     // The voters that are known to have every committed record.
     const holders =
-      followers && voters.filter((voter) => knowsHolders && isListed(followers.get(voter)?.lacksCommit, log) === false)
+      followers && voters.filter((voter) => isReported && isListed(followers.get(voter)?.lacksCommit, log) === false)
     const quorums = sets.map((set) => ({
       voters: set,
       minInSync: Math.min(group.minInSync, set.length),

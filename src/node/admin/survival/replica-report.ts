@@ -4,7 +4,6 @@
 
 import type { LogId, NodeId } from '#foundation/base/brand.ts'
 import type { ReplicaFault } from '#foundation/base/features/replica-faults.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { comparePositions } from '#foundation/base/position.ts'
 import type { MetadataView } from '#kafka/controller/metadata/metadata-view.ts'
 import type { Env } from '#foundation/env/env.ts'
@@ -39,7 +38,6 @@ const replicaReport = json.object({
 
 export const REPLICA_REPORT_RPC = defineRpc({
   name: 'REPLICA_REPORT',
-  since: FeatureLevel.FIRST,
   request: emptyBody,
   response: jsonBody<ReplicaReport>(replicaReport),
 })

@@ -5,12 +5,9 @@
 // A follower is unconfirmed if it is in the ISR, but has not caught up with the current leader yet.
 
 import { asNodeId, type LogId, type NodeId } from '#foundation/base/brand.ts'
-import type { ReplicaFault } from '#foundation/base/features/replica-faults.ts'
-import { logIdOf, METADATA_LOG_ID } from '#kafka/controller/metadata/metadata-image.ts'
 import { Deadline, poll, sleepFor } from '#foundation/env/retry.ts'
-import { faultsOfVerdict } from '#log/health/verdict.ts'
 import { REPLICA_REPORT_RPC, type ReportingNode, reportReplicas } from './replica-report.ts'
-import { REPORT_WITHOUT_FAULTS, type ReplicaReport, type ReplicaSurvey } from './survey-types.ts'
+import type { ReplicaReport, ReplicaSurvey } from './survey-types.ts'
 
 type Reports = ReplicaSurvey['reports']
 
@@ -63,7 +60,6 @@ export class ReplicaSurveyor {
     const metadataWait = { delay: METADATA_POLL_MS, timeoutMs: deadline.leftMs }
     return {
       reports,
-      earlierVersions: nodes.filter((id) => this.#isEarlierVersion(id)),
       isMetadataCurrent: await poll(env, metadataWait, () => controller.image.offset >= offset),
       elapsedMs: env.clock.monotonicMs() - startMs,
       leadsAsReported: (id) => claimVersions.get(id) === this.#claimsVersionOf(asNodeId(id)),
@@ -76,11 +72,6 @@ export class ReplicaSurveyor {
     return id === nodeId ? liveness?.ownClaimsVersion : liveness?.claimsVersionOf(id)
   }
 
-  #isEarlierVersion(id: NodeId): boolean {
-    const build = this.#parts.node.cluster.buildOf(id)
-    return build !== undefined && !REPLICA_REPORT_RPC.isSupportedBy(build)
-  }
-
   async #collect(nodes: readonly NodeId[], timeoutMs: number): Promise<Reports> {
     const reports = await Promise.all(nodes.map((id) => this.#reportOf(id, timeoutMs)))
     return new Map(reports.flatMap((report, at) => (report === undefined ? [] : [[nodes[at]!, report]])))
@@ -89,25 +80,7 @@ export class ReplicaSurveyor {
   async #reportOf(id: NodeId, timeoutMs: number): Promise<ReplicaReport | undefined> {
     const { cluster, nodeId } = this.#parts.node
     if (id === nodeId) return reportReplicas(this.#parts)
-    if (cluster.buildOf(id) === undefined) return undefined
-    if (this.#isEarlierVersion(id)) return this.#reportOfEarlierVersion(id)
     return REPLICA_REPORT_RPC.tryCall(cluster.calls, id, null, timeoutMs)
-  }
-
-  /** Built from the peer's heartbeats and health report. Its suspect replicas show only as missing from the ISR. */
-  #reportOfEarlierVersion(peer: NodeId): ReplicaReport {
-    const { node, health, controller } = this.#parts
-    const faults: ReplicaFault[] = faultsOfVerdict(health.verdictOf(peer))
-    if (node.cluster.fullPeers.has(peer)) faults.unshift('full')
-    else if (!node.cluster.isLeaderEligible(peer)) faults.unshift('ineligible')
-    const damage = health.damageOf(peer)
-    if (damage === undefined) return { ...REPORT_WITHOUT_FAULTS, faults }
-    const logs = damage.ranges.flatMap(({ topic, partition }) => {
-      if (topic === null) return []
-      const image = controller.image.topics.get(topic)
-      return image === undefined ? METADATA_LOG_ID : logIdOf(image, partition)
-    })
-    return { ...REPORT_WITHOUT_FAULTS, faults, replicas: [{ fault: 'damaged', logs: damage.hasMore ? null : logs }] }
   }
 }
 

@@ -30,26 +30,12 @@ export interface ReplicaReport {
   readonly metadataOffset: number | null
 }
 
-export const REPORT_WITHOUT_FAULTS: ReplicaReport = {
-  faults: [],
-  unreachable: [],
-  replicas: [],
-  followers: [],
-  voters: [],
-  metadataOffset: null,
-}
-
 export interface ReplicaSurvey {
   /**
    * By node. A node that is down or did not respond has no entry. The `unconfirmed` followers have been so for some
    * time.
    */
   readonly reports: ReadonlyMap<number, ReplicaReport>
-  /**
-   * The nodes whose version sends no report. Theirs is built from their heartbeats, and says nothing about their
-   * followers.
-   */
-  readonly earlierVersions: readonly number[]
   readonly elapsedMs: number
   /** False if this node lacks metadata that the controller had, and so may not know all partitions and their voters. */
   readonly isMetadataCurrent: boolean

@@ -134,12 +134,8 @@ test('the status names the replicas that do not count, and the metadata log coun
 test('a leader vouches for the last other copy only in a report that covers the partition', async () => {
   const cluster = inRacks('abC').addTopic('t', { isr: [1, 2] })
   assert.equal(await consequences(cluster, [1]), 'offline')
-  for (const survey of [{ earlierVersions: [1] }, { leadsAsReported: () => false }]) {
-    cluster.survey = survey
-    assert.equal(await consequences(cluster, [1]), 'offline mayLoseRecords unknownRecords')
-  }
-  cluster.survey = { earlierVersions: [1, 2] }
-  assert.match((await whatIf(cluster, 1)).warnings.join(), /^Node 2 runs an earlier version[^,]*,[^,]*$/)
+  cluster.survey = { leadsAsReported: () => false }
+  assert.equal(await consequences(cluster, [1]), 'offline mayLoseRecords unknownRecords')
 })
 
 test('a node that lacks metadata gives no assurance', async () => {
@@ -174,7 +170,7 @@ test('the status says what the cluster survives, and what would help', async () 
     ['abcab', on(1, 2, 5), /any 1 node\. Does NOT .* rack b: 1 partition of t would go offline\. To repair this/],
     ['abc', { minInSync: 3 }, /^The loss of 1 node can stop writes.*would refuse acks=all\. Check the replication/],
     ['abC', {}, /1 more node.* rack a: .* rack b: [^:]*no controller\. Replicas that are down/],
-    ['abcaab', {}, /rack a: there would be no controller\. .*chronik cluster upgrade$/],
+    ['abcaab', {}, /rack a: there would be no controller\. .*unless chronik.rack.repair.enable is false\.$/],
     ['aaabc', on(1, 2, 3, 4, 5), /any 2 nodes\. Does NOT .* rack a: .*but not both\. .*priority=rack on every node\.$/],
     ['aba', {}, /rack a: .*Add a third rack\.$/],
     ['aaa', {}, /All nodes are in rack a/],

@@ -1,13 +1,7 @@
 // Lists what the loss of chosen nodes would take offline, and what could be lost with their disks.
 
 import { NO_NODES } from '#foundation/base/availability.ts'
-import {
-  capitalized,
-  foldByMachine,
-  groupByMachine,
-  hasShards,
-  type NodeOnMachine,
-} from '#foundation/base/features/machine-text.ts'
+import { groupByMachine, hasShards, type NodeOnMachine } from '#foundation/base/features/machine-text.ts'
 import type { UncountedReplicas } from '#foundation/base/features/survival-text.ts'
 import type { Timers } from '#foundation/env/env.ts'
 import type { ClusterAdmin, PartitionView } from '../cluster-admin.ts'
@@ -50,8 +44,6 @@ export interface WhatIfReport {
   readonly topics: readonly TopicConsequences[]
   /** The replicas on the remaining live nodes that a majority can't rely on, for example because their disk is full. */
   readonly uncounted: readonly UncountedReplicas[]
-  /** Why the answer may be too optimistic. */
-  readonly warnings: readonly string[]
 }
 
 interface WhatIfParts {
@@ -122,7 +114,6 @@ async function predict(
   })
   const [effect, risk] = [model.effect(model.metadata, lost), model.dataRisk(model.metadata, lost)]
   const down = model.nodes.filter(({ up, nodeId }) => !up && !lost.has(nodeId)).map(({ nodeId }) => nodeId)
-  const earlier = model.earlierVersions.filter((nodeId) => !lost.has(nodeId)).map((nodeId) => ({ nodeId }))
   const report = {
     nodeId: admin.view().nodeId,
     nodes: [...lost].sort((a, b) => a - b),
@@ -138,10 +129,6 @@ async function predict(
     partitions,
     topics,
     uncounted: model.uncounted.filter(({ nodeId }) => !lost.has(nodeId)),
-    warnings: foldByMachine(earlier, model.nodes).map(
-      ({ subject }) =>
-        `${capitalized(subject)} runs an earlier version, which notices a full or hung disk only when it writes.`,
-    ),
   }
   return { report, hasController: !model.metadata.isOffline }
 }

@@ -20,7 +20,16 @@ import type {
   FeatureUpgradeResult,
 } from '../cluster-admin.ts'
 import type { ScalingAdmin } from '../scaling/scaling-admin.ts'
-import { REPORT_WITHOUT_FAULTS, type ReplicaReport, type ReplicaSurvey } from '../survival/survey-types.ts'
+import { type ReplicaReport, type ReplicaSurvey } from '../survival/survey-types.ts'
+
+const REPORT_WITHOUT_FAULTS: ReplicaReport = {
+  faults: [],
+  unreachable: [],
+  replicas: [],
+  followers: [],
+  voters: [],
+  metadataOffset: null,
+}
 
 export class FakeCluster implements ClusterAdmin {
   readonly asked: string[] = []
@@ -82,7 +91,6 @@ export class FakeCluster implements ClusterAdmin {
     })
     return Promise.resolve({
       reports: new Map(reports),
-      earlierVersions: [],
       isMetadataCurrent: true,
       elapsedMs: 0,
       leadsAsReported: () => true,

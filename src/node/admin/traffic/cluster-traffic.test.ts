@@ -3,7 +3,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asNodeId } from '#foundation/base/brand.ts'
-import { SUPPORTED_FEATURE_LEVELS } from '#foundation/base/format-level.ts'
 import { NodeTimers } from '#foundation/env/node/node-clock.ts'
 import { FakeClock } from '#foundation/env/testing/fake-clock.ts'
 import { ANONYMOUS } from '#foundation/security/identity/principal.ts'
@@ -12,7 +11,7 @@ import type { Partition } from '#kafka/partition/partition.ts'
 import { ClusterTraffic, type ClusterTrafficParts } from './cluster-traffic.ts'
 import { LIST_BYTES_MAX, reportTraffic, TRAFFIC_RPC } from './traffic-report.ts'
 
-test('an older peer is not asked, and a long list keeps its busiest rows', async (t) => {
+test('a peer that is down is not asked, and a long list keeps its busiest rows', async (t) => {
   t.mock.method(TRAFFIC_RPC, 'serve', () => {})
   const { mock } = t.mock.method(TRAFFIC_RPC, 'tryCall', () => Promise.resolve(undefined))
   const env = { clock: new FakeClock(), timers: new NodeTimers() }
@@ -26,10 +25,7 @@ test('an older peer is not asked, and a long list keeps its busiest rows', async
     nodeId: asNodeId(1),
     admin: { view: () => ({ nodes: [1, 2, 3, 4].map((nodeId) => ({ nodeId })) }) },
     broker: { traffic: meter, partitions: { all: () => partitions } },
-    peers: {
-      isUp: (node: number) => node !== 4,
-      buildOf: (node: number) => ({ levels: SUPPORTED_FEATURE_LEVELS, lastCall: TRAFFIC_RPC.id - Number(node === 2) }),
-    },
+    peers: { isUp: (node: number) => node !== 4 },
   } as unknown as ClusterTrafficParts
   const traffic = new ClusterTraffic(parts)
   const request = { topic: null, sort: 'bytes', limit: 2, showsTopic: () => true, showsUser: () => true } as const
@@ -37,11 +33,11 @@ test('an older peer is not asked, and a long list keeps its busiest rows', async
   const ranking = await traffic.rank(request)
   assert.deepEqual(
     ranking.missingNodes.map(({ nodeId, reason }) => `${nodeId} ${reason}`),
-    ['2 too-old', '3 no-response', '4 down'],
+    ['2 no-response', '3 no-response', '4 down'],
   )
   assert.deepEqual(
     mock.calls.map((call) => call.arguments[1]),
-    [3],
+    [2, 3],
   )
   assert.deepEqual(
     ranking.partitions.map(({ partition }) => partition),

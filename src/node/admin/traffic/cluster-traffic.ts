@@ -20,14 +20,14 @@ const REPORT_TIMEOUT_MS = 2_000
 /** Further callers wait, because each ranking holds the reports of all nodes. */
 const CONCURRENT_RANKINGS_MAX = 3
 
-export type MissingReason = 'down' | 'too-old' | 'no-response'
+export type MissingReason = 'down' | 'no-response'
 
 export interface ClusterTrafficParts {
   readonly env: PassEnv
   readonly nodeId: NodeId
   readonly admin: Pick<ClusterAdmin, 'view'>
   readonly broker: Pick<Broker, 'partitions' | 'traffic'>
-  readonly peers: Pick<ClusterNode, 'calls' | 'buildOf' | 'isUp'>
+  readonly peers: Pick<ClusterNode, 'calls' | 'isUp'>
 }
 
 /** Counts the records of one HTTP caller. Their partitions are counted by the nodes that serve them. */
@@ -78,9 +78,6 @@ export class ClusterTraffic {
     const { env, nodeId, broker, peers } = this.#parts
     if (node === nodeId) return reportTraffic(env, broker, query)
     if (!peers.isUp(node)) return 'down'
-    const build = peers.buildOf(node)
-    if (build === undefined) return 'no-response'
-    if (!TRAFFIC_RPC.isSupportedBy(build)) return 'too-old'
     return (await TRAFFIC_RPC.tryCall(peers.calls, node, query, REPORT_TIMEOUT_MS)) ?? 'no-response'
   }
 }

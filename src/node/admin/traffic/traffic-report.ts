@@ -1,7 +1,6 @@
 // A node's report of its recent traffic, and the RPC that asks for it. The amounts are sums over the rate window of
 // `rate-counter.ts`.
 
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import type { RateCounter, TrafficAmount } from '#foundation/base/metrics/rate-counter.ts'
 import { forEachInTurns, type PassEnv } from '#foundation/env/turns.ts'
 import { json } from '#foundation/protocol/json.ts'
@@ -37,7 +36,6 @@ export type InAndOut = Record<keyof typeof inAndOut, number>
 
 export const TRAFFIC_RPC = defineRpc({
   name: 'TRAFFIC',
-  since: FeatureLevel.FIRST,
   request: jsonBody(trafficQuery),
   response: jsonBody(trafficReport),
 })

@@ -1,6 +1,5 @@
 // The RPC by which a node asks another for its statistics or its events.
 
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { defineRpc } from '#log/peers/define-rpc.ts'
 import { jsonBody, jsonBodyFor } from '#log/peers/rpc-bodies.ts'
 import { json } from '#foundation/protocol/json.ts'
@@ -61,7 +60,6 @@ export type MonitoringResponses = json.ObjectOf<typeof ANSWERS>
 
 export const MONITORING_RPC = defineRpc({
   name: 'WATCH',
-  since: FeatureLevel.FIRST,
   request: jsonBody(question),
   response: jsonBodyFor<MonitoringResponses[keyof MonitoringResponses], MonitoringQuery>(({ kind }) => ANSWERS[kind]),
 })

@@ -32,7 +32,6 @@ export function openReassignmentServices(parts: {
     dataDir,
     host,
     calls: cluster.calls,
-    buildOf: (peer) => cluster.buildOf(peer),
     // A node is trusted if it is up, and can't have lost acknowledged data.
     isTrusted: (peer) => cluster.takesReplicas(peer),
   })

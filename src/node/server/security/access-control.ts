@@ -4,9 +4,8 @@ import type { BrokerConfigs } from '#foundation/base/config/broker/broker-config
 import { parseSuperusers } from '#foundation/base/config/security/superusers.ts'
 import type { CompanionTopics } from '#foundation/base/features/companion-topics.ts'
 import { DEAD_LETTER_PREFIX_CONFIG } from '#foundation/base/features/queue-terms.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { companionTopicsIn } from '#kafka/controller/metadata/companions-of-image.ts'
-import { activeFeatureLevelOf, type MetadataImage } from '#kafka/controller/metadata/metadata-image.ts'
+import type { MetadataImage } from '#kafka/controller/metadata/metadata-image.ts'
 import type { MetadataView } from '#kafka/controller/metadata/metadata-view.ts'
 import type { Env } from '#foundation/env/env.ts'
 import { SeldomLog } from '#foundation/env/seldom-log.ts'
@@ -25,10 +24,6 @@ export function createAuthorizer(
   if (config['authorizer.class.name'] === '') return ALLOWS_ALL
   const log = new SeldomLog(env)
   const image = (): MetadataImage | undefined => metadata()?.image
-  const hasLevel = (level: number) => (): boolean => {
-    const known = image()
-    return known !== undefined && activeFeatureLevelOf(known) >= level
-  }
   // Companions are the topics that hold another topic's data, such as its dead letters. The `reach` of the ACLs says
   // whether a Deny on that topic covers them too.
   let cached: { readonly of: MetadataImage; readonly companions: CompanionTopics } | undefined
@@ -41,8 +36,6 @@ export function createAuthorizer(
     rules: () => image()?.accessRules,
     companions,
     reach: () => metadata()?.aclReach,
-    allowsSubnets: hasLevel(FeatureLevel.SUBNET_ACLS),
-    supportsGroups: hasLevel(FeatureLevel.USER_GROUPS),
     // The groups in which the user was last seen, so that their Deny can cover credentials that name no groups.
     seenGroupsOf: (user) => image()?.deniedGroups.get(user),
     superusers: new Set(parseSuperusers(config['super.users'])),

@@ -52,7 +52,6 @@ export function openScrub(parts: {
     calls: cluster.calls,
     nodes: () => [...controller.image.brokers.keys()].map((id) => asNodeId(Number(id))),
     isUp: (peer) => cluster.isUp(peer),
-    buildOf: (peer) => cluster.buildOf(peer),
     repairStateOf: (id) => services.repairStateOf(id),
   })
 }

@@ -27,9 +27,7 @@ type Choice = (a: string, b: string) => string
 
 export interface TopicConfigPolicy {
   /** The controller refuses the config below this feature level, because an older node would ignore it. */
-  readonly level: number
-  /** A higher level for every value but the default, which is all that older nodes accept. */
-  readonly nonDefaultLevel?: number
+  readonly level?: number
   /** Null if no change of the config deletes data that the topic has promised to keep. */
   readonly deletion: DeletionRule | null
   /**
@@ -97,21 +95,13 @@ const GAINS_POLICY: DeletionRule = {
     parseCleanupPolicies(after).some((policy) => !parseCleanupPolicies(before).includes(policy)),
 }
 
-const PLAIN = { level: FeatureLevel.FIRST, deletion: null, link: 'always', file: 'managed' } as const
-/**
- * Every version accepts these configs. Only turning tiered storage on needs its level (`controller/tiering-rules.ts`).
- */
+const PLAIN = { deletion: null, link: 'always', file: 'managed' } as const
 const TIERING = { ...PLAIN, link: 'once' } as const
 const THROTTLE = { ...PLAIN, link: 'never', file: 'transient' } as const
-const RESTORE = { ...PLAIN, level: FeatureLevel.TIERS, link: 'never', file: 'transient' } as const
-const VALIDATION = { ...PLAIN, level: FeatureLevel.SCHEMA_REGISTRY } as const
-const PAYLOADS = { ...PLAIN, level: FeatureLevel.PAYLOAD_VALIDATION } as const
+const RESTORE = { ...PLAIN, link: 'never', file: 'transient' } as const
 /** A table has one writer, so it stays with a link's source. */
-const ICEBERG = { ...PLAIN, level: FeatureLevel.ICEBERG, link: 'never' } as const
-const SCHEDULE = { ...PLAIN, level: FeatureLevel.SCHEDULES } as const
-const QUEUE = { ...PLAIN, level: FeatureLevel.QUEUES, link: 'once' } as const
-const LIMIT = { ...PLAIN, level: FeatureLevel.QUEUE_LIMITS } as const
-const PROTECTION = { ...PLAIN, level: FeatureLevel.DELETION_PROTECTION } as const
+const ICEBERG = { ...PLAIN, link: 'never' } as const
+const QUEUE = { ...PLAIN, link: 'once' } as const
 const WEBHOOK = { ...PLAIN, level: FeatureLevel.SAFE_DEFAULTS, file: 'explicit' } as const
 
 export const topicPolicies = {
@@ -153,7 +143,7 @@ export const topicPolicies = {
   'flush.messages': PLAIN,
   'flush.ms': PLAIN,
   'index.interval.bytes': PLAIN,
-  'max.decompressed.message.bytes': { ...PLAIN, nonDefaultLevel: FeatureLevel.RECORD_SIZE_LIMIT },
+  'max.decompressed.message.bytes': PLAIN,
   preallocate: PLAIN,
   'segment.index.bytes': PLAIN,
   'unclean.leader.election.enable': PLAIN,
@@ -169,14 +159,14 @@ export const topicPolicies = {
   'remote.log.copy.disable': TIERING,
   'remote.log.delete.on.disable': TIERING,
 
-  'confluent.key.schema.validation': VALIDATION,
-  'confluent.key.subject.name.strategy': VALIDATION,
-  'confluent.schema.validation.context.name': VALIDATION,
-  'confluent.value.schema.validation': VALIDATION,
-  'confluent.value.subject.name.strategy': VALIDATION,
-  'chronik.key.payload.validation': PAYLOADS,
-  'chronik.value.payload.validation': PAYLOADS,
-  'chronik.value.schema.subject': PAYLOADS,
+  'confluent.key.schema.validation': PLAIN,
+  'confluent.key.subject.name.strategy': PLAIN,
+  'confluent.schema.validation.context.name': PLAIN,
+  'confluent.value.schema.validation': PLAIN,
+  'confluent.value.subject.name.strategy': PLAIN,
+  'chronik.key.payload.validation': PLAIN,
+  'chronik.value.payload.validation': PLAIN,
+  'chronik.value.schema.subject': PLAIN,
 
   'chronik.iceberg.mode': {
     ...ICEBERG,
@@ -199,11 +189,11 @@ export const topicPolicies = {
     deletion: whenLowered('table', 'expires snapshots of the Iceberg table sooner'),
   },
 
-  'chronik.schedule.target.topic': SCHEDULE,
+  'chronik.schedule.target.topic': PLAIN,
   // Each cluster pauses its own deliveries. A restore pauses them, and a prune must not start them again.
-  'chronik.schedule.paused': { ...SCHEDULE, link: 'never', file: 'explicit' },
-  'chronik.schedule.delay.max.ms': SCHEDULE,
-  'chronik.schedule.pending.max': SCHEDULE,
+  'chronik.schedule.paused': { ...PLAIN, link: 'never', file: 'explicit' },
+  'chronik.schedule.delay.max.ms': PLAIN,
+  'chronik.schedule.pending.max': PLAIN,
 
   'chronik.queue.enable': {
     ...QUEUE,
@@ -213,22 +203,22 @@ export const topicPolicies = {
   'chronik.queue.backoff.ms': QUEUE,
   'chronik.queue.backoff.max.ms': QUEUE,
   'chronik.queue.dead.letter.topic': QUEUE,
-  'chronik.share.concurrency.limit': LIMIT,
-  'chronik.share.rate.limit': LIMIT,
-  'chronik.share.ordering': { ...PLAIN, level: FeatureLevel.KEY_ORDER },
+  'chronik.share.concurrency.limit': PLAIN,
+  'chronik.share.rate.limit': PLAIN,
+  'chronik.share.ordering': PLAIN,
   // This config lists the topics whose dead letters this topic used to get, so that their Deny ACLs still apply. It
   // describes the records, so links and backups copy it with them, but cluster files leave it out.
-  'chronik.former.sources': { ...PLAIN, level: FeatureLevel.FORMER_SOURCES, link: 'once', file: 'transient' },
+  'chronik.former.sources': { ...PLAIN, link: 'once', file: 'transient' },
 
   // Each cluster lifts its own protection, and a prune never does.
-  'chronik.deletion.protection': { ...PROTECTION, link: 'once', file: 'explicit' },
-  'chronik.deletion.protection.defaults': { ...PROTECTION, link: 'never', file: 'transient' },
+  'chronik.deletion.protection': { ...PLAIN, link: 'once', file: 'explicit' },
+  'chronik.deletion.protection.defaults': { ...PLAIN, link: 'never', file: 'transient' },
 
   // A prune must not open a topic to unsigned posts or to replays.
   'chronik.webhook.signature.required': WEBHOOK,
   'chronik.webhook.parameters': WEBHOOK,
 
-  'chronik.leader.racks': { ...PLAIN, level: FeatureLevel.RACKS, link: 'never' },
+  'chronik.leader.racks': { ...PLAIN, link: 'never' },
   'chronik.restored.from': RESTORE,
   'chronik.restoring': RESTORE,
   'chronik.acks1': { ...PLAIN, link: 'never' },

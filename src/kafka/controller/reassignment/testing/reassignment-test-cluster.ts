@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { asLeaderEpoch, asNodeId, asOffset, type LogId } from '#foundation/base/brand.ts'
-import { SUPPORTED_FEATURE_LEVELS, type FeatureLevelRange } from '#foundation/base/format-level.ts'
+import { SUPPORTED_FEATURE_LEVELS } from '#foundation/base/format-level.ts'
 import type { Voter } from '#foundation/base/voter.ts'
 import { ReplicatedLogDouble } from '#log/replicated-log/testing/double.ts'
 import type { CommandResult } from '../../commands.ts'
@@ -23,22 +23,16 @@ export class ReassignmentTestCluster {
   readonly #ports = { ...fakeEnvOf(this.#time), log: new FakeLogger() }
   readonly #log = new ReplicatedLogDouble({ id: METADATA_LOG_ID })
   readonly #configs: ReadonlyMap<string, string>
-  readonly #levels: FeatureLevelRange
   #epoch = 1
   controller!: Controller
 
-  private constructor(configs: Readonly<Record<string, string>>, levels: FeatureLevelRange) {
+  private constructor(configs: Readonly<Record<string, string>>) {
     this.#configs = new Map(Object.entries(configs))
-    this.#levels = levels
   }
 
   /** Node 1 founds the cluster, and the others are added. */
-  static async open(
-    nodes: number,
-    configs: Readonly<Record<string, string>> = {},
-    levels = SUPPORTED_FEATURE_LEVELS,
-  ): Promise<ReassignmentTestCluster> {
-    const cluster = new ReassignmentTestCluster(configs, levels)
+  static async open(nodes: number, configs: Readonly<Record<string, string>> = {}): Promise<ReassignmentTestCluster> {
+    const cluster = new ReassignmentTestCluster(configs)
     await cluster.restart()
     for (let id = 1; id <= nodes; id++) await cluster.add(id)
     return cluster
@@ -51,17 +45,15 @@ export class ReassignmentTestCluster {
   /** Starts a new controller, which recovers only from the log. */
   async restart(): Promise<void> {
     ;(this.controller as Controller | undefined)?.close()
-    const levels = this.#levels
     this.controller = await this.settle(
       Controller.open({
         log: this.#log,
         nodeId: asNodeId(1),
         env: this.#ports,
         staticConfigs: this.#configs,
-        levels,
         isUp: (node) => !this.down.has(node),
         isDemoted: (node) => this.demoted.has(node),
-        buildOf: (node) => (this.down.has(node) ? undefined : { levels, version: null }),
+        buildOf: (node) => (this.down.has(node) ? undefined : { levels: SUPPORTED_FEATURE_LEVELS, version: null }),
       }),
     )
   }

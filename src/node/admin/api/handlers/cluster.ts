@@ -2,10 +2,8 @@
 // leaderships off it. Accepting a loss resumes a partition that has lost most of its replicas, with the records that
 // are left.
 
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { endsInheritedAclReach } from '#kafka/controller/acl-reach.ts'
 import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '#foundation/security/acls/acl-operations.ts'
-import { providerListenersOf, unknownGroupsWarning } from '#foundation/security/identity/provider-listeners.ts'
 import { ApiError } from '../../errors.ts'
 import type { AdminResult } from '../../cluster-admin.ts'
 import { type PageRequest, partitionPageOf, computeClusterStatus } from '../../cluster-status.ts'
@@ -44,8 +42,7 @@ export const clusterHandlers: Handlers<typeof clusterOperations> = {
   },
 
   upgrade: async ({ body: { dryRun } }, context) => {
-    const { controller } = context
-    const { image, aclReach } = controller
+    const { image, aclReach } = context.controller
     const done = unwrapAdminResult(await context.admin.upgrade({ dryRun }))
     if (aclReach !== 'strict' && endsInheritedAclReach(image, done.level) && image.accessRules.size > 0) {
       const warning =
@@ -53,13 +50,7 @@ export const clusterHandlers: Handlers<typeof clusterOperations> = {
         'so users may lose access (docs/operations/acls.md#the-reach-of-acls)'
       return { ...done, warnings: [warning] }
     }
-    // From `FeatureLevel.REVOCATIONS` on, a user group's Deny can also cover OAuth tokens that name no groups. That is
-    // called the `strict` reach of ACLs, and an upgrade that turns it on warns of it.
-    if (done.before >= FeatureLevel.REVOCATIONS || done.level < FeatureLevel.REVOCATIONS) return done
-    if (done.level >= FeatureLevel.ACL_REACH && controller.aclReach !== 'strict') return done
-    const listeners = providerListenersOf(controller.brokerConfigLayers().staticBroker)
-    const warning = unknownGroupsWarning(listeners, controller.image.accessRules.groupsWithDeny)
-    return warning === undefined ? done : { ...done, warnings: [warning] }
+    return done
   },
 
   // Returns all metadata for a backup, unless it is unchanged since the offset `after`.

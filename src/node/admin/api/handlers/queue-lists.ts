@@ -3,15 +3,12 @@
 import { describeOrderBlock } from '#foundation/base/features/order-terms.ts'
 import { queueTopicSettingsOf } from '#foundation/base/config/topic/queue-configs.ts'
 import { scheduleTargetOf } from '#foundation/base/config/topic/schedule-configs.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { throwIfError } from '#clients/client/client-error.ts'
 import { clientPartitionKey } from '#clients/client/partition-offsets.ts'
-import { activeFeatureLevelOf } from '#kafka/controller/metadata/metadata-image.ts'
 import { ErrorCode, errorMessage } from '#foundation/protocol/error-codes.ts'
 import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
 import { finishedJobsOf } from '#kafka/share/finished-jobs.ts'
 import type { SharePartitionStats } from '#kafka/share/share-stats.ts'
-import { ApiError } from '../../errors.ts'
 import { requirePermission } from '../access.ts'
 import type { Handlers } from '../context.ts'
 import { sumIfAllKnown } from '../lag.ts'
@@ -68,12 +65,6 @@ export const queueListHandlers: Handlers<Operations> = {
   listJobs: async ({ params: { id: groupId }, query: { topic, state, limit } }, context, may) => {
     requirePermission(may, AclOperation.describe, AclResource.topic, topic)
     requirePartitionsExist(context, topic, [])
-    if (activeFeatureLevelOf(context.controller.image) < FeatureLevel.QUEUES) {
-      throw new ApiError(
-        'UPGRADE_BLOCKED',
-        `listing jobs needs feature level ${FeatureLevel.QUEUES}; run "chronik cluster upgrade"`,
-      )
-    }
     const { share } = await context.queues()
     const { errorCode, partitions } = await share.describe(groupId)
     throwIfError(errorCode, `share group ${groupId}`)

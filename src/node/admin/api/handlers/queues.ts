@@ -1,8 +1,6 @@
 // Handlers with which HTTP callers receive records from a share group and acknowledge them. The caller names each
 // record by its receipt, a token for the lock that it got with the record.
 
-import { FeatureLevel } from '#foundation/base/format-level.ts'
-import { activeFeatureLevelOf } from '#kafka/controller/metadata/metadata-image.ts'
 import { AcknowledgeType } from '#foundation/protocol/messages/share-acknowledge.ts'
 import { shareGroupIdProblem } from '#foundation/protocol/share-state-port.ts'
 import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
@@ -68,12 +66,6 @@ export const queueHandlers: Handlers<Operations> = {
     const records = parseReceipts(body)
     if (body.renew?.length && !context.controller.groupConfigs(groupId)['share.renew.acknowledge.enable']) {
       throw bad(`group ${groupId} does not allow renewing locks (share.renew.acknowledge.enable)`)
-    }
-    // Only from `FeatureLevel.QUEUES` can an acknowledgement carry an error text or hand a record back.
-    const needsQueues = records.some(({ error, isUnattempted }) => error !== '' || isUnattempted === true)
-    if (needsQueues && activeFeatureLevelOf(context.controller.image) < FeatureLevel.QUEUES) {
-      const message = `handBack and errors need feature level ${FeatureLevel.QUEUES}; run "chronik cluster upgrade"`
-      throw new ApiError('UPGRADE_BLOCKED', message)
     }
     const existing = await withExistingPartitions(context, records)
     for (const topic of new Set(existing.values())) requirePermission(may, AclOperation.read, AclResource.topic, topic)

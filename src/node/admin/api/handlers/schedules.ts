@@ -3,15 +3,9 @@
 
 import { scheduleTargetOf } from '#foundation/base/config/topic/schedule-configs.ts'
 import { parseDeliverAt, SCHEDULE_PAUSED_CONFIG, scheduleTopicOf } from '#foundation/base/features/schedule-terms.ts'
-import {
-  cancelSchedule,
-  randomScheduleId,
-  scheduleRecordOf,
-  timingLevelProblem,
-} from '#clients/client/admin/schedule-records.ts'
+import { cancelSchedule, randomScheduleId, scheduleRecordOf } from '#clients/client/admin/schedule-records.ts'
 import { noDeliveryWarning, scheduleWarnings } from '#clients/client/admin/schedule-warnings.ts'
 import { ensureScheduleTopic, listSchedules } from '#clients/client/admin/schedules.ts'
-import { activeFeatureLevelOf } from '#kafka/controller/metadata/metadata-image.ts'
 import { Turns } from '#foundation/env/turns.ts'
 import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
 import { contentBytes } from '#foundation/records/content-bytes.ts'
@@ -85,9 +79,6 @@ export const scheduleHandlers: Handlers<Operations> = {
     authorizeWriteForOlderNodes(context, may, exists ? topic : target)
     const dueMs = dueMsOf(body, cluster.env.clock.nowMs())
     const timing = { dueMs, repeat: body.repeat, deduplication: body.deduplication }
-    // Refuse both options until the cluster's feature level shows that all nodes support them.
-    const problem = timingLevelProblem(timing, activeFeatureLevelOf(context.controller.image))
-    if (problem !== undefined) throw new ApiError('BAD_REQUEST', problem)
     const id = body.id === undefined ? randomScheduleId(cluster.env.random) : idOf(body.id)
     const encoder = new RecordEncoder(context, requester, target, body)
     const record = scheduleRecordOf({ topic, id }, timing, await encoder.encode(body))

@@ -20,8 +20,7 @@ export const survivalHandlers: Handlers<typeof survivalOperations> = {
       mayDescribeTopic(may, topic),
     )
     refuseIfClosing(context)
-    const rackWarnings = query.racks === undefined ? [] : rackSettingWarnings(nodes)
-    return { ...report, warnings: [...report.warnings, ...rackWarnings] }
+    return { ...report, warnings: query.racks === undefined ? [] : rackSettingWarnings(nodes) }
   },
 }
 

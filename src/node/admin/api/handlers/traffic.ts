@@ -12,7 +12,6 @@ import { mayDescribeTopic, maySeeUsageOfUsers } from '../visible.ts'
 
 const MISSING: Readonly<Record<MissingReason, string>> = {
   down: 'it is down',
-  'too-old': 'its version is too old; upgrade it',
   'no-response': 'it did not respond in time',
 }
 const APPROXIMATE = 'Rates may be too low: a node left out its least busy entries'

@@ -41,10 +41,7 @@ const scrubStatus = namedSchema(
     nodes: z.array(
       z.strictObject({
         nodeId: nodeIdOrPartitionField(),
-        problem: withDescription(
-          'Why `scrub` is null. `unsupported` means that the node runs an older version.',
-          z.nullable(z.enum(['down', 'no-response', 'unsupported'])),
-        ),
+        problem: withDescription('Why `scrub` is null.', z.nullable(z.enum(['down', 'no-response']))),
         scrub: z.nullable(
           z.strictObject({
             isDirect: withDescription(

@@ -59,7 +59,7 @@ export const trafficOperations = {
         ),
       ),
       missingNodes: z.array(
-        z.strictObject({ nodeId: nodeIdOrPartitionField(), reason: z.enum(['down', 'too-old', 'no-response']) }),
+        z.strictObject({ nodeId: nodeIdOrPartitionField(), reason: z.enum(['down', 'no-response']) }),
       ),
       warnings: withDescription(
         'What the lists lack, beginning with each missing node or machine.',

@@ -48,13 +48,12 @@ interface Session extends Omit<SessionUser, 'hidden'>, Omit<HiddenGroups, 'other
   readonly credentials?: string
 }
 
-/** Returns undefined until the cluster's feature level allows such lists. */
-type ActiveGroupLists = () => Pick<SessionGroupLists, 'add' | 'find'> | undefined
+type GroupLists = Pick<SessionGroupLists, 'add' | 'find'>
 
 export class ClusterSessions {
   readonly #scope: CookieScope
   readonly #image: () => Pick<MetadataImage, 'users' | 'revocations'>
-  readonly #groupLists: ActiveGroupLists
+  readonly #groupLists: GroupLists
   readonly #cookie: EncryptedCookie<Session>
   readonly #logouts: ClusterLogouts
 
@@ -62,7 +61,7 @@ export class ClusterSessions {
     scope: CookieScope,
     image: () => Pick<MetadataImage, 'users' | 'revocations'>,
     logouts: ClusterLogouts,
-    groupLists: ActiveGroupLists,
+    groupLists: GroupLists,
   ) {
     this.#scope = scope
     this.#image = image
@@ -116,19 +115,18 @@ export class ClusterSessions {
 
   async #write(session: Session): Promise<string[]> {
     const { groups, ...rest } = session
-    const lists = this.#groupLists()
     const fits =
       Buffer.byteLength(JSON.stringify([session.user, groups, ...(session.otherNames ?? [])])) <=
       NAMES_IN_COOKIE_BYTES_MAX
-    if (fits || groups === undefined || lists === undefined) return this.#cookie.write(session)
-    const groupsDigest = await lists.add(groups, this.#scope.env.clock.nowMs() + GROUP_LIST_LIFETIME_MS)
+    if (fits || groups === undefined) return this.#cookie.write(session)
+    const groupsDigest = await this.#groupLists.add(groups, this.#scope.env.clock.nowMs() + GROUP_LIST_LIFETIME_MS)
     return this.#cookie.write({ ...rest, groupsDigest }, { isPartial: true })
   }
 
   /** Returns undefined if the session's groups are lost, because one of them could have a Deny. */
   async #withGroups(session: Session): Promise<Session | undefined> {
     if (session.groupsDigest === undefined) return session
-    const groups = await this.#groupLists()?.find(session.groupsDigest)
+    const groups = await this.#groupLists.find(session.groupsDigest)
     return groups && { ...session, groups }
   }
 

@@ -5,11 +5,10 @@ import assert from 'node:assert/strict'
 import { createHash } from 'node:crypto'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { before, test } from 'node:test'
+import { test } from 'node:test'
 import { decodeProtectedHeader } from 'jose'
 import { asNodeId } from '#foundation/base/brand.ts'
 import { resolveBrokerConfigs } from '#foundation/base/config/resolve.ts'
-import { CHRONIK_FEATURE_NAME, FeatureLevel } from '#foundation/base/format-level.ts'
 import type { JwksCache } from '#kafka/broker/login/jwks-cache.ts'
 import type { ProviderGroups } from '#kafka/broker/login/provider-groups.ts'
 import { COMMAND_OK } from '#kafka/controller/commands.ts'
@@ -64,7 +63,7 @@ interface Fixture {
 }
 
 /** The provider is a fake that refuses every code, and keeps the requests for tokens. */
-function startNode(level: number = FeatureLevel.SESSION_GROUP_LISTS) {
+function startNode() {
   const tokenRequests: URLSearchParams[] = []
   const outgoingHttp: OutgoingHttp = {
     async send({ body }) {
@@ -83,8 +82,7 @@ function startNode(level: number = FeatureLevel.SESSION_GROUP_LISTS) {
   const sso = new SingleSignOn({ env, listener: 'SASL_SSL', console })
   const users = new Map([['bob', BOB]])
   const revocations = new Map<string, Revocation>()
-  const features = new Map([[CHRONIK_FEATURE_NAME, level]])
-  const image = { ...EMPTY_METADATA, clusterId: 'AAECAwQFBgcICQoLDA0ODw', users, features, revocations }
+  const image = { ...EMPTY_METADATA, clusterId: 'AAECAwQFBgcICQoLDA0ODw', users, revocations }
   const calls = { call: () => assert.fail('there is no other node'), handle: () => undefined }
   sso.serve(
     {
@@ -116,23 +114,7 @@ const cookieHeaderOf = (setCookies: readonly string[]): string =>
     .filter((pair) => !pair.endsWith('='))
     .join('; ')
 
-async function writeFixture(): Promise<void> {
-  const { login } = startNode(FeatureLevel.USER_GROUPS)
-  const begun = await login.begin(requestWith(''), { returnTo: '/#/topics' })
-  const written: Fixture = {
-    withGroups: cookieHeaderOf(await login.sessions.open(requestWith(''), { user: 'sso:alice', groups: GROUPS })),
-    withPassword: cookieHeaderOf(await login.sessions.openWithPassword(requestWith(''), 'bob', BOB)),
-    login: cookieHeaderOf(begun.cookies),
-    authorizationUrl: begun.url,
-  }
-  writeFileSync(FILE, `${JSON.stringify(written, null, 2)}\n`, { flag: 'wx' })
-}
-
-let fixture: Fixture
-before(async () => {
-  if (process.env['CHRONIK_WRITE_FIXTURE'] === 'cookies-v0') await writeFixture()
-  fixture = JSON.parse(readFileSync(FILE, 'utf8')) as Fixture
-})
+const fixture = JSON.parse(readFileSync(FILE, 'utf8')) as Fixture
 
 test('a stored session in two cookies gives its user and groups for an hour', async () => {
   const { sso, clock } = startNode()
@@ -181,14 +163,13 @@ test('a stored session with a digest is valid only while a node has its groups',
   assert.deepEqual(decodeProtectedHeader(withDigest.split('=')[1]!).crit, ['partial'])
 })
 
-test('a cookie holds the groups themselves if they are few, and below the feature level of the lists', async () => {
+test('a cookie holds the groups themselves if they are few', async () => {
   const fitting = ['g'.repeat(NAMES_IN_COOKIE_BYTES_MAX - JSON.stringify(['a', ['']]).length)]
-  for (const [level, groups, isComplete] of [
-    [FeatureLevel.SESSION_GROUP_LISTS, fitting, true],
-    [FeatureLevel.SESSION_GROUP_LISTS, [`${fitting[0]}g`], false],
-    [FeatureLevel.SESSION_GROUP_LISTS - 1, GROUPS, true],
+  for (const [groups, isComplete] of [
+    [fitting, true],
+    [[`${fitting[0]}g`], false],
   ] as const) {
-    const cookie = cookieHeaderOf(await startNode(level).login.sessions.open(requestWith(''), { user: 'a', groups }))
+    const cookie = cookieHeaderOf(await startNode().login.sessions.open(requestWith(''), { user: 'a', groups }))
     const caller = await startNode().sso.identifySession(requestWith(cookie))
     assert.deepEqual(caller?.principal?.groups, isComplete ? groups : undefined)
     assert.equal(caller !== undefined, isComplete)

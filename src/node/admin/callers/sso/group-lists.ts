@@ -4,7 +4,6 @@
 // for it. If no node has a list, its sessions have ended. A session never continues with fewer groups.
 
 import type { NodeId } from '#foundation/base/brand.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import type { Clock } from '#foundation/env/env.ts'
 import { defineRpc } from '#log/peers/define-rpc.ts'
 import { jsonBody } from '#log/peers/rpc-bodies.ts'
@@ -23,7 +22,6 @@ type GroupList = json.Infer<typeof GROUP_LIST>
 export const ADD_GROUP_LIST_RPC = defineRpc({
   name: 'SESSION_GROUPS',
   kind: 0,
-  since: FeatureLevel.SESSION_GROUP_LISTS,
   request: jsonBody(GROUP_LIST),
   response: jsonBody(json.oneOf(null)),
 })
@@ -32,7 +30,6 @@ export const ADD_GROUP_LIST_RPC = defineRpc({
 export const FIND_GROUP_LIST_RPC = defineRpc({
   name: 'SESSION_GROUPS',
   kind: 1,
-  since: FeatureLevel.SESSION_GROUP_LISTS,
   request: jsonBody(json.string),
   response: jsonBody(json.nullable(GROUP_LIST)),
 })
@@ -41,7 +38,6 @@ export const FIND_GROUP_LIST_RPC = defineRpc({
 export const COPY_GROUP_LISTS_RPC = defineRpc({
   name: 'SESSION_GROUPS',
   kind: 2,
-  since: FeatureLevel.SESSION_GROUP_LISTS,
   request: jsonBody(json.string),
   response: jsonBody(json.array(GROUP_LIST)),
 })

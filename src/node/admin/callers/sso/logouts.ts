@@ -1,8 +1,6 @@
 // Makes a logout from the web console take effect on every node. It applies on this node at once, and is stored in the
 // metadata as soon as there is a majority.
 
-import { FeatureLevel } from '#foundation/base/format-level.ts'
-import { activeFeatureLevelOf } from '#kafka/controller/metadata/metadata-image.ts'
 import type { MetadataView } from '#kafka/controller/metadata/metadata-view.ts'
 import type { Env } from '#foundation/env/env.ts'
 import { poll, raceTimeout } from '#foundation/env/retry.ts'
@@ -39,8 +37,6 @@ export class ClusterLogouts {
   async add(user: string, session: EndedSession): Promise<boolean> {
     this.#closedHere.add(session.id)
     if (this.#closedHere.size > REMEMBERED_HERE_MAX) this.#closedHere.delete(this.#closedHere.values().next().value!)
-    // Below this feature level, the metadata cannot store logouts.
-    if (activeFeatureLevelOf(this.#metadata.image) < FeatureLevel.REVOCATIONS) return false
     await raceTimeout(this.#env.timers, this.#store(user, session), STORE_WAIT_MS_MAX)
     return this.#isStored(user, session)
   }

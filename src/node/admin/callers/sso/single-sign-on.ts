@@ -6,14 +6,12 @@
 import type { NodeId } from '#foundation/base/brand.ts'
 import { allBrokerConfigs, type BrokerConfigs } from '#foundation/base/config/broker/broker-configs.ts'
 import { oauthProviderConfigs } from '#foundation/base/config/security/oauth-provider-configs.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import {
   type AcceptedToken,
   type AccessTokenServices,
   jwtRulesOf,
   verifyAccessToken,
 } from '#kafka/broker/login/access-token.ts'
-import { activeFeatureLevelOf } from '#kafka/controller/metadata/metadata-image.ts'
 import type { Env } from '#foundation/env/env.ts'
 import type { HttpRequest } from '#foundation/env/http.ts'
 import type { RpcTransport } from '#log/peers/rpc.ts'
@@ -181,12 +179,9 @@ export class SingleSignOn {
     }
     const peers = (): NodeId[] =>
       Array.from(metadata.image.brokers.values(), (node) => node.nodeId).filter((id) => id !== nodeId)
-    // Holds the lists of groups that are too long for a session's cookie. Nodes exchange these lists only from feature
-    // level `SESSION_GROUP_LISTS` on.
+    // Holds the lists of groups that are too long for a session's cookie.
     const lists = new SessionGroupLists({ clock: env.clock, calls, peers })
-    const activeLists = () =>
-      activeFeatureLevelOf(metadata.image) >= FeatureLevel.SESSION_GROUP_LISTS ? lists : undefined
-    void activeLists()?.copyFromPeers()
+    void lists.copyFromPeers()
     return new ConsoleLogin({
       env,
       configs,
@@ -195,7 +190,7 @@ export class SingleSignOn {
         cookies,
         () => metadata.image,
         new ClusterLogouts(env, metadata, this.#stopped.signal),
-        activeLists,
+        lists,
       ),
       verify: (token) => this.#verify(token, loginRulesOf(configs)),
       onFailed: (request, reason) => this.#audit(request, 'OIDC', reason),
