@@ -13,7 +13,6 @@ export type NodeScrubRow = ScrubStatus['nodes'][number]
 const PROBLEMS: Readonly<Record<NonNullable<NodeScrubRow['problem']>, string>> = {
   down: 'is down',
   'no-response': 'does not respond',
-  unsupported: 'runs an older version, which cannot scrub',
 }
 const HIDDEN_FILE = 'a file of a topic that you may not describe'
 

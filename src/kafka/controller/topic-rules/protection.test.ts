@@ -38,7 +38,8 @@ async function clusterWith(overrides: Texts, staticConfigs = {}) {
   for (const entry of entriesOf(overrides)) {
     controller.state = applyRecord(controller.state, { type: 'topicConfig', topicId, ...entry })
   }
-  const withNode = () => (controller.state = { ...controller.state, brokers: state.brokers.with('2', broker) })
+  const withNode = () =>
+    (controller.state = { ...controller.state, brokers: controller.state.brokers.with('2', broker) })
   const alter = async (...changes: (readonly [typeof TOPIC | typeof NODE, Texts, number?])[]) => {
     if (changes.some(([resource]) => resource === NODE)) withNode()
     const resources = changes.map(([resource, texts, operation = ConfigOperation.set]) => ({

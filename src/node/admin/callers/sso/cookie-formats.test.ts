@@ -1,5 +1,5 @@
-// During a rolling upgrade, browsers carry the console's cookies between versions. The fixture pins their names, their content and the
-// derivation of their keys, and never changes. `CHRONIK_WRITE_FIXTURE=cookies-v0` wrote it, and `cookies-v1` to `-v3` those of level 24.
+// During a rolling upgrade, browsers carry the console's cookies between versions. The fixtures pin their names, their
+// content and the derivation of their keys, and never change. `CHRONIK_WRITE_FIXTURE=cookies-v1` (to `-v3`) wrote them.
 
 import assert from 'node:assert/strict'
 import { createHash } from 'node:crypto'
