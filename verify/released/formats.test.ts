@@ -15,8 +15,6 @@
 
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
-import type { MetadataRecord } from '#kafka/controller/metadata/metadata-records.ts'
-import { downgradeConfigRecord } from '#kafka/controller/metadata/older-configs.ts'
 import { Simulation } from '#foundation/env/sim/simulation.ts'
 import { type FormatTablePair, loadFormatTablePair, type FormatTables } from './both-builds.ts'
 import { whyReleasesMissing } from '../../harness/released/checkout.ts'
@@ -40,7 +38,7 @@ function compare(release: Release, builds: FormatTablePair): void {
     compareCalls(release, builds)
     compareDirectories(builds)
     compareNumbers(builds)
-    compareConfigs(release, builds)
+    compareConfigs(builds)
   })
 }
 
@@ -104,18 +102,12 @@ function compareNumbers({ today, released }: FormatTablePair): void {
 }
 
 /** Checks that each build can parse every config value that the other build may write to the metadata. */
-function compareConfigs(release: Release, { today, released }: FormatTablePair): void {
+function compareConfigs({ today, released }: FormatTablePair): void {
   const numbers = [-(2 ** 40), -2, -1, 0, 1, 2, 100, 2 ** 20, 2 ** 31 - 1, 2 ** 40].map(String)
   const words = ['', 'true', 'false', 'delete', 'compact', 'delete,compact', 'CreateTime']
   const codecs = ['LogAppendTime', 'producer', 'uncompressed', 'gzip', 'snappy', 'lz4', 'zstd']
   const texts = [...numbers, ...words, ...codecs]
   for (const kind of ['topicConfig', 'brokerConfig'] as const) {
-    const written = (name: string, value: string): string | null => {
-      const fields = { name, value }
-      const record: MetadataRecord =
-        kind === 'topicConfig' ? { type: kind, topicId: '', ...fields } : { type: kind, broker: '', ...fields }
-      return (downgradeConfigRecord(record, release.level) as typeof fields).value
-    }
     for (const [setting, finding] of [
       [today, released],
       [released, today],
@@ -124,8 +116,7 @@ function compareConfigs(release: Release, { today, released }: FormatTablePair):
         for (const name of setting.configs.names(kind)) {
           for (const text of texts) {
             if (setting.configs.settingProblem(kind, name, text) !== undefined) continue
-            const found = setting === today ? written(name, text) : text
-            assert.equal(finding.configs.findingProblem(kind, name, String(found)), undefined)
+            assert.equal(finding.configs.findingProblem(kind, name, text), undefined)
           }
         }
       })

@@ -146,7 +146,6 @@ const diskUsage: WireMessageSample = async () => {
   const probe = new NodeClusterProbe({
     env: { disk, timers },
     dataDir: '/',
-    buildOf: () => ({ levels: { min: 1, max: 1 }, lastCall: 23 }),
     isTrusted: () => true,
     host: {
       nodeId: one,
