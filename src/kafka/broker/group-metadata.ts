@@ -3,7 +3,7 @@
 import { asLeaderEpoch } from '#foundation/base/brand.ts'
 import { NO_EPOCH } from '#foundation/base/epoch-table.ts'
 import type { MetadataView } from '#kafka/controller/metadata/metadata-view.ts'
-import { activeFeatureLevelOf, logIdOf, OFFSETS_TOPIC } from '#kafka/controller/metadata/metadata-image.ts'
+import { logIdOf, OFFSETS_TOPIC } from '#kafka/controller/metadata/metadata-image.ts'
 import type { GroupMetadataPort } from '#kafka/groups/group-api.ts'
 import { ZERO_UUID } from '#foundation/protocol/schema.ts'
 import type { ReplicatedLogHost } from '#log/replicated-log/replicated-log.ts'
@@ -46,7 +46,6 @@ export function createCoordinatorMetadataView(
       if (!isSame) changed = image
       return changed.offset
     },
-    level: () => activeFeatureLevelOf(controller.image),
     groupConfigs: (groupId) => controller.groupConfigs(groupId),
   }
 }

@@ -1,7 +1,6 @@
 // Assembles the parts that measure the progress of groups (`src/kafka/lag`).
 
 import { lagBytesMaxOf, type MemoryBudget } from '#foundation/base/memory-budget.ts'
-import { activeFeatureLevelOf } from '#kafka/controller/metadata/metadata-image.ts'
 import type { MetadataView } from '#kafka/controller/metadata/metadata-view.ts'
 import { BacklogReader } from '#kafka/lag/backlog-reader.ts'
 import { LagMonitor, type LagMonitorOptions } from '#kafka/lag/lag-monitor.ts'
@@ -11,7 +10,7 @@ import type { Services } from './services.ts'
 
 export function openLagMonitor(
   options: Pick<LagMonitorOptions, 'env' | 'groups'> &
-    Pick<LeaderProbesOptions, 'host' | 'calls' | 'buildOf'> & {
+    Pick<LeaderProbesOptions, 'host' | 'calls'> & {
       readonly controller: Pick<MetadataView, 'image' | 'onChange'>
       readonly memory: MemoryBudget
       readonly metrics?: Metrics | undefined
@@ -19,9 +18,7 @@ export function openLagMonitor(
   { partitions, share }: Services,
   { activity, throttledClients }: Pick<LeaderProbesOptions, 'activity' | 'throttledClients'>,
 ): LagMonitor {
-  const reader = new BacklogReader(options.env, partitions, activity, () =>
-    activeFeatureLevelOf(options.controller.image),
-  )
+  const reader = new BacklogReader(options.env, partitions, activity)
   const probes = new LeaderProbes({ ...options, reader, activity, throttledClients })
   const monitor = new LagMonitor({ ...options, share, probes, bytesMax: lagBytesMaxOf(options.memory.bytes).groups })
   options.controller.onChange((change) => monitor.onMetadataChange(change))

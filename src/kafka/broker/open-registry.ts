@@ -1,13 +1,12 @@
 // Connects the schema registry to this node's metadata, partitions and RPCs.
 
 import { isPayloadValidationOn } from '#foundation/base/config/broker/schema-registry-configs.ts'
-import { FeatureLevel, CHRONIK_FEATURE_NAME } from '#foundation/base/format-level.ts'
 import { type MemoryBudget, payloadMemoryOf } from '#foundation/base/memory-budget.ts'
 import { Metrics } from '#foundation/base/metrics/registry.ts'
 import type { RpcTransport } from '#log/peers/rpc.ts'
 import { SCHEMAS_TOPIC } from '#foundation/base/topic-names.ts'
 import { findInternalTopic } from '#kafka/controller/internal-topics.ts'
-import { activeFeatureLevelOf, logIdOf } from '#kafka/controller/metadata/metadata-image.ts'
+import { logIdOf } from '#kafka/controller/metadata/metadata-image.ts'
 import { ErrorCode, isRetriable } from '#foundation/protocol/error-codes.ts'
 import type { RegistryNodeServices } from '#kafka/schema-registry/cluster.ts'
 import { RegistryService } from '#kafka/schema-registry/registry-service.ts'
@@ -42,7 +41,6 @@ function registryCluster({ env, host, controller }: Parts): RegistryNodeServices
   return {
     nodeId: host.nodeId,
     clusterId: () => controller.image.clusterId,
-    level: () => activeFeatureLevelOf(controller.image),
     topic: () => {
       const topic = findInternalTopic(controller.image, SCHEMAS_TOPIC)
       if (topic === undefined) return undefined
@@ -64,10 +62,6 @@ function registryCluster({ env, host, controller }: Parts): RegistryNodeServices
     caughtUp: createMetadataBarrier({ env, controller }),
     createTopic: async () => {
       const { image } = controller
-      // This level introduces the registry's internal topic.
-      if (activeFeatureLevelOf(image) < FeatureLevel.SCHEMA_REGISTRY) {
-        return `The schema registry needs ${CHRONIK_FEATURE_NAME} ${FeatureLevel.SCHEMA_REGISTRY}: run "chronik cluster upgrade".`
-      }
       if (image.topics.get(SCHEMAS_TOPIC)?.isInternal === false) {
         return `The schema registry needs the topic name ${SCHEMAS_TOPIC}, which a user's topic has.`
       }

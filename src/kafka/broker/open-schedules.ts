@@ -9,7 +9,7 @@ import { messageOfError } from '#foundation/base/error-text.ts'
 import { type MemoryBudget, schedulesMaxOf } from '#foundation/base/memory-budget.ts'
 import type { Metrics } from '#foundation/base/metrics/registry.ts'
 import { isLinked } from '#foundation/base/features/topic-link.ts'
-import { activeFeatureLevelOf, logIdOf } from '#kafka/controller/metadata/metadata-image.ts'
+import { logIdOf } from '#kafka/controller/metadata/metadata-image.ts'
 import { QuietLog } from '#foundation/env/quiet-log.ts'
 import { commitErrorCode } from '#kafka/partition/errors.ts'
 import { onProduceCommitOutcome } from '#kafka/partition/produce.ts'
@@ -65,7 +65,6 @@ export function openScheduleService(options: ScheduleServiceOptions): ScheduleSe
     calls: options.calls,
     dataCalls: options.dataCalls ?? options.calls,
     nodePendingMax: configured === -1 ? schedulesMaxOf(memory.bytes) : configured,
-    featureLevel: () => activeFeatureLevelOf(controller.image),
     target: (name) => targetOf(options, name),
     partitionCountOf: (name) => controller.image.topics.get(name)?.partitions.length ?? 1,
     leaderOf: (topicId, partition) => {

@@ -17,7 +17,6 @@ import {
 } from '#kafka/controller/metadata/metadata-image.ts'
 import { offsetsPartitionForGroup } from '#kafka/groups/group-partition.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
-import { SHARE_PAUSE_RPC } from '#kafka/share/fetch/pause-rpc.ts'
 import { SHARE_SUCCESS, type ShareCluster, type ShareErrorStatus, type ShareTopic } from '#kafka/share/ports.ts'
 import { ShareManager } from '#kafka/share/share.ts'
 import { openBudgetedLimit } from './budgeted-limit.ts'
@@ -57,8 +56,7 @@ export function createShareManager(options: CreateShareManagerOptions): ShareMan
 }
 
 export function applyMetadataToShareManager(share: ShareManager, change: MetadataChange): void {
-  const isUpgraded = activeFeatureLevelOf(change.before) !== activeFeatureLevelOf(change.image)
-  if (change.groupConfigsChanged || change.brokerConfigsChanged || isUpgraded) share.onConfigsChanged()
+  if (change.groupConfigsChanged || change.brokerConfigsChanged) share.onConfigsChanged()
   else if (change.topicsChanged.length > 0) share.onConfigsChanged(new Set(change.topicsChanged.map(({ id }) => id)))
   if (change.topicsDeleted.length > 0) share.coordinator.onTopicsDeleted()
 }
@@ -79,8 +77,6 @@ function shareCluster(options: CreateShareManagerOptions): ShareCluster {
     stateTopic,
     statePartitionOf: offsetsPartitionForGroup,
     livePeers: () => {
-      // That RPC makes other nodes pause their deliveries to a member while it has a record on its last attempt.
-      if (activeFeatureLevelOf(controller.image) < SHARE_PAUSE_RPC.since) return []
       const nodes = Array.from(controller.image.brokers.values(), ({ nodeId }) => nodeId)
       return nodes.filter((node) => node !== host.nodeId && host.isUp(node))
     },
@@ -91,10 +87,6 @@ function shareCluster(options: CreateShareManagerOptions): ShareCluster {
       const isSet = (name: string): boolean => groupConfigs.get(groupId)?.has(name) === true
       return shareConfigsOf(controller.groupConfigs(groupId), isSet, describe(topicsById.get(topicId)), isProtected)
     },
-    // Whether every node supports queues, their rate and concurrency limits, and the failure history.
-    hasQueueFormats: () => activeFeatureLevelOf(controller.image) >= FeatureLevel.QUEUES,
-    hasQueueLimits: () => activeFeatureLevelOf(controller.image) >= FeatureLevel.QUEUE_LIMITS,
-    hasFailureHistory: () => activeFeatureLevelOf(controller.image) >= FeatureLevel.FAILURE_HISTORY,
     hasDeadLetterTopicIds: () => activeFeatureLevelOf(controller.image) >= FeatureLevel.SAFE_DEFAULTS,
     topicById: (topicId) => describe(controller.image.topicsById.get(topicId)),
     topicByName: (name) => describe(controller.image.topics.get(name)),

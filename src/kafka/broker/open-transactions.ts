@@ -1,14 +1,10 @@
 // Connects the transaction coordinator to this node's metadata, partitions and RPCs.
 
-import type { NodeId } from '#foundation/base/brand.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import type { MemoryBudget } from '#foundation/base/memory-budget.ts'
 import { Metrics } from '#foundation/base/metrics/registry.ts'
-import type { PeerBuild } from '#log/peers/define-rpc.ts'
 import type { RpcTransport } from '#log/peers/rpc.ts'
 import { findInternalTopic } from '#kafka/controller/internal-topics.ts'
 import {
-  activeFeatureLevelOf,
   logIdOf,
   type MetadataChange,
   OFFSETS_TOPIC,
@@ -25,7 +21,6 @@ import { createInternalTopicCreator, createMetadataBarrier } from './controller-
 import type { Services } from './services.ts'
 
 type Parts = Pick<Services, 'env' | 'host' | 'controller' | 'partitions' | 'producerIds'> & {
-  readonly buildOf?: ((node: NodeId) => PeerBuild | undefined) | undefined
   readonly calls?: RpcTransport | undefined
   readonly memory: MemoryBudget
   readonly metrics?: Metrics | undefined
@@ -63,14 +58,6 @@ function transactionCluster(parts: Parts): TransactionCluster {
     nodeId: host.nodeId,
     offsetsTopic: OFFSETS_TOPIC,
     nodes: () => Array.from(controller.image.brokers.values(), ({ nodeId }) => nodeId),
-    isEnabled: () => activeFeatureLevelOf(controller.image) >= FeatureLevel.TRANSACTIONS,
-    hasCuts: () => activeFeatureLevelOf(controller.image) >= FeatureLevel.CUTS,
-    // Whether idle transactional ids may expire ahead of time, to make room for new ones.
-    hasEarlyExpiry: () => activeFeatureLevelOf(controller.image) >= FeatureLevel.EARLY_EXPIRY,
-    hasBuildWithoutCuts: () =>
-      [...controller.image.members.keys()].some(
-        (node) => (parts.buildOf?.(node)?.levels.max ?? Infinity) < FeatureLevel.CUTS,
-      ),
     clusterId: () => controller.image.clusterId,
     stateTopicId: () => stateTopic()?.id,
     caughtUp: createMetadataBarrier(parts),

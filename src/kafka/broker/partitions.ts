@@ -4,7 +4,6 @@
 
 import type { LeaderEpoch, NodeId } from '#foundation/base/brand.ts'
 import { stackOfError } from '#foundation/base/error-text.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { SCHEDULE_TARGET_CONFIG } from '#foundation/base/features/schedule-terms.ts'
 import type { MetadataView } from '#kafka/controller/metadata/metadata-view.ts'
 import {
@@ -360,9 +359,6 @@ export class Partitions {
   async #remove(topic: LocalTopic, index: number): Promise<void> {
     topic.busy.add(index)
     try {
-      // Removal writes a tombstone, which needs this format version. The data directory reaches it shortly after the
-      // metadata, so retry later.
-      if (this.#host.formatLevel < FeatureLevel.MEMBERSHIP) return this.#reconcileLater(topic, index)
       await this.#logChanges.run(() => this.#removeIfProven(topic, index))
     } catch (error) {
       this.#logFailure('a moved replica could not be deleted; retrying', topic.image, index, error)

@@ -22,15 +22,15 @@ const hashOf = (name: string): number => crc32c(Buffer.from(name)) | 0
 
 export class EarlierMembers {
   readonly #host: CoordinatedGroups
-  readonly #losses: Pick<LossView, 'clusterEra' | 'storesAncestries'>
+  readonly #losses: Pick<LossView, 'clusterEra'>
   /** By group, oldest first. Includes pending writes. */
   #cohorts = new Map<string, readonly Cohort[]>()
   #noted: NotedEras = { clusterEra: 0, logEra: 0 }
-  /** What the log lacks, because it has rejected the write or the feature level is too low. */
+  /** What the log lacks, because it has rejected the write. */
   readonly #unwritten = new Set<string>()
   #isNotedWritten = true
 
-  constructor(host: CoordinatedGroups, losses: Pick<LossView, 'clusterEra' | 'storesAncestries'>) {
+  constructor(host: CoordinatedGroups, losses: Pick<LossView, 'clusterEra'>) {
     this.#host = host
     this.#losses = losses
   }
@@ -120,8 +120,7 @@ export class EarlierMembers {
   #set(groupId: string, cohorts: readonly Cohort[]): void {
     if (cohorts.length > 0) this.#cohorts.set(groupId, cohorts)
     else if (!this.#cohorts.delete(groupId)) return
-    if (cohorts.length > 0 || this.#losses.storesAncestries) this.#unwritten.add(groupId)
-    else this.#unwritten.delete(groupId)
+    this.#unwritten.add(groupId)
   }
 
   #setNoted(noted: NotedEras): void {
@@ -132,7 +131,6 @@ export class EarlierMembers {
 
   /** The noted eras come last, so that the next coordinator notes the members again if it lacks any cohort. */
   #write(): void {
-    if (!this.#losses.storesAncestries) return
     const records = Array.from(this.#unwritten, (group): EarlierMembersRecord => ({
       type: 'cohorts',
       group,

@@ -139,8 +139,6 @@ export interface GroupMetadataPort {
   topicNames(): Iterable<string>
   /** A counter that increases whenever topics or ACLs change. */
   topicsVersion(): number
-  /** The cluster's active feature level. */
-  level(): number
   groupConfigs(groupId: string): GroupConfigs
 }
 

@@ -272,7 +272,7 @@ export class OffsetMender {
     const eraStarts = this.#losses.cachedEraStarts(this.#idOf(offset))
     const checkedEra = this.#checkedEraOf(commit, offset)
     const kept = checkedEra === previous?.checkedEra ? previous.ancestry : undefined
-    const isCurrent = this.#losses.storesAncestries && checkedEra === eraStarts?.at(-1)?.era
+    const isCurrent = checkedEra === eraStarts?.at(-1)?.era
     const ancestry = kept ?? (isCurrent ? ancestryIn(eraStarts, previous?.ancestry) : undefined)
     const entry = checkedEra > 0 ? { ...offset.entry, checkedEra, ...(ancestry && { ancestry }) } : offset.entry
     if (era === undefined || !hasEarlierEpoch(entry, era)) return entry
@@ -282,8 +282,7 @@ export class OffsetMender {
     if (!this.isLostEpoch(entry.leaderEpoch, previous, eraStarts?.at(-1))) return withoutEarlierEpoch(entry, era)
     if (!isValid) return entry
     // Its next commit may cross the loss offset in the same epoch.
-    const isKept = this.#losses.storesAncestries && checkedEra > 0
-    return { ...withoutEarlierEpoch(entry, era), ...(isKept && { droppedEpoch: entry.leaderEpoch }) }
+    return { ...withoutEarlierEpoch(entry, era), ...(checkedEra > 0 && { droppedEpoch: entry.leaderEpoch }) }
   }
 
   /**
@@ -342,8 +341,8 @@ export class OffsetMender {
   /** Includes the valid offsets that only lack their ancestry, for which no request waits. */
   #stale(offsets: Iterable<CommittedOffsetEntry>): CommittedOffsetEntry[] {
     return [...offsets].filter((offset) => {
-      const era = this.#losses.storesAncestries ? this.#eraOf(offset) : undefined
-      return this.#needsMending(offset) || (era !== undefined && lacksAncestry(offset.entry, era))
+      const era = this.#eraOf(offset)
+      return era !== undefined && (needsMending(offset.entry, era) || lacksAncestry(offset.entry, era))
     })
   }
 
@@ -387,7 +386,7 @@ export class OffsetMender {
   async #mendGroup(groupId: string, erasOf: ErasOf): Promise<void> {
     const { env, offsets, coordinatorPartition } = this.#host
     const hasMembers = (this.#host.groups.get(groupId)?.memberCount ?? 0) > 0
-    const options = { nowMs: env.clock.nowMs(), hasMembers, storesAncestries: this.#losses.storesAncestries }
+    const options = { nowMs: env.clock.nowMs(), hasMembers }
     const changes = this.#staleOf(groupId).flatMap((offset) => {
       const logEras = erasOf(this.#idOf(offset))
       // A later record would override the offset of an open transaction, which must count if the transaction commits.

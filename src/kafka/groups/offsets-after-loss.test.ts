@@ -21,7 +21,7 @@ const LOG_ERAS = {
   logStart: 0,
   logEnd: 200,
 }
-const AT_LEVEL_27 = { nowMs: 9, hasMembers: false, storesAncestries: false }
+const MEND = { nowMs: 9, hasMembers: false }
 const offsetOf = (fields: Partial<OffsetEntry>, logStart = 0): number =>
   offsetAfterLosses({ ...COMMITTED, ...fields }, { ...LOG_ERAS, logStart })
 
@@ -41,13 +41,13 @@ test('an offset stops at the log start offset, and is never moved forward to it'
 
 test('a mended offset that a link has copied still counts as copied', () => {
   assert.equal(
-    mendedEntry({ ...COMMITTED, leaderEpoch: LINKED_OFFSET_EPOCH }, LOG_ERAS, AT_LEVEL_27).leaderEpoch,
+    mendedEntry({ ...COMMITTED, leaderEpoch: LINKED_OFFSET_EPOCH }, LOG_ERAS, MEND).leaderEpoch,
     LINKED_OFFSET_EPOCH,
   )
 })
 
-test('the format of a mended offset of feature level 27 is unchanged, and keeps its expiry time', () => {
-  const entry = mendedEntry({ ...COMMITTED, expireTimestampMs: 8 }, LOG_ERAS, AT_LEVEL_27)
+test('a mended offset keeps its expiry time, and its format without an ancestry is unchanged', () => {
+  const { ancestry: _, ...entry } = mendedEntry({ ...COMMITTED, expireTimestampMs: 8 }, LOG_ERAS, MEND)
   const record = { type: 'offset', group: 'g', topic: 't', partition: 1, entry } as const
   const encoded = encodeGroupRecord(record)
   assert.equal(
@@ -59,7 +59,7 @@ test('the format of a mended offset of feature level 27 is unchanged, and keeps 
 })
 
 test('the format of a mended offset of feature level 31 is unchanged', () => {
-  const entry = mendedEntry({ ...COMMITTED, leaderEpoch: 3 }, LOG_ERAS, { ...AT_LEVEL_27, storesAncestries: true })
+  const entry = mendedEntry({ ...COMMITTED, leaderEpoch: 3 }, LOG_ERAS, MEND)
   assert.deepEqual([entry.droppedEpoch, entry.ancestry?.map(({ startOffset }) => startOffset)], [3, [0, 20, 50, 70]])
   const record = { type: 'offset', group: 'g', topic: 't', partition: 1, entry } as const
   const encoded = encodeGroupRecord(record)

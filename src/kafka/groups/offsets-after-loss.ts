@@ -84,7 +84,6 @@ export const LOG_END_OFFSET = -1
 export interface MendOptions {
   readonly nowMs: number
   readonly hasMembers: boolean
-  readonly storesAncestries: boolean
 }
 
 export function mendedEntry(entry: OffsetEntry, logEras: LogEras, options: MendOptions): OffsetEntry {
@@ -93,12 +92,13 @@ export function mendedEntry(entry: OffsetEntry, logEras: LogEras, options: MendO
   const isAfterLoss = isUncheckedAfterLoss(entry, eraStarts)
   const isAtLogEnd = options.hasMembers && entry.offset === LOG_END_OFFSET && isAfterLoss
   const offset = offsetAfterLosses(isAtLogEnd ? { ...entry, offset: logEras.logEnd } : entry, logEras)
-  const mended = { ...withoutEarlierEpoch(entry, era), offset }
-  if (!era.isTracked && !options.storesAncestries) return mended
   const isAffected = isAfterLoss || offset !== entry.offset
-  const checked = { ...mended, checkedEra: era.era, ...(isAffected && { mendedAtMs: Math.floor(options.nowMs) }) }
-  if (!options.storesAncestries) return checked
-  const isEpochDropped = isAffected && hasEarlierEpoch(entry, era)
-  const ancestry = ancestryIn(eraStarts, entry.ancestry)
-  return { ...checked, ancestry, ...(isEpochDropped && { droppedEpoch: entry.leaderEpoch }) }
+  return {
+    ...withoutEarlierEpoch(entry, era),
+    offset,
+    checkedEra: era.era,
+    ancestry: ancestryIn(eraStarts, entry.ancestry),
+    ...(isAffected && { mendedAtMs: Math.floor(options.nowMs) }),
+    ...(isAffected && hasEarlierEpoch(entry, era) && { droppedEpoch: entry.leaderEpoch }),
+  }
 }

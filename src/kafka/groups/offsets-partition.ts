@@ -77,7 +77,7 @@ export class OffsetsPartition {
   constructor(options: OffsetsPartitionOptions) {
     const { env, log } = options
     this.#stored.memory.setParent(options.limits.members)
-    const progress = new SavedProgress({ partition: () => this.#partition, level: () => options.metadata.level() })
+    const progress = new SavedProgress(() => this.#partition)
     this.#partition = new CoordinatorPartition<OffsetsTopicRecord>({
       env,
       log,

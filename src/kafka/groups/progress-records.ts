@@ -2,7 +2,6 @@
 // The key is the record type and the group id, and the value is a version and the monitor's bytes. Kafka's readers and
 // older versions of Chronik skip the type. Every replica keeps the last record of each group.
 
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import type { CoordinatorPartition } from '#log/replicated-log/coordinator-partition.ts'
 import type { KeyValue } from './group-records.ts'
@@ -36,17 +35,14 @@ export function decodeProgressRecord(key: Uint8Array, value: Uint8Array | null):
   return { type: 'progress', group: Buffer.from(key.subarray(4)).toString(), saved }
 }
 
-export interface SavedProgressOptions {
-  readonly partition: () => Pick<CoordinatorPartition<ProgressRecord>, 'appendSplitting' | 'unavailable'>
-  readonly level: () => number
-}
+export type ProgressPartition = Pick<CoordinatorPartition<ProgressRecord>, 'appendSplitting' | 'unavailable'>
 
 export class SavedProgress {
-  readonly #options: SavedProgressOptions
+  readonly #partition: () => ProgressPartition
   readonly #groups = new Map<string, Uint8Array>()
 
-  constructor(options: SavedProgressOptions) {
-    this.#options = options
+  constructor(partition: () => ProgressPartition) {
+    this.#partition = partition
   }
 
   apply({ group, saved }: ProgressRecord): void {
@@ -68,9 +64,8 @@ export class SavedProgress {
 
   /** Resolves when the write has ended. Undefined if nothing can be written now. */
   save(group: string, encode: () => Uint8Array): Promise<unknown> | undefined {
-    const partition = this.#options.partition()
-    if (this.#options.level() < FeatureLevel.SAVED_PROGRESS || partition.unavailable !== ErrorCode.NONE)
-      return undefined
+    const partition = this.#partition()
+    if (partition.unavailable !== ErrorCode.NONE) return undefined
     const { accepted, settled } = partition.appendSplitting([{ type: 'progress', group, saved: encode() }])
     return accepted ? settled : undefined
   }

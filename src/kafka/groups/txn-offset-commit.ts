@@ -2,14 +2,12 @@
 // offsets are appended as a transactional batch. The member is validated only at the append, because a rebalance may
 // happen while the partition is added.
 
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import type { RequestOf } from '#foundation/protocol/message.ts'
 import type { txnOffsetCommit } from '#foundation/protocol/messages/txn-offset-commit.ts'
 import type { ReplicatedLog } from '#log/replicated-log/replicated-log.ts'
 import type { AddPartitionToTxn, AddPartitionToTxnResult } from '#log/replicated-log/transaction-ports.ts'
 import type { TransactionalAppender, TxnVerification } from '#log/replicated-log/transactional-appends.ts'
-import { checkGroupFeatureLevel } from './feature-level.ts'
 import type { GroupMetadataPort, GroupRequestContext, OffsetCommitResponse } from './group-api.ts'
 import { offsetsPartitionForGroup } from './group-partition.ts'
 import type { OffsetsPartition, OffsetCommit } from './offsets-partition.ts'
@@ -49,8 +47,6 @@ export async function commitTransactionalOffsets(
   const { apiVersion } = context
   const refuse = (errorCode: ErrorCode): OffsetCommitResponse => offsetCommitErrorResponse(request, errorCode)
   if (producerId < 0 || producerEpoch < 0) return refuse(ErrorCode.INVALID_PRODUCER_ID_MAPPING)
-  const unsupported = await checkGroupFeatureLevel(metadata, FeatureLevel.TRANSACTIONS, 'A transaction')
-  if (unsupported !== undefined) return refuse(unsupported.errorCode)
   const byId = apiVersion >= TXN_OFFSET_TOPIC_IDS_SINCE
   if (needsMetadataCatchUp(request, byId, metadata) && !(await refreshMetadataForCommit(metadata))) {
     return refuse(ErrorCode.COORDINATOR_NOT_AVAILABLE)

@@ -5,7 +5,6 @@
 // only markers and the records of aborted or open transactions.
 
 import { asOffset } from '#foundation/base/brand.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import type { Env } from '#foundation/env/env.ts'
 import { nextTurn } from '#foundation/env/turns.ts'
 import { ObjectStoreError } from '#foundation/objects/object-store.ts'
@@ -31,15 +30,8 @@ export class BacklogReader {
   readonly #partitions: LocalPartitions
   readonly #activity: PartitionActivity
   readonly #forecast: RetentionForecast
-  readonly #level: () => number
 
-  constructor(
-    env: Pick<Env, 'clock' | 'timers' | 'log'>,
-    partitions: LocalPartitions,
-    activity: PartitionActivity,
-    level: () => number,
-  ) {
-    this.#level = level
+  constructor(env: Pick<Env, 'clock' | 'timers' | 'log'>, partitions: LocalPartitions, activity: PartitionActivity) {
     this.#env = env
     this.#partitions = partitions
     this.#activity = activity
@@ -86,7 +78,6 @@ export class BacklogReader {
     const waitMs = wait?.waitMs ?? 0
     const mayHaveSkipped = previous !== undefined && deletedFrom(partition, previous) > 0
     const skips = mayHaveSkipped ? activity.skipsOf(partition) : undefined
-    const isDetailed = this.#level() >= FeatureLevel.SAVED_PROGRESS
     const hasGaps = partition.isCompacted || !partition.producers.state.transactionIndex.isUnused
     this.#forecast.observe(partition)
     // Fields are undefined in the usual case, which keeps them out of the JSON.
@@ -101,10 +92,10 @@ export class BacklogReader {
       skipped: mayHaveSkipped ? (skips?.skippedBetween(previous, offset) ?? 0) : undefined,
       hasDroppedSkips: (mayHaveSkipped && skips?.hasDroppedSkips(previous)) || undefined,
       readers: wantsReaders && end > start ? activity.readersFromStart(partition) : undefined,
-      lowestFetched: isDetailed && wantsReaders ? activity.lowestFetchedOf(partition) : undefined,
-      firstFetches: isDetailed && wantsFirstFetches ? activity.firstFetchesOf(partition) : undefined,
-      resumes: isDetailed && mayHaveSkipped ? skips?.resumesBetween(previous, offset) : undefined,
-      hasGaps: (isDetailed && hasGaps) || undefined,
+      lowestFetched: wantsReaders ? activity.lowestFetchedOf(partition) : undefined,
+      firstFetches: wantsFirstFetches ? activity.firstFetchesOf(partition) : undefined,
+      resumes: mayHaveSkipped ? skips?.resumesBetween(previous, offset) : undefined,
+      hasGaps: hasGaps || undefined,
       isHeld: (next < end && next === partition.lastStableOffset) || undefined,
       retention: wait && this.#forecast.of(partition, { offset: next, waitMs }),
     }

@@ -9,10 +9,6 @@ import type { ThrottledReader } from './probe-rpc.ts'
 
 export const CAUSES = {
   offline: { kind: 'offline', message: 'the partition is offline: it has no leader' },
-  'older-node': {
-    kind: 'older-node',
-    message: "the partition's leader runs a version that does not measure lag in time",
-  },
   'no-response': { kind: 'no-response', message: "the partition's leader or share coordinator did not respond" },
   failover: { kind: 'failover', message: 'the coordinator has changed, and has not watched the group for long enough' },
   noCommit: { kind: 'no-commit', message: 'the group has no offset in this partition' },

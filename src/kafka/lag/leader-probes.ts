@@ -3,7 +3,7 @@
 import type { NodeId } from '#foundation/base/brand.ts'
 import { logIdOf, type TopicImage } from '#kafka/controller/metadata/metadata-image.ts'
 import type { MetadataView } from '#kafka/controller/metadata/metadata-view.ts'
-import type { PeerBuild, RpcResponseOf } from '#log/peers/define-rpc.ts'
+import type { RpcResponseOf } from '#log/peers/define-rpc.ts'
 import type { RpcTransport } from '#log/peers/rpc.ts'
 import type { ReplicatedLogHost } from '#log/replicated-log/replicated-log.ts'
 import type { BacklogReader } from './backlog-reader.ts'
@@ -13,7 +13,7 @@ import { type ProbedBacklog, LAG_PROBE_RPC, type Probe, type ThrottledReader } f
 const RESPONSE_MS_MAX = 800
 const PROBES_PER_CALL = 1_000
 
-export type ProbeFailure = 'offline' | 'older-node' | 'no-response'
+export type ProbeFailure = 'offline' | 'no-response'
 
 export interface PendingProbe {
   readonly topic: TopicImage
@@ -28,7 +28,6 @@ export interface LeaderProbesOptions {
   readonly host: Pick<ReplicatedLogHost, 'nodeId' | 'isUp' | 'leaderOf'>
   readonly controller: Pick<MetadataView, 'image'>
   readonly calls?: RpcTransport | undefined
-  readonly buildOf?: ((node: NodeId) => PeerBuild | undefined) | undefined
   readonly reader: BacklogReader
   readonly activity: PartitionActivity
   readonly throttledClients: () => readonly ThrottledReader[]
@@ -105,11 +104,9 @@ export class LeaderProbes {
   }
 
   async #ask(node: NodeId, probes: readonly Probe[]): Promise<Response | ProbeFailure> {
-    const { host, calls, buildOf } = this.#options
+    const { host, calls } = this.#options
     if (node === host.nodeId) return this.#respond(probes)
-    const build = buildOf?.(node)
-    if (calls === undefined || build === undefined) return 'no-response'
-    if (!LAG_PROBE_RPC.isSupportedBy(build)) return 'older-node'
+    if (calls === undefined) return 'no-response'
     return (await LAG_PROBE_RPC.tryCall(calls, node, probes, RESPONSE_MS_MAX)) ?? 'no-response'
   }
 

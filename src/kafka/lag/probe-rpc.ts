@@ -37,7 +37,7 @@ const backlog = json.object({
   hasDroppedSkips: json.optional(json.boolean),
   /** The last client ids that have fetched the partition's first record, each with the milliseconds since. */
   readers: json.optional(json.array(json.tuple(json.string, json.number))),
-  /** From feature level SAVED_PROGRESS on, as are the next three: the lowest offset that this leader was asked for. */
+  /** The lowest offset that this leader was asked for. */
   lowestFetched: json.optional(json.number),
   /** The same for each connection. Absent unless the leader remembers all of them. */
   firstFetches: json.optional(
@@ -73,7 +73,6 @@ export type ThrottledReader = json.Infer<typeof throttledConsumer>
 export type Probe = json.Infer<typeof probe>
 export type ProbedBacklog = json.Infer<typeof backlog>
 
-/** Only builds that support the feature level in `since` serve this RPC. */
 export const LAG_PROBE_RPC = defineRpc({
   name: 'LAG_PROBE',
   since: FeatureLevel.GROUP_PROGRESS,

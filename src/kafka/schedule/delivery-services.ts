@@ -34,7 +34,7 @@ export interface DeliveryOptions extends AppenderOptions {
 export interface RoundTarget {
   readonly name: string
   readonly target: TargetTopic
-  readonly searchOf: ReturnType<SearchBounds['forRound']> | undefined
+  readonly searchOf: ReturnType<SearchBounds['forRound']>
 }
 
 export interface CopyDestination {

@@ -4,10 +4,6 @@
 //
 // A deduplication window is first stored in the headers of the schedule that opened it, and needs a record of its own
 // before compaction removes that schedule.
-//
-// The feature level `JOB_RULES` adds the record of a repeating schedule's last copy, and the header by which a schedule
-// names its window's record. `UNIQUE_JOBS` adds the record of an open-ended window, which names the share group and the
-// copy.
 
 import {
   DEDUPLICATION_ID_HEADER,
@@ -17,7 +13,6 @@ import {
   SENT_DIGEST_HEADER,
 } from '#foundation/base/features/schedule-terms.ts'
 import { UNIQUE_GROUP_HEADER } from '#foundation/base/features/unique-job-terms.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { BATCH_HEADER_BYTES } from '#foundation/records/batch-header.ts'
 import type { RecordToAppend } from '#foundation/records/build.ts'
 import { type DeliveryReceipt, receiptHeader } from '#foundation/records/delivery-receipt.ts'
@@ -67,11 +62,6 @@ export interface ConditionalRecord {
   readonly bytes: number
 }
 
-interface LeaderMoment {
-  readonly nowMs: number
-  readonly featureLevel: number
-}
-
 type CopyInTopic = LastCopy & Pick<DeliveryReceipt, 'topicId'>
 
 export function conditionalRecord(
@@ -113,12 +103,10 @@ export function successorsOf(
   schedule: DueSchedule,
   receipt: DeliveryReceipt,
   cron: CronTimes,
-  { copiedMs, featureLevel }: { readonly copiedMs: number; readonly featureLevel: number },
+  copiedMs: number,
 ): ScheduleRecord[] {
   const next = schedule.occurrence && nextOccurrence(cron, schedule.occurrence, copiedMs)
-  const records = recordsUpTo(schedule, next, { ...receipt, dueMs: schedule.ref.dueMs })
-  // Older nodes don't know the record with the last copy's position, but a cluster link can bring them such a schedule.
-  return featureLevel >= FeatureLevel.JOB_RULES ? records : records.slice(-1)
+  return recordsUpTo(schedule, next, { ...receipt, dueMs: schedule.ref.dueMs })
 }
 
 /**
@@ -152,12 +140,12 @@ function recordsUpTo(
 function keptWindowOf(
   { ref, window, unique, record }: DueSchedule,
   windows: ScheduleIndex,
-  { nowMs, featureLevel }: LeaderMoment,
+  nowMs: number,
 ): ConditionalRecord | undefined {
   if (window === undefined) return undefined
   const { key, untilMs } = window
   const kept =
-    unique !== undefined && isOpenEnded(untilMs) && featureLevel >= FeatureLevel.UNIQUE_JOBS
+    unique !== undefined && isOpenEnded(untilMs)
       ? openWindowRecordOf(window, { key: record.key!, groupId: unique.groupId, copy: undefined })
       : deduplicationRecordOf(key, untilMs)
   return conditionalRecord(windows, { ...ref, digest: digestOfId(key) }, kept, nowMs)
@@ -171,19 +159,17 @@ export function deduplicationsAfterCopy(
   schedule: DueSchedule,
   { partition, offset }: Pick<LastCopy, 'partition' | 'offset'>,
   windows: ScheduleIndex,
-  moment: LeaderMoment,
+  nowMs: number,
 ): ConditionalRecord[] {
   const { ref, window, unique, record } = schedule
-  const records = window === undefined || isOpenEnded(window.untilMs) ? [] : [keptWindowOf(schedule, windows, moment)!]
-  if (unique === undefined || moment.featureLevel < FeatureLevel.UNIQUE_JOBS) return records
+  const records = window === undefined || isOpenEnded(window.untilMs) ? [] : [keptWindowOf(schedule, windows, nowMs)!]
+  if (unique === undefined) return records
   const owner = { key: record.key!, groupId: unique.groupId, copy: { partition, offset, dueMs: ref.dueMs } }
   for (const open of unique.windows) {
     const digest = digestOfId(open.key)
     const newest = windows.newestOf(digest)
     if (newest?.dueMs !== open.untilMs) continue
-    records.push(
-      conditionalRecord(windows, { ...ref, ...newest, digest }, openWindowRecordOf(open, owner), moment.nowMs),
-    )
+    records.push(conditionalRecord(windows, { ...ref, ...newest, digest }, openWindowRecordOf(open, owner), nowMs))
   }
   return records
 }
@@ -196,16 +182,15 @@ export function deduplicationsAfterCopy(
 export function separationOf(
   schedule: DueSchedule,
   partition: { readonly replica: ScheduleReplica; readonly index: ScheduleIndex; readonly windows: ScheduleIndex },
-  { nowMs, featureLevel }: LeaderMoment,
+  nowMs: number,
 ): ConditionalRecord[] {
-  const window = keptWindowOf(schedule, partition.windows, { nowMs, featureLevel })
+  const window = keptWindowOf(schedule, partition.windows, nowMs)
   if (window === undefined) return []
   const headers = new ScheduleHeaders(schedule.record.headers).with({
     [DEDUPLICATION_ID_HEADER]: undefined,
     [DEDUPLICATION_TTL_HEADER]: undefined,
     [SENT_DIGEST_HEADER]: undefined,
-    [DEDUPLICATION_WINDOW_HEADER]:
-      featureLevel >= FeatureLevel.JOB_RULES ? Buffer.from(schedule.window!.key).toString('hex') : undefined,
+    [DEDUPLICATION_WINDOW_HEADER]: Buffer.from(schedule.window!.key).toString('hex'),
   })
   const alone = conditionalRecord(partition.index, schedule.ref, { ...schedule.record, headers }, nowMs)
   const fits = BATCH_HEADER_BYTES + alone.bytes <= batchBytesMaxOf(partition.replica.config)

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { FakeClock } from '#foundation/env/testing/fake-clock.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { buildBatch } from '#foundation/records/build.ts'
@@ -27,7 +26,7 @@ async function progressWith(cluster: object, further: Readonly<Record<string, st
   windows.apply(WINDOW, 0, untilMs)
   const holders = new IdHolders({
     env: { clock: { nowMs: () => NOW_MS }, timers: new FakeClock() },
-    cluster: { featureLevel: () => FeatureLevel.UNIQUE_JOBS, target: () => TARGET, ...cluster },
+    cluster: { target: () => TARGET, ...cluster },
     sender: { batchesOf: (items: unknown) => [{ partition: 0, items }], find: () => ({ errorCode: ErrorCode.NONE }) },
     replica: { topic: 's', index: 0, config: {}, log: { highWatermark: 1, read: () => ({ chunks, bytes: 0 }) } },
     index,

@@ -7,7 +7,6 @@
 
 import { DELIVER_AT_HEADER, SCHEDULE_TARGET_CONFIG } from '#foundation/base/features/schedule-terms.ts'
 import { type IdHolder, type JobProgress, UNIQUE_GROUP_HEADER } from '#foundation/base/features/unique-job-terms.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import type { Env } from '#foundation/env/env.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { buildBatch } from '#foundation/records/build.ts'
@@ -26,7 +25,7 @@ import { digestOfId } from './schedule-ref.ts'
 
 export interface IdHolderSources {
   readonly env: Pick<Env, 'clock' | 'timers'>
-  readonly cluster: Pick<ScheduleCluster, 'featureLevel' | 'target' | 'catchUp' | 'progressOf'>
+  readonly cluster: Pick<ScheduleCluster, 'target' | 'catchUp' | 'progressOf'>
   readonly sender: Pick<CopySender, 'batchesOf' | 'find'>
   readonly replica: ScheduleReplica
   readonly index: ScheduleIndex
@@ -91,15 +90,12 @@ export class IdHolders {
    * which the indexes store it. Each progress is one that its job had during the call.
    */
   async find(digests: readonly Int32Array[], query: HolderQuery = {}): Promise<Map<string, IdHolder>> {
-    const { cluster, windows, leaderEpoch } = this.#sources
+    const { windows, leaderEpoch } = this.#sources
     const epoch = leaderEpoch()
     const lookups = digests.flatMap((digest): Lookup[] => {
       const newest = windows.newestOf(digest)
       return newest === undefined ? [] : [{ digest, untilMs: newest.dueMs, name: `${digest.join()} ${newest.dueMs}` }]
     })
-    // Below the feature level `UNIQUE_JOBS`, ids are not held until their jobs finish, and the cluster can't follow the
-    // jobs. A restore or a cluster link can still bring such deduplication windows into it.
-    if (cluster.featureLevel() < FeatureLevel.UNIQUE_JOBS) for (const lookup of lookups) lookup.progress = 'gone'
     const isCurrent = (): boolean => epoch !== undefined && leaderEpoch() === epoch
     for (let reads = 0; reads < READS_MAX && isCurrent() && lookups.some(isUnresolved); reads++)
       await this.#locate(lookups.filter(isUnresolved), isCurrent)

@@ -72,16 +72,15 @@ test('a skipped occurrence keeps its count, and names the waiting copy as its ow
   )
 })
 
-test('a delivery notes its copy, also the last one, but only for a rule that skips, and from level 24 on', () => {
+test('a delivery notes its copy, also the last one, but only for a rule that skips', () => {
   const receipt = { scheduleOffset: 1, topicId: 'id', partition: 0, offset: 9 }
-  const now = { copiedMs: DUE_MS, featureLevel: 24 }
   for (const one of [occurrence(), occurrence({ 'repeat-limit': 2 })])
-    assert.deepEqual(lastCopyIn(successorsOf(one, receipt, cron, now)[0]!), { partition: 0, offset: 9, dueMs: DUE_MS })
-  assert.equal(successorsOf(occurrence({ 'repeat-skip-if-waiting': 'false' }), receipt, cron, now).length, 1)
-  assert.deepEqual(
-    successorsOf(occurrence(), receipt, cron, { ...now, featureLevel: 23 }).map(({ key }) => key),
-    [ID],
-  )
+    assert.deepEqual(lastCopyIn(successorsOf(one, receipt, cron, DUE_MS)[0]!), {
+      partition: 0,
+      offset: 9,
+      dueMs: DUE_MS,
+    })
+  assert.equal(successorsOf(occurrence({ 'repeat-skip-if-waiting': 'false' }), receipt, cron, DUE_MS).length, 1)
 })
 
 test('the stored form of feature level 24 stays readable', () => {

@@ -6,7 +6,6 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { test } from 'node:test'
 import type { TopicConfigs } from '#foundation/base/config/topic/topic-configs.ts'
 import type { IdHolder, JobProgress } from '#foundation/base/features/unique-job-terms.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { CronTimes } from './cron-times.ts'
 import { DROPPED_DUPLICATE, deduplicationKeyOf } from './deduplication.ts'
 import { dueScheduleOf, separationOf, deduplicationsAfterCopy } from './due-schedule.ts'
@@ -38,7 +37,7 @@ const BOTH = { ...UNIQUE, 'deduplication-job-id': 'j', 'unique-group': 'workers'
 const CANCEL = {}
 const END = { ...UNIQUE }
 
-function partition(featureLevel: number = FeatureLevel.UNIQUE_JOBS, isTransactional = false) {
+function partition({ isTransactional = false } = {}) {
   const node = { rows: 0 }
   const [index, windows] = [new ScheduleIndex(1, node), new ScheduleIndex(1, node, deduplicationWakeMsOf)]
   const config = {
@@ -51,7 +50,6 @@ function partition(featureLevel: number = FeatureLevel.UNIQUE_JOBS, isTransactio
     replica,
     index,
     windows,
-    featureLevel,
     nowMs: NOW_MS,
     partitionCount: 1,
     cron: new CronTimes(),
@@ -115,7 +113,7 @@ test("a window's end differs from that of one which was ended in the same millis
   assert.equal(batch([UNIQUE]).windows[0]!.untilMs, UNTIL_MS, 'the clock was set back')
 })
 
-test('a schedule that is appended again takes the ids that no later job has, and is accepted at any level', () => {
+test('a schedule that is appended again takes the ids that no later job has', () => {
   const stored = { 'deliver-at': NOW_MS, 'deduplication-until': UNTIL_MS, ...UNIQUE, redelivery: '' }
   const again = { ...stored, 'unique-windows': `${Buffer.from(JOB_WINDOW).toString('hex')}:${UNTIL_MS}` }
   const { windows, batch } = partition()
@@ -123,14 +121,12 @@ test('a schedule that is appended again takes the ids that no later job has, and
   assert.equal(batch([again]).windows.length, 2)
   windows.apply(digestOfId(JOB_WINDOW), 1, UNTIL_MS + 5)
   assert.deepEqual(batch([again]).windows, [{ key: WINDOW, untilMs: UNTIL_MS + 1 }])
-  assert.deepEqual(partition(FeatureLevel.JOB_RULES).batch([again]).windows, [])
 })
 
 test("bad ids are refused, and a producer can't set the leader's header", () => {
   const jobId = (id: string) => [{ 'deduplication-job-id': id }]
   for (const headers of [[UNIQUE], jobId('j')]) {
-    assert.throws(() => partition(FeatureLevel.JOB_RULES).batch(headers), /needs chronik.version 25/)
-    assert.throws(() => partition(undefined, true).batch(headers), /a transaction/)
+    assert.throws(() => partition({ isTransactional: true }).batch(headers), /a transaction/)
   }
   const { batch } = partition()
   for (const id of ['', 'j'.repeat(1025)]) assert.throws(() => batch(jobId(id)), /1 to 1024 bytes/)

@@ -101,7 +101,6 @@ export interface ScheduleCluster {
   readonly dataCalls: RpcTransport | undefined
   /** The most schedules that this node's replicas may hold together. */
   readonly nodePendingMax: number
-  featureLevel(): number
   /** Undefined if there is no such topic. */
   target(name: string): TargetTopic | undefined
   partitionCountOf(topic: string): number

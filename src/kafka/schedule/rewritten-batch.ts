@@ -4,8 +4,8 @@
 // It replaces a duplicate with a tombstone. It also changes the headers of a redelivery, which is a record that a
 // restore or a failover writes again.
 //
-// A rewritten record has a digest of what was sent, which settles the question (`sent-digest.ts`). A record from before
-// that feature level has none. It matches if a leader could have derived it from the sent record at the stored time.
+// A rewritten record has a digest of what was sent, which settles the question (`sent-digest.ts`). A record stored below
+// feature level 27 has none. It matches if a leader could have derived it from the sent record at the stored time.
 
 import {
   BATCH_PATTERNS_MAX,

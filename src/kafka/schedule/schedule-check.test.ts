@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { TopicConfigs } from '#foundation/base/config/topic/topic-configs.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { BATCH_PATTERNS_MAX } from '#foundation/base/features/schedule-terms.ts'
 import { baseSequenceAt, codecIdAt, producerIdAt } from '#foundation/records/batch-header.ts'
 import { type BatchOptions, buildBatch } from '#foundation/records/build.ts'
@@ -21,7 +20,6 @@ const config = {
 const RULES: ScheduleRules = {
   replica: { topic: 'jobs-scheduled', index: 0, config },
   partitionCount: 1,
-  featureLevel: FeatureLevel.REPEATING_JOBS,
   nowMs: 1_800_000_000_000,
   cron: new CronTimes(),
   index: EMPTY,
@@ -63,13 +61,9 @@ test('a malformed rule, or an option past its limit, is refused', () => {
     [{ ...UNIQUE, 'repeat-every': 100 }, /can't be deduplicated/],
     [{ ...UNIQUE, 'deduplication-ttl': 1_000_001 }, /from 1 to 1000000/],
     [{ ...UNIQUE, 'deduplication-id': 'x'.repeat(513) }, /1 to 512 bytes/],
-    [{ 'deduplication-id': 'a' }, /without chronik-deduplication-ttl, .* needs chronik.version 25/],
     [{ 'deduplication-until': RULES.nowMs }, /needs the header chronik-deliver-at/],
   ]
   for (const [headers, message] of refused) assert.match(refusalOf(check([headers])), message)
-  for (const headers of [UNIQUE, { 'repeat-every': 100 }]) {
-    assert.match(refusalOf(check([headers], { featureLevel: FeatureLevel.SCHEDULES })), /chronik cluster upgrade/)
-  }
   assert.match(refusalOf(check([UNIQUE], { partitionCount: 2 })), /with one partition/)
   const producer = { producerId: 1, producerEpoch: 0, baseSequence: 0 }
   assert.match(refusalOf(check([UNIQUE], {}, { producer, transactional: true })), /a transaction can't/)
@@ -106,7 +100,7 @@ test('a refusal for a pending schedule does not hold while the index is loaded',
   const index = { ...EMPTY, newestOf: () => ({ offset: 0, dueMs: RULES.nowMs + 1 }) }
   const verdicts = [{ 'deduplication-job-id': 'j' }, { redelivery: '' }, { 'deduplication-job-id': '' }].map(
     (headers) => {
-      const checked = check([headers], { index, featureLevel: FeatureLevel.UNIQUE_JOBS })
+      const checked = check([headers], { index })
       return 'error' in checked ? restsOnIndex(checked) : 'accepted'
     },
   )

@@ -16,7 +16,6 @@ import {
   TARGET_KEY_HEADER,
 } from '#foundation/base/features/schedule-terms.ts'
 import { UNIQUE_JOB_ID_HEADER } from '#foundation/base/features/unique-job-terms.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { partitionOfKey } from '#foundation/records/partitioner.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import {
@@ -105,9 +104,6 @@ const invalid = (message: string): RecordProblem => ({ error: ErrorCode.INVALID_
 export function checkSchedules(batch: Uint8Array, rules: ScheduleRules): CheckedSchedules | ScheduleRefusal {
   const resolver = new ScheduleResolver(rules, isTransactionalAt(batch, 0))
   const resolved = new Map<number, ScheduleRecord>()
-  // A resolved record keeps a hash of what was sent, by which any leader recognizes the producer's retry. It does so
-  // once the cluster's feature level allows that.
-  const storesDigests = rules.featureLevel >= FeatureLevel.SENT_DIGESTS
   const recordErrors: RecordError[] = []
   let first: RecordProblem | undefined
   let [index, schedules] = [0, 0]
@@ -120,7 +116,8 @@ export function checkSchedules(batch: Uint8Array, rules: ScheduleRules): Checked
         // A pattern that matches nothing takes the longest to evaluate.
         if (resolver.hasPatterns) break
       } else {
-        if (checked !== record) resolved.set(index, storesDigests ? withSentDigest(checked, record) : checked)
+        // A resolved record keeps a hash of what was sent, by which any leader recognizes the producer's retry.
+        if (checked !== record) resolved.set(index, withSentDigest(checked, record))
         if (checked.value !== null) schedules++
         resolver.onStored(checked)
       }

@@ -13,7 +13,6 @@ import { assert } from '#foundation/base/assert.ts'
 import type { LeaderEpoch } from '#foundation/base/brand.ts'
 import { isRestoring } from '#foundation/base/config/topic/topic-configs.ts'
 import { stackOfError } from '#foundation/base/error-text.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import {
   SCHEDULE_PAUSED_CONFIG,
   SCHEDULE_TARGET_CONFIG,
@@ -184,8 +183,7 @@ export class ScheduleDelivery {
     if (!isIndexComplete()) return PAUSE_MS
     const taken = this.#takeDue()
     if (taken.length === 0) return 0
-    // A restore or a cluster link can bring schedules that need a search into a cluster that can't search yet.
-    const searchOf = cluster.featureLevel() >= FeatureLevel.REPEATING_JOBS ? this.#bounds.forRound(target) : undefined
+    const searchOf = this.#bounds.forRound(target)
     // Reserve the round's memory while it reads, because many partitions may begin a round at once.
     this.#count(taken.length, BYTES_MAX.round)
     let due: DueSchedule[] = []
@@ -208,9 +206,7 @@ export class ScheduleDelivery {
     }
     void this.#saveWindows(due.filter(({ ref }) => ref.holdsWindow))
     const route = { name, target, searchOf }
-    // `skipIfWaiting` takes effect only once the cluster's format version (feature level) has reached `JOB_RULES`.
-    const knowsBacklog = cluster.featureLevel() >= FeatureLevel.JOB_RULES
-    const maySkip = ({ occurrence }: DueSchedule): boolean => knowsBacklog && occurrence?.rule.skipIfWaiting === true
+    const maySkip = ({ occurrence }: DueSchedule): boolean => occurrence?.rule.skipIfWaiting === true
     this.#send(
       due.filter((schedule) => !schedule.ref.holdsWindow && !maySkip(schedule)),
       route,
@@ -221,7 +217,7 @@ export class ScheduleDelivery {
 
   #send(due: readonly DueSchedule[], { name, target, searchOf }: RoundTarget): void {
     for (const { partition, items } of this.#services.sender.batchesOf(due, target, this.#options.turn)) {
-      const to = { topic: name, topicId: target.topicId, partition, search: searchOf?.(items, partition) }
+      const to = { topic: name, topicId: target.topicId, partition, search: searchOf(items, partition) }
       const sent = items.splice(0, this.#services.sender.allowance(to))
       const reason = `${name}-${partition}: earlier copies have not been committed in time`
       for (const { ref } of items) this.#retryLater(ref, ErrorCode.REQUEST_TIMED_OUT, reason)
@@ -304,8 +300,7 @@ export class ScheduleDelivery {
     if (items.length === 0) return
     const nowMs = this.#services.env.clock.nowMs()
     if (!this.#isStopped) for (const { ref } of items) this.#options.index.onWindowSaved(ref)
-    const featureLevel = this.#services.cluster.featureLevel()
-    const records = items.flatMap((entry) => separationOf(entry, this.#options, { nowMs, featureLevel }))
+    const records = items.flatMap((entry) => separationOf(entry, this.#options, nowMs))
     await this.#appender.append(records).catch((error: unknown) => this.#logBug(error))
     for (const schedule of items) this.#putBack(schedule)
     this.#settle(items)
@@ -416,8 +411,8 @@ export class ScheduleDelivery {
    */
   async #finish(items: readonly DueSchedule[], to: CopyDestination, copies: readonly FoundCopy[]): Promise<void> {
     const { index, windows, counts } = this.#options
-    const { env, cron, cluster } = this.#services
-    const [turns, nowMs, featureLevel] = [new Turns(env.timers), env.clock.nowMs(), cluster.featureLevel()]
+    const { env, cron } = this.#services
+    const [turns, nowMs] = [new Turns(env.timers), env.clock.nowMs()]
     const records: ConditionalRecord[] = []
     counts.delivered += copies.length
     for (const { index: i, offset, timestampMs } of copies) {
@@ -427,10 +422,9 @@ export class ScheduleDelivery {
       this.#reasons.delete(schedule.ref.offset)
       const receipt = { ...to, scheduleOffset: schedule.ref.offset, offset }
       const successors = this.#unlessInvalid(schedule.ref, () =>
-        successorsOf(schedule, receipt, cron, { copiedMs: Math.min(timestampMs, nowMs), featureLevel }),
+        successorsOf(schedule, receipt, cron, Math.min(timestampMs, nowMs)),
       )
-      if (schedule.route !== undefined)
-        records.push(...deduplicationsAfterCopy(schedule, receipt, windows, { nowMs, featureLevel }))
+      if (schedule.route !== undefined) records.push(...deduplicationsAfterCopy(schedule, receipt, windows, nowMs))
       for (const record of successors ?? []) records.push(conditionalRecord(index, schedule.ref, record, nowMs))
     }
     await this.#appender.append(records)

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { TopicConfigs } from '#foundation/base/config/topic/topic-configs.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { CronTimes } from './cron-times.ts'
 import { DROPPED_DUPLICATE, deduplicationKeyOf, deduplicationTombstoneOf } from './deduplication.ts'
 import { scheduleHeader, ScheduleHeaders } from './schedule-headers.ts'
@@ -19,7 +18,7 @@ const BY_KEY = { 'deliver-at': NOW_MS + 9000, 'deduplication-by-key': 'true' }
 const RELEASE = { 'deduplication-release': 'true' }
 const IN_WINDOW = { 'deliver-at': NOW_MS + 9000, 'deduplication-id': 'w', 'deduplication-ttl': 5000 }
 
-function partition(featureLevel: number = FeatureLevel.JOB_RULES, isTransactional = false) {
+function partition({ isTransactional = false } = {}) {
   const node = { rows: 0 }
   const [index, windows, owners] = [
     new ScheduleIndex(1, node),
@@ -30,7 +29,6 @@ function partition(featureLevel: number = FeatureLevel.JOB_RULES, isTransactiona
   const rules = {
     replica,
     partitionCount: 1,
-    featureLevel,
     nowMs: NOW_MS,
     cron: new CronTimes(),
     index,
@@ -99,11 +97,9 @@ test("a release ends only the window that its key's waiting schedule has opened"
   assert.equal(node.rows, 2)
 })
 
-test('the headers are refused below their feature level, in a transaction, and on the wrong kind of record', () => {
-  for (const headers of [BY_KEY, RELEASE, { 'repeat-every': 100, 'repeat-skip-if-waiting': 'true' }])
-    assert.throws(() => partition(FeatureLevel.ROLLBACKS).batch(headers), /needs chronik.version 24/)
+test('the headers are refused in a transaction, and on the wrong kind of record', () => {
   for (const headers of [BY_KEY, RELEASE])
-    assert.throws(() => partition(undefined, true).batch(headers), /a transaction/)
+    assert.throws(() => partition({ isTransactional: true }).batch(headers), /a transaction/)
   const { batch } = partition()
   assert.throws(() => batch({ 'deduplication-by-key': 'true' }), /a null value cancels/)
   assert.throws(() => batch({ ...RELEASE, 'deliver-at': NOW_MS }), /needs a null value/)

@@ -5,11 +5,7 @@
 // For a repeating schedule, the resolver computes the first occurrence. A schedule with a deduplication id opens a
 // deduplication window, or is replaced by a placeholder if one is open. An open end is stored as a time in the far
 // future that is unique for the id.
-//
-// Each header needs the feature level that introduced it. `REPEATING_JOBS` adds rules and windows with a TTL.
-// `JOB_RULES` adds `skipIfWaiting`, deduplication by key, and the release of a window. `UNIQUE_JOBS` adds open ends.
 
-import { CHRONIK_FEATURE_NAME, FeatureLevel } from '#foundation/base/format-level.ts'
 import {
   BATCH_PATTERNS_MAX,
   DEDUPLICATION_BY_KEY_HEADER,
@@ -49,7 +45,6 @@ import { digestOfId } from './schedule-ref.ts'
 export interface ResolverRules {
   readonly replica: Pick<ScheduleReplica, 'topic' | 'index' | 'config'>
   readonly partitionCount: number
-  readonly featureLevel: number
   readonly nowMs: number
   readonly cron: CronTimes
   readonly index: Pick<ScheduleIndex, 'get' | 'newestOf' | 'isTentative' | 'repeats'>
@@ -86,11 +81,6 @@ export const DEDUPLICATION_HEADERS = [
   ...OF_UNIQUE_JOBS,
 ]
 const KNOWN: readonly string[] = [...Object.values(REPEAT_HEADERS), REPEAT_COUNT_HEADER, ...DEDUPLICATION_HEADERS]
-const OF_JOB_RULES: readonly string[] = [
-  REPEAT_HEADERS.skipIfWaiting,
-  DEDUPLICATION_BY_KEY_HEADER,
-  DEDUPLICATION_RELEASE_HEADER,
-]
 /** Three thousand years. The end of a longer deduplication window might not be a valid time. */
 const TTL_MS_MAX = 1e14
 /**
@@ -154,10 +144,8 @@ export class ScheduleResolver {
   /** Returns `record` itself if it is to be stored as it is. It must have a key. Throws InvalidScheduleError. */
   resolve(record: ProducedSchedule, headers: ScheduleHeaders): ScheduleRecord {
     if (!isRewritten(headers)) return record
-    const names = headers.names.filter(isRuleHeader)
-    const isRedelivery = headers.has(REDELIVERY_HEADER_NAME)
-    for (const name of names) if (!isRedelivery || !OF_UNIQUE_JOBS.includes(name)) this.#checkName(name)
-    if (isRedelivery) return this.#redelivered(record, headers)
+    for (const name of headers.names.filter(isRuleHeader)) this.#checkName(name)
+    if (headers.has(REDELIVERY_HEADER_NAME)) return this.#redelivered(record, headers)
     const rule = repeatRuleOf(headers, this.#rules.replica.config[SCHEDULE_DELAY_MAX_CONFIG])
     if (rule !== undefined) return this.#repeating(record, headers, rule)
     if (headers.flag(DEDUPLICATION_RELEASE_HEADER)) return this.#released(record)
@@ -172,13 +160,6 @@ export class ScheduleResolver {
       const known = KNOWN.filter((header) => !(header in WITHOUT_LEADER_HEADERS)).join(', ')
       throw new InvalidScheduleError(`header ${JSON.stringify(name.slice(0, 64))} is none of ${known}`)
     }
-    const needed = OF_JOB_RULES.includes(name) ? FeatureLevel.JOB_RULES : FeatureLevel.REPEATING_JOBS
-    this.#requireLevel(`header ${name}`, OF_UNIQUE_JOBS.includes(name) ? FeatureLevel.UNIQUE_JOBS : needed)
-  }
-
-  #requireLevel(what: string, needed: number): void {
-    if (this.#rules.featureLevel >= needed) return
-    throw new InvalidScheduleError(`${what} needs ${CHRONIK_FEATURE_NAME} ${needed}: run "chronik cluster upgrade"`)
   }
 
   /**
@@ -186,8 +167,7 @@ export class ScheduleResolver {
    * count, and is not dropped as a duplicate. It takes its unique ids again, unless a later job has them.
    */
   #redelivered(record: ScheduleRecord, headers: ScheduleHeaders): ScheduleRecord {
-    const { featureLevel, partitionCount } = this.#rules
-    const mayOpen = featureLevel >= FeatureLevel.UNIQUE_JOBS && partitionCount === 1 && !this.#isTransactional
+    const mayOpen = this.#rules.partitionCount === 1 && !this.#isTransactional
     const opened = (mayOpen && record.value !== null ? openWindowsOf(headers) : [])
       .filter(({ key, untilMs }) => [undefined, 0, untilMs].includes(this.#deduplicationEndOf(key)))
       .map(({ key }) => this.#open(key, undefined))
@@ -321,8 +301,6 @@ export class ScheduleResolver {
       if (ttlMs === undefined && jobId === undefined) return this.#endWindow(key!)
       throw new InvalidScheduleError('a null value ends a window, so it must not have a TTL or a job id')
     }
-    if (key !== undefined && ttlMs === undefined)
-      this.#requireLevel(`without ${DEDUPLICATION_TTL_HEADER}, a deduplication id`, FeatureLevel.UNIQUE_JOBS)
     const groupId = this.#groupOf(headers)
     const jobKey = jobId && jobIdKeyOf(jobId)
     if ((jobKey && this.#isTaken(jobKey)) || (key && this.#isTaken(key))) return this.#dropped()

@@ -165,7 +165,6 @@ export class ScheduledPartition {
       partitionCount: cluster.partitionCountOf(replica.topic),
       target: cluster.target(replica.config[SCHEDULE_TARGET_CONFIG]),
       nowMs: env.clock.nowMs(),
-      featureLevel: cluster.featureLevel(),
       cron,
       index,
       windows,

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { FakeClock } from '#foundation/env/testing/fake-clock.ts'
 import type { DueSchedule } from './due-schedule.ts'
 import type { ScheduleReplica, TargetTopic } from './ports.ts'
@@ -17,7 +16,7 @@ function open() {
   const sender = { committedEndOf: async () => (await env.settle(), state.steps.push('end'), 70) }
   const readBarrier = async () => (state.steps.push('barrier'), { kind: state.barrier })
   const log = { logEnd: { offset: 0 }, readBarrier } as unknown as ScheduleReplica['log']
-  const bounds = new SearchBounds({ env, sender, cluster: { featureLevel: () => FeatureLevel.UNIQUE_JOBS } }, log)
+  const bounds = new SearchBounds({ env, sender }, log)
   const startOf = (batch: DueSchedule[], partition = 0, target = TARGET) =>
     bounds.forRound(target)(batch, partition)!.fromOffset
   return { env, state, bounds, startOf }

@@ -7,13 +7,12 @@
 // needed after a failed attempt, and for a schedule that an earlier leader may have copied. One instance serves one
 // leader epoch.
 
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import type { Env } from '#foundation/env/env.ts'
 import { raceTimeout } from '#foundation/env/retry.ts'
 import type { CopySender } from './copy-sender.ts'
 import type { DueSchedule } from './due-schedule.ts'
 import { CLOCK_SKEW_MS_MAX } from './peer-status.ts'
-import type { CopySearchRange, ScheduleCluster, ScheduleReplica, TargetTopic } from './ports.ts'
+import type { CopySearchRange, ScheduleReplica, TargetTopic } from './ports.ts'
 
 /** How far two leaders' clocks can differ if each agrees with a majority, including the error of measurement. */
 export const LEADER_SKEW_MS_MAX = 2 * CLOCK_SKEW_MS_MAX + 1000
@@ -29,7 +28,6 @@ export const earliestCopyMsOf = ({ config }: TargetTopic, dueMs: number): number
 
 export interface BoundsSources {
   readonly env: Pick<Env, 'clock' | 'timers'>
-  readonly cluster: Pick<ScheduleCluster, 'featureLevel'>
   readonly sender: Pick<CopySender, 'committedEndOf'>
 }
 
@@ -119,9 +117,8 @@ export class SearchBounds {
    * the batch may be one that `needsHistory`. Returns `to` if either step fails.
    */
   async fromCurrentEnd<To extends SearchedPartition>(to: To): Promise<To> {
-    const { env, cluster, sender } = this.#sources
-    // The RPC that asks the target's leader for its committed end exists only from this feature level on.
-    if (to.search === undefined || cluster.featureLevel() < FeatureLevel.UNIQUE_JOBS) return to
+    const { env, sender } = this.#sources
+    if (to.search === undefined) return to
     const end = await raceTimeout(env.timers, sender.committedEndOf(to), END_TIMEOUT_MS)
     if (end === undefined || (await this.#log.readBarrier()).kind !== 'committed') return to
     return { ...to, search: { ...to.search, fromOffset: end } }

@@ -18,7 +18,6 @@ export interface RegistryTopic {
 export interface RegistryNodeServices {
   readonly nodeId: NodeId
   clusterId(): string
-  level(): number
   /** The registry's topic, or undefined until the first write creates it. */
   topic(): RegistryTopic | undefined
   /** The schema context that a topic's config names, if it is set. */

@@ -27,7 +27,6 @@ import { storedAmong } from './waiting-copies.ts'
 
 export const JOB_PROGRESS_RPC = defineRpc({
   name: 'SHARE_JOB_PROGRESS',
-  // The feature level that introduced unique job ids. Nodes without it do not serve this RPC.
   since: FeatureLevel.UNIQUE_JOBS,
   request: structBody('JobProgressRequest', [
     field('topicId', uuid),

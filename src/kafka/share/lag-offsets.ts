@@ -17,7 +17,7 @@ const CONCURRENT_EXPORTS = 16
 
 /**
  * The leaders' statistics, in the order of `states`. `skipped` counts the offsets that are not lag, and may include
- * finished ones. Call it only from `FeatureLevel.QUEUES` on, because that feature level introduces the export.
+ * finished ones.
  */
 export async function describeWithFinished(
   sources: LagSources,

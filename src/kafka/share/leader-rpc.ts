@@ -62,7 +62,7 @@ const leaderCallResponse = structBody('SharePartitionResponse', [
         // The share partition's gate holds records back.
         field('isLimited', bool, { tag: 2 }),
         field('hasDueRetries', bool, { tag: 3 }),
-        // Only in a topic that is ordered by key, and so from `FeatureLevel.KEY_ORDER` on.
+        // Only in a topic that is ordered by key.
         field('orderBlock', nullable(orderBlockSchema), { tag: 4, default: null }),
       ]),
     ),
@@ -181,12 +181,10 @@ export class ShareLeaderRpc {
     const skipped =
       startOffset < 0 ? 0 : from - startOffset + (await source.countSkipped(from, isolation === 'read_committed'))
     const loaded = this.#partitions().get(id)
-    // Retries are reported only once all nodes support job queues, which added those fields.
-    const ofQueue = this.#cluster.hasQueueFormats() ? loaded : undefined
     return {
-      retrying: ofQueue?.retryingCount ?? -1,
-      isFullOfRetries: ofQueue?.isFullOfRetries === true,
-      hasDueRetries: ofQueue?.hasDueRetries === true,
+      retrying: loaded?.retryingCount ?? -1,
+      isFullOfRetries: loaded?.isFullOfRetries === true,
+      hasDueRetries: loaded?.hasDueRetries === true,
       isLimited: loaded?.gate?.isLimiting === true,
       orderBlock: loaded?.records?.findBlock() ?? null,
       skipped,

@@ -1,8 +1,5 @@
 // What share partitions need from the rest of the node: the partitions that they deliver from, the cluster's metadata,
 // and RPC.
-//
-// The feature level `QUEUES` adds waiting retries and record locks to the stored share state, `QUEUE_LIMITS` rate and
-// concurrency limits, and `FAILURE_HISTORY` the failure history.
 
 import type { BrokerConfigs } from '#foundation/base/config/broker/broker-configs.ts'
 import type { GroupConfigs } from '#foundation/base/config/group/group-configs.ts'
@@ -111,20 +108,11 @@ export interface ShareCluster {
   readonly losses?: LossView
   /** Undefined if the node has not reported its build. */
   buildOf(node: NodeId): PeerBuild | undefined
-  /**
-   * The other live nodes. Empty below `FeatureLevel.SHARE_PAUSES`, from which a node can make the others pause their
-   * deliveries to a member.
-   */
+  /** The other live nodes. */
   livePeers(): readonly NodeId[]
   brokerConfigs(): BrokerConfigs
   groupConfigs(groupId: string): GroupConfigs
   shareConfigs(id: Pick<SharePartitionId, 'groupId' | 'topicId'>): ShareConfigs
-  /** Whether `FeatureLevel.QUEUES` is active. */
-  hasQueueFormats(): boolean
-  /** Whether `FeatureLevel.QUEUE_LIMITS` is active. */
-  hasQueueLimits(): boolean
-  /** Whether `FeatureLevel.FAILURE_HISTORY` is active. */
-  hasFailureHistory(): boolean
   /** Whether `FeatureLevel.SAFE_DEFAULTS` is active. */
   hasDeadLetterTopicIds(): boolean
   topicById(topicId: string): ShareTopic | undefined

@@ -1,6 +1,6 @@
-// Three share group RPCs between nodes, which need `FeatureLevel.QUEUES`. A new partition leader asks earlier leaders
-// to hand over their record locks, by storing them with the share coordinator (decision 0134). A former leader forwards
-// acknowledgements to the current one. Any node asks the leader to list its locked or retrying jobs.
+// Three share group RPCs between nodes. A new partition leader asks earlier leaders to hand over their record locks, by
+// storing them with the share coordinator (decision 0134). A former leader forwards acknowledgements to the current
+// one. Any node asks the leader to list its locked or retrying jobs.
 
 import { FeatureLevel } from '#foundation/base/format-level.ts'
 import type { Env } from '#foundation/env/env.ts'
@@ -130,7 +130,7 @@ export class QueueRpc {
     const { calls, nodeId } = this.#cluster
     const leader = this.#cluster.leaderOf(id)
     if (calls === undefined || leader === undefined || leader === nodeId) return SHARE_NOT_LEADER
-    if (!this.#cluster.hasQueueFormats() || acknowledgements.length > FORWARDED_SPANS_MAX) return SHARE_NOT_LEADER
+    if (acknowledgements.length > FORWARDED_SPANS_MAX) return SHARE_NOT_LEADER
     const request = { id, memberId, acknowledgements }
     const response = await FORWARD_ACKNOWLEDGEMENTS_RPC.tryCall(calls, leader, request, CALL_TIMEOUT_MS)
     return response?.errorCode === ErrorCode.NONE ? SHARE_SUCCESS : SHARE_NOT_LEADER

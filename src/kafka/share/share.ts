@@ -19,7 +19,7 @@ import type { LongPollTimer } from './fetch/share-fetch-operation.ts'
 import { ShareRequestHandler } from './fetch/share-requests.ts'
 import { finishedJobsOf } from './finished-jobs.ts'
 import { JobProgressReader } from './job-progress.ts'
-import { describedFrom, describeWithFinished } from './lag-offsets.ts'
+import { describeWithFinished } from './lag-offsets.ts'
 import { ShareLeaderRpc } from './leader-rpc.ts'
 import { LimitGates } from './limits/limit-gates.ts'
 import type { ShareCluster } from './ports.ts'
@@ -171,17 +171,12 @@ export class ShareManager {
 
   /** Like `describe` for a whole group, with the state that a backup or a cluster link copies. */
   async export(groupId: string): Promise<ShareGroupStats> {
-    // Per-record state can be exported only once all nodes support queues.
-    if (!this.#cluster.hasQueueFormats()) return this.describe(groupId)
     const listed = await this.state.list(groupId)
     const { errorCode, states } = listed.states.length === 0 ? listed : await this.state.export(groupId, listed.states)
     return { errorCode, partitions: await this.#statsOf(states.map((state) => ({ ...state, groupId }))) }
   }
 
-  /**
-   * Like `describe`, for all groups of all queues. Needs `FeatureLevel.QUEUES`, the cluster's format version from which
-   * a topic may be a queue.
-   */
+  /** Like `describe`, for all groups of all queues. */
   async describeQueues(): Promise<ShareGroupStats> {
     const { errorCode, states } = await this.state.listReaders()
     return { errorCode, partitions: await this.#statsOf(states) }
@@ -223,9 +218,7 @@ export class ShareManager {
   }
 
   async #statsOf(states: readonly ShareStateReport[]): Promise<SharePartitionStats[]> {
-    const leaders = await (this.#cluster.hasQueueFormats()
-      ? describeWithFinished({ leaders: this.#leaders, coordinators: this.state }, states)
-      : this.#leaders.describe(states.map((state) => describedFrom(state))))
+    const leaders = await describeWithFinished({ leaders: this.#leaders, coordinators: this.state }, states)
     const figures = states.flatMap((state, i) => {
       const topic = this.#cluster.topicById(state.topicId)?.name
       const deadLetterTopic = this.deadLetterTopicOf(state)

@@ -33,7 +33,7 @@ export interface SegmentExtras {
   readonly producers: Snapshot | undefined
   /**
    * See `aborted-index.ts`. Empty if no aborted transaction overlaps the segment, as always before the cluster supports
-   * transactions (feature level 8).
+   * transactions.
    */
   readonly abortedIndex: Uint8Array
 }

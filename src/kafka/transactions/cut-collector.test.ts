@@ -34,31 +34,6 @@ test('all commit markers of a transaction have one stamp, also after a failover'
   assert.deepEqual(stamps, [stamp, stamp, stamp, stamp])
 })
 
-test('below the feature level there is no stamp, and markers wait for the metadata only if the level is in doubt', async () => {
-  const { a, log, metadata, begin, commit, now, take, time } = await cutRig()
-  const commitNext = async () => now(commit(await begin(['a'])))
-  const stamped = (): boolean[] => a.markers.map(({ stamp }) => stamp !== null)
-  Object.assign(metadata, { hasCuts: false, isCaughtUp: false, hasBuildWithoutCuts: true })
-  await commitNext()
-  assert.deepEqual(stamped(), [false], 'a rolling upgrade without a controller')
-  Object.assign(metadata, { isCaughtUp: true, hasBuildWithoutCuts: false })
-  await commitNext()
-  assert.equal((await take()).kind, 'unsupported')
-  metadata.isCaughtUp = false
-  await commitNext()
-  assert.deepEqual(stamped(), [false, false, false])
-
-  log.loseLeadership()
-  log.lead()
-  await time.advance(0)
-  await commitNext()
-  await time.advance(100)
-  assert.equal(a.markers.length, 3)
-  metadata.hasCuts = true
-  await time.advance(50)
-  assert.deepEqual(stamped(), [false, false, false, true])
-})
-
 test('a cut waits for a decision that is not committed yet, and for its markers', async () => {
   const { a, log, begin, commit, time, take } = await cutRig()
   const producer = await begin(['offsets', 'a'])

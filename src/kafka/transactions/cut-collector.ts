@@ -9,7 +9,6 @@
 
 import { assert } from '#foundation/base/assert.ts'
 import type { NodeId } from '#foundation/base/brand.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { Condition } from '#foundation/env/condition.ts'
 import type { Env } from '#foundation/env/env.ts'
 import { ErrorCode, errorName } from '#foundation/protocol/error-codes.ts'
@@ -30,7 +29,7 @@ import type { TransactionMetrics } from './transaction-metrics.ts'
 
 export type CutResult =
   | { readonly kind: 'closed'; readonly cut: Cut }
-  | { readonly kind: 'unsupported' | 'failed' | 'expired'; readonly reason: string }
+  | { readonly kind: 'failed' | 'expired'; readonly reason: string }
   /** A committed transaction still lacks its marker in this partition. */
   | { readonly kind: 'unmarked'; readonly waitsFor: MarkerTarget }
 
@@ -38,7 +37,7 @@ export interface CutCollectorOptions {
   readonly env: Pick<Env, 'clock' | 'timers'>
   readonly cluster: Pick<
     TransactionCluster,
-    'clusterId' | 'hasCuts' | 'caughtUp' | 'stateTopicId' | 'statePartitionCount' | 'coordinatorOf'
+    'clusterId' | 'caughtUp' | 'stateTopicId' | 'statePartitionCount' | 'coordinatorOf'
   >
   readonly rpcs: Pick<BatchedRpcs, 'open'>
   readonly holds: CutHolds
@@ -84,7 +83,7 @@ export class CutCollector {
     // The first attempt has measured how long the holds must last.
     if (result.kind === 'expired') result = await this.#attempt()
     if (result.kind === 'closed') metrics.seconds.observe((env.clock.monotonicMs() - startedMs) / 1000)
-    else if (result.kind !== 'unsupported') metrics.failures.add()
+    else metrics.failures.add()
     return result
   }
 
@@ -94,10 +93,6 @@ export class CutCollector {
     if (waitMs > 0) await this.#closing.until(() => this.#isClosed, waitMs, env)
     this.#nextAttemptMs = env.clock.monotonicMs() + HOLD_LIMITS_PER_ATTEMPT * this.#holdMs
     if (!(await cluster.caughtUp())) return { kind: 'failed', reason: 'the controller does not respond' }
-    if (!cluster.hasCuts()) {
-      const reason = `the cluster is below feature level ${FeatureLevel.CUTS}; run "chronik cluster upgrade"`
-      return { kind: 'unsupported', reason }
-    }
     const [clusterId, stateTopicId = null] = [cluster.clusterId(), cluster.stateTopicId()]
     const partitionsByNode = new Map<NodeId, number[]>()
     for (let partition = 0; partition < (cluster.statePartitionCount() ?? 0); partition++) {

@@ -44,8 +44,8 @@ test('a hold expires, and later holds do not prolong it', async () => {
   assert.equal(await close(held), ErrorCode.INVALID_TXN_STATE)
 })
 
-test('a hold is valid only at the feature level, and in its own epoch', async () => {
-  const { log, metadata, hold, close, time } = await holdRig()
+test('a hold is valid only in its own epoch', async () => {
+  const { log, hold, close, time } = await holdRig()
   const held = await hold(100)
   log.loseLeadership()
   assert.equal((await hold(100)).errorCode, ErrorCode.NOT_COORDINATOR)
@@ -53,6 +53,4 @@ test('a hold is valid only at the feature level, and in its own epoch', async ()
   await time.advance(0)
   assert.equal(await close(held), ErrorCode.NOT_COORDINATOR)
   assert.equal(await close({ ...held, holdId: (await hold(100)).holdId }), ErrorCode.INVALID_TXN_STATE)
-  metadata.hasCuts = false
-  assert.equal((await hold(100)).errorCode, ErrorCode.COORDINATOR_LOAD_IN_PROGRESS)
 })

@@ -16,7 +16,6 @@ export const HOLD_MS_MAX = 1_000
 
 export interface CutHoldsOptions {
   readonly timers: Pick<Timers, 'after'>
-  readonly hasCuts: () => boolean
   readonly partitionAt: (partition: number) => TransactionPartition | undefined
 }
 
@@ -30,9 +29,8 @@ export class CutHolds {
   }
 
   begin({ partitions, holdMs }: HoldRequest): HoldResult {
-    const { timers, hasCuts, partitionAt } = this.#options
+    const { timers, partitionAt } = this.#options
     const refused = (errorCode: ErrorCode): HoldResult => ({ errorCode, holdId: -1, positions: [] })
-    if (!hasCuts()) return refused(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS)
     const local = partitions.map(partitionAt)
     const errors = local.map((coordinator) => coordinator?.unavailable ?? ErrorCode.NOT_COORDINATOR)
     const error = errors.find((error) => error !== ErrorCode.NONE)

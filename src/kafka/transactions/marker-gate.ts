@@ -16,7 +16,6 @@ import type { CoordinatorPartition } from '#log/replicated-log/coordinator-parti
 import type { ReplicatedLog } from '#log/replicated-log/replicated-log.ts'
 import type { MarkerTarget, PendingTransactionMarkers } from './marker-sender.ts'
 import type { CloseCutResult } from './rpc/messages.ts'
-import type { SharedBackoffTimer } from './shared-backoff-timer.ts'
 import type { TransactionCluster } from './transaction-cluster.ts'
 
 export interface MarkerHold {
@@ -34,11 +33,7 @@ export interface MarkerGateOptions {
   readonly env: Pick<Env, 'timers'>
   readonly log: Pick<ReplicatedLog, 'id' | 'logEnd' | 'epochs' | 'whenCommitted'>
   readonly coordinator: Pick<CoordinatorPartition<unknown>, 'serving' | 'confirm'>
-  readonly cluster: Pick<
-    TransactionCluster,
-    'clusterId' | 'offsetsTopic' | 'hasCuts' | 'hasBuildWithoutCuts' | 'caughtUp'
-  >
-  readonly retries: SharedBackoffTimer
+  readonly cluster: Pick<TransactionCluster, 'clusterId' | 'offsetsTopic'>
   /** The prepared transactions that this node is completing. */
   readonly rounds: () => Iterable<PendingTransactionMarkers>
 }
@@ -55,8 +50,6 @@ export class MarkerGate {
   readonly #released = new Condition()
   readonly #marked = new Condition()
   #skippedMarkers = 0
-  /** The last coordinator epoch in which this node's metadata has caught up. */
-  #caughtUpEpoch: number | undefined
 
   constructor(options: MarkerGateOptions) {
     const { cluster, log } = options
@@ -67,15 +60,9 @@ export class MarkerGate {
     this.#origin = { clusterId: cluster.clusterId(), stateTopicId, partition }
   }
 
-  /**
-   * Resolves with the stamp once the commit markers of the decision at `offset` may be sent. Resolves with null if the
-   * cluster's feature level does not support cuts yet.
-   */
-  async admit(offset: number): Promise<CommitStamp | null> {
-    const { log, cluster } = this.#options
-    const stamp = { ...this.#origin, epoch: log.epochs.epochAt(asOffset(offset)), offset }
-    if (!cluster.hasCuts()) await this.#untilLevelKnown()
-    if (!cluster.hasCuts()) return null
+  /** Resolves with the stamp once the commit markers of the decision at `offset` may be sent. */
+  async admit(offset: number): Promise<CommitStamp> {
+    const stamp = { ...this.#origin, epoch: this.#options.log.epochs.epochAt(asOffset(offset)), offset }
     await this.#released.until(() => !this.#isHeld(offset))
     return stamp
   }
@@ -111,25 +98,6 @@ export class MarkerGate {
 
   resign(): void {
     this.#marked.wake()
-  }
-
-  /**
-   * Waits until this node knows whether the feature level supports cuts. Its metadata may be stale, and the previous
-   * coordinator may already have taken part in a cut. So a marker may omit its stamp only if some node's build is too
-   * old for cuts, or the metadata has caught up since the election.
-   */
-  async #untilLevelKnown(): Promise<void> {
-    const { cluster, coordinator, retries } = this.#options
-    const epoch = coordinator.serving
-    const isOver = (): boolean =>
-      cluster.hasCuts() ||
-      cluster.hasBuildWithoutCuts() ||
-      this.#caughtUpEpoch === epoch ||
-      coordinator.serving !== epoch
-    for (let attempt = 0; !isOver(); attempt++) {
-      if (await cluster.caughtUp()) this.#caughtUpEpoch = epoch
-      else await retries.after(attempt)
-    }
   }
 
   #isHeld(offset: number): boolean {

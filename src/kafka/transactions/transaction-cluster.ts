@@ -24,23 +24,6 @@ export interface TransactionCluster {
   /** The name of the topic in which groups keep their offsets. */
   readonly offsetsTopic: string
   nodes(): readonly NodeId[]
-  /** Whether the active feature level supports transactions. */
-  isEnabled(): boolean
-  /**
-   * Whether the active feature level supports cuts: the consistent sets of commits that a restore keeps (law R13 in
-   * docs/laws.md).
-   */
-  hasCuts(): boolean
-  /**
-   * Whether the active feature level lets ids expire early. Every coordinator then honours the guard record, which
-   * keeps the fenced producers of those ids fenced (`early-expiry.ts`, law R12).
-   */
-  hasEarlyExpiry(): boolean
-  /**
-   * Whether this node or a connected one runs a build without cuts, which proves that their feature level is not
-   * active.
-   */
-  hasBuildWithoutCuts(): boolean
   clusterId(): string
   /** The id of `__transaction_state`; undefined if the topic does not exist yet. */
   stateTopicId(): string | undefined

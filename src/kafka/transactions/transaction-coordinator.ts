@@ -108,7 +108,7 @@ export class TransactionCoordinator implements AddPartitionToTxnPort {
     this.#joins = new AddPartitionToTxnRpc({ cluster, rpcs, route: (id) => this.#route(id) })
     const partitionAt = (partition: number) => this.#router.at(partition)
     const inquiries = (this.#inquiries = new TransactionLookupRpc({ cluster, rpcs, partitionAt }))
-    const holds = (this.#holds = new CutHolds({ timers: env.timers, hasCuts: () => cluster.hasCuts(), partitionAt }))
+    const holds = (this.#holds = new CutHolds({ timers: env.timers, partitionAt }))
     this.#cuts = new CutCollector({ env, cluster, rpcs, holds, metrics: metrics.cuts })
     const aborts = metrics.forcedAborts.orphan
     const askAfterMs = configs()['chronik.transaction.orphan.check.ms']
@@ -152,9 +152,9 @@ export class TransactionCoordinator implements AddPartitionToTxnPort {
   }
 
   async #expireEarly(): Promise<void> {
-    const { env, configs, cluster } = this.#options
+    const { env, configs } = this.#options
     const { fill } = this
-    if (fill < EARLY_EXPIRY_FILL.from || !cluster.hasEarlyExpiry()) return
+    if (fill < EARLY_EXPIRY_FILL.from) return
     const usedBeforeMs = env.clock.nowMs() - configs()['chronik.transactional.id.expiration.min.ms']
     // The partitions commit side by side, so that a round waits for the slowest and not for each in turn.
     const counts: Promise<number>[] = []
@@ -279,7 +279,6 @@ export class TransactionCoordinator implements AddPartitionToTxnPort {
    */
   checkOrphans(): void {
     const { cluster } = this.#options
-    if (!cluster.isEnabled()) return
     // A node that can't be reached finds its orphans with its periodic scan.
     for (const node of cluster.nodes()) void this.#sendOrphanCheck(node, cluster.nodeId)
   }

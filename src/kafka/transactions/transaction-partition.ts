@@ -109,7 +109,7 @@ export class TransactionPartition {
     const parts = { coordinatorPartition: this.#partition, table: this.#table }
     this.#queue = new TransitionQueue({ clock: env.clock, log, nextProducerId, ...parts })
     const rounds = () => this.#rounds.values()
-    this.#gate = new MarkerGate({ env, log, cluster, retries, coordinator: this.#partition, rounds })
+    this.#gate = new MarkerGate({ env, log, cluster, coordinator: this.#partition, rounds })
     this.#partition.start()
   }
 

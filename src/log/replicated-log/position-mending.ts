@@ -23,8 +23,6 @@ export interface LossView {
   readonly hasLosses: boolean
   /** Rises before a loss in any partition is accepted. */
   readonly clusterEra: number
-  /** Whether `FeatureLevel.ANCESTRIES` is active. */
-  readonly storesAncestries: boolean
   /** Undefined unless the partition is known to have lost records. */
   eraOf(of: TopicIdPartition): KnownEra | undefined
   /** The era to store with a position that is taken now, to show which loss offsets it already takes into account. */
@@ -36,10 +34,7 @@ export interface LossView {
   readEras(partitions: Iterable<TopicIdPartition>): Promise<(of: TopicIdPartition) => LogEras | undefined>
   /** The loss offsets that were last read, if the partition is still in that era. */
   cachedEraStarts(of: TopicIdPartition): LogEras['eraStarts'] | undefined
-  /**
-   * Also calls the listener when `storesAncestries` becomes true after a loss. Returns a function that removes the
-   * listener, which must only schedule work.
-   */
+  /** Returns a function that removes the listener, which must only schedule work. */
   onNewEra(listener: () => void): () => void
 }
 

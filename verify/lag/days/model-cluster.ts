@@ -3,14 +3,13 @@
 
 import assert from 'node:assert/strict'
 import { asNodeId } from '#foundation/base/brand.ts'
-import { SUPPORTED_FEATURE_LEVELS } from '#foundation/base/format-level.ts'
 import { FakeClock } from '#foundation/env/testing/fake-clock.ts'
 import { FakeLogger } from '#foundation/env/testing/fake-logger.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { CommittedOffsets } from '#kafka/groups/committed-offsets.ts'
 import type { CoordinatedGroup } from '#kafka/groups/group-coordinator.ts'
 import type { OffsetRecord } from '#kafka/groups/group-records.ts'
-import { type ProgressRecord, SavedProgress, type SavedProgressOptions } from '#kafka/groups/progress-records.ts'
+import { type ProgressRecord, SavedProgress, type ProgressPartition } from '#kafka/groups/progress-records.ts'
 import { BacklogReader } from '#kafka/lag/backlog-reader.ts'
 import { declareLagMetrics } from '#kafka/lag/lag-metrics.ts'
 import { LagMonitor, type LagMonitorOptions } from '#kafka/lag/lag-monitor.ts'
@@ -22,7 +21,6 @@ import type { ClusterEvent } from './plan.ts'
 
 const NODE = asNodeId(1)
 const MEMORY_BYTES = 1 << 24
-const level = (): number => SUPPORTED_FEATURE_LEVELS.max
 
 type Series = Iterable<{ readonly labels: readonly string[]; readonly value: number } | undefined>
 
@@ -48,7 +46,7 @@ export class ModelCluster {
       return { accepted: true, settled: Promise.resolve(ErrorCode.NONE) }
     }
     const partition = () => ({ unavailable: ErrorCode.NONE, appendSplitting })
-    this.#progress = new SavedProgress({ partition, level } as unknown as SavedProgressOptions)
+    this.#progress = new SavedProgress(partition as unknown as () => ProgressPartition)
   }
 
   /** `keepsLogs` means that only the coordinator has changed. */
@@ -67,7 +65,7 @@ export class ModelCluster {
     if (!keepsLogs) {
       this.activity = new PartitionActivity(this.#env, host, MEMORY_BYTES)
       const partitions = { getById: (topicId: string, index: number) => logOf(topicId, index)?.replicas[0] }
-      this.#reader = new BacklogReader(this.#env, partitions, this.activity, level)
+      this.#reader = new BacklogReader(this.#env, partitions, this.activity)
     }
     for (const application of this.applications) application.onStart(keepsLogs, isInherited)
     const controller = this.#controller

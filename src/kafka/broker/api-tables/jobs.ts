@@ -1,8 +1,6 @@
 // The handlers that tell a single job's progress in a share group.
 
 import { SCHEDULE_TARGET_CONFIG } from '#foundation/base/features/schedule-terms.ts'
-import { CHRONIK_FEATURE_NAME, FeatureLevel } from '#foundation/base/format-level.ts'
-import { activeFeatureLevelOf } from '#kafka/controller/metadata/metadata-image.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '#foundation/protocol/message.ts'
 import { describeJobApi, findScheduledJobsApi } from '#foundation/protocol/messages/jobs.ts'
@@ -34,14 +32,8 @@ export function jobApis(services: Services): readonly ServedApi[] {
   ]
 }
 
-function refusalOf({ authorizer, controller }: Services, requester: Requester, groupId: string): Refusal | undefined {
-  if (!authorizer.allows(requester, AclOperation.describe, AclResource.group, groupId))
-    return [ErrorCode.GROUP_AUTHORIZATION_FAILED]
-  // Both APIs need the feature level at which a job's id can stay unique until the job has finished.
-  if (activeFeatureLevelOf(controller.image) >= FeatureLevel.UNIQUE_JOBS) return undefined
-  const level = `${CHRONIK_FEATURE_NAME} ${FeatureLevel.UNIQUE_JOBS}`
-  return [ErrorCode.UNSUPPORTED_VERSION, `this needs ${level}: run "chronik cluster upgrade"`]
-}
+const mayDescribeGroup = ({ authorizer }: Services, requester: Requester, groupId: string): boolean =>
+  authorizer.allows(requester, AclOperation.describe, AclResource.group, groupId)
 
 function findScheduledJobsHandler(services: Services): HandlerOf<typeof findScheduledJobsApi> {
   const failed = (...[errorCode, errorMessage]: Refusal) => ({
@@ -54,8 +46,7 @@ function findScheduledJobsHandler(services: Services): HandlerOf<typeof findSche
       'A linearizable read of the jobs that are pending under a key or hold an id, from the leader of their schedules.',
     failed: (_request, errorCode) => failed(errorCode),
     async handle(context, { topic, partition: index, groupId, ...ids }) {
-      const refusal = refusalOf(services, context, groupId)
-      if (refusal !== undefined) return failed(...refusal)
+      if (!mayDescribeGroup(services, context, groupId)) return failed(ErrorCode.GROUP_AUTHORIZATION_FAILED)
       const partition = findPartition(services, context, AclOperation.read, { topic, topicId: ZERO_UUID, index })
       if (typeof partition === 'number') return failed(partition)
       const schedules = services.scheduler.get(partition)
@@ -88,8 +79,7 @@ function describeJobHandler(services: Services): HandlerOf<typeof describeJobApi
     notes: "A linearizable read of a share group's progress with one record.",
     failed: (_request, errorCode) => failed(errorCode),
     async handle(context, { topic: name, partition, groupId, offset }) {
-      const refusal = refusalOf(services, context, groupId)
-      if (refusal !== undefined) return failed(...refusal)
+      if (!mayDescribeGroup(services, context, groupId)) return failed(ErrorCode.GROUP_AUTHORIZATION_FAILED)
       if (!authorizer.allows(context, AclOperation.describe, AclResource.topic, name))
         return failed(ErrorCode.TOPIC_AUTHORIZATION_FAILED)
       const topic = controller.image.topics.get(name)

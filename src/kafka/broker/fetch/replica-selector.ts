@@ -4,8 +4,6 @@
 
 import type { NodeId } from '#foundation/base/brand.ts'
 import { RACK_AWARE_SELECTOR } from '#foundation/base/config/broker/replica-selector-configs.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
-import { activeFeatureLevelOf } from '#kafka/controller/metadata/metadata-image.ts'
 import type { PartitionFetchResult, FetchRequest } from '#kafka/partition/fetch.ts'
 import type { Partition } from '#kafka/partition/partition.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
@@ -33,8 +31,6 @@ export class ReplicaSelector {
     if (consumer.rack === '' || config['replica.selector.class'] !== RACK_AWARE_SELECTOR) {
       return undefined
     }
-    // Followers that run an earlier version reject every fetch.
-    if (activeFeatureLevelOf(cluster.metadata.image) < FeatureLevel.MEMBERSHIP) return undefined
     const nearby = cluster
       .nodes(consumer.listener)
       .filter(({ rack }) => rack === consumer.rack)

@@ -1,7 +1,6 @@
 // AlterUserScramCredentials: sets and deletes SCRAM credentials (KIP-554) in the cluster metadata, so that every node
 // has them.
 
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { encodeCredentialText, type ScramCredentialChange } from '#kafka/controller/alter-users.ts'
 import type { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '#foundation/protocol/message.ts'
@@ -17,8 +16,7 @@ type Response = ResponseInputOf<typeof alterUserScramCredentials>
 
 export class AlterUserScramCredentialsHandler implements ApiHandler<Request, Response> {
   readonly notes =
-    'One request may set both SCRAM mechanisms for a user. Changing SCRAM credentials requires feature level ' +
-    `${FeatureLevel.USERS} (\`chronik cluster upgrade\`). \`chronik restore\` sends the stored credentials in a ` +
+    'One request may set both SCRAM mechanisms for a user. `chronik restore` sends the stored credentials in a ' +
     'Chronik-specific tagged field (10000).'
   readonly #services: Pick<Services, 'controller' | 'env'>
 

@@ -72,9 +72,7 @@ export class ConsumerGroupHeartbeatHandler implements ApiHandler<ConsumerHeartbe
 }
 
 export class ConsumerGroupDescribeHandler implements ApiHandler<DescribeRequest, DescribeResponse> {
-  readonly notes =
-    'A group that is named several times is described once. Below the feature level of the consumer protocol every group is ' +
-    'GROUP_ID_NOT_FOUND, so admin clients fall back to DescribeGroups.'
+  readonly notes = 'A group that is named several times is described once.'
   readonly #services: ConsumerServices
 
   constructor(services: ConsumerServices) {

@@ -1,7 +1,5 @@
 // CreateAcls: adds ACL bindings.
 
-import { type CommandResult, commandError } from '#kafka/controller/commands.ts'
-import { activeFeatureLevelOf } from '#kafka/controller/metadata/metadata-image.ts'
 import { principalWarningsAt } from '#kafka/controller/metadata/principal-warnings.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '#foundation/protocol/message.ts'
@@ -10,7 +8,7 @@ import { type AclBinding, formatAclBinding, Permission } from '#foundation/secur
 import { storedAclHost } from '#foundation/security/acls/acl-host.ts'
 import { inactiveAclOf, isCopiedAsInactive } from '#foundation/security/acls/subnet-acls.ts'
 import { unmatchableAclProblem } from '#foundation/security/acls/unmatchable-acl.ts'
-import { aclLevelProblem, isUserGroupAcl, isUserGroupAllow } from '#foundation/security/acls/user-group-acls.ts'
+import { isUserGroupAcl, isUserGroupAllow } from '#foundation/security/acls/user-group-acls.ts'
 import type { RequestContext } from '../handler.ts'
 import { hasAccessControl, NO_AUTHORIZER_MESSAGE } from './acl-requests.ts'
 import { BrokerHandler } from './broker-handler.ts'
@@ -24,18 +22,15 @@ const CLI_CLIENT_ID = 'chronik-cli'
 
 export class CreateAclsHandler extends BrokerHandler<Request, Response> {
   readonly notes =
-    'A principal that does not have the form `Type:name` is rejected. From feature level 17 on, the host may be a subnet (KIP-1276). ' +
-    'From level 22 on, the principal may be a group of users, `Group:name`.'
+    'A principal that does not have the form `Type:name` is rejected. The host may be a subnet (KIP-1276), and the ' +
+    'principal may be a group of users, `Group:name`.'
 
   async handle(context: RequestContext, request: Request): Promise<Response> {
     if (!hasAccessControl(this.services)) {
       return refused(request, ErrorCode.SECURITY_DISABLED, NO_AUTHORIZER_MESSAGE)
     }
     const rules = request.creations.map((creation) => aclToStore(creation, context))
-    const refusals = rules.map((rule) => this.#levelRefusal(rule))
-    const accepted = rules.filter((_, i) => refusals[i] === undefined)
-    const created = (await this.services.controller.onBehalfOf(context.caller).createAccessRules(accepted)).values()
-    const results = refusals.map((refusal) => refusal ?? created.next().value!)
+    const results = await this.services.controller.onBehalfOf(context.caller).createAccessRules(rules)
     const asked = rules.map((rule, i) => [formatAclBinding(rule), results[i]?.errorCode] as const)
     auditRequestItems(this.services, context, 'aclsCreated', asked)
     this.#warnOfUnmatchable(rules.filter((_, i) => results[i]?.errorCode === ErrorCode.NONE))
@@ -58,12 +53,6 @@ export class CreateAclsHandler extends BrokerHandler<Request, Response> {
 
   failed(request: Request, errorCode: ErrorCode): Response {
     return refused(request, errorCode, null)
-  }
-
-  /** The controller checks the level too, but it may still run a version that would store the ACL and ignore it. */
-  #levelRefusal(rule: AclBinding): CommandResult | undefined {
-    const problem = aclLevelProblem(rule, activeFeatureLevelOf(this.services.controller.image))
-    return problem === undefined ? undefined : commandError('UNSUPPORTED_VERSION', `${problem}.`)
   }
 }
 

@@ -1,7 +1,6 @@
 // CreateDelegationToken: an authenticated client gets a token with which others can authenticate as its owner for a
 // limited time (KIP-48).
 
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '#foundation/protocol/message.ts'
 import type { createDelegationToken } from '#foundation/protocol/messages/create-delegation-token.ts'
@@ -24,8 +23,8 @@ type Response = ResponseInputOf<typeof createDelegationToken>
 
 export class CreateDelegationTokenHandler implements ApiHandler<Request, Response> {
   readonly notes =
-    `Creating a delegation token requires \`delegation.token.secret.key\` and feature level ${FeatureLevel.DELEGATION_TOKENS} ` +
-    '(`chronik cluster upgrade`). When the node rejects a CreateDelegationToken request, it logs the reason. ' +
+    'Creating a delegation token requires `delegation.token.secret.key`. ' +
+    'When the node rejects a CreateDelegationToken request, it logs the reason. ' +
     "A user whose OAuth token names groups can't create delegation tokens."
   readonly #services: DelegationTokenServices
 

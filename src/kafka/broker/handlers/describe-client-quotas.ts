@@ -1,6 +1,5 @@
 // DescribeClientQuotas: returns the quotas that match a filter, by Kafka's rules (`ClientQuotasImage.describe`).
 
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { ErrorCode, errorMessage } from '#foundation/protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '#foundation/protocol/message.ts'
 import type { describeClientQuotas } from '#foundation/protocol/messages/describe-client-quotas.ts'
@@ -13,7 +12,6 @@ type Request = RequestOf<typeof describeClientQuotas>
 type Response = ResponseInputOf<typeof describeClientQuotas>
 
 export const QUOTA_API_DOC_NOTES = [
-  `Quotas require feature level ${FeatureLevel.QUOTAS} (\`chronik cluster upgrade\`).`,
   'Each node enforces quotas independently, as in Kafka.',
   'A client that exceeds its quota is throttled to a steady rate, not in bursts and pauses.',
   'IP quotas take IP addresses; host names are not resolved.',

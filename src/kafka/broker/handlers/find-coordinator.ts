@@ -1,16 +1,12 @@
 // FindCoordinator: the node that leads the partition of an internal topic which holds a group or a transactional id.
 
-import { FeatureLevel, CHRONIK_FEATURE_NAME } from '#foundation/base/format-level.ts'
-import { activeFeatureLevelOf, OFFSETS_TOPIC, TRANSACTIONS_TOPIC } from '#kafka/controller/metadata/metadata-image.ts'
+import { OFFSETS_TOPIC, TRANSACTIONS_TOPIC } from '#kafka/controller/metadata/metadata-image.ts'
 import { ErrorCode, errorMessage as messageOf } from '#foundation/protocol/error-codes.ts'
-import { QuietLog } from '#foundation/env/quiet-log.ts'
 import type { RequestOf, ResponseInputOf } from '#foundation/protocol/message.ts'
 import type { findCoordinator } from '#foundation/protocol/messages/find-coordinator.ts'
-import { truncateForAudit } from '#foundation/security/audit.ts'
 import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
 import type { RequestContext } from '../handler.ts'
 import { LoadWaits } from '../load-waits.ts'
-import type { Services } from '../services.ts'
 import { BrokerHandler } from './broker-handler.ts'
 
 type Request = RequestOf<typeof findCoordinator>
@@ -20,24 +16,13 @@ type Coordinator = NonNullable<Response['coordinators']>[number]
 const GROUP = 0
 const TRANSACTION = 1
 const BATCHED_SINCE = 4
-const LOG_INTERVAL_MS = 60_000
-const NEEDS_UPGRADE =
-  `Transactions need ${CHRONIK_FEATURE_NAME} ${FeatureLevel.TRANSACTIONS}: ` +
-  `upgrade all nodes, then run "chronik cluster upgrade".`
 
 export class FindCoordinatorHandler extends BrokerHandler<Request, Response> {
   readonly notes =
     'FindCoordinator finds group and transaction coordinators, singly or in batches. The first request of each kind ' +
-    'creates `__consumer_offsets` or `__transaction_state`. Below the feature level of transactions, a transactional ' +
-    'producer immediately gets a fatal error. Share coordinators (key type 2), which only brokers look up, are not offered.'
-  readonly #quietLog: QuietLog
+    'creates `__consumer_offsets` or `__transaction_state`. Share coordinators (key type 2), which only brokers look ' +
+    'up, are not offered.'
   readonly #opening = new LoadWaits(this.services.deadlines)
-
-  constructor(services: Services) {
-    super(services)
-    const { clock, log } = services.env
-    this.#quietLog = new QuietLog({ clock, log, intervalMs: LOG_INTERVAL_MS })
-  }
 
   async handle(context: RequestContext, request: Request): Promise<Response> {
     const keys = keysOf(context, request)
@@ -73,8 +58,6 @@ export class FindCoordinatorHandler extends BrokerHandler<Request, Response> {
       const message = `The coordinator type ${keyType} is not supported; use 0 (group) or 1 (transaction).`
       return refused(key, ErrorCode.INVALID_REQUEST, message)
     }
-    const tooEarly = keyType === TRANSACTION ? await this.#checkFeatureLevel(context, key) : undefined
-    if (tooEarly !== undefined) return tooEarly
     const { groups, transactions, controller, cluster, partitions } = this.services
     const [coordinator, topicName] = keyType === GROUP ? [groups, OFFSETS_TOPIC] : [transactions, TRANSACTIONS_TOPIC]
     const { errorCode, errorMessage, partition } = await coordinator.findCoordinator(key)
@@ -86,27 +69,6 @@ export class FindCoordinatorHandler extends BrokerHandler<Request, Response> {
     if (node === undefined) return refused(key, ErrorCode.COORDINATOR_NOT_AVAILABLE, null)
     const { nodeId, host, port } = node
     return { key, nodeId, host, port, errorCode: ErrorCode.NONE, errorMessage: null }
-  }
-
-  /** Returns an error result unless the active feature level supports transactions. */
-  async #checkFeatureLevel(context: RequestContext, key: string): Promise<Coordinator | undefined> {
-    const { controller } = this.services
-    const hasLevel = (): boolean => activeFeatureLevelOf(controller.image) >= FeatureLevel.TRANSACTIONS
-    if (hasLevel()) return undefined
-    // Catch up on metadata before rejecting, because the error is fatal for the client and the feature level may just
-    // have been raised.
-    const isCurrent = await this.services.metadataBarrier()
-    if (hasLevel()) return undefined
-    if (!isCurrent) return refused(key, ErrorCode.COORDINATOR_NOT_AVAILABLE, null)
-    // Log the rejection, because not every client shows the error message.
-    this.#quietLog.warn('a transactional producer was refused: the feature level is too low', {
-      client: context.clientHost,
-      clientId: context.clientId,
-      transactionalId: truncateForAudit(key),
-    })
-    // librdkafka and the Java client both treat this error as fatal and show its message. librdkafka retries most
-    // others for ever.
-    return refused(key, ErrorCode.CLUSTER_AUTHORIZATION_FAILED, NEEDS_UPGRADE)
   }
 }
 

@@ -7,9 +7,7 @@ import {
   PROTECTED_DEFAULTS_CONFIG,
   PROTECTION_CONFIG,
 } from '#foundation/base/config/topic/deletion-protection.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { ConfigOperation, ResourceType } from '#kafka/controller/commands.ts'
-import { activeFeatureLevelOf } from '#kafka/controller/metadata/metadata-image.ts'
 import { PROTECTION_KEPT } from '#kafka/controller/topic-rules/protection.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '#foundation/protocol/message.ts'
@@ -96,15 +94,14 @@ async function alterStoredConfigs(
   const { image } = controller
   const isDoubtful = ({ resourceType, configs }: Resource): boolean =>
     software?.isChronik !== true && resourceType === ResourceType.topic && configs.some(deletesProtection)
-  // The controller refuses it too, in case this node's metadata lags. But one of an earlier version would not.
-  const knowsIntent = activeFeatureLevelOf(image) >= FeatureLevel.PROTECTION_INTENT
   return handleAuthorizedItems(resources, {
     refusalOf: (resource) => {
       const topic = isDoubtful(resource) ? image.topics.get(resource.resourceName) : undefined
       return topic !== undefined && asksForProtection(topic.configs) ? protectionKept(resource) : undefined
     },
     act: async (allowed) => {
-      const sent = allowed.map((one) => (knowsIntent && isDoubtful(one) ? { ...one, keepsProtection: true } : one))
+      // The controller refuses it too, in case this node's metadata lags.
+      const sent = allowed.map((resource) => (isDoubtful(resource) ? { ...resource, keepsProtection: true } : resource))
       const results = await controller.onBehalfOf(caller).incrementalAlterConfigs(sent, options)
       return results.map((result) => (result.errorMessage === PROTECTION_KEPT ? protectionKept(result) : result))
     },

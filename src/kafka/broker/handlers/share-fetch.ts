@@ -1,8 +1,6 @@
 // ShareFetch and ShareAcknowledge: share consumers acquire records from a partition's leader and acknowledge them
 // (KIP-932).
 
-import { FeatureLevel } from '#foundation/base/format-level.ts'
-import { activeFeatureLevelOf } from '#kafka/controller/metadata/metadata-image.ts'
 import { ALL_API_KEYS } from '#foundation/protocol/api-keys.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '#foundation/protocol/message.ts'
@@ -68,7 +66,7 @@ export class ShareFetchHandler extends BrokerHandler<FetchRequest, FetchResponse
     const caller = callerOf(this.services, context, member, memory)
     const result = this.services.share.requests.fetch({ ...request, ...member }, caller)
     // With this tagged field, Chronik's own consumers keep their record locks across a planned leader change.
-    const keepsLocks = request.keepsLocks && activeFeatureLevelOf(this.services.controller.image) >= FeatureLevel.QUEUES
+    const { keepsLocks } = request
     return result.then((settled) => this.#respond(context, member, settled, keepsLocks)).finally(() => memory.set(0))
   }
 
@@ -147,14 +145,10 @@ export class ShareAcknowledgeHandler extends BrokerHandler<AcknowledgeRequest, A
 
 /** Runs the request-level checks in Kafka's order, and returns the member or the first error. */
 function identify(
-  { controller, authorizer }: Services,
+  { authorizer }: Services,
   context: RequestContext,
   { groupId, memberId }: AcknowledgeRequest | FetchRequest,
 ): Member | ShareErrorStatus {
-  if (activeFeatureLevelOf(controller.image) < FeatureLevel.SHARE_GROUPS) {
-    const errorMessage = `Share groups need feature level ${FeatureLevel.SHARE_GROUPS}. Upgrade all nodes of the cluster.`
-    return { errorCode: ErrorCode.UNSUPPORTED_VERSION, errorMessage }
-  }
   if (groupId === null) return { errorCode: ErrorCode.INVALID_REQUEST, errorMessage: 'The request has no group id.' }
   if (!authorizer.allows(context, AclOperation.read, AclResource.group, groupId)) {
     return { errorCode: ErrorCode.GROUP_AUTHORIZATION_FAILED, errorMessage: null }

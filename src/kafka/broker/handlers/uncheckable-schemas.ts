@@ -1,8 +1,6 @@
 // Refuses to turn on `reject` for a subject whose latest schema can't be checked, because every record would then fail.
 // It is a courtesy: if the registry does not answer, the change goes ahead, and such records get the same reason.
 
-import { FeatureLevel } from '#foundation/base/format-level.ts'
-import { activeFeatureLevelOf } from '#kafka/controller/metadata/metadata-image.ts'
 import { PAYLOAD_CONFIGS, rejectingScopesOf } from '#foundation/base/features/payload-rules.ts'
 import { knownSubjectsOf } from '#kafka/schema-registry/payloads/query.ts'
 import type { Services } from '../services.ts'
@@ -28,7 +26,6 @@ export async function uncheckableSchemaProblem(
   { name: topic, configs }: TopicConfigEntries,
   { replacesAll }: { readonly replacesAll: boolean },
 ): Promise<string | undefined> {
-  if (activeFeatureLevelOf(controller.image) < FeatureLevel.PAYLOAD_VALIDATION) return undefined
   // A restore must recreate a topic as it was.
   if (configs.some(({ name }) => name === 'chronik.restoring')) return undefined
   const before = controller.image.topics.get(topic)?.configs ?? new Map<string, string>()

@@ -2,13 +2,11 @@
 // every port.
 
 import type { BrokerConfigs } from '#foundation/base/config/broker/broker-configs.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
-import { activeFeatureLevelOf, type MetadataImage } from '#kafka/controller/metadata/metadata-image.ts'
+import type { MetadataImage } from '#kafka/controller/metadata/metadata-image.ts'
 import type { Clock } from '#foundation/env/env.ts'
 import type { HiddenGroups } from '#foundation/security/identity/principal.ts'
 import { CREDENTIAL_REVOKED, isTokenRevoked, type RevocableToken } from '#foundation/security/identity/revocation.ts'
 import type { JwtValidationRules, VerifiedToken } from '#foundation/security/sasl/json-web-token.ts'
-import { USER_GROUPS_LEVEL_NEEDED } from '#foundation/security/acls/user-group-acls.ts'
 import type { JwksCache } from './jwks-cache.ts'
 import type { ProviderGroups } from './provider-groups.ts'
 import type { TokenNames } from './taken-names.ts'
@@ -83,10 +81,6 @@ export async function verifyAccessToken(
   if (!verdict.ok) return verdict
   const why = takenNameProblem(verdict)
   if (why !== undefined) return { ok: false, why }
-  // An older node would ignore the groups of a forwarded request, and with them their Denies.
-  if (verdict.groups !== undefined && activeFeatureLevelOf(image()) < FeatureLevel.USER_GROUPS) {
-    return unchecked(USER_GROUPS_LEVEL_NEEDED)
-  }
   const { user, groups = [] } = verdict
   const claims = claimsOf(token)
   const issuedMs = earliestIssueMs(claims['iat'], clock.nowMs(), rules.skewMs)

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { resolveBrokerConfigs } from '#foundation/base/config/resolve.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { COMMAND_OK } from '#kafka/controller/commands.ts'
 import { applyRecord, EMPTY_METADATA } from '#kafka/controller/metadata/metadata-state.ts'
 import { Simulation } from '#foundation/env/sim/simulation.ts'
@@ -14,13 +13,12 @@ const READER = { 'chronik.oauth.groups.claim': 'groups', 'chronik.oauth.principa
 
 const UNKNOWN = { hasUnknownGroups: true, unknownGroupPrefixes: ['sso:'] }
 
-function nodeWith(listeners: readonly Texts[], level: number = FeatureLevel.REVOCATIONS) {
+function nodeWith(listeners: readonly Texts[]) {
   const all = listeners.map((own) =>
     resolveBrokerConfigs({ staticBroker: new Map(Object.entries({ [ISSUER]: 'a', ...own })) }),
   )
-  const image = applyRecord(EMPTY_METADATA, { type: 'level', level })
   const metadata = {
-    image,
+    image: EMPTY_METADATA,
     rememberDeniedGroups({ user, ...seen }: SeenGroups & { readonly user: string }) {
       metadata.image = applyRecord(metadata.image, { type: 'deniedGroups', user, seen })
       return Promise.resolve(COMMAND_OK)
@@ -31,8 +29,8 @@ function nodeWith(listeners: readonly Texts[], level: number = FeatureLevel.REVO
 }
 
 /** What a token hides that arrives at the first listener. */
-function hiddenAt(listeners: readonly Texts[], claims: object, level?: number) {
-  const { groups, configs } = nodeWith(listeners, level)
+function hiddenAt(listeners: readonly Texts[], claims: object) {
+  const { groups, configs } = nodeWith(listeners)
   return groups.ofAccessToken({ user: 'u', groups: [], claims: { iss: 'a', ...claims }, issuedMs: 0, configs })
 }
 
@@ -40,7 +38,6 @@ test('a token without the claim has unknown groups, unless the configs say that 
   assert.deepEqual(await hiddenAt([READER], {}), UNKNOWN)
   assert.deepEqual(await hiddenAt([{ ...READER, 'chronik.oauth.groups.omitted.when.empty': 'true' }], {}), {})
   assert.deepEqual(await hiddenAt([{}], {}), {})
-  assert.deepEqual(await hiddenAt([READER], {}, FeatureLevel.REVOCATIONS - 1), {})
 })
 
 test("another listener's reading counts only if it trusts the token's issuer", async () => {

@@ -3,8 +3,6 @@
 // the groups that a credential does not show, and stores a token's groups in the cluster metadata.
 
 import type { BrokerConfigs } from '#foundation/base/config/broker/broker-configs.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
-import { activeFeatureLevelOf } from '#kafka/controller/metadata/metadata-image.ts'
 import type { MetadataView } from '#kafka/controller/metadata/metadata-view.ts'
 import type { Env } from '#foundation/env/env.ts'
 import { raceTimeout } from '#foundation/env/retry.ts'
@@ -85,12 +83,8 @@ export class ProviderGroups {
     return unknownGroupsOf(this.#readers().filter((reader) => origins.some((origin) => mayShareTokens(reader, origin))))
   }
 
-  /**
-   * The listeners that read groups. None below the feature level `REVOCATIONS`, where another node would ignore hidden
-   * groups.
-   */
+  /** The listeners that read groups. */
   #readers(): readonly BrokerConfigs[] {
-    if (activeFeatureLevelOf(this.#metadata.image) < FeatureLevel.REVOCATIONS) return []
     return this.#listeners().filter((configs) => configs['chronik.oauth.groups.claim'] !== '')
   }
 

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { errorName } from '#foundation/protocol/error-codes.ts'
 import { offsetCommit } from '#foundation/protocol/messages/offset-commit.ts'
 import { randomIntBelow, mulberry32 } from '#foundation/protocol/testing/random.ts'
@@ -291,12 +290,7 @@ test('invalid heartbeats are rejected and create no group', async () => {
   }
   assert.equal(await a.beat({ serverAssignor: 'sticky' }), 'UNSUPPORTED_ASSIGNOR')
   assert.equal(await a.beat({ memberEpoch: 2 }), 'UNKNOWN_MEMBER_ID')
-  rig.level = FeatureLevel.CONSUMER_GROUPS - 1
-  assert.equal(await a.beat(), 'UNSUPPORTED_VERSION')
-  rig.metadataCaughtUp = () => Promise.resolve(false)
-  assert.equal(await a.beat(), 'COORDINATOR_NOT_AVAILABLE')
   assert.equal(rig.log.logEnd.offset, 0)
-  rig.level++
   const join = { memberId: '', rebalanceTimeoutMs: 1, subscribedTopicNames: [], topicPartitions: [] }
   assert.equal((await rig.beat(join, 0)).memberId?.length, 22)
   assert.equal(await a.beat({ groupId: 'other' }), 'POLICY_VIOLATION')

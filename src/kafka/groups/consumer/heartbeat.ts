@@ -2,11 +2,9 @@
 // changes nothing writes nothing, and its cost does not depend on the size of the group. The `batch` collects the
 // records that one request writes to `__consumer_offsets`.
 
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import type { ResponseInputOf } from '#foundation/protocol/message.ts'
 import type { consumerGroupHeartbeat } from '#foundation/protocol/messages/consumer-group-heartbeat.ts'
-import { checkGroupFeatureLevel } from '../feature-level.ts'
 import type { GroupRequestContext } from '../group-api.ts'
 import { type GroupWriteBatch, GroupError } from '../group-write-batch.ts'
 import type { CoordinatedGroups } from '../coordinated-groups.ts'
@@ -47,7 +45,6 @@ export async function handleConsumerGroupHeartbeat(
   host.memberUsers.note(host.groups.get(request.groupId), context.user)
   const result =
     checkHeartbeatRequest(request, context.apiVersion, host.configs()) ??
-    (await checkGroupFeatureLevel(host.metadata, FeatureLevel.CONSUMER_GROUPS, 'The consumer protocol')) ??
     (await checkPattern(host, request, context)) ??
     (await host.write(request.groupId, (batch) => decide(host, batch, request, context)))
   if (!(result instanceof GroupError)) return result

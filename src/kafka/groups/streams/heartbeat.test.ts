@@ -2,22 +2,12 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { SAMPLE_STREAMS_JOIN, sampleSubtopology, StreamsRig } from '../testing/streams-rig.ts'
 
 const WITH_STANDBY = { configs: { 'group.streams.num.standby.replicas': '1' } }
 const UNCHANGED = { activeTasks: null, standbyTasks: null, warmupTasks: null }
 const LEAVE = { memberEpoch: -1 }
-
-test('below its feature level, a join creates nothing and is told what to do', async () => {
-  const rig = await StreamsRig.open()
-  rig.level = FeatureLevel.STREAMS_GROUPS - 1
-  const { errorCode, errorMessage } = await rig.streamsBeat({})
-  assert.equal(errorCode, ErrorCode.INVALID_REQUEST)
-  assert.match(errorMessage!, /chronik cluster upgrade.*group.protocol=classic/)
-  assert.deepEqual((await rig.list()).groups, [])
-})
 
 test('a member that missed the withdrawal of a task it has not started yet is told again', async () => {
   const rig = await StreamsRig.open()

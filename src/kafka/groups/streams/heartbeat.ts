@@ -4,12 +4,10 @@
 // Kafka Streams retries the coordinator errors, and rejoins after UNKNOWN_MEMBER_ID and FENCED_MEMBER_EPOCH. Any other
 // error ends the thread, so a passing condition is reported as a status in a successful response.
 
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import type { ResponseInputOf } from '#foundation/protocol/message.ts'
 import { type streamsGroupHeartbeat, StreamsStatusCode } from '#foundation/protocol/messages/streams-group-heartbeat.ts'
 import type { CoordinatedGroups } from '../coordinated-groups.ts'
-import { checkGroupFeatureLevel } from '../feature-level.ts'
 import { isReplaceable } from '../group.ts'
 import type { GroupRequestContext } from '../group-api.ts'
 import { GroupError, type GroupWriteBatch } from '../group-write-batch.ts'
@@ -49,18 +47,9 @@ export async function handleStreamsGroupHeartbeat(
   request: StreamsHeartbeatRequest,
   context: StreamsHeartbeatContext,
 ): Promise<StreamsHeartbeatResult> {
-  const result =
-    (await checkFeatureLevel(host)) ??
-    (await host.write(request.groupId, (batch) => decide(host, batch, request, context)))
+  const result = await host.write(request.groupId, (batch) => decide(host, batch, request, context))
   if (!(result instanceof GroupError)) return result
   return { errorCode: result.errorCode, errorMessage: result.errorMessage }
-}
-
-async function checkFeatureLevel({ metadata }: CoordinatedGroups): Promise<GroupError | undefined> {
-  const error = await checkGroupFeatureLevel(metadata, FeatureLevel.STREAMS_GROUPS, 'The streams protocol')
-  if (error?.errorCode !== ErrorCode.UNSUPPORTED_VERSION) return error
-  // Kafka Streams replaces the message of UNSUPPORTED_VERSION with its own, which does not say what to do.
-  return new GroupError(ErrorCode.INVALID_REQUEST, `${error.errorMessage} Until then, set group.protocol=classic.`)
 }
 
 function decide(

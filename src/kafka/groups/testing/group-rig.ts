@@ -1,7 +1,6 @@
 // Test support: a coordinator on in-memory logs and virtual time, called the way the broker calls it. Every response
 // goes through its codec, so a response that is invalid for its version fails the test.
 
-import { SUPPORTED_FEATURE_LEVELS } from '#foundation/base/format-level.ts'
 import { resolveBrokerConfigs, resolveGroupConfigs } from '#foundation/base/config/resolve.ts'
 import { asLogId } from '#foundation/base/brand.ts'
 import { FakeClock } from '#foundation/env/testing/fake-clock.ts'
@@ -44,7 +43,6 @@ export class GroupRig {
   /** Stands in for `GroupMetadataPort.caughtUp`. */
   metadataCaughtUp: () => Promise<boolean> = () => Promise.resolve(true)
   hasController = true
-  level = SUPPORTED_FEATURE_LEVELS.max
   /** Increment this after changing `topics` directly. */
   topicsVersion = 0
   /** Config overrides that apply to every group. */
@@ -127,7 +125,6 @@ export class GroupRig {
       topicId: (topic) => (this.topics.has(topic) ? idOf(topic) : ZERO_UUID),
       topicNames: () => this.topics.keys(),
       topicsVersion: () => this.topicsVersion,
-      level: () => this.level,
       hasController: () => this.hasController,
       caughtUp: () => this.metadataCaughtUp(),
       topicName: (id) => [...this.topics.keys()].find((topic) => idOf(topic) === id),

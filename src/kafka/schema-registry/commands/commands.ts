@@ -148,12 +148,12 @@ const QUERIES = {
   contexts: command({ ...sliced, prefix: string }, array(string)),
   /** Why a record with this schema id may not be produced; null if it may. */
   validateId: command(schemaIdQuestion, nullable(string)),
-  /** The schemas that a payload may match, newest first, or why there are none. From feature level PAYLOAD_VALIDATION. */
+  /** The schemas that a payload may match, newest first, or why there are none. */
   payloadSchemas: command(
     { ...payloadScope, schema: optional(schemaId) },
     object({ schemas: array(payloadSchemaRef), problem: nullable(string) }),
   ),
-  /** Why no payload can be checked against the subject's latest version, or null. From the same level. */
+  /** Why no payload can be checked against the subject's latest version, or null. */
   whyUncheckable: command({ subject: string }, nullable(string)),
   checkImport: command(importPlan, importVerdict),
 }

@@ -8,7 +8,6 @@ import { RegistryError } from '../errors.ts'
 import { isUnknownOutcome, type SchemaRegistry } from '../registry.ts'
 import { DEFAULT_CONTEXT, parseContext } from '../subjects.ts'
 import { auditRegistryChange } from './audit.ts'
-import { runIfFeatureLevelAllows } from './feature-level.ts'
 import { RestRequest } from './request.ts'
 import { REGISTRY_MEDIA_TYPE, registryErrorResponse } from './responses.ts'
 import { RawBody, REGISTRY_ROUTES, type RunRegistryCommand } from './routes.ts'
@@ -71,9 +70,7 @@ export class RegistryApi {
     })
     // This extension lets the local replica answer a query if the leader does not respond in time.
     const allowsStale = request.flag('allowStale')
-    const audited = (command: RegistryCommand) => this.#run(command, requester, allowsStale)
-    const run = (command: RegistryCommand) =>
-      runIfFeatureLevelAllows(this.#options.cluster, audited as RunRegistryCommand, command)
+    const run = (command: RegistryCommand) => this.#run(command, requester, allowsStale)
     return found.route(request, run as RunRegistryCommand)
   }
 

@@ -84,8 +84,7 @@ export class DeadLetterTopics {
   /** Never rejects. While a share coordinator is unavailable, it may miss a loop. */
   async warnOfLoop({ groupId }: SharePartitionId, source: string, target: string): Promise<void> {
     const cluster = this.#cluster
-    // Listing a topic's readers, the share groups with state in it, needs all nodes to support queues.
-    if (cluster.topicByName(source)?.acceptsDeadLetters !== true || !cluster.hasQueueFormats()) return
+    if (cluster.topicByName(source)?.acceptsDeadLetters !== true) return
     const reached = new Set([target])
     for (const name of reached) {
       const topic = cluster.topicByName(name)

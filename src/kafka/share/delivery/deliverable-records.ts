@@ -128,8 +128,7 @@ export class DeliverableRecords {
     if (window.waiting.length > 0) {
       // New records get their turn between retries only if their keys are known.
       this.#scanner?.readAhead(endOffset)
-      // `hasQueueFormats` means that all nodes can read share state that has waiting retries.
-      window.waitingMax = window.rules.hasQueueFormats ? waitingMax() : 0
+      window.waitingMax = waitingMax()
       window.admitRetries(env.clock.monotonicMs(), endOffset)
       if (window.isFullOfRetries) this.#warn(FULL_OF_RETRIES_WARNING, { waiting: window.waiting.availableCount })
       onChanged()

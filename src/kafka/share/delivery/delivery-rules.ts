@@ -6,7 +6,6 @@ import type { ShareConfigs } from '#foundation/base/config/topic/queue-configs.t
 import { InternPool } from '#foundation/base/collections/intern-pool.ts'
 import { JOB_BACKOFF_MS_MAX, type JobBackoff, parseBackoff } from '#foundation/base/features/queue-terms.ts'
 import { backoffMs } from '#foundation/env/retry.ts'
-import type { ShareCluster } from '../ports.ts'
 
 export interface ShareDeliveryConfig {
   readonly lockMs: number
@@ -25,13 +24,6 @@ export interface ShareDeliveryConfig {
   readonly isQueue: boolean
   /** Whether each key's records are delivered in order (`key-order.ts`). */
   readonly isOrdered: boolean
-  /**
-   * Whether the state may have the formats of `FeatureLevel.QUEUES`. They add waiting retries and record locks, and all
-   * nodes must be able to read them.
-   */
-  readonly hasQueueFormats: boolean
-  /** Whether the state may have a `FailureHistory`, the hash chain over the offsets that have failed. */
-  readonly hasFailureHistory: boolean
 }
 
 /** The options of a job or a worker. Equal ones are usually the same object. */
@@ -83,10 +75,7 @@ export function combineRetryOptions(job: RetryOptions | undefined, worker: Retry
   return job === undefined ? worker : retryOptionsOf(job.attempts || worker.attempts, job.backoff || worker.backoff)
 }
 
-export function deliveryRulesOf(
-  configs: ShareConfigs,
-  cluster: Pick<ShareCluster, 'hasQueueFormats' | 'hasFailureHistory'>,
-): ShareDeliveryConfig {
+export function deliveryRulesOf(configs: ShareConfigs): ShareDeliveryConfig {
   return {
     lockMs: configs['share.record.lock.duration.ms'],
     attempts: configs.attempts ?? 0,
@@ -99,8 +88,6 @@ export function deliveryRulesOf(
     backoffMaxMs: configs['chronik.share.retry.backoff.max.ms'],
     isQueue: configs.queue !== undefined,
     isOrdered: configs.isOrdered,
-    hasQueueFormats: cluster.hasQueueFormats(),
-    hasFailureHistory: cluster.hasFailureHistory(),
   }
 }
 

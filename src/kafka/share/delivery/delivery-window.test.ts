@@ -23,8 +23,6 @@ const RULES: ShareDeliveryConfig = {
   attempts: 0,
   isQueue: false,
   isOrdered: false,
-  hasQueueFormats: true,
-  hasFailureHistory: false,
   deliveryLimit: 5,
   locksMax: 100,
   mayRenew: true,
@@ -295,9 +293,6 @@ test('inherited locks keep their holder, lose to a stored outcome, and cost no a
 
 test('a failure history begins above all delivered records, also if no failure is counted', () => {
   const now = { monotonicMs: 0, wallMs: 0 }
-  const { totals } = EMPTY
   const window = new DeliveryWindow(packed({ ...EMPTY, startOffset: 7 }), RULES, now)
-  assert.deepEqual([window.failureHistory, window.takeUpdate().totals], [undefined, totals])
-  window.changeRules({ ...RULES, hasFailureHistory: true }, now)
   assert.deepEqual(window.failureHistory, historyFrom(7))
 })

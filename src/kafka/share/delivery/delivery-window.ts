@@ -85,8 +85,9 @@ export class DeliveryWindow {
     this.#waiting = waiting
     this.#archivingCount = this.countIn(ARCHIVING)
     this.#totals = { ...stored.totals }
+    beginFailureHistory(this.#totals, this.#ranges.all.at(-1)!.firstOffset)
     if (rules.isOrdered) this.#order = new KeyOrder(ranges, this.startOffset)
-    this.changeRules(rules, now)
+    this.tick(now)
   }
 
   get startOffset(): number {
@@ -332,7 +333,6 @@ export class DeliveryWindow {
     const isOrderChanged = rules.isOrdered !== this.rules.isOrdered
     this.rules = rules
     if (isOrderChanged) this.restartOrder()
-    if (rules.hasFailureHistory) beginFailureHistory(this.#totals, this.#ranges.all.at(-1)!.firstOffset)
     this.tick(now)
   }
 
@@ -345,7 +345,7 @@ export class DeliveryWindow {
 
   /** Makes a queue's retention keep this failed record, which no dead letter has copied. Call it before `archive`. */
   markUncopied(offset: number): void {
-    if (this.rules.hasQueueFormats) this.#totals.uncopiedBelow = Math.max(this.#totals.uncopiedBelow, offset + 1)
+    this.#totals.uncopiedBelow = Math.max(this.#totals.uncopiedBelow, offset + 1)
   }
 
   /** The records that wait for their dead letter. */
@@ -462,14 +462,14 @@ export class DeliveryWindow {
   }
 
   #giveUp(part: DeliveryRange, isRejected: boolean, cause = ''): RecordDelivery {
-    const { hasDeadLetterTopic, discardsFailures, hasQueueFormats } = this.rules
+    const { hasDeadLetterTopic, discardsFailures } = this.rules
     // A queue's retention must keep the record, and any other topic may become a queue.
     if (!hasDeadLetterTopic && !discardsFailures) this.markUncopied(part.lastOffset)
     if (!hasDeadLetterTopic) return this.#archived(part)
     const bytesMax = this.#archivingCount < SHORT_ERRORS.fromCount ? undefined : SHORT_ERRORS.bytesMax
     // Store the default message, because the next leader can't infer a rejection if the record has its own attempts.
     const text = cause || (part.delivery.retry.attempts > 0 ? defaultJobError(isRejected) : '')
-    const error = hasQueueFormats && text !== '' ? truncateJobError(text, bytesMax) : ''
+    const error = text !== '' ? truncateJobError(text, bytesMax) : ''
     this.#archivingCount += spanSize(part)
     return this.#record(part, { ...UNDELIVERED, state: ARCHIVING, count: part.delivery.count, isRejected, error })
   }

@@ -30,11 +30,6 @@ export interface ShareStateLoadOptions {
   readonly client: Pick<ShareStateClient, 'send'>
   /** The configs that choose a start offset. Undefined unless a consumer has asked for records. */
   readonly startConfigs: () => GroupConfigs | undefined
-  /**
-   * True once all nodes support the formats of job queues, in which share state also holds the record locks that a
-   * leader hands over to its successor.
-   */
-  readonly hasQueueFormats: boolean
   /** Resolves once the earlier leaders have stored their locks, or are out of time. */
   readonly awaitHandOver: (id: SharePartitionId, leaderEpoch: number) => Promise<void>
   readonly nowMs: number
@@ -48,13 +43,11 @@ export async function loadShareState(load: ShareStateLoadOptions): Promise<Loade
   const { id, leaderEpoch, source, client } = load
   // Don't load while the topic is being restored, because the restore will set the start offset.
   if (source.isRestoring) return SHARE_SUCCESS
-  if (load.hasQueueFormats) {
-    const { errorCode, states } = await client.send(newStateCommand(StateCommandKind.SUMMARIZE, id))
-    if (states[0] === undefined) return loadProblem(errorCode || ErrorCode.GROUP_ID_NOT_FOUND)
-    // The read would fence the write in which an earlier leader stores its locks.
-    const { leaderEpoch: lastEpoch } = states[0]
-    if (lastEpoch >= 0 && lastEpoch < leaderEpoch) await load.awaitHandOver(id, leaderEpoch)
-  }
+  const summarized = await client.send(newStateCommand(StateCommandKind.SUMMARIZE, id))
+  const lastEpoch = summarized.states[0]?.leaderEpoch
+  if (lastEpoch === undefined) return loadProblem(summarized.errorCode || ErrorCode.GROUP_ID_NOT_FOUND)
+  // The read would fence the write in which an earlier leader stores its locks.
+  if (lastEpoch >= 0 && lastEpoch < leaderEpoch) await load.awaitHandOver(id, leaderEpoch)
   // `eraStarts` says from where the log has reused offsets after a data loss, so that their old state is discarded.
   const reader = { leaderEpoch, eraStarts: source.eraStarts }
   const read = await client.send(newStateCommand(StateCommandKind.READ, id, reader))
@@ -66,8 +59,7 @@ export async function loadShareState(load: ShareStateLoadOptions): Promise<Loade
   if (configs === undefined) return MISSING_SHARE_STATE_ERROR
   const startOffset = await chooseStartOffset(load, configs)
   if (startOffset === undefined) return SHARE_SUCCESS
-  // Record which records the group skips, provided that all nodes can read that field (`hasQueueFormats`).
-  const skippedBelow = load.hasQueueFormats && startOffset > source.logStartOffset ? startOffset : 0
+  const skippedBelow = startOffset > source.logStartOffset ? startOffset : 0
   const totals = { ...state.totals, skippedBelow }
   // Persist the start offset before any delivery, or the next leader would choose a later "latest" and skip the records
   // in between.

@@ -12,7 +12,7 @@ import type { ShareStateWriter } from './state-writer.ts'
 import type { SharePartition } from './share-partition.ts'
 
 export interface SharePartitionContext extends DeliverableRecordsContext, Pick<ShareStateLoadOptions, 'awaitHandOver'> {
-  readonly cluster: Pick<ShareCluster, 'shareConfigs' | 'hasQueueFormats' | 'hasFailureHistory' | 'source'>
+  readonly cluster: Pick<ShareCluster, 'shareConfigs' | 'source'>
   readonly client: Pick<ShareStateClient, 'send'>
   readonly deadLetters: DeadLetterTopics
   /** A gate enforces the group's rate and concurrency limits in one share partition. */

@@ -323,8 +323,7 @@ export class SharePartition {
       const { window, records, deadLetters, writer } = this.#loaded
       records.close()
       deadLetters.close()
-      // `hasQueueFormats` means that all nodes can read share state that has locks.
-      if (window.rules.hasQueueFormats) this.#lastLocks = window.locks(this.leaderEpoch)
+      this.#lastLocks = window.locks(this.leaderEpoch)
       if (this.#lastLocks.length > 0 || window.isChanged) writer.flushLater()
       this.#lastWrite = writer.stop()
     }
@@ -338,7 +337,7 @@ export class SharePartition {
   }
 
   get #rules(): ShareDeliveryConfig {
-    return deliveryRulesOf(this.#configs, this.#context.cluster)
+    return deliveryRulesOf(this.#configs)
   }
 
   #now(): MonotonicAndWallTime {
@@ -357,14 +356,13 @@ export class SharePartition {
   load(): void {
     if (this.#loading !== undefined || this.#closed) return
     this.#hasAttachedSinceLoadBegan = false
-    const { env, client, cluster, awaitHandOver } = this.#context
+    const { env, client, awaitHandOver } = this.#context
     const { id, leaderEpoch, source } = this
     const startConfigs = (): ShareConfigs | undefined =>
       this.#wasFetched
         ? { ...this.#configs, ...(this.#startsAtEarliest && { 'share.auto.offset.reset': 'earliest' }) }
         : undefined
-    const [hasQueueFormats, nowMs] = [cluster.hasQueueFormats(), env.clock.nowMs()]
-    const load = { id, leaderEpoch, source, client, startConfigs, hasQueueFormats, awaitHandOver, nowMs }
+    const load = { id, leaderEpoch, source, client, startConfigs, awaitHandOver, nowMs: env.clock.nowMs() }
     this.#loading = loadShareState(load).then((result) => {
       if (this.#closed) return
       if ('stateEpoch' in result) return this.#activate(result)

@@ -95,7 +95,6 @@ test('a share partition without state backs off from polling the coordinator', a
   const time = new FakeClock()
   const context = {
     env: time,
-    cluster: { hasQueueFormats: () => true },
     client: { send: async () => ({ errorCode, states: [] }) },
   } as unknown as SharePartitionContext
   const source = { watch: () => () => undefined, eraStarts: [] } as unknown as ShareSourceReplica

@@ -6,7 +6,6 @@
 
 import { isValidRateLimit, type RateLimit } from '#foundation/base/features/queue-limits.ts'
 import { ATTEMPTS_HEADER, BACKOFF_HEADER, retryHeaderProblem } from '#foundation/base/features/queue-terms.ts'
-import { CHRONIK_FEATURE_NAME, FeatureLevel } from '#foundation/base/format-level.ts'
 import type { BoundLog } from '#foundation/env/bound-log.ts'
 import type { Env } from '#foundation/env/env.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
@@ -101,7 +100,7 @@ export class ShareRequestHandler {
     const { cluster, partitions, longPoll } = this.#options
     const named = requestedPartitions(request)
     const limiter = limiterOf(request)
-    const problem = fetchProblem(request, named) ?? (limiter && limiterProblem(limiter, cluster))
+    const problem = fetchProblem(request, named) ?? (limiter && limiterProblem(limiter))
     if (problem !== undefined) return { errorCode: ErrorCode.INVALID_REQUEST, errorMessage: problem, partitions: [] }
     const session = this.#begin(request, caller, {
       added: Array.from(named.values(), ({ of }) => of),
@@ -113,8 +112,7 @@ export class ShareRequestHandler {
     // Such a consumer keeps its locks across a leader change, and acknowledges at the new leader itself.
     session.keepsLocks = request.keepsLocks
     session.limiter = limiter
-    // The consumer's retry options apply only once all nodes can read share state that has them.
-    if (cluster.hasQueueFormats()) session.retry = retryOptionsOf(request.attempts, request.backoff)
+    session.retry = retryOptionsOf(request.attempts, request.backoff)
     const acknowledged = this.#acknowledgeAll(session, named, request, caller)
     if (request.shareSessionEpoch === ShareSessionEpoch.CLOSE) await this.sessions.close(session)
     else if (request.maxRecords > 0) {
@@ -278,10 +276,10 @@ function limiterOf({ limiterMax: max, limiterDurationMs: durationMs }: FetchRequ
   return max === 0 && durationMs === 0 ? undefined : { max, durationMs }
 }
 
-function limiterProblem(limiter: RateLimit, cluster: ShareCluster): string | undefined {
-  if (!isValidRateLimit(limiter)) return 'A limiter needs at least 1 record, and a duration from 1 ms to 30 days.'
-  if (cluster.hasQueueLimits()) return undefined
-  return `A limiter needs ${CHRONIK_FEATURE_NAME} ${FeatureLevel.QUEUE_LIMITS}: run "chronik cluster upgrade".`
+function limiterProblem(limiter: RateLimit): string | undefined {
+  return isValidRateLimit(limiter)
+    ? undefined
+    : 'A limiter needs at least 1 record, and a duration from 1 ms to 30 days.'
 }
 
 async function resultOf(

@@ -1,4 +1,4 @@
-// The wire and storage formats of a share group's rate and concurrency limits. All need `FeatureLevel.QUEUE_LIMITS`.
+// The wire and storage formats of a share group's rate and concurrency limits.
 
 import { decodeVersioned, defineVersionedRecord, encodeVersioned } from '#foundation/protocol/message.ts'
 import { array, bool, type DecodedValue, field, int32, int64, struct } from '#foundation/protocol/schema.ts'

@@ -80,8 +80,7 @@ export const ACKNOWLEDGE_RPC = defineRpc({
           field('leaderEpoch', int32),
           field('holder', string),
           field('type', int8),
-          // These need `FeatureLevel.QUEUES`. `error` says why the record failed, and `isUnattempted` releases it
-          // without counting the delivery.
+          // `error` says why the record failed, and `isUnattempted` releases it without counting the delivery.
           field('error', string, { tag: 0 }),
           field('isUnattempted', bool, { tag: 1 }),
         ]),

@@ -35,10 +35,6 @@ export interface StateDecisionContext {
   readonly updatesPerSnapshot: number
   /** Whether the node may take one more share partition. */
   readonly hasRoom: () => boolean
-  /** Whether all nodes can read the state that job queues added, such as packed batches and locks. */
-  readonly hasQueueFormats: boolean
-  readonly hasFailureHistory: boolean
-  readonly storesAncestries: boolean
   readonly isQueue: (topicId: string) => boolean
   /**
    * The era to store with a new start offset, so that the loss offsets up to that era don't apply to it. See
@@ -58,7 +54,6 @@ const INT32_MAX = 2 ** 31 - 1
  * log.
  */
 const BATCHES_PER_UPDATE = 32
-const NO_FAILURE_HISTORY = { failedBelow: 0, failureDigest: 0 }
 const SUCCEEDED = emptyStateResult(ErrorCode.NONE)
 const refuse = (errorCode: ErrorCode): StateDecision => ({ result: emptyStateResult(errorCode) })
 
@@ -70,7 +65,6 @@ export function decideStateCommand(
   const { groupId, topicId, partition } = command
   const id = { groupId, topicId, partition }
   const stored = table.get(id)
-  const summary = (of: StoredShareState): ShareStateReport => summaryOf(of, context)
   switch (command.kind) {
     case StateCommandKind.INITIALIZE:
       return initialize(id, stored?.state, command, context)
@@ -82,18 +76,21 @@ export function decideStateCommand(
       if (isFenced(stored?.state, command)) return refuse(ErrorCode.FENCED_STATE_EPOCH)
       return { result: SUCCEEDED, ...(stored && { record: { id, type: 'tombstone' } }) }
     case StateCommandKind.SUMMARIZE:
-      return { result: { ...SUCCEEDED, states: stored ? [summary(stored)] : [] } }
+      return { result: { ...SUCCEEDED, states: stored ? [summaryOf(stored)] : [] } }
     case StateCommandKind.LIST:
       return { result: { ...SUCCEEDED, states: Array.from(table.ofGroup(groupId), summary) } }
     case StateCommandKind.LIST_READERS: {
       const isWanted = topicId === ZERO_UUID ? context.isQueue : (other: string) => other === topicId
       const readers = [...table.all()].filter((state) => isWanted(state.id.topicId))
       return {
-        result: { ...SUCCEEDED, states: readers.map((reader) => ({ ...summary(reader), groupId: reader.id.groupId })) },
+        result: {
+          ...SUCCEEDED,
+          states: readers.map((reader) => ({ ...summaryOf(reader), groupId: reader.id.groupId })),
+        },
       }
     }
     case StateCommandKind.EXPORT: {
-      const states = stored ? [{ ...summary(stored), shareState: exportShareState(stored.state) }] : []
+      const states = stored ? [{ ...summaryOf(stored), shareState: exportShareState(stored.state) }] : []
       return { result: { ...SUCCEEDED, states } }
     }
     case StateCommandKind.PERMITS:
@@ -115,7 +112,7 @@ function initialize(
   id: SharePartitionId,
   state: ShareSnapshot | undefined,
   command: StateCommand,
-  { nowMs, hasRoom, hasFailureHistory, checkedEraOf }: StateDecisionContext,
+  { nowMs, hasRoom, checkedEraOf }: StateDecisionContext,
 ): StateDecision {
   const { stateEpoch, startOffset } = command
   if (stateEpoch < 0 || startOffset < UNSET_START_OFFSET) return refuse(ErrorCode.INVALID_REQUEST)
@@ -136,7 +133,7 @@ function initialize(
     leaderEpoch: -1,
     startOffset,
     stateBatches: copied.stateBatches,
-    totals: hasFailureHistory ? totals : { ...totals, ...NO_FAILURE_HISTORY },
+    totals,
     deliveryCompleteCount: Math.min(copied.stateBatches.doneCount, INT32_MAX),
     locks: [],
     createTimestamp: nowMs,
@@ -166,36 +163,31 @@ function read(
 ): StateDecision {
   const { state } = stored
   if (leaderEpoch < state.leaderEpoch) return refuse(ErrorCode.FENCED_LEADER_EPOCH)
-  const mended = stateAfterLosses(state, eraStarts, context.storesAncestries)
+  const mended = stateAfterLosses(state, eraStarts)
   const kept = mended === undefined ? state : { ...mended, leaderEpoch }
-  const details = { ...encodeBatches(kept.stateBatches, context.hasQueueFormats), locks: kept.locks }
-  const result = { ...SUCCEEDED, states: [{ ...summaryOf({ ...stored, state: kept }, context), ...details }] }
+  const details = { ...encodeBatches(kept.stateBatches), locks: kept.locks }
+  const result = { ...SUCCEEDED, states: [{ ...summaryOf({ ...stored, state: kept }), ...details }] }
   if (kept !== state) return { result, record: nextShareSnapshotRecord(stored.id, kept, context.nowMs) }
   if (leaderEpoch === state.leaderEpoch) return { result }
   return { result, record: recordOf(stored, { ...state, stateBatches: [] }, leaderEpoch, context) }
 }
 
 /** Whether the state has yet to be checked against the log in this era (law R17 in docs/laws.md). */
-export function stateNeedsMending(state: ShareSnapshot, era: Era, storesAncestries: boolean): boolean {
-  return predatesEra(state, era) || (storesAncestries && lacksAncestry(state, era))
+export function stateNeedsMending(state: ShareSnapshot, era: Era): boolean {
+  return predatesEra(state, era) || lacksAncestry(state, era)
 }
 
 /** Returns the state without what it says about lost records, or undefined if it needs no change. */
-export function stateAfterLosses(
-  state: ShareSnapshot,
-  eraStarts: readonly EraStart[],
-  storesAncestries: boolean,
-): ShareSnapshot | undefined {
+export function stateAfterLosses(state: ShareSnapshot, eraStarts: readonly EraStart[]): ShareSnapshot | undefined {
   const era = eraStarts.at(-1)
   const lostFrom = firstLostOffset(state, eraStarts)
-  if (era === undefined || (lostFrom === undefined && !stateNeedsMending(state, era, storesAncestries)))
-    return undefined
+  if (era === undefined || (lostFrom === undefined && !stateNeedsMending(state, era))) return undefined
   return {
     ...(lostFrom === undefined ? state : withoutLost(state, lostFrom)),
     // The epoch is below those of the era's leaders, and fences the late writes of all earlier ones.
     leaderEpoch: state.leaderEpoch < 0 ? state.leaderEpoch : Math.max(state.leaderEpoch, firstEpochOfEra(era.era)),
     ...(era.isTracked && { checkedEra: era.era }),
-    ...(storesAncestries && era.era > 0 && { ancestry: ancestryIn(eraStarts, state.ancestry) }),
+    ...(era.era > 0 && { ancestry: ancestryIn(eraStarts, state.ancestry) }),
   }
 }
 
@@ -295,7 +287,7 @@ function nextSnapshotEpoch(state: ShareSnapshot | undefined): number {
   return state === undefined ? 0 : (state.snapshotEpoch + 1) % INT32_MAX
 }
 
-function summaryOf({ id, state }: StoredShareState, { hasQueueFormats }: StateDecisionContext): ShareStateReport {
+function summaryOf({ id, state }: StoredShareState): ShareStateReport {
   const { stateEpoch, leaderEpoch, startOffset, deliveryCompleteCount, totals } = state
   return {
     topicId: id.topicId,
@@ -308,7 +300,7 @@ function summaryOf({ id, state }: StoredShareState, { hasQueueFormats }: StateDe
     totals,
     ...NO_ENCODED_BATCHES,
     archivingCount: state.stateBatches.archivingCount,
-    retryingCount: hasQueueFormats ? state.stateBatches.availableCount : 0,
+    retryingCount: state.stateBatches.availableCount,
     locks: [],
     shareState: NO_COPIED_STATE,
     groupId: '',

@@ -49,10 +49,8 @@ export class ShareStateAdmin implements ShareStatePort {
         return resultOf(of, outcomeOf(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION))
       }
       const { startOffset, createTimestamp, shareState } = of
-      // `shareState` is the per-record state that a backup or a cluster link has copied. It is stored only once every
-      // node supports the formats of queues.
-      const copied = shareState !== undefined && this.#cluster.hasQueueFormats() && { shareState }
-      const fields = { stateEpoch, startOffset, createTimestamp, ...copied }
+      // `shareState` is the per-record state that a backup or a cluster link has copied.
+      const fields = { stateEpoch, startOffset, createTimestamp, ...(shareState && { shareState }) }
       const command = newStateCommand(StateCommandKind.INITIALIZE, { ...of, groupId }, fields)
       return resultOf(of, outcomeOf((await this.#client.send(command)).errorCode))
     })

@@ -46,14 +46,11 @@ export const StateCommandKind = {
   SUMMARIZE: 4,
   /** Like SUMMARIZE, for all of the group's share partitions in one coordinator partition. */
   LIST: 5,
-  /**
-   * Like LIST, for all groups of one topic, or with the zero id of all queues. Needs `FeatureLevel.QUEUES`, as does
-   * EXPORT.
-   */
+  /** Like LIST, for all groups of one topic, or with the zero id of all queues. */
   LIST_READERS: 6,
   /** Like SUMMARIZE, with `shareState`. */
   EXPORT: 7,
-  /** Requests permits to deliver records under a rate or concurrency limit. Needs `FeatureLevel.QUEUE_LIMITS`. */
+  /** Requests permits to deliver records under a rate or concurrency limit. */
   PERMITS: 10,
 } as const
 

@@ -27,8 +27,6 @@ async function statePartitionRig(log = new ReplicatedLogDouble()) {
     cluster: {
       brokerConfigs: () => configs,
       topicById: () => (metadata.hasTopic ? ({} as ShareTopic) : undefined),
-      hasQueueFormats: () => true,
-      hasFailureHistory: () => true,
       catchUp: async () => metadata.catchesUp,
     },
   })

@@ -3,8 +3,6 @@
 //
 // When a topic's partition begins a new era, the leader *mends* the states of that partition: it discards what they say
 // about the lost records. A state's *checked era* is the latest one whose loss offset it already takes into account.
-//
-// The queue formats and the failure history each need a feature level.
 
 import { assert } from '#foundation/base/assert.ts'
 import { asOffset } from '#foundation/base/brand.ts'
@@ -34,10 +32,7 @@ import { applyShareStateRecord, ShareStateTable, type StoredShareState } from '.
 export interface ShareStatePartitionOptions {
   readonly env: Pick<Env, 'clock' | 'timers' | 'host' | 'log'>
   readonly log: ReplicatedLog
-  readonly cluster: Pick<
-    ShareCluster,
-    'brokerConfigs' | 'topicById' | 'catchUp' | 'hasQueueFormats' | 'hasFailureHistory' | 'losses'
-  >
+  readonly cluster: Pick<ShareCluster, 'brokerConfigs' | 'topicById' | 'catchUp' | 'losses'>
   readonly hasRoom: () => boolean
   /**
    * Called periodically with the share partitions that have unwritten dead letters. Their leaders must be reminded,
@@ -81,7 +76,7 @@ export class ShareStatePartition {
       log: options.log,
       commitTimeoutMs: () => options.cluster.brokerConfigs()['share.coordinator.write.timeout.ms'],
       state: {
-        encode: (record) => encodeShareStateRecord(record, options.cluster.hasQueueFormats()),
+        encode: encodeShareStateRecord,
         decode: decodeShareStateRecord,
         apply: (record, { offset }) => this.#apply(record, offset),
         clear: () => {
@@ -140,9 +135,6 @@ export class ShareStatePartition {
       nowMs: env.clock.nowMs(),
       updatesPerSnapshot: cluster.brokerConfigs()['share.coordinator.snapshot.update.records.per.snapshot'],
       hasRoom,
-      hasQueueFormats: cluster.hasQueueFormats(),
-      hasFailureHistory: cluster.hasFailureHistory(),
-      storesAncestries: cluster.losses?.storesAncestries === true,
       isQueue: (topicId: string) => cluster.topicById(topicId)?.queue !== undefined,
       checkedEraOf: (id: SharePartitionId) => cluster.losses?.checkedEraOf(id) ?? 0,
     }
@@ -184,10 +176,7 @@ export class ShareStatePartition {
     const erasOf = await cluster.losses.readEras(stale)
     await this.#write(stale, (tip, id) => {
       const [stored, logEras] = [tip.get(id), erasOf(id)]
-      const kept =
-        stored &&
-        logEras &&
-        stateAfterLosses(stored.state, logEras.eraStarts, cluster.losses?.storesAncestries === true)
+      const kept = stored && logEras && stateAfterLosses(stored.state, logEras.eraStarts)
       return kept && nextShareSnapshotRecord(id, kept, env.clock.nowMs())
     })
     return findStale().length === 0
@@ -196,11 +185,7 @@ export class ShareStatePartition {
   #needsMending(id: SharePartitionId): boolean {
     const { losses } = this.#options.cluster
     const [stored, era] = [this.#latest?.get(id), losses?.eraOf(id)]
-    return (
-      stored !== undefined &&
-      era !== undefined &&
-      stateNeedsMending(stored.state, era, losses?.storesAncestries === true)
-    )
+    return stored !== undefined && era !== undefined && stateNeedsMending(stored.state, era)
   }
 
   /**

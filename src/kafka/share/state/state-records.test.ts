@@ -64,8 +64,8 @@ function checkFixture(name: string, written: unknown): void {
   assert.deepEqual(written, JSON.parse(readFileSync(file, 'utf8')))
 }
 
-function checkRecords(name: string, records: readonly ShareStateRecord[], hasQueueFormats: boolean): void {
-  const written = records.map((record) => encodeShareStateRecord(record, hasQueueFormats))
+function checkRecords(name: string, records: readonly ShareStateRecord[]): void {
+  const written = records.map(encodeShareStateRecord)
   checkFixture(
     name,
     written.map(({ key, value }) => [hex(key), hex(value)]),
@@ -73,7 +73,7 @@ function checkRecords(name: string, records: readonly ShareStateRecord[], hasQue
   assert.deepEqual(written.map(decodeShareStateRecord).map(unpacked), records.map(unpacked))
 }
 
-test('the record formats of feature level 10 are unchanged', () => checkRecords('share-state', RECORDS, false))
+test('the record formats of feature level 10 are unchanged', () => checkRecords('share-state', RECORDS))
 
 const ofQueue = {
   ...update,
@@ -102,10 +102,9 @@ const large = {
   stateBatches: PackedBatches.of([...ofQueue.stateBatches, ...many]),
 }
 
-test('the record formats of feature level 22 are unchanged, and nothing is packed before', () => {
+test('the record formats of feature level 22 are unchanged', () => {
   const snapshot = { id, type: 'snapshot', value: large } as const
-  checkRecords('share-queues', [snapshot, { id, type: 'update', value: ofQueue }], true)
-  assert.ok(encodeShareStateRecord(snapshot, false).value!.length > 20 * many.length)
+  checkRecords('share-queues', [snapshot, { id, type: 'update', value: ofQueue }])
 })
 
 test('the ledger of feature level 25 is unchanged', () => {
@@ -121,19 +120,19 @@ test('the ledger of feature level 25 is unchanged', () => {
     { id, type: 'snapshot', value: snapshot },
     { id, type: 'update', value: { ...update, ledger } },
   ]
-  checkRecords('share-limits', records, true)
+  checkRecords('share-limits', records)
   assert.deepEqual(decodeLedger(ledger), stored)
 })
 
 test('the bound on failures of feature level 25 is unchanged', () => {
   const value = { ...update, totals: { ...update.totals, failedBelow: 8 } }
-  checkRecords('share-failures', [{ id, type: 'update', value }], true)
+  checkRecords('share-failures', [{ id, type: 'update', value }])
 })
 
 test('the failure history of feature level 26 is unchanged, and is copied without the counters', () => {
   const history = { failedBelow: 8, failureDigest: 2 ** 49 }
   const totals = { ...update.totals, ...history }
-  checkRecords('share-history', [{ id, type: 'update', value: { ...update, totals } }], true)
+  checkRecords('share-history', [{ id, type: 'update', value: { ...update, totals } }])
   const copied = exportShareState({ stateBatches: PackedBatches.EMPTY, totals })
   checkFixture('share-history-copy', hex(copied.data))
   assert.deepEqual(importShareState(copied, 10)!.totals, { ...NO_DELIVERY_TOTALS, ...history })
@@ -168,18 +167,13 @@ test('a copied state keeps its format, ends with the copied log, and owes no dea
 
 test('overlapping state batches are rejected', () => {
   const value = { ...update, stateBatches: [batch(10, 12, 0), batch(12, 13, 2)] }
-  assert.throws(
-    () => decodeShareStateRecord(encodeShareStateRecord({ id, type: 'update', value }, true)),
-    ProtocolError,
-  )
+  assert.throws(() => decodeShareStateRecord(encodeShareStateRecord({ id, type: 'update', value })), ProtocolError)
 })
 
 test('the era of a reset of feature level 27 is unchanged', () => {
-  checkRecords(
-    'share-checked-era',
-    [{ id, type: 'snapshot', value: { ...large, checkedEra: 3, stateBatches: PackedBatches.EMPTY } }],
-    true,
-  )
+  checkRecords('share-checked-era', [
+    { id, type: 'snapshot', value: { ...large, checkedEra: 3, stateBatches: PackedBatches.EMPTY } },
+  ])
 })
 
 test('the ancestry of feature level 31 is unchanged', () => {
@@ -187,9 +181,7 @@ test('the ancestry of feature level 31 is unchanged', () => {
     { era: 0, startOffset: 0 },
     { era: 10, startOffset: 2 ** 40 },
   ]
-  checkRecords(
-    'share-ancestry',
-    [{ id, type: 'snapshot', value: { ...large, checkedEra: 10, ancestry, stateBatches: PackedBatches.EMPTY } }],
-    true,
-  )
+  checkRecords('share-ancestry', [
+    { id, type: 'snapshot', value: { ...large, checkedEra: 10, ancestry, stateBatches: PackedBatches.EMPTY } },
+  ])
 })

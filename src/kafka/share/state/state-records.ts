@@ -145,9 +145,9 @@ interface EncodedBatches {
 
 export const NO_ENCODED_BATCHES: EncodedBatches = { stateBatches: [], packedBatches: new Uint8Array(0) }
 
-/** `hasQueueFormats` means that all nodes can read packed batches, which are a compact varint encoding. */
-export function encodeBatches(batches: PackedBatches, hasQueueFormats: boolean): EncodedBatches {
-  return hasQueueFormats && batches.length > PLAIN_BATCHES_MAX
+/** Packs many batches, in a compact varint encoding. */
+export function encodeBatches(batches: PackedBatches): EncodedBatches {
+  return batches.length > PLAIN_BATCHES_MAX
     ? { stateBatches: [], packedBatches: batches.toBytes() }
     : { ...NO_ENCODED_BATCHES, stateBatches: [...batches] }
 }
@@ -158,11 +158,11 @@ export function decodeBatches({ stateBatches, packedBatches }: EncodedBatches): 
   return PackedBatches.fromBytes(packedBatches).merge(stateBatches)
 }
 
-export function encodeShareStateRecord(record: ShareStateRecord, hasQueueFormats: boolean): KeyAndValue {
+export function encodeShareStateRecord(record: ShareStateRecord): KeyAndValue {
   const key = encodeVersioned(keyFormat, record.type === 'update' ? UPDATE : SNAPSHOT, record.id)
   if (record.type === 'tombstone') return { key, value: null }
   if (record.type === 'update') return { key, value: encodeVersioned(updateFormat, 0, record.value) }
-  const snapshot = { ...record.value, ...encodeBatches(record.value.stateBatches, hasQueueFormats) }
+  const snapshot = { ...record.value, ...encodeBatches(record.value.stateBatches) }
   return { key, value: encodeVersioned(snapshotFormat, 0, snapshot) }
 }
 

@@ -34,8 +34,6 @@ export type FenceStatus =
 /** The cluster's metadata, as applied on this node. */
 export interface BucketLeaseClusterMetadata {
   readonly lease: ObjectStoreLease | undefined
-  /** True if the cluster's feature level supports the lease. */
-  readonly supportsLease: boolean
   /** True if any partition has data in tiered storage. */
   readonly hasTiers: boolean
   readonly nodeCount: number
@@ -71,7 +69,6 @@ const ID_BYTES = 8
 const LOG_INTERVAL_MS = 3_600_000
 const OPEN: FenceStatus = { state: 'open', reason: null }
 const WAITING: FenceStatus = { state: 'waiting', reason: null }
-const TOO_EARLY = 'the bucket lease needs feature level 7: run "chronik cluster upgrade"'
 const NOT_RENEWED =
   'the bucket lease is not renewed, because its old markers cannot be deleted; ' +
   'a copy of this cluster from a disk snapshot is not detected until the credentials may delete objects'
@@ -189,7 +186,6 @@ export class BucketFence {
     const { env, store, metadata } = this.#options
     return this.#serialized(async () => {
       await this.#begin()
-      if (!metadata.supportsLease) throw new ObjectStoreError('refused', TOO_EARLY)
       const markers = await this.#markers.list(this.#generation)
       // Skip one generation, because the current holder may be renewing at this moment.
       const generation = Math.max(newestGeneration(markers), this.#generation) + 2
@@ -213,7 +209,7 @@ export class BucketFence {
   #isCurrent(): boolean {
     const { env, metadata, renewMs } = this.#options
     if (this.#checked?.generation !== this.#generation) return false
-    if (this.#status === OPEN && metadata.supportsLease && metadata.lease === undefined) return false
+    if (this.#status === OPEN && metadata.lease === undefined) return false
     const maxAgeMs = this.#status === WAITING ? renewMs / 2 : renewMs
     return env.clock.monotonicMs() - this.#checked.atMs < maxAgeMs
   }
@@ -248,8 +244,8 @@ export class BucketFence {
    * lease could take the lease and fence the original.
    */
   async #markOriginal(): Promise<void> {
-    const { mark, metadata } = this.#options
-    if (this.#isClosed || !metadata.supportsLease) return
+    const { mark } = this.#options
+    if (this.#isClosed) return
     await this.#onDisk(async () => {
       if (!(await mark.isCopy())) await mark.adopt()
     })
@@ -282,7 +278,7 @@ export class BucketFence {
         const cause = `Another copy of this cluster has written ${foreign.name} to the bucket; this one is at generation ${generation}.`
         return conclude({ state: 'fenced', reason: `${cause} ${REMEDY}` })
       }
-      if (!metadata.supportsLease || !this.#wantsLease) return conclude(OPEN)
+      if (!this.#wantsLease) return conclude(OPEN)
       if (generation > first.generation) {
         await this.#onDisk(() => mark.adopt())
         // A marker written since this process's first check proves the lease without a further write. That lets

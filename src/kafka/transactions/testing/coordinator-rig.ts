@@ -62,17 +62,13 @@ export async function coordinatorRig(configTexts: Readonly<Record<string, string
   const [a, b, offsets] = ['a', 'b', 'offsets'].map((topic) => new PartitionDouble(topic))
   const topics = new Map([a!, b!, offsets!].map((partition) => [partition.topic, partition]))
   const byId = (topicId: string) => [...topics.values()].find((topic) => topic.topicId === topicId)
-  const metadata = { isCaughtUp: true, hasCuts: true, hasBuildWithoutCuts: false }
+  const metadata = { isCaughtUp: true }
   const nodeId = asNodeId(1)
   let nextProducerId = 100
   const cluster: TransactionCluster = {
     nodeId,
     offsetsTopic: 'offsets',
     nodes: () => [nodeId],
-    isEnabled: () => true,
-    hasCuts: () => metadata.hasCuts,
-    hasEarlyExpiry: () => true,
-    hasBuildWithoutCuts: () => metadata.hasBuildWithoutCuts,
     clusterId: () => 'east',
     stateTopicId: () => STATE_TOPIC_ID,
     caughtUp: async () => metadata.isCaughtUp,

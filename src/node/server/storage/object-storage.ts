@@ -8,13 +8,11 @@
 // entry in the cluster metadata, which names its manifest. `bounds` overrides intervals and limits in tests.
 
 import type { LogId, NodeId } from '#foundation/base/brand.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import type { MemoryBudget } from '#foundation/base/memory-budget.ts'
 import type { Metrics } from '#foundation/base/metrics/registry.ts'
 import type { BucketFindings } from '#foundation/base/features/bucket-findings.ts'
 import type { TierState } from '#foundation/base/features/tier-state.ts'
 import type { Broker } from '#kafka/broker/broker.ts'
-import { activeFeatureLevelOf } from '#kafka/controller/metadata/metadata-image.ts'
 import { MetadataTierStateStore } from '#kafka/controller/metadata/metadata-tiers.ts'
 import type { MetadataView } from '#kafka/controller/metadata/metadata-view.ts'
 import type { Env } from '#foundation/env/env.ts'
@@ -261,9 +259,6 @@ function leaseMetadata(controller: MetadataView): BucketLeaseClusterMetadata {
   return {
     get lease() {
       return controller.image.bucketLease
-    },
-    get supportsLease() {
-      return activeFeatureLevelOf(controller.image) >= FeatureLevel.BUCKET_LEASE
     },
     get hasTiers() {
       return controller.image.tiers.size > 0

@@ -1,7 +1,5 @@
 // How the handlers of share groups reach a group's coordinator.
 
-import { FeatureLevel, CHRONIK_FEATURE_NAME } from '#foundation/base/format-level.ts'
-import { activeFeatureLevelOf } from '#kafka/controller/metadata/metadata-image.ts'
 import { GroupError } from '#kafka/groups/group-write-batch.ts'
 import type { CoordinatedGroups } from '#kafka/groups/coordinated-groups.ts'
 import { ErrorCode, errorMessage } from '#foundation/protocol/error-codes.ts'
@@ -9,19 +7,13 @@ import { AclResource, type AclOperation } from '#foundation/security/acls/acl-op
 import type { RequestContext } from '../../handler.ts'
 import type { Services } from '../../services.ts'
 
-/** Checks the feature level and the group ACL. Returns the error, or undefined if the request may proceed. */
+/** Checks the group ACL. Returns the error, or undefined if the request may proceed. */
 export function shareGroupAccessError(
-  { controller, authorizer }: Services,
+  { authorizer }: Services,
   context: RequestContext,
   operation: AclOperation,
   groupId: string,
 ): GroupError | undefined {
-  if (activeFeatureLevelOf(controller.image) < FeatureLevel.SHARE_GROUPS) {
-    const message =
-      `Share groups need ${CHRONIK_FEATURE_NAME} ${FeatureLevel.SHARE_GROUPS}: ` +
-      `upgrade all nodes, and run "chronik cluster upgrade".`
-    return new GroupError(ErrorCode.UNSUPPORTED_VERSION, message)
-  }
   if (authorizer.allows(context, operation, AclResource.group, groupId)) return undefined
   return new GroupError(ErrorCode.GROUP_AUTHORIZATION_FAILED)
 }

@@ -30,7 +30,6 @@ export function takeCutHandler(services: Services): ApiHandler<Request, Response
     async handle(context) {
       const result = await takeCut()
       if (result.kind === 'closed') return { errorCode: ErrorCode.NONE, errorMessage: null, cut: cutToWire(result.cut) }
-      if (result.kind === 'unsupported') return refused(ErrorCode.UNSUPPORTED_VERSION, result.reason)
       if (result.kind !== 'unmarked') return refused(ErrorCode.COORDINATOR_NOT_AVAILABLE, result.reason)
       const { topic, partition } = result.waitsFor
       const authorizer = withoutDenialLogging(services.authorizer)

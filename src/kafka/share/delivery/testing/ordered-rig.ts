@@ -24,8 +24,6 @@ const RULES: ShareDeliveryConfig = {
   attempts: 0,
   isQueue: true,
   isOrdered: true,
-  hasQueueFormats: true,
-  hasFailureHistory: false,
   deliveryLimit: 100,
   locksMax: 2000,
   mayRenew: true,
