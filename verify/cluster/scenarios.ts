@@ -13,18 +13,7 @@ import { leaderKill } from './scenarios/leader-kill.ts'
 import { rollingKill, rollingRestart } from './scenarios/rolling.ts'
 import { enableSecurityScenario } from './scenarios/securing.ts'
 import { controlledShutdown } from './scenarios/told-to-stop.ts'
-import {
-  upgrade,
-  upgradeFromRelease01,
-  upgradeFromRelease02,
-  upgradeFromRelease07,
-  upgradeFromRelease06,
-  upgradeFromRelease05,
-  upgradeFromRelease04,
-  upgradeFromRelease03,
-  upgradeFromRelease03Rc,
-} from './scenarios/upgrade.ts'
-import { upgradeInZones } from './scenarios/upgrade-in-zones.ts'
+import { upgrade } from './scenarios/upgrade.ts'
 
 export const scenarios: readonly FailureScenario[] = [
   leaderKill,
@@ -42,16 +31,7 @@ export const scenarios: readonly FailureScenario[] = [
   fullDisks,
   idempotence,
   upgrade,
-  upgradeFromRelease07,
-  upgradeFromRelease06,
-  upgradeFromRelease05,
-  upgradeFromRelease04,
-  upgradeFromRelease03,
-  upgradeFromRelease03Rc,
-  upgradeFromRelease02,
-  upgradeFromRelease01,
   enableSecurityScenario,
-  upgradeInZones,
 ]
 
 /** One run of a scenario on a cluster of its own. */

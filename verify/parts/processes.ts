@@ -133,19 +133,7 @@ const FAILURE_HALVES = [0, 1].map((half) =>
 )
 /** Only every second round of this scenario kills a leader, every fifth fills a disk, and every tenth fills all of them. */
 const idempotence = (args: string): Command => scenarios('failures', 'idempotence', args)
-const UPGRADES = [
-  'upgrade',
-  'upgrade-from-0.7',
-  'upgrade-from-0.6',
-  'upgrade-from-0.5',
-  'upgrade-from-0.4',
-  'upgrade-from-0.3',
-  'upgrade-from-0.3-rc',
-  'upgrade-from-0.2',
-  'upgrade-from-0.1',
-  'upgrade-in-zones',
-]
-/** Like `UPGRADES`, from the last release to the oldest. */
+/** From the last release to the oldest. */
 const LOADED_FROM = ['', '--from 0.7.0', '--from 0.6.0', '--from 0.5.0', '--from 0.4.0']
 const loadedUpgrade = (from: string): Command => node(`verify/released/loaded/upgrade.ts ${from}`)
 const standbyUpgrade = (from: string): Command => node(`verify/released/loaded/standby.ts ${from}`)
@@ -163,10 +151,10 @@ function failuresPart(seed: number): Part {
       slot(320, ...FAILURE_HALVES.map((names) => scenarios('failures', names, `--rotate ${Math.floor(seed / 2)}`))),
       slot(60, idempotence(`--repeat 5 --rotate ${seed}`), consumers(`--faults 5 --seed ${seed}`)),
       slot(60, consumers('--bugs --faults 3')),
-      slot(330, ...UPGRADES.map(oneClient), ...LOADED_UPGRADES),
+      slot(330, oneClient('upgrade'), ...LOADED_UPGRADES),
     ],
     release: [
-      ...[...UPGRADES.slice(0, 2), 'upgrade-in-zones', FAILURES[0]!].map(oneClient),
+      ...['upgrade', FAILURES[0]!].map(oneClient),
       ...LOADED_FROM.slice(0, 2).map(loadedUpgrade),
       standbyUpgrade(''),
       idempotence(`--repeat 10 --rotate ${seed}`),

@@ -103,7 +103,7 @@ export const API_KEYS = {
 
 /**
  * Chronik's own APIs, with keys far from those of Kafka and other vendors. ApiVersions does not list them, so clients
- * never see an unknown key. A node serves them if it supports `FeatureLevel.LINK`. These serve cluster links.
+ * never see an unknown key. These serve cluster links.
  */
 export const LINK_API_KEYS = {
   DescribeLinks: { key: 25_000, flexibleSince: 0 },
@@ -112,25 +112,25 @@ export const LINK_API_KEYS = {
   CommitLinkedOffsets: { key: 25_003, flexibleSince: 0 },
 } as const satisfies Readonly<Record<string, ApiInfo>>
 
-/** Unlisted too. A node serves them if it supports `FeatureLevel.ICEBERG`. */
+/** Unlisted too. */
 export const ICEBERG_API_KEYS = {
   DescribeIceberg: { key: 25_004, flexibleSince: 0 },
   AlterIceberg: { key: 25_005, flexibleSince: 0 },
 } as const satisfies Readonly<Record<string, ApiInfo>>
 
-/** Unlisted too. A node serves it if it supports `FeatureLevel.CUTS`. */
+/** Unlisted too. */
 export const CUT_API_KEYS = { TakeCut: { key: 25_006, flexibleSince: 0 } } as const satisfies Readonly<
   Record<string, ApiInfo>
 >
 
-/** Unlisted too. A node serves them if it supports `FeatureLevel.SCHEDULES`. */
+/** Unlisted too. */
 export const SCHEDULE_API_KEYS = {
   ListScheduleTopics: { key: 25_010, flexibleSince: 0 },
   DescribeSchedules: { key: 25_011, flexibleSince: 0 },
 } as const satisfies Readonly<Record<string, ApiInfo>>
 
 /**
- * Unlisted too. A node serves them if it supports `FeatureLevel.REVOCATIONS`. A revocation invalidates the credentials
+ * Unlisted too. A revocation invalidates the credentials
  * that a user has been issued so far.
  */
 export const REVOCATION_API_KEYS = {
@@ -139,7 +139,7 @@ export const REVOCATION_API_KEYS = {
   ReinstateUser: { key: 25_014, flexibleSince: 0 },
 } as const satisfies Readonly<Record<string, ApiInfo>>
 
-/** Unlisted too. A node serves them if it supports `FeatureLevel.UNIQUE_JOBS`. */
+/** Unlisted too. */
 export const JOB_API_KEYS = {
   FindScheduledJobs: { key: 25_015, flexibleSince: 0 },
   DescribeJob: { key: 25_016, flexibleSince: 0 },

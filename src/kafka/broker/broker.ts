@@ -7,7 +7,6 @@ import { asNodeId, type NodeId } from '#foundation/base/brand.ts'
 import type { BrokerConfigs } from '#foundation/base/config/broker/broker-configs.ts'
 import { lagBytesMaxOf, type MemoryBudget } from '#foundation/base/memory-budget.ts'
 import type { Metrics } from '#foundation/base/metrics/registry.ts'
-import type { PeerBuild } from '#log/peers/define-rpc.ts'
 import type { RpcTransport } from '#log/peers/rpc.ts'
 import type { MetadataView } from '#kafka/controller/metadata/metadata-view.ts'
 import type { Env } from '#foundation/env/env.ts'
@@ -101,8 +100,6 @@ export interface BrokerOptions {
   readonly health?: NodeHealthView | undefined
   /** RPCs to and from the other nodes. Absent on a single node. */
   readonly calls?: RpcTransport | undefined
-  /** What another node has reported of its build. Absent on a single node. */
-  readonly buildOf?: ((node: NodeId) => PeerBuild | undefined) | undefined
   /** Like `calls`, over the connections that carry replication. */
   readonly dataCalls?: RpcTransport | undefined
   /** Opens the part of a log that is in tiered storage. Absent: this node has no object store. */

@@ -28,7 +28,6 @@ import { PartitionShareSource, type ShareSourceServices } from './share-source.t
 export interface CreateShareManagerOptions
   extends ShareSourceServices, Pick<Services, 'env' | 'host' | 'controller' | 'longPolls'> {
   readonly calls?: ShareCluster['calls']
-  readonly buildOf?: ShareCluster['buildOf'] | undefined
   readonly memory: MemoryBudget
   readonly metrics?: Metrics | undefined
 }
@@ -73,7 +72,7 @@ function shareCluster(options: CreateShareManagerOptions): ShareCluster {
     calls,
     // Tells where partitions have lost committed records, so that share state can be moved back.
     losses: createLossView(controller, host),
-    buildOf: (node) => options.buildOf?.(node),
+    isUp: (node) => host.isUp(node),
     stateTopic,
     statePartitionOf: offsetsPartitionForGroup,
     livePeers: () => {

@@ -1,6 +1,5 @@
 // The RPC by which a group's coordinator sends probes to the partitions' leaders, to compute the group's lag in time.
 
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { json } from '#foundation/protocol/json.ts'
 import { defineRpc } from '#log/peers/define-rpc.ts'
 import { jsonBody } from '#log/peers/rpc-bodies.ts'
@@ -75,7 +74,6 @@ export type ProbedBacklog = json.Infer<typeof backlog>
 
 export const LAG_PROBE_RPC = defineRpc({
   name: 'LAG_PROBE',
-  since: FeatureLevel.GROUP_PROGRESS,
   request: jsonBody(json.array(probe)),
   response: jsonBody(
     json.object({

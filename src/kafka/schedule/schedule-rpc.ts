@@ -1,7 +1,6 @@
 // The RPCs between nodes for scheduled delivery. A schedule topic's leader sends the copies to the target's leader, and
 // asks its own replicas for their clocks and whether they have memory for more schedules.
 
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { defineRpc } from '#log/peers/define-rpc.ts'
 import { emptyBody, structBody } from '#log/peers/rpc-bodies.ts'
 import {
@@ -20,7 +19,6 @@ import {
 
 export const SCHEDULE_STATUS_RPC = defineRpc({
   name: 'SCHEDULE_STATUS',
-  since: FeatureLevel.SCHEDULES,
   request: emptyBody,
   response: structBody('ScheduleStatusResponse', [
     field('nowMs', int64),
@@ -31,7 +29,6 @@ export const SCHEDULE_STATUS_RPC = defineRpc({
 
 export const SCHEDULE_COPY_RPC = defineRpc({
   name: 'SCHEDULE_COPY',
-  since: FeatureLevel.SCHEDULES,
   request: structBody('ScheduleCopyRequest', [
     field('topicId', uuid),
     field('partition', int32),
@@ -50,7 +47,6 @@ export const SCHEDULE_COPY_RPC = defineRpc({
  */
 export const SCHEDULE_COPY_ONCE_RPC = defineRpc({
   name: 'SCHEDULE_COPY_ONCE',
-  since: FeatureLevel.REPEATING_JOBS,
   request: structBody('ScheduleCopyOnceRequest', [
     field('topicId', uuid),
     field('partition', int32),
@@ -76,7 +72,6 @@ export const SCHEDULE_COPY_ONCE_RPC = defineRpc({
 /** Like `SCHEDULE_COPY_ONCE_RPC`, but it only searches. */
 export const SCHEDULE_FIND_COPIES_RPC = defineRpc({
   name: 'SCHEDULE_FIND_COPIES',
-  since: FeatureLevel.UNIQUE_JOBS,
   request: SCHEDULE_COPY_ONCE_RPC.request,
   response: SCHEDULE_COPY_ONCE_RPC.response,
 })

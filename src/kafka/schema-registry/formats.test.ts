@@ -4,7 +4,6 @@ import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { ProtocolError } from '#foundation/protocol/errors.ts'
 import type { RegistryCommand } from './commands/commands.ts'
 import { contentDigest, contentFingerprint } from './content.ts'
@@ -108,7 +107,7 @@ test('the RPCs of payload validation keep their encoding', () => {
   const scope = { context: '.', topic: 't', field: 'value', strategy: 'topic', plainSubject: 's' } as const
   const found = { schemas: [{ type: 'JSON', guid: 'a', references: [{ name: 'n', guid: 'b' }] }], problem: null }
   assertAsStored(
-    FeatureLevel.PAYLOAD_VALIDATION,
+    35,
     [],
     [
       call({ kind: 'payloadSchemas', ...scope }),

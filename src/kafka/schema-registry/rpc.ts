@@ -1,6 +1,5 @@
 // The RPC that carries a command to the registry's leader.
 
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { defineRpc } from '#log/peers/define-rpc.ts'
 import { jsonBody, jsonBodyFor } from '#log/peers/rpc-bodies.ts'
 import { json } from '#foundation/protocol/json.ts'
@@ -33,7 +32,6 @@ export type RegistryReply = json.Infer<ReturnType<typeof replyWith>>
 
 export const SCHEMA_REGISTRY_RPC = defineRpc({
   name: 'SCHEMA_REGISTRY',
-  since: FeatureLevel.SCHEMA_REGISTRY,
   request: jsonBody(call),
   response: jsonBodyFor(({ command }: RegistryCall) => replyWith(REGISTRY_COMMANDS[command.kind].result)),
 })

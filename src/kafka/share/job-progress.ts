@@ -5,7 +5,6 @@
 // once its state is durable, so a job that is reported as finished is not delivered again after a crash.
 
 import { isJobUnfinished, type JobProgress } from '#foundation/base/features/unique-job-terms.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import type { Env } from '#foundation/env/env.ts'
 import { raceTimeout } from '#foundation/env/retry.ts'
 import { defineRpc, type RpcRequestOf } from '#log/peers/define-rpc.ts'
@@ -27,7 +26,6 @@ import { storedAmong } from './waiting-copies.ts'
 
 export const JOB_PROGRESS_RPC = defineRpc({
   name: 'SHARE_JOB_PROGRESS',
-  since: FeatureLevel.UNIQUE_JOBS,
   request: structBody('JobProgressRequest', [
     field('topicId', uuid),
     field('partition', int32),

@@ -3,7 +3,6 @@
 
 import type { NodeId } from '#foundation/base/brand.ts'
 import type { OrderBlock } from '#foundation/base/features/order-terms.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { defineRpc, type RpcRequestOf, type RpcResponseOf } from '#log/peers/define-rpc.ts'
 import { structBody } from '#log/peers/rpc-bodies.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
@@ -71,7 +70,6 @@ const leaderCallResponse = structBody('SharePartitionResponse', [
 
 export const SHARE_PARTITION_RPC = defineRpc({
   name: 'SHARE_PARTITION',
-  since: FeatureLevel.SHARE_GROUPS,
   request: leaderCallRequest,
   response: leaderCallResponse,
 })

@@ -7,7 +7,6 @@ import type { TopicLimits } from '#foundation/base/config/topic/limit-configs.ts
 import type { QueueTopicSettings, ShareConfigs } from '#foundation/base/config/topic/queue-configs.ts'
 import type { NodeId } from '#foundation/base/brand.ts'
 import type { EraStart } from '#foundation/base/era.ts'
-import type { PeerBuild } from '#log/peers/define-rpc.ts'
 import type { RpcTransport } from '#log/peers/rpc.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import type { ShareTopicPartition } from '#foundation/protocol/share-state-port.ts'
@@ -106,8 +105,8 @@ export interface ShareCluster {
   readonly calls: RpcTransport | undefined
   /** Tells where logs have lost records in an accepted data loss. If absent, no losses are assumed. */
   readonly losses?: LossView
-  /** Undefined if the node has not reported its build. */
-  buildOf(node: NodeId): PeerBuild | undefined
+  /** Whether this node reaches the given one. It always reaches itself. */
+  isUp(node: NodeId): boolean
   /** The other live nodes. */
   livePeers(): readonly NodeId[]
   brokerConfigs(): BrokerConfigs

@@ -2,7 +2,6 @@
 // storing them with the share coordinator (decision 0134). A former leader forwards acknowledgements to the current
 // one. Any node asks the leader to list its locked or retrying jobs.
 
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import type { Env } from '#foundation/env/env.ts'
 import { raceTimeout } from '#foundation/env/retry.ts'
 import { nextTurn } from '#foundation/env/turns.ts'
@@ -32,7 +31,6 @@ import {
   type SharePartitionId,
 } from './ports.ts'
 
-const SHARED = { name: 'SHARE_QUEUES', since: FeatureLevel.QUEUES } as const
 const ID = field('id', struct([field('groupId', string), field('topicId', uuid), field('partition', int32)]))
 
 /**
@@ -40,14 +38,14 @@ const ID = field('id', struct([field('groupId', string), field('topicId', uuid),
  * epoch.
  */
 export const HAND_OVER_RPC = defineRpc({
-  ...SHARED,
+  name: 'SHARE_QUEUES',
   kind: 0,
   request: structBody('HandOverRequest', [field('partitions', array(struct([ID, field('leaderEpoch', int32)])))]),
   response: emptyBody,
 })
 
 export const FORWARD_ACKNOWLEDGEMENTS_RPC = defineRpc({
-  ...SHARED,
+  name: 'SHARE_QUEUES',
   kind: 1,
   request: structBody('ForwardAcknowledgementsRequest', [
     ID,
@@ -64,7 +62,7 @@ export const FORWARD_ACKNOWLEDGEMENTS_RPC = defineRpc({
 })
 
 export const LIST_JOBS_RPC = defineRpc({
-  ...SHARED,
+  name: 'SHARE_QUEUES',
   kind: 2,
   request: structBody('ListJobsRequest', [ID, field('isActive', bool), field('limit', int32)]),
   response: structBody('ListJobsResponse', [

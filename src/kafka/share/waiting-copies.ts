@@ -3,7 +3,6 @@
 // leader, which alone knows which records are acquired.
 
 import { SCHEDULE_DUE_HEADER, SCHEDULE_ID_HEADER } from '#foundation/base/features/schedule-terms.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import type { Env } from '#foundation/env/env.ts'
 import { raceTimeout } from '#foundation/env/retry.ts'
 import { defineRpc, type RpcRequestOf } from '#log/peers/define-rpc.ts'
@@ -21,7 +20,6 @@ import type { StateCommandResult } from './state/state-commands.ts'
 export const WAITING_COPIES_RPC = defineRpc({
   name: 'SHARE_QUEUES',
   kind: 3,
-  since: FeatureLevel.JOB_RULES,
   request: structBody('WaitingCopiesRequest', [
     field('topicId', uuid),
     field('partition', int32),

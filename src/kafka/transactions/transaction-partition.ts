@@ -85,7 +85,7 @@ export class TransactionPartition {
   readonly #scannedMs: { timeouts?: number; expiry?: number } = {}
 
   constructor(options: TransactionPartitionOptions) {
-    const { env, log, cluster, retries, nextProducerId } = options
+    const { env, log, cluster, nextProducerId } = options
     this.#options = options
     this.#table = new TransactionTable(env.clock)
     this.#partition = new CoordinatorPartition<TransactionRecord>({

@@ -365,7 +365,6 @@ async function startParts(asked: ChronikOptions, basis: StartBasis, closing: Cle
     calls,
     // These RPCs use the peer connection for log entries, and not the one for heartbeats and votes.
     dataCalls: calls.onDataLane,
-    buildOf: (peer) => node.cluster.buildOf(peer),
     runsOnCopy,
     kerberos: kerberos.logins,
     health,

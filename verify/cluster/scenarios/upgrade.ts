@@ -1,25 +1,14 @@
-// Upgrades a cluster from a released build to the current one, rolls it back, and upgrades it again, under load. It follows
+// Upgrades a cluster from the last release to the current one, rolls it back, and upgrades it again, under load. It follows
 // docs/operations/upgrade.md, except that one node per round is killed. Restarts of the released build alone serve as a baseline:
 // clients may see no kind of error that they do not see there. Then the upgrade is finalized, and clients that are already connected
-// use transactions and the new group types.
+// use transactions and both newer group types.
 
 import path from 'node:path'
 import { waitFor } from '../../../harness/wait.ts'
 import { clientNamed } from '../../../harness/load/clients.ts'
 import { SUPPORTED_FEATURE_LEVELS } from '#foundation/base/format-level.ts'
 import { buildRelease, whyReleasesMissing } from '../../../harness/released/checkout.ts'
-import {
-  FIRST_RELEASE,
-  LAST_RELEASE,
-  RELEASE_0_3,
-  RELEASE_0_3_RC,
-  RELEASE_0_4,
-  RELEASE_0_5,
-  RELEASE_0_6,
-  RELEASE_0_7,
-  type Release,
-  RELEASE_0_2,
-} from '../../../harness/released/releases.ts'
+import { LAST_RELEASE } from '../../../harness/released/releases.ts'
 import type { ScenarioContext } from '#commands/chaos/scenario-context.ts'
 import { nowMs } from '#commands/testbed/clients/load.ts'
 import type { ProduceAttempt } from '#commands/testbed/clients/driver.ts'
@@ -33,9 +22,9 @@ import { UpgradedClients } from './upgraded-clients.ts'
 const TIMEOUT_MS = 60_000
 const MEMBERS = 2
 
-const upgradeFrom = (name: string, release: Release): FailureScenario => ({
-  name,
-  what: `Does a rolling upgrade from ${release.version}, rolls back, and upgrades again, with one node killed in each pass.`,
+export const upgrade: FailureScenario = {
+  name: 'upgrade',
+  what: `Does a rolling upgrade from ${LAST_RELEASE.version}, rolls back, and upgrades again, with one node killed in each pass.`,
   holds:
     'nothing is lost; clients see no errors beyond those of an ordinary restart of the old ' +
     'version; after the upgrade, the old version refuses to open the data, and clients that are ' +
@@ -47,13 +36,13 @@ const upgradeFrom = (name: string, release: Release): FailureScenario => ({
   ownRounds: true,
   roundMs: 100_000,
   prepare(processes) {
-    for (const id of processes.ids) processes.install(id, [executableOf(release)])
+    for (const id of processes.ids) processes.install(id, [releasedExecutable()])
   },
   async run(stage) {
-    const released = executableOf(release)
+    const released = releasedExecutable()
     await nextAcknowledgement(stage, stage.partitions, 0)
     const group = startGroup(stage)
-    const upgraded = new UpgradedClients(stage, release)
+    const upgraded = new UpgradedClients(stage)
     const alone = new Rounds('released build alone', stage, group)
     const changing = new Rounds('between the builds', stage, group)
     try {
@@ -66,7 +55,7 @@ const upgradeFrom = (name: string, release: Release): FailureScenario => ({
         await changing.add({ from: CURRENT_EXECUTABLE, to: released })
         await changing.add({ from: released, to: CURRENT_EXECUTABLE })
       })
-      if (release.level < SUPPORTED_FEATURE_LEVELS.max) await finalize(stage, released, upgraded)
+      if (LAST_RELEASE.level < SUPPORTED_FEATURE_LEVELS.max) await finalize(stage, released, upgraded)
       await finishLoad(stage)
       await group.finish()
     } finally {
@@ -77,21 +66,11 @@ const upgradeFrom = (name: string, release: Release): FailureScenario => ({
       if (!usual.has(kind)) stage.problem(`Clients saw an error that the released build alone does not cause: ${kind}`)
     }
   },
-})
-
-export const upgrade = upgradeFrom('upgrade', LAST_RELEASE)
-export const upgradeFromRelease07 = upgradeFrom('upgrade-from-0.7', RELEASE_0_7)
-export const upgradeFromRelease06 = upgradeFrom('upgrade-from-0.6', RELEASE_0_6)
-export const upgradeFromRelease05 = upgradeFrom('upgrade-from-0.5', RELEASE_0_5)
-export const upgradeFromRelease04 = upgradeFrom('upgrade-from-0.4', RELEASE_0_4)
-export const upgradeFromRelease03 = upgradeFrom('upgrade-from-0.3', RELEASE_0_3)
-export const upgradeFromRelease03Rc = upgradeFrom('upgrade-from-0.3-rc', RELEASE_0_3_RC)
-export const upgradeFromRelease02 = upgradeFrom('upgrade-from-0.2', RELEASE_0_2)
-export const upgradeFromRelease01 = upgradeFrom('upgrade-from-0.1', FIRST_RELEASE)
+}
 
 const ROUNDS_EACH = [1, 2, 3]
 
-export const executableOf = (release: Release): string => path.join(buildRelease(release), 'bin/chronik')
+const releasedExecutable = (): string => path.join(buildRelease(LAST_RELEASE), 'bin/chronik')
 
 function startGroup(stage: ScenarioContext): Group {
   const { topic, partitions, clients } = stage.options

@@ -1,22 +1,19 @@
-// Clients that connect before an upgrade is finalized, and then use the features of the new level without reconnecting: transactions
+// Clients that connect before an upgrade is finalized, and go on without reconnecting: transactions
 // in both versions, a group of the consumer protocol, and a share group. Clients cache a node's API versions for the life of the
 // connection, and kafkajs caches them forever.
 
 import { isDeepStrictEqual } from 'node:util'
 import kafkajs from 'kafkajs'
 import { waitFor } from '../../../harness/wait.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { alterConfig } from '#clients/client/admin/configs.ts'
 import { createTopic } from '#clients/client/admin/topics.ts'
 import { Cluster } from '#clients/client/cluster.ts'
 import { GroupConsumer } from '#clients/client/consumer/group-consumer.ts'
-import { TransactionError } from '#clients/client/transactions/transaction-error.ts'
 import {
   initTransactionalProducer,
   runScriptedTransaction,
   consumeFromShareGroup,
 } from '#node/server/testing/transaction-script.ts'
-import type { Release } from '../../../harness/released/releases.ts'
 import type { ScenarioContext } from '#commands/chaos/scenario-context.ts'
 
 const TOPIC = 'transfers'
@@ -24,14 +21,12 @@ const TIMEOUT_MS = 60_000
 
 export class UpgradedClients {
   readonly #stage: ScenarioContext
-  readonly #hadTransactions: boolean
   readonly #own: Cluster
   readonly #kafkajs: kafkajs.Producer
   readonly #committed: string[] = []
 
   /** Creates the clients. The nodes must still be running the released build. */
-  constructor(stage: ScenarioContext, release: Release) {
-    this.#hadTransactions = release.level >= FeatureLevel.TRANSACTIONS
+  constructor(stage: ScenarioContext) {
     this.#stage = stage
     this.#own = new Cluster(stage.env, { bootstrap: [...stage.local.processes.kafka.values()] })
     const kafka = new kafkajs.Kafka({
@@ -44,10 +39,9 @@ export class UpgradedClients {
     })
   }
 
-  /** Commits one transaction and aborts another if the old release supports them, so that the upgrade must preserve their state. */
+  /** Commits one transaction and aborts another, so that the upgrade must preserve their state. */
   async beforeUpgrading(): Promise<void> {
     await createTopic(this.#own, { name: TOPIC, partitions: 1, replicationFactor: 3 })
-    if (!this.#hadTransactions) return
     const producer = await initTransactionalProducer(this.#own, 'version-2')
     await runScriptedTransaction(producer, { topic: TOPIC, values: ['aborted'], end: 'abort' })
     await runScriptedTransaction(producer, { topic: TOPIC, values: ['released'], end: 'commit' })
@@ -60,14 +54,6 @@ export class UpgradedClients {
     const { nodes } = await this.#own.refresh([TOPIC])
     for (const node of nodes) await this.#own.connectionTo(node)
     await this.#kafkajs.connect()
-    if (this.#hadTransactions) return
-    try {
-      await initTransactionalProducer(this.#own, 'too-early', { timeoutMs: 5000 })
-      this.#stage.problem('a transactional producer started before the upgrade was finalized')
-    } catch (error) {
-      if (!(error instanceof TransactionError)) throw error
-      this.#stage.note(`transactions before the upgrade is finalized: ${error.message}`)
-    }
   }
 
   /** Leaves a transaction open, and returns a function that commits it. */

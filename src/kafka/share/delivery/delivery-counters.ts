@@ -5,23 +5,22 @@ import { type DeliveryTotals, type OffsetSpan, spanSize } from '../state/share-s
 
 export type DeliveryCounters = { -readonly [Name in keyof DeliveryTotals]: number }
 
-export function failureHistoryOf({ failureDigest, failedBelow }: DeliveryTotals): FailureHistory | undefined {
-  return failureDigest === 0 ? undefined : { digest: failureDigest, below: failedBelow }
+/** The counters of a window that is loaded from `stored`. Its failure history begins now, unless it has one. */
+export function countersFrom(stored: DeliveryTotals, deliveredBelow: number): DeliveryCounters {
+  const totals = { ...stored }
+  // The hash chain starts above all delivered offsets, which may have failed before a reset. Feature level 25 stored a
+  // bound on the failed offsets without a hash, which must stay true.
+  if (totals.failureDigest === 0) setFailureHistory(totals, historyFrom(Math.max(totals.failedBelow, deliveredBelow)))
+  return totals
 }
 
-/** Starts the hash chain of failed offsets above all delivered ones, which may have failed before a reset. */
-export function beginFailureHistory(totals: DeliveryCounters, deliveredBelow: number): void {
-  if (totals.failureDigest === 0) setFailureHistory(totals, historyFrom(Math.max(totals.failedBelow, deliveredBelow)))
+export function failureHistoryOf({ failureDigest, failedBelow }: DeliveryTotals): FailureHistory {
+  return { digest: failureDigest, below: failedBelow }
 }
 
 export function countArchived(totals: DeliveryCounters, span: OffsetSpan): void {
-  if (totals.failureDigest !== 0) {
-    for (let offset = span.firstOffset; offset <= span.lastOffset; offset++)
-      setFailureHistory(totals, historyAfter(failureHistoryOf(totals)!, offset))
-  } else if (totals.failedBelow > 0) {
-    // An older format (feature level 25) stored this bound on the failed offsets without a hash. It must stay true.
-    totals.failedBelow = Math.max(totals.failedBelow, span.lastOffset + 1)
-  }
+  for (let offset = span.firstOffset; offset <= span.lastOffset; offset++)
+    setFailureHistory(totals, historyAfter(failureHistoryOf(totals), offset))
   totals.archived += spanSize(span)
 }
 

@@ -54,7 +54,7 @@ import {
   type StoredDeliveryWindow,
 } from './restore-delivery-window.ts'
 import { OVERSHOOT_MAX, RETRIES_PER_TURN, SHORT_ERRORS } from './delivery-window-limits.ts'
-import { beginFailureHistory, countArchived, failureHistoryOf, type DeliveryCounters } from './delivery-counters.ts'
+import { countArchived, countersFrom, failureHistoryOf, type DeliveryCounters } from './delivery-counters.ts'
 
 const { AVAILABLE, ACQUIRED, ACKNOWLEDGED, ARCHIVING, ARCHIVED } = DeliveryState
 
@@ -84,8 +84,7 @@ export class DeliveryWindow {
     this.#ranges = ranges
     this.#waiting = waiting
     this.#archivingCount = this.countIn(ARCHIVING)
-    this.#totals = { ...stored.totals }
-    beginFailureHistory(this.#totals, this.#ranges.all.at(-1)!.firstOffset)
+    this.#totals = countersFrom(stored.totals, ranges.all.at(-1)!.firstOffset)
     if (rules.isOrdered) this.#order = new KeyOrder(ranges, this.startOffset)
     this.tick(now)
   }
@@ -123,7 +122,7 @@ export class DeliveryWindow {
     return !this.hasRoom && this.#ranges.unfinishedCount < this.rules.locksMax
   }
 
-  get failureHistory(): FailureHistory | undefined {
+  get failureHistory(): FailureHistory {
     return failureHistoryOf(this.#totals)
   }
 

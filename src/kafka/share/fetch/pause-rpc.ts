@@ -1,7 +1,6 @@
 // The RPC by which a node stops the other nodes' deliveries to one member of a share group.
 
 import type { NodeId } from '#foundation/base/brand.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { defineRpc, type RpcRequestOf } from '#log/peers/define-rpc.ts'
 import { structBody } from '#log/peers/rpc-bodies.ts'
 import { bool, field, int32, string } from '#foundation/protocol/schema.ts'
@@ -11,7 +10,6 @@ const CALL_TIMEOUT_MS = 1_000
 
 export const SHARE_PAUSE_RPC = defineRpc({
   name: 'SHARE_PAUSE',
-  since: FeatureLevel.SHARE_PAUSES,
   request: structBody('SharePauseRequest', [
     field('groupId', string),
     field('memberId', string),

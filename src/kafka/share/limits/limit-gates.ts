@@ -2,7 +2,6 @@
 // group's ledger, and the response may name other partitions that the ledger wants to hear from. This node then wakes
 // their gates, by RPC if necessary.
 
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import type { Env } from '#foundation/env/env.ts'
 import type { QuietLog } from '#foundation/env/quiet-log.ts'
 import { defineRpc, type RpcRequestOf } from '#log/peers/define-rpc.ts'
@@ -20,7 +19,6 @@ export const WAKE_GATES_RPC = defineRpc({
   name: 'SHARE_QUEUES',
   // Tells this RPC apart from the others that share its name.
   kind: 6,
-  since: FeatureLevel.QUEUE_LIMITS,
   request: structBody('WakeGatesRequest', [
     field('groupId', string),
     field('topicId', uuid),

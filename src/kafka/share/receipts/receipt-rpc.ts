@@ -5,7 +5,6 @@
 // Calls to this node itself bypass the network.
 
 import type { NodeId } from '#foundation/base/brand.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { Limiter } from '#foundation/env/limiter.ts'
 import { defineRpc, type RpcDefinition, type RpcRequestOf, type RpcResponseOf } from '#log/peers/define-rpc.ts'
 import { emptyBody, structBody } from '#log/peers/rpc-bodies.ts'
@@ -25,13 +24,12 @@ import {
 import type { ShareTopicPartition } from '#foundation/protocol/share-state-port.ts'
 import type { ShareCluster } from '../ports.ts'
 
-const SHARED = { name: 'SHARE_RECEIPTS', since: FeatureLevel.SHARE_GROUPS } as const
 /** In these RPCs, a queue is one topic as one share group reads it. */
 const QUEUE_FIELDS = [field('groupId', string), field('topicId', uuid)] as const
 const STATUS_FIELDS = [field('errorCode', int16), field('errorMessage', nullable(string))] as const
 
 export const ACQUIRE_RPC = defineRpc({
-  ...SHARED,
+  name: 'SHARE_RECEIPTS',
   kind: 0,
   request: structBody('AcquireRequest', [
     ...QUEUE_FIELDS,
@@ -66,7 +64,7 @@ export const ACQUIRE_RPC = defineRpc({
 })
 
 export const ACKNOWLEDGE_RPC = defineRpc({
-  ...SHARED,
+  name: 'SHARE_RECEIPTS',
   kind: 1,
   request: structBody('AcknowledgeRequest', [
     field('groupId', string),
@@ -94,7 +92,7 @@ export const ACKNOWLEDGE_RPC = defineRpc({
 
 /** Undoes the acquisition of records that were never sent to the caller: the holder's locks from `fromOffset` on. */
 export const UNDO_ACQUIRE_RPC = defineRpc({
-  ...SHARED,
+  name: 'SHARE_RECEIPTS',
   kind: 2,
   request: structBody('UndoAcquireRequest', [
     ...QUEUE_FIELDS,
@@ -106,7 +104,7 @@ export const UNDO_ACQUIRE_RPC = defineRpc({
 
 /** Tells a node whose last acquisition got nothing that records are available. It is only a hint. */
 export const RECORDS_AVAILABLE_RPC = defineRpc({
-  ...SHARED,
+  name: 'SHARE_RECEIPTS',
   kind: 3,
   request: structBody('RecordsAvailableRequest', QUEUE_FIELDS),
   response: emptyBody,
@@ -146,15 +144,10 @@ export class ReceiptRpc {
     RECORDS_AVAILABLE_RPC.serve(cluster.calls, (queue) => this.#recordsAvailable(queue))
   }
 
+  /** Undefined unless this node reaches the leader. */
   leaderOf(partition: ShareTopicPartition): NodeId | undefined {
-    return this.#cluster.leaderOf(partition)
-  }
-
-  /** Whether the node's build has these RPCs. Undefined if its build is unknown. */
-  isSupportedBy(node: NodeId): boolean | undefined {
-    if (node === this.#cluster.nodeId) return true
-    const build = this.#cluster.buildOf(node)
-    return build && ACQUIRE_RPC.isSupportedBy(build)
+    const leader = this.#cluster.leaderOf(partition)
+    return leader !== undefined && this.#cluster.isUp(leader) ? leader : undefined
   }
 
   acquire(node: NodeId, request: AcquireRequest): Promise<AcquireResponse | undefined> {
@@ -189,8 +182,6 @@ export class ReceiptRpc {
     if (node === nodeId || calls === undefined) return serveHere()
     return this.#limiters
       .getOrInsertComputed(node, () => new Limiter(CALLS_PER_NODE_MAX))
-      .within(async () =>
-        this.isSupportedBy(node) === true ? rpc.tryCall(calls, node, request, timeoutMs) : undefined,
-      )
+      .within(() => rpc.tryCall(calls, node, request, timeoutMs))
   }
 }

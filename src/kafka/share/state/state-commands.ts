@@ -6,7 +6,6 @@
 
 import type { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { ancestrySchema } from '#foundation/protocol/persisted/offset-commit.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { defineRpc } from '#log/peers/define-rpc.ts'
 import { structBody } from '#log/peers/rpc-bodies.ts'
 import {
@@ -110,7 +109,6 @@ const stateResult = struct([
 
 export const SHARE_STATE_RPC = defineRpc({
   name: 'SHARE_STATE',
-  since: FeatureLevel.SHARE_GROUPS,
   request: structBody('ShareStateRequest', [field('commands', array(stateCommand))]),
   response: structBody('ShareStateResponse', [field('results', array(stateResult))]),
 })

@@ -4,7 +4,6 @@
 //
 // Two of the RPCs take a cut (`../cut-collector.ts`).
 
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { defineRpc, type RpcDefinition } from '#log/peers/define-rpc.ts'
 import { type RpcBody, structBody } from '#log/peers/rpc-bodies.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
@@ -59,7 +58,6 @@ export const ADD_PARTITION_TO_TXN_RPC: BatchedRpcSpec<DecodedValue<typeof joinIt
   rpc: defineRpc({
     name: 'TRANSACTION_COORDINATOR',
     kind: 0,
-    since: FeatureLevel.TRANSACTIONS,
     request: itemList('TransactionJoinRequest', joinItem),
     response: itemList('TransactionJoinResponse', joinResult),
   }),
@@ -93,7 +91,6 @@ export const TRANSACTION_LOOKUP_RPC: BatchedRpcSpec<TransactionLookup, Transacti
   rpc: defineRpc({
     name: 'TRANSACTION_COORDINATOR',
     kind: 1,
-    since: FeatureLevel.TRANSACTIONS,
     request: itemList('TransactionInquiryRequest', inquiryItem),
     response: itemList('TransactionInquiryResponse', inquiryResult),
   }),
@@ -122,7 +119,6 @@ export const MARKER_RPC: BatchedRpcSpec<MarkerRpcItem, number> = {
   rpc: defineRpc({
     name: 'TRANSACTION_MARKERS',
     kind: 0,
-    since: FeatureLevel.TRANSACTIONS,
     request: itemList<MarkerRpcItem>('TransactionMarkerRequest', markerItem),
     response: itemList('TransactionMarkerResponse', int16),
   }),
@@ -135,7 +131,6 @@ export const ORPHAN_CHECK_RPC: BatchedRpcSpec<number, boolean> = {
   rpc: defineRpc({
     name: 'TRANSACTION_MARKERS',
     kind: 1,
-    since: FeatureLevel.TRANSACTIONS,
     request: itemList('OrphanCheckRequest', int32),
     response: itemList('OrphanCheckResponse', bool),
   }),
@@ -159,7 +154,6 @@ export const HOLD_RPC: BatchedRpcSpec<HoldRequest, HoldResult> = {
   rpc: defineRpc({
     name: 'TRANSACTION_COORDINATOR',
     kind: 2,
-    since: FeatureLevel.CUTS,
     request: itemList('HoldRequest', holdRequest),
     response: itemList('HoldResponse', holdResult),
   }),
@@ -187,7 +181,6 @@ export const CLOSE_CUT_RPC: BatchedRpcSpec<CloseCutRequest, CloseCutResult> = {
   rpc: defineRpc({
     name: 'TRANSACTION_COORDINATOR',
     kind: 3,
-    since: FeatureLevel.CUTS,
     request: itemList('CloseCutRequest', closeCutRequest),
     response: itemList('CloseCutResponse', closeCutResult),
   }),

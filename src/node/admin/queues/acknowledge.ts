@@ -24,8 +24,6 @@ export interface AcknowledgeResult {
 const FINDING_LEADERS = { delay: { firstMs: 20, maxMs: 200 }, timeoutMs: 5_000 }
 const UNAVAILABLE: AcknowledgeResult = { status: 'unavailable', message: 'The partition has no reachable leader.' }
 const NO_RESPONSE: AcknowledgeResult = { status: 'unknown', message: "The partition's leader did not respond." }
-/** A build without the RPC cannot have granted the lock. */
-const OLDER_LEADER: AcknowledgeResult = { status: 'stale', message: "The partition's leader has changed." }
 
 /** Returns a result for each record, in order. */
 export async function acknowledgeAtLeaders(
@@ -41,16 +39,14 @@ export async function acknowledgeAtLeaders(
     const calls = Array.from(
       Map.groupBy(pending, (i) => leaders.leaderOf(records[i]!)),
       async ([leader, positions]) => {
-        const isSupported = leader === undefined ? undefined : leaders.isSupportedBy(leader)
-        if (leader === undefined || isSupported === undefined) return
+        if (leader === undefined) return
         const request = {
           groupId,
           records: positions.map((i) => ({ error: '', isUnattempted: false, ...records[i]! })),
         }
-        const response = isSupported ? await leaders.acknowledge(leader, request) : undefined
-        for (const [at, i] of positions.entries()) {
-          results[i] = isSupported ? resultOf(response?.results[at] as ShareErrorStatus | undefined) : OLDER_LEADER
-        }
+        const response = await leaders.acknowledge(leader, request)
+        for (const [at, i] of positions.entries())
+          results[i] = resultOf(response?.results[at] as ShareErrorStatus | undefined)
       },
     )
     await Promise.all(calls)

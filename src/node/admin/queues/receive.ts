@@ -157,11 +157,8 @@ export class Receive {
     for (const [leader, partitions] of this.#partitionsByLeader()) {
       if (signal.aborted) return undefined
       admit()
-      const isSupported = leader === undefined ? undefined : leaders.isSupportedBy(leader)
-      if (leader === undefined || isSupported !== true) {
-        const older = `its leader, node ${leader}, runs a version that cannot serve HTTP receivers; upgrade that node`
-        for (const partition of partitions)
-          this.#problems.set(partition, isSupported === false ? older : 'it has no leader')
+      if (leader === undefined) {
+        for (const partition of partitions) this.#problems.set(partition, 'it has no leader')
         continue
       }
       const holder = newHolder(cluster.env.random)
