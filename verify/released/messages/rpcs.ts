@@ -455,6 +455,15 @@ export const rpcSamples: readonly (readonly [name: string, WireMessageSample])[]
       activeTopics: ['t'],
     },
   ),
+  [
+    'rpc LAG_PROBE with throttled readers',
+    exchange(LAG_PROBE_RPC, [{ topicId: 't', partition: 1, offset: 5 }], {
+      backlogs: [null],
+      throttled: [],
+      throttledReaders: [{ user: 'alice', clientId: 'c', topicId: 't', quota: 'consumer_byte_rate' }],
+      activeTopics: [],
+    })[1],
+  ],
   exchange(REPLICA_REPORT_RPC, null, replicaReportOf(log)),
   exchange(CATCH_UP_CREDIT_RPC, 258, 8 << 20),
   exchange(TRAFFIC_RPC, TRAFFIC_QUERY, TRAFFIC_REPORT),
