@@ -144,9 +144,9 @@ test('the records of a unique job keep their form, from its schedule to the plac
   const ref = { digest: digestOfId(KEY), offset: 5, dueMs, failures: 0, holdsWindow: true }
   const due = dueScheduleOf(rules.replica, ref, schedule)
   for (const key of [WINDOW, JOB_WINDOW]) rules.windows.apply(digestOfId(key), 5, UNTIL_MS)
-  const separated = separationOf(due, rules, rules).map(({ record }) => record as ScheduleRecord)
+  const separated = separationOf(due, rules, NOW_MS).map(({ record }) => record as ScheduleRecord)
   const alone = dueScheduleOf(rules.replica, ref, separated[1]!)
-  const placed = deduplicationsAfterCopy(alone, { partition: 2, offset: 7 }, rules.windows, rules).map(
+  const placed = deduplicationsAfterCopy(alone, { partition: 2, offset: 7 }, rules.windows, NOW_MS).map(
     ({ record }) => record,
   )
   const hexOf = (bytes: Uint8Array | null): string | null => bytes && Buffer.from(bytes).toString('hex')
@@ -165,7 +165,7 @@ test('the records of a unique job keep their form, from its schedule to the plac
   )
   rules.windows.apply(digestOfId(WINDOW), 9, UNTIL_MS + 1)
   assert.equal(
-    deduplicationsAfterCopy(alone, owner.copy, rules.windows, rules).length,
+    deduplicationsAfterCopy(alone, owner.copy, rules.windows, NOW_MS).length,
     1,
     'a later job has the other id',
   )

@@ -12,7 +12,6 @@ import { buildBatch } from '#foundation/records/build.ts'
 import { BATCH_RECORDS_AND_HEADERS_MAX } from '#foundation/records/batch-header.ts'
 import { SimCluster } from '#node/server/testing/sim-cluster.ts'
 import { ReceiptLocks } from '#kafka/share/receipts/receipt-locks.ts'
-import { ReceiptRpc } from '#kafka/share/receipts/receipt-rpc.ts'
 import { MEMBERSHIPS_MAX, RECEIVES_MAX } from '#node/admin/queues/limits.ts'
 import { decodeReceipt } from '#node/admin/queues/receipt.ts'
 import type { ReceivedRecord, ReceiveRequest, ReceiveResult } from '#node/admin/queues/receive.ts'
@@ -172,15 +171,6 @@ test('a node is a member while it has callers, takes no partition from others, a
     [2, 2],
   )
   consumer.abort()
-})
-
-test('nothing is sent to a leader that runs an older version', async (t) => {
-  const { cluster, add, begin } = await start()
-  await add(['a'])
-  t.mock.method(ReceiptRpc.prototype, 'isSupportedBy', () => false)
-  const served = t.mock.method(ReceiptLocks.prototype, 'acquire')
-  await assert.rejects(cluster.settle(begin((cluster.leaderOf('jobs')! % 3) + 1)), /upgrade that node/)
-  assert.equal(served.mock.callCount(), 0)
 })
 
 test('receives and memberships are limited, and a stopping node ends its long polls', async () => {

@@ -6,11 +6,8 @@ import { alterConfig } from '#clients/client/admin/configs.ts'
 import { describeTopics, increasePartitionCount } from '#clients/client/admin/topics.ts'
 import { Producer } from '#clients/client/producer/producer.ts'
 import { resetShareOffsets } from '#clients/client/share/admin-share-offsets.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { AcknowledgeType } from '#foundation/protocol/messages/share-acknowledge.ts'
 import { ShareMember } from '#kafka/broker/testing/share-member.ts'
-import { BackedUpCluster } from '#node/server/testing/backed-up.ts'
-import { copyBackupStore, newRestoreRun } from '#node/server/testing/restored.ts'
 import { dumpLog, LinkedClusters, writeBatch } from '#node/server/testing/linked.ts'
 import { SimCluster } from '#node/server/testing/sim-cluster.ts'
 import { TopicPlanner } from '#side-processes/link/metadata/topic-planner.ts'
@@ -129,19 +126,4 @@ test('a unique job with a key needs a time', async () => {
     await schedule(`${name} without a key`, { [name]: 'two' })
     await schedule(name, { ...keyed, [name]: 'three', 'chronik-deliver-at': '2026-06-01T00:00:00Z' })
   }
-})
-
-test('there is no order below its feature level, and a restore says so before it begins', async () => {
-  const cluster = SimCluster.off({ nodes: 1, config: SMALL_INTERNAL_TOPICS })
-  cluster.levels.set(1, { min: 1, max: FeatureLevel.KEY_ORDER - 1 })
-  await cluster.boot(1)
-  await cluster.create('plain')
-  await assert.rejects(
-    toolsOf(cluster).alter(ORDERED, 'plain'),
-    /needs chronik.version 33: run "chronik cluster upgrade"/,
-  )
-  const source = await BackedUpCluster.of((await ordered()).cluster)
-  await source.cluster.settle(source.backup().once(), 60_000)
-  const run = await newRestoreRun(cluster, await copyBackupStore(source))
-  await assert.rejects(cluster.settle(run.plan()), /the ordered keys of topic jobs need feature level 33/)
 })

@@ -3,7 +3,6 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { ShareMember } from '#kafka/broker/testing/share-member.ts'
 import { alterConfig } from '#clients/client/admin/configs.ts'
 import { describeTopics } from '#clients/client/admin/topics.ts'
@@ -134,16 +133,6 @@ test('locks survive a leader move for every client, and a restart for one that c
   const again = await member('worker')
   assert.equal(await cluster.settle(again.acquire({ keepsLocks: true, maxWaitMs: 300 })), '')
   assert.equal(await cluster.settle(again.acknowledge([[2, 2, RENEW]], { isRenewAck: true })), 'NONE')
-})
-
-test('there are no queues below their feature level', async () => {
-  const cluster = SimCluster.off({ nodes: 1, config })
-  cluster.levels.set(1, { min: 1, max: FeatureLevel.QUEUES - 1 })
-  await cluster.boot(1)
-  await cluster.create('jobs')
-  const { alter } = toolsOf(cluster)
-  await assert.rejects(alter('topic', 'jobs', QUEUE), /chronik cluster upgrade/)
-  await assert.rejects(alter('group', 'g', { 'chronik.share.dead.letter.topics': 'jobs:' }), /chronik cluster upgrade/)
 })
 
 test('a single node keeps its locks across a restart', async () => {

@@ -3,10 +3,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { addAcls } from '#clients/client/admin/acls.ts'
-import { alterConfig, describeConfig } from '#clients/client/admin/configs.ts'
+import { describeConfig } from '#clients/client/admin/configs.ts'
 import { Coordinator } from '#clients/client/coordinator.ts'
 import { STANDARD_AUTHORIZER } from '#foundation/base/config/authorization-configs.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { APIS } from '#foundation/protocol/apis.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { PatternType, Permission } from '#foundation/security/acls/acl-binding.ts'
@@ -23,10 +22,9 @@ const CONFIG = {
   'allow.everyone.if.no.acl.found': 'true',
 }
 
-async function start(level: number = FeatureLevel.STREAMS_GROUPS) {
+async function start() {
   const lines: string[] = []
   const cluster = SimCluster.off({ nodes: 1, config: CONFIG, log: (line) => lines.push(line) })
-  cluster.levels.set(1, { min: 1, max: level })
   await cluster.boot(1)
   await cluster.create('t', { partitions: 2 })
   const [admin, client] = [cluster.client(), await cluster.connect(1)]
@@ -108,15 +106,4 @@ test("a member with a stale topology does not create the group's topics, and nee
   const denial = { principal: 'User:*', host: '*', operation: AclOperation.describe, permission: Permission.deny }
   await cluster.settle(addAcls(admin, [{ ...resource, ...denial }]))
   assert.equal((await join()).errorCode, ErrorCode.TOPIC_AUTHORIZATION_FAILED)
-})
-
-test('below the feature level, neither a group nor a config of streams groups is stored', async () => {
-  const { cluster, admin, join } = await start(FeatureLevel.STREAMS_GROUPS - 1)
-  assert.match((await join()).errorMessage!, /chronik cluster upgrade/)
-  for (const [resource, config] of [
-    [{ type: 'group', name: 'g' }, 'streams.num.standby.replicas'],
-    [{ type: 'broker', name: '' }, 'group.streams.assignment.interval.ms'],
-  ] as const) {
-    await assert.rejects(cluster.settle(alterConfig(admin, resource, { [config]: '1' })), /chronik cluster upgrade/)
-  }
 })

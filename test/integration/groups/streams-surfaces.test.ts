@@ -10,7 +10,6 @@ import { SimulatedCliRunner } from '#commands/cli/testing/sim-commands.ts'
 import { runTool } from '#commands/kafka-tools/testing/run-tool.ts'
 import { deleteAllGroups } from '#commands/test-cluster/reset.ts'
 import { STANDARD_AUTHORIZER } from '#foundation/base/config/authorization-configs.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { hostPort } from '#foundation/base/hosts.ts'
 import { Chronik } from '#node/server/chronik.ts'
 import { BackedUpCluster } from '#node/server/testing/backed-up.ts'
@@ -177,7 +176,7 @@ test('adding partitions to a topic of a streams group, or deleting it, warns tho
   assert.match(answered.get('chronik-warning') ?? '', /^streams group app\? uses/)
 })
 
-test('a restore keeps the offsets and configs, and refuses a cluster that could not', async () => {
+test('a restore keeps the offsets and configs', async () => {
   const old = await simulatedApplication()
   const backedUp = await BackedUpCluster.of(old.cluster)
   await old.cluster.settle(backedUp.backup().once())
@@ -189,14 +188,6 @@ test('a restore keeps the offsets and configs, and refuses a cluster that could 
   await cluster.settle(new TestStreamsMember(client, 'app', ['clicks', 'views']).awaitTasks())
   assert.match(await chronik.out('group describe app'), /type +streams\ntotal lag 2/)
   assert.match(await chronik.out('group configs app'), /streams.num.standby.replicas +1/)
-
-  const older = SimCluster.off({ nodes: 1, seed: 3 })
-  older.levels.set(1, { min: FeatureLevel.FIRST, max: FeatureLevel.STREAMS_GROUPS - 1 })
-  await older.boot(1)
-  await assert.rejects(
-    older.settle((await newRestoreRun(older, store)).plan()),
-    /the configs of streams groups need feature level 30/,
-  )
 })
 
 test("the HTTP API, the metrics and Kafka's tool know the type", async (t) => {

@@ -2,12 +2,11 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { SCHEDULE_ID_BYTES_MAX, SCHEDULE_TARGET_CONFIG } from '#foundation/base/features/schedule-terms.ts'
 import { addAcls } from '#clients/client/admin/acls.ts'
 import { alterConfig } from '#clients/client/admin/configs.ts'
 import { findScheduledJobs } from '#clients/client/admin/jobs.ts'
-import { ensureScheduleTopic, findScheduleTopic, listSchedules } from '#clients/client/admin/schedules.ts'
+import { findScheduleTopic, listSchedules } from '#clients/client/admin/schedules.ts'
 import { createTopic, deleteRecordsBefore, increasePartitionCount } from '#clients/client/admin/topics.ts'
 import { partitionOfKey } from '#foundation/records/partitioner.ts'
 import type { ProducerRecord } from '#clients/client/producer/record-partitioner.ts'
@@ -64,16 +63,6 @@ test('a schedule topic is compacted, keeps its partitions, and has an ordinary t
   const all = [{ topic: SCHEDULED, partition: 0, offset: -1 }]
   await assert.rejects(cluster.settle(deleteRecordsBefore(client, all)), /POLICY_VIOLATION/)
   await assert.rejects(cluster.settle(listSchedules(client, JOBS)), /not a schedule topic/)
-})
-
-test('below its feature level, scheduled delivery is refused with the remedy', async () => {
-  const cluster = SimCluster.off({ nodes: 1 })
-  cluster.levels.set(1, { min: 1, max: FeatureLevel.SCHEDULES - 1 })
-  await cluster.boot(1)
-  const client = cluster.client()
-  await assert.rejects(cluster.settle(ensureScheduleTopic(client, JOBS)), /upgrade all nodes/)
-  const created = createTopic(client, { name: SCHEDULED, configs: scheduleConfigs() })
-  await assert.rejects(cluster.settle(created), /chronik cluster upgrade/)
 })
 
 test('a malformed schedule is refused when it is produced', async () => {

@@ -5,21 +5,21 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { test } from 'node:test'
 import type { TopicConfigs } from '#foundation/base/config/topic/topic-configs.ts'
 import { BATCH_PATTERNS_MAX } from '#foundation/base/features/schedule-terms.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { compareWithLog, type DuplicateVerdict } from '#kafka/partition/producers/duplicate-evidence.ts'
 import { ProducerState } from '#kafka/partition/producers/producer-state.ts'
 import { buildBatch } from '#foundation/records/build.ts'
 import { deleteHorizonAt, emptiedBatch, filterBatch } from '#foundation/records/filter.ts'
+import { recordsOf } from '#foundation/records/read.ts'
 import { ReplicatedLogDouble } from '#log/replicated-log/testing/double.ts'
 import { CronTimes } from '#kafka/schedule/cron-times.ts'
 import { RewrittenBatch } from '#kafka/schedule/rewritten-batch.ts'
 import { BATCH_PARTS_MAX, checkSchedules, type ScheduleRules } from '#kafka/schedule/schedule-check.ts'
-import { scheduleHeader } from '#kafka/schedule/schedule-headers.ts'
+import { scheduleHeader, ScheduleHeaders } from '#kafka/schedule/schedule-headers.ts'
 import type { ScheduleRecord } from '#kafka/schedule/schedule-record.ts'
+import { ScheduleResolver } from '#kafka/schedule/schedule-resolver.ts'
 
 const FIXTURE = new URL('../../../src/kafka/schedule/fixtures/sent-digests-v0.json', import.meta.url)
 const NOW_MS = 1_800_000_000_000
-const LEVELS = [FeatureLevel.FAILURE_HISTORY, FeatureLevel.SENT_DIGESTS]
 const cron = new CronTimes()
 
 /** The headers' names lack their `chronik-`. */
@@ -84,15 +84,14 @@ const batchOf = (records: readonly ScheduleRecord[], timestampMs = NOW_MS): Uint
     { producer: { producerId: 1, producerEpoch: 0, baseSequence: 0 } },
   )
 
-/** What a leader appends, in a partition where only the id `pending` has a schedule. */
-function store(records: readonly ScheduleRecord[], featureLevel: number): Uint8Array {
+/** A partition where only the id `pending` has a schedule. */
+function rulesFor(records: readonly ScheduleRecord[]): ScheduleRules {
   const nothing = { get: () => undefined, newestOf: () => undefined, isTentative: () => false, repeats: () => false }
   const isPending = records.some(({ key }) => Buffer.from('pending').equals(key!))
   const config = { 'chronik.schedule.delay.max.ms': 1e9, 'max.message.bytes': 1e6, 'segment.bytes': 1e6 }
-  const rules: ScheduleRules = {
+  return {
     replica: { topic: 't', index: 0, config: config as TopicConfigs },
     partitionCount: 1,
-    featureLevel,
     nowMs: NOW_MS,
     cron,
     index: isPending ? { ...nothing, newestOf: () => ({ offset: 0, dueMs: NOW_MS + 300 }) } : nothing,
@@ -101,9 +100,25 @@ function store(records: readonly ScheduleRecord[], featureLevel: number): Uint8A
     ended: { untilMs: 0 },
     target: undefined,
   }
-  const checked = checkSchedules(batchOf(records), rules)
+}
+
+/** What a leader appends. */
+function store(records: readonly ScheduleRecord[]): Uint8Array {
+  const checked = checkSchedules(batchOf(records), rulesFor(records))
   assert.ok(!('error' in checked), JSON.stringify(checked))
   return checked.batch
+}
+
+/** What leaders appended below feature level 27. */
+function storeWithoutDigests(records: readonly ScheduleRecord[]): Uint8Array {
+  const resolver = new ScheduleResolver(rulesFor(records), false)
+  return batchOf(
+    Array.from(recordsOf(batchOf(records), 0), (sent) => {
+      const resolved = resolver.resolve(sent, new ScheduleHeaders(sent.headers))
+      resolver.onStored(resolved)
+      return resolved
+    }),
+  )
 }
 
 /** `remaining` is what compaction has left of the stored batch. */
@@ -128,7 +143,7 @@ async function assertOnlyRetriesMatch(records: typeof RECORDS, storedOf: (name: 
 
 test('a stored record matches only its own retry, and its digest is unchanged', async () => {
   const records = { ...RECORDS, ...AMBIGUOUS }
-  const hexOf = (sent: ScheduleRecord) => Buffer.from(store([sent], FeatureLevel.SENT_DIGESTS)).toString('hex')
+  const hexOf = (sent: ScheduleRecord) => Buffer.from(store([sent])).toString('hex')
   const written = Object.fromEntries(Object.entries(records).map(([name, sent]) => [name, hexOf(sent)]))
   if (process.env.CHRONIK_WRITE_FIXTURE === 'sent-digests')
     writeFileSync(FIXTURE, `${JSON.stringify(written, null, 2)}\n`, { flag: 'wx' })
@@ -138,7 +153,7 @@ test('a stored record matches only its own retry, and its digest is unchanged', 
 })
 
 test('without digests, whatever the leader keeps or derives is compared, and every retry matches', async () => {
-  const storedOf = (sent: ScheduleRecord) => store([sent], FeatureLevel.FAILURE_HISTORY)
+  const storedOf = (sent: ScheduleRecord) => storeWithoutDigests([sent])
   await assertOnlyRetriesMatch(RECORDS, (name) => storedOf(RECORDS[name]!))
   for (const [name, sent] of Object.entries(AMBIGUOUS)) {
     const stored = storedOf(sent)
@@ -151,8 +166,7 @@ test('without digests, whatever the leader keeps or derives is compared, and eve
 
 test('each record of a rewritten batch counts, also one that the leader has left alone', async () => {
   const records = [RECORDS.window!, RECORDS['another cancellation']!, record('c', 'v', WINDOW), RECORDS['another id']!]
-  for (const level of LEVELS) {
-    const stored = store(records, level)
+  for (const stored of [store(records), storeWithoutDigests(records)]) {
     assert.equal(await verdictOn(batchOf(records), stored), 'same')
     for (const index of records.keys())
       assert.equal(await verdictOn(batchOf(records.with(index, RECORDS.schedule!)), stored), 'different')
@@ -161,7 +175,7 @@ test('each record of a rewritten batch counts, also one that the leader has left
 
 test('once compaction has removed the records, the CRC counts unless the leader would have changed it', async () => {
   const verdictAfter = (storedName: string, sentName: string) => {
-    const stored = store([RECORDS[storedName]!], FeatureLevel.SENT_DIGESTS)
+    const stored = store([RECORDS[storedName]!])
     return verdictOn(batchOf([RECORDS[sentName]!]), stored, emptiedBatch(stored, 0))
   }
   assert.equal(await verdictAfter('cancellation', 'schedule'), 'unknown')
@@ -171,8 +185,7 @@ test('once compaction has removed the records, the CRC counts unless the leader 
 
 test('a retry still matches after compaction has put a delete horizon in the place of the base timestamp', async () => {
   const records = [RECORDS['another cancellation']!, RECORDS.window!, RECORDS['interval whose start is moved']!]
-  for (const level of LEVELS) {
-    const stored = store(records, level)
+  for (const stored of [store(records), storeWithoutDigests(records)]) {
     const compacted = filterBatch(stored, 0, () => true, NOW_MS + 86_400_000)
     assert.equal(deleteHorizonAt(compacted.batch!, 0), NOW_MS + 86_400_000)
     assert.equal(await verdictOn(batchOf(records), stored, compacted.batch), 'same')
@@ -180,7 +193,7 @@ test('a retry still matches after compaction has put a delete horizon in the pla
 })
 
 test('a batch that no leader would take is different', async () => {
-  const stored = store([RECORDS.cancellation!], FeatureLevel.SENT_DIGESTS)
+  const stored = store([RECORDS.cancellation!])
   const headers = Array.from({ length: BATCH_PARTS_MAX + 1 }, () => ({ key: new Uint8Array(0), value: null }))
   for (const sent of [record('a', 'v', { 'repeat-pattern': 'never' }), { ...RECORDS.window!, headers }])
     assert.equal(await verdictOn(batchOf([sent]), stored), 'different')
@@ -188,5 +201,5 @@ test('a batch that no leader would take is different', async () => {
     record('a', 'v', { ...ENDED, 'repeat-pattern': `${i % 60} ${Math.floor(i / 60)} 1 1 *` }),
   )
   const cancellations = rules.map(() => RECORDS.cancellation!)
-  assert.equal(await verdictOn(batchOf(rules), store(cancellations, FeatureLevel.SENT_DIGESTS)), 'different')
+  assert.equal(await verdictOn(batchOf(rules), store(cancellations)), 'different')
 })

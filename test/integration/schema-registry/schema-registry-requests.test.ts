@@ -181,20 +181,3 @@ test('the server describes itself, and qualifies references on request', async (
   const found = await api.ok('GET /subjects/:.eu:b/versions/1?referenceFormat=qualified')
   assert.deepEqual(found['references'], [{ ...reference, subject: ':.eu:a' }])
 })
-
-test('below the feature level, options that an older leader would ignore are refused', async () => {
-  const cluster = SimCluster.off({ nodes: 1 })
-  cluster.levels.set(1, { min: 1, max: 14 })
-  await cluster.boot(1)
-  const api = new RegistryClient(cluster)
-  for (const body of [V1, V2, V2]) await api.register('a', { ...body, version: -1 })
-  for (const [line, body] of [
-    ['POST /subjects/a/versions', { ...V1, version: -1 }],
-    ['POST /subjects/a/versions?force=true', BREAKING],
-    ['PUT /config', { compatibility: null }],
-    ['DELETE /mode?recursive=true'],
-  ] as const) {
-    assert.equal(await api.error(line, body), 42205, line)
-  }
-  assert.equal(await api.error('POST /v1/import/check', {}), 404)
-})

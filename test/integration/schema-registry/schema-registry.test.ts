@@ -353,13 +353,3 @@ test('a topic that validates schema ids accepts only its own, in order', async (
   const next = { producer: { ...producer, baseSequence: 1 } }
   assert.equal(await cluster.settle(send('orders', [framed(1)], next)), 'INVALID_RECORD 0')
 })
-
-test('nothing is written below the feature level', async () => {
-  const cluster = SimCluster.off({ nodes: 1 })
-  cluster.levels.set(1, { min: 1, max: 10 })
-  await cluster.boot(1)
-  const api = new RegistryClient(cluster)
-  assert.equal(await api.error('POST /subjects/a/versions', avroRecordSchemaRequestBody('A')), 42205)
-  const configs = { 'confluent.key.schema.validation': 'true' }
-  await assert.rejects(cluster.create('orders', { configs }), /cluster upgrade/)
-})

@@ -116,28 +116,6 @@ test('restarts, a crash within a renewal, a new disk, a moved node and lagging l
   )
 })
 
-test('before the feature level nothing of the lease is written, and an older snapshot still deletes nothing', async () => {
-  const world = new TieredStorageSimulation()
-  const [real, old] = [world.cluster('real', 1), world.cluster('old', 1)]
-  for (const { sim } of [real, old]) sim.levels.set(1, { min: FeatureLevel.FIRST, max: FeatureLevel.TIERS })
-  await real.begin(3)
-  old.copyFrom(real, 'files')
-  await assertTiers(world, real)
-  const { objects } = world
-  assert.equal(world.s3.server.objects.size, objects.length)
-  await old.boot()
-  await old.deleteTopic()
-  assert.deepEqual(world.objects, objects)
-  old.kill()
-
-  real.kill()
-  real.sim.levels.clear()
-  real.sim.configs.set(1, { 'chronik.upgrade.delay.ms': '0' })
-  await real.boot()
-  await assertTiers(world, real)
-  assert.equal(world.s3.server.objects.size, world.objects.length + 1)
-})
-
 test("a node writes only to its cluster's folder, to which its credentials may be limited", async () => {
   const world = new TieredStorageSimulation()
   const { sim } = await world.cluster('real', 1).begin(1)

@@ -2,17 +2,15 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { batchOf, fetchRequest, produce, decodeRecordValues } from '#kafka/broker/testing/requests.ts'
 import { APIS } from '#foundation/protocol/apis.ts'
 import { errorName } from '#foundation/protocol/error-codes.ts'
 import { SimCluster } from '#node/server/testing/sim-cluster.ts'
 import { initTransactionalProducer, runScriptedTransaction } from '#node/server/testing/transaction-script.ts'
 
-async function start({ config = {}, level = undefined as number | undefined } = {}) {
+async function start({ config = {} } = {}) {
   const cluster = SimCluster.off({ config })
   for (const id of cluster.ids) cluster.racks.set(id, 'abc'[id - 1]!)
-  if (level !== undefined) cluster.levels.set(3, { min: FeatureLevel.FIRST, max: level })
   await cluster.boot(...cluster.ids)
   await cluster.create('t', { assignments: [[1, 2, 3]] })
   const leader = await cluster.connect(1)
@@ -79,10 +77,8 @@ test('a follower that is cut off sends its consumers back, and the leader keeps 
   assert.deepEqual(await read(1, 'b', 1), served('1:y', '2:z'), 'the follower is down')
 })
 
-test('only leaders serve without a selector, and while a node runs an earlier version', async () => {
-  for (const options of [{ config: { 'replica.selector.class': '' } }, { level: FeatureLevel.MEMBERSHIP - 1 }]) {
-    const { read } = await start(options)
-    assert.deepEqual(await read(1, 'b', 0), served('0:x'))
-    assert.deepEqual(await read(2, 'b', 0), REFUSED)
-  }
+test('only leaders serve without a selector', async () => {
+  const { read } = await start({ config: { 'replica.selector.class': '' } })
+  assert.deepEqual(await read(1, 'b', 0), served('0:x'))
+  assert.deepEqual(await read(2, 'b', 0), REFUSED)
 })

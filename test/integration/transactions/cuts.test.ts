@@ -2,7 +2,6 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { takeCut } from '#clients/client/transactions/take-cut.ts'
 import { type Cut, cutFollows, isInCut } from '#foundation/records/cut.ts'
 import { readStamps } from '#node/server/testing/linked.ts'
@@ -15,9 +14,8 @@ import {
 
 const config = { ...SMALL_INTERNAL_TOPICS, 'transaction.state.log.num.partitions': '3' }
 
-test('cuts begin with a rolling upgrade, divide the transactions, and name the partition that blocks them', async () => {
+test('cuts divide the transactions, and name the partition that blocks them', async () => {
   const cluster = SimCluster.off({ config })
-  cluster.levels.set(3, { min: FeatureLevel.FIRST, max: FeatureLevel.CUTS - 1 })
   await cluster.boot(1, 2, 3)
   await cluster.create('t', { assignments: [[3]] })
   const client = cluster.client()
@@ -31,21 +29,10 @@ test('cuts begin with a rolling upgrade, divide the transactions, and name the p
   const write = (end: 'commit' | 'open') =>
     cluster.settle(runScriptedTransaction(producer, { topic: 't', values: ['v'], end }))
   await write('commit')
-  assert.equal((await take()).kind, 'unsupported')
-
-  // Let the commit complete. Otherwise the next coordinator rightly writes its marker again.
-  await cluster.pass(500)
-  await cluster.stop(3)
-  cluster.levels.delete(3)
-  await cluster.boot(3)
-  await cluster.settle(cluster.node(1).admin.upgrade({ dryRun: false }), 60_000)
-  await cluster.pass(2_000)
-  await write('commit')
   const first = await closedCut()
   await write('commit')
   const second = await closedCut()
-  const [unstamped, ...stamps] = await cluster.settle(readStamps(client, 't'))
-  assert.equal(unstamped, undefined)
+  const stamps = await cluster.settle(readStamps(client, 't'))
   const held = (cut: Cut): boolean[] => stamps.map((stamp) => isInCut(stamp!, cut))
   assert.deepEqual([...held(first), ...held(second)], [true, false, true, true])
   assert.ok(cutFollows(second, first))

@@ -2,7 +2,6 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { batchOf, fetchRequest, produceRequest } from '#kafka/broker/testing/requests.ts'
 import { APIS } from '#foundation/protocol/apis.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
@@ -58,20 +57,14 @@ test('a commit that its coordinator decided reaches all partitions, although the
   }
 })
 
-test('below their feature level, transactions get a non-retriable error and are not advertised', async () => {
-  const seen = async (max: number) => {
-    const cluster = SimCluster.off({ nodes: 1 })
-    cluster.levels.set(1, { min: FeatureLevel.FIRST, max })
-    await cluster.boot(1)
-    const { errorCode, errorMessage } = await findCoordinator(cluster)
-    const software = { clientSoftwareName: 'a', clientSoftwareVersion: '1' }
-    const versions = await cluster.settle((await cluster.connect(1)).send(APIS.ApiVersions, 4, software))
-    const kafkas = versions.finalizedFeatures.filter(({ name }) => !name.startsWith('chronik.'))
-    return { errorCode, errorMessage, features: kafkas.map((one) => `${one.name}=${one.maxVersionLevel}`) }
-  }
-  const before = await seen(FeatureLevel.TRANSACTIONS - 1)
-  assert.deepEqual([before.errorCode, before.features], [ErrorCode.CLUSTER_AUTHORIZATION_FAILED, []])
-  assert.match(before.errorMessage ?? '', /chronik cluster upgrade/)
-  const after = await seen(FeatureLevel.TRANSACTIONS)
-  assert.deepEqual([after.errorCode, after.features], [ErrorCode.NONE, ['transaction.version=2']])
+test("Kafka's clients and tools see its features as enabled", async () => {
+  const cluster = SimCluster.off({ nodes: 1 })
+  await cluster.boot(1)
+  const software = { clientSoftwareName: 'a', clientSoftwareVersion: '1' }
+  const versions = await cluster.settle((await cluster.connect(1)).send(APIS.ApiVersions, 4, software))
+  const ofKafka = versions.finalizedFeatures.filter(({ name }) => !name.startsWith('chronik.'))
+  assert.deepEqual(
+    ofKafka.map(({ name, maxVersionLevel }) => `${name}=${maxVersionLevel}`),
+    ['transaction.version=2', 'group.version=1', 'share.version=2', 'streams.version=1'],
+  )
 })

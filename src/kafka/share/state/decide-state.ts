@@ -78,7 +78,7 @@ export function decideStateCommand(
     case StateCommandKind.SUMMARIZE:
       return { result: { ...SUCCEEDED, states: stored ? [summaryOf(stored)] : [] } }
     case StateCommandKind.LIST:
-      return { result: { ...SUCCEEDED, states: Array.from(table.ofGroup(groupId), summary) } }
+      return { result: { ...SUCCEEDED, states: Array.from(table.ofGroup(groupId), summaryOf) } }
     case StateCommandKind.LIST_READERS: {
       const isWanted = topicId === ZERO_UUID ? context.isQueue : (other: string) => other === topicId
       const readers = [...table.all()].filter((state) => isWanted(state.id.topicId))
