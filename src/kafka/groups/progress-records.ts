@@ -1,6 +1,6 @@
 // Chronik's own record in `__consumer_offsets`: what the lag monitor has saved of a group (`lag/saved-progress.ts`).
-// The key is the record type and the group id, and the value is a version and the monitor's bytes. Kafka's readers and
-// older versions of Chronik skip the type. Every replica keeps the last record of each group.
+// The key is the record type and the group id, and the value is a version and the monitor's bytes. Kafka's readers
+// skip the type. Every replica keeps the last record of each group.
 
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import type { CoordinatorPartition } from '#log/replicated-log/coordinator-partition.ts'

@@ -11,10 +11,7 @@ import { raceTimeout } from '#foundation/env/retry.ts'
  * The most running steps that are remembered. The limit is needed because a caller may never come back for its result.
  */
 const JOBS_MAX = 16
-/**
- * Matches the cursor of a running step. `!` sorts before every partition id, so an older node that receives such a
- * cursor restarts the check instead of skipping partitions.
- */
+/** Matches the cursor of a running step. No partition id begins with `!`. */
 const CURSOR = /^!([0-9a-f]+):(.*)$/s
 
 export type TierCheckJobOutcome<Page> = { readonly page: Page } | { readonly cursor: string }

@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
+import { SUPPORTED_FEATURE_LEVELS } from '#foundation/base/format-level.ts'
 import { recordsOfSnapshot } from '#kafka/controller/metadata/metadata-snapshot.ts'
 import { TestS3Error } from '#foundation/objects/testing/test-s3.ts'
 import { metadataSourceOf } from '#node/server/testing/backed-up.ts'
@@ -151,7 +151,7 @@ test('credentials that may not delete still upload, and the markers stay few', a
   assert.ok(world.lines.some((line) => line.includes('the bucket lease is not renewed')))
 })
 
-test("a backup's copy of the metadata does not change with the lease, and version 0.2.0 reads it", async () => {
+test("a backup's copy of the metadata does not change with the lease", async () => {
   const { sim } = await new TieredStorageSimulation().cluster('real', 1).begin(2)
   const read = () => metadataSourceOf(sim).read({ after: undefined, secrets: false })
   const before = (await read())!
@@ -159,7 +159,7 @@ test("a backup's copy of the metadata does not change with the lease, and versio
   const after = (await read())!
   assert.ok(after.offset > before.offset)
   assert.deepEqual(after.open, before.open)
-  const records = recordsOfSnapshot(after.open, { min: FeatureLevel.FIRST, max: FeatureLevel.TIERS })
+  const records = recordsOfSnapshot(after.open, SUPPORTED_FEATURE_LEVELS)
   assert.ok(records.every(({ type }) => type !== 'bucketLease'))
 })
 

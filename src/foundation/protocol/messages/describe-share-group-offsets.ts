@@ -65,8 +65,7 @@ export const describeShareGroupOffsets = defineApi({
     field('groups', array(requestGroup)),
     // Chronik's own, for backups and links: groups whose topics are null get `shareState`.
     field('withShareState', bool, { tag: 10_000, default: false }),
-    // They get it also if it has only a failure history. The link of 0.5.0 would take that for progress that the
-    // destination lacks.
+    // They get it also if it has only a failure history.
     field('withFailureHistory', bool, { tag: 10_001, default: false }),
   ]),
   response: struct([field('throttleTimeMs', int32, { default: 0 }), field('groups', array(responseGroup))]),

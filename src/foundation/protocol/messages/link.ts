@@ -113,9 +113,7 @@ export const LinkAction = {
   finishPromotion: 5,
   /** Stores the `copiedEnd` of `partitions` before their logs are sealed. A value that is already stored is kept. */
   endCopy: 6,
-  /**
-   * Replaces the stored problem report of a link process. Needs feature level 15, and applies to no particular topic.
-   */
+  /** Replaces the stored problem report of a link process. Applies to no particular topic. */
   reportProblems: 7,
 } as const
 
@@ -161,10 +159,7 @@ export const writeLinkedApi = defineApi({
           field('at', int64),
           field('logStart', int64),
           field('records', nullable(records)),
-          /**
-           * From feature level 20 on: the producers whose open transactions sealing commits, with the epoch of the
-           * source's marker.
-           */
+          /** The producers whose open transactions sealing commits, with the epoch of the source's marker. */
           field('commits', array(struct([field('producerId', int64), field('producerEpoch', int16)])), { tag: 0 }),
         ]),
       ),

@@ -79,7 +79,7 @@ export const describeSchedulesApi = defineApi({
       ),
     ),
     field('repeating', int32, { tag: 0, default: 0 }),
-    /** See `base/features/scheduler-form.ts`. -1 unless it was asked for, and from version 0.6.0 or earlier. */
+    /** See `base/features/scheduler-form.ts`. -1 unless it was asked for. */
     field('schedulerForm', int8, { tag: 1, default: -1 }),
   ]),
 })

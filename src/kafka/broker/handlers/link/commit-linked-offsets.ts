@@ -73,7 +73,7 @@ export class CommitLinkedOffsetsHandler extends BrokerHandler<Request, Response>
 
   /**
    * Rejects a share group's copied state if, at the same start offset, the group has finished more records in this
-   * cluster. Links up to 0.6.0 do not check that themselves.
+   * cluster.
    */
   async #checkProgress(groupId: string, offsets: readonly Asked[]): Promise<[Asked, ErrorCode][]> {
     // `shareState` is the source group's delivery state above its start offset.
