@@ -1,9 +1,9 @@
 // Feature levels version the on-disk and inter-node formats, so that different builds can run in one cluster. Every
-// format change belongs to a level. A node reads all levels that it supports and writes nothing above the active level.
+// format change belongs to a level. A node reads the data of every earlier level and writes nothing above the active one.
 // The cluster's active level is stored in the metadata (`controller/levels.ts`), and each data directory also stores
 // its own (`storage/directory/identity.ts`).
 
-/** The inclusive range of feature levels that a build supports. */
+/** The inclusive range of feature levels at which a build runs. */
 export interface FeatureLevelRange {
   readonly min: number
   readonly max: number
@@ -202,7 +202,16 @@ export const FeatureLevel = {
   SAFE_DEFAULTS: 37,
 } as const
 
-export const SUPPORTED_FEATURE_LEVELS: FeatureLevelRange = { min: FeatureLevel.FIRST, max: FeatureLevel.SAFE_DEFAULTS }
+/**
+ * The level of the last release. New directories and clusters begin at it or above, and a stopped cluster below it is
+ * migrated at its start (decision 0247).
+ */
+export const OLDEST_RUNNING_LEVEL = FeatureLevel.QUIET_PEERS
+
+export const SUPPORTED_FEATURE_LEVELS: FeatureLevelRange = {
+  min: OLDEST_RUNNING_LEVEL,
+  max: FeatureLevel.SAFE_DEFAULTS,
+}
 
 /** The feature name under which Kafka clients and tools see Chronik's feature level. */
 export const CHRONIK_FEATURE_NAME = 'chronik.version'
@@ -218,17 +227,13 @@ export function highestCommonLevel(ranges: readonly FeatureLevelRange[]): number
 }
 
 /**
- * Returns an error message with advice if a build that supports `known` cannot handle `level`. `what` names the subject
+ * Returns an error message with advice if `level` is too new for a build that supports `known`. `what` names the subject
  * of the message.
  */
 export function unsupportedLevelProblem(known: FeatureLevelRange, level: number, what: string): string | undefined {
-  if (isLevelInRange(known, level)) return undefined
-  const these = `this version of Chronik supports ${formatLevelRange(known)}`
-  if (level > known.max) {
-    return `${what} is at feature level ${level}, and ${these}: start the node with the version that it ran before, or a later one`
-  }
+  if (level <= known.max) return undefined
   return (
-    `${what} is at feature level ${level}, and ${these}: start all nodes with a version that ` +
-    'supports both levels, run "chronik cluster upgrade", and then install this version'
+    `${what} is at feature level ${level}, and this version of Chronik supports ${formatLevelRange(known)}: ` +
+    'start the node with the version that it ran before, or a later one'
   )
 }

@@ -337,7 +337,7 @@ function resourceOf(
     lockedBecause: () => undefined,
     validate: (texts) =>
       validateDynamic(texts, resourceName === '', broker) ??
-      dynamicAclReachProblem(state, texts, {
+      dynamicAclReachProblem(texts, {
         isForOneBroker: resourceName !== '',
         staticBroker: initial.brokerLayers.staticBroker,
       }) ??

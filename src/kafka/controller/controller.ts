@@ -22,7 +22,7 @@ import { type CommandCaller, guardOfStamp, runOnBehalfOf, type StampedCommandRun
 import { CommandForwarder, type ControllerTransport, type LocalCommandRunner } from './command-forwarder.ts'
 import { CommandMethods, COMMANDS } from './command-table.ts'
 import type { CommandContext } from './commands.ts'
-import { bootstrapMetadataRecords, initialAclReachRecords, initialFeatureLevel } from './forming.ts'
+import { bootstrapMetadataRecords, initialFeatureLevel } from './forming.ts'
 import type { NodeBuildLookup } from './levels.ts'
 import { EffectiveConfigCache } from './metadata/effective-configs.ts'
 import { metadataChangeBetween, metadataChangeOf } from './metadata/metadata-change.ts'
@@ -31,6 +31,7 @@ import { decodeMetadataRecord, encodeMetadataRecord, type MetadataRecord } from 
 import { decodeMetadataSnapshot, encodeMetadataSnapshot } from './metadata/metadata-snapshot.ts'
 import { applyMetadata, EMPTY_METADATA, type MetadataState } from './metadata/metadata-state.ts'
 import type { MetadataView } from './metadata/metadata-view.ts'
+import { isMigrationDue, MIGRATING, migrationRecords } from './migration.ts'
 import { ReassignmentDriver } from './reassignment/driver.ts'
 import { nodesEligibleForReplicas } from './placement.ts'
 
@@ -55,8 +56,6 @@ export interface ControllerOptions {
   readonly levels?: FeatureLevelRange
   /** Looks up a node's version and feature levels. By default, every node is assumed to run this build. */
   readonly buildOf?: NodeBuildLookup
-  /** True if this node has run a version whose Deny ACLs always covered copies of a topic, such as its dead letters. */
-  readonly hasCoveredCopies?: boolean
 }
 
 /** The retry delay after the cluster's first append was rejected. */
@@ -94,14 +93,13 @@ export class Controller extends CommandMethods implements MetadataView {
     isDemoted = () => false,
     levels = SUPPORTED_FEATURE_LEVELS,
     buildOf = () => ({ levels, version: VERSION }),
-    hasCoveredCopies = false,
   }: ControllerOptions) {
     super((name, args) => this.#run(name, args))
     this.#isUp = isUp
     this.#isDemoted = isDemoted
     this.knownLevels = levels
     this.#buildOf = buildOf
-    this.#aclReach = new NodeAclReach(staticConfigs, hasCoveredCopies, buildOf)
+    this.#aclReach = new NodeAclReach(staticConfigs)
     this.#nodeId = nodeId
     this.#env = env
     this.#bounds = new BoundLog(env)
@@ -126,7 +124,7 @@ export class Controller extends CommandMethods implements MetadataView {
       onServing: () => {
         if (this.image.clusterId === '') void this.#form(clusterId ?? newUuid(env.random), members)
         else this.storeAclReach()
-        this.#reassignments.wake()
+        this.#wakeReassignments()
         this.#checkReady()
       },
     })
@@ -136,7 +134,11 @@ export class Controller extends CommandMethods implements MetadataView {
       contextOf: (state: MetadataState) => this.#context(state),
       producerIds: {},
     }
-    this.#runLocally = (name, args, guard) => COMMANDS[name].run({ ...host, guard }, args)
+    this.#runLocally = (name, args, guard) =>
+      // Only the read barrier runs on the metadata of an earlier version.
+      name !== 'catchUp' && isMigrationDue(this.image, levels)
+        ? Promise.resolve(COMMANDS[name].refuse(MIGRATING, args))
+        : COMMANDS[name].run({ ...host, guard }, args)
     this.#run = (name, args, stamp) => this.#runLocally(name, args, stamp && guardOfStamp(stamp))
     this.#reassignments = new ReassignmentDriver({
       env,
@@ -201,7 +203,7 @@ export class Controller extends CommandMethods implements MetadataView {
   async #form(clusterId: string, members: readonly Voter[]): Promise<void> {
     const founders = { members, own: this.knownLevels, buildOf: this.#buildOf }
     const level = await initialFeatureLevel(this.#env, founders)
-    const first = [...bootstrapMetadataRecords(clusterId, members, level), ...initialAclReachRecords(founders, level)]
+    const first = bootstrapMetadataRecords(clusterId, members, level)
     const formed = this.#machine.submit(({ clusterId: known }) => ({
       changes: known === '' ? first : [],
       response: undefined,
@@ -231,7 +233,16 @@ export class Controller extends CommandMethods implements MetadataView {
     return this.#aclReach.enforcedIn(this.image)
   }
 
+  /**
+   * Tries once to raise the metadata of an earlier version to the oldest running level. Does nothing unless this node is
+   * the active controller.
+   */
+  async migrate(): Promise<void> {
+    await this.#machine.submit((state) => ({ changes: migrationRecords(state, this.knownLevels), response: undefined }))
+  }
+
   storeAclReach(): void {
+    if (isMigrationDue(this.image, this.knownLevels)) return
     if (this.#aclReach.missingRecords(this.image).length === 0 || this.#machine.serving === undefined) return
     this.#machine
       .submit((state) => ({ changes: this.#aclReach.missingRecords(state), response: undefined }))
@@ -299,8 +310,13 @@ export class Controller extends CommandMethods implements MetadataView {
   #changed(change: MetadataChange): void {
     if (change.brokerConfigsChanged) this.#configs.invalidate()
     for (const listener of this.#listeners) listener(change)
-    this.#reassignments.wake(change)
+    // The migration's record stands for all changes before it, which the driver has not seen.
+    this.#wakeReassignments(isMigrationDue(change.before, this.knownLevels) ? undefined : change)
     this.#checkReady()
+  }
+
+  #wakeReassignments(change?: MetadataChange): void {
+    if (!isMigrationDue(this.image, this.knownLevels)) this.#reassignments.wake(change)
   }
 }
 

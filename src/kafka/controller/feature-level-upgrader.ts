@@ -8,7 +8,7 @@ import type { Clock, Host, Logger, Timer, Timers } from '#foundation/env/env.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { isDiskError } from '#log/storage/files.ts'
 import type { Store } from '#log/storage/store.ts'
-import { extendsDenyAcls, wouldWidenAclReach } from './acl-reach.ts'
+import { extendsDenyAcls } from './acl-reach.ts'
 import type { MetadataView } from './metadata/metadata-view.ts'
 import { highestReachableFeatureLevel, UpgradeType } from './levels.ts'
 import { activeFeatureLevelOf } from './metadata/metadata-image.ts'
@@ -66,9 +66,6 @@ export class FeatureLevelUpgrader {
     void this.#keepAge()
     const next = highestReachableFeatureLevel(image, knownLevels, buildOf)
     if (next === activeFeatureLevelOf(image) || controller.controllerId !== nodeId) return
-    // Beside a node of 0.6.0, the level would widen the groups' Denies. So wait until that node is upgraded too.
-    const widensReach = next < FeatureLevel.ACL_REACH && wouldWidenAclReach(image, controller.aclReach, next)
-    if (widensReach && image.accessRules.groupsWithDeny.size > 0) return
     const delayMs = controller.brokerConfigs()['chronik.upgrade.delay.ms']
     const nowMs = env.clock.monotonicMs()
     const isDue = [...image.members.keys()].every(

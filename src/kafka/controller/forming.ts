@@ -1,11 +1,9 @@
 // The first metadata records of a new cluster. The cluster starts at the highest feature level that all its founders
 // support.
 
-import { STRICT_REACH_LEVEL } from '#foundation/base/features/acl-reach.ts'
-import { highestCommonLevel, FeatureLevel, type FeatureLevelRange } from '#foundation/base/format-level.ts'
+import { highestCommonLevel, type FeatureLevelRange } from '#foundation/base/format-level.ts'
 import type { Voter } from '#foundation/base/voter.ts'
 import { RetryLoop, type RetryEnv } from '#foundation/env/retry.ts'
-import { aclReachRecord } from './acl-reach.ts'
 import type { NodeBuildLookup } from './levels.ts'
 import type { BrokerImage } from './metadata/metadata-image.ts'
 import type { MetadataRecord } from './metadata/metadata-records.ts'
@@ -26,7 +24,7 @@ export function bootstrapMetadataRecords(
   level: number,
 ): readonly MetadataRecord[] {
   return [
-    ...(level > FeatureLevel.FIRST ? [{ type: 'level', level } as const] : []),
+    { type: 'level', level },
     { type: 'cluster', clusterId },
     METADATA_FEATURE,
     ...members.map((member) => ({ type: 'broker', broker: unregistered(member) }) as const),
@@ -45,16 +43,6 @@ export async function initialFeatureLevel(env: RetryEnv, { members, own, buildOf
     if (known.length === ranges.length) return highestCommonLevel([own, ...known]) ?? own.min
   } while (await loop.again())
   return own.min
-}
-
-/**
- * A new cluster gets the widest reach, `strict`, even if a silent founder makes it start at a low level, unless a
- * founder is known to be too old.
- */
-export function initialAclReachRecords({ members, own, buildOf }: FoundersOptions, level: number): MetadataRecord[] {
-  const ranges = [own, ...members.flatMap(({ nodeId }) => buildOf(nodeId)?.levels ?? [])]
-  const canBeStrict = ranges.every(({ max }) => max >= STRICT_REACH_LEVEL)
-  return canBeStrict && level < STRICT_REACH_LEVEL ? [aclReachRecord('strict')] : []
 }
 
 interface FoundersOptions {

@@ -1,7 +1,5 @@
 // Decides feature level upgrades (`base/format-level.ts`). The level rises only while every member is connected and
 // supports the new level, because a disconnected node may return with its old build.
-//
-// `FeatureLevel.SAID` is the first level that the metadata records.
 
 import type { NodeId } from '#foundation/base/brand.ts'
 import {
@@ -14,7 +12,7 @@ import {
 import { KAFKA_FEATURES } from '#foundation/base/kafka-features.ts'
 import { json } from '#foundation/protocol/json.ts'
 import type { CommandDecision } from '#log/replicated-log/state-machine.ts'
-import { aclReachRecord, endsInheritedAclReach, strictAclReachRecords, wouldWidenAclReach } from './acl-reach.ts'
+import { endsInheritedAclReach, strictAclReachRecords } from './acl-reach.ts'
 import {
   type CommandContext,
   type CommandResult,
@@ -29,15 +27,9 @@ import type { MetadataRecord } from './metadata/metadata-records.ts'
 import { signatureRequiredRecord } from './webhook-commands.ts'
 
 /** Returns what a node reports about its process, or undefined if it is not connected or has not reported yet. */
-export type NodeBuildLookup = (node: NodeId) =>
-  | {
-      readonly levels: FeatureLevelRange
-      readonly version: string | null
-      readonly replicasMax?: number
-      /** True if the node has run a version whose Deny ACLs always covered a topic's copies, such as dead letters. */
-      readonly hasCoveredCopies?: boolean
-    }
-  | undefined
+export type NodeBuildLookup = (
+  node: NodeId,
+) => { readonly levels: FeatureLevelRange; readonly version: string | null; readonly replicasMax?: number } | undefined
 
 type Nodes = Pick<MetadataImage, 'members' | 'features'>
 
@@ -99,7 +91,7 @@ export const featureCommands = {
 function decideUpdateFeatures(
   state: MetadataImage,
   updates: readonly FeatureUpdate[],
-  { buildOf, aclReach }: CommandContext,
+  { buildOf }: CommandContext,
 ): CommandDecision<MetadataRecord, CommandResult> {
   const present = activeFeatureLevelOf(state)
   let level = present
@@ -115,16 +107,8 @@ function decideUpdateFeatures(
   if (level === present) return { changes: [], response: COMMAND_OK }
   const marksWebhooks = present < FeatureLevel.SAFE_DEFAULTS && level >= FeatureLevel.SAFE_DEFAULTS
   const marks = marksWebhooks ? [...state.webhooks.keys()].map(signatureRequiredRecord) : []
-  const raise: MetadataRecord[] = [{ type: 'level', level }, ...marks]
-  if (endsInheritedAclReach(state, level))
-    return { changes: [...strictAclReachRecords(state), ...raise], response: COMMAND_OK }
-  // Store the reach, so that a lower level does not widen it. But a node of 0.6.0 takes the widest reach whatever is
-  // stored, and the others must agree with it.
-  const keepsReach =
-    wouldWidenAclReach(state, aclReach, level) &&
-    whyLevelUpgradeBlocked(state, FeatureLevel.ACL_REACH, buildOf) === undefined
-  const kept = keepsReach ? [aclReachRecord(aclReach)] : []
-  return { changes: [...kept, ...raise], response: COMMAND_OK }
+  const reach = endsInheritedAclReach(state, level) ? strictAclReachRecords(state) : []
+  return { changes: [...reach, { type: 'level', level }, ...marks], response: COMMAND_OK }
 }
 
 function refusalOf(

@@ -51,7 +51,7 @@ class Member {
         current: (voter: string) => this.replaced.get(voter) ?? voter,
         accept: (): Promise<void> => Promise.resolve(),
       },
-      levelAge: { hasCoveredCopies: false, ms: 0, persistIfDue: () => Promise.resolve() },
+      levelAge: { ms: 0, persistIfDue: () => Promise.resolve() },
       level: levels.max,
       suspect: false,
       full: false,

@@ -1,9 +1,8 @@
 // This node's view of the cluster: peer connections, liveness, disk health, peer builds, RPCs and cluster formation.
 // Events and frames that concern Raft groups go to the replication layer.
 //
-// `doubts` tells peers that are down from those that only this node has lost. `rollbacks` admits a peer once neither
-// node seems rolled back. `levels` are the feature levels that a build supports. `founders` is the number of nodes with
-// which this one would form a new cluster if its data directory were empty.
+// A connected peer takes part once `admission` has checked its build, and `rollbacks` that neither node seems rolled
+// back. `doubts` tells peers that are down from those that only this node has lost.
 
 import { assert } from '#foundation/base/assert.ts'
 import type { NodeId } from '#foundation/base/brand.ts'
@@ -18,9 +17,10 @@ import type { DiskHealth, DiskStalls } from './disk-health.ts'
 import type { ClusterFormation } from './formation.ts'
 import { FrameKind, KINDS_BEFORE_ADMISSION, FORMATION_HEAD } from './frame-kinds.ts'
 import { LatePartners } from './late-partners.ts'
+import { LevelAdmission, newBootId } from './level-admission.ts'
 import type { Liveness } from './liveness/liveness.ts'
 import { Partners } from './partners.ts'
-import { type NodeBuildInfo, PeerBuildTracker } from './peer-build-tracker.ts'
+import { BUILD_INFO_RPC, type NodeBuildInfo, PeerBuildTracker } from './peer-build-tracker.ts'
 import { PeerDoubts } from './peer-doubts.ts'
 import { ShutdownSequencer } from './stop-order.ts'
 import type { FrameSendOptions } from './transport/frames.ts'
@@ -50,6 +50,7 @@ export class ClusterNode {
   readonly stopOrder: ShutdownSequencer
   readonly doubts: PeerDoubts
   readonly partners: Partners
+  readonly admission: LevelAdmission
   readonly #latePartners: LatePartners
   readonly #levels: PeerBuildTracker
   readonly #upSinceMs = new Map<NodeId, number>()
@@ -65,37 +66,29 @@ export class ClusterNode {
   #onMemberRequest: ((from: NodeIdentity, connection: Connection) => void) | undefined
 
   /** A standalone node is ready once constructed. A node with peers must also call `join`. */
-  constructor({
-    env,
-    nodeId,
-    store,
-    peers,
-    levels,
-    replicasMax = 0,
-    founders = 0,
-    isShard = false,
-  }: ClusterNodeOptions) {
+  constructor(options: ClusterNodeOptions) {
+    const { env, nodeId, store, peers, levels, replicasMax = 0, founders = 0, isShard = false } = options
     this.nodeId = nodeId
     this.store = store
     this.#peers = peers
-    this.bootId = Buffer.from(env.random.bytes(16)).toString('base64url')
+    this.bootId = newBootId(env.random, levels)
     this.calls = new Rpc({
       timers: env.timers,
       log: env.log,
       host: env.host,
-      send: (to, frame, lane) => this.#hasRoomForCall(to) && this.send(to, lane, frame),
+      send: (to, frame, lane, method) =>
+        method === BUILD_INFO_RPC.id
+          ? this.#transport?.send(to, lane, frame) === true
+          : this.#hasRoomForCall(to) && this.send(to, lane, frame),
     })
-    // True after an upgrade from 0.6.0, whose ACLs also covered a topic's copies, such as its dead letters.
-    const { hasCoveredCopies } = store.levelAge
-    const own = {
+    this.admission = new LevelAdmission({
       levels,
-      version: VERSION,
-      replicasMax,
-      founders,
-      hasCoveredCopies,
-      knownForMs: () => store.levelAge.ms,
-    }
-    this.#levels = new PeerBuildTracker({ ...env, calls: this.calls, own })
+      onAdmitted: (peer) => this.#onLevelAdmitted(peer),
+      disconnect: (peer, reason) => this.#transport?.reconnect(peer, reason),
+    })
+    const own = { levels, version: VERSION, replicasMax, founders, knownForMs: () => store.levelAge.ms }
+    const onBuild = this.admission.onBuild.bind(this.admission)
+    this.#levels = new PeerBuildTracker({ ...env, calls: this.calls, own, onBuild })
     this.partners = new Partners({
       nodeId,
       isShard,
@@ -148,11 +141,16 @@ export class ClusterNode {
       isQuiet: (peer) => liveness.isQuiet(peer),
       clusterId: () => this.#formation?.clusterId,
       handlers: {
-        onFrame: (from, lane, frame) => this.#onFrame(from, lane, frame, handlers),
+        checkPeer: (peer) => this.admission.checkHandshake(peer),
+        onFrame: (from, lane, frame) => {
+          if (!this.admission.isWaiting(from.nodeId)) return this.#onFrame(from, lane, frame, handlers)
+          this.admission.hold(from.nodeId, frame, () => this.#onFrame(from, lane, frame, handlers))
+        },
         onPeerUp: (peer) => this.#onConnected(peer, env),
         onPeerDown: (peer) => {
           this.#formation?.peerDown(peer.nodeId)
           this.#levels.peerDown(peer.nodeId)
+          this.admission.peerDisconnected(peer.nodeId)
           this.#rollbacks?.peerDisconnected(peer.nodeId)
           this.calls.sessionEnded(peer.nodeId)
           liveness.transportDown(peer.nodeId)
@@ -181,6 +179,10 @@ export class ClusterNode {
       return this.relearnReplacement(peer, env)
     }
     this.#levels.peerUp(peer.nodeId)
+    this.admission.peerConnected(peer)
+  }
+
+  #onLevelAdmitted(peer: NodeIdentity): void {
     this.stopOrder.peerUp(peer.nodeId)
     if (this.#rollbacks === undefined) this.#liveness?.transportUp(peer)
     else this.#rollbacks.peerConnected(peer)
@@ -295,7 +297,8 @@ export class ClusterNode {
 
   /** Explains why the peer is unreachable. Undefined if it is reachable or the reason is not known yet. */
   connectionProblemOf(peer: NodeId): string | undefined {
-    return this.#rollbacks?.refusalOf(peer) ?? this.#transport?.peerState(peer)?.trouble
+    const trouble = this.#transport?.peerState(peer)?.trouble
+    return this.#rollbacks?.refusalOf(peer) ?? trouble ?? this.admission.refusalOf(peer)
   }
 
   /** True if nothing listens on the peer's port, which shows that its process has ended. */
@@ -319,12 +322,12 @@ export class ClusterNode {
 
   /** Returns false if the frame is refused. A refused control frame is lost, as on a broken connection. */
   send(to: NodeId, lane: Lane, frame: readonly Uint8Array[], notes?: FrameSendOptions): boolean {
-    return this.#transport?.send(to, lane, frame, notes) ?? false
+    return !this.admission.isWaiting(to) && this.#transport?.send(to, lane, frame, notes) === true
   }
 
   /** See `Transport.queueTo`. */
   queueTo(to: NodeId, lane: Lane): FrameEntryQueue | undefined {
-    return this.#transport?.queueTo(to, lane)
+    return this.admission.isWaiting(to) ? undefined : this.#transport?.queueTo(to, lane)
   }
 
   /** What the data lane to the peer has sent on its current connection, and what it still holds. */
@@ -343,7 +346,7 @@ export class ClusterNode {
     this.#onClient = onClient
   }
 
-  /** Connects to a node as a Kafka client. Fails with NetError (`HANDSHAKE_REFUSED_CODE` if its build is too old). */
+  /** Connects to a node as a Kafka client. Fails with NetError. */
   connectClient(to: NodeId, timeoutMs: number): Promise<Connection> {
     assert(this.#transport !== undefined, 'a node by itself has no other to connect to')
     return this.#transport.connectClient(to, timeoutMs)
@@ -444,7 +447,7 @@ export class ClusterNode {
   }
 
   sendFormation(to: NodeId, body: Uint8Array): boolean {
-    return this.send(to, 'control', [FORMATION_HEAD, body])
+    return this.#transport?.send(to, 'control', [FORMATION_HEAD, body]) === true
   }
 
   // ── Frames ─────────────────────────────────────────────────────────────────────────────────────────────────────────

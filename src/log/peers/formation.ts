@@ -67,6 +67,8 @@ export interface ClusterFormationOptions {
   readonly isWhole: () => boolean
   /** Called when this directory turns out to have been replaced by another. */
   readonly onReplaced: (by: string) => void
+  /** Returns why a peer is refused for its version. A node without data then does not wait for it. */
+  readonly versionProblem?: () => string | undefined
   readonly newClusterId: () => string
   readonly send: (to: NodeId, body: Uint8Array) => boolean
   /** Durably records that this node belongs to the cluster. */
@@ -306,6 +308,8 @@ export class ClusterFormation {
   #tryFormOrJoin(): void {
     if (this.#done === undefined || this.#adopting) return
     const { self, peers, membership } = this.#options
+    const versionProblem = this.#options.versionProblem?.()
+    if (versionProblem !== undefined) return this.#fail(versionProblem)
     const list = membership?.list
     if (list !== undefined && memberOf(list, self.nodeId) === undefined) {
       return this.#refuseNonMember(list.clusterId, list.members)

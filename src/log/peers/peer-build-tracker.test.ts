@@ -14,6 +14,7 @@ const PEER = asNodeId(2)
 class Requester {
   readonly timers = new FakeClock()
   readonly answers: (() => Promise<Uint8Array>)[] = []
+  readonly reported: unknown[] = []
   asked = 0
   handler: RawRpcHandler | undefined
   readonly levels = new PeerBuildTracker({
@@ -30,6 +31,7 @@ class Requester {
       },
     },
     own: { levels: { min: 1, max: 2 }, version: '0.2.0', replicasMax: 0, founders: 0, knownForMs: () => 500 },
+    onBuild: (_peer, build) => this.reported.push(build),
   })
 }
 
@@ -58,7 +60,6 @@ test('a build reports its feature levels and its version', async () => {
     lastCall: HIGHEST_RPC_ID,
     replicasMax: 0,
     founders: 0,
-    hasCoveredCopies: false,
   })
 })
 
@@ -75,7 +76,6 @@ test('a later build may send additional fields', async () => {
     lastCall: 0,
     replicasMax: 0,
     founders: 0,
-    hasCoveredCopies: false,
   })
 })
 
@@ -88,24 +88,17 @@ test('a build that does not report how long it has supported its levels counts f
   assert.equal(one.levels.of(PEER)?.knownSinceMs, one.timers.monotonicMs())
 })
 
-test('a build without the RPC is at the first level, and any other failure leaves the build unknown', async () => {
+test('a build without the RPC is reported as such, and any other failure is retried', async () => {
   const one = new Requester()
   one.answers.push(fails('node 2 did not answer within 1000 ms'), fails('too many calls in work'))
   one.answers.push(fails('this node is closing'), fails('no method 12 here yet'))
   one.levels.peerUp(PEER)
   for (const asked of [1, 2, 3]) {
     await flushPromises()
-    assert.deepEqual([one.asked, one.levels.of(PEER)], [asked, undefined])
+    assert.deepEqual([one.asked, one.reported], [asked, []])
     await one.timers.advance(200)
   }
-  assert.deepEqual(one.levels.of(PEER), {
-    levels: { min: 1, max: 1 },
-    version: null,
-    lastCall: 0,
-    replicasMax: 0,
-    founders: 0,
-    knownSinceMs: one.timers.monotonicMs(),
-  })
+  assert.deepEqual(one.reported, [undefined])
   assert.equal(one.timers.timerCount, 0)
 })
 
@@ -122,7 +115,7 @@ test("a process's response does not apply to its successor", async () => {
   one.levels.peerUp(PEER)
   late.reject(new CallError('no method 12 here yet'))
   await flushPromises()
-  assert.equal(one.levels.of(PEER), undefined)
+  assert.equal(one.reported.length, 1)
   one.levels.close()
   assert.equal(one.timers.timerCount, 0)
 })

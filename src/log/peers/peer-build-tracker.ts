@@ -4,7 +4,7 @@
 import type { NodeId } from '#foundation/base/brand.ts'
 import { FeatureLevel, type FeatureLevelRange } from '#foundation/base/format-level.ts'
 import type { Clock, Timer, Timers } from '#foundation/env/env.ts'
-import { bool, field, int16, int32, int64, string } from '#foundation/protocol/schema.ts'
+import { field, int16, int32, int64, string } from '#foundation/protocol/schema.ts'
 import { defineRpc } from './define-rpc.ts'
 import { emptyBody, structBody } from './rpc-bodies.ts'
 import { isUnsupportedRpcError, type RpcTransport } from './rpc.ts'
@@ -13,13 +13,11 @@ import { HIGHEST_RPC_ID } from './methods.ts'
 /** What a process reports about its build. */
 export interface NodeBuildInfo {
   readonly levels: FeatureLevelRange
-  /** The Chronik version, for display. Null if the build does not report it. */
-  readonly version: string | null
+  /** The Chronik version, for display. */
+  readonly version: string
   /** The time, on this node's monotonic clock, since which the other node is known to have supported `levels.max`. */
   readonly knownSinceMs: number
-  /**
-   * The highest RPC number that the build serves. 0 for builds that predate the STOPPING RPC, which do not report it.
-   */
+  /** The highest RPC number that the build serves. */
   readonly lastCall: number
   /** The number of replicas beyond which the node should get no new partitions. 0 if it reports no limit. */
   readonly replicasMax: number
@@ -28,20 +26,6 @@ export interface NodeBuildInfo {
    * does not say.
    */
   readonly founders: number
-  /**
-   * True if the node's disk shows that version 0.6.0 ran there (`storage/directory/level-age.ts`). In that version, a
-   * topic's ACLs also *covered its copies*, such as its dead letters, and an upgrade must not change who has access.
-   */
-  readonly hasCoveredCopies?: boolean
-}
-
-/** The build info assumed for a peer that lacks the BUILD RPC. */
-const WITHOUT_LEVELS = {
-  levels: { min: FeatureLevel.FIRST, max: FeatureLevel.FIRST },
-  version: null,
-  lastCall: 0,
-  replicasMax: 0,
-  founders: 0,
 }
 
 const RPC_TIMEOUT_MS = 1_000
@@ -62,7 +46,7 @@ export const BUILD_INFO_RPC = defineRpc({
       field('lastCall', int16, { tag: 0, default: 0 }),
       field('replicasMax', int32, { tag: 1, default: 0 }),
       field('founders', int16, { tag: 2, default: 0 }),
-      field('hasCoveredCopies', bool, { tag: 3, default: false }),
+      // Version 0.8.0 may send tag 3, so never reuse it.
     ],
     { version: 1, newerAs: 'last' },
   ),
@@ -72,10 +56,11 @@ export interface PeerBuildTrackerOptions {
   readonly clock: Clock
   readonly timers: Timers
   readonly calls: RpcTransport
-  readonly own: Pick<NodeBuildInfo, 'levels' | 'replicasMax' | 'founders' | 'hasCoveredCopies'> & {
-    readonly version: string
+  readonly own: Pick<NodeBuildInfo, 'levels' | 'replicasMax' | 'founders' | 'version'> & {
     readonly knownForMs: () => number
   }
+  /** Called when a peer has responded. `build` is undefined if the peer lacks the BUILD RPC. */
+  readonly onBuild?: (peer: NodeId, build: NodeBuildInfo | undefined) => void
 }
 
 export class PeerBuildTracker {
@@ -86,9 +71,9 @@ export class PeerBuildTracker {
   constructor(options: PeerBuildTrackerOptions) {
     this.#options = options
     BUILD_INFO_RPC.serve(options.calls, () => {
-      const { levels, version, replicasMax, founders, hasCoveredCopies = false } = options.own
+      const { levels, version, replicasMax, founders } = options.own
       const knownForMs = Math.floor(options.own.knownForMs())
-      return { ...levels, version, knownForMs, lastCall: HIGHEST_RPC_ID, replicasMax, founders, hasCoveredCopies }
+      return { ...levels, version, knownForMs, lastCall: HIGHEST_RPC_ID, replicasMax, founders }
     })
   }
 
@@ -129,13 +114,12 @@ export class PeerBuildTracker {
       const knownSinceMs = clock.monotonicMs() - knownForMs
       asked.facts = { ...reported, levels: { min, max }, knownSinceMs }
     } catch (error) {
-      if (isUnsupportedRpcError(error, BUILD_INFO_RPC.id)) {
-        asked.facts = { ...WITHOUT_LEVELS, knownSinceMs: clock.monotonicMs() }
-      }
       // Any other failure says nothing about the build, so retry.
-      else if (this.#peers.get(peer) === asked) {
+      if (!isUnsupportedRpcError(error, BUILD_INFO_RPC.id) && this.#peers.get(peer) === asked) {
         asked.again = this.#options.timers.after(RETRY_MS, () => void this.#fetchBuild(peer))
+        return
       }
     }
+    if (this.#peers.get(peer) === asked) this.#options.onBuild?.(peer, asked.facts)
   }
 }

@@ -47,7 +47,8 @@ export interface RpcOptions {
   readonly timers: Timers
   readonly log?: Pick<Logger, 'error'> | undefined
   readonly host?: Pick<Host, 'fatal'> | undefined
-  readonly send: (to: NodeId, frame: readonly Uint8Array[], lane: Lane) => boolean
+  /** `method` is absent for a response. */
+  readonly send: (to: NodeId, frame: readonly Uint8Array[], lane: Lane, method?: number) => boolean
 }
 
 interface Pending {
@@ -126,7 +127,7 @@ export class Rpc implements RpcTransport {
       writer.uint32(id)
       writer.uint16(method)
       writer.bytes(body)
-      if (!this.#send(to, writer.finish(), lane)) {
+      if (!this.#send(to, writer.finish(), lane, method)) {
         reject(new CallError(`node ${to} can't be reached`))
         return
       }

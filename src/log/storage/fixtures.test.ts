@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { asLeaderEpoch, asLogId, asNodeId, asOffset } from '#foundation/base/brand.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
+import { OLDEST_RUNNING_LEVEL } from '#foundation/base/format-level.ts'
 import { nodeEnv } from '#foundation/env/node/node-env.ts'
 import { fillerBatch } from '#foundation/records/filler.ts'
 import { summarizeBatches } from '#foundation/records/batch-header.ts'
@@ -116,7 +116,7 @@ const installedBatch = (): Uint8Array => testBatch({ baseOffset: 40, epoch: 5, p
 /** Checks the features that later versions added. */
 async function checkAdditions(store: Store, version: number): Promise<void> {
   const log = store.get(asLogId('a'))
-  assert.equal(store.level, version < 3 ? FeatureLevel.FIRST : FeatureLevel.SAID)
+  assert.equal(store.level, OLDEST_RUNNING_LEVEL)
   assert.equal(Buffer.from(log?.descriptor ?? []).toString(), version < 2 ? '' : 'voters')
   assert.deepEqual(log?.hardState, { term: 4, votedFor: 2, suspect: version >= 2 })
   if (version < 2) return
@@ -170,7 +170,6 @@ if (requested !== undefined) {
     await inTemporary(async (directory) => {
       const live = join(directory, 'live')
       const store = await openStore(nodeEnv(), { ...SIZES, directory: live })
-      await store.raiseLevel(FeatureLevel.SAID)
       await write(store)
       // Copy the directory as a kill would leave it: tails in the journal, segments, and only the startup checkpoint.
       cpSync(live, target, { recursive: true, filter: (path) => !path.endsWith('/lock') })

@@ -1,8 +1,9 @@
-// Opens a data directory: takes its lock, reads or creates its identity, runs recovery, and starts the store.
+// Opens a data directory: takes its lock, reads or creates its identity, runs recovery, and starts the store. A
+// directory below the oldest running feature level is migrated on the way (decision 0247).
 
-import { STRICT_REACH_LEVEL } from '#foundation/base/features/acl-reach.ts'
 import { isDiskError } from './files.ts'
 import { openOrFormatDataDirectory } from './directory/format.ts'
+import { writeIdentity } from './directory/identity.ts'
 import { LatestLevelSupportTimer } from './directory/level-age.ts'
 import { STORE_DEFAULTS, type StoreEnv, type StoreOptions } from './options.ts'
 import { recoverDataDirectory, type RecoveryResult } from './recovery/recovery.ts'
@@ -34,7 +35,7 @@ export async function openStore(env: StoreEnv, flags: OpenStoreOptions): Promise
   await env.disk.makeDirectory(directory, { isPrivate: true })
   const lock = await takeLock(env, directory)
   try {
-    const identity = await openOrFormatDataDirectory(env, directory, options.levels)
+    const found = await openOrFormatDataDirectory(env, directory, options.levels)
     // A directory that the operator created keeps its mode, and earlier versions left its folders open.
     for (const folder of [`${directory}/journal`, `${directory}/logs`]) {
       if (await env.disk.closeToOthers(folder)) continue
@@ -42,8 +43,15 @@ export async function openStore(env: StoreEnv, flags: OpenStoreOptions): Promise
     }
     const replacedDirectories = await ReplacedDirectories.open(env.disk, directory)
     const beganMs = env.clock.monotonicMs()
-    const recovered = await recoverOrReset(env, options, identity.level)
+    const recovered = await recoverOrReset(env, options, found.level)
     const recoveryMs = env.clock.monotonicMs() - beganMs
+    // Raise the level only after recovery, which removes what builds of the old level may have left wrong. After a
+    // crash before this write, the next start repeats that.
+    const identity = { ...found, level: Math.max(found.level, options.levels.min) }
+    if (identity.level > found.level) {
+      await writeIdentity(env.disk, directory, identity)
+      env.log.info('the data directory was migrated', { event: 'node', from: found.level, level: identity.level })
+    }
     const space = await measureDiskSpace(env.disk, options)
     const suspect = await hasDataLossMarker(env, directory)
     const levelAge = await LatestLevelSupportTimer.open({
@@ -52,15 +60,7 @@ export async function openStore(env: StoreEnv, flags: OpenStoreOptions): Promise
       level: options.levels.max,
       generation: recovered.generation,
       previous: recovered.previous,
-      lastJournaledGeneration: recovered.lastJournaledGeneration,
     })
-    // Persist `hasCoveredCopies` now, so that the next start still knows it if this one fails.
-    if (levelAge.hasCoveredCopies && identity.level < STRICT_REACH_LEVEL) {
-      await levelAge.persistIfDue().catch((error: unknown) => {
-        // A node must start on a full disk, and `FeatureLevelUpgrader` retries.
-        if (!isDiskError(error, 'ENOSPC')) throw error
-      })
-    }
     const opened = { identity, replacedDirectories, recovered, levelAge, suspect, space, lock }
     const store = new LocalStore(env, options, opened)
     if (options.metrics !== undefined) declareStoreMetrics(options.metrics, store, recoveryMs)

@@ -42,11 +42,8 @@ export interface Store {
    * resolves. A lower or equal level changes nothing.
    */
   raiseLevel(level: number): Promise<void>
-  /**
-   * How long this node has supported its latest feature level. `hasCoveredCopies` remembers an upgrade from 0.6.0,
-   * whose ACLs also covered a topic's copies, such as its dead letters.
-   */
-  readonly levelAge: Pick<LatestLevelSupportTimer, 'ms' | 'hasCoveredCopies' | 'persistIfDue'>
+  /** How long this node has supported its latest feature level. */
+  readonly levelAge: Pick<LatestLevelSupportTimer, 'ms' | 'persistIfDue'>
   /** This run's journal generation, which increases with every startup. */
   readonly generation: number
   /**

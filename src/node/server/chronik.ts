@@ -37,6 +37,7 @@ import { resolveInterNodeEncryption } from './members/cluster-options.ts'
 import { openFoundingGuard } from './members/founding-guard.ts'
 import { joinCluster } from './members/join.ts'
 import { resolveNodeIdentity } from './members/node-identity.ts'
+import { checkOldClusterIsStopped } from './members/old-cluster-check.ts'
 import { IdentityChanged } from './members/abort-on-removal.ts'
 import { checkNoClusterPeerConnects } from './members/standalone-check.ts'
 import { createClusterAdmin } from './admin/open-admin.ts'
@@ -188,6 +189,7 @@ export class Chronik {
     const dataDir = options.dataDir ?? (await ownDirectory(closing))
     for (const mark = closing.mark(); ;) {
       try {
+        await checkOldClusterIsStopped(options, env, dataDir)
         const kerberos = await openKerberos(options, { env, dataDir, staticConfigs, closing })
         const basis = { baseEnv: env, dataDir, staticConfigs, kerberos }
         return new Chronik(await startParts(options, basis, closing), embedded)

@@ -14,8 +14,7 @@ import { defineRecord, recordFormat } from './definition.ts'
 export const featureLevelRecord = defineRecord({
   id: 12,
   form: recordFormat('LevelRecord', [field('level', int16)]),
-  problem: (record, known) =>
-    record.level > known.max ? unsupportedLevelProblem(known, record.level, "the cluster's metadata") : undefined,
+  problem: (record, known) => unsupportedLevelProblem(known, record.level, "the cluster's metadata"),
   apply: (state, record) => {
     assert(
       record.level > activeFeatureLevelOf(state),

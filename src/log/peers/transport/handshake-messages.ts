@@ -87,7 +87,7 @@ const PURPOSES = ['control', 'data', 'client', 'member'] as const
 /** A cause's wire number is its index here, so never reorder the list. An unknown number decodes as `other`. */
 const REFUSAL_CAUSES = [
   'other',
-  /** A protocol version that this node does not speak. */
+  /** A protocol version that this node does not speak, or a build that is too old. */
   'version',
   /** The hello is addressed to a different node. */
   'wrong-node',

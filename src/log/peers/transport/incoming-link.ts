@@ -177,17 +177,20 @@ export class IncomingLink {
   }
 
   #onHandshakeStep(step: AcceptorStep): void {
-    const { connection } = this.#options
+    const { context, connection } = this.#options
     switch (step.kind) {
       case 'more':
         return
       case 'send':
         connection.write([step.send])
         return
-      case 'verified':
-        return step.lane === 'client' || step.lane === 'member'
-          ? this.#handOver(step.peer, step.lane)
-          : this.#verified(step.peer, step.lane)
+      case 'verified': {
+        const { peer, lane } = step
+        // The controller judges a node that wants to join.
+        const refusal = lane === 'member' ? undefined : context.handlers.checkPeer?.(peer)
+        if (refusal !== undefined) return this.#fail(refuseHandshake('version', refusal, peer.nodeId))
+        return lane === 'client' || lane === 'member' ? this.#handOver(peer, lane) : this.#verified(peer, lane)
+      }
       case 'failed':
         return this.#fail(step)
     }

@@ -39,7 +39,7 @@ export interface NodeIdentity {
    * like `bootId`.
    */
   readonly directoryId: string
-  /** Random for each process start (law R8). */
+  /** Random for each process start (law R8). It also names the build's latest level (`../level-admission.ts`). */
   readonly bootId: string
 }
 
@@ -84,6 +84,8 @@ export interface TransportOptions {
 
 /** No handler is called before `open` has resolved, or after `close` was called. */
 export interface TransportHandlers {
+  /** Returns why an authenticated process may open no lane and no client connection. */
+  readonly checkPeer?: (peer: NodeIdentity) => string | undefined
   /**
    * Called in the event loop turn in which the bytes arrived, in order per lane, and only while the peer is up. The
    * handler may keep the bytes, but a small frame may be a view of a larger buffer.

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { FeatureLevelRange } from '#foundation/base/format-level.ts'
+import { OLDEST_RUNNING_LEVEL, SUPPORTED_FEATURE_LEVELS } from '#foundation/base/format-level.ts'
 import type { SimHost } from '#foundation/env/sim/sim-host.ts'
 import { Simulation } from '#foundation/env/sim/simulation.ts'
 import { openStore, type OpenStoreOptions } from '../open-store.ts'
@@ -43,23 +43,30 @@ test('an identity file that is damaged or of a newer version is rejected', async
   }
 })
 
-test('only builds that support the feature level of a directory can open it', async () => {
+test('a new directory starts at the oldest running level, and a build that lacks its level refuses it', async () => {
+  const { max } = SUPPORTED_FEATURE_LEVELS
   const machine = new Machine()
   const store = await machine.open()
-  assert.equal(store.level, 1)
+  assert.equal(store.level, OLDEST_RUNNING_LEVEL)
   const { directoryId } = store
-  await machine.do(store.raiseLevel(2))
+  await machine.do(store.raiseLevel(max))
   machine.host.powerCut('lose')
   const again = await machine.open()
-  assert.deepEqual([again.level, again.directoryId], [2, directoryId])
-  const refused = async (levels: FeatureLevelRange, message: RegExp): Promise<void> => {
-    await assert.rejects(machine.open({ levels }), (error) => {
-      return error instanceof StoreError && error.code === 'corrupt' && message.test(error.message)
-    })
-  }
-  await refused({ min: 1, max: 1 }, /is at feature level 2, .* supports only level 1: start the node with/)
-  await refused({ min: 3, max: 5 }, /supports levels 3 to 5: .*chronik cluster upgrade/)
-  assert.equal((await machine.open({ levels: { min: 2, max: 3 } })).level, 2)
+  assert.deepEqual([again.level, again.directoryId], [max, directoryId])
+  await assert.rejects(machine.open({ levels: { min: 36, max: 36 } }), (error) => {
+    const advice = /is at feature level \d+, .* supports only level 36: start the node with/
+    return error instanceof StoreError && error.code === 'corrupt' && advice.test(error.message)
+  })
+})
+
+test('an older directory is durably at the oldest running level once it is open', async () => {
+  const machine = new Machine()
+  const older = { levels: { min: 30, max: 30 } }
+  const { directoryId } = await machine.open(older)
+  const store = await machine.open()
+  assert.deepEqual([store.level, store.directoryId], [OLDEST_RUNNING_LEVEL, directoryId])
+  machine.host.powerCut('lose')
+  await assert.rejects(machine.open(older), /is at feature level 36/)
 })
 
 test('closing the store waits for pending identity writes', async () => {
@@ -67,14 +74,10 @@ test('closing the store waits for pending identity writes', async () => {
   const store = await machine.open()
   machine.host.faults.syncSlowness = 100
   const order: string[] = []
-  const raised = store.raiseLevel(2).then(() => order.push('raised'))
+  const raised = store.raiseLevel(SUPPORTED_FEATURE_LEVELS.max).then(() => order.push('raised'))
   const closed = store.close().then(() => order.push('closed'))
   await machine.do(Promise.all([raised, closed]))
   assert.deepEqual(order, ['raised', 'closed'])
-})
-
-test('a new directory starts at the lowest feature level that its build supports', async () => {
-  assert.equal((await new Machine().open({ levels: { min: 2, max: 3 } })).level, 2)
 })
 
 test('a lost identity is not replaced by a new one while there is data', async () => {

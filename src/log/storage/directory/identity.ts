@@ -18,7 +18,7 @@ const FORMAT = 'chronik-data'
  * versions imply the first level.
  */
 export const STORAGE_VERSION = 3
-const VERSION_OF_FIRST_LEVEL = 2
+const VERSION_WITHOUT_LEVEL = 2
 
 export interface DirectoryIdentity {
   readonly directoryId: string
@@ -56,24 +56,18 @@ export function decodeIdentity(bytes: Uint8Array, path: string): DirectoryIdenti
   return found
 }
 
-/**
- * Writes the identity file. At the first feature level it uses the old format, so that builds that predate feature
- * levels can still open the directory. At later levels those builds reject it.
- */
 export async function writeIdentity(
   disk: Disk,
   directory: string,
   { directoryId, level }: DirectoryIdentity,
 ): Promise<void> {
-  const version = level === FeatureLevel.FIRST ? VERSION_OF_FIRST_LEVEL : STORAGE_VERSION
-  const crc = crcOf(version, directoryId, level)
-  const said = level === FeatureLevel.FIRST ? {} : { level }
-  const text = `${JSON.stringify({ format: FORMAT, version, ...said, directoryId, crc })}\n`
+  const crc = crcOf(STORAGE_VERSION, directoryId, level)
+  const text = `${JSON.stringify({ format: FORMAT, version: STORAGE_VERSION, level, directoryId, crc })}\n`
   await writeFileAtomically(disk, directory, IDENTITY_FILE, new TextEncoder().encode(text))
 }
 
 function crcOf(version: number, directoryId: string, level: number): number {
-  const said = version > VERSION_OF_FIRST_LEVEL ? ` ${level}` : ''
+  const said = version > VERSION_WITHOUT_LEVEL ? ` ${level}` : ''
   return crc32c(new TextEncoder().encode(`${FORMAT} ${version}${said} ${directoryId}`))
 }
 

@@ -3,12 +3,12 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { STRICT_REACH_LEVEL } from '#foundation/base/features/acl-reach.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
-import { FEATURE_LEVEL_AGE_FILE, LatestLevelSupportTimer } from './level-age.ts'
+import { OLDEST_RUNNING_LEVEL } from '#foundation/base/format-level.ts'
+import { FEATURE_LEVEL_AGE_FILE } from './level-age.ts'
 import { StoreTestMachine } from '../testing/world.ts'
 
-const levels = (max: number) => ({ levels: { min: 1, max } })
+/** The options of the `n`th build from the last release on. */
+const levels = (n: number) => ({ levels: { min: OLDEST_RUNNING_LEVEL, max: OLDEST_RUNNING_LEVEL + n - 1 } })
 
 test('the count resumes after a restart, and excludes downtime', async () => {
   const world = new StoreTestMachine()
@@ -80,21 +80,6 @@ test('the count resets if its file is unreadable, and the node still starts', as
   world.host.kill()
   world.host.faults.add({ operation: 'read', path: /level-age/, code: 'EIO' })
   store = await world.open(levels(2))
-  assert.ok(store.levelAge.hasCoveredCopies, 'the file may have been that of 0.6.0')
   assert.ok(store.levelAge.ms < 1_000)
   await world.do(store.close())
-})
-
-test('an upgrade from 0.6.0 is remembered, unless a build that ignores the file has served since', async () => {
-  const world = new StoreTestMachine()
-  await world.do((await world.open(levels(2))).close())
-  const open = (level: number, number: number, lastJournaledGeneration: number) => {
-    const [generation, previous] = [number, number - 1].map((number) => ({ number, salt: 0 }))
-    const options = { env: world.env, directory: '/data', level, lastJournaledGeneration }
-    return world.do(LatestLevelSupportTimer.open({ ...options, generation: generation!, previous: previous! }))
-  }
-  // Version 0.6.0 serves in generation 5. The start in generation 6 either fails, or is that of 0.5.0.
-  await world.do((await open(STRICT_REACH_LEVEL, 5, 4)).persistIfDue())
-  assert.equal((await open(FeatureLevel.ACL_REACH, 7, 5)).hasCoveredCopies, true)
-  assert.equal((await open(FeatureLevel.ACL_REACH, 7, 6)).hasCoveredCopies, false)
 })

@@ -4,12 +4,8 @@
 //
 // The count resets if another build ran in between. That is detectable because every startup of any build begins a new
 // journal generation.
-//
-// The file is also the only trace of version 0.6.0 in a cluster whose upgrade to it was never finalized (decision
-// 0190).
 
 import { crc32c } from '#foundation/base/crc32c.ts'
-import { alwaysCoversCopies } from '#foundation/base/features/acl-reach.ts'
 import { tryParseJson } from '#foundation/base/try-parse.ts'
 import type { Disk } from '#foundation/env/disk.ts'
 import type { Clock } from '#foundation/env/env.ts'
@@ -34,8 +30,6 @@ interface Counted {
   readonly ms: number
   /** The journal generation of the run that wrote the count. */
   readonly generation: JournalGeneration
-  /** Outside the CRC, so that earlier builds still read the file. */
-  readonly hasCoveredCopies?: boolean | undefined
 }
 
 export interface FeatureLevelAgeOptions {
@@ -46,16 +40,9 @@ export interface FeatureLevelAgeOptions {
   /** The journal generations of this run and of the previous one, whichever build that was. */
   readonly generation: JournalGeneration
   readonly previous: JournalGeneration
-  /** The generation number of the latest run that wrote to the journal. */
-  readonly lastJournaledGeneration: number
 }
 
 export class LatestLevelSupportTimer {
-  /**
-   * Whether this build took over from one whose ACLs covered the copies of a topic, such as its dead letters, at every
-   * feature level. An upgrade must not change who has access to them.
-   */
-  readonly hasCoveredCopies: boolean
   readonly #options: FeatureLevelAgeOptions
   /** The time counted before this run. */
   readonly #countedMs: number
@@ -64,23 +51,17 @@ export class LatestLevelSupportTimer {
   #nextMs = 0
   #writing: Promise<void> | undefined
 
-  private constructor(options: FeatureLevelAgeOptions, countedMs: number, hasCoveredCopies: boolean) {
-    this.hasCoveredCopies = hasCoveredCopies
+  private constructor(options: FeatureLevelAgeOptions, countedMs: number) {
     this.#options = options
     this.#countedMs = countedMs
     this.#startedMs = options.env.clock.monotonicMs()
   }
 
   static async open(options: FeatureLevelAgeOptions): Promise<LatestLevelSupportTimer> {
-    const { env, directory, level, previous, lastJournaledGeneration } = options
+    const { env, directory, level, previous } = options
     const counted = await readCounted(env.disk, `${folderIn(directory)}/${FEATURE_LEVEL_AGE_FILE}`)
-    // An unreadable file may be that of 0.6.0, and damage must not give anybody access.
-    if (typeof counted === 'string') return new LatestLevelSupportTimer(options, 0, counted === 'unreadable')
-    // Neither a failed start nor a run of 0.5.0 rewrites the file, but a node that serves writes to its journal.
-    const wasDowngraded = lastJournaledGeneration > counted.generation.number
-    const hasCoveredCopies = !wasDowngraded && (counted.hasCoveredCopies === true || alwaysCoversCopies(counted.level))
-    const goesOn = counted.level === level && sameGeneration(counted.generation, previous)
-    return new LatestLevelSupportTimer(options, goesOn ? counted.ms : 0, hasCoveredCopies)
+    const goesOn = counted?.level === level && sameGeneration(counted.generation, previous)
+    return new LatestLevelSupportTimer(options, goesOn ? counted.ms : 0)
   }
 
   get ms(): number {
@@ -95,12 +76,7 @@ export class LatestLevelSupportTimer {
     const { ms } = this
     if (ms < this.#nextMs || this.#writing !== undefined) return
     const { env, directory, level, generation } = this.#options
-    const bytes = encode({
-      level,
-      ms: Math.floor(ms),
-      generation,
-      hasCoveredCopies: this.hasCoveredCopies || undefined,
-    })
+    const bytes = encode({ level, ms: Math.floor(ms), generation })
     const writing = writeFileAtomically(env.disk, folderIn(directory), FEATURE_LEVEL_AGE_FILE, bytes)
     // The caller gets the error from the `await` below.
     this.#writing = writing.catch(() => undefined)
@@ -119,12 +95,12 @@ export class LatestLevelSupportTimer {
 }
 
 /** Without a readable file the count restarts, which only delays the upgrade. */
-async function readCounted(disk: Disk, path: string): Promise<Counted | 'missing' | 'unreadable'> {
+async function readCounted(disk: Disk, path: string): Promise<Counted | undefined> {
   try {
     const bytes = await readFileIfExists(disk, path)
-    return bytes === undefined ? 'missing' : (parse(new TextDecoder().decode(bytes)) ?? 'unreadable')
+    return bytes && parse(new TextDecoder().decode(bytes))
   } catch (error) {
-    if (isDiskError(error, 'EIO')) return 'unreadable'
+    if (isDiskError(error, 'EIO')) return undefined
     throw error
   }
 }
@@ -143,14 +119,11 @@ const FILE_JSON = json.object({
   level: json.number,
   ms: json.number,
   generation: json.object({ number: json.number, salt: json.number }),
-  hasCoveredCopies: json.optional(json.boolean),
   crc: json.number,
 })
 
 /** Returns undefined if the content is damaged or has another version. */
 function parse(text: string): Counted | undefined {
   const value = tryParseJson(text)
-  if (!json.is(FILE_JSON, value) || value.crc !== crcOf(value)) return undefined
-  const { level, ms, generation, hasCoveredCopies } = value
-  return { level, ms, generation, hasCoveredCopies }
+  return json.is(FILE_JSON, value) && value.crc === crcOf(value) ? value : undefined
 }

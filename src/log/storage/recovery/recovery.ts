@@ -44,8 +44,6 @@ export interface RecoveryResult extends ReconciledFiles {
   readonly state: JournaledNodeState
   readonly generation: JournalGeneration
   readonly previous: JournalGeneration
-  /** The number of the latest generation that has a journal file. A run that journals nothing has none. */
-  readonly lastJournaledGeneration: number
   readonly nextLsn: number
   readonly slots: JournalSlots
 }
@@ -117,7 +115,7 @@ async function runRecovery(env: StoreEnv, options: StoreOptions, level: number):
     idle: new Set(idle.map((slot) => slot.name)),
   })
   await addSpares(env, slots)
-  return { state, generation, previous: cursor.generation, lastJournaledGeneration, nextLsn, slots, ...files }
+  return { state, generation, previous: cursor.generation, nextLsn, slots, ...files }
 }
 
 /**

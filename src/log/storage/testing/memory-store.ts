@@ -41,7 +41,7 @@ export class MemoryStore implements Store {
     return Promise.reject(new Error('a store in memory replaces no directory'))
   }
 
-  readonly levelAge = { ms: 0, hasCoveredCopies: false, persistIfDue: () => Promise.resolve() }
+  readonly levelAge = { ms: 0, persistIfDue: () => Promise.resolve() }
   generation = 1
   full = false
   nearlyFull = false

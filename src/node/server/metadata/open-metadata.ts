@@ -3,23 +3,18 @@
 import { createDataLossAdmin } from '#node/admin/node-loss-admin.ts'
 import type { NodeId } from '#foundation/base/brand.ts'
 import type { RawConfigValues } from '#foundation/base/config/resolve.ts'
-import { FeatureLevel, unsupportedLevelProblem, type FeatureLevelRange } from '#foundation/base/format-level.ts'
+import { FeatureLevel, type FeatureLevelRange } from '#foundation/base/format-level.ts'
 import type { Metrics } from '#foundation/base/metrics/registry.ts'
 import type { Broker } from '#kafka/broker/broker.ts'
 import { defineRpc } from '#log/peers/define-rpc.ts'
 import { opaqueBody } from '#log/peers/rpc-bodies.ts'
 import { VoterChangeDriver } from '#kafka/broker/voter-steps.ts'
 import type { ControllerTransport } from '#kafka/controller/command-forwarder.ts'
-import { waitForAclReachEvidence } from '#kafka/controller/acl-reach.ts'
 import { Controller } from '#kafka/controller/controller.ts'
 import { DataDirLevelWriter } from '#kafka/controller/directory-level.ts'
 import { FeatureLevelUpgrader } from '#kafka/controller/feature-level-upgrader.ts'
 import { MemberRemover } from '#kafka/controller/members/member-remover.ts'
-import {
-  activeFeatureLevelOf,
-  METADATA_LOG_DIRECTORY,
-  METADATA_LOG_ID,
-} from '#kafka/controller/metadata/metadata-image.ts'
+import { METADATA_LOG_DIRECTORY, METADATA_LOG_ID } from '#kafka/controller/metadata/metadata-image.ts'
 import type { MetadataView } from '#kafka/controller/metadata/metadata-view.ts'
 import { ExpiredTokenRemover } from '#kafka/controller/token-expiry.ts'
 import type { Env } from '#foundation/env/env.ts'
@@ -28,8 +23,7 @@ import type { MultiRaft } from '#log/replication/multiraft.ts'
 import type { Store } from '#log/storage/store.ts'
 import type { AdminHttp } from '../admin/admin-http.ts'
 import type { CleanupStack } from '../cleanup-stack.ts'
-import { OptionsError } from '../options.ts'
-import { retryControllerCommand } from './registration.ts'
+import { catchUpAndMigrate } from './migrate-metadata.ts'
 import { METADATA_LOG_CONFIG, type NodeReplication, describeControllerQuorumWait } from '../replication/replication.ts'
 import { declareRollbackMetrics } from '../rollbacks/rollback-report.ts'
 
@@ -89,8 +83,6 @@ export async function openMetadata(
       env,
       staticConfigs,
       levels,
-      // True if version 0.6.0 ran here, whose Deny ACLs also covered a topic's copies, such as its dead letters.
-      hasCoveredCopies: store.levelAge.hasCoveredCopies,
       ...(isCluster ? { members: voters } : {}),
       isUp: (peer) => node.cluster.takesReplicas(peer),
       isDemoted: (peer) => node.cluster.isDemoted(peer),
@@ -106,21 +98,14 @@ export async function openMetadata(
   parts.followMetadata(controller)
   // Startup begins from a metadata snapshot, which may contain topics that this node has already deleted. Catch up
   // first, so that their logs are not recreated (law R7 in docs/laws.md).
-  if (isCluster) await retryControllerCommand('to catch up with', env, () => unlessRemoved(controller.catchUp()))
+  await catchUpAndMigrate(parts, controller)
   followLevel({ env, nodeId, node, store, controller, closing })
-  if (controller.brokerConfigs()['authorizer.class.name'] !== '') {
-    // A peer's version may show that this cluster's ACLs reach further, and deny more than they name.
-    await unlessRemoved(waitForAclReachEvidence(env, controller, node.cluster))
-  }
   node.isr.setLagMax(controller.brokerConfigs()['replica.lag.time.max.ms'])
   http.notReady(() => 'it is opening its partitions')
   return { host, log, losses, controller }
 }
 
-/**
- * Starts the tasks that follow the metadata. Throws OptionsError if this build does not support the cluster's feature
- * level.
- */
+/** Starts the tasks that follow the metadata. */
 function followLevel(parts: {
   readonly env: Env
   readonly nodeId: NodeId
@@ -129,9 +114,7 @@ function followLevel(parts: {
   readonly controller: MetadataView
   readonly closing: CleanupStack
 }): void {
-  const { node, controller, closing } = parts
-  const problem = unsupportedLevelProblem(controller.knownLevels, activeFeatureLevelOf(controller.image), 'the cluster')
-  if (problem !== undefined) throw new OptionsError(problem)
+  const { node, closing } = parts
   const directory = new DataDirLevelWriter(parts)
   closing.add('level of the directory', () => directory.close())
   const rise = new FeatureLevelUpgrader({ ...parts, buildOf: (peer) => node.cluster.buildOf(peer) })

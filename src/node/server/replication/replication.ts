@@ -298,6 +298,7 @@ function newFormation(
       ),
     formed: stored?.clusterId === undefined ? undefined : { ...stored, clusterId: stored.clusterId },
     lost: store.suspect,
+    versionProblem: () => node.cluster.admission.refusalOf(),
     newClusterId: options.newClusterId,
     send: (to, body) => node.cluster.sendFormation(to, body),
     adopt: (formed) => adopt(store, formed),
