@@ -4,7 +4,6 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ClusterFollower } from '#side-processes/cluster-reader/cluster-follower.ts'
 import { FollowedPartition } from '#side-processes/cluster-reader/followed-partition.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { alterConfig, type ConfigResource } from '#clients/client/admin/configs.ts'
 import { Cluster } from '#clients/client/cluster.ts'
 import { fetchPositionKey, FetchSession } from '#clients/client/consumer/fetch-session.ts'
@@ -21,11 +20,10 @@ const RACKS = 'chronik.leader.racks'
 const TOPIC = { type: 'topic', name: 't' } as const
 const DEFAULT = { type: 'broker', name: '' } as const
 
-async function start(config: Record<string, string> = {}, prepare = (_sim: SimCluster): unknown => undefined) {
+async function start(config: Record<string, string> = {}) {
   const sim = SimCluster.off({ config: { 'leader.imbalance.check.interval.seconds': '1', ...config } })
   const views = new SimReassignments(sim)
   for (const id of sim.ids) sim.racks.set(id, 'abc'[id - 1]!)
-  prepare(sim)
   await sim.boot(...sim.ids)
   await sim.create('t', { assignments: [[1, 2, 3]] })
   const client = sim.client()
@@ -79,14 +77,6 @@ test('an unknown rack and a value for one broker are refused', async () => {
   await assert.rejects(prefer(TOPIC, 'a,x'), /no node is in rack "x"; the racks are a, b, c/)
   await assert.rejects(sim.create('u', { configs: { [RACKS]: 'x' } }), /no node is in rack "x"/)
   await assert.rejects(prefer({ type: 'broker', name: '1' }, 'a'), /must be the same on all brokers/)
-})
-
-test('below its feature level, the config is refused and a static default waits', async () => {
-  const older = { min: FeatureLevel.FIRST, max: FeatureLevel.RACKS - 1 }
-  const { sim, prefer } = await start({ [RACKS]: 'b' }, ({ levels }) => levels.set(3, older))
-  for (const resource of [TOPIC, DEFAULT]) await assert.rejects(prefer(resource, 'b'), /chronik cluster upgrade/)
-  await sim.pass(2_500)
-  assert.equal(sim.leaderOf('t'), 1)
 })
 
 /** Follows the topic from rack c. `events` has each assignment to a leader, and who supplied the records up to which offset. */

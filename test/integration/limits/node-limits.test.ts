@@ -2,12 +2,10 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { divideMemory, MEMORY_BUDGET_BYTES_MIN } from '#foundation/base/memory-budget.ts'
 import { ClientMemory, CONNECTION_BYTES } from '#kafka/broker/connection/client-memory.ts'
 import type { RawClient } from '#kafka/broker/testing/raw-client.ts'
 import { batchOf, fetchValues, openBrokerRigForTest, produce, produceRequest } from '#kafka/broker/testing/requests.ts'
-import { applyRecord } from '#kafka/controller/metadata/metadata-state.ts'
 import { LoglessController } from '#kafka/controller/testing/logless-controller.ts'
 import { eventually } from '#foundation/env/node/testing/event-loop.ts'
 import { acksAllProduceRequest, createPartitionFixture, NOW_MS } from '#kafka/partition/testing/fixture.ts'
@@ -161,7 +159,6 @@ test('the nodes that found a cluster', () => {
 
 test('overlapping DeleteAcls filters may match 100,000 ACLs again, and the filters after that are refused', async () => {
   const commands = new LoglessController({})
-  commands.state = applyRecord(commands.state, { type: 'level', level: FeatureLevel.ACCESS_RULES })
   const rule = { resourceType: 2, patternType: 3, principal: 'User:a', host: '*', operation: 3, permission: 3 }
   await commands.createAccessRules(Array.from({ length: 100 }, (_, i) => ({ ...rule, resourceName: `t${i}` })))
   const one = { ...rule, resourceName: 't0' }

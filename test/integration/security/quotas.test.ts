@@ -211,20 +211,10 @@ test("connections above the node's creation rate are delayed", async () => {
   assert.ok(Math.abs(answeredMs[19]! - 4_000) < 200, answeredMs.join(' '))
 })
 
-test('in a mixed-version cluster, quotas need their feature level, and then apply on every node', async () => {
-  const cluster = SimCluster.off({ nodes: 3, config: { 'chronik.upgrade.delay.ms': '-1' } })
-  // Limit node 2 to feature level 4, which supports delegation tokens but not quotas.
-  cluster.levels.set(2, { min: 1, max: 4 })
-  await cluster.boot(1, 2, 3)
+test('a quota that is set on one node applies on the others', async () => {
+  const cluster = await SimCluster.start()
   const entity = { 'client-id': 'test' }
   const quotas = { producer_byte_rate: 100 }
-  const refused = await setQuotas(cluster, entity, quotas)
-  assert.equal(refused, ErrorCode.UNSUPPORTED_VERSION)
-  await cluster.stop(2)
-  cluster.levels.delete(2)
-  await cluster.boot(2)
-  const upgraded = await cluster.settle(cluster.node(1).admin.upgrade({ dryRun: false }))
-  assert.ok(upgraded.ok, JSON.stringify(upgraded))
   assert.equal(await setQuotas(cluster, entity, quotas), ErrorCode.NONE)
   await cluster.create('t', { assignments: [[2, 1, 3]] })
   const client = await cluster.connect(2)

@@ -132,17 +132,6 @@ test('a delegation token created on one node authenticates on every other', asyn
   await world.stop()
 })
 
-test('below the feature level for users, the first user is created once the level rises', async () => {
-  const world = new World()
-  await world.boot({ levels: { min: 1, max: 1 } })
-  await assert.rejects(world.as(1, admin, names), /Authentication failed/)
-  await world.stop()
-  await world.boot({ config: { 'chronik.upgrade.delay.ms': '1000' } })
-  await world.simulation.run({ untilMs: world.simulation.nowMs + 10_000 })
-  for (const id of IDS) assert.deepEqual(await world.as(id, admin, names), ['admin'])
-  await world.stop()
-})
-
 test('a client that does not authenticate is disconnected, whatever else it sends', async () => {
   const world = new World()
   await world.boot()

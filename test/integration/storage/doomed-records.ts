@@ -14,7 +14,7 @@ export const PARTITION = { topic: 'audit', partition: 0 }
 export const WAIT_MS = 30_000
 
 /** Node 2 has the only replica by default. Its snapshot has two records, and its log four. */
-export async function withDoomedRecords(levelMax?: number, replicas = [2]) {
+export async function withDoomedRecords(replicas = [2]) {
   const lines: string[] = []
   const cluster = SimCluster.off({
     log: (line) => lines.push(line),
@@ -24,7 +24,6 @@ export async function withDoomedRecords(levelMax?: number, replicas = [2]) {
       'share.coordinator.state.topic.num.partitions': '1',
     },
   })
-  if (levelMax !== undefined) for (const id of cluster.ids) cluster.levels.set(id, { min: 1, max: levelMax })
   await cluster.boot(...cluster.ids)
   await cluster.create('audit', { assignments: [replicas] })
   await cluster.writeEach('audit', ['kept 0', 'kept 1'])
@@ -93,11 +92,4 @@ export async function restart(cluster: SimCluster): Promise<void> {
   for (const id of cluster.ids) cluster.kill(id)
   await cluster.boot(...cluster.ids)
   await cluster.until('the partition is led', () => cluster.leaderOf('audit') !== undefined)
-}
-
-export async function upgrade(cluster: SimCluster): Promise<void> {
-  cluster.levels.clear()
-  await restart(cluster)
-  await cluster.pass(1_000)
-  await cluster.settle(cluster.node(1).admin.upgrade({ dryRun: false }), WAIT_MS)
 }

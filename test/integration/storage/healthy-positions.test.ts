@@ -123,7 +123,7 @@ test('a member whose group is missing, as in a restored cluster or after a rollb
 })
 
 test('a rollback of one of two replicas moves no position and removes no member, until both are rolled back', async () => {
-  const { cluster, client, rollBack, warned } = await withDoomedRecords(undefined, [1, 2])
+  const { cluster, client, rollBack, warned } = await withDoomedRecords([1, 2])
   const { joined, commitAs } = membersOf(cluster, client)
   const [running, silent] = [await joined('running'), await joined('silent')]
   await commitAs(running, 'running', 4)

@@ -2,8 +2,8 @@
 // `positions` profile lacks.
 
 import assert from 'node:assert/strict'
-import { test } from 'node:test'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
+import { test, type TestContext } from 'node:test'
+import type { LeaderEpoch, LogId } from '#foundation/base/brand.ts'
 import { fetchAllGroupOffsets } from '#clients/client/admin/all-offsets.ts'
 import { Consumer } from '#clients/client/consumer/consumer.ts'
 import type { Truncation } from '#clients/client/consumer/truncation.ts'
@@ -13,18 +13,10 @@ import { TransactionalProducer } from '#clients/client/transactions/transactiona
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { offsetFetch } from '#foundation/protocol/messages/offset-fetch.ts'
 import { LogEraReader } from '#log/replication/loss/log-eras.ts'
+import { LossTerms } from '#node/admin/loss-terms.ts'
 import { acceptAllDataLoss, replaceDisks } from '#node/server/testing/lost-disks.ts'
 import { SimCluster } from '#node/server/testing/sim-cluster.ts'
-import {
-  commit,
-  committed,
-  membersOf,
-  PARTITION,
-  restart,
-  upgrade,
-  WAIT_MS,
-  withDoomedRecords,
-} from './doomed-records.ts'
+import { commit, committed, membersOf, PARTITION, restart, WAIT_MS, withDoomedRecords } from './doomed-records.ts'
 
 test("a streams group's members are removed, and its offset moves back to the loss offset", async () => {
   const { cluster, client, rollBack } = await withDoomedRecords()
@@ -129,27 +121,34 @@ test('our consumer goes back to the loss offset after each rollback to one snaps
   consumer.close()
 })
 
-test('after a rollback below the feature level, an upgrade moves only the offsets whose leader epoch proves the loss', async () => {
-  const { cluster, client, epoch, rollBack } = await withDoomedRecords(FeatureLevel.TRACKED_ERAS - 1)
+/** Lets the next loss begin an untracked era, as releases before 0.7.0 did. Their logs still hold such eras. */
+const withUntrackedEras = (t: TestContext) =>
+  t.mock.method(LossTerms.prototype, 'choose', (lowest: ReadonlyMap<LogId, LeaderEpoch>) => Promise.resolve(lowest))
+
+test('an untracked era moves only the offsets whose leader epoch proves the loss', async (t) => {
+  const { cluster, client, epoch, rollBack } = await withDoomedRecords()
+  withUntrackedEras(t)
   assert.equal(await commit(cluster, client, 'with epoch', 4, epoch()), ErrorCode.NONE)
   await rollBack()
   assert.equal(epoch(), 1_000_001)
   await cluster.writeEach('audit', ['new 2', 'new 3', 'new 4'])
   assert.equal(await commit(cluster, client, 'without', 5), ErrorCode.NONE)
-  await upgrade(cluster)
+  await restart(cluster)
   assert.deepEqual(
     [await committed(cluster, client, 'with epoch'), await committed(cluster, client, 'without')],
     [2, 5],
   )
 })
 
-test('a rollback after the upgrade does not begin the era of one before it', async () => {
-  const { cluster, client, epoch, rollBack } = await withDoomedRecords(FeatureLevel.TRACKED_ERAS - 1)
+test('a rollback does not begin an untracked era again', async (t) => {
+  const { cluster, client, epoch, rollBack } = await withDoomedRecords()
+  const untracked = withUntrackedEras(t)
   await rollBack()
   await cluster.writeEach('audit', ['new 2', 'new 3', 'new 4'])
   assert.equal(await commit(cluster, client, 'with epoch', 5, epoch()), ErrorCode.NONE)
   assert.equal(await commit(cluster, client, 'without', 5), ErrorCode.NONE)
-  await upgrade(cluster)
+  untracked.mock.restore()
+  await restart(cluster)
   await cluster.pass(1_000)
   await rollBack()
   assert.deepEqual(
@@ -262,39 +261,31 @@ test('a stale commit from outside a group is refused, and a node names each grou
   for (const member of [newer, rejoined]) member.stop()
 })
 
-test("hours after the loss, an earlier member's first commit is moved back, or named below the feature level", async () => {
-  for (const [levelMax, offset, named] of [
-    [undefined, 2, []],
-    [FeatureLevel.ANCESTRIES - 1, 5, ['silent']],
-  ] as const) {
-    const { cluster, client, rollBack, warned } = await withDoomedRecords(levelMax)
-    const { joined, commitAs } = membersOf(cluster, client)
-    const silent = await joined('silent')
-    await rollBack()
-    await cluster.writeEach('audit', ['new 2', 'new 3', 'new 4'])
-    for (const id of cluster.ids) cluster.host(id).skewMs = 2 * 3_600_000
-    await restart(cluster)
-    await commitAs(silent, 'silent')
-    assert.deepEqual([await committed(cluster, client, 'silent'), warned()], [offset, named])
-    silent.stop()
-  }
+test("hours after the loss, an earlier member's first commit is moved back", async () => {
+  const { cluster, client, rollBack, warned } = await withDoomedRecords()
+  const { joined, commitAs } = membersOf(cluster, client)
+  const silent = await joined('silent')
+  await rollBack()
+  await cluster.writeEach('audit', ['new 2', 'new 3', 'new 4'])
+  for (const id of cluster.ids) cluster.host(id).skewMs = 2 * 3_600_000
+  await restart(cluster)
+  await commitAs(silent, 'silent')
+  assert.deepEqual([await committed(cluster, client, 'silent'), warned()], [2, []])
+  silent.stop()
 })
 
-test('after a newer snapshot, positions go back to where the older one ended, also if they predate the feature level', async () => {
-  for (const levelMax of [undefined, FeatureLevel.ANCESTRIES - 1]) {
-    const { cluster, client, rollBack, snapshot } = await withDoomedRecords(levelMax)
-    const newer = snapshot()
-    await rollBack()
-    await cluster.writeEach('audit', ['new 2', 'new 3', 'new 4'])
-    await commit(cluster, client, 'readers', 5)
-    await cluster.settle(resetShareOffsets(client, 'workers', [{ ...PARTITION, offset: 5 }]), WAIT_MS)
-    if (levelMax !== undefined) await upgrade(cluster)
-    await cluster.pass(1_000)
-    await rollBack(newer)
-    await cluster.pass(1_000)
-    const [share] = await cluster.settle(findShareOffsets(client, 'workers'), WAIT_MS)
-    assert.deepEqual([await committed(cluster, client, 'readers'), share?.startOffset], [2, 2])
-  }
+test('after a newer snapshot, positions go back to where the older one ended', async () => {
+  const { cluster, client, rollBack, snapshot } = await withDoomedRecords()
+  const newer = snapshot()
+  await rollBack()
+  await cluster.writeEach('audit', ['new 2', 'new 3', 'new 4'])
+  await commit(cluster, client, 'readers', 5)
+  await cluster.settle(resetShareOffsets(client, 'workers', [{ ...PARTITION, offset: 5 }]), WAIT_MS)
+  await cluster.pass(1_000)
+  await rollBack(newer)
+  await cluster.pass(1_000)
+  const [share] = await cluster.settle(findShareOffsets(client, 'workers'), WAIT_MS)
+  assert.deepEqual([await committed(cluster, client, 'readers'), share?.startOffset], [2, 2])
 })
 
 test('after a newer snapshot, a node names a group that has read since the older one without committing', async () => {
