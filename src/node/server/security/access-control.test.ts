@@ -2,8 +2,9 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { resolveBrokerConfigs } from '#foundation/base/config/resolve.ts'
 import type { AclReach } from '#foundation/base/features/acl-reach.ts'
+import { SUPPORTED_FEATURE_LEVELS } from '#foundation/base/format-level.ts'
 import type { TopicImage } from '#kafka/controller/metadata/metadata-image.ts'
-import { EMPTY_METADATA } from '#kafka/controller/metadata/metadata-state.ts'
+import { applyRecord, EMPTY_METADATA } from '#kafka/controller/metadata/metadata-state.ts'
 import { FakeClock } from '#foundation/env/testing/fake-clock.ts'
 import { FakeLogger } from '#foundation/env/testing/fake-logger.ts'
 import { PatternType, Permission } from '#foundation/security/acls/acl-binding.ts'
@@ -19,17 +20,22 @@ const requesterOf = (name: string) => ({
   listener: 'PLAINTEXT',
 })
 
-function controlled(rules: AclIndex | undefined, configs: Readonly<Record<string, string>> = {}) {
+function controlled(
+  rules: AclIndex | undefined,
+  configs: Readonly<Record<string, string>> = {},
+  level = SUPPORTED_FEATURE_LEVELS.min,
+) {
   const log = new FakeLogger('info')
   const clock = new FakeClock()
   const staticBroker = new Map(
     Object.entries({ 'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer', ...configs }),
   )
-  const metadata = { image: rules && { ...EMPTY_METADATA, accessRules: rules }, aclReach: 'strict' as AclReach }
+  const atLevel = applyRecord(EMPTY_METADATA, { type: 'level', level })
+  const metadata = { image: rules && { ...atLevel, accessRules: rules }, aclReach: 'strict' as AclReach }
   const authorizer = createAuthorizer(
     resolveBrokerConfigs({ staticBroker }),
     { clock, log },
-    () => metadata.image && { ...metadata, image: metadata.image },
+    () => metadata.image && { ...metadata, image: metadata.image, knownLevels: SUPPORTED_FEATURE_LEVELS },
   )
   const reads = (name: string, topic = 't'): boolean =>
     authorizer.allows(requesterOf(name), AclOperation.read, AclResource.topic, topic)
@@ -59,6 +65,23 @@ test('until the ACLs are loaded, only superusers and nodes are allowed', () => {
   assert.deepEqual(
     allowed.map(([name]) => name),
     ['read', 'describe', 'describeConfigs', 'idempotentWrite'],
+  )
+})
+
+test('no ACL grants access before the metadata is migrated', () => {
+  const rules = AclIndex.EMPTY.with({
+    resourceType: AclResource.topic,
+    resourceName: 't',
+    patternType: PatternType.literal,
+    principal: 'User:alice',
+    host: '10.0.0.0/8',
+    operation: AclOperation.read,
+    permission: Permission.allow,
+  })
+  const { min } = SUPPORTED_FEATURE_LEVELS
+  assert.deepEqual(
+    [min - 1, min].map((level) => controlled(rules, {}, level).reads('alice')),
+    [false, true],
   )
 })
 

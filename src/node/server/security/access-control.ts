@@ -7,6 +7,7 @@ import { DEAD_LETTER_PREFIX_CONFIG } from '#foundation/base/features/queue-terms
 import { companionTopicsIn } from '#kafka/controller/metadata/companions-of-image.ts'
 import type { MetadataImage } from '#kafka/controller/metadata/metadata-image.ts'
 import type { MetadataView } from '#kafka/controller/metadata/metadata-view.ts'
+import { isMigrationDue } from '#kafka/controller/migration.ts'
 import type { Env } from '#foundation/env/env.ts'
 import { SeldomLog } from '#foundation/env/seldom-log.ts'
 import { aclOperationName, aclResourceTypeName, formatAclBinding } from '#foundation/security/acls/acl-binding.ts'
@@ -19,11 +20,16 @@ import { type AuthorizationDenial, AclAuthorizer } from '#foundation/security/ac
 export function createAuthorizer(
   config: BrokerConfigs,
   env: Pick<Env, 'clock' | 'log'>,
-  metadata: () => Pick<MetadataView, 'image' | 'aclReach'> | undefined,
+  metadata: () => Pick<MetadataView, 'image' | 'aclReach' | 'knownLevels'> | undefined,
 ): Authorizer {
   if (config['authorizer.class.name'] === '') return ALLOWS_ALL
   const log = new SeldomLog(env)
-  const image = (): MetadataImage | undefined => metadata()?.image
+  // Until the migration, the ACLs count as not loaded: they may hold Allows that their version never enforced, and that the
+  // migration deactivates.
+  const image = (): MetadataImage | undefined => {
+    const view = metadata()
+    return view === undefined || isMigrationDue(view.image, view.knownLevels) ? undefined : view.image
+  }
   // Companions are the topics that hold another topic's data, such as its dead letters. The `reach` of the ACLs says
   // whether a Deny on that topic covers them too.
   let cached: { readonly of: MetadataImage; readonly companions: CompanionTopics } | undefined
