@@ -34,7 +34,7 @@ test('internal topics are created with the configs that their coordinators need'
   assert.equal(findInternalTopic(controller.image, '__transaction.state'), undefined)
 })
 
-test("Kafka's features follow the feature level, and cannot be set apart from it", async () => {
+test("Kafka's features cannot be changed", async () => {
   const { controller } = await openController()
   const set = async (maxVersionLevel: number) => {
     const update = { feature: 'transaction.version', maxVersionLevel, upgradeType: 1 }

@@ -77,7 +77,6 @@ type FeatureUpdate = json.Infer<typeof featureUpdate>
 export const featureCommands = {
   /** Applies all updates or none. With INVALID_UPDATE_VERSION, the message names the obstacle. */
   updateFeatures: defineCommand({
-    since: FeatureLevel.SAID,
     args: json.tuple(json.array(featureUpdate), validateOnlyOption),
     result: commandResult,
     refuse: (error) => error,
@@ -117,11 +116,8 @@ function refusalOf(
   buildOf: NodeBuildLookup,
 ): string | undefined {
   const isUpgrade = upgradeType === UpgradeType.upgrade
-  const derived = KAFKA_FEATURES.find(({ name }) => name === feature)
-  if (derived !== undefined) {
-    if (level === (activeFeatureLevelOf(state) >= derived.level ? derived.version : 0)) return undefined
-    return `it follows ${CHRONIK_FEATURE_NAME}, and is ${derived.version} from feature level ${derived.level} on`
-  }
+  const fixed = KAFKA_FEATURES.find(({ name }) => name === feature)
+  if (fixed !== undefined) return level === fixed.version ? undefined : `it is always ${fixed.version}`
   if (feature !== CHRONIK_FEATURE_NAME) {
     if (state.features.get(feature) === level) return undefined
     return `the only feature that can be set is ${CHRONIK_FEATURE_NAME}, and the controller does not support this feature`

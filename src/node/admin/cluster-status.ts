@@ -21,7 +21,7 @@ export interface ClusterStatus extends Omit<ClusterOverview, 'nodes'> {
   readonly partitions: PartitionTotals
   /** How many more nodes, whichever they are, can fail while every partition stays writable. */
   readonly spareNodes: number
-  /** Which racks the cluster can lose. Absent from the responses of versions up to 0.5. */
+  /** Which racks the cluster can lose. */
   readonly survival?: Survival
   /** Set by the HTTP API if a topic that the caller may see validates its payloads. */
   readonly validatesPayloads?: true

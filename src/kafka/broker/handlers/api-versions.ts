@@ -1,7 +1,7 @@
 // ApiVersions: which APIs and versions this node serves (KIP-35, KIP-511, KIP-584, KIP-1242).
 
 import { CHRONIK_FEATURE_NAME } from '#foundation/base/format-level.ts'
-import { kafkaFeaturesAt } from '#foundation/base/kafka-features.ts'
+import { KAFKA_FEATURES } from '#foundation/base/kafka-features.ts'
 import { activeFeatureLevelOf } from '#kafka/controller/metadata/metadata-image.ts'
 import { API_VERSIONS_KEY } from '#foundation/protocol/api-keys.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
@@ -28,7 +28,7 @@ const SOFTWARE_PATTERN = /^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$/
 export class ApiVersionsHandler implements ApiHandler<Request, Response> {
   readonly notes = [
     'ApiVersions reports the active feature level and the levels that the node supports as `chronik.version`. ' +
-      "Kafka's `transaction.version`, `group.version`, `share.version` and `streams.version` follow from that level.",
+      "Kafka's `transaction.version`, `group.version`, `share.version` and `streams.version` are fixed.",
     'An unsupported request version gets a version 0 response with UNSUPPORTED_VERSION (35).',
     'The client software name is validated.',
     'A request after SaslHandshake gets ILLEGAL_SASL_STATE until the client has authenticated.',
@@ -69,8 +69,8 @@ export class ApiVersionsHandler implements ApiHandler<Request, Response> {
     const stored = [...image.features]
       .filter(([name, version]) => version > 0 && name !== CHRONIK_FEATURE_NAME)
       .map(([name, version]) => ({ name, version }))
-    const finalized = [{ name: CHRONIK_FEATURE_NAME, version: level }, ...stored, ...kafkaFeaturesAt(level)]
-    const supported = context.version >= FEATURE_MIN_ZERO_SINCE ? kafkaFeaturesAt(knownLevels.max) : []
+    const finalized = [{ name: CHRONIK_FEATURE_NAME, version: level }, ...stored, ...KAFKA_FEATURES]
+    const supported = context.version >= FEATURE_MIN_ZERO_SINCE ? KAFKA_FEATURES : []
     return {
       errorCode: ErrorCode.NONE,
       apiKeys: this.#advertised(),

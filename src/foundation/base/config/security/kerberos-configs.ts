@@ -38,7 +38,7 @@ export const kerberosListenerConfigs = {
     default: '',
     documentation: "If set, the node starts only if this is its Kerberos principal's first component.",
   }),
-  // Validated only if GSSAPI is enabled, because version 0.6.0 started with any value in a server.properties.
+  // Validated only if GSSAPI is enabled, so that unused rules in a server.properties do not stop a start.
   [KERBEROS_CONFIGS.rules]: listConfig({
     default: ['DEFAULT'],
     documentation:

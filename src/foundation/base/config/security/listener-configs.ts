@@ -33,7 +33,7 @@ export function parseListenerConfigName(name: string): ListenerConfigName | unde
   if (mechanism === undefined) return { listener, config }
   const applies =
     config === 'connections.max.reauth.ms' ||
-    // Version 0.6.0 started with the name rules under any mechanism.
+    // The name rules are accepted under any mechanism.
     config === KERBEROS_CONFIGS.rules ||
     (mechanism === 'gssapi' && isKerberosConfig(config)) ||
     (mechanism === 'oauthbearer' && /\.oauth(bearer)?\./.test(config))

@@ -60,14 +60,7 @@ export const revocationOperations = {
         z.number(),
       ),
     }),
-    errors: [
-      'INVALID_REQUEST',
-      'RESOURCE_NOT_FOUND',
-      'POLICY_VIOLATION',
-      'UNSUPPORTED_VERSION',
-      'NO_LEADER',
-      'TIMED_OUT',
-    ],
+    errors: ['INVALID_REQUEST', 'RESOURCE_NOT_FOUND', 'POLICY_VIOLATION', 'NO_LEADER', 'TIMED_OUT'],
   },
   reinstateUser: {
     method: 'POST',

@@ -129,7 +129,7 @@ const machine = () =>
     z._default(z.boolean(), false),
   )
 
-const FAILURES = ['UNSUPPORTED_VERSION', 'NO_LEADER', 'TIMED_OUT'] as const
+const FAILURES = ['NO_LEADER', 'TIMED_OUT'] as const
 
 export const scalingOperations = {
   reassignments: {
