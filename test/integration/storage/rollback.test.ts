@@ -2,8 +2,9 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { clusterText } from '#commands/cli/notes/cluster-text.ts'
+import { HISTORY_FILE } from '#log/peers/history/history-file.ts'
+import { PROGRESS_FILE } from '#log/peers/history/progress-file.ts'
 import { RollbackGuard } from '#log/peers/history/rollback-guard.ts'
 import { AdminHttp } from '#node/server/admin/admin-http.ts'
 import { ROLLBACK_REPORTED_MS } from '#node/server/rollbacks/rollback-report.ts'
@@ -140,17 +141,18 @@ test('the same snapshot is detected twice, and so is the proper disk when it ret
   assert.equal(times.size, 3)
 })
 
-test('a snapshot from before the feature level, and before a peer got a new disk, is detected', async () => {
-  const cluster = SimCluster.off({ config: { 'chronik.upgrade.delay.ms': '0' } })
-  cluster.levels.set(3, { min: 1, max: FeatureLevel.ROLLBACKS - 1 })
+test('a snapshot without history files, from before a peer got a new disk, is detected', async () => {
+  const cluster = SimCluster.off()
   await withOrders(cluster)
-  assert.equal(cluster.host(2).files.find('/data/history.json'), undefined)
   const revert = snapshotDisk(cluster, 2)
-  cluster.levels.clear()
   await replaceDisks(cluster, 3)
   await cluster.boot(3)
   await recovered(cluster)
   revert()
+  // Directories below feature level 23 have neither file.
+  const { files } = cluster.host(2)
+  for (const name of [HISTORY_FILE, PROGRESS_FILE]) files.unlink(`/data/${name}`)
+  files.syncDirectory(files.directory('/data', 'sync'), files.mark())
   await cluster.boot(2)
   await recovered(cluster)
   assert.equal(metric(cluster, 2, 'rolled_back'), 1)

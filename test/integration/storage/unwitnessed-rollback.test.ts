@@ -3,7 +3,6 @@
 
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { PROGRESS_SYNC_MS } from '#log/peers/history/history-store.ts'
 import { RollbackGuard } from '#log/peers/history/rollback-guard.ts'
 import { AdminHttp } from '#node/server/admin/admin-http.ts'
@@ -101,17 +100,6 @@ test('a record that no majority stored is dropped after a restart, which is coun
     [1, 0, 0],
   )
   assert.deepEqual(await read(cluster), ['first', 'later'])
-})
-
-test('no commit position is stored below the feature level', async () => {
-  const sizes = []
-  for (const max of [FeatureLevel.STORED_COMMITS - 1, FeatureLevel.STORED_COMMITS]) {
-    const cluster = SimCluster.off()
-    cluster.levels.set(3, { min: 1, max })
-    await withOrders(cluster)
-    sizes.push(cluster.host(1).files.file('/data/history.progress', 'read').bytes)
-  }
-  assert.deepEqual(sizes, [3 * 32, 4096 + 2 * 32])
 })
 
 test('a diverged node waits for a peer that was not connected, and then continues with its own records', async (t) => {

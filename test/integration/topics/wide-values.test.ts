@@ -8,7 +8,6 @@ import { brokerConfigs } from '#foundation/base/config/broker/broker-configs.ts'
 import { type ConfigTable, LONG_MAX_TEXT } from '#foundation/base/config/definition.ts'
 import { parseConfig } from '#foundation/base/config/parse.ts'
 import { topicConfigs } from '#foundation/base/config/topic/topic-configs.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { alterConfig } from '#clients/client/admin/configs.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
 import { groupByLeader, findOffsets } from '#clients/client/partition-offsets.ts'
@@ -146,28 +145,6 @@ test('segments that begin with a boundary timestamp are tiered and read back', a
     [4, 2],
   )
   assert.equal((await sim.settle(dumpLog(client, A))).records.length, timestamps.length)
-})
-
-async function atLevel(max: number): Promise<{ cluster: SimCluster; client: Cluster }> {
-  const cluster = SimCluster.off({ nodes: 1 })
-  cluster.levels.set(1, { min: FeatureLevel.FIRST, max })
-  await cluster.boot(1)
-  await cluster.create('a', { configs: RESTORING })
-  return { cluster, client: cluster.client() }
-}
-
-test('a cluster gets no wide timestamp that its feature level lacks', async () => {
-  const records = [{ timestamp: NANOSECOND_TIMESTAMP, key: 0, valueBytes: 0 }]
-  const tiers = await atLevel(FeatureLevel.WIDE_TIMESTAMPS - 1)
-  assert.equal(
-    await tiers.cluster.settle(restore(tiers.client, buildUncheckedBatch({ records }))),
-    ErrorCode.UNSUPPORTED_FOR_MESSAGE_FORMAT,
-  )
-  const { cluster, client } = await atLevel(FeatureLevel.WIDE_BATCH_HEADERS - 1)
-  assert.equal(await cluster.settle(restore(client, buildUncheckedBatch({ records }))), ErrorCode.NONE)
-  await cluster.settle(alterConfig(client, TOPIC, { 'chronik.restoring': null }))
-  const clamped = buildUncheckedBatch({ records, maxTimestamp: BigInt(Number.MAX_SAFE_INTEGER) })
-  assert.equal((await cluster.settle(dumpLog(client, A))).records[0]!.crc, header.crcAt(clamped, 0))
 })
 
 test('records behind a gap of more than 2^31 offsets are read, searched and compacted', async () => {

@@ -17,7 +17,7 @@ export class UpdateFeaturesHandler implements ApiHandler<Request, Response> {
   readonly notes =
     `UpdateFeatures raises the feature level, \`chronik.version\` (the latest is ${SUPPORTED_FEATURE_LEVELS.max}), provided that ` +
     'every node is connected and supports the new level. The feature level cannot be lowered, because earlier Chronik ' +
-    "versions cannot read the data written at a higher level. Kafka's own features follow the level, and cannot be set."
+    "versions cannot read the data written at a higher level. Kafka's own features are fixed."
   readonly #services: Pick<Services, 'controller' | 'env'>
 
   constructor(services: Pick<Services, 'controller' | 'env'>) {
