@@ -7,6 +7,7 @@ import { createTopic, deleteRecordsBefore } from '#clients/client/admin/topics.t
 import type { Cluster } from '#clients/client/cluster.ts'
 import { CONSUMER_DEFAULTS } from '#clients/client/consumer/consumer-options.ts'
 import { fetchRecordsFromBroker } from '#clients/client/consumer/fetch-request.ts'
+import { decodeRecordsFromOffset } from '#clients/client/consumer/fetched-batch.ts'
 import { findOffsets } from '#clients/client/partition-offsets.ts'
 import { Producer } from '#clients/client/producer/producer.ts'
 import { TransactionalProducer } from '#clients/client/transactions/transactional-producer.ts'
@@ -148,7 +149,8 @@ async function dump(cluster: Cluster, topic: TestTopic, written: readonly Writte
     for (let offset = start!.offset; offset < end!.offset;) {
       const [fetched] = (await fetchRecordsFromBroker(cluster, via, [{ ...at, offset }], CONSUMER_DEFAULTS)).values()
       assert.equal(fetched?.errorCode, 0)
-      for (const { offset } of fetched.records) {
+      const from = offset
+      for (const { offset } of fetched.batches.flatMap((batch) => decodeRecordsFromOffset(batch, from).records)) {
         records.push(
           byPlace.get(placeOf({ partition, offset })) ?? assert.fail(`${topic.name} has an uncommitted record`),
         )

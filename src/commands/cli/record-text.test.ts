@@ -7,7 +7,7 @@ import { asOffset } from '#foundation/base/brand.ts'
 import type { ConsumedRecord } from '#clients/client/consumer/consumer.ts'
 import { bytesText, plural } from '#commands/cli-common/terminal/amounts.ts'
 import { linesOf } from './produce/lines.ts'
-import { lineFromRecord, recordFromJson } from './record-text.ts'
+import { jsonFromRecord, recordFromJson } from './record-text.ts'
 import { textTable } from '#commands/cli-common/terminal/text-table.ts'
 
 const read = (bytes: Uint8Array): string => new TextDecoder('utf-8', { ignoreBOM: true }).decode(bytes)
@@ -31,9 +31,9 @@ test('every record survives a round trip through JSON lines', async () => {
         value,
         headers,
       }
-      const line = read(lineFromRecord(record, { json: true, keySeparator: undefined }))
-      assert(line.endsWith('\n') && !line.slice(0, -1).includes('\n'))
-      const back = recordFromJson(line.slice(0, -1), 1, DEFAULTS)
+      const line = jsonFromRecord(record)
+      assert(!line.includes('\n'))
+      const back = recordFromJson(line, 1, DEFAULTS)
       assert.deepEqual([hex(back.key), hex(back.value)], [hex(key), hex(value)])
       assert.deepEqual([back.topic, back.partition, back.timestampMs], ['t', 3, at])
       assert.deepEqual(
@@ -123,7 +123,7 @@ test('JSON lines preserve numbers exactly, and binary headers', () => {
   assert.equal(Buffer.from(record.value!).toString(), '{"id":9007199254740993,"price":1.10}')
   const headers = [{ key: text('offset'), value: Uint8Array.of(0, 0xff, 0xfe, 7) }]
   const consumed = { topic: 't', partition: 0, offset: asOffset(1), timestampMs: 1, key: null, value: null }
-  const printed = lineFromRecord({ ...consumed, headers }, { json: true, keySeparator: undefined })
-  const again = recordFromJson(read(printed.subarray(0, -1)), 1, DEFAULTS)
+  const printed = jsonFromRecord({ ...consumed, headers })
+  const again = recordFromJson(printed, 1, DEFAULTS)
   assert.equal(hex(again.headers?.[0]?.value ?? null), '00fffe07')
 })

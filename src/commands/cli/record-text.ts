@@ -13,6 +13,7 @@ import { Failure } from '#foundation/base/failure.ts'
 import type { DecodedKeyAndValue, RecordPart } from '#foundation/schemas/records/decoder.ts'
 import type { KeyValueFormats, DecodedPrimitiveKeyAndValue } from '#foundation/schemas/records/primitives.ts'
 import { decodeValidUtf8 } from '#commands/cli-common/text-encoding.ts'
+import type { OutputLines } from './consume/output-lines.ts'
 
 /** What the command line gives every record. */
 export interface RecordDefaults {
@@ -73,6 +74,8 @@ export interface OutputFormat {
 }
 
 const encoder = new TextEncoder()
+const decoder = new TextDecoder('utf-8', { ignoreBOM: true })
+const LINE_FEED = Uint8Array.of(10)
 
 const FIELDS: ReadonlySet<string> = new Set([
   'topic',
@@ -294,28 +297,26 @@ function headersFrom(value: unknown, wrong: (what: string) => Failure): RecordHe
   })
 }
 
-/** What `consume` prints for a record, with its line feed. */
-export function lineFromRecord(record: PrintedRecord, format: OutputFormat): Uint8Array {
-  if (format.json) return encoder.encode(`${jsonFromRecord(record)}\n`)
-  const value = record.value ?? new Uint8Array(0)
-  const parts = [value, encoder.encode('\n')]
+/** Writes what `consume` prints for a record, with its line feed. */
+export function printRecordLine(output: OutputLines, record: PrintedRecord, format: OutputFormat): void {
+  if (format.json) return output.add(`${jsonFromRecord(record)}\n`)
   if (format.keySeparator !== undefined) {
-    parts.unshift(record.key ?? new Uint8Array(0), encoder.encode(format.keySeparator))
+    output.add(record.key)
+    output.add(format.keySeparator)
   }
-  return Buffer.concat(parts)
+  output.add(record.value)
+  output.add(LINE_FEED)
 }
 
 /** A record as a JSON object in one line, without a line feed. */
 export function jsonFromRecord(record: PrintedRecord): string {
-  const { decoded, primitives, headers } = record
-  if ((decoded ?? primitives) === undefined) return JSON.stringify(toJson(record))
-  const members = [
-    membersOf(placeTo(record)),
-    decodedMembers(record, 'key'),
-    decodedMembers(record, 'value'),
-    ...(headers.length === 0 ? [] : [membersOf(headersTo(headers))]),
-  ]
-  return `{${members.join()}}`
+  const { topic, partition, offset, timestampMs, exactTimestamp, headers } = record
+  return (
+    `{"topic":${JSON.stringify(topic)},"partition":${partition},"offset":${offset},"timestamp":${timestampMs},` +
+    (exactTimestamp === undefined ? '' : `"exactTimestamp":"${exactTimestamp}",`) +
+    `${decodedMembers(record, 'key')},${decodedMembers(record, 'value')}` +
+    (headers.length === 0 ? '}' : `,${membersOf(headersTo(headers))}}`)
+  )
 }
 
 const membersOf = (object: object): string => JSON.stringify(object).slice(1, -1)
@@ -334,32 +335,17 @@ function decodedMembers(record: PrintedRecord, name: RecordPart): string {
     return membersOf({ [`${name}Base64`]: base64, [`${name}Error`]: primitive.error })
   }
   const part = record.decoded?.[name]
-  if (part === undefined) return membersOf(contentTo(name, record[name]))
+  if (part === undefined) return contentMember(name, record[name])
   const { schemaId, schema, message, json, error } = part
   const about = membersOf({ [`${name}Schema`]: { ...schemaId, type: schema?.type, message }, [`${name}Error`]: error })
   if (json !== undefined) return `"${name}":${json},${about}`
   return `"${name}Base64":"${Buffer.from(record[name] ?? []).toString('base64')}",${about}`
 }
 
-function placeTo(record: ConsumedRecord): Record<string, unknown> {
-  const { topic, partition, offset, timestampMs: timestamp, exactTimestamp } = record
-  return { topic, partition, offset, timestamp, exactTimestamp: exactTimestamp?.toString() }
-}
-
-function toJson(record: ConsumedRecord): Record<string, unknown> {
-  return {
-    ...placeTo(record),
-    ...contentTo('key', record.key),
-    ...contentTo('value', record.value),
-    ...headersTo(record.headers),
-  }
-}
-
-function contentTo(name: 'key' | 'value', bytes: Uint8Array | null): Record<string, unknown> {
-  if (bytes === null) return { [name]: null }
-  const text = decodeValidUtf8(bytes)
-  if (text !== undefined) return { [name]: text }
-  return { [`${name}Base64`]: Buffer.from(bytes).toString('base64') }
+function contentMember(name: RecordPart, bytes: Uint8Array | null): string {
+  const text = bytes && decodeValidUtf8(bytes)
+  if (text !== undefined) return `"${name}":${JSON.stringify(text)}`
+  return `"${name}Base64":"${bytes!.toBase64()}"`
 }
 
 /**
@@ -369,11 +355,9 @@ function contentTo(name: 'key' | 'value', bytes: Uint8Array | null): Record<stri
 function headersTo(headers: readonly RecordHeader[]): Record<string, unknown> {
   if (headers.length === 0) return {}
   const isText = headers.every(({ value }) => value === null || decodeValidUtf8(value) !== undefined)
-  const decode = (bytes: Uint8Array): string => new TextDecoder('utf-8', { ignoreBOM: true }).decode(bytes)
-  const encode = (bytes: Uint8Array): string => Buffer.from(bytes).toString('base64')
   const pairs = headers.map(({ key, value }): [string, string | null] => [
-    decode(key),
-    value === null ? null : isText ? decode(value) : encode(value),
+    decoder.decode(key),
+    value === null ? null : isText ? decoder.decode(value) : value.toBase64(),
   ])
   const object = Object.fromEntries(pairs)
   const names = Object.keys(object)
@@ -381,6 +365,6 @@ function headersTo(headers: readonly RecordHeader[]): Record<string, unknown> {
   const hasBinaryName = headers.some(({ key }) => decodeValidUtf8(key) === undefined)
   return {
     [isText ? 'headers' : 'headersBase64']: kept ? object : pairs,
-    ...(hasBinaryName && { headerNamesBase64: headers.map(({ key }) => encode(key)) }),
+    ...(hasBinaryName && { headerNamesBase64: headers.map(({ key }) => key.toBase64()) }),
   }
 }

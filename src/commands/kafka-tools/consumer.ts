@@ -165,7 +165,6 @@ function prepareSource(
   const consumer = {
     ...numberOptions(property, FETCH_PROPERTIES),
     isolation: options.isolationLevel ?? choice('isolation.level', ISOLATIONS),
-    withTimestampTypes: true,
     ...positionNotes((line) => context.say(line)),
   }
   const groupId = options.group ?? property('group.id')

@@ -64,10 +64,7 @@ function deserializerOf(properties: LineProperties, part: string): (bytes: Uint8
   }
 }
 
-/**
- * The returned function throws Failure if a deserializer rejects the record. The consumer must have
- * `withTimestampTypes`.
- */
+/** The returned function throws Failure if a deserializer rejects the record. */
 export function formatterOf(properties: LineProperties): (record: ConsumedRecord) => Uint8Array {
   const [key, value, header] = [
     deserializerOf(properties, 'key'),

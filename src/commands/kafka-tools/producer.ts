@@ -136,13 +136,10 @@ async function sendLines(
         if (tally.first !== undefined) break
         const record = { topic, ...reader.read(line) }
         await producer.whenRoom()
-        const sent = producer.send(record).then(
-          () => tally.add(record),
-          (error: unknown) => {
-            tally.failed(error)
-            context.stopInput()
-          },
-        )
+        const sent = producer.sendAll([record]).then((outcomes) => {
+          tally.add([record], outcomes)
+          if (tally.first !== undefined) context.stopInput()
+        })
         if (sync) await Promise.all([sent, producer.flush()])
       }
       if (tally.first !== undefined) break

@@ -5,7 +5,7 @@ import { KafkaError } from '#clients/client/client-error.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
 import { describeTopics } from '#clients/client/admin/topics.ts'
 import { AbortedBatchFilter } from '#foundation/records/aborted-batch-filter.ts'
-import { decodeRecordsFromOffset } from '#clients/client/consumer/fetch-request.ts'
+import { decodeRecordsFromOffset } from '#clients/client/consumer/fetched-batch.ts'
 import { fetchFromLeader } from '#clients/client/consumer/leader-fetch.ts'
 import { findOffsets, type TopicPartition } from '#clients/client/partition-offsets.ts'
 import { Producer } from '#clients/client/producer/producer.ts'
@@ -67,7 +67,7 @@ export async function readCommittedRecords(
   let offset = Math.max(start, at.from)
   while (offset < end) {
     const { bytes, aborted } = await fetchFromLeader(cluster, { ...at, offset }, { isolation: 'read_committed' })
-    const { records, next } = decodeRecordsFromOffset(bytes, offset, true, Infinity, new AbortedBatchFilter(aborted))
+    const { records, next } = decodeRecordsFromOffset(bytes, offset, { filter: new AbortedBatchFilter(aborted) })
     if (next === undefined) throw new Error(`${at.topic}-${at.partition} returns no batch at offset ${offset}`)
     for (const record of records) take(record)
     offset = next

@@ -14,7 +14,7 @@ export interface RecordToAppend {
   readonly value: Uint8Array | null
   /** Milliseconds since 1970. */
   readonly timestampMs: number
-  readonly headers?: readonly RecordHeader[]
+  readonly headers?: readonly RecordHeader[] | undefined
 }
 
 export interface BatchOptions {
@@ -35,6 +35,7 @@ export interface ProducerHeaderFields {
 }
 
 const FIRST_CAPACITY_BYTES = 1024
+const NO_HEADERS: readonly RecordHeader[] = []
 
 export class BatchBuilder {
   #bytes = new Uint8Array(FIRST_CAPACITY_BYTES)
@@ -58,11 +59,14 @@ export class BatchBuilder {
     return varintBytes(body) + body
   }
 
-  append(record: RecordToAppend): void {
+  /** Returns false, and appends nothing, if the batch has a record and would grow beyond `bytesMax`. */
+  append(record: RecordToAppend, bytesMax = Infinity): boolean {
     assert(Number.isSafeInteger(record.timestampMs), () => `timestamp ${record.timestampMs}`)
     if (this.#count === 0) this.#baseTimestampMs = record.timestampMs
     const body = this.#bodyBytes(record)
-    this.#reserve(varintBytes(body) + body)
+    const end = this.#end + varintBytes(body) + body
+    if (end > bytesMax && this.#count > 0) return false
+    if (end > this.#bytes.length) this.#grow(Math.max(end, Math.min(bytesMax, 2 * this.#bytes.length)))
     const bytes = this.#bytes
     let at = putVarint(bytes, this.#end, body)
     bytes[at++] = 0
@@ -70,7 +74,7 @@ export class BatchBuilder {
     at = putVarint(bytes, at, this.#count)
     at = putNullable(bytes, at, record.key)
     at = putNullable(bytes, at, record.value)
-    const headers = record.headers ?? []
+    const headers = record.headers ?? NO_HEADERS
     at = putVarint(bytes, at, headers.length)
     for (const { key, value } of headers) {
       at = putNullable(bytes, at, key)
@@ -79,6 +83,7 @@ export class BatchBuilder {
     this.#end = at
     this.#count++
     this.#maxTimestampMs = Math.max(this.#maxTimestampMs, record.timestampMs)
+    return true
   }
 
   /**
@@ -107,17 +112,15 @@ export class BatchBuilder {
 
   #bodyBytes(record: RecordToAppend): number {
     const delta = this.#count === 0 ? 0 : record.timestampMs - this.#baseTimestampMs
-    const headers = record.headers ?? []
+    const headers = record.headers ?? NO_HEADERS
     let total = 1 + varlongBytes(delta) + varintBytes(this.#count) + varintBytes(headers.length)
     total += nullableBytes(record.key) + nullableBytes(record.value)
     for (const { key, value } of headers) total += nullableBytes(key) + nullableBytes(value)
     return total
   }
 
-  #reserve(more: number): void {
-    const needed = this.#end + more
-    if (needed <= this.#bytes.length) return
-    const grown = new Uint8Array(Math.max(needed, this.#bytes.length * 2))
+  #grow(capacity: number): void {
+    const grown = new Uint8Array(capacity)
     grown.set(this.#bytes.subarray(0, this.#end))
     this.#bytes = grown
   }

@@ -24,20 +24,24 @@ test('a negative hash still maps to a valid partition', () => {
 
 test('the sticky partition is kept until its batch is done, and unavailable partitions are avoided', () => {
   const sticky = new StickyPartitioner(new Simulation(1).host('a').boot().random)
-  const all = Array.from({ length: 50 }, (_, i) => i)
-  const first = sticky.choose('t', all)
-  assert.equal(sticky.choose('t', all), first)
+  const choose = (hasLeader: (partition: number) => boolean = () => true) => sticky.choose('t', 50, hasLeader)
+  const first = choose()
+  assert.equal(choose(), first)
+  assert.equal(
+    choose(() => false),
+    first,
+  )
   assert.notEqual(
-    sticky.choose(
-      't',
-      all.filter((i) => i !== first),
-    ),
+    choose((partition) => partition !== first),
     first,
   )
   const chosen = new Set<number>()
   for (let i = 0; i < 20; i++) {
-    sticky.leave('t', sticky.choose('t', [0, 1, 2]))
-    chosen.add(sticky.choose('t', all))
+    sticky.leave(
+      't',
+      choose((partition) => partition < 3),
+    )
+    chosen.add(choose())
   }
   assert.ok(chosen.size > 5)
 })

@@ -38,11 +38,14 @@ export class StickyPartitioner {
     this.#random = random
   }
 
-  /** `available` lists the partitions that have a leader, or all partitions if none has. It must not be empty. */
-  choose(topic: string, available: readonly number[]): number {
-    const current = this.#current.get(topic)
-    if (current !== undefined && available.includes(current)) return current
-    return this.#move(topic, available)
+  /** Chooses among the partitions that have a leader, or among all if none has. `partitions` is the topic's count. */
+  choose(topic: string, partitions: number, hasLeader: (partition: number) => boolean): number {
+    const current = this.#current.get(topic) ?? partitions
+    if (current < partitions && hasLeader(current)) return current
+    const all = Array.from({ length: partitions }, (_, partition) => partition)
+    const led = all.filter(hasLeader)
+    if (led.length === 0 && current < partitions) return current
+    return this.#move(topic, led.length > 0 ? led : all)
   }
 
   /** Unsticks the partition because its batch is full, was sent or has to wait. The next record chooses again. */

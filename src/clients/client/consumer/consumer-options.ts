@@ -26,13 +26,9 @@ export interface ConsumerOptions {
   readonly fetchBytesMax: number
   /** max.partition.fetch.bytes */
   readonly partitionBytesMax: number
-  /** check.crcs */
-  readonly checkCrcs: boolean
   /** auto.offset.reset: what to do if the fetch offset is out of range. */
   readonly onOutOfRange: 'beginning' | 'end' | 'fail'
   readonly retryBackoffMs: number
-  /** Whether each record has `isLogAppendTime`. */
-  readonly withTimestampTypes?: boolean
   /**
    * Called when the log has lost records that the consumer has fetched. The consumer seeks back to the truncation
    * point, because new records reuse the lost offsets.
@@ -54,7 +50,6 @@ export const CONSUMER_DEFAULTS: ConsumerOptions = {
   fetchBytesMin: 1,
   fetchBytesMax: 16 * 1024 * 1024,
   partitionBytesMax: 1024 * 1024,
-  checkCrcs: true,
   onOutOfRange: 'fail',
   retryBackoffMs: 100,
 }

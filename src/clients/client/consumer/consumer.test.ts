@@ -8,7 +8,7 @@ import { CODECS } from '#foundation/records/codecs.ts'
 import { ClientError, KafkaError } from '../client-error.ts'
 import { Cluster } from '../cluster.ts'
 import { Consumer, type ConsumedRecord } from './consumer.ts'
-import { decodeRecordsFromOffset } from './fetch-request.ts'
+import { decodeRecordsFromOffset } from './fetched-batch.ts'
 import type { ConsumeStartPosition } from '../partition-offsets.ts'
 import { FakeBroker } from '../testing/fake-broker.ts'
 
@@ -166,11 +166,22 @@ test('a new assignment replaces the old one, and a closed consumer throws', asyn
   await assert.rejects(consumer.poll(10), ClientError)
 })
 
+test('batches that their reader rejects are not skipped', async () => {
+  const { simulation, cluster } = await world(1)
+  const consumer = new Consumer(cluster)
+  const partition = { topic: TOPIC, partition: 0 }
+  consumer.assign([{ ...partition, from: { offset: 7 } }])
+  await assert.rejects(simulation.settle(consumer.pollAs(1000, () => assert.fail('unreadable'))), /unreadable/)
+  assert.equal(consumer.position(partition), 7)
+  assert.equal((await simulation.settle(consumer.poll(1000)))[0]?.offset, 7)
+  consumer.close()
+})
+
 test('a fetched batch with a wrong CRC is rejected, and a truncated last batch is left for the next fetch', () => {
   const batch = buildBatch([{ key: null, value: text('v'), timestampMs: 1 }])
   const truncated = Buffer.concat([batch, batch.subarray(0, 30)])
-  assert.equal(decodeRecordsFromOffset(truncated, 0, true).records.length, 1)
+  assert.equal(decodeRecordsFromOffset(truncated, 0).records.length, 1)
   const damaged = batch.slice()
   damaged[65] = (damaged[65] ?? 0) ^ 1
-  assert.throws(() => decodeRecordsFromOffset(damaged, 0, true), /wrong CRC/)
+  assert.throws(() => decodeRecordsFromOffset(damaged, 0), /wrong CRC/)
 })

@@ -12,15 +12,14 @@ import { ClientError, isTransient, KafkaError } from '../client-error.ts'
 import type { Cluster, ConnectionPoolKey, NodeInfo } from '../cluster.ts'
 import { hasLostRecords } from '../metadata-changes.ts'
 import { CONSUMER_DEFAULTS, type ConsumerOptions } from './consumer-options.ts'
-import { fetchRecordsFromBroker, type FetchedPartition, type FetchedRecord } from './fetch-request.ts'
+import { fetchRecordsFromBroker, type FetchedPartition } from './fetch-request.ts'
+import { type BatchReader, type ConsumedBatch, type ConsumedRecord, recordsOfBatches } from './fetched-batch.ts'
 import { type AssignedPartition, type LogIdentity, AssignedPosition } from './assigned-position.ts'
 import { PositionChecker } from './position-checker.ts'
 import { watchLeaders } from '../leader-watch.ts'
 import { findOffsets, clientPartitionKey, type TopicPartition } from '../partition-offsets.ts'
 
-export type { AssignedPartition }
-
-export interface ConsumedRecord extends FetchedRecord, TopicPartition {}
+export type { AssignedPartition, ConsumedRecord }
 
 interface Asked extends TopicPartition {
   readonly progress: AssignedPosition
@@ -30,7 +29,7 @@ interface Asked extends TopicPartition {
 
 interface Arrived {
   readonly progress: AssignedPosition
-  readonly records: readonly FetchedRecord[]
+  readonly batches: readonly ConsumedBatch[]
   readonly next: number
 }
 
@@ -123,7 +122,15 @@ export class Consumer {
    * failures are retried internally. Throws KafkaError (such as an authorization error, or `OFFSET_OUT_OF_RANGE` under
    * `onOutOfRange: 'fail'`) and ClientError `closed`.
    */
-  async poll(waitMs: number): Promise<ConsumedRecord[]> {
+  poll(waitMs: number): Promise<ConsumedRecord[]> {
+    return this.pollAs(waitMs, recordsOfBatches)
+  }
+
+  /**
+   * Like `poll`, but returns what `read` makes of the batches, which may be the batches themselves. If `read` throws,
+   * the positions stay.
+   */
+  async pollAs<T>(waitMs: number, read: BatchReader<T>): Promise<T> {
     if (this.#closed) throw new ClientError('closed', 'the consumer is closed')
     this.#pump()
     if (this.#arrived.length + this.#moves.size === 0 && this.#failure === undefined) await this.#arrival(waitMs)
@@ -133,16 +140,11 @@ export class Consumer {
       this.#failure = undefined
       throw failure
     }
-    const arrived = this.#arrived
+    const result = read(this.#arrived.flatMap(({ batches }) => batches))
+    for (const { progress, next } of this.#arrived) progress.consumed = next
     this.#arrived = []
-    const records: ConsumedRecord[] = []
-    for (const { progress, records: fetched, next } of arrived) {
-      const { topic, partition } = progress
-      for (const record of fetched) records.push({ topic, partition, ...record })
-      progress.consumed = next
-    }
     this.#pump()
-    return records
+    return result
   }
 
   /** Makes a waiting `poll` return. */
@@ -332,7 +334,7 @@ export class Consumer {
 
   #take(wanted: readonly Asked[], answers: ReadonlyMap<string, FetchedPartition>): void {
     const failed: AssignedPosition[] = []
-    for (const { progress, topicId } of wanted) {
+    for (const { progress, topic, partition, topicId, offset: fromOffset } of wanted) {
       const answer = answers.get(clientPartitionKey(progress))
       if (!this.#isAssigned(progress)) continue
       const isServed = answer?.errorCode === ErrorCode.NONE || answer?.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE
@@ -347,7 +349,8 @@ export class Consumer {
         progress.lastStableOffset = answer.lastStableOffset
         if (answer.next === undefined) continue
         progress.position = answer.next
-        this.#arrived.push({ progress, records: answer.records, next: answer.next })
+        const batches = answer.batches.map((bytes) => ({ topic, partition, bytes, fromOffset }))
+        this.#arrived.push({ progress, batches, next: answer.next })
       }
     }
     if (failed.length > 0) this.#refresh(failed)

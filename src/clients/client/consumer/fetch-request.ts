@@ -1,39 +1,22 @@
 // Sends one Fetch request to one node, without a fetch session, and decodes the response. The caller's `lane` selects
 // one of the client's connections to that node.
 
-import { crc32c } from '#foundation/base/crc32c.ts'
 import type { NetAddress } from '#foundation/env/network.ts'
 import { fetch, WITHHELD_THROTTLE_MS } from '#foundation/protocol/messages/fetch.ts'
 import { ZERO_UUID } from '#foundation/protocol/schema.ts'
-import {
-  ATTRIBUTES_FIELD_POS,
-  crcAt,
-  isControlAt,
-  isLogAppendTimeAt,
-  nextOffsetAt,
-  completeBatchSizeAt,
-} from '#foundation/records/batch-header.ts'
-import { BadBatchError, recordsOf, type LogRecord } from '#foundation/records/read.ts'
 import { AbortedBatchFilter, type AbortedTransactionStart } from '#foundation/records/aborted-batch-filter.ts'
 import { throwIfError } from '../client-error.ts'
 import type { Cluster, ConnectionPoolKey } from '../cluster.ts'
 import { type ConsumerOptions, type Isolation, ISOLATION_CODES } from './consumer-options.ts'
+import { dataBatchesOf } from './fetched-batch.ts'
 import { byTopic, clientPartitionKey, type TopicPartition } from '../partition-offsets.ts'
-
-export interface FetchedRecord extends LogRecord {
-  /** Present only with `withTimestampTypes`. */
-  readonly isLogAppendTime?: boolean
-}
 
 export interface FetchedPartition {
   readonly errorCode: number
   readonly highWatermark: number
   readonly lastStableOffset: number
-  /**
-   * The records from the requested offset on, without control batches and, under `read_committed`, without aborted
-   * records.
-   */
-  readonly records: readonly FetchedRecord[]
+  /** The batches, without control batches and, under `read_committed`, without aborted ones. */
+  readonly batches: readonly Uint8Array[]
   /** The offset after the last batch. Undefined if no batch was returned. */
   readonly next: number | undefined
 }
@@ -49,7 +32,7 @@ const FETCH_VERSION_MAX = 12
 const FETCH_VERSION_BY_ID = 13
 const ANSWER_GRACE_MS = 10_000
 
-/** Fetches and decodes records. Throws KafkaError, RequestError, or BadBatchError for a corrupt batch. */
+/** Fetches batches and checks their CRCs. Throws KafkaError, RequestError, or BadBatchError for a corrupt batch. */
 export async function fetchRecordsFromBroker(
   cluster: Cluster,
   at: { readonly node: NetAddress; readonly lane: ConnectionPoolKey },
@@ -63,17 +46,7 @@ export async function fetchRecordsFromBroker(
     leaderEpoch: cluster.leaderOf(partition.topic, partition.partition)?.epoch ?? -1,
   }))
   for (const [key, { bytes, aborted, ...answer }] of await fetchBatches(cluster, at, led, options)) {
-    const from = offsets.get(key) ?? 0
-    const filter = new AbortedBatchFilter(aborted)
-    const decoded = decodeRecordsFromOffset(
-      bytes,
-      from,
-      options.checkCrcs,
-      Infinity,
-      filter,
-      options.withTimestampTypes,
-    )
-    partitions.set(key, { ...answer, ...decoded })
+    partitions.set(key, { ...answer, ...dataBatchesOf(bytes, offsets.get(key) ?? 0, new AbortedBatchFilter(aborted)) })
   }
   return partitions
 }
@@ -96,7 +69,7 @@ export async function fetchBatches(
   cluster: Cluster,
   at: { readonly node: NetAddress; readonly lane: ConnectionPoolKey },
   wanted: readonly (Wanted & { readonly leaderEpoch: number })[],
-  options: Omit<ConsumerOptions, 'checkCrcs' | 'onOutOfRange' | 'retryBackoffMs' | 'isolation'> & {
+  options: Omit<ConsumerOptions, 'onOutOfRange' | 'retryBackoffMs' | 'isolation'> & {
     /** Default: `read_uncommitted`. */
     readonly isolation?: Isolation
     /** The `topicId` of every partition in `wanted`. */
@@ -151,37 +124,4 @@ export async function fetchBatches(
     }
   }
   return partitions
-}
-
-/**
- * Decodes the records from `offset` on. `bytes` may start with earlier records, because batches are returned whole, and
- * may end in a truncated batch. The records are views of the response frame, so a caller that keeps them should copy
- * them. `partsMax` limits the number of records and headers in one batch.
- */
-export function decodeRecordsFromOffset(
-  bytes: Uint8Array,
-  offset: number,
-  checkCrcs: boolean,
-  partsMax = Infinity,
-  filter?: AbortedBatchFilter,
-  withTimestampTypes = false,
-): { records: FetchedRecord[]; next: number | undefined } {
-  const records: FetchedRecord[] = []
-  let next: number | undefined
-  for (let at = 0; ;) {
-    const length = completeBatchSizeAt(bytes, at)
-    if (length === undefined) break
-    if (checkCrcs && crc32c(bytes.subarray(at + ATTRIBUTES_FIELD_POS, at + length)) !== crcAt(bytes, at)) {
-      throw new BadBatchError(`a batch at or after offset ${offset} has a wrong CRC`)
-    }
-    if (filter?.isAborted(bytes, at) !== true && !isControlAt(bytes, at)) {
-      const isLogAppendTime = withTimestampTypes && isLogAppendTimeAt(bytes, at)
-      for (const record of recordsOf(bytes, at, undefined, partsMax)) {
-        if (record.offset >= offset) records.push(withTimestampTypes ? { ...record, isLogAppendTime } : record)
-      }
-    }
-    next = Math.max(nextOffsetAt(bytes, at), offset)
-    at += length
-  }
-  return { records, next }
 }

@@ -7,6 +7,7 @@ import type { ConsumerOptions } from './consumer-options.ts'
 import { Consumer, type ConsumedRecord } from './consumer.ts'
 import { GroupMember, type GroupMemberOptions } from './group-member.ts'
 import { commitOffsets, fetchCommitted, type CommittedOffset, type OffsetCommitter } from './group-offsets.ts'
+import { type BatchReader, recordsOfBatches } from './fetched-batch.ts'
 import { GroupStarts } from './group-starts.ts'
 import { ServerAssignedMember } from './server-assigned-member.ts'
 import type { Membership } from './membership.ts'
@@ -136,7 +137,12 @@ export class GroupConsumer {
    * Returns the next records. Joins the group first if necessary, which can take a whole rebalance. Records from
    * earlier polls count as processed. Throws like `Consumer.poll`, and also errors from joining and committing.
    */
-  async poll(waitMs: number): Promise<ConsumedRecord[]> {
+  poll(waitMs: number): Promise<ConsumedRecord[]> {
+    return this.pollAs(waitMs, recordsOfBatches)
+  }
+
+  /** See `Consumer.pollAs`. */
+  async pollAs<T>(waitMs: number, read: BatchReader<T>): Promise<T> {
     if (this.#closed) throw new ClientError('closed', 'the consumer is closed')
     const nowMs = this.#cluster.env.clock.monotonicMs()
     const { autoCommitMs } = this.#options
@@ -147,12 +153,12 @@ export class GroupConsumer {
     if (this.#member.isStable && nowMs >= this.#nextMetadataCheckMs) {
       await this.#checkPartitionCounts()
       // The next call joins, so that what was returned so far can be committed first.
-      if (!this.#member.isStable) return []
+      if (!this.#member.isStable) return read([])
     }
     if (!this.#member.isStable) await this.#join()
     if (this.#unpositioned.length > 0) await this.#position()
     const isWaiting = this.#unpositioned.length > 0
-    return this.#consumer.poll(isWaiting ? Math.min(waitMs, RETRY_MS) : waitMs)
+    return this.#consumer.pollAs(isWaiting ? Math.min(waitMs, RETRY_MS) : waitMs, read)
   }
 
   /** The positions after what `poll` has returned, for `TransactionalProducer.sendOffsets`. */

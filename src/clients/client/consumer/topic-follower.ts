@@ -6,6 +6,7 @@ import type { Cluster, TopicInfo } from '../cluster.ts'
 import { metadataAgeMsMax } from '../metadata-changes.ts'
 import { clientPartitionKey } from '../partition-offsets.ts'
 import type { ConsumedRecord, Consumer } from './consumer.ts'
+import { type BatchReader, recordsOfBatches } from './fetched-batch.ts'
 
 /** The topics' names, or a test that also selects topics that are created later. */
 export type FollowedTopics = readonly string[] | ((name: string) => boolean)
@@ -25,10 +26,14 @@ export class TopicFollower {
   }
 
   /** Like `Consumer.poll`. The metadata is refreshed in the background, so that a slow node delays no record. */
-  async poll(waitMs: number): Promise<ConsumedRecord[]> {
+  poll(waitMs: number): Promise<ConsumedRecord[]> {
+    return this.pollAs(waitMs, recordsOfBatches)
+  }
+
+  async pollAs<T>(waitMs: number, read: BatchReader<T>): Promise<T> {
     if (this.#failure !== undefined) throw this.#failure
     if (this.#cluster.env.clock.monotonicMs() >= this.#nextRefreshMs) void this.#refresh()
-    return this.#consumer.poll(waitMs)
+    return this.#consumer.pollAs(waitMs, read)
   }
 
   /** Every record of a new partition is newer than the consumer, so it starts at the beginning. */

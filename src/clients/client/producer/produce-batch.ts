@@ -2,10 +2,9 @@
 
 import type { ErrorName } from '#foundation/protocol/error-codes.ts'
 import { NO_SEQUENCE } from '#foundation/records/batch-header.ts'
-import { BatchBuilder, type BatchOptions, type RecordToAppend } from '#foundation/records/build.ts'
-import { recordsOf } from '#foundation/records/read.ts'
+import { BatchBuilder, type BatchOptions } from '#foundation/records/build.ts'
 import { setProducer } from '#foundation/records/rewrite.ts'
-import type { PendingProducerRecord } from './record-partitioner.ts'
+import type { Delivery, DeliveryRange } from './delivery.ts'
 
 export interface ProducedRecordMetadata {
   readonly topic: string
@@ -40,10 +39,6 @@ export interface ProducerIdentity {
   readonly producerEpoch: number
 }
 
-interface Waiting extends PendingProducerRecord {
-  readonly timestampMs: number
-}
-
 /**
  * An upper bound on a batch's record count. Dividing by it gives the halves of a split batch fractional ordinals that
  * preserve send order.
@@ -70,7 +65,9 @@ export class ProduceBatch {
   baseSequence = NO_SEQUENCE
   #builder: BatchBuilder | undefined = new BatchBuilder()
   #bytes: Uint8Array | undefined
-  readonly #waiting: Waiting[] = []
+  /** For each record, its delivery and its index there. */
+  readonly #deliveries: Delivery[] = []
+  readonly #indexes: number[] = []
   #settled = false
 
   constructor(options: {
@@ -88,12 +85,12 @@ export class ProduceBatch {
   }
 
   get count(): number {
-    return this.#waiting.length
+    return this.#indexes.length
   }
 
-  /** The batch's records, as they were passed to `append`. */
-  get items(): readonly PendingProducerRecord[] {
-    return this.#waiting
+  /** The batch's records, one range each. */
+  get ranges(): DeliveryRange[] {
+    return this.#indexes.map((from, i) => ({ delivery: this.#deliveries[i]!, from, to: from + 1 }))
   }
 
   /** The batch's size as sent, or its uncompressed size while it is still open. */
@@ -101,14 +98,14 @@ export class ProduceBatch {
     return this.#bytes?.length ?? this.#builder?.bytes ?? 0
   }
 
-  /** The number of bytes that the record would add to the batch. */
-  sizeOf(record: RecordToAppend): number {
-    return this.#builder?.sizeOf(record) ?? 0
-  }
-
-  append(record: RecordToAppend, waiting: Omit<Waiting, 'timestampMs'>): void {
-    this.#builder?.append(record)
-    this.#waiting.push({ timestampMs: record.timestampMs, ...waiting })
+  /** Appends a delivery's record, unless the batch has others and would grow beyond `bytesMax`. */
+  append(delivery: Delivery, index: number, bytesMax = Infinity): boolean {
+    const { key, value, headers } = delivery.records[index]!
+    const record = { key, value, headers, timestampMs: delivery.timestampOf(index) }
+    if (!this.#builder!.append(record, bytesMax)) return false
+    this.#deliveries.push(delivery)
+    this.#indexes.push(index)
+    return true
   }
 
   /** Closes the batch and compresses it. Idempotent. */
@@ -138,12 +135,7 @@ export class ProduceBatch {
       part.attempts = this.attempts
       return part
     })
-    let i = 0
-    for (const { key, value, headers, timestampMs } of recordsOf(this.sealedBytes, 0)) {
-      const record = { key, value, headers, timestampMs }
-      parts[i < half ? 0 : 1]!.append(record, this.#waiting[i]!)
-      i++
-    }
+    for (const [i, { delivery, from }] of this.ranges.entries()) parts[i < half ? 0 : 1]!.append(delivery, from)
     return parts
   }
 
@@ -157,10 +149,10 @@ export class ProduceBatch {
   ): ProduceBatch {
     const rest = new ProduceBatch(this)
     rest.attempts = this.attempts
-    for (const [i, { key, value, headers, timestampMs }] of [...recordsOf(this.sealedBytes, 0)].entries()) {
-      const problem = problemOf(i, value === null)
-      if (problem === undefined) rest.append({ key, value, headers, timestampMs }, this.#waiting[i]!)
-      else this.#waiting[i]!.reject(new ProduceError('refused', problem, error))
+    for (const [i, { delivery, from }] of this.ranges.entries()) {
+      const problem = problemOf(i, delivery.records[from]!.value === null)
+      if (problem === undefined) rest.append(delivery, from)
+      else delivery.fail(new ProduceError('refused', problem, error), from)
     }
     return rest.count === this.count ? this : rest
   }
@@ -169,12 +161,13 @@ export class ProduceBatch {
     if (this.#settled) return
     this.#settled = true
     const { topic, partition } = this
-    this.#waiting.forEach(({ timestampMs, resolve }, i) => {
-      resolve({
+    this.#indexes.forEach((index, i) => {
+      const delivery = this.#deliveries[i]!
+      delivery.succeed(index, {
         topic,
         partition,
         offset: baseOffset < 0 ? -1 : baseOffset + i,
-        timestampMs: logAppendTimeMs < 0 ? timestampMs : logAppendTimeMs,
+        timestampMs: logAppendTimeMs < 0 ? delivery.timestampOf(index) : logAppendTimeMs,
       })
     })
   }
@@ -187,6 +180,6 @@ export class ProduceBatch {
     if (this.#settled) return
     this.#settled = true
     const failure = new ProduceError(this.uncertain ? 'unknown' : 'refused', message, error)
-    for (const { reject } of this.#waiting) reject(failure)
+    for (const { delivery, from } of this.ranges) delivery.fail(failure, from)
   }
 }

@@ -7,6 +7,7 @@ import type { Prng } from '#foundation/env/sim/prng.ts'
 import { Simulation } from '#foundation/env/sim/simulation.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { Cluster } from '../cluster.ts'
+import type { ProduceOutcome } from './delivery.ts'
 import { ProduceError, type ProducedRecordMetadata } from './produce-batch.ts'
 import { Producer } from './producer.ts'
 import type { ProducerOptions } from './producer-options.ts'
@@ -43,8 +44,16 @@ type Fate = { kind: 'acked'; offset: number } | { kind: 'refused' | 'unknown' }
 /** Sends `count` records alternately to two partitions, a few at a time, and returns the outcome of each. */
 async function sendAll(producer: Producer, chance: Prng, simulation: Simulation, count: number): Promise<Fate[]> {
   const fates: Promise<Fate>[] = []
-  for (let i = 0; i < count; i++) {
-    fates.push(producer.send({ topic: TOPIC, partition: i % 2, key: null, value: text(`${i}`) }).then(acked, failed))
+  while (fates.length < count) {
+    const records = Array.from({ length: Math.min(chance.between(1, 4), count - fates.length) }, (_, i) => {
+      const number = fates.length + i
+      return { topic: TOPIC, partition: number % 2, key: null, value: text(`${number}`) }
+    })
+    if (records.length === 1) fates.push(producer.send(records[0]!).then(acked, failed))
+    else {
+      const outcomes = producer.sendAll(records)
+      fates.push(...records.map(async (_, i) => fateOf((await outcomes)[i]!)))
+    }
     if (chance.chance(0.2)) {
       await new Promise<void>((resolve) => simulation.after(chance.between(0, 30), resolve))
     }
@@ -57,6 +66,8 @@ const failed = (error: unknown): Fate => {
   assert(error instanceof ProduceError)
   return { kind: error.outcome }
 }
+
+const fateOf = (outcome: ProduceOutcome): Fate => (outcome instanceof ProduceError ? failed(outcome) : acked(outcome))
 
 /** Checks the reported outcomes against the broker's log. */
 function check(broker: FakeBroker, fates: readonly Fate[], seed: number): void {
@@ -207,6 +218,38 @@ test('the buffer is bounded', async () => {
   const kinds = (await simulation.settle(fates)).map(({ kind }) => kind)
   assert.equal(kinds.filter((kind) => kind === 'refused').length, 3)
   assert.equal(producer.bufferedBytes, 0)
+})
+
+test('a record for a missing partition fails alone, and the others of its call keep their order', async () => {
+  const { simulation, cluster } = await world(5)
+  await simulation.settle(cluster.refresh([TOPIC]))
+  const producer = new Producer(cluster, {})
+  const to = (...partitions: number[]) =>
+    partitions.map((partition) => ({ topic: TOPIC, partition, key: null, value: null }))
+  const calls = [to(0, 7, 0), to(0, 7), to(), to(0)].map((records) => producer.sendAll(records))
+  const fates = (await simulation.settle(Promise.all(calls))).flat().map(fateOf)
+  assert.deepEqual(
+    fates.map((fate) => (fate.kind === 'acked' ? fate.offset : fate.kind)),
+    [0, 'refused', 1, 2, 'refused', 3],
+  )
+  assert.equal(producer.bufferedBytes, 0)
+})
+
+test('a call whose records do not all fit into the buffer writes none of them', async () => {
+  const { simulation, cluster, broker } = await world(5)
+  const producer = new Producer(cluster, { bufferBytes: 10_000 })
+  const records = Array.from({ length: 6 }, () => ({
+    topic: TOPIC,
+    partition: 0,
+    key: null,
+    value: new Uint8Array(1000),
+  }))
+  const calls = await simulation.settle(Promise.all([producer.sendAll(records), producer.sendAll(records)]))
+  assert.deepEqual(
+    calls.map((outcomes) => [...new Set(outcomes.map((outcome) => fateOf(outcome).kind))]),
+    [['acked'], ['refused']],
+  )
+  assert.equal(broker.partition(TOPIC, 0).records().length, 6)
 })
 
 test('acks=0 sends without waiting for a response', async () => {

@@ -4,6 +4,7 @@
 // One function, `#pump`, decides what to send. It runs whenever something may have changed: a batch is due, a response,
 // metadata or a producer id has arrived, or a timer has fired.
 
+import { assert } from '#foundation/base/assert.ts'
 import { messageOfError } from '#foundation/base/error-text.ts'
 import type { Timer } from '#foundation/env/env.ts'
 import type { ErrorName } from '#foundation/protocol/error-codes.ts'
@@ -12,6 +13,7 @@ import { contentBytes } from '#foundation/records/content-bytes.ts'
 import { KafkaError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
 import { backoffMs } from '#foundation/env/retry.ts'
+import { Delivery, type ProduceOutcome } from './delivery.ts'
 import { ProduceBatch, ProduceError, type ProducedRecordMetadata } from './produce-batch.ts'
 import { ProduceQueue } from './produce-queue.ts'
 import { ProduceSender, type SendOutcome } from './produce-sender.ts'
@@ -23,7 +25,7 @@ import {
   type ProducerTransactionHooks,
   retryBackoffOf,
 } from './producer-options.ts'
-import { RecordPartitioner, type PendingProducerRecord, type ProducerRecord } from './record-partitioner.ts'
+import { RecordPartitioner, type ProducerRecord } from './record-partitioner.ts'
 
 /** The estimated bytes per record beyond key, value and headers, for buffer accounting. */
 const RECORD_OVERHEAD_BYTES = 64
@@ -37,11 +39,12 @@ export class Producer {
   readonly #identity: ProducerIdSource
   readonly #sender: ProduceSender
   readonly #transaction: ProducerTransactionHooks | undefined
-  readonly #queues = new Map<string, ProduceQueue>()
+  /** By topic and partition. */
+  readonly #queues = new Map<string, Map<number, ProduceQueue>>()
   /** By name, the id of the topic for which the queued records were placed. */
   readonly #topicIds = new Map<string, string | undefined>()
   #nextOrdinal = 0
-  #nextRecordOrdinal = 0
+  #nextDeliveryOrdinal = 0
   #wake: Timer | undefined
   #pumpSoon = false
   #flushing = 0
@@ -53,7 +56,7 @@ export class Producer {
     this.#cluster = cluster
     this.#buffer = new ProducerBuffer(this.#options.bufferBytes, this.#options.sharedBuffer)
     this.#placement = new RecordPartitioner(cluster, this.#options, {
-      placed: (topic, partition, item) => this.#append(this.#queue(topic, partition), item),
+      placed: (partition, delivery, index) => this.#append(this.#queue(delivery.topic, partition), delivery, index),
       changed: () => this.#pump(),
     })
     this.#identity = new ProducerIdSource(cluster, this.#options, {
@@ -75,34 +78,39 @@ export class Producer {
    * `whenRoom` first.
    */
   send(record: ProducerRecord): Promise<ProducedRecordMetadata> {
-    return new Promise((resolve, rejectPromise) => {
-      const reject = (error: ProduceError): void => {
-        this.#transaction?.failed(error)
-        rejectPromise(error)
-      }
-      if (this.#closed) {
-        reject(new ProduceError('refused', 'the producer is closed'))
-        return
-      }
-      const bytes = RECORD_OVERHEAD_BYTES + contentBytes(record)
-      if (!this.#buffer.take(bytes)) {
-        reject(new ProduceError('refused', `the producer's buffer of ${this.#options.bufferBytes} bytes is full`))
-        return
-      }
-      this.#placement.place({
-        record,
-        ordinal: this.#nextRecordOrdinal++,
-        deadlineMs: this.#nowMs() + this.#options.deliveryTimeoutMs,
-        resolve: (produced) => {
-          this.#buffer.release(bytes)
-          resolve(produced)
-        },
-        reject: (error) => {
-          this.#buffer.release(bytes)
-          reject(error)
-        },
-      })
+    return new Promise((resolve, reject) =>
+      this.#accept([record], ([outcome]) => (outcome instanceof ProduceError ? reject(outcome) : resolve(outcome!))),
+    )
+  }
+
+  /**
+   * Like `send` for each record of one topic, but much cheaper. Resolves with their outcomes in order, and never rejects.
+   * If the buffer has no room for all of them, all are refused.
+   */
+  sendAll(records: readonly ProducerRecord[]): Promise<readonly ProduceOutcome[]> {
+    return new Promise((resolve) => (records.length === 0 ? resolve([]) : this.#accept(records, resolve)))
+  }
+
+  #accept(records: readonly ProducerRecord[], onSettled: (outcomes: readonly ProduceOutcome[]) => void): void {
+    let bytes = 0
+    for (const record of records) {
+      assert(record.topic === records[0]!.topic, 'a delivery has one topic')
+      bytes += RECORD_OVERHEAD_BYTES + contentBytes(record)
+    }
+    const isTaken = !this.#closed && this.#buffer.take(bytes)
+    const delivery = new Delivery(records, {
+      ordinal: this.#nextDeliveryOrdinal++,
+      deadlineMs: this.#nowMs() + this.#options.deliveryTimeoutMs,
+      timestampMs: this.#cluster.env.clock.nowMs(),
+      onError: (error) => this.#transaction?.failed(error),
+      onSettled: (outcomes) => {
+        if (isTaken) this.#buffer.release(bytes)
+        onSettled(outcomes)
+      },
     })
+    if (isTaken) return this.#placement.place(delivery)
+    const full = `the producer's buffer of ${this.#options.bufferBytes} bytes is full`
+    delivery.fail(new ProduceError('refused', this.#closed ? 'the producer is closed' : full), 0, records.length)
   }
 
   /** Resolves when the buffer is at most half full. */
@@ -133,7 +141,7 @@ export class Producer {
   abort(): void {
     this.#closed = true
     this.#wake?.cancel()
-    for (const queue of this.#queues.values()) {
+    for (const queue of this.#allQueues()) {
       for (const batch of queue.all()) {
         batch.uncertain ||= queue.isInFlight(batch)
         batch.fail('the producer was closed')
@@ -151,26 +159,22 @@ export class Producer {
     return topicId !== undefined && topicId !== this.#cluster.topic(topic)?.topicId
   }
 
-  #append(queue: ProduceQueue, item: PendingProducerRecord): void {
-    if (this.#isForOtherTopic(item.record))
-      return item.reject(new ProduceError('refused', RECREATED, 'UNKNOWN_TOPIC_ID'))
-    const timestampMs = item.record.timestampMs ?? this.#cluster.env.clock.nowMs()
-    const { key, value, headers = [] } = item.record
-    const record = { key, value, headers, timestampMs }
+  #append(queue: ProduceQueue, delivery: Delivery, index: number): void {
+    if (this.#isForOtherTopic(delivery.records[index]!))
+      return delivery.fail(new ProduceError('refused', RECREATED, 'UNKNOWN_TOPIC_ID'), index)
     const batchBytes = Math.min(this.#options.batchBytes, queue.batchBytesMax)
-    const open = queue.open
-    if (open !== undefined && open.bytes + open.sizeOf(record) > batchBytes) {
-      this.#closeOpen(queue)
+    if (queue.open?.append(delivery, index, batchBytes) !== true) {
+      if (queue.open !== undefined) this.#closeOpen(queue)
+      queue.open = new ProduceBatch({
+        topic: queue.topic,
+        partition: queue.partition,
+        ordinal: this.#nextOrdinal++,
+        createdMs: this.#nowMs(),
+        deadlineMs: delivery.deadlineMs,
+      })
+      queue.open.append(delivery, index)
     }
-    queue.open ??= new ProduceBatch({
-      topic: queue.topic,
-      partition: queue.partition,
-      ordinal: this.#nextOrdinal++,
-      createdMs: this.#nowMs(),
-      deadlineMs: item.deadlineMs,
-    })
-    queue.open.append(record, item)
-    if (queue.open.bytes >= batchBytes) this.#closeOpen(queue)
+    if (queue.open!.bytes >= batchBytes) this.#closeOpen(queue)
     this.#pumpLater()
   }
 
@@ -180,14 +184,16 @@ export class Producer {
   }
 
   #queue(topic: string, partition: number): ProduceQueue {
-    const key = `${topic} ${partition}`
-    let queue = this.#queues.get(key)
-    if (queue === undefined) {
-      queue = new ProduceQueue(topic, partition, this.#options)
-      this.#queues.set(key, queue)
-      if (!this.#topicIds.has(topic)) this.#topicIds.set(topic, this.#cluster.topic(topic)?.topicId)
-    }
+    const known = this.#queues.get(topic)?.get(partition)
+    if (known !== undefined) return known
+    const queue = new ProduceQueue(topic, partition, this.#options)
+    this.#queues.getOrInsertComputed(topic, () => new Map()).set(partition, queue)
+    if (!this.#topicIds.has(topic)) this.#topicIds.set(topic, this.#cluster.topic(topic)?.topicId)
     return queue
+  }
+
+  *#allQueues(): Generator<ProduceQueue> {
+    for (const queues of this.#queues.values()) yield* queues.values()
   }
 
   /** Defers `#pump` to a later event loop turn, so that the records sent in this turn share batches. */
@@ -205,7 +211,7 @@ export class Producer {
     const lingerMs = this.#flushing > 0 ? 0 : this.#options.lingerMs
     const departures: ProduceBatch[] = []
     let wakeMs = Infinity
-    for (const queue of this.#queues.values()) {
+    for (const queue of this.#allQueues()) {
       this.#giveUpExpired(queue, nowMs)
       for (;;) {
         // A batch that has lingered long enough `goes` if it can be sent, and otherwise `waits` and stays open. `leave`
@@ -234,23 +240,26 @@ export class Producer {
    * batch stays if it may have been written, or has a transaction's sequence numbers, which must have no gap.
    */
   #placeAgain(topic: string): void {
-    const queues = [...this.#queues.values()].filter((queue) => queue.topic === topic)
+    const queues = [...this.#queues.get(topic)!.values()]
     if (queues.some((queue) => queue.all().some((batch) => queue.isInFlight(batch)))) return
     this.#topicIds.set(topic, this.#cluster.topic(topic)?.topicId)
-    const items = queues.flatMap((queue) =>
+    const ranges = queues.flatMap((queue) =>
       queue.all().flatMap((batch) => {
-        if (batch.uncertain && batch.items.some(({ record }) => this.#isForOtherTopic(record))) {
+        if (
+          batch.uncertain &&
+          batch.ranges.some(({ delivery, from }) => this.#isForOtherTopic(delivery.records[from]!))
+        ) {
           queue.remove(batch)
           batch.fail(RECREATED, 'UNKNOWN_TOPIC_ID')
         }
         if (batch.uncertain || (this.#transaction !== undefined && batch.identity !== undefined)) return []
         queue.remove(batch)
-        return batch.items
+        return batch.ranges
       }),
     )
     // A new leader would wait 30 s for the sequence numbers that the old topic got (law R12.8 in docs/laws.md).
     this.#identity.renew()
-    this.#placement.placeAgain(items)
+    this.#placement.placeAgain(ranges)
   }
 
   #arm(wakeMs: number, nowMs: number): void {
@@ -385,7 +394,7 @@ export class Producer {
   /** Fails every unsent batch, because no producer id can be obtained. */
   #failAll(error: unknown): void {
     const message = messageOfError(error)
-    for (const queue of this.#queues.values()) {
+    for (const queue of this.#allQueues()) {
       queue.closeOpen()
       for (const batch of queue.expired(Infinity)) {
         queue.remove(batch)

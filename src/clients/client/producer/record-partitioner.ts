@@ -3,14 +3,15 @@
 // No response tells a producer of added partitions. So a busy producer refreshes the metadata in the background, and
 // one that has been idle does so before it hashes the next key.
 
-import { errorMessage, errorName, isRetriable } from '#foundation/protocol/error-codes.ts'
+import { errorMessage, errorName, type ErrorName, isRetriable } from '#foundation/protocol/error-codes.ts'
 import type { RecordHeader } from '#foundation/records/record-cursor.ts'
 import { ClientError } from '../client-error.ts'
 import type { Cluster, ClusterInfo } from '../cluster.ts'
 import { metadataAgeMsMax } from '../metadata-changes.ts'
 import { raceTimeout } from '#foundation/env/retry.ts'
 import { partitionOfKey, StickyPartitioner } from '#foundation/records/partitioner.ts'
-import { ProduceError, type ProducedRecordMetadata } from './produce-batch.ts'
+import type { Delivery, DeliveryRange } from './delivery.ts'
+import { ProduceError } from './produce-batch.ts'
 import type { ProducerOptions } from './producer-options.ts'
 
 export interface ProducerRecord {
@@ -18,7 +19,7 @@ export interface ProducerRecord {
   /** If present, the record is never written to another topic of this name. Not for transactions. */
   readonly topicId?: string
   /** If absent, the partition is chosen by the key's hash, or by the sticky partitioner if there is no key. */
-  readonly partition?: number
+  readonly partition?: number | undefined
   readonly key: Uint8Array | null
   readonly value: Uint8Array | null
   readonly headers?: readonly RecordHeader[]
@@ -26,20 +27,9 @@ export interface ProducerRecord {
   readonly timestampMs?: number | undefined
 }
 
-/** A record that the producer has accepted, with the callbacks that report its outcome. */
-export interface PendingProducerRecord {
-  readonly record: ProducerRecord
-  /** The record's position in the order of `send` calls. */
-  readonly ordinal: number
-  /** The delivery deadline, on the monotonic clock. */
-  readonly deadlineMs: number
-  resolve(produced: ProducedRecordMetadata): void
-  reject(error: ProduceError): void
-}
-
 export interface RecordPartitionerCallbacks {
-  /** Called when the record has been assigned to this partition. */
-  placed(topic: string, partition: number, item: PendingProducerRecord): void
+  /** Called when a delivery's record has been assigned to this partition. */
+  placed(partition: number, delivery: Delivery, index: number): void
   /** Called when a topic's metadata may have changed. */
   changed(): void
 }
@@ -51,7 +41,7 @@ export class RecordPartitioner {
   readonly #options: ProducerOptions
   readonly #events: RecordPartitionerCallbacks
   readonly #sticky: StickyPartitioner
-  readonly #waiting = new Map<string, PendingProducerRecord[]>()
+  readonly #waiting = new Map<string, DeliveryRange[]>()
   /**
    * The topics refreshed within the last backoff period, so that a missing leader does not cause a tight refresh loop.
    */
@@ -66,18 +56,21 @@ export class RecordPartitioner {
     this.#sticky = new StickyPartitioner(cluster.env.random)
   }
 
-  /** Calls `placed` now or once the topic is known, preserving the order of calls, or rejects the record. */
-  place(item: PendingProducerRecord): void {
-    const { topic, partition } = item.record
+  /** Calls `placed` for each record now or once the topic is known, preserving their order, or fails the record. */
+  place(delivery: Delivery): void {
+    const { topic, records } = delivery
+    const range = { delivery, from: 0, to: records.length }
     const before = this.#waiting.get(topic)
-    if (before !== undefined) before.push(item)
-    else if (partition === undefined && this.mustRefreshFirst(topic)) this.#placeAfterRefresh(item)
-    else this.#place(item, false)
+    if (before !== undefined) before.push(range)
+    else if (records.some(({ partition }) => partition === undefined) && this.mustRefreshFirst(topic)) {
+      this.#placeAfterRefresh(range)
+    } else this.#place(range, false)
   }
 
   /** Places records that were batched for an earlier topic of the same name, ahead of any that wait. */
-  placeAgain(items: readonly PendingProducerRecord[]): void {
-    for (const item of items.toSorted((a, b) => a.ordinal - b.ordinal)) this.#place(item, true)
+  placeAgain(ranges: readonly DeliveryRange[]): void {
+    const inOrder = ranges.toSorted((a, b) => a.delivery.ordinal - b.delivery.ordinal || a.from - b.from)
+    for (const range of inOrder) this.#place(range, true)
   }
 
   /** Whether the cached partition count is too old to use. Begins a refresh in the background well before that. */
@@ -95,9 +88,9 @@ export class RecordPartitioner {
   }
 
   /** If no node responds soon, the cached count is used, because the leaders may be reachable all the same. */
-  #placeAfterRefresh(item: PendingProducerRecord): void {
-    const { topic } = item.record
-    const waiting = [item]
+  #placeAfterRefresh(range: DeliveryRange): void {
+    const { topic } = range.delivery
+    const waiting = [range]
     this.#waiting.set(topic, waiting)
     void raceTimeout(this.#cluster.env.timers, this.#refresh(topic), REFRESH_WAIT_MS).then(() => {
       if (this.#waiting.get(topic) === waiting) this.#tryAgain(topic, false)
@@ -105,21 +98,23 @@ export class RecordPartitioner {
   }
 
   /** `asked` is true if the topic's metadata was just refreshed. */
-  #place(item: PendingProducerRecord, asked: boolean): void {
-    const { topic, partition, key } = item.record
+  #place({ delivery, from, to }: DeliveryRange, asked: boolean): void {
+    const { topic, records } = delivery
     const partitions = this.partitionCountOf(topic)
-    const isMissing = partition !== undefined && partition >= partitions
-    if (partitions > 0 && isMissing && asked) {
-      const message = `${topic} has only partitions 0 to ${partitions - 1}`
-      item.reject(new ProduceError('refused', message))
-    } else if (partitions === 0 || isMissing || this.#cluster.topic(topic) === undefined) {
-      // Wait for fresh metadata, because partitions may have been added.
-      const list = this.#waiting.get(topic)
-      if (list === undefined) this.#waiting.set(topic, [item])
-      else list.push(item)
-      this.refresh(topic)
-    } else {
-      this.#events.placed(topic, partition ?? this.#choose(topic, key, partitions), item)
+    const isKnown = partitions > 0 && this.#cluster.topic(topic) !== undefined
+    for (let index = from; index < to; index++) {
+      const { partition, key } = records[index]!
+      const isMissing = partition !== undefined && partition >= partitions
+      if (partitions > 0 && isMissing && asked) {
+        delivery.fail(new ProduceError('refused', `${topic} has only partitions 0 to ${partitions - 1}`), index)
+      } else if (isMissing || !isKnown) {
+        // Wait for fresh metadata, because partitions may have been added.
+        this.#waiting.getOrInsertComputed(topic, () => []).push({ delivery, from: index, to: isKnown ? index + 1 : to })
+        this.refresh(topic)
+        if (!isKnown) return
+      } else {
+        this.#events.placed(partition ?? this.#choose(topic, key, partitions), delivery, index)
+      }
     }
   }
 
@@ -156,17 +151,18 @@ export class RecordPartitioner {
   }
 
   abort(): void {
-    for (const list of this.#waiting.values()) {
-      for (const { reject } of list) reject(new ProduceError('refused', 'the producer was closed'))
-    }
-    this.#waiting.clear()
+    for (const topic of this.#waiting.keys()) this.#failWaiting(topic, 'the producer was closed')
+  }
+
+  #failWaiting(topic: string, message: string, error?: ErrorName): void {
+    const ranges = this.#waiting.get(topic) ?? []
+    this.#waiting.delete(topic)
+    for (const { delivery, from, to } of ranges) delivery.fail(new ProduceError('refused', message, error), from, to)
   }
 
   #choose(topic: string, key: Uint8Array | null, partitions: number): number {
     if (key !== null) return partitionOfKey(key, partitions)
-    const all = Array.from({ length: partitions }, (_, i) => i)
-    const led = all.filter((i) => this.#cluster.leaderOf(topic, i) !== undefined)
-    return this.#sticky.choose(topic, led.length > 0 ? led : all)
+    return this.#sticky.choose(topic, partitions, (partition) => this.#cluster.leaderOf(topic, partition) !== undefined)
   }
 
   #tryAgain(topic: string, asked: boolean): void {
@@ -174,9 +170,10 @@ export class RecordPartitioner {
     this.#waiting.delete(topic)
     const nowMs = this.#cluster.env.clock.monotonicMs()
     const cause = this.#causes.get(topic) ?? 'no node responded'
-    for (const item of list) {
-      if (item.deadlineMs > nowMs) this.#place(item, asked)
-      else item.reject(new ProduceError('refused', `timed out waiting for the metadata of topic ${topic}: ${cause}`))
+    const message = `timed out waiting for the metadata of topic ${topic}: ${cause}`
+    for (const range of list) {
+      if (range.delivery.deadlineMs > nowMs) this.#place(range, asked)
+      else range.delivery.fail(new ProduceError('refused', message), range.from, range.to)
     }
     if (!this.#waiting.has(topic)) this.#causes.delete(topic)
     this.#events.changed()
@@ -188,9 +185,6 @@ export class RecordPartitioner {
     const name = errorName(code)
     const cause = `${name}: ${errorMessage(code)}`
     if (isRetriable(code)) return void this.#causes.set(topic, cause)
-    for (const { reject } of this.#waiting.get(topic) ?? []) {
-      reject(new ProduceError('refused', `topic ${topic}: ${cause}`, name))
-    }
-    this.#waiting.delete(topic)
+    this.#failWaiting(topic, `topic ${topic}: ${cause}`, name)
   }
 }

@@ -2,7 +2,7 @@
 // acquired.
 
 import type { LogRecord } from '#foundation/records/read.ts'
-import { decodeRecordsFromOffset } from '../consumer/fetch-request.ts'
+import { decodeRecordsFromOffset } from '../consumer/fetched-batch.ts'
 
 export interface AcquiredSpan {
   readonly firstOffset: number
@@ -22,7 +22,7 @@ export interface AcquiredRecordsAndGaps {
  * Returns the records within the `acquired` ranges, and the acquired offsets that have no record. Throws BadBatchError.
  */
 export function extractAcquiredRecords(bytes: Uint8Array, acquired: readonly AcquiredSpan[]): AcquiredRecordsAndGaps {
-  const all = decodeRecordsFromOffset(bytes, 0, true).records
+  const all = decodeRecordsFromOffset(bytes, 0).records
   const records: (LogRecord & { deliveryCount: number; attempts: number })[] = []
   const gaps: { firstOffset: number; lastOffset: number }[] = []
   let i = 0

@@ -15,6 +15,8 @@ import type { Cluster } from '../cluster.ts'
 import { type CommittedOffset, NON_MEMBER_COMMITTER, type OffsetCommitter } from '../consumer/group-offsets.ts'
 import { type ProducedRecordMetadata, ProduceError, type ProducerIdentity } from '../producer/produce-batch.ts'
 import type { ProducerOptions } from '../producer/producer-options.ts'
+import type { ProduceOutcome } from '../producer/delivery.ts'
+import type { Producer } from '../producer/producer.ts'
 import type { ProducerRecord } from '../producer/record-partitioner.ts'
 import { classifyTransactionError, isProducerFencedError, TransactionError } from './transaction-error.ts'
 import { type TransactionProtocol, TransactionRequests } from './transaction-requests.ts'
@@ -127,17 +129,26 @@ export class TransactionalProducer {
    * `commit`, so the caller need not check the result.
    */
   send(record: ProducerRecord): Promise<ProducedRecordMetadata> {
-    let sent: Promise<ProducedRecordMetadata>
-    if (this.#state === 'open' && this.#writer !== undefined) {
-      this.#progress.isStarted = true
-      sent = this.#writer.producer.send(record)
-    } else if (this.#failure !== undefined) {
-      sent = Promise.reject(new ProduceError('refused', this.#failure.message, this.#failure.error))
-    } else {
-      throw new ClientError('invalid', `send in the state ${this.#state}`)
-    }
+    const writer = this.#openWriter()
+    const sent = writer instanceof ProduceError ? Promise.reject(writer) : writer.send(record)
     sent.catch(() => undefined)
     return sent
+  }
+
+  /** Like `Producer.sendAll`, with the failures of `send`. */
+  sendAll(records: readonly ProducerRecord[]): Promise<readonly ProduceOutcome[]> {
+    const writer = this.#openWriter()
+    return writer instanceof ProduceError ? Promise.resolve(records.map(() => writer)) : writer.sendAll(records)
+  }
+
+  /** The producer for a record of the open transaction, or the refusal if the transaction has failed. */
+  #openWriter(): Producer | ProduceError {
+    if (this.#state === 'open' && this.#writer !== undefined) {
+      this.#progress.isStarted = true
+      return this.#writer.producer
+    }
+    if (this.#failure === undefined) throw new ClientError('invalid', `send in the state ${this.#state}`)
+    return new ProduceError('refused', this.#failure.message, this.#failure.error)
   }
 
   /** Resolves when the buffer is at most half full. */

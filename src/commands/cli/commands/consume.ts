@@ -3,7 +3,8 @@
 import { Command, Option, type ParseOptionsResult } from 'commander'
 import { KafkaError } from '#clients/client/client-error.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
-import { Consumer, type ConsumedRecord } from '#clients/client/consumer/consumer.ts'
+import { Consumer } from '#clients/client/consumer/consumer.ts'
+import { type ConsumedBatch, recordsOfBatch } from '#clients/client/consumer/fetched-batch.ts'
 import { TopicFollower } from '#clients/client/consumer/topic-follower.ts'
 import { GroupConsumer } from '#clients/client/consumer/group-consumer.ts'
 import { clientPartitionKey, type TopicPartition } from '#clients/client/partition-offsets.ts'
@@ -26,6 +27,7 @@ import { withDenyingAcl } from '../consume/denied-topics.ts'
 import { endOffsetsOf } from '../consume/end-offsets.ts'
 import { WhereFilterWarnings } from '../consume/filter-notes.ts'
 import { failIfReaderHasGone, printForGroup } from '../consume/group-output.ts'
+import { OutputLines } from '../consume/output-lines.ts'
 import { PendingOffsetsMonitor } from '../consume/pending-offsets.ts'
 import { REJECT_EXIT_CODE, ShareWorker } from '../consume/share-worker.ts'
 import { formatLocalTime } from '#foundation/env/node/dates.ts'
@@ -86,7 +88,7 @@ const COMMIT_MS = 1000
 
 /** The interface through which the print loop reads from either a standalone consumer or a group consumer. */
 interface Source {
-  poll(waitMs: number): Promise<ConsumedRecord[]>
+  poll(waitMs: number): Promise<readonly ConsumedBatch[]>
   /** The current assignment, with each partition's next offset if known. Undefined during a rebalance. */
   assigned(): (TopicPartition & { readonly position: number | undefined })[] | undefined
   /** Reports that all records of the last `poll` below these offsets have been printed. */
@@ -275,22 +277,27 @@ async function print(
   const mustStop = (): boolean => plan.group !== undefined && plan.where.needsDecoding
   while (count < plan.max && !stopped() && !mustStop()) {
     const next = new Map<string, TopicPartition & { offset: number }>()
-    const lines: Uint8Array[] = []
-    const records = (await source.poll(POLL_MS)).filter(
-      (record) => record.offset < (endOf.get(clientPartitionKey(record)) ?? Infinity),
-    )
-    for (const decoded of (await plan.decoding?.decode(records)) ?? records) {
-      if (count >= plan.max) break
-      const record = plan.formats.decode(decoded)
-      const { topic, partition, offset } = record
-      const matches = plan.where.matches(record)
-      if (mustStop()) break
-      next.set(clientPartitionKey(record), { topic, partition, offset: offset + 1 })
-      if (!matches) continue
-      plan.decoding?.report(record)
-      plan.formats.report(record)
-      lines.push(plan.print(record))
-      count++
+    const lines = new OutputLines()
+    const batches = await source.poll(POLL_MS)
+    const printedOf = await (plan.decoding?.decodeBatches(batches) ?? recordsOfBatch)
+    for (const batch of batches) {
+      const key = clientPartitionKey(batch)
+      const end = endOf.get(key) ?? Infinity
+      let offset = 0
+      for (const decoded of printedOf(batch)) {
+        if (count >= plan.max || decoded.offset >= end) break
+        const record = plan.formats.decode(decoded)
+        const matches = plan.where.matches(record)
+        if (mustStop()) break
+        offset = record.offset + 1
+        if (!matches) continue
+        plan.decoding?.report(record)
+        plan.formats.report(record)
+        lines.print(plan.print, record)
+        count++
+      }
+      if (offset > 0) next.set(key, { topic: batch.topic, partition: batch.partition, offset })
+      if (count >= plan.max || mustStop()) break
     }
     // A position also passes markers and deleted records, and is where --from end began. The next run must start there.
     for (const { position = 0, ...at } of count < plan.max && !mustStop() ? (source.assigned() ?? []) : []) {
@@ -298,7 +305,7 @@ async function print(
       if (position > 0 && position <= (endOf.get(key) ?? Infinity)) next.set(key, { ...at, offset: position })
     }
     if (lines.length > 0)
-      await (plan.group === undefined ? context.output.write(Buffer.concat(lines)) : printForGroup(context, lines))
+      await (plan.group === undefined ? context.output.write(lines.bytes) : printForGroup(context, lines))
     if (!context.output.isClosed) await source.printed(next)
     ended = plan.untilEnd && atEnd(source, endOf)
     if (ended) break
@@ -397,7 +404,7 @@ async function standaloneSource(
   const topics = plan.regex ? topicMatcher(plan.topics) : plan.topics
   const reader = isFixed ? consumer : new TopicFollower(cluster, consumer, topics)
   return {
-    poll: (waitMs) => reader.poll(waitMs),
+    poll: (waitMs) => reader.pollAs(waitMs, (batches) => batches),
     assigned: () => partitions.map((p) => ({ ...p, position: consumer.position(p) })),
     printed: () => Promise.resolve(),
     close: () => Promise.resolve(consumer.close()),
@@ -451,11 +458,11 @@ function groupSource(
   return {
     poll: async (waitMs) => {
       if (!consumer.isStable) await commit()
-      const records = await consumer.poll(waitMs)
+      const batches = await consumer.pollAs(waitMs, (fetched) => fetched)
       pending.check(consumer.hasPendingOffsets)
       if (printedAs !== membership()) printed.clear()
       printedAs = membership()
-      return records
+      return batches
     },
     assigned: () =>
       consumer.isStable ? consumer.assignment.map((p) => ({ ...p, position: consumer.position(p) })) : undefined,

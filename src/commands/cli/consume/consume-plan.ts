@@ -24,8 +24,9 @@ import { WhereFilter, type WhereFilterOptions } from './where.ts'
 import type { CliContext } from '#commands/cli-common/cli-context.ts'
 import { Failure, usageError } from '#foundation/base/failure.ts'
 import { type FormatOptions, unescapeSeparator } from '../format-options.ts'
-import { parseTemplate, renderRecordTemplate } from './record-template.ts'
-import { lineFromRecord, type PrintedRecord } from '../record-text.ts'
+import { parseTemplate, printRecordTemplate } from './record-template.ts'
+import { OutputLines, type RecordPrinter } from './output-lines.ts'
+import { printRecordLine, type PrintedRecord } from '../record-text.ts'
 import { suggestedCommand } from '#commands/cli-common/terminal/suggestion.ts'
 
 /** `UnframedOptions` name the schemas of Protobuf records that carry no schema id. */
@@ -81,7 +82,7 @@ export interface ConsumePlan {
   readonly decoding?: ConsumeSchemaDecoder | undefined
   readonly formats: ConsumeFormatDecoder
   readonly where: WhereFilter
-  readonly print: (record: PrintedRecord) => Uint8Array
+  readonly print: RecordPrinter<PrintedRecord>
   readonly quiet: boolean
   readonly timeoutMs: number
 }
@@ -165,7 +166,9 @@ function shareOf(options: ConsumeOptions, context: CliContext): ShareConsumeSett
   const [program = '', ...args] = exec
   if (program === '') throw usageError('--exec needs a program')
   const isFormatted = (options.json ?? options.printKeys ?? options.keySeparator ?? options.format) !== undefined
-  const input = isFormatted ? printerOf(options) : ({ value }: ConsumedRecord) => value ?? new Uint8Array(0)
+  const print = printerOf(options)
+  const input = (record: ConsumedRecord): Uint8Array =>
+    isFormatted ? new OutputLines().print(print, record).bytes : (record.value ?? new Uint8Array(0))
   return { groupId, command: { program, args, input } }
 }
 
@@ -178,10 +181,10 @@ function printerOf(options: ConsumeOptions): ConsumePlan['print'] {
   if (format !== undefined) {
     if (json || withKeys) throw usageError('--format cannot be used with --json, --print-keys or --key-separator')
     const template = parseTemplate(format)
-    return (record) => renderRecordTemplate(template, record)
+    return (output, record) => printRecordTemplate(output, record, template)
   }
-  const output = { json, keySeparator: withKeys ? (unescapeSeparator(keySeparator) ?? '\t') : undefined }
-  return (record) => lineFromRecord(record, output)
+  const line = { json, keySeparator: withKeys ? (unescapeSeparator(keySeparator) ?? '\t') : undefined }
+  return (output, record) => printRecordLine(output, record, line)
 }
 
 /** Parses a position: beginning, end, an offset, -N or a date. `option` is named in the error if `text` is invalid. */

@@ -2,7 +2,7 @@
 // and reported. Unframed records carry no schema id, so the user names their schema with `--schema` or `--key-schema`.
 
 import { Failure, usageError } from '#foundation/base/failure.ts'
-import type { ConsumedRecord } from '#clients/client/consumer/consumer.ts'
+import { type ConsumedBatch, type ConsumedRecord, recordsOfBatch } from '#clients/client/consumer/fetched-batch.ts'
 import { reasonIfAmbiguous } from '#kafka/schema-registry/choose-schema.ts'
 import {
   type DecodedKeyAndValue,
@@ -73,6 +73,15 @@ export class ConsumeSchemaDecoder {
       for (const [i, decoded] of results.entries()) printed.push(withJson(rest[i]!, decoded))
     }
     return printed
+  }
+
+  /** Like `decode`, for all batches in one call of the codecs. Returns the function that finds a batch's records. */
+  async decodeBatches(batches: readonly ConsumedBatch[]): Promise<(batch: ConsumedBatch) => Iterable<PrintedRecord>> {
+    const records = batches.map((batch) => [...recordsOfBatch(batch)])
+    const decoded = await this.decode(records.flat())
+    let end = 0
+    const byBatch = new Map(batches.map((batch, i) => [batch, decoded.slice(end, (end += records[i]!.length))]))
+    return (batch) => byBatch.get(batch)!
   }
 
   /** Prints the record's decoding warnings and errors. Call it for each record that is printed. */

@@ -4,6 +4,7 @@
 import { Failure } from '#foundation/base/failure.ts'
 import { sleepFor } from '#foundation/env/retry.ts'
 import type { CliContext } from '#commands/cli-common/cli-context.ts'
+import type { OutputLines } from './output-lines.ts'
 
 /** Long enough for `head`, or a script that fails on its input, to exit. */
 const READER_EXIT_MS = 100
@@ -11,12 +12,10 @@ const READER_EXIT_MS = 100
 const BUFFERED_BYTES_MAX = 256 * 1024
 
 /** The records may be finished if the output is still open afterwards. */
-export async function printForGroup(context: CliContext, lines: readonly Uint8Array[]): Promise<void> {
+export async function printForGroup(context: CliContext, { bytes, lastRecordAt: lastAt }: OutputLines): Promise<void> {
   const { output, env } = context
-  const bytes = Buffer.concat(lines)
-  if (lines.length < 2 || bytes.length > BUFFERED_BYTES_MAX || context.isOutputPiped?.() !== true)
+  if (lastAt === 0 || bytes.length > BUFFERED_BYTES_MAX || context.isOutputPiped?.() !== true)
     return output.write(bytes)
-  const lastAt = bytes.length - lines.at(-1)!.length
   await output.write(bytes.subarray(0, lastAt))
   await sleepFor(env.timers, READER_EXIT_MS)
   await output.write(bytes.subarray(lastAt))

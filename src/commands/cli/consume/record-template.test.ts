@@ -5,7 +5,8 @@ import { test } from 'node:test'
 import * as fc from 'fast-check'
 import { asOffset } from '#foundation/base/brand.ts'
 import type { ConsumedRecord } from '#clients/client/consumer/consumer.ts'
-import { parseTemplate, renderRecordTemplate } from './record-template.ts'
+import { OutputLines } from './output-lines.ts'
+import { parseTemplate, printRecordTemplate } from './record-template.ts'
 
 const record: ConsumedRecord = {
   topic: 'orders',
@@ -19,8 +20,14 @@ const record: ConsumedRecord = {
     { key: Buffer.from('b'), value: null },
   ],
 }
-const print = (format: string): string =>
-  Buffer.from(renderRecordTemplate(parseTemplate(format), record)).toString('latin1')
+
+function rendered(format: string, printed: Parameters<typeof printRecordTemplate>[1]): Buffer {
+  const output = new OutputLines()
+  printRecordTemplate(output, printed, parseTemplate(format))
+  return Buffer.from(output.bytes)
+}
+
+const print = (format: string): string => rendered(format, record).toString('latin1')
 
 test('every part of a record has a placeholder', () => {
   assert.equal(print('%t %p %o %T [%k] %K %V %h'), 'orders 3 17 1769860800000 [] -1 2 a=\x04\xd2,b=NULL')
@@ -36,7 +43,7 @@ test('literal text is printed unchanged', async () => {
   await fc.assert(
     fc.property(fc.string({ unit: 'grapheme' }), (text) => {
       const escaped = text.replaceAll('\\', '\\\\').replaceAll('%', '%%')
-      assert.equal(Buffer.from(renderRecordTemplate(parseTemplate(escaped), record)).toString(), text)
+      assert.equal(rendered(escaped, record).toString(), text)
     }),
   )
 })

@@ -5,11 +5,11 @@ import type { ConsumedRecord } from '#clients/client/consumer/consumer.ts'
 import { formatLocalTime } from '#foundation/env/node/dates.ts'
 import { usageError } from '#foundation/base/failure.ts'
 import { jsonFromRecord } from '../record-text.ts'
+import type { OutputLines } from './output-lines.ts'
 
 /** A parsed template. Each element is literal bytes or a function that extracts bytes from a record. */
-export type RecordTemplate = readonly (Uint8Array | ((record: ConsumedRecord) => Uint8Array))[]
+export type RecordTemplate = readonly (Uint8Array | ((record: ConsumedRecord) => Uint8Array | string | null))[]
 
-const NO_BYTES = new Uint8Array(0)
 const lengthOf = (bytes: Uint8Array | null): string => String(bytes?.length ?? -1)
 
 const PARTS: Readonly<Record<string, (record: ConsumedRecord) => Uint8Array | string | null>> = {
@@ -57,7 +57,7 @@ export function parseTemplate(text: string): RecordTemplate {
   return [...text.matchAll(/%(.?)|\\(x[\da-f]{2}|.?)|[^%\\]+/gsu)].map(([found, letter, escape]) => {
     if (letter !== undefined) {
       const part = PARTS[letter]
-      if (part !== undefined) return (record) => Buffer.from(part(record) ?? NO_BYTES)
+      if (part !== undefined) return part
       throw usageError(
         `--format: unknown placeholder ${found}; use %v value, %k key, %t topic, %p partition, %o offset, %T milliseconds, ` +
           '%d date, %h headers, %V and %K lengths, %j JSON, %%',
@@ -71,6 +71,6 @@ export function parseTemplate(text: string): RecordTemplate {
   })
 }
 
-export function renderRecordTemplate(template: RecordTemplate, record: ConsumedRecord): Uint8Array {
-  return Buffer.concat(template.map((part) => (typeof part === 'function' ? part(record) : part)))
+export function printRecordTemplate(output: OutputLines, record: ConsumedRecord, template: RecordTemplate): void {
+  for (const part of template) output.add(typeof part === 'function' ? part(record) : part)
 }

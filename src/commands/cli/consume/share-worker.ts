@@ -18,6 +18,7 @@ import { idempotencyKeyOf } from '#foundation/records/idempotency-key.ts'
 import { plural } from '#commands/cli-common/terminal/amounts.ts'
 import type { ConsumePlan, ShareConsumeSettings } from './consume-plan.ts'
 import { failIfReaderHasGone, printForGroup } from './group-output.ts'
+import { OutputLines } from './output-lines.ts'
 import type { CliContext } from '#commands/cli-common/cli-context.ts'
 import type { PrintedRecord } from '../record-text.ts'
 import { isNewGroup, newGroupNote } from '../notes/creation-notes.ts'
@@ -120,11 +121,9 @@ export class ShareWorker {
 
   async #print(task: ShareTask): Promise<void> {
     const { context, plan } = this.#options
-    const printed = await this.#decoded(task.records)
-    await printForGroup(
-      context,
-      printed.map((record) => plan.print(record)),
-    )
+    const lines = new OutputLines()
+    for (const record of await this.#decoded(task.records)) lines.print(plan.print, record)
+    await printForGroup(context, lines)
     // If the output closed, it is unknown how many records the reader got, so accept none. Closing the session releases
     // them.
     if (context.output.isClosed) this.#loop.stop()

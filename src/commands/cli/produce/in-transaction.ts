@@ -4,6 +4,7 @@
 import { Failure } from '#foundation/base/failure.ts'
 import { KafkaError, RequestError } from '#clients/client/client-error.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
+import { ProduceError } from '#clients/client/producer/produce-batch.ts'
 import type { ProducerOptions } from '#clients/client/producer/producer-options.ts'
 import { waitForTransactionMarkers } from '#clients/client/transactions/open-transactions.ts'
 import { TransactionError } from '#clients/client/transactions/transaction-error.ts'
@@ -115,13 +116,16 @@ class TransactionRun {
     const sent = async (): Promise<void> => {
       await this.#sender.sendAll({
         whenRoom: () => this.#producer.whenRoom(),
-        send: (record) => {
+        sendAll: (records) => {
           if (this.#sender.isStopped) throw new Failure(STOPPED)
           // Start the timer with the first record, as the coordinator does.
           deadline ??= timers.after(this.#timeoutMs, () => this.#cancelled.reject(tooLong))
-          const result = this.#producer.send(record)
+          const result = this.#producer.sendAll(records)
           // Cancel on failure here, because the send loop may be waiting for input and would not notice.
-          result.catch((error: unknown) => this.#cancelled.reject(this.#producer.failure ?? error))
+          void result.then((outcomes) => {
+            const error = outcomes.find((outcome) => outcome instanceof ProduceError)
+            if (error !== undefined) this.#cancelled.reject(this.#producer.failure ?? error)
+          })
           return result
         },
       })

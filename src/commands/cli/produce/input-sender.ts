@@ -4,7 +4,9 @@
 // that the broker delivers at a later time.
 
 import { Failure } from '#foundation/base/failure.ts'
-import { type ProducedRecordMetadata, ProduceError } from '#clients/client/producer/produce-batch.ts'
+import { contentBytes } from '#foundation/records/content-bytes.ts'
+import type { ProduceOutcome } from '#clients/client/producer/delivery.ts'
+import { ProduceError } from '#clients/client/producer/produce-batch.ts'
 import type { ProducerRecord } from '#clients/client/producer/record-partitioner.ts'
 import { bytesText, plural } from '#commands/cli-common/terminal/amounts.ts'
 import type { CliContext } from '#commands/cli-common/cli-context.ts'
@@ -13,8 +15,12 @@ import type { InputNoticePrinter } from './table-records.ts'
 
 interface RecordSink {
   whenRoom(): Promise<void>
-  send(record: ProducerRecord): Promise<ProducedRecordMetadata>
+  sendAll(records: readonly ProducerRecord[]): Promise<readonly ProduceOutcome[]>
 }
+
+/** The records are passed on in parts of about this size, so that each finds room in the producer's buffer. */
+const PART_BYTES = 1024 * 1024
+const PART_RECORDS_MAX = 10_000
 
 export class InputSender {
   readonly tally = new Tally()
@@ -61,16 +67,13 @@ export class InputSender {
       remark,
       onDocument: () => remark('the input is a JSON document, so each object becomes one record'),
     })) {
-      for (const record of records) {
-        if (tally.first !== undefined) return
+      for (const part of partsOf(records, schedule)) {
         await producer.whenRoom()
-        producer.send(schedule?.(record) ?? record).then(
-          () => {
-            tally.add(record)
-            this.#format.onWritten?.()
-          },
-          (error: unknown) => tally.failed(error),
-        )
+        if (tally.first !== undefined) return
+        void producer.sendAll(part.sent).then((outcomes) => {
+          tally.add(part.read, outcomes)
+          if (tally.written > 0) this.#format.onWritten?.()
+        })
       }
       this.#progress.show(() => parts().join(', '))
     }
@@ -84,6 +87,25 @@ export class InputSender {
 
   finish(): void {
     this.#progress.end()
+  }
+}
+
+/** Yields the records as they were read and as they are sent. If `convert` throws, it yields the earlier ones first. */
+function* partsOf(
+  records: readonly ProducerRecord[],
+  convert: ((record: ProducerRecord) => ProducerRecord) | undefined,
+): Generator<{ readonly read: readonly ProducerRecord[]; readonly sent: readonly ProducerRecord[] }> {
+  for (let next = 0; next < records.length;) {
+    const [from, sent] = [next, [] as ProducerRecord[]]
+    try {
+      for (let bytes = 0; next < records.length && bytes < PART_BYTES && sent.length < PART_RECORDS_MAX; next++) {
+        const record = convert?.(records[next]!) ?? records[next]!
+        bytes += contentBytes(record)
+        sent.push(record)
+      }
+    } finally {
+      if (sent.length > 0) yield { read: records.slice(from, next), sent }
+    }
   }
 }
 
@@ -189,16 +211,17 @@ export class Tally {
   unknown = 0
   first: ProduceError | undefined
 
-  add({ key, value }: ProducerRecord): void {
-    this.written++
-    this.bytes += (key?.length ?? 0) + (value?.length ?? 0)
-  }
-
-  failed(error: unknown): void {
-    if (!(error instanceof ProduceError)) throw error
-    this.first ??= error
-    if (error.outcome === 'refused') this.refused++
-    else this.unknown++
+  add(records: readonly ProducerRecord[], outcomes: readonly ProduceOutcome[]): void {
+    outcomes.forEach((outcome, index) => {
+      if (outcome instanceof ProduceError) {
+        this.first ??= outcome
+        this[outcome.outcome]++
+        return
+      }
+      const { key, value } = records[index]!
+      this.written++
+      this.bytes += (key?.length ?? 0) + (value?.length ?? 0)
+    })
   }
 
   get fates(): string {

@@ -250,11 +250,10 @@ function trimmed(bytes: Uint8Array | null): Uint8Array | null {
 /** Builds a record from a plain line. `line` is its number from 1, for error messages. */
 export function recordFromBytes(bytes: Uint8Array, line: number, format: InputFormat): ProducerRecord {
   const { topic, partition, headers, keySeparator, key = null } = format
-  const place = partition === undefined ? {} : { partition }
-  if (format.tombstone === true) return { topic, ...place, key: bytes, value: null, headers }
-  if (keySeparator === undefined) return { topic, ...place, key, value: bytes, headers }
+  if (format.tombstone === true) return { topic, partition, key: bytes, value: null, headers }
+  if (keySeparator === undefined) return { topic, partition, key, value: bytes, headers }
   const at = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).indexOf(keySeparator)
   if (at < 0) throw missingSeparatorFailure(format, line)
   const valueAt = at + Buffer.byteLength(keySeparator)
-  return { topic, ...place, key: bytes.subarray(0, at), value: bytes.subarray(valueAt), headers }
+  return { topic, partition, key: bytes.subarray(0, at), value: bytes.subarray(valueAt), headers }
 }

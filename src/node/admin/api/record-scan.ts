@@ -4,7 +4,8 @@
 import { AbortedBatchFilter } from '#foundation/records/aborted-batch-filter.ts'
 import type { Isolation } from '#clients/client/consumer/consumer-options.ts'
 import { clientPartitionKey } from '#clients/client/partition-offsets.ts'
-import { fetchBatches, type FetchedBatches, decodeRecordsFromOffset } from '#clients/client/consumer/fetch-request.ts'
+import { fetchBatches, type FetchedBatches } from '#clients/client/consumer/fetch-request.ts'
+import { decodeRecordsFromOffset } from '#clients/client/consumer/fetched-batch.ts'
 import { RequestError } from '#clients/client/client-error.ts'
 import { Heap } from '#foundation/base/collections/heap.ts'
 import { sleepFor } from '#foundation/env/retry.ts'
@@ -282,13 +283,10 @@ class Scan {
       if (this.#headersFound >= BATCH_RECORDS_AND_HEADERS_MAX) return came
       const compression = codecOf(codecIdAt(bytes, at)) ?? 'none'
       await this.#turns.take(length / STEP_BYTES)
-      const { records, next } = decodeRecordsFromOffset(
-        bytes.subarray(at, at + length),
-        progress.position,
-        true,
-        BATCH_RECORDS_AND_HEADERS_MAX,
+      const { records, next } = decodeRecordsFromOffset(bytes.subarray(at, at + length), progress.position, {
+        partsMax: BATCH_RECORDS_AND_HEADERS_MAX,
         filter,
-      )
+      })
       if (!this.#firstMs.has(progress.partition)) {
         // Markers and aborted batches have no records, but tell the time too.
         progress.latestMs = records[0]?.timestampMs ?? maxTimestampAt(bytes, at)

@@ -1,7 +1,7 @@
 // Turns fetched batches into a page: the bytes of the events that lead from one position to the next. Every event has
 // the id of the position just after it, because a connection may break after any event.
 
-import { decodeRecordsFromOffset } from '#clients/client/consumer/fetch-request.ts'
+import { decodeRecordsFromOffset } from '#clients/client/consumer/fetched-batch.ts'
 import { STEP_BYTES, type Turns } from '#foundation/env/turns.ts'
 import { AbortedBatchFilter } from '#foundation/records/aborted-batch-filter.ts'
 import {
@@ -172,7 +172,7 @@ export class PageDraft {
    */
   #decode(batch: Uint8Array, { partition, offset, end }: Readonly<Record<'partition' | 'offset' | 'end', number>>) {
     try {
-      return decodeRecordsFromOffset(batch, 0, true, BATCH_RECORDS_AND_HEADERS_MAX).records
+      return decodeRecordsFromOffset(batch, 0, { partsMax: BATCH_RECORDS_AND_HEADERS_MAX }).records
     } catch (error) {
       if (!(error instanceof TooManyPartsError)) throw error
       this.#isFull = true

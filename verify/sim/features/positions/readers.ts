@@ -3,7 +3,8 @@
 import { KafkaError, ClientError, RequestError, throwIfError } from '#clients/client/client-error.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
 import { CONSUMER_DEFAULTS } from '#clients/client/consumer/consumer-options.ts'
-import { decodeRecordsFromOffset, fetchBatches } from '#clients/client/consumer/fetch-request.ts'
+import { fetchBatches } from '#clients/client/consumer/fetch-request.ts'
+import { decodeRecordsFromOffset } from '#clients/client/consumer/fetched-batch.ts'
 import { GroupConsumer } from '#clients/client/consumer/group-consumer.ts'
 import { GroupMember } from '#clients/client/consumer/group-member.ts'
 import { fetchCommittedWithEpochs } from '#clients/client/consumer/group-offsets.ts'
@@ -49,7 +50,7 @@ export async function fetchFrom(client: Cluster, offset: number, fetchWaitMs = 0
   const records: StoredRecord[] = []
   for (let start = 0, size; (size = completeBatchSizeAt(bytes, start)) !== undefined; start += size) {
     const epoch = leaderEpochAt(bytes, start)
-    for (const record of decodeRecordsFromOffset(bytes.subarray(start, start + size), offset, true).records) {
+    for (const record of decodeRecordsFromOffset(bytes.subarray(start, start + size), offset).records) {
       records.push({ offset: record.offset, epoch, value: Buffer.from(record.value!).toString() })
     }
   }

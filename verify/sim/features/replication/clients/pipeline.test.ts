@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { Delivery } from '#clients/client/producer/delivery.ts'
 import { ProduceBatch } from '#clients/client/producer/produce-batch.ts'
 import { PartitionSendQueue, type ImitatedClient } from './pipeline.ts'
 
@@ -18,9 +19,10 @@ class Line {
     this.pipeline = new PartitionSendQueue(PLACE, manner, { codec: 'none' })
     this.#batches = Array.from({ length: count }, (_, ordinal) => {
       const batch = new ProduceBatch({ ...PLACE, ordinal, createdMs: 0, deadlineMs: 100 })
-      const settle = { resolve: () => this.written.push(ordinal), reject: () => this.lost.push(ordinal) }
-      const record = { ...PLACE, key: null, value: null, headers: [], timestampMs: 0 }
-      batch.append(record, { record, ordinal, deadlineMs: 100, ...settle })
+      const onSettled = ([outcome]: readonly unknown[]) =>
+        (outcome instanceof Error ? this.lost : this.written).push(ordinal)
+      const options = { ordinal, deadlineMs: 100, timestampMs: 0, onSettled }
+      batch.append(new Delivery([{ ...PLACE, key: null, value: null }], options), 0)
       this.pipeline.add(batch)
       return batch
     })

@@ -2,7 +2,8 @@
 // duplicated or reordered records that real users would see.
 
 import type { Timer } from '#foundation/env/env.ts'
-import { ProduceBatch, type ProducedRecordMetadata } from '#clients/client/producer/produce-batch.ts'
+import { Delivery, type ProduceOutcome } from '#clients/client/producer/delivery.ts'
+import { ProduceBatch, ProduceError, type ProducedRecordMetadata } from '#clients/client/producer/produce-batch.ts'
 import { ProduceSender, type SendOutcome } from '#clients/client/producer/produce-sender.ts'
 import { ProducerIdSource } from '#clients/client/producer/producer-identity.ts'
 import type { ProducerOptions } from '#clients/client/producer/producer-options.ts'
@@ -55,9 +56,15 @@ export class PipeliningProducer {
       pipeline.add(batch)
       timers.soon(() => this.#pump())
     }
-    const record = { topic, key, value, headers: [], timestampMs: clock.nowMs() }
     const { ordinal, deadlineMs } = batch
-    return new Promise((resolve, reject) => batch.append(record, { record, ordinal, deadlineMs, resolve, reject }))
+    return new Promise((resolve, reject) => {
+      const onSettled = ([outcome]: readonly ProduceOutcome[]): void =>
+        outcome instanceof ProduceError ? reject(outcome) : resolve(outcome!)
+      batch.append(
+        new Delivery([{ topic, key, value }], { ordinal, deadlineMs, timestampMs: clock.nowMs(), onSettled }),
+        0,
+      )
+    })
   }
 
   /** Resolves when every record has been acknowledged or has failed. */
