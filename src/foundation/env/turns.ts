@@ -35,6 +35,12 @@ export class Turns {
     this.#left -= steps
   }
 
+  /** Deducts `steps` without the cost of a promise. Returns true if the caller must now wait for `take`. */
+  spend(steps: number): boolean {
+    this.#left -= steps
+    return this.#left <= 0
+  }
+
   /** Yields the items, charging one step each, so that lazily produced items are spread over turns too. */
   async *each<T>(items: Iterable<T>): AsyncGenerator<T, void, undefined> {
     for (const item of items) {

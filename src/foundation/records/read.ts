@@ -86,39 +86,101 @@ function* readRecords(
   at: number,
   { maxBytes, partsMax, withHeaders, selects }: ReadOptions,
 ): Generator<LogRecord, void, void> {
-  const baseOffset = header.baseOffsetAt(bytes, at)
-  const baseTimestampMs = header.baseTimestampAt(bytes, at)
-  const appendTimeMs = appendTimeAt(bytes, at)
-  const cursor = openRecordCursor(bytes, at, maxBytes)
-  if (!Number.isSafeInteger(baseOffset) || !Number.isSafeInteger(header.nextOffsetAt(bytes, at))) {
-    const exact = header.bigInt64At(bytes, at + header.BASE_OFFSET_FIELD_POS)
-    throw new BadBatchError(`the batch at offset ${exact} lies beyond offset 2^53, the limit of Chronik`)
-  }
-  let count = 0
-  for (let parts = 0, delta = -1; cursor.next(); count++) {
-    parts += 1 + cursor.headerCount
-    if (parts > partsMax) {
-      throw new TooManyPartsError(`the batch at offset ${baseOffset} has more than ${partsMax} records and headers`)
+  const reader = new RecordReader(bytes, at, maxBytes, partsMax)
+  while (reader.next()) if (selects?.(reader.offset, reader.headerCount) !== false) yield reader.record(withHeaders)
+}
+
+/** Walks over the records of one batch, and decodes only those that are asked for. It throws what `recordsOf` does. */
+export class RecordReader {
+  /** The offset of the current record. -1 before the first and after the last. */
+  offset = -1
+  /** The memory that the reader and its records hold beside the batch. */
+  readonly decompressedBytes: number
+  readonly #bytes: Uint8Array
+  readonly #at: number
+  readonly #cursor: RecordCursor
+  readonly #baseOffset: number
+  readonly #baseTimestampMs: number
+  readonly #appendTimeMs: number | undefined
+  readonly #declaredCount: number
+  readonly #lastOffsetDelta: number
+  #count = 0
+
+  constructor(bytes: Uint8Array, at: number, maxBytes = UNCOMPRESSED_BYTES_MAX, partsMax = Infinity) {
+    const cursor = openRecordCursor(bytes, at, maxBytes)
+    this.#bytes = bytes
+    this.#at = at
+    this.#cursor = cursor
+    this.#baseOffset = header.baseOffsetAt(bytes, at)
+    this.#baseTimestampMs = header.baseTimestampAt(bytes, at)
+    this.#appendTimeMs = appendTimeAt(bytes, at)
+    this.#declaredCount = header.recordCountAt(bytes, at)
+    this.#lastOffsetDelta = header.lastOffsetDeltaAt(bytes, at)
+    this.decompressedBytes = cursor.bytes === bytes ? 0 : cursor.bytes.length
+    if (!Number.isSafeInteger(this.#baseOffset) || !Number.isSafeInteger(header.nextOffsetAt(bytes, at))) {
+      const exact = header.bigInt64At(bytes, at + header.BASE_OFFSET_FIELD_POS)
+      throw new BadBatchError(`the batch at offset ${exact} lies beyond offset 2^53, the limit of Chronik`)
     }
-    delta = clampRecordOffsetDelta(cursor, count, delta, bytes, at)
-    if (selects?.(baseOffset + delta, cursor.headerCount) === false) continue
+    if (hasMoreParts(cursor, partsMax)) {
+      throw new TooManyPartsError(
+        `the batch at offset ${this.#baseOffset} has more than ${partsMax} records and headers`,
+      )
+    }
+  }
+
+  get headerCount(): number {
+    return this.#cursor.headerCount
+  }
+
+  /** Moves to the next record. Returns false at the end of the batch. */
+  next(): boolean {
+    const cursor = this.#cursor
+    const baseOffset = this.#baseOffset
+    if (cursor.next()) {
+      const previous = this.#count === 0 ? -1 : this.offset - baseOffset
+      const following = this.#declaredCount - ++this.#count
+      this.offset = baseOffset + clampOffsetDelta(cursor.offsetDelta, previous, following, this.#lastOffsetDelta)
+      return true
+    }
+    this.offset = -1
+    if (cursor.fault !== undefined) {
+      throw new BadBatchError(`batch at offset ${baseOffset}, record ${this.#count}: ${cursor.fault}`)
+    }
+    if (this.#count === this.#declaredCount) return false
+    throw new BadBatchError(
+      `the batch at offset ${baseOffset} has ${this.#count} records, but declares ${this.#declaredCount}`,
+    )
+  }
+
+  /** Moves forward, if at all, until the current record has `offset` or a later one. Returns false if there is none. */
+  seek(offset: number): boolean {
+    while (this.offset < offset) if (!this.next()) return false
+    return true
+  }
+
+  /** Decodes the current record. */
+  record(withHeaders = true): LogRecord {
+    const cursor = this.#cursor
     const record = {
-      offset: asOffset(baseOffset + delta),
-      timestampMs: appendTimeMs ?? recordTimestamp(cursor, baseTimestampMs, bytes, at),
+      offset: asOffset(this.offset),
+      timestampMs: this.#appendTimeMs ?? recordTimestamp(cursor, this.#baseTimestampMs, this.#bytes, this.#at),
       key: partAt(cursor.bytes, cursor.keyAt, cursor.keyBytes),
       value: partAt(cursor.bytes, cursor.valueAt, cursor.valueBytes),
       headers: withHeaders && cursor.headerCount > 0 ? cursor.headers() : NO_HEADERS,
     }
     const mayBeClamped = Math.abs(record.timestampMs) === Number.MAX_SAFE_INTEGER
-    yield mayBeClamped ? withExactTimestamp(record, cursor, bytes, at) : record
+    return mayBeClamped ? withExactTimestamp(record, cursor, this.#bytes, this.#at) : record
   }
-  if (cursor.fault !== undefined) {
-    throw new BadBatchError(`batch at offset ${baseOffset}, record ${count}: ${cursor.fault}`)
-  }
-  const declared = header.recordCountAt(bytes, at)
-  if (count !== declared) {
-    throw new BadBatchError(`the batch at offset ${baseOffset} has ${count} records, but declares ${declared}`)
-  }
+}
+
+/** Whether more than `partsMax` records and headers follow the cursor, which does not move. */
+function hasMoreParts({ bytes, at, remainingBytes }: RecordCursor, partsMax: number): boolean {
+  // Each takes at least two bytes.
+  if (remainingBytes / 2 <= partsMax) return false
+  const cursor = new RecordCursor(bytes, at, at + remainingBytes, 'lenient')
+  let parts = 0
+  while (parts <= partsMax && cursor.next()) parts += 1 + cursor.headerCount
+  return parts > partsMax
 }
 
 /**
@@ -133,9 +195,13 @@ export function clampRecordOffsetDelta(
   bytes: Uint8Array,
   at: number,
 ): number {
-  const following = Math.max(0, header.recordCountAt(bytes, at) - 1 - index)
-  const highest = Math.max(0, header.lastOffsetDeltaAt(bytes, at) - following)
-  return Math.min(Math.max(cursor.offsetDelta, previous + 1), highest)
+  const following = header.recordCountAt(bytes, at) - 1 - index
+  return clampOffsetDelta(cursor.offsetDelta, previous, following, header.lastOffsetDeltaAt(bytes, at))
+}
+
+/** `following` is the number of records after this one. */
+function clampOffsetDelta(delta: number, previous: number, following: number, lastDelta: number): number {
+  return Math.min(Math.max(delta, previous + 1), Math.max(0, lastDelta - Math.max(0, following)))
 }
 
 function withExactTimestamp(record: LogRecord, cursor: RecordCursor, bytes: Uint8Array, at: number): LogRecord {

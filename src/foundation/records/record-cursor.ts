@@ -47,6 +47,10 @@ export class RecordCursor {
     return Number.isSafeInteger(this.timestampDelta) ? BigInt(this.timestampDelta) : this.#wideDelta
   }
 
+  get remainingBytes(): number {
+    return this.#end - this.at
+  }
+
   /** Moves to the next record. False at the end of the payload and on a fault. */
   next(): boolean {
     if (this.at >= this.#end || this.fault !== undefined) return false

@@ -4,7 +4,7 @@
 import { crc32c } from '#foundation/base/crc32c.ts'
 import type { AbortedBatchFilter } from '#foundation/records/aborted-batch-filter.ts'
 import * as header from '#foundation/records/batch-header.ts'
-import { BadBatchError, type LogRecord, recordsOf } from '#foundation/records/read.ts'
+import { BadBatchError, type LogRecord, RecordReader } from '#foundation/records/read.ts'
 import type { TopicPartition } from '../partition-offsets.ts'
 
 export interface ConsumedRecord extends LogRecord, TopicPartition {
@@ -22,8 +22,9 @@ export interface ConsumedBatch extends TopicPartition {
 /** The records are views of the response, so a caller that keeps them should copy them. Throws BadBatchError. */
 export function* recordsOfBatch({ topic, partition, bytes, fromOffset }: ConsumedBatch): Generator<ConsumedRecord> {
   const isLogAppendTime = header.isLogAppendTimeAt(bytes, 0)
-  for (const { offset, timestampMs, exactTimestamp, key, value, headers } of recordsOf(bytes, 0)) {
-    if (offset < fromOffset) continue
+  const reader = new RecordReader(bytes, 0)
+  for (let hasRecord = reader.seek(fromOffset); hasRecord; hasRecord = reader.next()) {
+    const { offset, timestampMs, exactTimestamp, key, value, headers } = reader.record()
     const record = { topic, partition, offset, timestampMs, isLogAppendTime, key, value, headers }
     yield exactTimestamp === undefined ? record : { ...record, exactTimestamp }
   }
@@ -47,13 +48,17 @@ export function dataBatchesOf(
   let next: number | undefined
   for (let at = 0, length; (length = header.completeBatchSizeAt(bytes, at)) !== undefined; at += length) {
     const batch = bytes.subarray(at, at + length)
-    if (crc32c(batch.subarray(header.ATTRIBUTES_FIELD_POS)) !== header.crcAt(batch, 0)) {
-      throw new BadBatchError(`a batch at or after offset ${offset} has a wrong CRC`)
-    }
+    requireValidCrc(batch, offset)
     if (filter?.isAborted(batch, 0) !== true && !header.isControlAt(batch, 0)) batches.push(batch)
     next = Math.max(header.nextOffsetAt(batch, 0), offset)
   }
   return { batches, next }
+}
+
+/** Throws BadBatchError. `offset` is the reader's position, because a damaged batch may misstate its own. */
+export function requireValidCrc(batch: Uint8Array, offset: number): void {
+  if (crc32c(batch.subarray(header.ATTRIBUTES_FIELD_POS)) === header.crcAt(batch, 0)) return
+  throw new BadBatchError(`a batch at or after offset ${offset} has a wrong CRC`)
 }
 
 /** Like `dataBatchesOf`, but decodes the records from `offset` on. `partsMax` limits a batch's records and headers. */
@@ -65,7 +70,8 @@ export function decodeRecordsFromOffset(
   const { batches, next } = dataBatchesOf(bytes, offset, filter)
   const records: LogRecord[] = []
   for (const batch of batches) {
-    for (const record of recordsOf(batch, 0, undefined, partsMax)) if (record.offset >= offset) records.push(record)
+    const reader = new RecordReader(batch, 0, undefined, partsMax)
+    for (let hasRecord = reader.seek(offset); hasRecord; hasRecord = reader.next()) records.push(reader.record())
   }
   return { records, next }
 }

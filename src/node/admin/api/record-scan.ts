@@ -1,11 +1,12 @@
 // Scans partitions of a topic from given offsets until enough records match, the ranges are exhausted, or the request's
-// byte or time budget is used up. The result includes the positions from which the next request continues.
+// byte or time budget is used up. The result includes the positions from which the next request continues. A batch may
+// hold far more records than a page, so each partition is decoded only as far as the merge needs it.
 
 import { AbortedBatchFilter } from '#foundation/records/aborted-batch-filter.ts'
 import type { Isolation } from '#clients/client/consumer/consumer-options.ts'
 import { clientPartitionKey } from '#clients/client/partition-offsets.ts'
 import { fetchBatches, type FetchedBatches } from '#clients/client/consumer/fetch-request.ts'
-import { decodeRecordsFromOffset } from '#clients/client/consumer/fetched-batch.ts'
+import { dataBatchesOf } from '#clients/client/consumer/fetched-batch.ts'
 import { RequestError } from '#clients/client/client-error.ts'
 import { Heap } from '#foundation/base/collections/heap.ts'
 import { sleepFor } from '#foundation/env/retry.ts'
@@ -13,12 +14,12 @@ import { STEP_BYTES, Turns } from '#foundation/env/turns.ts'
 import {
   BATCH_RECORDS_AND_HEADERS_MAX,
   codecIdAt,
-  completeBatchSizeAt,
   maxTimestampAt,
+  nextOffsetAt,
 } from '#foundation/records/batch-header.ts'
 import { type Codec, codecOf } from '#foundation/records/codecs.ts'
 import { contentBytes } from '#foundation/records/content-bytes.ts'
-import type { LogRecord } from '#foundation/records/read.ts'
+import { type LogRecord, RecordReader } from '#foundation/records/read.ts'
 import type { ApiContext } from './context.ts'
 import { RECORDS_RESPONSE_BYTES_MAX, SCAN_BYTES_MAX, SCAN_MS_MAX } from './operations/records.ts'
 import type { FilterableRecord } from './record-filter.ts'
@@ -27,6 +28,13 @@ import { countDataRecords } from '#foundation/records/count-records.ts'
 export interface MatchedRecord extends LogRecord {
   readonly partition: number
   readonly compression: Codec
+}
+
+export function matchedRecordOf(record: LogRecord, partition: number, compression: Codec): MatchedRecord {
+  const { offset, timestampMs, exactTimestamp, key, value, headers } = record
+  // Spreading `record` would take several times as long.
+  const matched = { partition, offset, timestampMs, key, value, headers, compression }
+  return exactTimestamp === undefined ? matched : { ...matched, exactTimestamp }
 }
 
 export type ScannedRecord = LogRecord & FilterableRecord
@@ -88,13 +96,16 @@ const PARTITION_BYTES_MAX = 128 * 1024
 /** Small enough that one fetch does not block a leader for long. */
 const PARTITIONS_PER_FETCH = 100
 const PAUSE_MS = 100
-const DECODED_AT_ONCE = 1000
+/** The records of a partition that are tested in one go. More with schemas, because each call of a codec is costly. */
+const TESTED_AT_ONCE = { raw: 32, decoded: 1000 }
 
 interface Progress {
   readonly partition: number
   readonly to: number
-  /** The next offset to fetch. */
+  /** The next offset to read. */
   position: number
+  /** What was fetched and not read yet. `reader` is in the first batch. */
+  unread: { readonly batches: Uint8Array[]; readonly next: number; reader?: RecordReader | undefined } | undefined
   /** The highest timestamp so far. Sorting by it keeps a partition's records in offset order. */
   latestMs: number
   /**
@@ -141,6 +152,7 @@ class Scan {
       partition,
       to,
       position: from,
+      unread: undefined,
       latestMs: -Infinity,
       found: [],
     }))
@@ -148,19 +160,18 @@ class Scan {
   }
 
   async run(): Promise<ScanResult> {
-    const { clock } = this.#context.kafka.cluster.env
     for (;;) {
-      if (this.#needsFetch.size === 0) {
-        if (!this.#take()) break
+      if (this.#needsFetch.size > 0 && this.#mayFetch()) {
+        await this.#fetch()
         continue
       }
-      if (this.#records.length >= this.#request.limit) break
-      if (this.#budget.bytesLeft <= 0 || clock.monotonicMs() >= this.#budget.untilMs) break
-      await this.#fetch()
+      // Once the budget is used up, this returns the fetched matches even if other partitions were not read as far.
+      const progress = this.#take()
+      if (progress === undefined) break
+      if (progress.found.length === 0) await this.#read(progress)
+      this.#requeue(progress)
     }
     if (this.#request.newest) this.#takeNewest()
-    // Also return the buffered matches that fit, even if other partitions were not read to the end.
-    else while (this.#take());
     return {
       records: this.#records,
       sortedByMs: this.#sortedByMs,
@@ -174,21 +185,26 @@ class Scan {
     }
   }
 
-  /** Moves the oldest buffered match to the result. Returns false if there is none or it does not fit. */
-  #take(): boolean {
+  #mayFetch(): boolean {
+    const { bytesLeft, untilMs } = this.#budget
+    const nowMs = this.#context.kafka.cluster.env.clock.monotonicMs()
+    return this.#records.length < this.#request.limit && bytesLeft > 0 && nowMs < untilMs
+  }
+
+  /** Moves the oldest buffered match to the result, and returns its partition. Undefined if there is none or it does not fit. */
+  #take(): Progress | undefined {
     const oldest = this.#heads.pop()
     const record = oldest?.found[0]
-    if (oldest === undefined || record === undefined) return false
+    if (oldest === undefined || record === undefined) return undefined
     const bytes = contentBytes(record)
     const full =
       this.#records.length >= this.#request.limit ||
       (this.#records.length > 0 && this.#responseBytes + bytes > RECORDS_RESPONSE_BYTES_MAX)
-    if (full) return false
+    if (full) return undefined
     oldest.found.shift()
     this.#records.push(record)
     this.#responseBytes += bytes
-    this.#requeue(oldest)
-    return true
+    return oldest
   }
 
   /** Queues the partition for merging if it has matches, or otherwise for fetching. */
@@ -263,7 +279,9 @@ class Scan {
       let came = false
       for (const progress of partitions) {
         const answer = answers.get(clientPartitionKey({ topic, partition: progress.partition }))
-        if (answer?.errorCode === 0 && (await this.#read(progress, answer))) came = true
+        if (answer?.errorCode !== 0 || !this.#accept(progress, answer)) continue
+        came = true
+        await this.#read(progress)
       }
       return came
     } catch (error) {
@@ -272,36 +290,64 @@ class Scan {
     }
   }
 
-  async #read(progress: Progress, { bytes, aborted }: FetchedBatches): Promise<boolean> {
-    const filter = new AbortedBatchFilter(aborted)
+  /** Returns false if the response has no whole batch. */
+  #accept(progress: Progress, { bytes, aborted }: FetchedBatches): boolean {
     this.#budget.bytesLeft -= bytes.length
     if (bytes.length > 0 && !this.#request.onRead(bytes.length, countDataRecords(bytes))) this.#budget.bytesLeft = 0
-    let came = false
-    for (let at = 0; ;) {
-      const length = completeBatchSizeAt(bytes, at)
-      if (length === undefined || progress.position >= progress.to) return came
-      if (this.#headersFound >= BATCH_RECORDS_AND_HEADERS_MAX) return came
-      const compression = codecOf(codecIdAt(bytes, at)) ?? 'none'
-      await this.#turns.take(length / STEP_BYTES)
-      const { records, next } = decodeRecordsFromOffset(bytes.subarray(at, at + length), progress.position, {
-        partsMax: BATCH_RECORDS_AND_HEADERS_MAX,
-        filter,
-      })
-      if (!this.#firstMs.has(progress.partition)) {
-        // Markers and aborted batches have no records, but tell the time too.
-        progress.latestMs = records[0]?.timestampMs ?? maxTimestampAt(bytes, at)
-        this.#firstMs.set(progress.partition, progress.latestMs)
+    const { batches, next } = dataBatchesOf(bytes, progress.position, new AbortedBatchFilter(aborted))
+    if (next === undefined) return false
+    progress.unread = { batches, next }
+    // Markers and aborted batches have no records, but tell the time too.
+    if (batches[0]?.byteOffset !== bytes.byteOffset) this.#beginAt(progress, maxTimestampAt(bytes, 0))
+    return true
+  }
+
+  #beginAt(progress: Progress, timestampMs: number): void {
+    if (this.#firstMs.has(progress.partition)) return
+    this.#firstMs.set(progress.partition, timestampMs)
+    progress.latestMs = timestampMs
+  }
+
+  /** Reads the partition's fetched batches until it has a match, or nothing is left of them or of the time. */
+  async #read(progress: Progress): Promise<void> {
+    const { unread, found, to } = progress
+    while (unread !== undefined && found.length === 0 && progress.position < to) {
+      const [batch] = unread.batches
+      if (batch === undefined) {
+        progress.position = Math.min(unread.next, to)
+        return
       }
-      const inRange = records.filter(({ offset }) => offset < progress.to)
-      const unread = await this.#filterRecords(progress, inRange, compression)
-      if (unread !== undefined) {
-        progress.position = unread.offset
-        return true
+      if (this.#headersFound >= BATCH_RECORDS_AND_HEADERS_MAX || this.#isOutOfDecodingTime()) return
+      if (unread.reader === undefined) await this.#turns.take(batch.length / STEP_BYTES)
+      const reader = (unread.reader ??= new RecordReader(batch, 0, undefined, BATCH_RECORDS_AND_HEADERS_MAX))
+      const records = this.#nextRecords(reader, progress)
+      this.#beginAt(progress, records[0]?.timestampMs ?? maxTimestampAt(batch, 0))
+      const untested = await this.#filterRecords(progress, records, codecOf(codecIdAt(batch, 0)) ?? 'none')
+      if (untested !== undefined) {
+        progress.position = untested.offset
+        progress.unread = undefined
+        return
       }
-      progress.position = Math.min(next ?? progress.position, progress.to)
-      at += length
-      came = true
+      const next = reader.offset < 0 ? Math.max(nextOffsetAt(batch, 0), progress.position) : reader.offset
+      progress.position = Math.min(next, to)
+      if (reader.offset >= 0) continue
+      unread.batches.shift()
+      unread.reader = undefined
     }
+  }
+
+  #nextRecords(reader: RecordReader, { position, to }: Progress): LogRecord[] {
+    const count = TESTED_AT_ONCE[this.#request.decode === undefined ? 'raw' : 'decoded']
+    const records: LogRecord[] = []
+    for (let has = reader.seek(position); has && reader.offset < to && records.length < count; has = reader.next()) {
+      records.push(reader.record())
+    }
+    return records
+  }
+
+  #isOutOfDecodingTime(): boolean {
+    if (this.#request.decode === undefined || this.#scanned === 0) return false
+    return this.#context.kafka.cluster.env.clock.monotonicMs() >= this.#budget.untilMs
   }
 
   /** Decodes and filters the records. If decoding runs out of time, returns the first unprocessed record. */
@@ -311,15 +357,10 @@ class Scan {
     compression: Codec,
   ): Promise<LogRecord | undefined> {
     const { decode } = this.#request
-    const { clock } = this.#context.kafka.cluster.env
     for (let at = 0; at < records.length;) {
-      let seen = records
-      if (decode !== undefined) {
-        if (this.#scanned > 0 && clock.monotonicMs() >= this.#budget.untilMs) return records[at]
-        seen = await decode(records.slice(at, at + DECODED_AT_ONCE), this.#budget.untilMs)
-      }
-      for await (const content of this.#turns.each(seen)) {
-        if (decode !== undefined) await this.#turns.take(contentBytes(content) / STEP_BYTES)
+      if (this.#isOutOfDecodingTime()) return records[at]
+      for (const content of (await decode?.(records.slice(at), this.#budget.untilMs)) ?? records) {
+        if (this.#turns.spend(1 + contentBytes(content) / STEP_BYTES)) await this.#turns.take(0)
         this.#testRecord(progress, records[at++]!, content, compression)
       }
     }
@@ -335,7 +376,7 @@ class Scan {
     // Limit the number of headers too, because empty headers use memory without counting towards the byte limits.
     this.#headersFound += record.headers.length
     if (this.#headersFound >= BATCH_RECORDS_AND_HEADERS_MAX) this.#budget.bytesLeft = 0
-    const found = { ...record, partition: progress.partition, compression }
+    const found = matchedRecordOf(record, progress.partition, compression)
     if (!newest) {
       progress.found.push(found)
       return

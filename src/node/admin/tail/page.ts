@@ -1,27 +1,28 @@
 // Turns fetched batches into a page: the bytes of the events that lead from one position to the next. Every event has
 // the id of the position just after it, because a connection may break after any event.
 
-import { decodeRecordsFromOffset } from '#clients/client/consumer/fetched-batch.ts'
+import { requireValidCrc } from '#clients/client/consumer/fetched-batch.ts'
 import { STEP_BYTES, type Turns } from '#foundation/env/turns.ts'
 import { AbortedBatchFilter } from '#foundation/records/aborted-batch-filter.ts'
 import {
   BATCH_RECORDS_AND_HEADERS_MAX,
   codecIdAt,
   completeBatchSizeAt,
+  isControlAt,
   nextOffsetAt,
 } from '#foundation/records/batch-header.ts'
 import { codecOf } from '#foundation/records/codecs.ts'
 import { contentBytes } from '#foundation/records/content-bytes.ts'
-import { TooManyPartsError } from '#foundation/records/read.ts'
+import { RecordReader, TooManyPartsError } from '#foundation/records/read.ts'
 import { CursorWriter } from '../api/cursor-stamp.ts'
 import { SCAN_MS_MAX } from '../api/operations/records.ts'
 import type { RecordBrowserDecoder } from '../api/record-decoding.ts'
 import { type FilterQuery, RecordFilter } from '../api/record-filter.ts'
 import { recordGap, type RecordGap } from '../api/record-gaps.ts'
 import { recordJson } from '../api/record-json.ts'
-import type { MatchedRecord } from '../api/record-scan.ts'
+import { type MatchedRecord, matchedRecordOf } from '../api/record-scan.ts'
 import { eventText, idText } from './events.ts'
-import type { PartitionFeed } from './partition-feed.ts'
+import type { PartitionFeed, SliceCache } from './partition-feed.ts'
 import type { TailPosition, TailSource } from './position.ts'
 
 /** What a tail shows of a topic. Tails with the same `key` get the same bytes. */
@@ -50,8 +51,8 @@ export const textPage = (text: string, next?: TailPosition): Page => ({
 
 export interface PageLimit {
   readonly bytes: number
-  /** Whether the first record may exceed `bytes`. */
-  readonly allowsLargeRecord: boolean
+  /** The first record may exceed `bytes`, up to this size. */
+  readonly firstRecordBytes: number
 }
 
 const RECORD_JSON_BYTES = 160
@@ -69,11 +70,13 @@ export class PageDraft {
   #gap: RecordGap | undefined
   #pageBytes = 0
   #readBytes = 0
-  /** The decompressed bytes before the position. The page's records keep them in memory, because they are views. */
-  #skippedBytes = 0
+  /** The page's records keep their whole batches in memory, because they are views. */
+  #decompressedBytes = 0
   #isFull = false
+  readonly #cache: SliceCache
 
-  constructor(view: TailView, from: TailPosition, limit: PageLimit, turns: Turns) {
+  constructor(view: TailView, from: TailPosition, limit: PageLimit, turns: Turns, cache: SliceCache) {
+    this.#cache = cache
     this.#view = view
     this.#from = from
     this.#limit = limit
@@ -82,6 +85,11 @@ export class PageDraft {
 
   get isFull(): boolean {
     return this.#isFull
+  }
+
+  /** The size of the first record, if that has exceeded the limit. */
+  get refusedBytes(): number | undefined {
+    return this.#records.length === 0 && this.#pageBytes > 0 ? this.#pageBytes : undefined
   }
 
   /** Takes what the feed has from the position on, as far as it fits. Throws BadBatchError. */
@@ -101,25 +109,28 @@ export class PageDraft {
         const end = nextOffsetAt(batch, 0)
         const isAborted = filter.isAborted(batch, 0)
         if (end <= offset) continue
-        await this.#turns.take(length / STEP_BYTES)
-        const records = isAborted ? [] : this.#decode(batch, { partition, offset, end })
-        if (records === undefined) break
-        const compression = codecOf(codecIdAt(batch, 0)) ?? 'none'
-        const from = offset
-        offset = end
-        for (const record of records) {
-          if (record.offset < from) {
-            if (compression !== 'none') this.#skippedBytes += sizeInPage(contentBytes(record), record.headers.length)
-            continue
-          }
-          if (!this.#admit(contentBytes(record), record.headers.length)) {
-            offset = record.offset
-            break
-          }
-          sortMs = Math.max(sortMs, record.timestampMs)
-          this.#records.push({ record: { ...record, partition, compression }, sortMs })
+        if (isAborted || isControlAt(batch, 0)) {
+          requireValidCrc(batch, offset)
+          await this.#turns.take(length / STEP_BYTES)
+          offset = end
+          continue
         }
-        this.#isFull ||= this.#skippedBytes > this.#limit.bytes
+        const reader = this.#cache.resume(slice, offset) ?? (await this.#open(batch, { partition, offset, end }))
+        if (reader === undefined) {
+          if (this.#gap !== undefined) offset = end
+          break
+        }
+        const compression = codecOf(codecIdAt(batch, 0)) ?? 'none'
+        for (let hasRecord = reader.seek(offset); hasRecord; hasRecord = reader.next()) {
+          const record = reader.record()
+          if (!this.#admit(contentBytes(record), record.headers.length)) break
+          sortMs = Math.max(sortMs, record.timestampMs)
+          this.#records.push({ record: matchedRecordOf(record, partition, compression), sortMs })
+        }
+        offset = reader.offset < 0 ? end : reader.offset
+        if (reader.offset >= 0) this.#cache.pause(slice, reader)
+        this.#decompressedBytes += reader.decompressedBytes
+        this.#isFull ||= this.#decompressedBytes > this.#pageBytes + this.#limit.bytes
       }
     }
     if (offset > start) this.#reached.set(partition, offset)
@@ -141,7 +152,7 @@ export class PageDraft {
     const matched = scanned.filter((_, i) => filter.matches(contents[i]!))
     const undecoded = decoder?.undecoded ?? 0
     const decoded = await decoder?.forResponse(matched)
-    const records = matched.map((record, i) => ({ ...recordJson(record), ...decoded?.[i] }))
+    const records = matched.map((record, i) => Object.assign(recordJson(record), decoded?.[i]))
     const cursor = new CursorWriter(topic, this.#from.offsets, this.#from.stamp)
     let text = ''
     for (const record of isBatched ? [] : records.slice(0, -1)) {
@@ -166,27 +177,25 @@ export class PageDraft {
     return { bytes: Buffer.from(text), next: { ...this.#from, id, offsets }, read }
   }
 
-  /**
-   * Returns all records of the batch. A batch that is too large to decode is skipped, and gets a page of its own. Returns
-   * undefined if this is not that page.
-   */
-  #decode(batch: Uint8Array, { partition, offset, end }: Readonly<Record<'partition' | 'offset' | 'end', number>>) {
+  /** Returns undefined for a batch that is too large to decode. Its gap gets a page of its own, which may be this one. */
+  async #open(batch: Uint8Array, { partition, offset, end }: Readonly<Record<'partition' | 'offset' | 'end', number>>) {
+    await this.#turns.take(batch.length / STEP_BYTES)
+    requireValidCrc(batch, offset)
     try {
-      return decodeRecordsFromOffset(batch, 0, { partsMax: BATCH_RECORDS_AND_HEADERS_MAX }).records
+      return new RecordReader(batch, 0, undefined, BATCH_RECORDS_AND_HEADERS_MAX)
     } catch (error) {
       if (!(error instanceof TooManyPartsError)) throw error
       this.#isFull = true
-      if (this.#records.length > 0) return undefined
-      this.#gap = recordGap.unreadable(partition, offset, end, error.message)
-      return []
+      if (this.#records.length === 0) this.#gap = recordGap.unreadable(partition, offset, end, error.message)
+      return undefined
     }
   }
 
   #admit(bytes: number, headers: number): boolean {
     const idBytes = this.#view.isBatched ? 0 : this.#from.id.length
     this.#pageBytes += sizeInPage(bytes, headers) + idBytes
-    const isFirst = this.#records.length === 0 && this.#limit.allowsLargeRecord
-    this.#isFull = this.#pageBytes > this.#limit.bytes && !isFirst
+    const { bytes: bytesMax, firstRecordBytes } = this.#limit
+    this.#isFull = this.#pageBytes > Math.max(bytesMax, this.#records.length === 0 ? firstRecordBytes : 0)
     if (!this.#isFull) this.#readBytes += bytes
     return !this.#isFull
   }

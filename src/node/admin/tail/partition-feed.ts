@@ -3,12 +3,15 @@
 import type { Isolation } from '#clients/client/consumer/consumer-options.ts'
 import type { Clock } from '#foundation/env/env.ts'
 import type { Condition } from '#foundation/env/condition.ts'
+import type { RecordReader } from '#foundation/records/read.ts'
 import type { FetchPlace, Slice } from './fetch-slices.ts'
 
 export interface CachedSlice extends Slice {
   readonly feed: PartitionFeed
   readonly cachedMs: number
   isRead: boolean
+  /** Where the last page has ended within a batch, so that the next one need not decompress and walk that batch again. */
+  paused: RecordReader | undefined
 }
 
 /** Tails that are behind, and wait for the records at an offset. */
@@ -51,7 +54,8 @@ export class PartitionFeed {
 const SLICE_MS_MAX = 1_000
 const SLICE_OVERHEAD_BYTES = 400
 
-const sizeOf = ({ bytes }: Slice): number => bytes.length + SLICE_OVERHEAD_BYTES
+const sizeOf = ({ bytes, paused }: CachedSlice): number =>
+  bytes.length + (paused?.decompressedBytes ?? 0) + SLICE_OVERHEAD_BYTES
 
 export class SliceCache {
   readonly #clock: Clock
@@ -72,9 +76,26 @@ export class SliceCache {
   add(feed: PartitionFeed, slice: Slice): void {
     const replaced = feed.slices.get(slice.from)
     if (replaced !== undefined) this.#delete(replaced)
-    const cached = { ...slice, feed, cachedMs: this.#clock.monotonicMs(), isRead: false }
+    const cached = { ...slice, feed, cachedMs: this.#clock.monotonicMs(), isRead: false, paused: undefined }
     feed.slices.set(slice.from, cached)
     this.#slices.add(cached)
+    this.#bytes += sizeOf(cached)
+  }
+
+  /** Takes the slice's paused reader, if that stands at `offset`. */
+  resume(slice: CachedSlice, offset: number): RecordReader | undefined {
+    const { paused } = slice
+    if (paused?.offset !== offset) return undefined
+    this.pause(slice, undefined)
+    return paused
+  }
+
+  /** Keeps the reader with its slice, if the memory of tails that catch up has room for it. */
+  pause(slice: CachedSlice, reader: RecordReader | undefined): void {
+    if (!this.#slices.has(slice)) return
+    this.#bytes -= sizeOf(slice)
+    const fits = this.#bytes + slice.bytes.length + (reader?.decompressedBytes ?? 0) < this.#bytesMax / 2
+    slice.paused = fits ? reader : undefined
     this.#bytes += sizeOf(slice)
   }
 
@@ -96,5 +117,6 @@ export class SliceCache {
     slice.feed.slices.delete(slice.from)
     this.#slices.delete(slice)
     this.#bytes -= sizeOf(slice)
+    slice.paused = undefined
   }
 }

@@ -46,6 +46,8 @@ export class TailGroup {
   readonly key: string
   readonly view: TailView
   readonly members = new Set<{ take(page: Page, state: TailGroupState): void }>()
+  /** The size of the next record, while the memory for pages has no room for it. */
+  refusedBytes: number | undefined
   readonly #parts: TailGroupParts
   #position: TailPosition
   #state: TailGroupState
@@ -109,7 +111,7 @@ export class TailGroup {
 
   async #read(limit: PageLimit, turns: Turns): Promise<Page | undefined> {
     const { env, feeds } = this.#parts
-    const draft = new PageDraft(this.view, this.#position, limit, turns)
+    const draft = new PageDraft(this.view, this.#position, limit, turns, feeds.cache)
     const all = [...this.#feedsIn(feeds.of(this.view, this.#position.topicId))]
     const first = Math.max(
       0,
@@ -120,6 +122,7 @@ export class TailGroup {
       if (draft.isFull)
         this.#state = { ...this.#state, firstPartition: all[(first + i + 1) % all.length]!.place.partition }
     }
+    this.refusedBytes = draft.refusedBytes
     const page = await draft.finish(env.clock.monotonicMs())
     if (page?.next === undefined || this.#failed.size === 0) return page
     const epochs = new Map([...page.next.epochs].filter(([partition]) => !this.#failed.has(partition)))

@@ -51,9 +51,9 @@ export interface TailRequest {
   readonly request: Pick<HttpRequest, 'query' | 'headers' | 'detach'> | undefined
 }
 
-const FULL_PAGE: PageLimit = { bytes: 256 * 1024, allowsLargeRecord: true }
+const FULL_PAGE_BYTES = 256 * 1024
 /** While stalled clients hold the memory, the tails that keep up go on with these. */
-const SMALL_PAGE: PageLimit = { bytes: 8 * 1024, allowsLargeRecord: false }
+const SMALL_PAGE: PageLimit = { bytes: 8 * 1024, firstRecordBytes: 0 }
 /** A write costs about the same however few records it has. So the more tails get a page, the longer the next one waits. */
 const PACE = { msPerTail: 0.04, msMax: 40 }
 const BUILDS_MAX = 2
@@ -72,6 +72,8 @@ export class Tails implements TailOwner {
   /** The pages that are being sent, with the number of their tails. */
   readonly #pages = new Map<Page, number>()
   #pageBytes = 0
+  /** The tail groups whose next record has not fitted into their page, and when. */
+  readonly #refused = new Map<TailGroup, number>()
   readonly #pageBytesMax: number
   /** Decoding waits for the registry, which must not delay the other tails. */
   readonly #builds = { plain: new Limiter(BUILDS_MAX), decoding: new Limiter(BUILDS_MAX) }
@@ -172,6 +174,7 @@ export class Tails implements TailOwner {
 
   async #serve(group: TailGroup): Promise<void> {
     const page = await group.nextPage().catch((error: unknown) => textPage(problemText(this.#problemOf(error))))
+    this.#refused.delete(group)
     if (page === undefined || group.members.size === 0) return
     this.#groups.delete(group.key)
     for (const member of group.members) member.take(page, group.state)
@@ -190,9 +193,23 @@ export class Tails implements TailOwner {
   async #inTurn<T>(group: TailGroup, build: (limit: PageLimit, turns: Turns) => Promise<T>): Promise<T> {
     await (this.#round ??= this.#nextRound())
     this.#servedInRound += group.members.size
-    return this.#builds[group.view.newDecoder === undefined ? 'plain' : 'decoding'].within(() =>
-      build(this.#pageBytes < this.#pageBytesMax ? FULL_PAGE : SMALL_PAGE, this.#turns),
-    )
+    const builds = this.#builds[group.view.newDecoder === undefined ? 'plain' : 'decoding']
+    const result = await builds.within(() => build(this.#pageLimit(), this.#turns))
+    if (group.refusedBytes === undefined) this.#refused.delete(group)
+    else this.#refused.set(group, this.clock.monotonicMs())
+    return result
+  }
+
+  /** Memory that becomes free goes to the smallest waiting record, so that stalled tails of large ones can't keep taking it. */
+  #pageLimit(): PageLimit {
+    if (this.#pageBytes >= this.#pageBytesMax) return SMALL_PAGE
+    let firstRecordBytes = Infinity
+    // A tail group that has stopped asking, as while its leader is silent, holds up no other.
+    const askedAfterMs = this.clock.monotonicMs() - TAIL_SWEEP_MS
+    for (const [{ refusedBytes = Infinity }, askedMs] of this.#refused) {
+      if (askedMs > askedAfterMs) firstRecordBytes = Math.min(firstRecordBytes, refusedBytes)
+    }
+    return { bytes: FULL_PAGE_BYTES, firstRecordBytes }
   }
 
   /** Tail groups build their pages together, so that those at different positions reach the same one. */

@@ -76,7 +76,7 @@ export const recordHandlers: Handlers<typeof recordOperations> = {
     const textOf = check.writer(positions, isAhead)
     const gaps = [...[...positions.values()].flatMap(({ gaps }) => gaps), ...check.gapsOutside(partitions)]
     return {
-      records: result.records.map((record, i) => ({ ...recordJson(record), ...decoded?.[i] })),
+      records: result.records.map((record, i) => Object.assign(recordJson(record), decoded?.[i])),
       next: textOf(result.next),
       older: older.size === 0 ? null : textOf(older),
       atEnd: result.done,

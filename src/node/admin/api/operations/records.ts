@@ -17,7 +17,7 @@ import { unframedFields } from '../unframed-fields.ts'
 
 const MIB = 1024 * 1024
 export const RECORDS_PER_PAGE_DEFAULT = 50
-export const RECORDS_PER_PAGE_MAX = 500
+export const RECORDS_PER_PAGE_MAX = 5_000
 /**
  * The maximum size of keys, values and headers in one response. The first record is returned regardless of its size.
  */
