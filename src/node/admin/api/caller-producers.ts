@@ -3,6 +3,7 @@
 // id, so the brokers' producer state grows with the concurrent callers, not with all callers.
 
 import type { Cluster } from '#clients/client/cluster.ts'
+import type { ProduceOutcome } from '#clients/client/producer/delivery.ts'
 import { type ProducedRecordMetadata, ProduceError } from '#clients/client/producer/produce-batch.ts'
 import { ProducerBuffer } from '#clients/client/producer/producer-buffer.ts'
 import { PRODUCER_DEFAULTS, type ProducerOptions } from '#clients/client/producer/producer-options.ts'
@@ -34,11 +35,24 @@ export class CallerProducers {
 
   /** See `Producer.send`. `caller` is the result of `encodeRequester`. */
   send(caller: string, record: ProducerRecord): Promise<ProducedRecordMetadata> {
-    if (this.#isAborted) return Promise.reject(new ProduceError('refused', 'the node is stopping'))
-    const lease = this.#leases.get(caller) ?? this.#lease(caller)
-    if (lease !== undefined) return lease.producer.send(record)
-    const message = `${PRODUCING_CALLERS_MAX} other callers have records in flight on this node; try again`
-    return Promise.reject(new ProduceError('refused', message))
+    const producer = this.#producerOf(caller)
+    return producer instanceof ProduceError ? Promise.reject(producer) : producer.send(record)
+  }
+
+  sendAll(caller: string, records: readonly ProducerRecord[]): Promise<readonly ProduceOutcome[]> {
+    const producer = this.#producerOf(caller)
+    return producer instanceof ProduceError ? Promise.resolve(records.map(() => producer)) : producer.sendAll(records)
+  }
+
+  #producerOf(caller: string): Producer | ProduceError {
+    if (this.#isAborted) return new ProduceError('refused', 'the node is stopping')
+    return (
+      (this.#leases.get(caller) ?? this.#lease(caller))?.producer ??
+      new ProduceError(
+        'refused',
+        `${PRODUCING_CALLERS_MAX} other callers have records in flight on this node; try again`,
+      )
+    )
   }
 
   abort(): void {

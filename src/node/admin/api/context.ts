@@ -182,7 +182,7 @@ export interface LocalKafkaClient {
   /** The brokers authorize its requests with the caller's ACLs. In a context without a caller, it is `readOnly`. */
   readonly cluster: Cluster
   /** Produces with the caller's ACLs. */
-  readonly producer: Pick<Producer, 'send'>
+  readonly producer: Pick<Producer, 'send' | 'sendAll'>
   /** May describe and read everything, so the handler must remove from its results what the caller may not see. */
   readonly readOnly: Cluster
   /** Returns undefined if the node is down or unknown. */

@@ -7,8 +7,7 @@ const statusOf = (...reasons: ProduceError[]): number => failureOf(...reasons).s
 
 function failureOf(...reasons: ProduceError[]) {
   const events = reasons.map((_, i) => ({ line: i + 1, key: null, value: new Uint8Array(), headers: [] }))
-  const results = reasons.map((reason) => ({ status: 'rejected', reason }) as const)
-  return failureOfEvents(events, results)
+  return failureOfEvents(events, reasons)
 }
 
 test('an unknown outcome decides the status, and then a refusal that may pass', () => {

@@ -43,7 +43,7 @@ const NDJSON = /^application\/(?:x-ndjson|ndjson|jsonl)\s*(?:;|$)/i
 const FORM = /^application\/x-www-form-urlencoded/i
 const [LINE_FEED, CARRIAGE_RETURN] = [0x0a, 0x0d]
 const GZIP_SIZE_BYTES = 4
-/** What the producer keeps for a record beside its bytes: a promise, its callbacks and its place in a batch. */
+/** What the producer keeps for a record beside its bytes: its objects, its outcome and its place in a batch. */
 const RECORD_OVERHEAD_BYTES = 256
 /** Each line repeats the key and the headers, so the records may be far larger than the body. */
 const RECORDS_BYTES_MAX = PRODUCE_BODY_BYTES_MAX + 4 * 1024 * 1024
@@ -62,7 +62,7 @@ export async function postedEventsOf(body: PostedBody, options: EventOptions, tu
   let recordsBytes = 0
   for (const { line, value } of isNdjson ? linesOf(bytes) : [{ line: undefined, value: bytes }]) {
     if (events.length === EVENT_LINES_MAX) throw tooLarge(`the body has more than ${EVENT_LINES_MAX} events`)
-    await turns.take(value.length / STEP_BYTES)
+    if (turns.spend(value.length / STEP_BYTES)) await turns.take(0)
     const event = { line, key: keyOf(value, line), value, headers }
     events.push(event)
     recordsBytes += contentBytes(event)

@@ -99,7 +99,7 @@ export class LazyAdminKafkaClient {
       cleaner,
       timers,
       isClosing: () => this.#isClosed,
-      kafka: this.#clientOf(this.#readOnly, refuseToProduce),
+      kafka: this.#clientOf(this.#readOnly, { send: refuseToProduce, sendAll: refuseToProduce }),
       watch,
       feed,
       reports,
@@ -117,18 +117,19 @@ export class LazyAdminKafkaClient {
   ): { readonly context: ApiContext; close(): void } {
     const encoded = encodeRequester(requester)
     const home = caller && this.#client.withCommandsOf(caller, this.#readOnly)
-    const kafka = this.#clientOf(clusterOnBehalfOf(home?.cluster ?? this.#readOnly, encoded), (record) =>
-      this.#producers.send(encoded, record),
-    )
+    const kafka = this.#clientOf(clusterOnBehalfOf(home?.cluster ?? this.#readOnly, encoded), {
+      send: (record) => this.#producers.send(encoded, record),
+      sendAll: (records) => this.#producers.sendAll(encoded, records),
+    })
     const close = (): void => home?.close()
     if (caller === undefined) return { context: { ...shared, kafka }, close }
     const controller = shared.controller.onBehalfOf(caller)
     return { context: { ...shared, controller, admin: this.#options.admin.withController(controller), kafka }, close }
   }
 
-  #clientOf(cluster: Cluster, send: LocalKafkaClient['producer']['send']): LocalKafkaClient {
+  #clientOf(cluster: Cluster, producer: LocalKafkaClient['producer']): LocalKafkaClient {
     const addressOf = (nodeId: number) => this.#client.addressOf(nodeId)
-    return { cluster, readOnly: this.#readOnly, producer: { send }, addressOf }
+    return { cluster, readOnly: this.#readOnly, producer, addressOf }
   }
 
   /** Resolves when the processes of all queries have ended. */

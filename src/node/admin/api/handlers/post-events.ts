@@ -13,7 +13,7 @@ import { livePreviousSecretOf } from '#foundation/security/webhooks/webhook.ts'
 import { ApiError } from '../../errors.ts'
 import { failureOfEvents } from '../../events/event-failures.ts'
 import { isBinaryCloudEvent } from '../../events/event-headers.ts'
-import { type EventOptions, postedEventsOf } from '../../events/posted-events.ts'
+import { type EventOptions, type PostedEvent, postedEventsOf } from '../../events/posted-events.ts'
 import { type SignedParameters, signedParametersOf, signedParametersText } from '../../events/signed-parameters.ts'
 import { throwIfCommandFailed } from '../../scaling/results.ts'
 import { requireLogin, requirePermission } from '../access.ts'
@@ -54,22 +54,20 @@ export const postEventHandlers: Handlers<typeof postEventOperations> = {
     // The producer refuses a record for any topic id but the one that it knows.
     if ((cluster.topic(topic)?.topicId ?? topicId) !== topicId) await cluster.refresh([topic])
     requireLogin(visit)
-    // Send all records in one event loop turn, so that they share batches.
-    const results = await Promise.allSettled(
-      events.map(({ key, value, headers }) =>
-        // The broker would refuse it too, but only after the producer has copied it twice.
-        value.length > recordBytesMax
-          ? tooLarge(recordBytesMax)
-          : producer.send({ topic, topicId, key, value, headers }),
-      ),
+    // The broker would refuse a large event too, but only after the producer has copied it twice.
+    const fits = ({ value }: PostedEvent): boolean => value.length <= recordBytesMax
+    const sent = await producer.sendAll(
+      events.filter(fits).map(({ key, value, headers }) => ({ topic, topicId, key, value, headers })),
     )
+    let next = 0
+    const results = events.map((event) => (fits(event) ? sent[next++]! : tooLarge(recordBytesMax)))
     const records: Pick<ProducedRecordMetadata, 'partition' | 'offset'>[] = []
     let bytes = 0
-    for (const [i, result] of results.entries()) {
-      if (result.status === 'rejected') continue
-      records.push({ partition: result.value.partition, offset: result.value.offset })
+    results.forEach((result, i) => {
+      if (result instanceof ProduceError) return
+      records.push({ partition: result.partition, offset: result.offset })
       bytes += contentBytes(events[i]!)
-    }
+    })
     context.traffic.ofCaller(requester).produced(topic, { bytes, records: records.length })
     if (records.length < events.length) throw failureOfEvents(events, results)
     return { stored: records.length, records }
@@ -128,9 +126,9 @@ async function withSignedParameters<Events>(
   return pinned === parameters ? events : parse(signedParametersOf(pinned, asked))
 }
 
-function tooLarge(bytesMax: number): Promise<never> {
+function tooLarge(bytesMax: number): ProduceError {
   const message = `the event exceeds the topic's max.message.bytes of ${bytesMax}`
-  return Promise.reject(new ProduceError('refused', message, 'MESSAGE_TOO_LARGE'))
+  return new ProduceError('refused', message, 'MESSAGE_TOO_LARGE')
 }
 
 /** A secret lets its holder write, so only a caller that may write itself can set one. */
