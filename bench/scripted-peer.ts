@@ -70,12 +70,7 @@ export async function startScriptedPeer(options: ScriptedPeerOptions): Promise<L
         .filter((node) => node !== self.nodeId)
         .slice(0, 3),
     ],
-    quiet: {
-      mayBeQuiet: (peer) => peer !== partner,
-      isAwaited: (peer) => calls.awaits(peer),
-      onOffered: ignore,
-      onLate: ignore,
-    },
+    quiet: { mayBeQuiet: (peer) => peer !== partner, isAwaited: (peer) => calls.awaits(peer), onLate: ignore },
     send: (to, frame) => transport.send(to, 'control', [LIVENESS_HEAD, ...frame]),
     handlers: {
       onPeerUp: ignore,

@@ -151,7 +151,6 @@ export const EXPECTED_BUG_FINDINGS: Partial<Record<ProfileName, Readonly<Record<
     'quiet-progress-unsent': { seed: 1, finding: /the rollback is reported/ },
     'quiet-probe-unawaited': { seed: 1, finding: /a broken quiet link is noticed/ },
     'quiet-findings-unfetched': { seed: 1, finding: /all nodes know why a shard is sick/ },
-    'quiet-below-level': { seed: 1, finding: /quiet below the feature level/ },
   },
   scale: {
     // A storm, not a single wrong declaration.

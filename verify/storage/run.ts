@@ -5,7 +5,6 @@ import { AssertionError } from '#foundation/base/assert.ts'
 import { DiskError } from '#foundation/env/disk.ts'
 import type { SimHost } from '#foundation/env/sim/sim-host.ts'
 import { Simulation } from '#foundation/env/sim/simulation.ts'
-import { SUPPORTED_FEATURE_LEVELS, FeatureLevel } from '#foundation/base/format-level.ts'
 import { openStore } from '#log/storage/open-store.ts'
 import { StoreError, type Store, type StoredLog } from '#log/storage/store.ts'
 import { checkRecovered, checkSegments, checkTimestamps, expect, FuzzFailure, readAll } from './check.ts'
@@ -168,8 +167,7 @@ class FuzzRun {
     for (const log of store.logs()) {
       const model = this.#liveModel(log)
       const release = (to: number): void => operations.releaseLocalDataBelow(life, log, model, to)
-      const canRelease = this.#on('release') && store.level >= FeatureLevel.TIERS
-      const how = { settle: this.#settle, chance, release: canRelease ? release : undefined }
+      const how = { settle: this.#settle, chance, release: this.#on('release') ? release : undefined }
       const healed = await repairLog(log, model, how)
       if (healed > 0) this.#counts.set('healed', (this.#counts.get('healed') ?? 0) + healed)
     }
@@ -202,8 +200,6 @@ class FuzzRun {
       await this.#crashInRecovery()
     }
     const store = await this.#recover()
-    const level = this.#on('membership') ? SUPPORTED_FEATURE_LEVELS.max : this.#on('release') ? FeatureLevel.TIERS : 0
-    if (store.level < level) await this.#await(store.raiseLevel(level))
     const life = this.#life(store)
     for (const log of store.logs()) operations.trackDurability(life, log, this.#liveModel(log))
     if (chance.chance(0.75)) this.#fuse = new CrashCountdown(chance, chance.pick([10, 100, 1_000]))

@@ -5,12 +5,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as fc from 'fast-check'
 import * as header from './batch-header.ts'
-import {
-  copiedBatchesProblem,
-  hasTimestampsBeyondSafeRange,
-  copiedBatchHeaderProblem,
-  withClampedMaxTimestamp,
-} from './copied-batches.ts'
+import { copiedBatchesProblem, copiedBatchHeaderProblem, withClampedMaxTimestamp } from './copied-batches.ts'
 import { filterBatch } from './filter.ts'
 import { BadBatchError, recordsOf } from './read.ts'
 import {
@@ -18,7 +13,6 @@ import {
   BOUNDARY_BATCH_CHOICE_COUNT,
   type UncheckedBatchSpec,
   buildUncheckedBatch,
-  NANOSECOND_TIMESTAMP,
   clampToSafeInteger,
   boundaryValueBatch,
 } from './testing/boundary-values.ts'
@@ -88,16 +82,6 @@ test('a batch that no log can hold is rejected, and the error shows its exact va
 test('a record is never read at a rounded offset', () => {
   const batch = buildUncheckedBatch({ records: [RECORD], baseOffset: 2n ** 53n + 1n })
   assert.throws(() => readBack(batch), BadBatchError)
-})
-
-test('a wide timestamp is found in any record of a compressed batch', () => {
-  const ordinary = buildUncheckedBatch({ records: [RECORD, RECORD] })
-  const records = [RECORD, { ...RECORD, timestamp: -NANOSECOND_TIMESTAMP }]
-  assert.equal(hasTimestampsBeyondSafeRange(ordinary), false)
-  assert.equal(
-    hasTimestampsBeyondSafeRange(Buffer.concat([ordinary, buildUncheckedBatch({ records, codec: 'lz4' })])),
-    true,
-  )
 })
 
 test('records in a batch with gaps get ascending offsets despite bad deltas, and keep them through compaction', async () => {

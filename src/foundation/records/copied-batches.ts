@@ -1,16 +1,11 @@
 // Checks the batches that a cluster link or a restore copies from another log, bypassing Produce validation. The
 // records are accepted as the source stored them. Only the header fields that storage and transaction state rely on are
 // checked (decision 0061).
-//
-// Below the `WIDE_` feature levels, a node may be unable to read timestamps beyond ±2^53.
 
 import { crc32c } from '#foundation/base/crc32c.ts'
 import * as header from './batch-header.ts'
-import { STORED_UNCOMPRESSED_BYTES_MAX } from './codecs.ts'
 import { isTransactionalOrControlAt, markerAt } from './markers.ts'
-import { BadBatchError, openRecordCursor } from './read.ts'
 import { updateBatchCrc } from './rewrite.ts'
-import { isTimestampBeyondSafeRange } from './timestamps.ts'
 
 /**
  * The highest offset that a copied log may reach. The other half of the safe integer range is left for records produced
@@ -76,9 +71,8 @@ function transactionFault(bytes: Uint8Array, at: number): string | undefined {
 }
 
 /**
- * Clamps each batch's maximum timestamp like `maxTimestampAt`, for clusters below `FeatureLevel.WIDE_BATCH_HEADERS`.
- * Returns the input if nothing changes, and otherwise a copy. The CRCs are recomputed, so the caller must verify them
- * first.
+ * Clamps each batch's maximum timestamp like `maxTimestampAt`, as it was stored in copies made below feature level 15.
+ * Returns the input if nothing changes, and otherwise a copy with new CRCs.
  */
 export function withClampedMaxTimestamp(batches: Uint8Array): Uint8Array {
   let result = batches
@@ -90,19 +84,4 @@ export function withClampedMaxTimestamp(batches: Uint8Array): Uint8Array {
     updateBatchCrc(result, at)
   }
   return result
-}
-
-/** Whether any record in the batches needs `FeatureLevel.WIDE_TIMESTAMPS`. This decompresses the batches. */
-export function hasTimestampsBeyondSafeRange(batches: Uint8Array): boolean {
-  for (const at of header.batchPositionsIn(batches)) {
-    const baseMs = header.baseTimestampAt(batches, at)
-    try {
-      const cursor = openRecordCursor(batches, at, STORED_UNCOMPRESSED_BYTES_MAX)
-      while (cursor.next()) if (isTimestampBeyondSafeRange(baseMs, cursor.timestampDelta)) return true
-    } catch (error) {
-      // Ignore a malformed batch: no feature level can read it, so it does not require a higher one.
-      if (!(error instanceof BadBatchError)) throw error
-    }
-  }
-  return false
 }

@@ -3,8 +3,7 @@
 // Chronik they also keep a log free of gaps: each offset lies in exactly one batch.
 //
 // An expiry filler ends at or before a removed batch of an expired producer. It proves that everything up to its end
-// was written longer ago than `producer.id.expiration.ms` (law R12 in docs/laws.md). From `FeatureLevel.EARLY_EXPIRY`
-// on, its producer epoch marks it.
+// was written longer ago than `producer.id.expiration.ms` (law R12 in docs/laws.md). Its producer epoch marks it.
 
 import { assert } from '#foundation/base/assert.ts'
 import { crc32c } from '#foundation/base/crc32c.ts'

@@ -49,12 +49,12 @@ test('any subset of records that is kept is unchanged', async () => {
         const kept = all.filter((_, i) => chosen[i]?.[1])
         const seen: unknown[] = []
         const result = filterBatch(buffer, before, (one) => {
-          seen.push([one.offset, one.timestampMs, one.hasValue])
+          seen.push([one.offset, one.hasValue])
           return chosen[one.offset - 500]?.[1] === true
         })
         assert.deepEqual(
           seen,
-          all.map((one) => [one.offset, one.timestampMs, one.value !== null]),
+          all.map((one) => [one.offset, one.value !== null]),
         )
         assert.deepEqual([result.records, result.kept], [all.length, kept.length])
         if (kept.length === 0) {
@@ -80,10 +80,7 @@ test('a LogAppendTime batch keeps its timestamp', () => {
   const one = { key: Buffer.from('k'), value: null, timestampMs: 5 }
   const batch = batchOf([one, one])
   setTimestamps(batch, 0, { type: 'LogAppendTime', maxTimestampMs: 900 })
-  const { batch: left } = filterBatch(batch, 0, (each) => {
-    assert.equal(each.timestampMs, 900)
-    return each.offset === 501
-  })
+  const { batch: left } = filterBatch(batch, 0, ({ offset }) => offset === 501)
   assert.deepEqual(
     [...recordsOf(left!, 0)].map(({ offset, timestampMs }) => [offset, timestampMs]),
     [[501, 900]],

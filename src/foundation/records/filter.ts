@@ -14,8 +14,6 @@ import { endOfVarint, putVarint, varintBytes, encodeBigIntVarlong } from './vari
 
 export interface CompactionCandidateRecord {
   readonly offset: Offset
-  /** Milliseconds since 1970. In a LogAppendTime batch, it is the broker's append time. */
-  readonly timestampMs: number
   /** False for a tombstone. */
   readonly hasValue: boolean
 }
@@ -69,7 +67,7 @@ export function filterBatch(
     delta = clampRecordOffsetDelta(cursor, records, delta, bytes, at)
     const offset = asOffset(baseOffset + delta)
     const hasValue = cursor.valueBytes >= 0
-    if (!keep({ offset, timestampMs, hasValue })) continue
+    if (!keep({ offset, hasValue })) continue
     kept += 1
     // Rewrite an invalid offset delta. The correction depends on the record's index in the batch, which changes when
     // other records are removed.

@@ -3,7 +3,7 @@
 //
 //   key: int16 version (0) · int16 type (0 abort, 1 commit)        value: int16 version (0) · int32 coordinator epoch
 //
-// From `FeatureLevel.CUTS` on, the value of a commit marker continues with a stamp (law R13 in docs/laws.md), which
+// The value of a commit marker may continue with a stamp (law R13 in docs/laws.md), which
 // Kafka's readers ignore and `cut.ts` interprets. The key can't grow, because librdkafka rejects any other key size.
 
 import { assert } from '#foundation/base/assert.ts'

@@ -27,7 +27,6 @@ const RULES: ValidationRules = {
   uncompressedBytesMax: 1 << 24,
   keyRequired: false,
   zstdAllowed: true,
-  wideTimestampsAllowed: true,
 }
 const RECORDS = ['a', 'b', 'c'].map((text, i) => ({
   key: i === 1 ? null : Buffer.from(text),
@@ -210,7 +209,6 @@ test('timestamps at the limits of int64 are kept exactly, through compaction too
   const limited = { timestampAfterMaxMs: 3_600_000 }
   assert.match(messageWith(limited), /^INVALID_TIMESTAMP: .*record 0/)
   assert.equal(messageWith({ ...limited, timestampType: 'LogAppendTime' }), 'valid')
-  assert.match(messageWith({ wideTimestampsAllowed: false }), /chronik cluster upgrade/)
 })
 
 test('batches with wide timestamps, as stored at feature level 7, remain readable', () => {

@@ -1,5 +1,5 @@
 // Kafka accepts some batches that violate the record format. Chronik stores only well-formed batches, so that all
-// consumers and older nodes can read them. If a batch fails validation but Kafka would accept it, it is rewritten here
+// consumers can read them. If a batch fails validation but Kafka would accept it, it is rewritten here
 // and validated again. Keys, values, headers and timestamps never change.
 
 import { crc32c } from '#foundation/base/crc32c.ts'

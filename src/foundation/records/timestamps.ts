@@ -16,15 +16,6 @@ const EXACT_BELOW = 2 ** 52
 /** Whether a base timestamp or delta is small enough to be added exactly as a JavaScript number. */
 export const canAddTimestampExactly = (ms: number): boolean => ms < EXACT_BELOW && ms > -EXACT_BELOW
 
-/**
- * Whether a record with this base timestamp and delta needs `FeatureLevel.WIDE_TIMESTAMPS`, from which every node can
- * read timestamps beyond ±2^53.
- */
-export function isTimestampBeyondSafeRange(baseMs: number, deltaMs: number): boolean {
-  const { isSafeInteger } = Number
-  return !(isSafeInteger(baseMs) && isSafeInteger(deltaMs) && isSafeInteger(baseMs + deltaMs))
-}
-
 const nearestSafe = (ms: number): number => Math.max(Number.MIN_SAFE_INTEGER, Math.min(ms, Number.MAX_SAFE_INTEGER))
 
 /** The timestamp of every record of a LogAppendTime batch; undefined for a CreateTime batch. */

@@ -182,7 +182,7 @@ test('header values that a client may not send are rejected', () => {
     /id -2/,
   )
   expectInvalid(with32(header.PRODUCER_ID_FIELD_POS, 0x7fff_ffff), 'INVALID_RECORD', /producer id/)
-  expectInvalid(with32(header.BASE_TIMESTAMP_FIELD_POS, 0x7fff_ffff), 'INVALID_TIMESTAMP', /out of range/)
+  expectInvalid(with32(header.BASE_TIMESTAMP_FIELD_POS, 0x7fff_ffff), 'INVALID_TIMESTAMP', /is not within/)
   expectInvalid(with32(header.MAX_TIMESTAMP_FIELD_POS, 0x7fff_ffff), 'INVALID_TIMESTAMP', /out of range/)
   expectInvalid(withBits(header.CONTROL_BIT), 'INVALID_RECORD', /control/)
   expectInvalid(withBits(header.DELETE_HORIZON_BIT), 'INVALID_RECORD', /delete horizon/)
@@ -402,7 +402,6 @@ test('a summary never changes the result, whatever the rules and the damage', as
     uncompressedBytesMax: fc.constantFrom(30, 1000),
     decompressedRecordBytesMax: fc.constantFrom(20, undefined),
     keyRequired: fc.boolean(),
-    wideTimestampsAllowed: fc.boolean(),
   })
   let summarized = 0
   const property = fc.property(

@@ -8,7 +8,7 @@ import { crc32c } from '#foundation/base/crc32c.ts'
 import * as header from './batch-header.ts'
 import { codecOf, inspectDecompressed, inspectIfSmall, type Codec } from './codecs.ts'
 import { RecordCursor } from './record-cursor.ts'
-import { canAddTimestampExactly, isTimestampBeyondSafeRange, recordTimestamp } from './timestamps.ts'
+import { canAddTimestampExactly, recordTimestamp } from './timestamps.ts'
 
 export interface ValidationRules {
   readonly nowMs: number
@@ -28,10 +28,6 @@ export interface ValidationRules {
   readonly keyRequired: boolean
   /** Only Produce ≥ 7 may carry zstd (KIP-110). */
   readonly zstdAllowed: boolean
-  /**
-   * Whether timestamps beyond ±2^53 may be stored, because every node can read them (`FeatureLevel.WIDE_TIMESTAMPS`).
-   */
-  readonly wideTimestampsAllowed?: boolean | undefined
   /** Saves the decompression of a batch that has been summarized on another thread. It never changes the result. */
   readonly summaries?: BatchSummaries | undefined
 }
@@ -97,13 +93,13 @@ export function validateProducedBatch(bytes: Uint8Array, rules: ValidationRules)
 
 /**
  * Does the costly part of a compressed batch's validation, which depends on no rule. Returns undefined if the batch is
- * malformed, has timestamps beyond ±2^53, or exceeds the memory that decompression reuses.
+ * malformed, or exceeds the memory that decompression reuses.
  */
 export function summarizeCompressedBatch(bytes: Uint8Array): RecordsSummary | undefined {
   const codec = bytes.length < header.BATCH_HEADER_BYTES ? undefined : codecOf(header.codecIdAt(bytes, 0))
   if (codec === undefined) return undefined
   return inspectIfSmall(codec, bytes.subarray(header.BATCH_HEADER_BYTES), (payload) => {
-    const summary = summarizeRecords(new RecordCursor(payload, 0, payload.length), bytes, false)
+    const summary = summarizeRecords(new RecordCursor(payload, 0, payload.length), bytes)
     return 'kind' in summary ? undefined : summary
   })
 }
@@ -196,9 +192,6 @@ function checkMaxTimestamp(bytes: Uint8Array): InvalidBatch | undefined {
     : invalid('INVALID_TIMESTAMP', 'the maximum timestamp of the batch is out of range')
 }
 
-export const UNSAFE_TIMESTAMP_ERROR_TEXT =
-  'a timestamp is out of range: values beyond ±2^53 need a later feature level; run "chronik cluster upgrade"'
-
 function checkPayload(bytes: Uint8Array, rules: ValidationRules): ValidBatch | InvalidBatch {
   const codec = codecOf(header.codecIdAt(bytes, 0)) ?? 'none'
   if (codec === 'none') {
@@ -253,17 +246,13 @@ function checkRecords(
   rules: ValidationRules,
 ): ValidBatch | InvalidBatch {
   const start = cursor.at
-  const summary = summarizeRecords(cursor, bytes, rules.wideTimestampsAllowed === true)
+  const summary = summarizeRecords(cursor, bytes)
   if ('kind' in summary) return summary
   if (areAccepted(summary, rules)) return validBatch(bytes, codec, summary)
   return refuseRecords(new RecordCursor(cursor.bytes, start, cursor.bytes.length), bytes, rules)
 }
 
-function summarizeRecords(
-  cursor: RecordCursor,
-  bytes: Uint8Array,
-  wideTimestampsAllowed: boolean,
-): RecordsSummary | InvalidBatch {
+function summarizeRecords(cursor: RecordCursor, bytes: Uint8Array): RecordsSummary | InvalidBatch {
   const count = header.recordCountAt(bytes, 0)
   const baseTimestampMs = header.baseTimestampAt(bytes, 0)
   const start = cursor.at
@@ -279,9 +268,6 @@ function summarizeRecords(
     }
     let timestampMs = baseTimestampMs + cursor.timestampDelta
     if (!isBaseNarrow || !canAddTimestampExactly(cursor.timestampDelta)) {
-      if (!wideTimestampsAllowed && isTimestampBeyondSafeRange(baseTimestampMs, cursor.timestampDelta)) {
-        return invalid('INVALID_TIMESTAMP', UNSAFE_TIMESTAMP_ERROR_TEXT)
-      }
       timestampMs = recordTimestamp(cursor, baseTimestampMs, bytes, 0)
     }
     if (timestampMs > maxTimestampMs) maxTimestampMs = timestampMs

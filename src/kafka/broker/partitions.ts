@@ -82,8 +82,7 @@ export class Partitions {
   readonly #early = new EarlyBatches()
   readonly #owners = new Map<string, InternalTopicOwner>()
   /** Shared by all partitions. */
-  readonly #lookups: Pick<PartitionOptions, 'formatLevel' | 'link' | 'table'> = {
-    formatLevel: () => this.#host.formatLevel,
+  readonly #lookups: Pick<PartitionOptions, 'link' | 'table'> = {
     // `link` is the cluster link that copies into the topic. `table` tells how far its Iceberg table has got.
     link: (topicId) => this.#metadata.image.links.get(topicId),
     table: ({ topicId, index, log }) => ({

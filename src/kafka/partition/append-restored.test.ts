@@ -3,7 +3,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asOffset } from '#foundation/base/brand.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import {
   ATTRIBUTES_FIELD_POS,
@@ -86,15 +85,10 @@ test('a restore blocks producers and retention; afterwards no batch counts as a 
   assert.deepEqual(await fetchedRecordValues(partition.fetch(readAt(0))), ['0:record 0', '1:next'])
 })
 
-test('timestamps beyond 2^53 are restored only at a feature level at which every replica can read them', () => {
-  const restoredAt = (level: number, timestampMs: number): string => {
-    const { partition } = createPartitionFixture({ config: RESTORING, level })
-    const records = batchAt(0, 1)
-    putInt64(records, BASE_TIMESTAMP_FIELD_POS, timestampMs)
-    updateBatchCrc(records, 0)
-    return partition.restore({ records, at: 0 }).kind
-  }
-  assert.equal(restoredAt(FeatureLevel.WIDE_TIMESTAMPS - 1, 2 ** 52), 'accepted')
-  assert.equal(restoredAt(FeatureLevel.WIDE_TIMESTAMPS - 1, 2 ** 60), 'refused')
-  assert.equal(restoredAt(FeatureLevel.WIDE_TIMESTAMPS, 2 ** 60), 'accepted')
+test('timestamps beyond 2^53 are restored', () => {
+  const { partition } = createPartitionFixture({ config: RESTORING })
+  const records = batchAt(0, 1)
+  putInt64(records, BASE_TIMESTAMP_FIELD_POS, 2 ** 60)
+  updateBatchCrc(records, 0)
+  assert.equal(partition.restore({ records, at: 0 }).kind, 'accepted')
 })

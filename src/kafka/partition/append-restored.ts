@@ -3,25 +3,14 @@
 // others, so the log end offset determines which batch comes next.
 
 import { isRestoring } from '#foundation/base/config/topic/topic-configs.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import * as header from '#foundation/records/batch-header.ts'
-import {
-  copiedBatchesProblem,
-  hasTimestampsBeyondSafeRange,
-  withClampedMaxTimestamp,
-} from '#foundation/records/copied-batches.ts'
-import { hasTransactionalBatch } from '#foundation/records/markers.ts'
+import { copiedBatchesProblem } from '#foundation/records/copied-batches.ts'
 import { remapRestoredProducerIds } from '#foundation/records/restored-producer-ids.ts'
-import { UNSAFE_TIMESTAMP_ERROR_TEXT } from '#foundation/records/validate.ts'
 import { rejectionErrorCode } from './errors.ts'
 import type { ProduceResult, ProduceTarget } from './produce.ts'
-import { TRANSACTIONS_LEVEL_MESSAGE } from './transactions/participant.ts'
 
-export interface CopiedBatchTarget extends Pick<ProduceTarget, 'log' | 'traffic'> {
-  /** The feature level whose formats may be written. */
-  readonly formatLevel: () => number
-}
+export type CopiedBatchTarget = Pick<ProduceTarget, 'log' | 'traffic'>
 
 export interface RestoredRecords {
   /** Complete batches with contiguous offsets. The callee modifies them in place. */
@@ -34,11 +23,8 @@ export interface RestoredRecords {
  * If the log already extends past `at`, succeeds without appending and returns the log end. If it ends before `at`,
  * fails with OFFSET_OUT_OF_RANGE.
  */
-export function appendRestoredBatches(
-  target: ProduceTarget & CopiedBatchTarget,
-  { records, at }: RestoredRecords,
-): ProduceResult {
-  const { log, config, transactions } = target
+export function appendRestoredBatches(target: ProduceTarget, { records, at }: RestoredRecords): ProduceResult {
+  const { log, config } = target
   // A leader that is handing over its leadership accepts no appends.
   if (log.role.kind !== 'leader' || log.handsOver) return refused(ErrorCode.NOT_LEADER_OR_FOLLOWER)
   if (!isRestoring(config)) {
@@ -54,24 +40,13 @@ export function appendRestoredBatches(
   const problem = copiedBatchesProblem(records ?? new Uint8Array(0), at)
   if (problem !== undefined) return refused(ErrorCode.CORRUPT_MESSAGE, problem)
   const batches = records!
-  if (!transactions.isEnabled && hasTransactionalBatch(batches)) {
-    return refused(ErrorCode.UNSUPPORTED_FOR_MESSAGE_FORMAT, TRANSACTIONS_LEVEL_MESSAGE)
-  }
-  // Batches may hold timestamps beyond ±2^53 only from this feature level on.
-  if (target.formatLevel() < FeatureLevel.WIDE_TIMESTAMPS && hasTimestampsBeyondSafeRange(batches)) {
-    return refused(ErrorCode.UNSUPPORTED_FOR_MESSAGE_FORMAT, UNSAFE_TIMESTAMP_ERROR_TEXT)
-  }
-  // Shift the producer ids into a range that no live producer uses. `chronik restore` does this too, but its 0.2.0
-  // version did not.
+  // Shift the producer ids into a range that no live producer uses, even if the sender has not.
   remapRestoredProducerIds(batches)
   return appendCopiedBatches(target, batches)
 }
 
 /** Appends batches copied from a backup or a linked cluster. The caller must have validated them. */
-export function appendCopiedBatches(target: CopiedBatchTarget, copied: Uint8Array): ProduceResult {
-  // Below this feature level, clamp maximum timestamps to ±2^53, because followers on older versions cannot store
-  // larger ones.
-  const batches = target.formatLevel() < FeatureLevel.WIDE_BATCH_HEADERS ? withClampedMaxTimestamp(copied) : copied
+export function appendCopiedBatches(target: CopiedBatchTarget, batches: Uint8Array): ProduceResult {
   const result = target.log.append(batches)
   if (result.kind === 'rejected') return refused(rejectionErrorCode(result.reason))
   target.traffic.producedBytes += batches.length

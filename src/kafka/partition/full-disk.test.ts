@@ -3,7 +3,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asLogId, asNodeId, asOffset } from '#foundation/base/brand.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import type { TierState } from '#foundation/base/features/tier-state.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import type { RemoteLog } from '#log/replicated-log/remote-log.ts'
@@ -45,7 +44,6 @@ async function fillAndMakeRoom(freeBytes: number): Promise<void> {
   const older = new Bucket()
   const { partition } = createPartitionFixture({ log, older })
   await world.do(partition.producers.settled())
-  await world.do(store.raiseLevel(FeatureLevel.TIERS))
   const { files } = world.host
   const commits: Promise<ErrorCode>[] = []
   /** Returns false if the write was rejected. */

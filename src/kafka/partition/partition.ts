@@ -67,8 +67,6 @@ export interface PartitionOptions {
   /** Limits concurrent producer state rebuilds across a node's partitions. */
   readonly rebuilds: Limiter
   readonly producerMemory: ProducerMemory
-  /** The feature level whose formats this node's data directory may hold. */
-  readonly formatLevel: () => number
   /** The part of the log in tiered storage. Absent if this node has no object store. */
   readonly older?: RemoteLog
   /** The topic's cluster link, from this node's current metadata. */
@@ -97,7 +95,6 @@ export class Partition implements LogObserver {
   readonly producers: ProducerTracker
   /** The last stable offset and the aborted transactions. */
   readonly stable: ReadCommittedView
-  readonly formatLevel: () => number
   readonly traffic: TopicTraffic
   readonly #clock: Env['clock']
   readonly #abortedIndex: AbortedTxnIndex
@@ -126,12 +123,11 @@ export class Partition implements LogObserver {
     this.older = options.older
     this.config = options.config
     this.traffic = options.traffic
-    this.formatLevel = options.formatLevel
     this.#clock = options.env.clock
     this.openedAtMs = Math.round(this.#clock.monotonicMs())
     this.activity = options.activity
     this.#growthFrom = options.log.logEnd.offset
-    const { log, older, rebuilds, formatLevel, table } = options
+    const { log, older, rebuilds, table } = options
     const { clock } = options.env
     this.#holds = new PartitionHolds(this, clock, table)
     this.#retention = new PartitionRetention(this, clock, this.#holds)
@@ -141,7 +137,6 @@ export class Partition implements LogObserver {
     const shared = { log, clock, logger, rebuilds, thresholdFactor: staggerFactor(options.index, 1 / 4) }
     const producers = new ProducerTracker({
       ...shared,
-      formatLevel,
       memory: options.producerMemory,
       onLoaded: () => {
         void this.#abortedIndex.load()
@@ -156,7 +151,7 @@ export class Partition implements LogObserver {
     })
     this.producers = producers
     this.#abortedIndex = index
-    this.stable = new ReadCommittedView({ log, older, producers, index, formatLevel })
+    this.stable = new ReadCommittedView({ log, older, producers, index })
     this.#stopObserving = log.observe(this)
     void index.load()
   }
@@ -171,7 +166,6 @@ export class Partition implements LogObserver {
       logger: this.logger,
       producers: this.producers,
       traffic: this.traffic,
-      formatLevel: this.formatLevel,
       link: () => this.#link?.(this.topicId),
       advanceLogStart: (to) => this.#advanceLogStart(asOffset(to)),
     }))
@@ -182,7 +176,6 @@ export class Partition implements LogObserver {
       log: this.log,
       clock: this.#clock,
       logger: this.logger,
-      formatLevel: this.formatLevel,
       producers: this.producers,
       isReadOnly: () => this.isReadOnly,
       forgetCopiedProducers: () => this.#linkedIfEver?.forgetCopiedProducers(),
@@ -370,7 +363,7 @@ export class Partition implements LogObserver {
     if (this.#closed || !this.isCompacted || this.isRestoring) return undefined
     if (this.lastStableOffset === undefined) await this.stable.load()
     const env = { clock: this.#clock, log: this.logger }
-    this.#compactor ??= new Compactor(this.log, env, this.formatLevel, compactorStateOf(this, this.#abortedIndex))
+    this.#compactor ??= new Compactor(this.log, env, compactorStateOf(this, this.#abortedIndex))
     return this.#compactor
   }
 

@@ -52,8 +52,6 @@ export interface ProduceRequest {
   readonly inSyncReplicas: number
   /** zstd needs Produce v7 (KIP-110). */
   readonly zstdAllowed: boolean
-  /** The cluster's feature level allows timestamps beyond ±2^53. */
-  readonly wideTimestampsAllowed?: boolean
   readonly summaries?: BatchSummaries | undefined
   /** Undefined if the coordinator was not called. */
   readonly join?: TransactionVerificationResult | undefined
@@ -230,11 +228,7 @@ function admitAndAppend(target: ProduceTarget, batch: NewBatch, { ids }: Produce
   return tooLarge ?? append(target, { ...batch, records, valid }, nowMs)
 }
 
-function rulesFor(
-  config: TopicConfigs,
-  { zstdAllowed, wideTimestampsAllowed, summaries }: ProduceRequest,
-  nowMs: number,
-): ValidationRules {
+function rulesFor(config: TopicConfigs, { zstdAllowed, summaries }: ProduceRequest, nowMs: number): ValidationRules {
   return {
     nowMs,
     timestampType: config['message.timestamp.type'],
@@ -246,7 +240,6 @@ function rulesFor(
     decompressedRecordBytesMax: config['max.decompressed.message.bytes'],
     keyRequired: config['cleanup.policy'].includes('compact'),
     zstdAllowed,
-    wideTimestampsAllowed,
     summaries,
   }
 }

@@ -3,7 +3,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLogId, asNodeId, asOffset } from '#foundation/base/brand.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { MultiRaft } from '#log/replication/multiraft.ts'
 import { DEFAULT_TIMING } from '#log/replication/options.ts'
@@ -52,13 +51,11 @@ const writeFour = async (world: StoreTestMachine, { store, partition }: Opened):
   }
 }
 
-test('only sealed, committed segments are deleted locally, given the feature level and a producer snapshot', async () => {
+test('only sealed, committed segments are deleted locally, given a producer snapshot', async () => {
   const world = new StoreTestMachine()
   const all = await opened(world)
   await writeFour(world, all)
-  const { store, log } = all
-  assert.equal(await world.do(log.release(asOffset(2))), false, 'before the level')
-  await world.do(store.raiseLevel(FeatureLevel.TIERS))
+  const { log } = all
   assert.equal(await world.do(log.release(asOffset(0))), false)
   assert.equal(await world.do(log.release(asOffset(2))), true)
   assert.deepEqual([log.logStart, log.localStart], [0, 2])
@@ -80,7 +77,6 @@ test('compacted logs, and logs that are read in full at startup, keep all their 
   const world = new StoreTestMachine()
   const all = await opened(world)
   await writeFour(world, all)
-  await world.do(all.store.raiseLevel(FeatureLevel.TIERS))
   const applied = new LogApplier<never>({
     log: all.log,
     env: world.env,

@@ -155,11 +155,11 @@ export class HealthMonitor implements NodeHealthView {
     for (const probe of this.#probes) await probe.close()
   }
 
-  /** Undefined for a peer that is down, runs an older version, or has not reported yet. */
+  /** Undefined for a peer that is down or has not reported yet. */
   verdictOf(node: NodeId): HealthVerdict | undefined {
     const { cluster } = this.#options
     if (node === cluster.nodeId) return this.#reportedVerdict
-    const saysItIsWell = cluster.partners.mayBeQuiet(node) && cluster.isUp(node) && !cluster.hasFindings(node)
+    const saysItIsWell = !cluster.partners.has(node) && cluster.isUp(node) && !cluster.hasFindings(node)
     return saysItIsWell ? HEALTHY : this.#reportOf(node)?.verdict
   }
 
@@ -288,15 +288,9 @@ export class HealthMonitor implements NodeHealthView {
 
   #peerDown(peer: NodeId): void {
     const { cluster } = this.#options
-    if (cluster.stopOrder.isStopRequested(peer) || !this.#isComparedWith(peer)) return
+    if (cluster.stopOrder.isStopRequested(peer) || !cluster.partners.has(peer)) return
     const nowMs = this.#nowMs
     this.#outages.wentDown(peer, { nowMs, upForMs: nowMs - (cluster.upSinceMs(peer) ?? nowMs) })
-  }
-
-  /** Unlike `mayBeQuiet`, this also holds while the peer is down. */
-  #isComparedWith(peer: NodeId): boolean {
-    const { partners } = this.#options.cluster
-    return !partners.isSelective || partners.has(peer)
   }
 
   #reportFor(caller: NodeId): HealthReport {
@@ -325,13 +319,10 @@ export class HealthMonitor implements NodeHealthView {
   #check(loop: LoopSample): void {
     const { env, cluster, disk, metadata, mayDemote } = this.#options
     const nowMs = this.#nowMs
-    const nodes = cluster.peers.filter((peer) => this.#isComparedWith(peer)).length + 1
+    const nodes = cluster.peers.filter((peer) => cluster.partners.has(peer)).length + 1
     if (loop.lagMs >= FROZEN_MS) this.#outages.paused(nowMs)
     this.#outages.settle(nowMs, nodes)
-    this.#freshness.check({
-      ...metadata.progress(),
-      noticedLateMs: cluster.partners.isSelective ? POLL_DELAY_MS_MAX : 0,
-    })
+    this.#freshness.check({ ...metadata.progress(), noticedLateMs: cluster.partners.isLarge ? POLL_DELAY_MS_MAX : 0 })
     const links = this.#probedLinks()
     const peers = [...links.keys()].flatMap((nodeId) => {
       const report = this.#reportOf(nodeId)
@@ -359,8 +350,6 @@ export class HealthMonitor implements NodeHealthView {
 
     const others = peers.map(({ signals }) => signals)
     const symptoms = symptomsOf(meter.signals, others, this.#limits)
-    // A node of an older version would hand the leaderships straight back.
-    const hasOlderPeer = cluster.peers.some((peer) => cluster.buildOf(peer) !== undefined && !this.#reports(peer))
     const before = this.#demotion.verdict
     // A backlog that arrived with a demoted peer's leaderships is due to the load, and would only move on.
     const isLoad = this.#backlog.check({
@@ -380,7 +369,7 @@ export class HealthMonitor implements NodeHealthView {
         !isSpreading(cause, meter.signals, peers) &&
         !this.#peerStalls.explain(cause, meter, this.#limits[cause]),
       describe: (symptom) => meter.describe(symptom),
-      peers: mayDemote && !hasOlderPeer ? peers : [],
+      peers: mayDemote ? peers : [],
       nodes,
       nowMs,
     })
@@ -388,16 +377,12 @@ export class HealthMonitor implements NodeHealthView {
     this.#act()
   }
 
-  #reports(peer: NodeId): boolean {
-    return HEALTH_REPORT_RPC.isSupportedBy(this.#options.cluster.buildOf(peer))
-  }
-
   /** The links to probe now. The others record an empty sample. */
   #probedLinks(): ReadonlyMap<NodeId, PeerLink> {
     const { env, cluster, metadata } = this.#options
     const probed = new Map<NodeId, PeerLink>()
     const peers = cluster.peers.filter(
-      (peer) => this.#isComparedWith(peer) || cluster.hasFindings(peer) || metadata.isVoter(peer),
+      (peer) => cluster.partners.has(peer) || cluster.hasFindings(peer) || metadata.isVoter(peer),
     )
     for (const peer of this.#links.keys()) if (!peers.includes(peer)) this.#links.delete(peer)
     for (const peer of peers) {
@@ -407,8 +392,8 @@ export class HealthMonitor implements NodeHealthView {
         () => new PeerLink({ peer, clock: env.clock, cluster, onReport }),
       )
       if (!cluster.isUp(peer)) this.#outages.stillDown(peer, this.#nowMs)
-      if (!cluster.isUp(peer) || !this.#reports(peer)) link.skip()
-      else if (this.#isComparedWith(peer)) probed.set(peer, link)
+      if (!cluster.isUp(peer)) link.skip()
+      else if (cluster.partners.has(peer)) probed.set(peer, link)
       else link.poll(POLL_MS)
     }
     return probed

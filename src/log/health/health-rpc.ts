@@ -3,7 +3,6 @@
 // A report has the node's signals and its verdict. It also lists damaged replicas, missing objects in tiered storage
 // (`bucket`), and any rollback.
 
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import type { BucketFindings } from '#foundation/base/features/bucket-findings.ts'
 import { type NodeDamage, REPAIR_STATES } from '#foundation/base/features/scrub-terms.ts'
 import { defineRpc } from '#log/peers/define-rpc.ts'
@@ -16,7 +15,7 @@ import { NODE_ROLLBACK_JSON } from '#log/peers/history/history-file.ts'
 
 export interface HealthReport {
   readonly signals: HealthSignals
-  /** The newest samples alone. Older versions omit them. */
+  /** The newest samples alone. */
   readonly current?: HealthSignals | undefined
   /** How urgently the node asks to be demoted. See `Urgency`. */
   readonly urgency: number
@@ -58,7 +57,6 @@ export interface HealthReport {
 export const HEALTH_REPORT_RPC = defineRpc({
   name: 'HEALTH',
   kind: 0,
-  since: FeatureLevel.FIRST,
   request: emptyBody,
   response: jsonBody<HealthReport>(
     json.object({
@@ -120,19 +118,7 @@ export const HEALTH_REPORT_RPC = defineRpc({
 /**
  * Sent on the data lane, behind the log entries that are queued there, even in the buffers of the OS and the network.
  */
-export const DATA_LANE_PING_RPC = defineRpc({
-  name: 'HEALTH',
-  kind: 1,
-  since: FeatureLevel.FIRST,
-  request: emptyBody,
-  response: emptyBody,
-})
+export const DATA_LANE_PING_RPC = defineRpc({ name: 'HEALTH', kind: 1, request: emptyBody, response: emptyBody })
 
 /** Sent on the data lane to measure a link's bandwidth. The receiver ignores the bytes. */
-export const LINK_TEST_RPC = defineRpc({
-  name: 'HEALTH',
-  kind: 2,
-  since: FeatureLevel.FIRST,
-  request: opaqueBody,
-  response: emptyBody,
-})
+export const LINK_TEST_RPC = defineRpc({ name: 'HEALTH', kind: 2, request: opaqueBody, response: emptyBody })

@@ -8,7 +8,7 @@ import type { Staleness } from './verdict.ts'
 
 /** Bounds the list of missing offsets. An offset that is left out is reported again a second later. */
 const MISSING_MAX = 32
-/** After a long pause, how long to wait for the peers' reports. Peers of older versions send none. */
+/** After a long pause, how long to wait for the peers' reports. */
 const CONFIRM_MS_MAX = 3_000
 
 export interface MetadataProgress {

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asNodeId } from '#foundation/base/brand.ts'
-import { FeatureLevel, type FeatureLevelRange } from '#foundation/base/format-level.ts'
+import { SUPPORTED_FEATURE_LEVELS, type FeatureLevelRange } from '#foundation/base/format-level.ts'
 import type { Env } from '#foundation/env/env.ts'
 import { NetError } from '#foundation/env/network.ts'
 import { Simulation } from '#foundation/env/sim/simulation.ts'
@@ -140,17 +140,17 @@ test("a node's stop signal is forgotten when it restarts", async () => {
 
 test('R8.20: a node announces the findings of its health report only where peers may be quiet', async (t) => {
   const { one, two, pass } = await twoNodes()
-  const state = { isSelective: false, hasFindings: false }
-  t.mock.getter(two.cluster.partners, 'isSelective', () => state.isSelective)
+  const state = { isLarge: false, hasFindings: false }
+  t.mock.getter(two.cluster.partners, 'isLarge', () => state.isLarge)
   two.cluster.setHealthPolicy({ isDemoted: () => false, onPeerDown: () => {}, hasFindings: () => state.hasFindings })
   const isAnnounced = async (next: typeof state): Promise<boolean> => {
     Object.assign(state, next)
     await pass(500)
     return one.cluster.hasFindings(TWO)
   }
-  assert.equal(await isAnnounced({ isSelective: false, hasFindings: true }), false)
-  assert.equal(await isAnnounced({ isSelective: true, hasFindings: true }), true)
-  assert.equal(await isAnnounced({ isSelective: true, hasFindings: false }), false)
+  assert.equal(await isAnnounced({ isLarge: false, hasFindings: true }), false)
+  assert.equal(await isAnnounced({ isLarge: true, hasFindings: true }), true)
+  assert.equal(await isAnnounced({ isLarge: true, hasFindings: false }), false)
 })
 
 test('R8, R5: a node may lead if it is up, has disk space and is not suspect', async () => {
@@ -203,17 +203,11 @@ test('a removed peer is no longer listed or up, and a node that stays after all 
 test('R16: a peer is ignored until the histories are compared, and its progress is synced when it goes down', async (t) => {
   const simulation = new Simulation(1)
   const pass = (ms: number) => simulation.run({ untilMs: simulation.nowMs + ms })
-  const levels = { min: 1, max: FeatureLevel.ROLLBACKS }
+  const levels = SUPPORTED_FEATURE_LEVELS
   simulation.host(hostName(1)).files.makeDirectory('/data')
   const [one, two] = [new Member(simulation, 1, levels), new Member(simulation, 2, levels)]
   const histories = await simulation.settle(HistoryStore.open(one.env, '/data'))
-  const store = {
-    advertisedId: 'd1',
-    level: FeatureLevel.ROLLBACKS,
-    durableLsn: 0,
-    writeBackTails() {},
-    logs: () => [].values(),
-  }
+  const store = { advertisedId: 'd1', durableLsn: 0, writeBackTails() {}, logs: () => [].values() }
   const compared = Promise.withResolvers<void>()
   HISTORY_RPC.serve(two.cluster.calls, async () => {
     await compared.promise

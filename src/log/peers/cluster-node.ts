@@ -94,8 +94,6 @@ export class ClusterNode {
       isShard,
       clock: env.clock,
       peers: () => this.#peers,
-      level: () => store.level,
-      levelMaxOf: (peer) => this.#levels.of(peer)?.levels.max,
       groupPeers: () => this.#handlers?.groupPeers() ?? [],
     })
     this.#latePartners = new LatePartners(env.clock, this)
@@ -107,7 +105,6 @@ export class ClusterNode {
       isUp: (peer) => this.isUp(peer),
       hasReportedOn: (peer) => this.#handlers?.hasReportedOn(peer) ?? false,
       bootIdOf: (peer) => this.bootIdOf(peer),
-      buildOf: (peer) => this.#levels.of(peer),
     })
   }
 
@@ -167,7 +164,7 @@ export class ClusterNode {
         },
       },
     })
-    const hasFindings = (): boolean => this.partners.isSelective && this.#health?.hasFindings() === true
+    const hasFindings = (): boolean => this.partners.isLarge && this.#health?.hasFindings() === true
     this.#diskHealth = watchDisk(env, this.store, handlers, { hasFindings, say: (bytes) => liveness.setStatus(bytes) })
     liveness.start()
     this.doubts.peersChanged()

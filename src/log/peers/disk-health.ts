@@ -27,7 +27,7 @@ const STATUS_VERSION = 1
 const UNFIT = 1
 const FULL = 2
 const SUSPECT = 4
-/** From `FeatureLevel.QUIET_PEERS`: the node's health report has a finding, so peers that are no partners fetch it too. */
+/** The node's health report has a finding, so peers that are no partners fetch it too. */
 const FINDINGS = 8
 
 export interface DiskHealthOptions {

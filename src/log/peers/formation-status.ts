@@ -33,7 +33,7 @@ export interface FormationStatus {
    * have recorded that id.
    */
   readonly asks: string | null
-  /** From `FeatureLevel.MEMBERSHIP` on: the current members, whereas `formed` lists the founders. */
+  /** The current members, whereas `formed` lists the founders. Absent while the sender has no list. */
   readonly members?: MemberList
 }
 

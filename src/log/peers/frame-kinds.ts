@@ -15,11 +15,11 @@ export const FrameKind = {
   FORMATION: 6,
   /** Which followers lag in the groups that the sender leads (`in-sync.ts`). */
   LAGGING: 7,
-  /** From `FeatureLevel.BATCHED_FRAMES`: appends and acknowledgements of many groups (`batched/entry-codec.ts`). */
+  /** Appends and acknowledgements of many groups (`batched/entry-codec.ts`). */
   GROUP_BATCH: 8,
-  /** From `FeatureLevel.ROLLBACKS`: the durable end of the sender's journal (`history/history-messages.ts`). */
+  /** The durable end of the sender's journal (`history/history-messages.ts`). */
   PROGRESS: 9,
-  /** From `FeatureLevel.QUIET_PEERS`: names a peer that has not answered the sender's heartbeats (`late-partners.ts`). */
+  /** Names a peer that has not answered the sender's heartbeats (`late-partners.ts`). */
   LATE_PARTNER: 10,
 } as const
 

@@ -7,14 +7,8 @@ import { FakeClock } from '#foundation/env/testing/fake-clock.ts'
 import { Reader } from '#foundation/protocol/reader.ts'
 import { encodeLatePartner, LatePartners } from './late-partners.ts'
 
-const PEERS = {
-  inCell: asNodeId(2),
-  inGroup: asNodeId(3),
-  quiet: asNodeId(4),
-  down: asNodeId(5),
-  olderBuild: asNodeId(6),
-}
-const { inCell, inGroup, quiet, down, olderBuild } = PEERS
+const PEERS = { inCell: asNodeId(2), inGroup: asNodeId(3), quiet: asNodeId(4), down: asNodeId(5) }
+const { inCell, inGroup, quiet, down } = PEERS
 
 function reporter() {
   const time = new FakeClock()
@@ -29,7 +23,7 @@ function reporter() {
       probe: (peer) => void probed.push(peer),
       ownStalls,
     },
-    partners: { isInCell: (peer) => peer === inCell, supportsQuiet: (peer) => peer !== olderBuild },
+    partners: { isInCell: (peer) => peer === inCell },
     send: (to, _lane, frame) => sent.push({ to, frame }) > 0,
   })
   /** The peers that were told since the last call. Each report must name `partner`. */

@@ -20,7 +20,7 @@ const OWN_STALL_MS_MAX = 1_000
 export interface LatePartnersCluster {
   readonly peers: readonly NodeId[]
   readonly liveness: Pick<Liveness, 'isUp' | 'isQuiet' | 'probe' | 'ownStalls'> | undefined
-  readonly partners: Pick<Partners, 'isInCell' | 'supportsQuiet'>
+  readonly partners: Pick<Partners, 'isInCell'>
   send(to: NodeId, lane: 'control', frame: readonly Uint8Array[]): boolean
 }
 
@@ -49,7 +49,7 @@ export class LatePartners {
     const tellsPartners = partners.isInCell(partner)
     const frame = encodeLatePartner(partner)
     for (const peer of peers) {
-      const isTold = liveness.isQuiet(peer) || (tellsPartners && liveness.isUp(peer) && partners.supportsQuiet(peer))
+      const isTold = liveness.isQuiet(peer) || (tellsPartners && liveness.isUp(peer))
       if (isTold && peer !== partner) this.#cluster.send(peer, 'control', frame)
     }
   }

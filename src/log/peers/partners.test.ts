@@ -3,7 +3,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asNodeId, type NodeId } from '#foundation/base/brand.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { FakeClock } from '#foundation/env/testing/fake-clock.ts'
 import { Partners } from './partners.ts'
 
@@ -17,27 +16,20 @@ function nodeIn(shardsByMachine: readonly number[], self: number, { knowsMembers
     })),
   )
   const peers = members.map(({ nodeId }) => nodeId).filter((id) => id !== self)
-  const state = {
-    level: FeatureLevel.QUIET_PEERS as number,
-    peerLevel: FeatureLevel.QUIET_PEERS as number,
-    groups: [] as NodeId[],
-    reviews: 0,
-  }
+  const state = { groups: [] as NodeId[], reviews: 0 }
   const clock = new FakeClock()
   const partners = new Partners({
     nodeId: asNodeId(self),
     clock,
     isShard: shardsByMachine[Math.floor(self / 100) - 1]! > 1,
     peers: () => peers,
-    level: () => state.level,
-    levelMaxOf: () => state.peerLevel,
     groupPeers: () => {
       state.reviews++
       return state.groups
     },
   })
   if (knowsMembers) partners.setMembers(members)
-  return { partners, state, clock, members, peers, watched: () => peers.filter((peer) => !partners.mayBeQuiet(peer)) }
+  return { partners, state, clock, members, peers, watched: () => peers.filter((peer) => partners.has(peer)) }
 }
 
 test('every peer is a partner in a cluster without shards, and in one of 16 nodes', () => {
@@ -45,7 +37,7 @@ test('every peer is a partner in a cluster without shards, and in one of 16 node
     for (const knowsMembers of [true, false]) {
       const { watched, peers, partners } = nodeIn(shape, 100, { knowsMembers })
       assert.deepEqual(watched(), peers)
-      assert.deepEqual([partners.isLarge, partners.isSelective], [false, false])
+      assert.equal(partners.isLarge, false)
       assert.deepEqual(
         partners.witnesses(() => true),
         { peers, needed: Math.floor((peers.length + 1) / 2) },
@@ -59,16 +51,6 @@ test('from 17 nodes on, a node watches its cell, or else its neighbours on the m
   assert.deepEqual(nodeIn([4, 4, 4, 5], 404).watched(), [400, 403])
   assert.deepEqual(nodeIn([10, 10], 103).watched(), [102, 104, 203])
   assert.deepEqual(nodeIn([8, 8, 1], 300).watched(), [100, 200])
-})
-
-test("nobody is quiet below the feature level, unless a peer's offer proves it, and never an older build", () => {
-  const { watched, peers, partners, state } = nodeIn([6, 6, 6], 101)
-  state.level--
-  assert.deepEqual(watched(), peers)
-  partners.levelProven()
-  assert.deepEqual(watched(), [201, 301])
-  state.peerLevel--
-  assert.deepEqual(watched(), peers)
 })
 
 test('a peer of a group is a partner at once, and until a while after the group has let go of it', async () => {

@@ -10,7 +10,6 @@
 
 import type { NodeId } from '#foundation/base/brand.ts'
 import { type CellMember, cellsOf } from '#foundation/base/cells.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import type { Clock } from '#foundation/env/env.ts'
 
 /** Up to this size, watching every peer costs little. */
@@ -28,10 +27,6 @@ export interface PartnersOptions {
   /** Whether this node shares its machine. A starting node knows that before it has read the metadata. */
   readonly isShard: boolean
   readonly peers: () => readonly NodeId[]
-  /** The feature level of this node's data directory. */
-  readonly level: () => number
-  /** The highest feature level of the peer's process, if it has reported it. */
-  readonly levelMaxOf: (peer: NodeId) => number | undefined
   /** The peers that this node's Raft groups depend on, in any order and with repeats. */
   readonly groupPeers: () => Iterable<NodeId>
 }
@@ -52,7 +47,6 @@ export class Partners {
   #groupPeers = new Set<NodeId>()
   #earlierGroupPeers: ReadonlySet<NodeId> = new Set()
   #reviewDueMs = 0
-  #isLevelProven = false
 
   constructor(options: PartnersOptions) {
     this.#options = options
@@ -61,11 +55,6 @@ export class Partners {
 
   get isLarge(): boolean {
     return this.#hasShards && this.#options.peers().length >= SMALL_CLUSTER_MEMBERS_MAX
-  }
-
-  /** Whether the cluster is large, and at the feature level at which its nodes may be quiet. */
-  get isSelective(): boolean {
-    return this.isLarge && (this.#isLevelProven || this.#options.level() >= FeatureLevel.QUIET_PEERS)
   }
 
   has(peer: NodeId): boolean {
@@ -78,24 +67,6 @@ export class Partners {
 
   isInCell(peer: NodeId): boolean {
     return this.#cell.has(peer)
-  }
-
-  /** Whether the peer may be sent the frames of quiet peers. An older build would declare this node down. */
-  supportsQuiet(peer: NodeId): boolean {
-    return this.isSelective && (this.#options.levelMaxOf(peer) ?? 0) >= FeatureLevel.QUIET_PEERS
-  }
-
-  /** Whether this node may tell the peer that it does not watch it. */
-  mayBeQuiet(peer: NodeId): boolean {
-    return !this.has(peer) && this.supportsQuiet(peer)
-  }
-
-  /**
-   * Called when a peer has offered to be quiet, which it does only at the feature level. A joining node thus need not
-   * watch all peers until it has read the metadata.
-   */
-  levelProven(): void {
-    this.#isLevelProven = true
   }
 
   /** Called with the members that the metadata lists, whenever they change. */

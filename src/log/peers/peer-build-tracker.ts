@@ -33,7 +33,6 @@ const RETRY_MS = 200
 
 export const BUILD_INFO_RPC = defineRpc({
   name: 'BUILD',
-  since: FeatureLevel.FIRST,
   request: emptyBody,
   response: structBody(
     'BuildFacts',

@@ -3,9 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asLogId, asNodeId, type NodeId } from '#foundation/base/brand.ts'
-import { SUPPORTED_FEATURE_LEVELS } from '#foundation/base/format-level.ts'
 import { FakeClock } from '#foundation/env/testing/fake-clock.ts'
-import { RpcMethodId } from './methods.ts'
 import { Partners } from './partners.ts'
 import { type DoubtedCluster, PeerDoubts } from './peer-doubts.ts'
 import { type RawRpcHandler, Rpc, type RpcTransport } from './rpc.ts'
@@ -17,8 +15,6 @@ const partnersAmong = (peers: readonly NodeId[]): Partners =>
     clock: new FakeClock(),
     isShard: false,
     peers: () => peers,
-    level: () => SUPPORTED_FEATURE_LEVELS.max,
-    levelMaxOf: () => undefined,
     groupPeers: () => [],
   })
 
@@ -34,7 +30,6 @@ test("a returning peer's claims hold until it has had time to send them again, h
       liveness: undefined,
       isUp: () => true,
       upSinceMs: () => 0,
-      buildOf: () => undefined,
       refusesConnections: () => false,
     },
   )
@@ -69,7 +64,6 @@ function threeNodes() {
         liveness: undefined,
         isUp: (peer) => reached.has(peer),
         upSinceMs: () => -Infinity,
-        buildOf: () => ({ levels: SUPPORTED_FEATURE_LEVELS, lastCall: RpcMethodId.PEER_CLAIMS }),
         refusesConnections: () => false,
         ...overrides,
       },

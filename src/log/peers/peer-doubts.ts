@@ -15,7 +15,6 @@
 import type { LeaderEpoch, LogId, NodeId } from '#foundation/base/brand.ts'
 import type { Env, Timer } from '#foundation/env/env.ts'
 import { backoffMs, poll } from '#foundation/env/retry.ts'
-import type { PeerBuild } from './define-rpc.ts'
 import type { Liveness } from './liveness/liveness.ts'
 import type { Partners } from './partners.ts'
 import type { RpcTransport } from './rpc.ts'
@@ -68,7 +67,6 @@ export interface DoubtedCluster {
   readonly partners: Pick<Partners, 'isLarge' | 'witnesses'>
   isUp(peer: NodeId): boolean
   upSinceMs(peer: NodeId): number | undefined
-  buildOf(peer: NodeId): PeerBuild | undefined
   refusesConnections(peer: NodeId): boolean
 }
 
@@ -198,7 +196,6 @@ export class PeerDoubts {
     else this.#checkAfter(isLarge ? LARGE_RECHECK_MS : RECHECK_MS)
   }
 
-  /** A build without the RPC counts as reaching no peer. */
   async #askWitnesses(): Promise<WitnessReports> {
     const cluster = this.#cluster
     const reached = new Map<NodeId, readonly NodeId[]>()
@@ -206,11 +203,9 @@ export class PeerDoubts {
     let witnesses = 0
     const ask = async (peer: NodeId): Promise<void> => {
       const isSettled = this.#nowMs - cluster.upSinceMs(peer)! >= WITNESS_UP_MS_MIN
-      if (PEER_CLAIMS_RPC.isSupportedBy(cluster.buildOf(peer))) {
-        const live = await LIVE_PEERS_RPC.tryCall(cluster.calls, peer, null, RPC_TIMEOUT_MS)
-        if (live === undefined) return
-        reached.set(peer, live)
-      }
+      const live = await LIVE_PEERS_RPC.tryCall(cluster.calls, peer, null, RPC_TIMEOUT_MS)
+      if (live === undefined) return
+      reached.set(peer, live)
       if (isSettled) witnesses++
     }
     await Promise.all(peers.map(ask))

@@ -5,11 +5,7 @@ import { test } from 'node:test'
 import * as fc from 'fast-check'
 import { asNodeId, type NodeId } from '#foundation/base/brand.ts'
 import { CallError, type RawRpcHandler } from './rpc.ts'
-import { RpcMethodId } from './methods.ts'
 import { machineShutdownPosition, ShutdownSequencer } from './stop-order.ts'
-
-const buildWith = (lastCall: number | undefined) =>
-  lastCall === undefined ? undefined : { levels: { min: 1, max: 1 }, lastCall }
 
 /** Nodes whose RPCs are delivered under the test's control. */
 class Nodes {
@@ -19,7 +15,6 @@ class Nodes {
   readonly down = new Set<NodeId>()
   /** The nodes whose lag no other node has reported yet. */
   readonly unreported = new Set<NodeId>()
-  readonly lastCalls = new Map<NodeId, number | undefined>()
   readonly #handlers = new Map<NodeId, RawRpcHandler>()
   /** Messages in flight: first a request, then its response. */
   readonly waiting: (() => Promise<void>)[] = []
@@ -50,7 +45,6 @@ class Nodes {
       isUp: (peer) => !this.down.has(peer),
       hasReportedOn: (peer) => !this.unreported.has(peer),
       bootIdOf: (peer) => (this.down.has(peer) ? undefined : `${this.boots.get(peer)}`),
-      buildOf: (peer) => buildWith(this.lastCalls.has(peer) ? this.lastCalls.get(peer) : RpcMethodId.STOPPING),
     })
     this.orders.set(id, order)
     for (const other of this.orders.values()) if (other !== order) other.peerUp(id)
@@ -130,18 +124,8 @@ test('a node that has decided to leave always goes first', async () => {
   assert.deepEqual([nodes.order(1).goesFirst(two), nodes.order(1).isStopRequested(two)], [true, true])
 })
 
-test('a node that has not responded is treated as stopping, unless it is an older build without the RPC', async () => {
+test('a node that has not responded is treated as stopping', async () => {
   const nodes = new Nodes(3)
-  nodes.lastCalls.set(two, 12)
-  nodes.lastCalls.set(three, undefined)
-  assert.deepEqual(
-    [two, three].map((id) => nodes.order(1).goesFirst(id)),
-    [false, true],
-  )
-  nodes.order(1).begin()
-  await nodes.order(1).exchange()
-  assert.deepEqual(nodes.waiting, [])
-  nodes.lastCalls.delete(three)
   assert.equal(nodes.order(1).goesFirst(three), true)
   await nodes.told(1)
   assert.equal(nodes.order(1).goesFirst(three), false)
@@ -248,7 +232,6 @@ test('the wire format of the STOPPING RPC is stable', async () => {
     },
     isUp: () => true,
     bootIdOf: () => 'boot',
-    buildOf: () => buildWith(RpcMethodId.STOPPING),
   })
   const answer = await handler!(two, Buffer.from('0000' + '0000000000000007' + '01' + '00', 'hex'))
   assert.equal(Buffer.from(answer).toString('hex'), '0000' + '0000000000000000' + '00' + reaches)

@@ -1,12 +1,11 @@
 // Orders the controlled shutdowns of nodes that are signalled at the same time, so that they stop one after another. A
 // signalled node takes a turn number above all that it has seen, and exchanges turns with its peers. The lower turn
 // stops first, and the lower node id breaks ties. So of any two nodes at least one knows about the other before it
-// stops, and both agree on the order. Builds without this RPC stop as soon as they are signalled.
+// stops, and both agree on the order.
 
 import type { NodeId } from '#foundation/base/brand.ts'
 import { array, bool, field, int32, int64 } from '#foundation/protocol/schema.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
-import { defineRpc, type PeerBuild, type RpcRequestOf } from './define-rpc.ts'
+import { defineRpc, type RpcRequestOf } from './define-rpc.ts'
 import { structBody } from './rpc-bodies.ts'
 import type { RpcTransport } from './rpc.ts'
 
@@ -28,12 +27,7 @@ const stopBody = structBody(
 )
 
 /** Two nodes tell each other whether they were told to stop. */
-export const SHUTDOWN_ORDER_RPC = defineRpc({
-  name: 'STOPPING',
-  since: FeatureLevel.FIRST,
-  request: stopBody,
-  response: stopBody,
-})
+export const SHUTDOWN_ORDER_RPC = defineRpc({ name: 'STOPPING', request: stopBody, response: stopBody })
 
 type Stopping = RpcRequestOf<typeof SHUTDOWN_ORDER_RPC>
 
@@ -51,8 +45,6 @@ export interface ShutdownSequencerOptions {
   readonly hasReportedOn?: (peer: NodeId) => boolean
   /** The boot id of the peer's connected process. */
   readonly bootIdOf: (peer: NodeId) => string | undefined
-  /** Returns undefined if the peer's build is not known yet. */
-  readonly buildOf: (peer: NodeId) => PeerBuild | undefined
 }
 
 /** The turns of whole machines are spaced out: each round is a range of turn numbers with a value for every machine. */
@@ -115,11 +107,7 @@ export class ShutdownSequencer {
       const response = await SHUTDOWN_ORDER_RPC.tryCall(calls, peer, this.#message(), RPC_TIMEOUT_MS)
       if (response !== undefined) this.#recordPeerState(peer, response)
     }
-    await Promise.all(
-      peers()
-        .filter((peer) => isUp(peer) && this.#supportsRpc(peer) === true)
-        .map(ask),
-    )
+    await Promise.all(peers().filter(isUp).map(ask))
   }
 
   /** Whether the peer reported that it was told to stop. Stays true after the peer's process has exited. */
@@ -128,10 +116,7 @@ export class ShutdownSequencer {
     return said !== undefined && (said.turn > 0 || said.leaves)
   }
 
-  /**
-   * Whether `peer` has reported that it can reach `other`. Undefined if the peer's current process has sent no report;
-   * older builds never do.
-   */
+  /** Whether `peer` has reported that it can reach `other`. Undefined if its current process has sent no report. */
   reaches(peer: NodeId, other: NodeId): boolean | undefined {
     const said = this.#peerStates.get(peer)
     if (said === undefined || said.bootId !== this.#options.bootIdOf(peer)) return undefined
@@ -143,10 +128,8 @@ export class ShutdownSequencer {
    * peer.
    */
   goesFirst(peer: NodeId): boolean {
-    const knows = this.#supportsRpc(peer)
-    if (knows === false) return false
     const said = this.#peerStates.get(peer)
-    if (knows === undefined || said?.bootId !== this.#options.bootIdOf(peer)) return true
+    if (said?.bootId !== this.#options.bootIdOf(peer)) return true
     if (said === undefined || said.leaves) return true
     if (said.turn === 0) return false
     const { turn } = this.#own
@@ -156,11 +139,6 @@ export class ShutdownSequencer {
   /** Discards the peer's last message if a new process is running there. */
   peerUp(peer: NodeId): void {
     if (this.#peerStates.get(peer)?.bootId !== this.#options.bootIdOf(peer)) this.#peerStates.delete(peer)
-  }
-
-  #supportsRpc(peer: NodeId): boolean | undefined {
-    const build = this.#options.buildOf(peer)
-    return build && SHUTDOWN_ORDER_RPC.isSupportedBy(build)
   }
 
   #message(): Stopping {

@@ -3,7 +3,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asLogId, asNodeId, type NodeId } from '#foundation/base/brand.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { Simulation } from '#foundation/env/sim/simulation.ts'
 import type { Liveness } from './liveness/liveness.ts'
 import { Partners, SMALL_CLUSTER_MEMBERS_MAX } from './partners.ts'
@@ -22,17 +21,8 @@ async function twoOfSeventeen({ isShard = true, isPartner = true } = {}) {
   const start = (nodeId: NodeId, other: NodeId) => {
     const env = sim.host(`node-${nodeId}`).boot()
     const peers = IDS.filter((id) => id !== nodeId)
-    const level = (): number => FeatureLevel.QUIET_PEERS
     const groupPeers = (): NodeId[] => (nodeId === NODE_2 || isPartner ? [other] : [])
-    const partners = new Partners({
-      nodeId,
-      clock: env.clock,
-      isShard,
-      peers: () => peers,
-      level,
-      levelMaxOf: level,
-      groupPeers,
-    })
+    const partners = new Partners({ nodeId, clock: env.clock, isShard, peers: () => peers, groupPeers })
     const self = { nodeId, bootId: 'boot' }
     const send = (to: NodeId, _lane: 'control', [, ...frame]: readonly Uint8Array[]): boolean => {
       if (!link.isCut) sim.after(1, () => (to === NODE_1 ? observer : observed).receive(self, Buffer.concat(frame)))

@@ -44,11 +44,10 @@ export function watchPeers(env: Env, node: WatchingNode, timing: ClusterTiming, 
     graceMsOf: (peer) => graceMsFor(replicasWith(peer)),
     overdueMsOf: (peer) => stallGraceMsFor(replicasWith(peer), liveness.ownStalls, partners.isLarge),
     quiet: {
-      mayBeQuiet: (peer) => partners.mayBeQuiet(peer),
+      mayBeQuiet: (peer) => !partners.has(peer),
       isAwaited: (peer) => calls.awaits(peer),
-      onOffered: () => partners.levelProven(),
       onLate: (peer) => {
-        if (partners.isSelective && partners.has(peer)) events.latePartners.report(peer)
+        if (partners.isLarge && partners.has(peer)) events.latePartners.report(peer)
       },
     },
     onInterval: () => {

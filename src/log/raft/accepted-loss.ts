@@ -72,7 +72,7 @@ export function buildDataLossAcceptEvents(
   if (core.leader !== undefined || core.term >= term) return []
   // Wait until the whole log is durable, because a crash could otherwise shorten the log after the loss was accepted.
   if (comparePositions(stored.durable, core.end) < 0) return []
-  // A plain order to an intact replica means "discard your log", and releases up to 0.7.0 send it to any incomplete log.
+  // A plain order to an intact replica means "discard your log". Only an order with a floor may lower a floor.
   const isPlain = voters === undefined && floor === undefined
   if (isUnusable(core, stored) || (isPlain && isIntactBelowFloor(core))) {
     // Move to the new term first. `distrust` then discards the log and makes the replica a suspect.

@@ -57,7 +57,6 @@ export class RaftLogHost implements ReplicatedLogHost {
     this.#logEras = new LogEraReader({
       nodeId: this.nodeId,
       calls: options.node.cluster.calls,
-      buildOf: (peer) => options.node.cluster.buildOf(peer),
       leaderOf: (id) => this.leaderOf(id)?.nodeId,
       readLocal: (id) => erasAsLeader(this.#logs.get(id)),
     })
@@ -69,10 +68,6 @@ export class RaftLogHost implements ReplicatedLogHost {
 
   get directoryId(): string {
     return this.#node.store.directoryId
-  }
-
-  get formatLevel(): number {
-    return this.#node.store.level
   }
 
   isUp(node: NodeId): boolean {

@@ -3,7 +3,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asLogId, asNodeId, asOffset } from '#foundation/base/brand.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { ClusterNode } from '#log/peers/cluster-node.ts'
 import { baseOffsetAt, leaderEpochAt } from '#foundation/records/batch-header.ts'
 import type { RaftGroup } from '#log/replication/group/group.ts'
@@ -48,7 +47,6 @@ async function manual(): Promise<{ store: MemoryStore; log: RaftLog }> {
 /** A log of five segments with two records each, which is committed up to offset 6. */
 async function segmented(): Promise<{ store: MemoryStore; log: RaftLog }> {
   const { store, log } = await manual()
-  store.level = FeatureLevel.TIERS
   for (let segment = 0; segment < 5; segment++) {
     appended(log, opaqueBatch(2))
     log.roll()
@@ -254,7 +252,6 @@ test('R10: only committed segments are rewritten', async (t) => {
 
 test('while its host closes, a log accepts no append and deletes nothing', async (t) => {
   const store = new MemoryStore()
-  store.level = FeatureLevel.TIERS
   const host = hostOver(store)
   const log = await host.open(spec)
   log.observe({ allowsRelease: () => true })

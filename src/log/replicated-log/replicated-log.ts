@@ -231,8 +231,6 @@ export interface ReplicatedLogHost {
   readonly nodeId: NodeId
   /** The id of this node's data directory (law R6). */
   readonly directoryId: string
-  /** The feature level of the formats that the data directory may contain (`base/format-level.ts`). */
-  readonly formatLevel: number
   /** Whether this node can reach the given node. Always true for itself. */
   isUp(node: NodeId): boolean
   /** The log's leader, whether or not this node has a replica. Undefined if no leader is known. */

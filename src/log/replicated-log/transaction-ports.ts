@@ -79,7 +79,7 @@ export interface TransactionMarker {
   readonly leaderEpoch: number
   /**
    * Where the coordinator's log holds the decision to commit, which lets a reader find a point across partitions that
-   * splits no transaction. It goes into the control record from `FeatureLevel.CUTS` on.
+   * splits no transaction. It goes into the control record.
    */
   readonly stamp?: CommitStamp | null
 }

@@ -28,8 +28,8 @@ export interface TxnVerification {
 
 /**
  * A rejected transactional append; nothing was written. Final: INVALID_PRODUCER_EPOCH. Retriable: NOT_ENOUGH_REPLICAS
- * (the partition is not verified as part of the transaction, or the data directory's feature level is too low for
- * transactions) and NOT_LEADER_OR_FOLLOWER (also while producer state is loading).
+ * (the partition is not verified as part of the transaction) and NOT_LEADER_OR_FOLLOWER (also while producer state is
+ * loading).
  */
 export interface TxnAppendRejection {
   readonly kind: 'refused'

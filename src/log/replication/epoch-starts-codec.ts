@@ -1,5 +1,5 @@
-// The wire format of epoch starts: u32 count, then each as i32 epoch and i64 offset. From `FeatureLevel.MEMBERSHIP` on,
-// a list in which any start has a configuration is sent in a separate message kind, where each start is followed by
+// The wire format of epoch starts: u32 count, then each as i32 epoch and i64 offset. A list in which any start has a
+// configuration is sent in a separate message kind, where each start is followed by
 //
 //   u8 0: no configuration | u8 1: same as the previous start | u8 2: one set | u8 3: the outgoing and the incoming set
 //

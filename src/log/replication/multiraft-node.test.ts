@@ -3,7 +3,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asLogId, asNodeId, asOffset } from '#foundation/base/brand.ts'
-import { SUPPORTED_FEATURE_LEVELS, FeatureLevel } from '#foundation/base/format-level.ts'
 import { buildBatch } from '#foundation/records/build.ts'
 import { CallError } from '#log/peers/rpc.ts'
 import { FrameKind } from '#log/peers/frame-kinds.ts'
@@ -366,20 +365,6 @@ test('a damaged replica is repaired from its leader', async () => {
   await cluster.until(() => cluster.peer(2).frames.includes(FrameKind.CALL))
 })
 
-test('frames are batched only at the feature level, and only for a peer whose build has it', async (t) => {
-  const { node, store, simulation } = await ScriptedCluster.start()
-  const batchesFor = (peer: typeof two) => node.services.addEntry(peer, 'control', 0) !== undefined
-  t.mock.method(
-    node.services,
-    'knowsLevel',
-    (peer: number, level: number) => peer === 2 || level < FeatureLevel.BATCHED_FRAMES,
-  )
-  await simulation.settle(store.raiseLevel(FeatureLevel.BATCHED_FRAMES - 1))
-  assert.deepEqual([two, three].map(batchesFor), [false, false])
-  await simulation.settle(store.raiseLevel(FeatureLevel.BATCHED_FRAMES))
-  assert.deepEqual([two, three].map(batchesFor), [true, false])
-})
-
 test('each entry of a batched frame reaches its group, unless that is closed or knows another directory', async () => {
   const cluster = await ScriptedCluster.start()
   const [open, closed] = [await cluster.open(), await cluster.open(asLogId('closed'))]
@@ -458,30 +443,4 @@ test('a closed node takes part in nothing, and closing is idempotent', async () 
   assert.equal(cluster.node.get(GROUP), undefined)
   assert.ok(group.raft.term < 9)
   await assert.rejects(() => cluster.opening(), /closed node/)
-})
-
-test('a node knows its own feature levels, and assumes none for a peer that has not reported them', async () => {
-  const { node } = await ScriptedCluster.start()
-  const { max } = SUPPORTED_FEATURE_LEVELS
-  const known = [
-    node.services.knowsLevel(one, max),
-    node.services.knowsLevel(one, max + 1),
-    node.services.knowsLevel(two, 1),
-  ]
-  assert.deepEqual(known, [true, false, false])
-})
-
-test('raising the feature level may fail once the node has closed its groups', async (t) => {
-  const cluster = await ScriptedCluster.start()
-  const { node: multiraft, store } = cluster
-  const failed = t.mock.method(multiraft.services, 'failed', () => {})
-  t.mock.method(store, 'raiseLevel', () => Promise.reject(new Error('the store is closed')))
-  const raise = async (): Promise<number> => {
-    multiraft.services.raiseLevel(FeatureLevel.MEMBERSHIP)
-    await new Promise((resolve) => setImmediate(resolve))
-    return failed.mock.callCount()
-  }
-  assert.equal(await raise(), 1)
-  await cluster.simulation.settle(multiraft.close())
-  assert.equal(await raise(), 1)
 })

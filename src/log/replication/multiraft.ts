@@ -4,7 +4,7 @@
 
 import { assert } from '#foundation/base/assert.ts'
 import type { LeaderEpoch, LogId, NodeId } from '#foundation/base/brand.ts'
-import { SUPPORTED_FEATURE_LEVELS, FeatureLevel } from '#foundation/base/format-level.ts'
+import { SUPPORTED_FEATURE_LEVELS } from '#foundation/base/format-level.ts'
 import { InternPool } from '#foundation/base/collections/intern-pool.ts'
 import { VoterSet } from '#foundation/base/voter-set.ts'
 import type { Env } from '#foundation/env/env.ts'
@@ -16,7 +16,7 @@ import { FrameKind } from '#log/peers/frame-kinds.ts'
 import { hardStateAfterRemoval } from '#log/raft/removal.ts'
 import { BATCH_BYTES_MAX } from '#foundation/records/batch-header.ts'
 import type { LogConfig, Store, StoredLog } from '#log/storage/store.ts'
-import { LEARNER_PROGRESS_RPC, LearnerProgressReporter } from './catch-up/learner-progress.ts'
+import { LearnerProgressReporter } from './catch-up/learner-progress.ts'
 import { decodeRaftConfiguration, encodeRaftConfiguration, type RaftConfiguration } from './group/descriptor.ts'
 import { RaftGroup } from './group/group.ts'
 import type { GroupListener } from './group/group-listener.ts'
@@ -114,8 +114,7 @@ export class MultiRaft {
     this.quorums = new QuorumDescriber(leaders)
     this.catchUps = new LearnerProgressReporter({
       calls,
-      peers: () =>
-        cluster.peers.filter((peer) => cluster.isUp(peer) && LEARNER_PROGRESS_RPC.isSupportedBy(cluster.buildOf(peer))),
+      peers: () => cluster.peers.filter((peer) => cluster.isUp(peer)),
       local: () => [...this.#groups.values()].flatMap((group) => group.catchUps()),
     })
   }
@@ -200,11 +199,6 @@ export class MultiRaft {
    */
   async open(spec: GroupSpec, listenerOf: (group: RaftGroup) => GroupListener): Promise<RaftGroup> {
     const { id, config, commitMayWait = false } = spec
-    // Raise the directory's feature level first if necessary. A recorded epoch proves that the cluster is already at
-    // `FeatureLevel.MEMBERSHIP`, which adds the stored formats for changes of a group's voters.
-    if (spec.recordedEpoch !== undefined && this.store.level < FeatureLevel.MEMBERSHIP) {
-      await this.store.raiseLevel(FeatureLevel.MEMBERSHIP)
-    }
     assert(!this.#closed, () => `open ${id} on a closed node`)
     assert(!this.#groups.has(id), () => `${id} is open already`)
     const stored = this.store.get(id) ?? this.#create(spec)

@@ -1,10 +1,9 @@
-// Tests what must hold before a replica starts: the directory's feature level, a durable term and the right directory. Also
+// Tests what must hold before a replica starts: a durable term and the right directory. Also
 // what an opened replica adds to the knowledge of its group's last leader.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asNodeId } from '#foundation/base/brand.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import type { GroupListener } from './group/group-listener.ts'
 import type { RaftGroup } from './group/group.ts'
 import { GROUP, ScriptedCluster } from './testing/scripted-cluster.ts'
@@ -21,27 +20,6 @@ function openLearner(
   const spec = { id: GROUP, directory: GROUP, config, descriptor, recordedEpoch: asLeaderEpoch(3) }
   return node.open(spec, listenerOf)
 }
-
-test('a replica with a recorded epoch is created only after the directory has reached the membership level', async () => {
-  const cluster = await ScriptedCluster.start(2)
-  const { store, simulation } = cluster
-  assert.ok(store.level < FeatureLevel.MEMBERSHIP)
-  const opening = openLearner(cluster)
-  assert.equal(store.get(GROUP), undefined)
-  await simulation.settle(opening)
-  assert.equal(store.level, FeatureLevel.MEMBERSHIP)
-})
-
-test('at the membership level, creating a replica does not wait for a pending upgrade of the directory', async () => {
-  const cluster = await ScriptedCluster.start(2)
-  const { store, simulation } = cluster
-  await simulation.settle(store.raiseLevel(FeatureLevel.MEMBERSHIP))
-  const upgrading = store.raiseLevel(FeatureLevel.BATCHED_FRAMES)
-  const opening = openLearner(cluster)
-  await cluster.until(() => store.get(GROUP) !== undefined)
-  assert.equal(store.level, FeatureLevel.MEMBERSHIP, 'the upgrade is not durable yet')
-  await simulation.settle(Promise.all([upgrading, opening]))
-})
 
 test('R2: a replica with a recorded epoch starts only once that term is durable', async () => {
   const cluster = await ScriptedCluster.start(1)

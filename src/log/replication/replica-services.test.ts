@@ -44,7 +44,7 @@ test('R16: a replica is not repaired from a peer that is not admitted', async ()
   const { group, log } = sick().group
   let isAdmitted = false
   const call = async (): Promise<Uint8Array> => Buffer.concat([new Uint8Array(9), await records(2, 3)])
-  const cluster = { calls: { handle: () => {}, call }, rollbacks: { admits: () => isAdmitted }, buildOf: () => {} }
+  const cluster = { calls: { handle: () => {}, call }, rollbacks: { admits: () => isAdmitted } }
   const { services, pass } = servicesOf(cluster, [group])
   services.heal(group)
   await pass(1_000)

@@ -5,7 +5,6 @@ import { assert } from '#foundation/base/assert.ts'
 import type { LeaderEpoch, LogId, NodeId } from '#foundation/base/brand.ts'
 import { hasAbility, type ReplicaFault } from '#foundation/base/features/replica-faults.ts'
 import type { RepairState } from '#foundation/base/features/scrub-terms.ts'
-import { isLevelInRange, FeatureLevel } from '#foundation/base/format-level.ts'
 import { comparePositions } from '#foundation/base/position.ts'
 import type { VoterSet } from '#foundation/base/voter-set.ts'
 import type { ClusterNode } from '#log/peers/cluster-node.ts'
@@ -17,9 +16,8 @@ import type { Clock } from '#foundation/env/env.ts'
 import { Limiter } from '#foundation/env/limiter.ts'
 import type { PreVoteReply, PreVoteRequest } from '#log/raft/messages.ts'
 import type { RaftTiming } from '#log/raft/raft.ts'
-import { isDiskError } from '#log/storage/files.ts'
 import type { Store } from '#log/storage/store.ts'
-import { CATCH_UP_CREDIT_RPC, CatchUpThrottle } from './catch-up/catch-up-throttle.ts'
+import { CatchUpThrottle } from './catch-up/catch-up-throttle.ts'
 import { CatchUpReadScheduler } from './catch-up/disk-reads.ts'
 import { FollowerGains } from './catch-up/follower-gains.ts'
 import type { RaftGroup } from './group/group.ts'
@@ -86,8 +84,6 @@ export class ReplicaServices implements RaftGroupServices {
   readonly #healing: ReplicaRepairer
   /** For a group without a leader, the voter whose pre-vote last showed a shorter log than this replica's. */
   readonly #outdatedVoters = new Map<RaftGroup, NodeId>()
-  #isRaisingLevel = false
-  #closed = false
 
   constructor(options: ReplicaServicesOptions) {
     const { env, store, timing, observer, cluster, groups, handOver, onChanged } = options
@@ -134,14 +130,12 @@ export class ReplicaServices implements RaftGroupServices {
       groupOf,
       handOver,
       mayHaveDiverged: (peer) => cluster.rollbacks?.admits(peer) === false,
-      buildOf: (peer) => cluster.buildOf(peer),
       failed: (what, error) => this.failed(what, error),
     })
     this.throttle = new CatchUpThrottle({
       env,
       calls,
       distances: this.distances,
-      grantsCredit: (peer) => CATCH_UP_CREDIT_RPC.isSupportedBy(cluster.buildOf(peer)),
       failed: (what, error) => this.failed(what, error),
     })
     this.remoteStarts = new TieredRangeVerifier({ calls, verify: (id, range) => groupOf(id)?.verifyRemote(range) })
@@ -162,15 +156,6 @@ export class ReplicaServices implements RaftGroupServices {
     return !voters.hasQuorum((node) => node === this.nodeId || hasAbility(faultsOf(node), 'acknowledges') === true)
   }
 
-  /**
-   * Checks the peer's actual build, because a node may run an older build again even after the cluster's feature level
-   * was raised.
-   */
-  knowsLevel(node: NodeId, level: number): boolean {
-    const build = this.cluster.buildOf(node)
-    return build !== undefined && isLevelInRange(build.levels, level)
-  }
-
   readonly mayLead = (node: NodeId): boolean => this.cluster.mayLead(node)
 
   send(to: NodeId, lane: Lane, frame: readonly Uint8Array[], notes?: FrameSendOptions): boolean {
@@ -178,8 +163,6 @@ export class ReplicaServices implements RaftGroupServices {
   }
 
   addEntry(to: NodeId, lane: Lane, bytes: number): FrameEntrySlot | undefined {
-    const level = FeatureLevel.BATCHED_FRAMES
-    if (this.store.level < level || !this.knowsLevel(to, level)) return undefined
     return this.cluster.queueTo(to, lane)?.addEntry(FrameKind.GROUP_BATCH, bytes)
   }
 
@@ -328,18 +311,6 @@ export class ReplicaServices implements RaftGroupServices {
     if (group.raft.established) this.onEstablished?.(group)
   }
 
-  raiseLevel(level: number): void {
-    if (this.#isRaisingLevel) return
-    this.#isRaisingLevel = true
-    this.store
-      .raiseLevel(level)
-      .catch((error: unknown) => {
-        // A full disk is not fatal here, because the level is raised again when the leader retries its append.
-        if (!this.#closed && !isDiskError(error, 'ENOSPC')) this.failed('the feature level', error)
-      })
-      .finally(() => (this.#isRaisingLevel = false))
-  }
-
   failed(what: string, error: unknown): void {
     this.#host.fatal(`${what} failed`, error)
   }
@@ -353,7 +324,6 @@ export class ReplicaServices implements RaftGroupServices {
   }
 
   close(): void {
-    this.#closed = true
     this.#scheduler.close()
     this.throttle.close()
     this.#healing.close()

@@ -51,7 +51,7 @@ import { journalMetrics } from './storage-metrics.ts'
 import { writeDataLossMarker, clearDataLossMarker } from './recovery/data-loss-marker.ts'
 import { LogTail } from './cache/log-tail.ts'
 import { TailCache } from './cache/tail-cache.ts'
-import { assertTombstoneLevel, mergeReplicaTombstones } from './journal/tombstone.ts'
+import { mergeReplicaTombstones } from './journal/tombstone.ts'
 import { WritebackScheduler } from './cache/writebacks.ts'
 import { logCallbacksOf } from './log-callbacks.ts'
 
@@ -146,7 +146,6 @@ export class LocalStore implements Store {
     })
     this.#sideFiles = new SideFiles({
       env,
-      level: () => this.level,
       isClosed: () => this.#closed,
       ready: (directory) => this.#segments.ensureDirectory(directory),
       freeSpace: () => this.#space.giveUpJournalFile(),
@@ -192,7 +191,6 @@ export class LocalStore implements Store {
       repairs: this.#repairs,
       rewrites: this.#rewrites,
       cleaned: this.#cleaned,
-      level: () => this.level,
     })
   }
 
@@ -262,7 +260,6 @@ export class LocalStore implements Store {
     this.#checkOpen()
     const descriptor = (options.descriptor ?? EMPTY_LOG_DESCRIPTOR).slice()
     assert(descriptor.length <= LOG_DESCRIPTOR_BYTES_MAX, () => `descriptor of ${descriptor.length} bytes`)
-    assertTombstoneLevel(id, this.level, options.tombstone)
     if (this.#logs.has(id)) throw new StoreError('exists', `log ${id} already exists`)
     const incarnation = this.#state.nextIncarnation
     const directory = fitLogFolderName(`${options.directory}.${incarnation}`)
@@ -283,7 +280,6 @@ export class LocalStore implements Store {
 
   drop(id: LogId, tombstone?: StoredHardState): void {
     this.#checkOpen()
-    assertTombstoneLevel(id, this.level, tombstone)
     const log = this.#logs.get(id)
     assert(log !== undefined, () => `no log ${id} to drop`)
     this.#logs.delete(id)

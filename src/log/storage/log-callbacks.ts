@@ -15,19 +15,16 @@ interface SharedComponents {
   readonly repairs: SegmentRepairs
   readonly rewrites: CompactionRewrites
   readonly cleaned: CleanerCheckpoints
-  /** Returns the data directory's feature level. */
-  readonly level: () => number
 }
 
 export function logCallbacksOf(components: SharedComponents): LogStoreCallbacks {
-  const { committer, space, rolls, repairs, rewrites, cleaned, level } = components
+  const { committer, space, rolls, repairs, rewrites, cleaned } = components
   return {
     wake: (log) => committer.wake(log),
     admit: (bytes, priority, origin) => space.admit(bytes, priority, origin),
     queued: (bytes) => space.queued(bytes),
     segmentMsChanged: (log) => rolls.reschedule(log),
     roll: (log) => rolls.rollNow(log),
-    level,
     repair: (log, batches, summary) => repairs.repair(log, batches, summary),
     damageChanged: (log) => repairs.changed(log),
     cleanerFiles: (log) => ({

@@ -1,9 +1,6 @@
 // The storage interface for the replication layer: many logs on one node, with one journal and one fsync for all of
 // them. `local-store.ts` implements it. Calls that change a log are accepted synchronously and in order, so its
 // accepted state changes immediately. They become durable with the next group commit.
-//
-// `FeatureLevel.MEMBERSHIP` adds the formats for changing a group's voters, and `FeatureLevel.TIERS` those for tiered
-// storage.
 
 import type { LeaderEpoch, LocalLogStartOffset, LogId, NodeId, Offset } from '#foundation/base/brand.ts'
 import type { Position } from '#foundation/base/position.ts'
@@ -76,7 +73,6 @@ export interface Store {
   /**
    * Drops the log. Its files are deleted once the drop is durable. The handle is invalid immediately, except for
    * `settled`. `tombstone` is the hard state that a removed replica leaves behind, atomically with the drop (law R7).
-   * It requires `FeatureLevel.MEMBERSHIP`.
    */
   drop(id: LogId, tombstone?: StoredHardState): void
   /** The tombstones of removed replicas. No id has both a tombstone and a log. */
@@ -179,7 +175,7 @@ export interface StoredHardState {
   readonly suspect: boolean
   /**
    * The minimum log end position for elections: this replica neither campaigns with a shorter log nor votes for one
-   * (law R7). Not stored below `FeatureLevel.MEMBERSHIP`.
+   * (law R7).
    */
   readonly floor?: Position
 }
@@ -187,10 +183,7 @@ export interface StoredHardState {
 /** The state of a log after a snapshot install. The log has leader epochs but no data below `begin`. */
 export interface LogInstallState {
   readonly logStart: Offset
-  /**
-   * The new local start offset and log end offset. Defaults to `logStart`; a higher value requires
-   * `FeatureLevel.TIERS`.
-   */
+  /** The new local start offset and log end offset. Defaults to `logStart`. */
   readonly begin?: Offset
   /**
    * The whole epoch table from the log start on, ascending. No epoch starts above `begin`, and the last is the log
@@ -237,7 +230,7 @@ export interface StoredLog {
   saveHardState(state: StoredHardState): void
   readonly durableHardState: StoredHardState
 
-  /** Starts a leader epoch at the log end, optionally with new voters, which require `FeatureLevel.MEMBERSHIP`. */
+  /** Starts a leader epoch at the log end, optionally with new voters. */
   startEpoch(epoch: LeaderEpoch, voters?: VoterSet): void
   /**
    * Appends whole record batches, which must already have their base offset and leader epoch, be contiguous from
@@ -263,8 +256,7 @@ export interface StoredLog {
 
   /**
    * Deletes the local data below `to`, a batch boundary, once tiered storage has it. Journaled before any segment is
-   * deleted. The log start offset and the epochs are unchanged. The data must be committed, and the store must be at
-   * `FeatureLevel.TIERS` or above.
+   * deleted. The log start offset and the epochs are unchanged. The data must be committed.
    */
   release(to: Offset): void
 

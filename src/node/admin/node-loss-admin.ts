@@ -31,12 +31,11 @@ import type { Voter } from '#foundation/base/voter.ts'
 import {
   type LossAcceptanceOutcome,
   type GroupsToCheckForDataLoss,
-  type ClusterLossJudgement,
   type LossAcceptance,
 } from '#log/replication/loss/loss-acceptance.ts'
 import type { MultiRaft } from '#log/replication/multiraft.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
-import type { VotersKnownToMetadata } from '#log/raft/loss-verdicts.ts'
+import type { LossJudgement, VotersKnownToMetadata } from '#log/raft/loss-verdicts.ts'
 import { partitionName } from '#foundation/base/text/partition-name.ts'
 
 export interface DataLossAdminOptions {
@@ -224,10 +223,7 @@ function knownOf(membership: RaftGroupMembership): VotersKnownToMetadata {
 const votersOf = (groups: ReadonlyMap<LogId, Leaderless>): GroupsToCheckForDataLoss =>
   new Map([...groups].map(([id, { voters }]) => [id, voters]))
 
-function rowOf(
-  { topic, partition }: Leaderless,
-  { replicas: voters, verdict }: ClusterLossJudgement,
-): LeaderlessPartition {
+function rowOf({ topic, partition }: Leaderless, { replicas: voters, verdict }: LossJudgement): LeaderlessPartition {
   const byNode = [...voters].toSorted(([a], [b]) => a - b)
   const replicas = byNode.map(([node, state]) => ({
     node,
@@ -249,10 +245,5 @@ function whyNot(verdict: Exclude<LossAcceptanceOutcome, { kind: 'lost' }>): stri
         : 'these nodes must be started first, because they may hold more data than the others'
       return `${first}: ${verdict.nodes.join(', ')}. Only if a disk is permanently lost, start its node with a new one`
     }
-    case 'older-build':
-      return (
-        `upgrade these nodes first: ${verdict.nodes.join(', ')}. The partition's replicas have been reassigned, ` +
-        'and the version on those nodes could elect a replica that lacks the surviving records'
-      )
   }
 }

@@ -4,8 +4,6 @@
 
 import { effectiveMinIsr } from '#foundation/base/config/topic/topic-configs.ts'
 import type { CheckedIds } from '#foundation/base/features/unique-job-terms.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
-import { activeFeatureLevelOf } from '#kafka/controller/metadata/metadata-image.ts'
 import { commitErrorCode } from '#kafka/partition/errors.ts'
 import type { Partition } from '#kafka/partition/partition.ts'
 import { onProduceCommitOutcome, type ProduceResult } from '#kafka/partition/produce.ts'
@@ -86,7 +84,6 @@ export class ProduceOperation {
   readonly #shared: ProduceServices
   #prepared: PreAppendCheckResults | undefined
   /** Whether every node supports timestamps beyond ±2^53. */
-  #wideTimestampsAllowed = false
   /** The time under which the traffic meter counts the batches. */
   #trafficSlot = 0
   /** Batches that are held or not yet committed. */
@@ -129,7 +126,6 @@ export class ProduceOperation {
     const { services, holds } = this.#shared
     this.#prepared = prepared
     this.#trafficSlot = services.traffic.currentSlot()
-    this.#wideTimestampsAllowed = activeFeatureLevelOf(services.controller.image) >= FeatureLevel.WIDE_TIMESTAMPS
     let mayWrite: ReturnType<typeof writeCheckOf> | undefined
     for (let i = 0; i < this.batches.length; i++) {
       const batch = this.batches[i]!
@@ -197,7 +193,6 @@ export class ProduceOperation {
         acks: this.acks,
         inSyncReplicas: this.#inSyncCount(partition),
         zstdAllowed: version >= ZSTD_SINCE,
-        wideTimestampsAllowed: this.#wideTimestampsAllowed,
         // A quota on request time would not see the time of another thread.
         summaries: charge?.countsTime === true ? undefined : summaries,
         throttle: this,

@@ -18,7 +18,7 @@ import {
 } from '#foundation/records/filter.ts'
 import { type CompactedBatch, NO_DELETE_HORIZON } from './compaction-output.ts'
 import { Mark } from './offset-marks.ts'
-import type { CompactionOptions, Pass } from './pass.ts'
+import type { Pass } from './pass.ts'
 
 /** Call once for each batch of the log, in order. */
 export function compactBatch(chunk: Uint8Array, at: number, pass: Pass): CompactedBatch {
@@ -51,25 +51,23 @@ function compactRecords(chunk: Uint8Array, at: number, { cleaner, marks, options
   // Batches beyond the end of the key scan have no marks, so this return also keeps their tombstones.
   if (removed === 0 && marks.count(Mark.HAS_TOMBSTONE, base) === 0) return same
   const removableBelow = Math.min(options.tombstonesUpTo ?? Infinity, options.lastOffset ?? Infinity)
-  const expiryMs = hasSkipped ? -Infinity : tombstoneExpiryOf(chunk, at, options)
+  const haveExpired = !hasSkipped && hasDeleteHorizonPassed(chunk, at, options.now)
   let tombstonesRemovedBelow = asOffset(0)
-  const keep = ({ offset, hasValue, timestampMs }: CompactionCandidateRecord): boolean => {
+  const keep = ({ offset, hasValue }: CompactionCandidateRecord): boolean => {
     if (marks.count(Mark.SUPERSEDED, offset) > 0) return false
-    if (hasValue || offset >= removableBelow || timestampMs >= expiryMs) return true
+    if (hasValue || offset >= removableBelow || !haveExpired) return true
     tombstonesRemovedBelow = asOffset(offset + 1)
     return false
   }
   // A consumer that reads a deleted value must have all of delete.retention.ms to reach its tombstone.
   // With `followsSkip`, an earlier pass skipped a segment, which may still hold such a value.
   const newHorizonMs =
-    options.deleteHorizons === true && !hasSkipped && options.followsSkip !== true
-      ? horizonOf(options.now, options.deleteRetentionMs)
-      : undefined
+    !hasSkipped && options.followsSkip !== true ? horizonOf(options.now, options.deleteRetentionMs) : undefined
   const { batch, kept, tombstones } = filterBatch(chunk, at, keep, newHorizonMs)
   const horizonMs = batch && deleteHorizonAt(batch, 0)
   // A tombstone at the log's last offset stays until another record follows it. Don't report its expired horizon, or an
   // idle log would be compacted again and again.
-  const waitsForRecord = last === options.lastOffset && tombstones === 1 && expiryMs === Infinity
+  const waitsForRecord = last === options.lastOffset && tombstones === 1 && haveExpired
   return {
     ...same,
     bytes: batch,
@@ -118,14 +116,6 @@ export function unchanged(chunk: Uint8Array, at: number): CompactedBatch {
   }
 }
 
-/** Tombstones in the batch with a timestamp before the returned time may be removed. */
-export function tombstoneExpiryOf(
-  bytes: Uint8Array,
-  at: number,
-  options: Pick<CompactionOptions, 'now' | 'deleteRetentionMs' | 'deleteHorizons'>,
-): number {
-  const { now, deleteRetentionMs, deleteHorizons = false } = options
-  const horizonMs = deleteHorizonAt(bytes, at)
-  if (horizonMs !== undefined) return now > horizonMs ? Infinity : -Infinity
-  return deleteHorizons ? -Infinity : now - deleteRetentionMs
-}
+/** Whether the batch's tombstones may be removed. A batch gets its delete horizon in the first pass that sees them (KIP-534). */
+export const hasDeleteHorizonPassed = (bytes: Uint8Array, at: number, nowMs: number): boolean =>
+  nowMs > (deleteHorizonAt(bytes, at) ?? Infinity)

@@ -115,18 +115,16 @@ test('a tombstone deletes older values, stays for delete.retention.ms, and its r
   append(log, [{ key: 'old', value: paddedRecordValue(1) }])
   append(log, [{ key: 'young', value: paddedRecordValue(2) }])
   append(log, [{ key: 'bound', value: paddedRecordValue(3) }])
-  append(log, [{ key: 'old', value: null, timestampMs: NOW - 1001 }])
-  append(log, [{ key: 'young', value: null, timestampMs: NOW - 1000 }])
-  append(log, [{ key: 'bound', value: null, timestampMs: 5 }])
+  for (const key of ['old', 'young', 'bound']) append(log, [{ key, value: null, timestampMs: 5 }])
   await sealSegments(machine, log)
-  await compact(machine, log, { tombstonesUpTo: asOffset(5) })
-  const after = (await contents(machine, log)).filter(({ value: text }) => text === null)
-  assert.deepEqual(
-    after.map(({ key }) => key),
-    ['young', 'bound'],
-  )
-  assert.equal(log.tombstonesRemovedBelow, 4)
-  await compact(machine, log, { now: NOW + 1 })
+  const tombstonesAfter = async (options: Partial<CompactionOptions>): Promise<string[]> => {
+    await compact(machine, log, options)
+    return (await contents(machine, log)).filter(({ value }) => value === null).map(({ key }) => key)
+  }
+  for (const now of [NOW, NOW + 1000]) assert.deepEqual(await tombstonesAfter({ now }), ['old', 'young', 'bound'])
+  assert.deepEqual(await tombstonesAfter({ now: NOW + 1001, tombstonesUpTo: asOffset(5) }), ['bound'])
+  assert.equal(log.tombstonesRemovedBelow, 5)
+  assert.deepEqual(await tombstonesAfter({ now: NOW + 1001 }), [])
   assert.equal(log.tombstonesRemovedBelow, 6)
   machine.host.powerCut('lose')
   const again = await machine.open()
@@ -206,6 +204,7 @@ test('with little memory and disk space, compaction takes more passes and gives 
   let calls = 0
   for (;;) {
     const result = await compact(machine, log, {
+      now: NOW + 1001 * calls,
       memoryBytesMax: 100,
       isDiskShort: true,
       ...(dirtyFrom === undefined ? {} : { dirtyFrom }),
@@ -268,7 +267,10 @@ test('a power cut at any step leaves each key its newest value, and no other', a
       if (taken++ === step) machine.host.powerCut('mix')
     }
     const options = { upTo: log.end.offset, now: NOW, deleteRetentionMs: 1, segmentBytes: 2000, memoryBytesMax: 400 }
-    void compactOnce(log, options).then(() => (through = true))
+    // The first pass gives the tombstones a delete horizon, and the second removes them.
+    void compactOnce(log, options)
+      .then(() => compactOnce(log, { ...options, now: NOW + 2 }))
+      .then(() => (through = true))
     await machine.simulation.run({
       until: () => through || !machine.host.alive,
       untilMs: machine.simulation.nowMs + 5000,
@@ -278,7 +280,7 @@ test('a power cut at any step leaves each key its newest value, and no other', a
     const again = await machine.open()
     assert.ok(!machine.host.files.files().some(({ path }) => path.endsWith('.swap')))
     assert.deepEqual(latest(await contents(machine, again)), wanted, `step ${step}`)
-    assert.equal((await compact(machine, again, { deleteRetentionMs: 1 })).kind, 'compacted')
+    assert.equal((await compact(machine, again, { now: NOW + 2, deleteRetentionMs: 1 })).kind, 'compacted')
     assert.deepEqual(latest(await contents(machine, again)), wanted)
   }
 })
@@ -324,6 +326,8 @@ test('a tombstone takes its older values with it, although they were believed to
   append(log, [{ key: 'gone', value: null, timestampMs: 1 }])
   await sealSegments(machine, log)
   await compact(machine, log, { dirtyFrom: asOffset(2) })
+  assert.deepEqual((await contents(machine, log))[0], { offset: 0, key: 'gone', value: 'old' })
+  await compact(machine, log, { dirtyFrom: asOffset(2), now: NOW + 1001 })
   assert.deepEqual(
     (await contents(machine, log)).map(({ key }) => key),
     ['last', 'active'],
@@ -373,8 +377,7 @@ test('a tombstone stays under the largest delete.retention.ms', async () => {
   const log = await machine.open()
   append(log, [{ key: 'gone', value: null }])
   await sealSegments(machine, log)
-  for (const now of [NOW, NOW + 1])
-    await compact(machine, log, { now, deleteHorizons: true, deleteRetentionMs: 2 ** 63 })
+  for (const now of [NOW, NOW + 1]) await compact(machine, log, { now, deleteRetentionMs: 2 ** 63 })
   assert.deepEqual((await contents(machine, log))[0], { offset: 0, key: 'gone', value: null })
 })
 

@@ -7,8 +7,6 @@
 // - Segments whose copy does not fit on the disk are skipped. The rest of that pass then leaves tombstones and markers
 //   alone.
 // - Every offset stays covered by a batch: one empty filler batch replaces each run of removed batches.
-// - At the first feature level, a tombstone is removed `delete.retention.ms` after its own timestamp,
-//   not after the pass that first saw it (KIP-534).
 
 import { assert } from '#foundation/base/assert.ts'
 import { asOffset, type Offset } from '#foundation/base/brand.ts'

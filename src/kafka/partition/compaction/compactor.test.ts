@@ -3,7 +3,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLocalLogStartOffset, asOffset, type Offset } from '#foundation/base/brand.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { FakeClock } from '#foundation/env/testing/fake-clock.ts'
 import { FakeLogger } from '#foundation/env/testing/fake-logger.ts'
 import { batchPositionsIn } from '#foundation/records/batch-header.ts'
@@ -42,8 +41,6 @@ interface Rig {
   }
   readonly compactor: Compactor
   readonly clock: FakeClock
-  /** The feature level. */
-  readonly level: { inForce: number }
   run(changed?: Partial<typeof CONFIG>): Promise<CompactionResult | undefined>
 }
 
@@ -74,9 +71,8 @@ async function rig(machine = new CompactionTestMachine()): Promise<Rig> {
     },
   }
   const clock = new FakeClock({ nowMs: COMPACTION_NOW })
-  const level = { inForce: 1 }
   const env = { clock, log: new FakeLogger() }
-  const compactor = new Compactor(replica, env, () => level.inForce, {
+  const compactor = new Compactor(replica, env, {
     get cleanableEnd() {
       return replica.highWatermark
     },
@@ -87,7 +83,7 @@ async function rig(machine = new CompactionTestMachine()): Promise<Rig> {
   })
   const run = (changed: Partial<typeof CONFIG> = {}) =>
     machine.do(compactor.run({ ...CONFIG, ...changed }, () => Promise.resolve()))
-  return { machine, log, replica, compactor, clock, level, run }
+  return { machine, log, replica, compactor, clock, run }
 }
 
 async function write({ machine, log, replica }: Rig, count: number): Promise<void> {
@@ -105,7 +101,6 @@ async function restart({ machine }: Rig): Promise<Rig> {
 
 test('a restart leaves a clean log alone until its tombstones are due, also after retention', async () => {
   let world = await rig()
-  world.level.inForce = 2
   await write(world, 9)
   append(world.log, [{ key: 'gone', value: null }])
   await write(world, 9)
@@ -154,7 +149,6 @@ test('a repair makes the log dirty, and ends a running pass', async () => {
 test('a disk without room for scratch files is compacted in several passes', async () => {
   const world = await rig()
   const { machine, log, replica, compactor } = world
-  world.level.inForce = FeatureLevel.DELETE_HORIZONS
   replica.cleanerFiles.openScratch = () => Promise.reject(new StoreError('storage-full', 'the disk is full'))
   for (let i = 0; i < 30; i++)
     append(
@@ -203,29 +197,25 @@ async function horizonsOf(world: Rig): Promise<number> {
 }
 
 test('a segment that does not fit on the disk is skipped, and its tombstones neither go nor age', async () => {
-  for (const level of [FeatureLevel.FIRST, FeatureLevel.DELETE_HORIZONS]) {
-    const world = await rigWithFullDisk()
-    world.level.inForce = level
-    await write(world, 30)
-    // The first pass tries to merge all segments.
-    for (let i = 0; i < 3; i++) {
-      assert.equal((await world.run({ 'segment.bytes': 1e6 }))?.kind, 'interrupted')
-      world.clock.stall(2 * CONFIG['delete.retention.ms'])
-    }
-    const rest = ['k0', 'k1', 'k2', 'last', 'active']
-    assert.deepEqual(await keysOf(world), ['gone', 'cold', 'gone', ...rest])
-    world.replica.copyBytesMax = Infinity
-    assert.equal((await world.run())?.kind, 'compacted')
-    assert.deepEqual(await keysOf(world), ['cold', ...(level === FeatureLevel.FIRST ? [] : ['gone']), ...rest])
-    await write(world, 1)
-    assert.equal(await world.run({ 'min.cleanable.dirty.ratio': 1 }), undefined, 'the dirty ratio applies again')
+  const world = await rigWithFullDisk()
+  await write(world, 30)
+  // The first pass tries to merge all segments.
+  for (let i = 0; i < 3; i++) {
+    assert.equal((await world.run({ 'segment.bytes': 1e6 }))?.kind, 'interrupted')
+    world.clock.stall(2 * CONFIG['delete.retention.ms'])
   }
+  const rest = ['k0', 'k1', 'k2', 'last', 'active']
+  assert.deepEqual(await keysOf(world), ['gone', 'cold', 'gone', ...rest])
+  world.replica.copyBytesMax = Infinity
+  assert.equal((await world.run())?.kind, 'compacted')
+  assert.deepEqual(await keysOf(world), ['cold', 'gone', ...rest])
+  await write(world, 1)
+  assert.equal(await world.run({ 'min.cleanable.dirty.ratio': 1 }), undefined, 'the dirty ratio applies again')
 })
 
 test('passes without scratch files get past a skipped segment, and return to it', async () => {
   const world = await rigWithFullDisk()
   const { machine, log, replica, compactor } = world
-  world.level.inForce = FeatureLevel.DELETE_HORIZONS
   replica.cleanerFiles.openScratch = () => Promise.reject(new StoreError('storage-full', 'the disk is full'))
   for (let i = 0; i < 30; i++) {
     append(
@@ -351,6 +341,14 @@ test('segments are not replaced if the log is truncated during compaction', asyn
   assert.equal((await machine.do(running))?.kind, 'interrupted')
 })
 
+/** Runs the pass that gives the tombstones a delete horizon, and another one after that horizon. */
+async function compactPastHorizon(world: Rig): Promise<void> {
+  assert.equal((await world.run())?.kind, 'compacted')
+  world.clock.stall(CONFIG['delete.retention.ms'] + 1)
+  await write(world, 6)
+  assert.equal((await world.run({ 'min.cleanable.dirty.ratio': 0 }))?.kind, 'compacted')
+}
+
 test('tombstones that another replica needs stay', async () => {
   for (const keptFrom of [0, 1, 2]) {
     const world = await rig()
@@ -358,7 +356,7 @@ test('tombstones that another replica needs stay', async () => {
     append(world.log, [{ key: 'k0', value: null, timestampMs: 1 }])
     append(world.log, [{ key: 'gone', value: null, timestampMs: 1 }])
     await write(world, 6)
-    assert.equal((await world.run())?.kind, 'compacted')
+    await compactPastHorizon(world)
     assert.equal(world.log.tombstonesRemovedBelow, keptFrom < 2 ? 0 : 2)
   }
 })
@@ -370,7 +368,7 @@ test('tombstones stay while tiered storage may hold the values that they delete'
     append(world.log, [{ key: 'gone', value: null, timestampMs: 1 }])
     await write(world, 6)
     world.replica.released = asOffset(released)
-    assert.equal((await world.run())?.kind, 'compacted')
+    await compactPastHorizon(world)
     assert.equal(world.log.tombstonesRemovedBelow, released === 0 ? 2 : 0)
   }
 })
@@ -394,8 +392,7 @@ test('recent records are not compacted, and exceeding the maximum compaction lag
 
 test('a tombstone of any age is removed delete.retention.ms after the first compaction that saw it', async () => {
   const world = await rig()
-  const { machine, log, clock, level } = world
-  level.inForce = 2
+  const { machine, log, clock } = world
   append(log, [
     { key: 'gone', value: null, timestampMs: 1 },
     { key: 'kept', value: 'text', timestampMs: 70_000 },
@@ -427,8 +424,7 @@ test('a tombstone of any age is removed delete.retention.ms after the first comp
 
 test('a tombstone at the log end stays until a record follows it, and does not keep an idle log due', async () => {
   const world = await rig()
-  const { machine, log, replica, clock, level } = world
-  level.inForce = 2
+  const { machine, log, replica, clock } = world
   await write(world, 6)
   append(log, [
     { key: 'k0', value: null },
@@ -449,15 +445,14 @@ test('a tombstone at the log end stays until a record follows it, and does not k
   assert.equal(log.tombstonesRemovedBelow, end)
 })
 
-test('an expiry filler is written only from its feature level on, and outlasts later passes', async () => {
+test('an expiry filler outlasts later passes', async () => {
   const world = await rig()
-  const { machine, log, level } = world
+  const { machine, log } = world
   append(log, [{ key: 'k0', value: 'v' }], { producer: { producerId: 1, producerEpoch: 0, baseSequence: 0 } })
-  for (const isActive of [false, true, true]) {
-    level.inForce = FeatureLevel.EARLY_EXPIRY - Number(!isActive)
+  for (let pass = 0; pass < 3; pass++) {
     await write(world, 3)
     await world.run({ 'min.cleanable.dirty.ratio': 0, 'segment.bytes': 1e6 })
     const read = await machine.do((async () => log.read({ from: asOffset(0), below: log.end.offset, maxBytes: 1e6 }))())
-    assert.equal(isExpiryFillerAt(read.chunks[0]!, 0), isActive)
+    assert.ok(isExpiryFillerAt(read.chunks[0]!, 0))
   }
 })

@@ -5,7 +5,6 @@
 
 import type { TopicConfigs } from '#foundation/base/config/topic/topic-configs.ts'
 import { asOffset, type LocalLogStartOffset, type Offset } from '#foundation/base/brand.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import type { Env } from '#foundation/env/env.ts'
 import type { ReplicatedLog } from '#log/replicated-log/replicated-log.ts'
 import type { SegmentInfo } from '#log/storage/store.ts'
@@ -51,7 +50,6 @@ const FUTILE_PASS_REST = { factor: 10, msMax: 10 * 60_000 }
 export class Compactor {
   readonly #log: Replica
   readonly #env: Pick<Env, 'clock' | 'log'>
-  readonly #formatLevel: () => number
   readonly #transactions: CompactorTransactions
   /** The log is compacted below this offset. It decides how much work a pass does, but no removal relies on it. */
   #cleanedTo = asOffset(0)
@@ -84,18 +82,11 @@ export class Compactor {
   /** The local start offset when the checkpoint was last loaded or saved. Undefined before it is loaded. */
   #checkpointStart: LocalLogStartOffset | undefined
 
-  /** `formatLevel` returns the feature level whose formats the log may hold. */
-  constructor(
-    log: Replica,
-    env: Pick<Env, 'clock' | 'log'>,
-    formatLevel: () => number,
-    transactions: CompactorTransactions,
-  ) {
+  constructor(log: Replica, env: Pick<Env, 'clock' | 'log'>, transactions: CompactorTransactions) {
     this.#transactions = transactions
     this.#log = log
     this.#generation = log.txnIndex.generation
     this.#env = env
-    this.#formatLevel = formatLevel
   }
 
   onTruncated(offset: Offset): void {
@@ -145,7 +136,6 @@ export class Compactor {
       upTo,
       now,
       deleteRetentionMs: config['delete.retention.ms'],
-      deleteHorizons: this.#formatLevel() >= FeatureLevel.DELETE_HORIZONS,
       segmentBytes: this.#skipped === undefined ? config['segment.bytes'] : 0,
       dirtyFrom,
       followsSkip: dirtyFrom > this.#cleanedTo,
@@ -153,9 +143,7 @@ export class Compactor {
       tombstonesUpTo: this.#isDiskShort ? asOffset(0) : this.#tombstonesUpTo(),
       lastOffset: asOffset(Math.max(0, this.#log.highWatermark - 1)),
       transactions: this.#transactions,
-      // With `producers`, the pass replaces batches of expired producers with specially flagged empty batches (expiry
-      // fillers). Older releases would ignore the flag, and keep an outdated sequence.
-      producers: this.#formatLevel() >= FeatureLevel.EARLY_EXPIRY ? this.#transactions : undefined,
+      producers: this.#transactions,
       pause,
       memoryBytesMax,
       isDiskShort: this.#isDiskShort,

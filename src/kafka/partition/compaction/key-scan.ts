@@ -8,7 +8,7 @@ import * as header from '#foundation/records/batch-header.ts'
 import { STORED_UNCOMPRESSED_BYTES_MAX } from '#foundation/records/codecs.ts'
 import { checkAllRecordsRead } from '#foundation/records/filter.ts'
 import { clampRecordOffsetDelta, openRecordCursor } from '#foundation/records/read.ts'
-import { tombstoneExpiryOf } from './batch-rules.ts'
+import { hasDeleteHorizonPassed } from './batch-rules.ts'
 import { KeyOffsets } from './key-offsets.ts'
 import { Mark } from './offset-marks.ts'
 import type { Pass } from './pass.ts'
@@ -99,7 +99,7 @@ export class KeyScan {
   #scanRecords(phase: Phase, chunk: Uint8Array, at: number): void {
     const { marks, options } = this.#pass
     const base = header.baseOffsetAt(chunk, at)
-    const mayExpire = base < (options.tombstonesUpTo ?? Infinity) && tombstoneExpiryOf(chunk, at, options) > -Infinity
+    const mayExpire = base < (options.tombstonesUpTo ?? Infinity) && hasDeleteHorizonPassed(chunk, at, options.now)
     const isClean = phase !== 'dirty'
     const cursor = openRecordCursor(chunk, at, STORED_UNCOMPRESSED_BYTES_MAX)
     let hasTombstone = false

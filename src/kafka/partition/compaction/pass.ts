@@ -20,8 +20,6 @@ export interface CompactionOptions {
   /** Milliseconds since 1970. */
   readonly now: number
   readonly deleteRetentionMs: number
-  /** Whether batches may carry a delete horizon (KIP-534). Defaults to false. */
-  readonly deleteHorizons?: boolean
   /** segment.bytes. Small segments are merged up to this size. */
   readonly segmentBytes: number
   /**

@@ -2,7 +2,6 @@
 // producers may be forgotten (law R12 in docs/laws.md). The budget frees memory by packing entries into a compact
 // encoding, and then by evicting them: dropping an entry before it has expired, although its producer may still retry.
 
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import type { ProducerMemoryUser } from './packed-limit.ts'
 import type { ProducerKind } from './producer-entry.ts'
 import type { ProducerAdmission, ProducerMemory } from './producer-memory.ts'
@@ -21,8 +20,6 @@ export interface ProducerStateTimes {
 export interface BudgetedProducerStateOptions {
   readonly memory: ProducerMemory
   readonly times: ProducerStateTimes
-  /** The feature level whose formats the log's directory may hold. */
-  readonly formatLevel: () => number
 }
 
 export class BudgetedProducerState implements ProducerMemoryUser {
@@ -75,8 +72,6 @@ export class BudgetedProducerState implements ProducerMemoryUser {
   }
 
   forgetIdlest(bytes: number, kind: ProducerKind, idleMsMin: number): number {
-    // Older snapshots can't record an eviction, so a retry after a restart would look like a new batch.
-    if (kind !== 'transactional' && this.#options.formatLevel() < FeatureLevel.PACKED_PRODUCERS) return 0
     if (idleMsMin > 0 && !this.#canTellIdle(idleMsMin)) return 0
     const nowMs = this.#options.times.nowMs()
     return this.state.forgetIdlest(bytes, kind, { seenUpToMs: idleMsMin > 0 ? nowMs - idleMsMin : Infinity, nowMs })

@@ -1,5 +1,5 @@
 // A page of packed producer entries, ascending by producer id. A short-lived producer takes about 11 bytes here, and
-// 400 as an object. Snapshots store pages as they are, so this is a stored format (`FeatureLevel.PACKED_PRODUCERS`).
+// 400 as an object. Snapshots store pages as they are, so this is a stored format.
 //
 //   entry: uint8 length of the rest · id · uint8 flags · last seen ms · [epoch] · [earlier records] ·
 //          batches × (first sequence · base offset · last offset delta · leader epoch · [last sequence · log append time or -1]) ·

@@ -15,7 +15,7 @@ export interface ProducedBatch {
   /** Inclusive. */
   readonly lastOffset: Offset
   readonly leaderEpoch: LeaderEpoch
-  /** Set if the topic used LogAppendTime. Snapshots before `FeatureLevel.PRODUCERS_APPEND_TIMES` do not store it. */
+  /** Set if the topic used LogAppendTime. Snapshots of version 1 do not store it. */
   readonly logAppendTimeMs?: number
   /**
    * Its CRC as it was appended, as an int32. Snapshots and packed entries omit it, and a compacted batch has another.

@@ -3,7 +3,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asOffset } from '#foundation/base/brand.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { assignBatchOffsetsAndEpoch } from '#foundation/records/batch-header.ts'
 import { ReplicatedLogDouble } from '#log/replicated-log/testing/double.ts'
@@ -34,13 +33,13 @@ function fill(partition: Partition, firstId: number, batches = 1): number {
   }
 }
 
-function createFollower(memory: Partial<ProducerMemoryOptions>, level: number = FeatureLevel.PACKED_PRODUCERS) {
+function createFollower(memory: Partial<ProducerMemoryOptions>) {
   const log = new ReplicatedLogDouble({ follower: true })
   const replicate = (bytes: Uint8Array): void => {
     assignBatchOffsetsAndEpoch(bytes, log.logEnd.offset, asLeaderEpoch(1))
     log.replicate(bytes, asLeaderEpoch(1))
   }
-  return { ...createPartitionFixture({ log, memory, level }), replicate }
+  return { ...createPartitionFixture({ log, memory }), replicate }
 }
 
 async function restart(log: ReplicatedLogDouble, options: Parameters<typeof createPartitionFixture>[0] = {}) {
@@ -49,28 +48,26 @@ async function restart(log: ReplicatedLogDouble, options: Parameters<typeof crea
   return restarted
 }
 
-async function saveSnapshot({ log, producers }: Partition, level: number): Promise<number | undefined> {
-  const bytes = encodeProducerSnapshot(producers.state, level)
+async function saveSnapshot({ log, producers }: Partition): Promise<number | undefined> {
+  const bytes = encodeProducerSnapshot(producers.state)
   await log.snapshots.save(log.logEnd, bytes)
   return bytes[0]
 }
 
-test('a packed producer is deduplicated as before, also after a restart from either snapshot format', async () => {
-  for (const level of [FeatureLevel.PACKED_PRODUCERS, FeatureLevel.PACKED_PRODUCERS - 1]) {
-    const { log, partition, memory } = createPartitionFixture({ memory: SMALL, level })
-    for (let sequence = 0; sequence < 7; sequence++) expectAccepted(partition, batch(1, sequence))
-    flood(partition, 100, 200)
-    assert.ok(partition.producers.state.packed.get(1) !== undefined)
-    assert.equal(memory.pressure(), 0)
-    assert.equal(partition.produce(acksAllProduceRequest(batch(1, 0))).kind, 'accepted')
-    assert.equal(await saveSnapshot(partition, level), level === FeatureLevel.PACKED_PRODUCERS ? 4 : 2)
-    const restarted = (await restart(log, { memory: SMALL, level })).partition
-    assert.equal(restarted.producers.state.size, 201)
-    assert.equal(expectAccepted(restarted, batch(1, 4)).baseOffset, 4)
-    assert.equal(expectAccepted(restarted, batch(150)).baseOffset, 57)
-    assert.equal(produceExpectingError(restarted, batch(1, 9)), ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER)
-    assert.equal(expectAccepted(restarted, batch(1, 7)).baseOffset, 207)
-  }
+test('a packed producer is deduplicated as before, also after a restart', async () => {
+  const { log, partition, memory } = createPartitionFixture({ memory: SMALL })
+  for (let sequence = 0; sequence < 7; sequence++) expectAccepted(partition, batch(1, sequence))
+  flood(partition, 100, 200)
+  assert.ok(partition.producers.state.packed.get(1) !== undefined)
+  assert.equal(memory.pressure(), 0)
+  assert.equal(partition.produce(acksAllProduceRequest(batch(1, 0))).kind, 'accepted')
+  assert.equal(await saveSnapshot(partition), 4)
+  const restarted = (await restart(log, { memory: SMALL })).partition
+  assert.equal(restarted.producers.state.size, 201)
+  assert.equal(expectAccepted(restarted, batch(1, 4)).baseOffset, 4)
+  assert.equal(expectAccepted(restarted, batch(150)).baseOffset, 57)
+  assert.equal(produceExpectingError(restarted, batch(1, 9)), ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER)
+  assert.equal(expectAccepted(restarted, batch(1, 7)).baseOffset, 207)
 })
 
 test('a leader throttles and then refuses new producers, and evicts none that wrote recently', () => {
@@ -104,7 +101,7 @@ test('an evicted idle producer continues, but its retry is refused until it expi
   assert.ok(state.remembers(1_000, asOffset(2)))
   expectAccepted(partition, batch(1_001, 1))
   expectAccepted(partition, batch(1_002, 0, 1))
-  await saveSnapshot(partition, FeatureLevel.PACKED_PRODUCERS)
+  await saveSnapshot(partition)
   for (const leader of [{ partition, clock }, await restart(log)]) {
     leader.clock.stall(DAY_MS - 1)
     leader.partition.producers.expire(DAY_MS)
@@ -180,7 +177,7 @@ test('a log or an old snapshot with too many producers loads within the budget, 
   const { log, partition } = createPartitionFixture()
   flood(partition, 1_000, 1_000)
   for (const fromSnapshot of [false, true]) {
-    if (fromSnapshot) await saveSnapshot(partition, FeatureLevel.PRODUCERS_APPEND_TIMES)
+    if (fromSnapshot) await saveSnapshot(partition)
     const { partition: restarted, memory } = await restart(log, { memory: SMALL })
     assert.ok(memory.bytes > 0 && memory.bytes <= SMALL.bytesMax)
     assert.equal(produceExpectingError(restarted, batch(1_000)), ErrorCode.REQUEST_TIMED_OUT)
@@ -188,12 +185,6 @@ test('a log or an old snapshot with too many producers loads within the budget, 
     restarted.close()
     assert.equal(memory.bytes, 0)
   }
-})
-
-test('below the feature level nothing is evicted', () => {
-  const { partition, memory, replicate } = createFollower(SMALL, FeatureLevel.PACKED_PRODUCERS - 1)
-  for (let id = 0; id < 1_000; id++) replicate(batch(id))
-  assert.deepEqual([partition.producers.state.size, memory.pressure()], [1_000, 1])
 })
 
 test('a share that has lent memory admits fewer producers, but never shrinks below those that it has', () => {

@@ -7,18 +7,14 @@
 //   from version 2 on: int64 log append time in ms, -1 without LogAppendTime)) · from version 3 on: transactions · uint32 CRC-32C of all
 //   preceding bytes
 //
-// Version 3 is written only for a log that has had a transaction (`FeatureLevel.TRANSACTIONS`); see
-// `../transactions/snapshot-section.ts`. Version 4 is written only for a state with packed or evicted entries
-// (`FeatureLevel.PACKED_PRODUCERS`); see `packed-section.ts`.
+// Version 1 is only read. Version 3 is written for a log that has had a transaction (`../transactions/snapshot-section.ts`),
+// and version 4 for a state with packed or evicted entries (`packed-section.ts`).
 //
 // Packed entries are those that memory holds in a compact encoding, and evicted ones were dropped to free memory.
 
-import { assert } from '#foundation/base/assert.ts'
 import { asLeaderEpoch, asOffset } from '#foundation/base/brand.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { crc32c } from '#foundation/base/crc32c.ts'
 import { int16At, int32At, int64At, int8At, putInt16, putInt32, putInt64 } from '#foundation/records/batch-header.ts'
-import { PACKED_SNAPSHOT_VERSION, TRANSACTIONAL_SNAPSHOT_VERSION } from '#log/replication/group/transaction-level.ts'
 import { ByteReader, FormatError } from '#log/storage/byte-io.ts'
 import { decodePackedSection, encodePackedSection, type PackedSection } from './packed-section.ts'
 import { BATCHES_PER_PRODUCER, type ProducedBatch, type ProducerEntry } from './producer-entry.ts'
@@ -28,6 +24,8 @@ import { decodeTransactions, encodeTransactions } from '../transactions/snapshot
 
 const VERSION_WITHOUT_TIMES = 1
 const VERSION = 2
+const TRANSACTIONAL_VERSION = 3
+const PACKED_VERSION = 4
 const HEAD_BYTES = 5
 const ENTRY_BYTES = 19
 const BATCH_BYTES_WITHOUT_TIMES = 28
@@ -42,25 +40,17 @@ export interface ProducerSnapshotContents {
   readonly transactionIndex: TransactionIndexSnapshot | undefined
 }
 
-/** `level` is the feature level, which decides the snapshot version. */
-export function encodeProducerSnapshot(state: ProducerState, level: number): Uint8Array {
+export function encodeProducerSnapshot(state: ProducerState): Uint8Array {
   const { packed, evicted, transactionIndex } = state
-  const mayPack = level >= FeatureLevel.PACKED_PRODUCERS
-  assert(mayPack || evicted.isEmpty, 'producers were evicted below the feature level')
-  const isPacked = mayPack && (packed.size > 0 || !evicted.isEmpty)
-  const version = versionOf({ isPacked, isTransactional: !transactionIndex.isUnused, level })
-  const batchBytes = batchBytesOf(version)
-  function* entries(): Iterable<ProducerEntry> {
-    yield* state.snapshotEntries()
-    if (!isPacked) yield* packed.entries()
-  }
+  const isPacked = packed.size > 0 || !evicted.isEmpty
+  const version = isPacked ? PACKED_VERSION : transactionIndex.isUnused ? VERSION : TRANSACTIONAL_VERSION
   const pieces = isPacked ? encodePackedSection({ pages: packed.pages, evicted: evicted.ranges }) : []
   const section =
-    version >= TRANSACTIONAL_SNAPSHOT_VERSION ? encodeTransactions(entries(), transactionIndex.image()) : undefined
+    version >= TRANSACTIONAL_VERSION ? encodeTransactions(state.snapshotEntries(), transactionIndex.image()) : undefined
   let bytes = pieces.reduce((sum, { length }) => sum + length, HEAD_BYTES + (section?.length ?? 0) + CRC_BYTES)
   let count = 0
-  for (const entry of entries()) {
-    bytes += ENTRY_BYTES + entry.batches.length * batchBytes
+  for (const entry of state.snapshotEntries()) {
+    bytes += ENTRY_BYTES + entry.batches.length * BATCH_BYTES
     count++
   }
   const out = new Uint8Array(bytes)
@@ -72,22 +62,14 @@ export function encodeProducerSnapshot(state: ProducerState, level: number): Uin
   }
   putInt32(out, at, count)
   at += 4
-  for (const entry of entries()) at = encodeEntry(out, at, entry, batchBytes)
+  for (const entry of state.snapshotEntries()) at = encodeEntry(out, at, entry)
   if (section !== undefined) out.set(section, at)
   putInt32(out, bytes - CRC_BYTES, crc32c(out.subarray(0, bytes - CRC_BYTES)))
   return out
 }
 
-function versionOf(state: { isPacked: boolean; isTransactional: boolean; level: number }): number {
-  if (state.isPacked) return PACKED_SNAPSHOT_VERSION
-  if (state.isTransactional) return TRANSACTIONAL_SNAPSHOT_VERSION
-  return state.level >= FeatureLevel.PRODUCERS_APPEND_TIMES ? VERSION : VERSION_WITHOUT_TIMES
-}
-
-const batchBytesOf = (version: number): number => (version >= VERSION ? BATCH_BYTES : BATCH_BYTES_WITHOUT_TIMES)
-
 /** Returns the position after the entry. */
-function encodeEntry(out: Uint8Array, from: number, entry: ProducerEntry, batchBytes: number): number {
+function encodeEntry(out: Uint8Array, from: number, entry: ProducerEntry): number {
   putInt64(out, from, entry.producerId)
   putInt16(out, from + 8, entry.producerEpoch)
   putInt64(out, from + 10, entry.lastSeenMs)
@@ -99,8 +81,8 @@ function encodeEntry(out: Uint8Array, from: number, entry: ProducerEntry, batchB
     putInt64(out, at + 8, batch.baseOffset)
     putInt64(out, at + 16, batch.lastOffset)
     putInt32(out, at + 24, batch.leaderEpoch)
-    if (batchBytes === BATCH_BYTES) putInt64(out, at + 28, batch.logAppendTimeMs ?? -1)
-    at += batchBytes
+    putInt64(out, at + 28, batch.logAppendTimeMs ?? -1)
+    at += BATCH_BYTES
   }
   return at
 }
@@ -111,7 +93,7 @@ function encodeEntry(out: Uint8Array, from: number, entry: ProducerEntry, batchB
 export function decodeProducerSnapshot(bytes: Uint8Array): ProducerSnapshotContents | undefined {
   const end = bytes.length - CRC_BYTES
   const version = bytes[0] ?? 0
-  if (end < HEAD_BYTES || version < VERSION_WITHOUT_TIMES || version > PACKED_SNAPSHOT_VERSION) return undefined
+  if (end < HEAD_BYTES || version < VERSION_WITHOUT_TIMES || version > PACKED_VERSION) return undefined
   if (int32At(bytes, end) >>> 0 !== crc32c(bytes.subarray(0, end))) return undefined
   try {
     return decodeContents(new ByteReader(bytes.subarray(0, end), 1), bytes, version)
@@ -122,8 +104,8 @@ export function decodeProducerSnapshot(bytes: Uint8Array): ProducerSnapshotConte
 }
 
 function decodeContents(input: ByteReader, bytes: Uint8Array, version: number): ProducerSnapshotContents | undefined {
-  const packed = version === PACKED_SNAPSHOT_VERSION ? decodePackedSection(input) : undefined
-  const batchBytes = batchBytesOf(version)
+  const packed = version === PACKED_VERSION ? decodePackedSection(input) : undefined
+  const batchBytes = version >= VERSION ? BATCH_BYTES : BATCH_BYTES_WITHOUT_TIMES
   const count = input.i32()
   const first = input.position
   for (let i = 0; i < count; i++) {
@@ -132,7 +114,7 @@ function decodeContents(input: ByteReader, bytes: Uint8Array, version: number): 
     if (batchCount > BATCHES_PER_PRODUCER) return undefined
     input.bytes(batchCount * batchBytes)
   }
-  const section = version >= TRANSACTIONAL_SNAPSHOT_VERSION ? decodeTransactions(input, bytes, count) : undefined
+  const section = version >= TRANSACTIONAL_VERSION ? decodeTransactions(input, bytes, count) : undefined
   if (input.remaining > 0) return undefined
   function* entries(): Iterator<ProducerEntry> {
     const nextMarker = section?.markers()

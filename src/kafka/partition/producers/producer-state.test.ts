@@ -1,12 +1,11 @@
 // Producer state: sequences, epochs, the window of five, expiry, snapshots.
 
 import assert from 'node:assert/strict'
-import { existsSync, readFileSync, writeFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import * as fc from 'fast-check'
 import { asLeaderEpoch, asOffset } from '#foundation/base/brand.ts'
-import { SUPPORTED_FEATURE_LEVELS, FeatureLevel } from '#foundation/base/format-level.ts'
 import { crc32c } from '#foundation/base/crc32c.ts'
 import { crcAt, putInt32, setBatchOffsetAndEpoch } from '#foundation/records/batch-header.ts'
 import { fillerBatch } from '#foundation/records/filler.ts'
@@ -200,15 +199,14 @@ test('evicted producers alone need a snapshot, in a format that can hold them', 
   assert.equal(state.isEmpty, true)
   state.evicted.restore([{ firstId: 1, lastId: 1, producerEpochMax: 0, evictedMs: NOW_MS }])
   assert.equal(state.isEmpty, false)
-  const stored = decodeProducerSnapshot(encodeProducerSnapshot(state, FeatureLevel.PACKED_PRODUCERS))
+  const stored = decodeProducerSnapshot(encodeProducerSnapshot(state))
   assert.deepEqual(stored?.packed?.evicted, state.evicted.ranges)
-  assert.throws(() => encodeProducerSnapshot(state, FeatureLevel.PACKED_PRODUCERS - 1), /below the feature level/)
 })
 
 test('a snapshot with more entries than it counts is rejected, although its CRC is right', () => {
   const state = new ProducerState()
   appender(state)(batch(0))
-  const bytes = encodeProducerSnapshot(state, SUPPORTED_FEATURE_LEVELS.max)
+  const bytes = encodeProducerSnapshot(state)
   const withCount = (count: number) => {
     putInt32(bytes, 1, count)
     putInt32(bytes, bytes.length - 4, crc32c(bytes.subarray(0, -4)))
@@ -233,7 +231,7 @@ test('a snapshot round-trips the state, and any corruption is detected', async (
           append(batch(sequence, 1, epoch, producerId))
           sequences.set(key, sequence + 1)
         }
-        const bytes = encodeProducerSnapshot(state, SUPPORTED_FEATURE_LEVELS.max)
+        const bytes = encodeProducerSnapshot(state)
         assert.deepEqual([...decodeProducerSnapshot(bytes)!.entries], asStored(state))
         bytes[damageAt % bytes.length]! ^= 0x10
         assert.equal(decodeProducerSnapshot(bytes), undefined)
@@ -243,10 +241,9 @@ test('a snapshot round-trips the state, and any corruption is detected', async (
   )
 })
 
-/** Each fixture with the first feature level that writes its format. */
 const FIXTURES = [
-  { name: 'producer-snapshot-v1', level: FeatureLevel.FIRST, logAppendTimeMs: undefined },
-  { name: 'producer-snapshot-v2', level: FeatureLevel.PRODUCERS_APPEND_TIMES, logAppendTimeMs: NOW_MS },
+  { name: 'producer-snapshot-v1', logAppendTimeMs: undefined },
+  { name: 'producer-snapshot-v2', logAppendTimeMs: NOW_MS },
 ] as const
 
 const fileOf = (name: string): string => join(import.meta.dirname, '..', 'fixtures', `${name}.bin`)
@@ -264,27 +261,19 @@ function fixtureState(logAppendTimeMs: number | undefined): ProducerState {
   return state
 }
 
-for (const { name, level, logAppendTimeMs } of FIXTURES) {
-  if (process.env['CHRONIK_WRITE_FIXTURE'] === name) {
-    test(`write ${name}`, () => {
-      const file = fileOf(name)
-      assert.ok(!existsSync(file), `${file} is there, and fixtures never change`)
-      writeFileSync(file, encodeProducerSnapshot(fixtureState(logAppendTimeMs), level))
-    })
-  }
-
+for (const { name, logAppendTimeMs } of FIXTURES) {
   test(`${name} stays readable`, () => {
     const { entries } = decodeProducerSnapshot(readFileSync(fileOf(name)))!
     assert.deepEqual([...entries], asStored(fixtureState(logAppendTimeMs)))
   })
-
-  test(`${name} matches what its feature level writes`, () => {
-    const written = encodeProducerSnapshot(fixtureState(logAppendTimeMs), level)
-    assert.deepEqual(Buffer.from(written), readFileSync(fileOf(name)))
-  })
 }
 
-test('producer-snapshot-v4 stays readable, and matches what its feature level writes', () => {
+test('producer-snapshot-v2 matches what is written', () => {
+  const written = encodeProducerSnapshot(fixtureState(NOW_MS))
+  assert.deepEqual(Buffer.from(written), readFileSync(fileOf('producer-snapshot-v2')))
+})
+
+test('producer-snapshot-v4 stays readable, and matches what is written', () => {
   const state = fixtureState(NOW_MS)
   const append = appender(state)
   append(batch(0, 1, 2, 3))
@@ -292,7 +281,7 @@ test('producer-snapshot-v4 stays readable, and matches what its feature level wr
   state.pack(3)
   state.forgetIdlest(1, 'idempotent', { seenUpToMs: Infinity, nowMs: NOW_MS })
   append(batch(0, 1, 0, 11))
-  const written = encodeProducerSnapshot(state, FeatureLevel.PACKED_PRODUCERS)
+  const written = encodeProducerSnapshot(state)
   const file = fileOf('producer-snapshot-v4')
   if (process.env['CHRONIK_WRITE_FIXTURE'] === 'producer-snapshot-v4') writeFileSync(file, written, { flag: 'wx' })
   assert.deepEqual(Buffer.from(written), readFileSync(file))
@@ -302,7 +291,7 @@ test('producer-snapshot-v4 stays readable, and matches what its feature level wr
   assert.deepEqual(packed!.evicted, [{ firstId: 3, lastId: 3, producerEpochMax: 2, evictedMs: NOW_MS }])
 })
 
-test('producer-snapshot-v4-transactions stays readable, and matches what its feature level writes', () => {
+test('producer-snapshot-v4-transactions stays readable, and matches what is written', () => {
   const state = new ProducerState()
   const append = appender(state)
   // The first entry that is packed sets the page's base, so lower ids have negative differences.
@@ -321,7 +310,7 @@ test('producer-snapshot-v4-transactions stays readable, and matches what its fea
   )
   state.pack(4)
   for (const bytes of [dataBatch(5, 'unpacked'), markerBatch(5, false)]) append(bytes, 1, 3)
-  const written = encodeProducerSnapshot(state, FeatureLevel.PACKED_PRODUCERS)
+  const written = encodeProducerSnapshot(state)
   const name = 'producer-snapshot-v4-transactions'
   if (process.env['CHRONIK_WRITE_FIXTURE'] === name) writeFileSync(fileOf(name), written, { flag: 'wx' })
   const { entries, packed, transactionIndex } = decodeProducerSnapshot(readFileSync(fileOf(name)))!

@@ -3,7 +3,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asLogId, asNodeId, asOffset } from '#foundation/base/brand.ts'
-import { SUPPORTED_FEATURE_LEVELS } from '#foundation/base/format-level.ts'
 import { Limiter } from '#foundation/env/limiter.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { assignBatchOffsetsAndEpoch } from '#foundation/records/batch-header.ts'
@@ -96,7 +95,7 @@ test('the retry of a batch from before a snapshot returns its original log appen
   const original = expectAccepted(partition, batchOf(['a'], idempotentProducerFields(0)))
   await original.completed
   assert.equal(original.logAppendTimeMs, NOW_MS)
-  await log.snapshots.save(log.logEnd, encodeProducerSnapshot(partition.producers.state, SUPPORTED_FEATURE_LEVELS.max))
+  await log.snapshots.save(log.logEnd, encodeProducerSnapshot(partition.producers.state))
   const { partition: restarted, clock } = createPartitionFixture({ log, config })
   clock.stall(1000)
   await restarted.producers.settled()
@@ -154,7 +153,7 @@ test('the log start can move past damage once a committed snapshot at or after i
   const { partition: again, clock } = createPartitionFixture({ log })
   let isMoved = false
   const moved = log.beforeLogStart(asOffset(2))?.then(() => (isMoved = true))
-  const nobody = encodeProducerSnapshot(new ProducerState(), SUPPORTED_FEATURE_LEVELS.max)
+  const nobody = encodeProducerSnapshot(new ProducerState())
   const saveAt = async (offset: number): Promise<void> => {
     await log.snapshots.adopt({ epoch: asLeaderEpoch(1), offset: asOffset(offset) }, nobody)
     again.producers.onSnapshot()
@@ -217,10 +216,7 @@ for (const lastSeenMs of [0, 2 * Date.UTC(2030, 0)]) {
     const { log, partition } = createPartitionFixture()
     await expectAccepted(partition, batchOf(['a'], idempotentProducerFields(0))).completed
     for (const entry of partition.producers.state.entries()) entry.lastSeenMs = lastSeenMs
-    await log.snapshots.save(
-      log.logEnd,
-      encodeProducerSnapshot(partition.producers.state, SUPPORTED_FEATURE_LEVELS.max),
-    )
+    await log.snapshots.save(log.logEnd, encodeProducerSnapshot(partition.producers.state))
     const { partition: restarted, clock } = createPartitionFixture({ log })
     await restarted.producers.settled()
     clock.stall(60_000)
@@ -291,7 +287,7 @@ for (const step of ['snapshot', 'log'] as const) {
   test(`a rebuild that a truncation has overtaken while it read the ${step} loads nothing`, async () => {
     const { log, partition } = createPartitionFixture()
     await expectAccepted(partition, batchOf(['a'], idempotentProducerFields(0))).completed
-    const image = encodeProducerSnapshot(partition.producers.state, SUPPORTED_FEATURE_LEVELS.max)
+    const image = encodeProducerSnapshot(partition.producers.state)
     await log.snapshots.save(log.logEnd, image)
     log.autoCommit = false
     expectAccepted(partition, batchOf(['lost'], idempotentProducerFields(1)))

@@ -91,8 +91,6 @@ export class ProducerTracker implements ProducerStateTimes {
     /** Limits how many partitions of a node replay their logs at once, because each replay reads megabytes. */
     readonly rebuilds: Limiter
     readonly memory: ProducerMemory
-    /** The feature level whose formats the log's directory may hold. */
-    readonly formatLevel: () => number
     /** Scales the snapshot thresholds, so that partitions don't all save at once (`staggerFactor`). Default: 1. */
     readonly thresholdFactor?: number
     /** Called at the end of each rebuild, but never from within the constructor. */
@@ -104,13 +102,9 @@ export class ProducerTracker implements ProducerStateTimes {
     this.#logger = options.logger
     this.#rebuilds = options.rebuilds
     this.#thresholdFactor = options.thresholdFactor ?? 1
-    this.#snapshots = new ProducerSnapshots(options.log, options.logger, options.formatLevel)
+    this.#snapshots = new ProducerSnapshots(options.log, options.logger)
     this.#wallClockOffsetMs = options.clock.nowMs() - options.clock.monotonicMs()
-    this.#budgeted = new BudgetedProducerState({
-      memory: options.memory,
-      times: this,
-      formatLevel: options.formatLevel,
-    })
+    this.#budgeted = new BudgetedProducerState({ memory: options.memory, times: this })
     this.state = this.#budgeted.state
     this.#memory = options.memory
     this.#startRebuild()

@@ -3,7 +3,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asNodeId, asOffset } from '#foundation/base/brand.ts'
-import { SUPPORTED_FEATURE_LEVELS } from '#foundation/base/format-level.ts'
 import { DiskError } from '#foundation/env/disk.ts'
 import { Limiter } from '#foundation/env/limiter.ts'
 import { nextTurns } from '#foundation/env/node/testing/event-loop.ts'
@@ -29,7 +28,7 @@ function logOf(batches: readonly Uint8Array[], seenMs = 0) {
     state.observe(batch, 0, seenMs)
   }
   log.commit()
-  return { log, snapshot: encodeProducerSnapshot(state, SUPPORTED_FEATURE_LEVELS.max) }
+  return { log, snapshot: encodeProducerSnapshot(state) }
 }
 
 async function mayMoveStart(log: ReplicatedLogDouble, offset: number): Promise<boolean> {

@@ -31,13 +31,10 @@ const READ_BYTES = 4 * 1024 * 1024
 export class ProducerSnapshots {
   readonly #log: ReplicatedLog
   readonly #logger: Logger
-  readonly #formatLevel: () => number
   /** The position of the last snapshot that this process made durable. */
   #durable: Position | undefined
 
-  /** `formatLevel` returns the feature level whose formats may be written to the log's directory. */
-  constructor(log: ReplicatedLog, logger: Logger, formatLevel: () => number) {
-    this.#formatLevel = formatLevel
+  constructor(log: ReplicatedLog, logger: Logger) {
     this.#log = log
     this.#logger = logger
   }
@@ -112,7 +109,7 @@ export class ProducerSnapshots {
     // Use the last record's epoch. A new epoch that starts exactly at `end` may be uncommitted even though the records
     // are committed.
     const at = end === 0 ? logEnd : { epoch: epochs.epochAt(asOffset(end - 1)), offset: end }
-    return this.#write(at, encodeProducerSnapshot(state, this.#formatLevel()))
+    return this.#write(at, encodeProducerSnapshot(state))
   }
 
   /**

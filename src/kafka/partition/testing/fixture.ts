@@ -2,7 +2,6 @@
 
 import { resolveTopicConfigs } from '#foundation/base/config/resolve.ts'
 import type { TopicConfigs } from '#foundation/base/config/topic/topic-configs.ts'
-import { SUPPORTED_FEATURE_LEVELS } from '#foundation/base/format-level.ts'
 import { Limiter } from '#foundation/env/limiter.ts'
 import { FakeClock } from '#foundation/env/testing/fake-clock.ts'
 import { FakeLogger } from '#foundation/env/testing/fake-logger.ts'
@@ -28,7 +27,6 @@ export function createPartitionFixture<Log extends ReplicatedLog = ReplicatedLog
     readonly rebuilds?: Limiter
     /** Default: a share that no test fills. */
     readonly memory?: Partial<ProducerMemoryOptions>
-    readonly level?: number
     readonly older?: RemoteLog
     readonly table?: PartitionOptions['table']
     readonly link?: PartitionOptions['link']
@@ -49,7 +47,6 @@ export function createPartitionFixture<Log extends ReplicatedLog = ReplicatedLog
     env: { clock, log: logger },
     rebuilds: options.rebuilds ?? new Limiter(1),
     producerMemory: memory,
-    formatLevel: () => options.level ?? SUPPORTED_FEATURE_LEVELS.max,
     ...(options.older === undefined ? {} : { older: options.older }),
     ...(options.table === undefined ? {} : { table: options.table }),
     ...(options.link === undefined ? {} : { link: options.link }),

@@ -40,7 +40,6 @@ test('aborted records are removed at once, and a marker one delete horizon after
         now: COMPACTION_NOW + afterMs,
         segmentBytes: 600,
         deleteRetentionMs: 100,
-        deleteHorizons: true,
         ...other,
         transactions: { abortedIn: () => ABORTED, isRemembered: (_, at) => remembered.includes(at) },
       }),

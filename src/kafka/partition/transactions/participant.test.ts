@@ -4,7 +4,6 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asOffset } from '#foundation/base/brand.ts'
 import { firstEpochOfNextEra } from '#foundation/base/era.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { batchOf, configWith, createPartitionFixture, acksAllProduceRequest } from '../testing/fixture.ts'
 import {
@@ -116,12 +115,6 @@ test("a marker of an earlier producer epoch does not end a later epoch's transac
   sendBatch(partition, dataBatch(1, 'a', 0, 1), addToTransactionAt(partition, 10, 1))
   assert.equal(await writeCommitMarkerAt(partition, 11), ErrorCode.INVALID_PRODUCER_EPOCH)
   assert.equal(log.logEnd.offset, 1)
-})
-
-test('no marker is written below the feature level of transactions', async () => {
-  const { log, partition } = createPartitionFixture({ level: FeatureLevel.TRANSACTIONS - 1 })
-  assert.equal(await writeCommitMarkerAt(partition, 11), NOT_ENOUGH_REPLICAS)
-  assert.equal(log.logEnd.offset, 0)
 })
 
 test('the retries of an uncommitted marker wait for it, but a new coordinator writes its own', async () => {

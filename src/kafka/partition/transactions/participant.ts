@@ -8,7 +8,6 @@
 import { assert } from '#foundation/base/assert.ts'
 import { asLeaderEpoch, asOffset, type LeaderEpoch, type Offset } from '#foundation/base/brand.ts'
 import { epochEraOf } from '#foundation/base/era.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { RESTORED_PRODUCER_ID_MIN } from '#foundation/base/producer-id-leap.ts'
 import type { Clock, Logger } from '#foundation/env/env.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
@@ -43,7 +42,6 @@ const AFTER_ALL_JOINS: TxnCoordinatorLogPosition = { coordinatorEpoch: Infinity,
 /** Entries of expired producers are swept once the map exceeds twice the number of producers by this many. */
 const SWEEP_SLACK = 64
 
-export const TRANSACTIONS_LEVEL_MESSAGE = `transactions need feature level ${FeatureLevel.TRANSACTIONS}; run "chronik cluster upgrade"`
 const PREDATES_LOSS_MESSAGE =
   'this partition lost data while a transaction of the producer was open; abort the transaction'
 
@@ -62,8 +60,6 @@ export interface PartitionTransactionsOptions {
   readonly producers: ProducerTracker
   readonly clock: Clock
   readonly logger: Logger
-  /** The feature level of this node's data directory. */
-  readonly formatLevel: () => number
   readonly isReadOnly: () => boolean
   /** Drops the state of the source cluster's producers, once a topic that a cluster link copied has become writable. */
   readonly forgetCopiedProducers: () => void
@@ -83,11 +79,6 @@ export class PartitionTransactions implements TransactionParticipant, Transactio
     this.#producers = options.producers
   }
 
-  /** True if the data directory's feature level supports transactions. */
-  get isEnabled(): boolean {
-    return this.#options.formatLevel() >= FeatureLevel.TRANSACTIONS
-  }
-
   /**
    * Call before asking the coordinator. Returns a guard, by which `admit` later detects a marker or a leader change in
    * between. Undefined if the transaction is already open here, or if the batch will be refused anyway.
@@ -105,7 +96,6 @@ export class PartitionTransactions implements TransactionParticipant, Transactio
    * Returns undefined if the transactional batch may be appended, which must then happen in the same event loop turn.
    */
   admit(batch: Uint8Array, join: TxnVerification | undefined): TxnAppendRejection | undefined {
-    if (!this.isEnabled) return refusal(ErrorCode.NOT_ENOUGH_REPLICAS, TRANSACTIONS_LEVEL_MESSAGE)
     const unavailable = this.#unavailable()
     if (unavailable !== ErrorCode.NONE) {
       return refusal(unavailable, 'this node is not the leader, or is still loading producer state')
@@ -183,8 +173,7 @@ export class PartitionTransactions implements TransactionParticipant, Transactio
     if (!this.#producers.isLoaded) return ErrorCode.NOT_LEADER_OR_FOLLOWER
     this.#options.forgetCopiedProducers()
     // Block transactions during a restore or link, because a marker would take an offset that a copied batch needs.
-    const isBlocked = !this.isEnabled || this.#options.isReadOnly()
-    return isBlocked ? ErrorCode.NOT_ENOUGH_REPLICAS : ErrorCode.NONE
+    return this.#options.isReadOnly() ? ErrorCode.NOT_ENOUGH_REPLICAS : ErrorCode.NONE
   }
 
   /**

@@ -5,7 +5,6 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { asLeaderEpoch, asOffset } from '#foundation/base/brand.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { Limiter } from '#foundation/env/limiter.ts'
 import { Prng } from '#foundation/env/sim/prng.ts'
 import { FakeClock } from '#foundation/env/testing/fake-clock.ts'
@@ -130,14 +129,6 @@ test('a log without transactions has an LSO without its aborted index', async ()
   assert.equal(partition.lastStableOffset, 1)
 })
 
-test('below the feature level of transactions, the LSO is known while the producer state loads', () => {
-  const log = new ReplicatedLogDouble()
-  log.append(batchOf(['plain']))
-  log.commit()
-  const { partition } = createPartitionFixture({ log, level: FeatureLevel.TRANSACTIONS - 1 })
-  assert.deepEqual([partition.producers.isLoaded, partition.lastStableOffset], [false, 1])
-})
-
 test("a follower's readers stop at the high watermark, although the first open transaction lies beyond it", () => {
   const { log, partition } = createPartitionFixture()
   log.autoCommit = false
@@ -150,7 +141,7 @@ test("a follower's readers stop at the high watermark, although the first open t
 test('an installed replica knows the aborts between its first batch and its snapshot', async () => {
   const { log: source, partition: leader } = mixed()
   const log = new ReplicatedLogDouble({ follower: true })
-  await log.snapshots.adopt(source.logEnd, encodeProducerSnapshot(leader.producers.state, FeatureLevel.TRANSACTIONS))
+  await log.snapshots.adopt(source.logEnd, encodeProducerSnapshot(leader.producers.state))
   const { chunks } = source.read({ from: asOffset(0), below: source.logEnd.offset, maxBytes: 1e6 })
   for (const chunk of chunks) log.replicate(chunk, asLeaderEpoch(1))
   log.lead()
@@ -459,7 +450,7 @@ test('the fixtures of a snapshot with transactions and of the aborted index open
   await createPartitionFixture({ log }).partition.stable.load()
   await turn()
   const { state } = partition.producers
-  const snapshot = fixtureFile('producer-snapshot-v3', encodeProducerSnapshot(state, FeatureLevel.TRANSACTIONS))
+  const snapshot = fixtureFile('producer-snapshot-v3', encodeProducerSnapshot(state))
   const { entries, ...rest } = decodeProducerSnapshot(snapshot)!
   assert.deepEqual([...entries], Array.from(state.entries(), withoutCrcs))
   assert.deepEqual(rest, {

@@ -2,7 +2,6 @@
 // local or tiered.
 
 import { asOffset, type Offset } from '#foundation/base/brand.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { hasTransactionalBatch } from '#foundation/records/markers.ts'
 import type { AbortedRange, RemoteLog } from '#log/replicated-log/remote-log.ts'
 import type { ReplicatedLog } from '#log/replicated-log/replicated-log.ts'
@@ -19,8 +18,6 @@ export interface ReadCommittedViewOptions {
   readonly older: RemoteLog | undefined
   readonly producers: ProducerTracker
   readonly index: AbortedTxnIndex
-  /** The version of the data directory's formats. Below `FeatureLevel.TRANSACTIONS`, no log has a transaction. */
-  readonly formatLevel: () => number
 }
 
 export class ReadCommittedView {
@@ -112,8 +109,8 @@ export class ReadCommittedView {
   }
 
   get #hasNoTransactions(): boolean {
-    const { producers, formatLevel } = this.#options
-    return producers.isLoaded ? producers.state.transactionIndex.isUnused : formatLevel() < FeatureLevel.TRANSACTIONS
+    const { producers } = this.#options
+    return producers.isLoaded && producers.state.transactionIndex.isUnused
   }
 
   /**

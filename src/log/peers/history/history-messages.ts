@@ -5,7 +5,6 @@
 // Peers remember these reports, and so can tell a node that it was rolled back. The HISTORY RPC exchanges whole
 // histories, and a PROGRESS frame updates the `lsn` of the sender's current run.
 
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { json } from '#foundation/protocol/json.ts'
 import type { Reader } from '#foundation/protocol/reader.ts'
 import { Writer } from '#foundation/protocol/writer.ts'
@@ -28,12 +27,7 @@ const message = json.object({
 export type HistoryMessage = json.Infer<typeof message>
 
 /** The receiver compares the histories before it responds, so the response includes any resulting refusal. */
-export const HISTORY_RPC = defineRpc({
-  name: 'HISTORY',
-  since: FeatureLevel.ROLLBACKS,
-  request: jsonBody(message),
-  response: jsonBody(message),
-})
+export const HISTORY_RPC = defineRpc({ name: 'HISTORY', request: jsonBody(message), response: jsonBody(message) })
 
 type Progress = Pick<Run, 'number' | 'id' | 'lsn'>
 

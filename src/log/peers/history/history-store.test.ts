@@ -124,7 +124,7 @@ test('the slots of deleted replicas are used again, and a large table is written
   const { simulation, host, env, store } = await saved()
   let live = [replica(0)]
   const logs = () => live.values() as never
-  const commits = new StoredCommits({ log: env.log, histories: store, store: { level: 27, logs } })
+  const commits = new StoredCommits({ log: env.log, histories: store, store: { logs } })
   for (let incarnation = 1; incarnation <= 1_000; incarnation++) {
     live = [replica(incarnation)]
     commits.record(replica(incarnation), position(0, 1))

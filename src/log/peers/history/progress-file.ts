@@ -21,7 +21,7 @@ const VERSION = 1
 const ENTRY_BYTES = 32
 const CRC_AT = 28
 const COMMITS_AT = 4096
-/** Twice the members of a cluster below `FeatureLevel.QUIET_PEERS`, so such a cluster has no second file. */
+/** Room for two entries each of 64 members, so only a larger cluster has a second file. */
 const FIRST_ENTRIES_MAX = COMMITS_AT / ENTRY_BYTES
 
 export interface PeerProgress extends Pick<Run, 'number' | 'id' | 'lsn'> {

@@ -5,20 +5,18 @@
 // Two nodes compare histories when they connect. A peer is admitted once they agree, and until then its heartbeats and
 // Raft messages are dropped. A node that finds itself rolled back restarts as a suspect. If it has already begun a new
 // run, its history has forked, and nodes on different branches store a separation and refuse each other. A node that is
-// told to drop committed records has a commit conflict, and refuses all peers. Histories are kept once the cluster's
-// feature level supports them.
+// told to drop committed records has a commit conflict, and refuses all peers.
 //
 // Only a node itself decides that it was rolled back. A peer can't, because what the node has told it may be older than
 // what it has heard from a third node meanwhile.
 
 import { assert } from '#foundation/base/assert.ts'
 import type { NodeId } from '#foundation/base/brand.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import type { Env } from '#foundation/env/env.ts'
 import { QuietLog } from '#foundation/env/quiet-log.ts'
 import type { Reader } from '#foundation/protocol/reader.ts'
 import type { Store } from '#log/storage/store.ts'
-import { CallError, isUnsupportedRpcError, type RpcTransport } from '../rpc.ts'
+import { CallError, type RpcTransport } from '../rpc.ts'
 import type { NodeIdentity } from '../transport/transport.ts'
 import { ConflictTracker } from './conflict-tracker.ts'
 import { describeConflict, describeSeparation, HistoryCheck, type HistoryCheckOptions } from './history-check.ts'
@@ -43,7 +41,7 @@ const LOG_INTERVAL_MS = 60_000
 export interface RollbackGuardSetup extends Pick<HistoryCheckOptions, 'isRecovering'> {
   readonly histories: HistoryStore
   /** `writeBackTails` copies records from the journal to their segments. */
-  readonly store: Pick<Store, 'advertisedId' | 'level' | 'durableLsn' | 'writeBackTails' | 'logs'>
+  readonly store: Pick<Store, 'advertisedId' | 'durableLsn' | 'writeBackTails' | 'logs'>
 }
 
 export interface RollbackGuardOptions extends RollbackGuardSetup {
@@ -78,10 +76,7 @@ interface Session {
   isCalling: boolean
   /** Whether the peer has responded to a request that had this process's run. */
   knowsRun: boolean
-  /**
-   * Whether the peer has said that it takes part in Raft groups. Undefined until it has shown that it supports
-   * histories.
-   */
+  /** Whether the peer has said that it takes part in Raft groups. Undefined until it has sent its histories. */
   isActive: boolean | undefined
   /**
    * Whether the peer's directory has ever taken part in a Raft group. Undefined until the peer has sent its histories.
@@ -130,7 +125,7 @@ export class RollbackGuard {
       isPeer,
       peers: () => cluster.peers,
       directoryOf: (peer) => cluster.directoryOf(peer),
-      isUnused: (peer) => this.#isUnused(peer),
+      isUnused: (peer) => this.#sessions.get(peer)?.hasServed === false,
     })
     HISTORY_RPC.serve(cluster.calls, (request, from) => {
       const session = this.#sessions.get(from)
@@ -138,7 +133,7 @@ export class RollbackGuard {
       this.#receive(session, request)
       return this.#messageFor(session)
     })
-    if (isRecovering || store.level < FeatureLevel.ROLLBACKS) this.#open()
+    if (isRecovering) this.#open()
   }
 
   /**
@@ -168,10 +163,9 @@ export class RollbackGuard {
    * rolled back without knowing it. The peer must then know this run first, so that a fork can be detected later.
    */
   mayVoteWith(peer: NodeId): boolean {
-    const { store, isRecovering } = this.#options
     this.activate()
     if (this.#sessions.get(peer)?.knowsRun === true) return true
-    return store.level < FeatureLevel.ROLLBACKS || isRecovering || this.#unheard.length === 0
+    return this.#options.isRecovering || this.#unheard.length === 0
   }
 
   get #unheard(): NodeId[] {
@@ -193,24 +187,14 @@ export class RollbackGuard {
     return nodes.map((node) => this.refusalOf(node)).find((refusal) => refusal !== undefined)
   }
 
-  /** Below the feature level, no node records its runs, so a new disk has to count as unused. */
-  #isUnused(peer: NodeId): boolean {
-    const session = this.#sessions.get(peer)
-    if (session === undefined) return false
-    return session.hasServed === false || this.#options.store.level < FeatureLevel.ROLLBACKS
-  }
-
   peerConnected(identity: NodeIdentity): void {
-    const { cluster, store, histories } = this.#options
+    const { cluster } = this.#options
     assert(cluster.isCurrentDirectory(identity.directoryId), 'a replaced directory gets no session (law R6.7)')
-    // Either of these shows that the cluster is at the feature level.
-    const isDue = store.level >= FeatureLevel.ROLLBACKS || histories.state.histories.length > 0
-    const state = isDue ? 'checking' : 'agreed'
     const session: Session = {
       identity,
-      state,
+      state: 'checking',
       refusal: undefined,
-      isDue,
+      isDue: true,
       isRelayDue: false,
       isCalling: false,
       knowsRun: false,
@@ -250,7 +234,7 @@ export class RollbackGuard {
    * replicas may also hold committed records without knowing that they are committed.
    */
   keepCommitted(conflict: Omit<CommitConflict, 'peers'>): void {
-    const { env, histories, cluster, store } = this.#options
+    const { env, histories, cluster } = this.#options
     if (this.#conflicts.current !== undefined) return
     this.#conflicts.begin(conflict)
     histories.saveInBackground()
@@ -262,7 +246,7 @@ export class RollbackGuard {
     })
     for (const session of this.#sessions.values()) {
       this.#refuse(session, reason)
-      session.isDue = store.level >= FeatureLevel.ROLLBACKS
+      session.isDue = true
     }
     assert(!cluster.peers.some((peer) => this.admits(peer)), 'a node with a conflict refuses all peers (law R16.6)')
   }
@@ -323,7 +307,7 @@ export class RollbackGuard {
 
   #beginRun(): void {
     const { env, histories, store } = this.#options
-    if (this.#phase !== 'active' || histories.state.isRunOpen || store.level < FeatureLevel.ROLLBACKS) return
+    if (this.#phase !== 'active' || histories.state.isRunOpen) return
     this.#check.beginRun({ id: env.random.below(2 ** 32), lsn: store.durableLsn })
     void histories.save().then(() => this.#announceRun())
   }
@@ -353,28 +337,21 @@ export class RollbackGuard {
   }
 
   async #call(session: Session): Promise<void> {
-    const { cluster, histories } = this.#options
-    const { nodeId, directoryId } = session.identity
+    const { cluster } = this.#options
+    const { nodeId } = session.identity
     assert(session.isCalling, 'a session has one request at a time')
     const hasRun = this.#check.run !== undefined
     const request = this.#messageFor(session, session.isRelayDue ? this.#unheard : [])
     session.isRelayDue = false
-    const response = await HISTORY_RPC.call(cluster.calls, nodeId, request, RPC_TIMEOUT_MS).catch((error: unknown) => {
-      if (error instanceof CallError) return error
-      throw error
-    })
+    const response = await HISTORY_RPC.tryCall(cluster.calls, nodeId, request, RPC_TIMEOUT_MS)
     session.isCalling = false
     if (this.#sessions.get(nodeId) !== session) return
-    if (!(response instanceof CallError)) {
-      this.#receive(session, response)
-    } else if (!isUnsupportedRpcError(response, HISTORY_RPC.id)) {
+    if (response === undefined) {
       session.isDue = true
       session.isRelayDue ||= request.unheard.length > 0
       return
-    } else if (histories.runsOf(directoryId).length > 0) {
-      // The directory has had runs, so a build without this RPC can only have opened an older copy of it.
-      this.#refuse(session, `node ${nodeId} was rolled back to before its upgrade; start it with the current version`)
     }
+    this.#receive(session, response)
     session.knowsRun = hasRun
     if (session.state === 'checking' && !session.isDue) session.state = 'agreed'
     this.#startWait()

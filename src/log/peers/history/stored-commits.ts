@@ -1,14 +1,13 @@
 // Lets a replica remember across a restart how much of its log is committed (law R16.9 in docs/laws.md). Raft needs no
 // such memory, because every leader holds all committed entries. But a leader may lack some after a rollback that no
 // peer noticed. The stored position then keeps the replica from dropping them. `HistoryStore` writes the positions to
-// disk, once the cluster's feature level allows it.
+// disk.
 //
 // No request waits for a position to be stored, so a crash can erase the newest. The replica then can't tell its last
 // committed records from those that no majority ever held. If a leader makes it drop such records, the node logs and
 // counts them.
 
 import type { Offset } from '#foundation/base/brand.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import type { Position } from '#foundation/base/position.ts'
 import type { Logger } from '#foundation/env/env.ts'
 import type { Store } from '#log/storage/store.ts'
@@ -21,7 +20,7 @@ const SPARE_ENTRIES = 128
 export interface StoredCommitsOptions {
   readonly log: Logger
   readonly histories: HistoryStore
-  readonly store: Pick<Store, 'level' | 'logs'>
+  readonly store: Pick<Store, 'logs'>
 }
 
 export class StoredCommits {
@@ -50,8 +49,7 @@ export class StoredCommits {
   }
 
   record(replica: ReplicaIdentity, commit: Position): void {
-    const { histories, store } = this.#options
-    if (store.level < FeatureLevel.STORED_COMMITS) return
+    const { histories } = this.#options
     histories.commits.raise(replica, commit)
     if (histories.commits.size > this.#entriesMax) this.#removeDeleted()
     if (this.#hasSavedSinceTick) return

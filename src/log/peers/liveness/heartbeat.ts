@@ -81,7 +81,7 @@ export interface Heartbeat {
   /** Asks the receiver to reply at once instead of with its next heartbeat. */
   readonly urgent: boolean
   /**
-   * From `FeatureLevel.QUIET_PEERS`: the sender does not need regular heartbeats. It keeps sending its own until the
+   * The sender does not need regular heartbeats. It keeps sending its own until the
    * receiver has said the same.
    */
   readonly quiet?: true

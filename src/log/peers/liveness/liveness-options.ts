@@ -52,8 +52,6 @@ export interface QuietPolicy {
   /** Whether this node can do without the peer's regular heartbeats. */
   mayBeQuiet(peer: NodeId): boolean
   isAwaited(peer: NodeId): boolean
-  /** Called for each heartbeat that offers to be quiet. */
-  onOffered(): void
   /** Called when a peer that is not quiet has used up most of its timeout. */
   onLate(peer: NodeId): void
 }

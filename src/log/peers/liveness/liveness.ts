@@ -280,7 +280,6 @@ export class Liveness {
     if (!peer.up) return
     if (peer.isQuiet && frame.quiet !== true) peer.expectedSinceMs = this.#nowMs
     pairing.quiet.received = frame.quiet === true
-    if (frame.quiet) this.#options.quiet?.onOffered()
     peer.confirmed(frame)
     this.#pruneClaims()
     pairing.roundSeen = frame.round

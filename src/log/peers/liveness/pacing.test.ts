@@ -16,12 +16,7 @@ const OWN: LocalHeartbeatState = {
   round: 0,
 }
 const NEW_STATUS = { ...OWN, status: { version: 1, bytes: Uint8Array.of(1) } }
-const NO_PARTNER: QuietPolicy = {
-  mayBeQuiet: () => true,
-  isAwaited: () => false,
-  onOffered: () => {},
-  onLate: () => {},
-}
+const NO_PARTNER: QuietPolicy = { mayBeQuiet: () => true, isAwaited: () => false, onLate: () => {} }
 const PARTNER = { ...NO_PARTNER, mayBeQuiet: () => false }
 
 /** A connected peer that last replied at time 0. */

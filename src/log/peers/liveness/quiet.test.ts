@@ -16,7 +16,6 @@ async function quietPair(delayMs = 0.5) {
     quietOf: (self) => ({
       mayBeQuiet: () => !state.watchers.has(self),
       isAwaited: () => state.isAwaited,
-      onOffered: () => {},
       onLate: () => {},
     }),
   })
@@ -82,12 +81,11 @@ test('a false report and a long call leave a peer up', async () => {
 
 /** A node whose scripted peer is connected, and has not replied yet. */
 function withScriptedPeer({ isPartner }: { readonly isPartner: boolean }) {
-  const state = { offers: 0, lateAfter: [] as number[] }
+  const state = { lateAfter: [] as number[] }
   const node: ScriptedPeerHarness = new ScriptedPeerHarness({
     quiet: {
       mayBeQuiet: () => !isPartner,
       isAwaited: () => false,
-      onOffered: () => void state.offers++,
       onLate: () => void state.lateAfter.push(node.sent.length),
     },
   })
@@ -114,11 +112,10 @@ test('a node offers to be quiet only to a peer that is up, and asks for a reply 
 })
 
 test("a partner's offer is passed on, and does not make it quiet", () => {
-  const { node, state, isQuiet } = withScriptedPeer({ isPartner: true })
+  const { node, isQuiet } = withScriptedPeer({ isPartner: true })
   node.tell()
-  assert.equal(state.offers, 0)
   node.tell({ quiet: true })
-  assert.deepEqual([state.offers, isQuiet()], [1, false])
+  assert.equal(isQuiet(), false)
 })
 
 test('a watched peer is late once, after six unanswered heartbeats of the ten that it may miss', async () => {

@@ -1,6 +1,5 @@
 // `members.json` in the data directory: this node's id and its list of members. Nodes with a Raft listener write it
-// once the cluster's feature level has reached `FeatureLevel.MEMBERSHIP`. It is a separate file, so that it survives
-// damage to the journal.
+// once the metadata lists the members. It is a separate file, so that it survives damage to the journal.
 
 import type { NodeId } from '#foundation/base/brand.ts'
 import { crc32c } from '#foundation/base/crc32c.ts'

@@ -18,10 +18,7 @@ const MESSAGE_BYTES_MAX = 1 << 20
 export interface MemberListRequest {
   readonly kind: 'list'
   readonly list: MemberList | null
-  /**
-   * The advertised Kafka ports that the caller has on record for the receiver's address. Older versions neither send
-   * nor read this field.
-   */
+  /** The advertised Kafka ports that the caller has on record for the receiver's address. */
   readonly kafkaPorts?: readonly number[]
 }
 

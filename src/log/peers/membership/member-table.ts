@@ -64,10 +64,7 @@ export class MemberTable {
     if (file !== undefined) this.#set(this.#withPeersOption(file.list, file.peers))
   }
 
-  /**
-   * Undefined until the cluster's feature level is known to have reached `FeatureLevel.MEMBERSHIP`, from which nodes
-   * can join and leave. Until then, the members are the founders.
-   */
+  /** Undefined until this node has learned a list, as in a new or just migrated cluster. The members are then the founders. */
   get list(): MemberList | undefined {
     return this.#list
   }

@@ -3,8 +3,8 @@
 //
 // On a plaintext connection, the acceptor offers encryption in the last bytes of its welcome nonce. The proof covers
 // the nonce, so the offer cannot be stripped in transit, and two nodes that should encrypt never end up in plaintext.
-// Builds without encryption see an ordinary nonce. A node that requires encryption sends no plaintext welcome: it
-// refuses with `unencrypted`, and the dialler retries with encryption.
+// A node that requires encryption sends no plaintext welcome: it refuses with `unencrypted`, and the dialler retries
+// with encryption.
 
 import { hmacSha256 } from '#foundation/security/crypto/mac.ts'
 import { NONCE_BYTES } from './handshake-messages.ts'

@@ -15,7 +15,6 @@ import {
   type NodeId,
   type Offset,
 } from '#foundation/base/brand.ts'
-import { SUPPORTED_FEATURE_LEVELS } from '#foundation/base/format-level.ts'
 import type { EpochTable } from '#foundation/base/epoch-table.ts'
 import { comparePositions, type Position } from '#foundation/base/position.ts'
 import { VoterSet } from '#foundation/base/voter-set.ts'
@@ -58,7 +57,7 @@ export class ReplicatedLogDouble implements ReplicatedLog {
   /** While set, appends are rejected with this reason. */
   refuseWith: AppendRejection | undefined
   handsOver = false
-  /** Set to false to simulate a feature level without tiered storage, at which `release` deletes nothing. */
+  /** While false, `release` deletes nothing. */
   releases = true
   tombstonesRemovedBelow = asOffset(0)
   tombstonesKeptFrom = asOffset(0)
@@ -318,7 +317,6 @@ export class LogHostDouble implements ReplicatedLogHost {
   readonly nodeId: NodeId
   /** Empty by default, as for a node that had not registered its directory when the topics were created. */
   directoryId = ''
-  formatLevel = SUPPORTED_FEATURE_LEVELS.max
   storageFull = false
   peerStorageFull = false
   isShortOfDisk = (): boolean => this.storageFull || this.peerStorageFull

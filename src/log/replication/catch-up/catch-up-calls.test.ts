@@ -34,7 +34,6 @@ const newThrottle = (time: FakeClock, options: Partial<CatchUpThrottleOptions> =
     env: { clock: time, timers: time },
     calls: loopback().calls,
     distances: fixedDistances(time),
-    grantsCredit: () => true,
     failed: (what) => assert.fail(what),
     ...options,
   })
@@ -126,12 +125,6 @@ for (const side of ['leader', 'follower', 'reassignment'] as const) {
     assert.ok(throttle.sentBytes >= 40_000 && throttle.sentBytes <= 60_000, `${throttle.sentBytes} bytes`)
   })
 }
-
-test('a follower whose build grants no credit is not asked for any', () => {
-  const time = new FakeClock()
-  const throttle = newThrottle(time, { grantsCredit: () => false })
-  assert.ok(throttle.acquire(four, { ...UNTHROTTLED, follower: true }, () => {}) !== undefined)
-})
 
 test('a distant leader gets the credit of a whole round trip', async () => {
   const { calls } = loopback()

@@ -10,7 +10,6 @@
 // one.
 
 import type { LogId, NodeId } from '#foundation/base/brand.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { defineRpc } from '#log/peers/define-rpc.ts'
 import { binaryBody } from '#log/peers/rpc-bodies.ts'
 import { CallError, type RpcTransport } from '#log/peers/rpc.ts'
@@ -43,12 +42,7 @@ const byteCount = binaryBody(
  * Asks a throttled follower's node how many bytes may be sent to it. The request reports the bytes sent beyond the last
  * grant. The response is the new grant, or 0 to retry later.
  */
-export const CATCH_UP_CREDIT_RPC = defineRpc({
-  name: 'CATCH_UP_CREDIT',
-  since: FeatureLevel.MEMBERSHIP,
-  request: byteCount,
-  response: byteCount,
-})
+export const CATCH_UP_CREDIT_RPC = defineRpc({ name: 'CATCH_UP_CREDIT', request: byteCount, response: byteCount })
 
 /**
  * Which rate limits apply to a replica. `leader` and `follower` follow Kafka's `leader.` and
@@ -82,8 +76,6 @@ export interface CatchUpThrottleOptions {
   readonly env: { readonly clock: Clock; readonly timers: Timers }
   readonly calls: RpcTransport
   readonly distances: PeerDistances
-  /** Whether the node's build supports the credit RPC. */
-  readonly grantsCredit: (node: NodeId) => boolean
   readonly failed: (what: string, error: unknown) => void
 }
 
@@ -150,8 +142,7 @@ export class CatchUpThrottle {
     const receiver = this.#receiver(to)
     const turn = this.#turn?.waiter === retry ? this.#turn : undefined
     const isFirst = turn === undefined ? receiver.waiters.size === 0 : turn.outcome === 'unused'
-    const follower = sides.follower && this.#options.grantsCredit(to)
-    const permit = isFirst ? this.#permit(receiver, { ...sides, follower }) : undefined
+    const permit = isFirst ? this.#permit(receiver, sides) : undefined
     if (turn?.outcome === 'unused') turn.outcome = permit === undefined ? 'refused' : 'granted'
     if (permit === undefined) {
       receiver.waiters.add(retry)

@@ -3,14 +3,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asNodeId, asOffset } from '#foundation/base/brand.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
-import { VoterSet } from '#foundation/base/voter-set.ts'
 import { nextTurns } from '#foundation/env/node/testing/event-loop.ts'
 import type { InstallRequest, SnapshotPart } from '#log/raft/messages.ts'
 import { SNAPSHOT_BYTES_MAX } from '../group/group-codec.ts'
 import { at } from '../testing/fake-log.ts'
 import { RaftGroupHarness } from '../testing/group-harness.ts'
-import { TRANSACTIONAL_SNAPSHOT_VERSION } from '../group/transaction-level.ts'
 
 const term = asLeaderEpoch
 
@@ -105,7 +102,7 @@ test('a snapshot that does not fit on disk is refused, and its install has no ef
 
 const ABOVE = { logStart: asOffset(10), epochs: [{ epoch: term(2), start: asOffset(5) }] }
 
-test('a log may begin above its log start, in a directory whose feature level allows it', async () => {
+test('a log may begin above its log start', async () => {
   const group = new RaftGroupHarness()
   group.takeTrace()
   receive(group, 'abcd', ABOVE)
@@ -113,19 +110,6 @@ test('a log may begin above its log start, in a directory whose feature level al
   await nextTurns(3)
   assert.ok(group.takeTrace().includes('install at 40, log start 10'))
   assert.deepEqual([group.log.logStart, group.log.localStart, group.log.end], [10, 40, at(2, 40)])
-  const older = new RaftGroupHarness({ level: FeatureLevel.TIERS - 1 })
-  older.takeTrace()
-  receive(older, 'abcd', ABOVE)
-  assert.deepEqual([older.log.adopted, older.takeKinds()], [undefined, ['deferred to 2']])
-  receive(older, 'abcd', {})
-  assert.ok(older.log.adopted !== undefined)
-})
-
-test("only a snapshot's first chunk decides its feature level", () => {
-  const group = new RaftGroupHarness({ level: FeatureLevel.TRANSACTIONS - 1 })
-  receive(group, 'ab', {})
-  receive(group, String.fromCharCode(TRANSACTIONAL_SNAPSHOT_VERSION, 0), REST)
-  assert.ok(group.log.adopted !== undefined)
 })
 
 test('R5: if the leader has released a range that is damaged here, this replica releases it too and keeps the rest', async () => {
@@ -283,56 +267,16 @@ test("the oldest snapshot also serves the leader's local start, and a log start 
   }
 })
 
-test('the oldest build is sent an install, unless that has a voter configuration', async () => {
-  const plain = leading()
-  plain.knows.set(3, FeatureLevel.FIRST)
-  assert.deepEqual(await pumped(plain), ['install'])
-
-  const group = new RaftGroupHarness()
-  group.append({ starts: [{ epoch: term(2), start: asOffset(6), voters: new VoterSet(group.group.voters) }] })
-  group.goesDown(2)
-  group.established()
-  void group.group.advanceLogStart(asOffset(6))
-  for (const level of [FeatureLevel.MEMBERSHIP - 1, FeatureLevel.MEMBERSHIP]) {
-    group.knows.set(3, level)
-    group.group.sendSnapshot(asNodeId(3))
-    assert.equal((await pumped(group)).includes('install'), level === FeatureLevel.MEMBERSHIP)
-  }
-})
-
-test("if the leader's local start is above its log start, a build without support for that is deferred", async () => {
+test("if the leader's local start is above its log start, the install begins there", async () => {
   const group = leading()
   group.log.release(asOffset(7))
   group.log.saved.push(snapshot(8))
-  group.knows.set(3, FeatureLevel.TIERS - 1)
-  assert.deepEqual(await pumped(group), [])
-  group.group.sendSnapshot(asNodeId(3))
-  assert.deepEqual(await pumped(group), [])
-  group.knows.clear()
-  group.tick()
-  assert.deepEqual(await pumped(group), ['append'])
-  hasNothing(group)
   group.group.pump()
   await nextTurns(3)
   group.group.pump()
   const message = group.takeSent().find(({ to }) => to === 3)?.message
   assert.ok(message?.kind === 'install')
   assert.deepEqual([message.logStart, message.begin, message.keep], [4, 7, at(1, 7)])
-})
-
-test('a snapshot with transactions is withheld from an earlier build until that is upgraded', async () => {
-  const group = leading()
-  const withTransactions = snapshot(8)
-  withTransactions.bytes[0] = TRANSACTIONAL_SNAPSHOT_VERSION
-  group.log.saved.push(withTransactions)
-  group.knows.set(3, FeatureLevel.TRANSACTIONS - 1)
-  assert.deepEqual(await pumped(group), [])
-  assert.ok(group.installs.hasFreeSlot, 'other installs may run meanwhile')
-  group.knows.clear()
-  group.tick()
-  assert.deepEqual(await pumped(group), ['append'])
-  hasNothing(group)
-  assert.deepEqual(await pumped(group), ['8: 0 + 4 of 4'])
 })
 
 test('no snapshot is looked up for a log that begins at 0', () => {

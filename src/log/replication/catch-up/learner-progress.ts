@@ -2,7 +2,6 @@
 // collects those of the whole cluster.
 
 import type { NodeId, Offset } from '#foundation/base/brand.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { defineRpc } from '#log/peers/define-rpc.ts'
 import { emptyBody, jsonBody } from '#log/peers/rpc-bodies.ts'
 import type { RpcTransport } from '#log/peers/rpc.ts'
@@ -21,7 +20,7 @@ const catchUp = json.object({
   bytesDone: json.number,
   /** The size of the leader's local log. */
   bytesTotal: json.number,
-  /** How fast the lag shrinks, or 0 if it does not. Up to 0.5.0, leaders did not subtract what producers append. */
+  /** How fast the lag shrinks, or 0 if it does not. */
   bytesPerSecond: json.number,
 })
 
@@ -29,7 +28,6 @@ export type LearnerProgress = json.Infer<typeof catchUp>
 
 export const LEARNER_PROGRESS_RPC = defineRpc({
   name: 'CATCH_UPS',
-  since: FeatureLevel.MEMBERSHIP,
   request: emptyBody,
   response: jsonBody(json.array(catchUp)),
 })

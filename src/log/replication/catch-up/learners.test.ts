@@ -3,7 +3,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asNodeId, asOffset } from '#foundation/base/brand.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { VoterSet } from '#foundation/base/voter-set.ts'
 import { FakeClock, flushPromises } from '#foundation/env/testing/fake-clock.ts'
 import { CatchUpThrottle, type CatchUpPermit, UNTHROTTLED } from './catch-up-throttle.ts'
@@ -28,8 +27,13 @@ function withLearner(prepare: (lone: RaftGroupHarness) => void = () => {}): Raft
   return lone
 }
 
+/** Keeps node 4 a learner, even after it has caught up. */
+const holdVoterChange = (lone: RaftGroupHarness): void => {
+  lone.group.peers.changeIfReady = () => {}
+}
+
 test('R7: a learner at the same position as the voters does not share their uncommitted append', () => {
-  const lone = withLearner((one) => one.knows.set(4, FeatureLevel.MEMBERSHIP - 1))
+  const lone = withLearner(holdVoterChange)
   lone.ack(4)
   lone.write()
   lone.sync()
@@ -58,17 +62,6 @@ test('R7: a learner does not share the probe that carries an uncommitted epoch s
   assert.deepEqual(starts, ['2: 1', '3: 1', '4: 0'])
 })
 
-test('a configuration is not sent to a voter that returns with an older build', () => {
-  const lone = withLearner()
-  lone.ack(4)
-  lone.knows.set(2, FeatureLevel.MEMBERSHIP - 1)
-  lone.lead()
-  lone.takeSent()
-  lone.group.pump()
-  assert.deepEqual([lone.raft.voters.isJoint, lone.raft.followers.get(asNodeId(2))?.state], [true, 'deferred'])
-  assert.ok(!lone.takeKinds().includes('append to 2'))
-})
-
 test('R5: a damaged leader still resets a learner, and a voter that is below the log start', async () => {
   const installs = async (lone: RaftGroupHarness): Promise<string[]> => {
     lone.log.damaged(7, 8)
@@ -82,7 +75,7 @@ test('R5: a damaged leader still resets a learner, and a voter that is below the
     lone.sync()
     lone.ack(2)
   }
-  const compacted = withLearner((one) => one.knows.set(4, FeatureLevel.MEMBERSHIP - 1))
+  const compacted = withLearner(holdVoterChange)
   compacted.ack(4)
   commitTwo(compacted)
   compacted.log.tombstonesRemovedBelow = asOffset(7)
@@ -95,7 +88,7 @@ test('R5: a damaged leader still resets a learner, and a voter that is below the
 
 test('a throttled learner resumes at its turn, unless the leadership that asked for it has ended', () => {
   for (const isReelected of [false, true]) {
-    const lone = withLearner((one) => one.knows.set(4, FeatureLevel.MEMBERSHIP - 1))
+    const lone = withLearner(holdVoterChange)
     const { acquire } = lone.throttle
     const turns: (() => void)[] = []
     lone.throttle.acquire = (_node, _sides, resume) => void turns.push(resume)
@@ -117,7 +110,7 @@ test('a throttled learner resumes at its turn, unless the leadership that asked 
 })
 
 test("a learner's copy rate counts the throttled bytes, from their first acknowledgement on", () => {
-  const lone = withLearner((one) => one.knows.set(4, FeatureLevel.MEMBERSHIP - 1))
+  const lone = withLearner(holdVoterChange)
   lone.ack(4)
   lone.write()
   lone.sync()
@@ -142,8 +135,8 @@ test('a suspect learner lags even before the first commit, when it has nothing t
   assert.ok(lone.group.followers.mayLag)
 })
 
-test('the change waits for the learner and for its build, and an older step is ignored', () => {
-  const lone = withLearner((one) => one.knows.set(4, FeatureLevel.MEMBERSHIP - 1))
+test('the change waits for the learner, and an older step is ignored', () => {
+  const lone = withLearner()
   const { peers } = lone.group
   peers.setStep({ id: 9, voters: voters(1, 2, 5) })
   assert.deepEqual(peers.learners, voters(4))
@@ -151,10 +144,9 @@ test('the change waits for the learner and for its build, and an older step is i
     [peers.admits(four, 'd4'), peers.admits(four, 'other'), peers.admits(asNodeId(9), 'any')],
     [true, false, true],
   )
-  lone.ack(4)
-  assert.equal(lone.raft.changingVoters, false)
-  lone.knows.delete(4)
   peers.changeIfReady()
+  assert.equal(lone.raft.changingVoters, false)
+  lone.ack(4)
   assert.deepEqual([lone.raft.changingVoters, peers.committed], [true, undefined])
 })
 
@@ -197,16 +189,8 @@ test('a step that only reorders the voters begins no change', () => {
   assert.equal(lone.raft.changingVoters, false)
 })
 
-test('a directory below the feature level begins no change', () => {
-  const lone = new RaftGroupHarness({ level: FeatureLevel.MEMBERSHIP - 1 }).established()
-  lone.group.peers.setStep({ id: 1, voters: voters(1, 2) })
-  assert.equal(lone.raft.changingVoters, false)
-})
-
-test('a change waits for a voter that runs an older build, but not for one that is down', () => {
-  const lone = withLearner((one) => one.knows.set(3, FeatureLevel.MEMBERSHIP - 1))
-  lone.ack(4)
-  assert.equal(lone.raft.changingVoters, false)
+test('a change does not wait for a voter that is down', () => {
+  const lone = withLearner()
   lone.goesDown(3)
   lone.ack(4)
   assert.equal(lone.raft.changingVoters, true)
@@ -279,13 +263,6 @@ test('a learner whose node cannot read the bucket is not told to skip it', async
   }
 })
 
-test('a directory below the feature level defers an append with a configuration, and raises its level', () => {
-  const lone = new RaftGroupHarness({ level: FeatureLevel.MEMBERSHIP - 1 })
-  lone.append({ starts: [{ ...APPEND.starts[0]!, voters: new VoterSet(voters(1, 2, 4)) }] })
-  assert.ok(lone.takeTrace().includes(`raise level to ${FeatureLevel.MEMBERSHIP}`))
-  assert.deepEqual([lone.takeKinds().at(-1), String(lone.raft.voters)], ['deferred to 2', '1,2,3'])
-})
-
 test('a follower that receives a new configuration tracks the liveness of its new voters', () => {
   const lone = new RaftGroupHarness({ up: [2, 4, 5] })
   lone.append({ starts: [{ ...APPEND.starts[0]!, voters: new VoterSet(voters(1, 4, 5)) }] })
@@ -306,7 +283,6 @@ test('partitions take turns within the window, which shrinks while producers wri
     env: { clock: time, timers: time },
     calls: { handle: () => {}, call: () => assert.fail('no credit is needed') },
     distances: fixedDistances(time),
-    grantsCredit: () => true,
     failed: (what) => assert.fail(what),
   })
   const inFlight: CatchUpPermit[] = []

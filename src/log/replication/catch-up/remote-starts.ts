@@ -4,7 +4,6 @@
 // leader's whole local log.
 
 import { asOffset, type LogId, type NodeId, type Offset } from '#foundation/base/brand.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { defineRpc } from '#log/peers/define-rpc.ts'
 import { binaryBody } from '#log/peers/rpc-bodies.ts'
 import type { RpcTransport } from '#log/peers/rpc.ts'
@@ -20,7 +19,6 @@ const NOT_OPEN = -1
  */
 export const VERIFY_TIERED_RANGE_RPC = defineRpc({
   name: 'VERIFY_REMOTE',
-  since: FeatureLevel.MEMBERSHIP,
   request: binaryBody(readLogRange, writeLogRange),
   response: binaryBody(
     (reader) => reader.int64(),

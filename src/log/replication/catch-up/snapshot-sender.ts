@@ -5,19 +5,15 @@
 // The snapshot was taken at a committed position. The follower cannot be elected until its log contains that position,
 // and from then on the snapshot is valid for its log.
 //
-// An install waits until the follower's build supports its feature level. Its `begin` is the offset at which the
-// follower's log restarts.
+// An install's `begin` is the offset at which the follower's log restarts.
 
 import type { LogId, NodeId } from '#foundation/base/brand.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { comparePositions } from '#foundation/base/position.ts'
 import type { NextInstallSnapshot } from '#log/raft/events.ts'
 import type { Raft } from '#log/raft/raft.ts'
 import type { StoredLog } from '#log/storage/store.ts'
-import { hasVoterConfiguration } from '../epoch-starts-codec.ts'
 import { encodeGroupFrame, SNAPSHOT_BYTES_MAX, type WireBatch } from '../group/group-codec.ts'
 import type { RaftGroupServices } from '../group/group-services.ts'
-import { levelOfSnapshot } from '../group/transaction-level.ts'
 import type { Snapshot } from '#log/storage/derived-state.ts'
 
 const CHUNK_BYTES = 256 * 1024
@@ -55,15 +51,6 @@ export class SnapshotSender {
   }
 
   /**
-   * Whether the follower's build can decode this install. Older builds support neither voter configurations nor a local
-   * log that begins above the log start offset.
-   */
-  isReadable(to: NodeId, { begin, logStart, epochs }: NextInstallSnapshot): boolean {
-    if (hasVoterConfiguration(epochs)) return this.#options.node.knowsLevel(to, FeatureLevel.MEMBERSHIP)
-    return begin === logStart || this.#options.node.knowsLevel(to, FeatureLevel.TIERS)
-  }
-
-  /**
    * Returns true once the whole install is sent. Otherwise call it again after `ready`, or when the lane has drained.
    */
   send(to: NodeId, plan: NextInstallSnapshot): boolean {
@@ -74,13 +61,6 @@ export class SnapshotSender {
     }
     if (sending.found === undefined) return false
     const { snapshot } = sending.found
-    const { node, stored, defer } = this.#options
-    const level = snapshot === undefined ? FeatureLevel.FIRST : levelOfSnapshot(stored, snapshot.bytes)
-    if (level > FeatureLevel.FIRST && !node.knowsLevel(to, level)) {
-      this.forget(to)
-      defer(to)
-      return false
-    }
     do {
       if (!this.#sendPiece(to, sending, snapshot)) return false
     } while (sending.sentBytes < (snapshot?.bytes.length ?? 0))

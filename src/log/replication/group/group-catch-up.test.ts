@@ -4,7 +4,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asLogId, asNodeId, asOffset, type Offset } from '#foundation/base/brand.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { FakeClock } from '#foundation/env/testing/fake-clock.ts'
 import { CallError } from '#log/peers/rpc.ts'
 import { CatchUpThrottle, type ApplicableThrottles, UNTHROTTLED } from '../catch-up/catch-up-throttle.ts'
@@ -184,7 +183,6 @@ test('a step that only removes a voter begins a change', () => {
 
 test('the Raft core is notified of the learners only when they change', (t) => {
   const lone = new RaftGroupHarness().established()
-  lone.knows.set(4, FeatureLevel.MEMBERSHIP - 1)
   const step = t.mock.method(lone.raft, 'step')
   for (const ids of [[4], [4], [4, 5], [5], [6]]) lone.group.peers.setStandingLearners(voters(...ids))
   const told = step.mock.calls.flatMap(({ arguments: [event] }) => (event.kind === 'learners' ? [event.nodes] : []))
@@ -197,7 +195,6 @@ test('an append that is smaller than its permit occupies only its own size of th
     env: { clock: time, timers: time },
     calls: { handle: () => {}, call: () => assert.fail('no credit is needed') },
     distances: fixedDistances(time),
-    grantsCredit: () => true,
     failed: (what) => assert.fail(what),
   })
   for (let i = 0; i < 100; i++) throttle.acquire(four, UNTHROTTLED, () => {})?.sent(1_000)

@@ -56,15 +56,9 @@ const KINDS = {
   'higher-term': 13,
 } as const satisfies { readonly [K in Message['kind']]: number }
 
-/**
- * From `FeatureLevel.TIERS` on: an install whose local log begins above the log start offset, because earlier records
- * are in tiered storage.
- */
+/** An install whose local log begins above the log start offset, because earlier records are in tiered storage. */
 const INSTALL_ABOVE = 15
-/**
- * From `FeatureLevel.MEMBERSHIP` on: an append and an install whose epoch starts carry voter configurations. That
- * install always encodes `begin`.
- */
+/** An append and an install whose epoch starts carry voter configurations. That install always encodes `begin`. */
 const APPEND_WITH_VOTERS = 16
 const INSTALL_WITH_VOTERS = 17
 

@@ -9,7 +9,6 @@ import { tieredDamageEndOffset } from '../loss/healing.ts'
 import type { RaftGroup } from './group.ts'
 import type { GroupListener } from './group-listener.ts'
 import type { RaftGroupServices } from './group-services.ts'
-import { canStoreFromLeader } from './storage-admission.ts'
 
 export interface GroupInstallsOptions {
   readonly node: RaftGroupServices
@@ -43,9 +42,7 @@ export class GroupInstalls {
   }
 
   receive(from: NodeId, message: InstallRequest, piece: Uint8Array): void {
-    const { node, group, refuse } = this.#options
-    if (!canStoreFromLeader(node, group.stored, message, piece)) refuse(from, message.term)
-    else if (message.snapshot === undefined) this.#apply(from, message)
+    if (message.snapshot === undefined) this.#apply(from, message)
     else this.#snapshots.receive(from, message, piece)
   }
 

@@ -3,7 +3,6 @@
 // the change once they have nearly caught up.
 
 import type { LeaderEpoch, NodeId, Offset } from '#foundation/base/brand.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import type { Voter } from '#foundation/base/voter.ts'
 import { VoterSet, voterSetProblem } from '#foundation/base/voter-set.ts'
 import type { RaftEvent } from '#log/raft/events.ts'
@@ -33,10 +32,7 @@ export interface CommittedConfiguration {
 }
 
 export interface GroupPeersOptions {
-  readonly node: Pick<
-    RaftGroupServices,
-    'nodeId' | 'clock' | 'store' | 'isUp' | 'knowsLevel' | 'peerEventCount' | 'addPartner'
-  >
+  readonly node: Pick<RaftGroupServices, 'nodeId' | 'clock' | 'isUp' | 'peerEventCount' | 'addPartner'>
   readonly stored: Pick<StoredLog, 'epochs'>
   readonly raft: Raft<WireBatch>
   readonly followers: FollowerTracker
@@ -163,16 +159,9 @@ export class GroupPeers {
     const { voters } = raft
     const isReached = to.length === voters.current.length && to.every((voter) => voters.includes(voter))
     if (isReached || voterSetProblem(voters.current, to) !== undefined) return false
-    // This feature level adds voter sets to the log's format. `knowsLevel` tells whether a peer's build can read them.
-    if (node.store.level < FeatureLevel.MEMBERSHIP) return false
     const joint = new VoterSet(voters.current, to)
-    const isCaughtUp = (peer: NodeId): boolean =>
-      peer === node.nodeId || (followers.isCaughtUp(peer, LAG_MS_MAX) && node.knowsLevel(peer, FeatureLevel.MEMBERSHIP))
-    const isOlderBuild = (peer: NodeId): boolean => node.isUp(peer) && !node.knowsLevel(peer, FeatureLevel.MEMBERSHIP)
-    return (
-      joint.nodes.every((peer) => (voters.has(peer) ? !isOlderBuild(peer) : isCaughtUp(peer))) &&
-      joint.hasQuorum(isCaughtUp)
-    )
+    const isCaughtUp = (peer: NodeId): boolean => peer === node.nodeId || followers.isCaughtUp(peer, LAG_MS_MAX)
+    return joint.nodes.every((peer) => voters.has(peer) || isCaughtUp(peer)) && joint.hasQuorum(isCaughtUp)
   }
 
   #updateLearners(): void {

@@ -25,7 +25,7 @@ import type { Lane } from '#log/peers/transport/transport.ts'
 
 export interface RaftGroupServices {
   readonly nodeId: NodeId
-  readonly store: Pick<Store, 'admits' | 'directoryId' | 'level'>
+  readonly store: Pick<Store, 'admits' | 'directoryId'>
   readonly clock: Clock
   /** Returns uniform numbers in [0, 1). */
   readonly jitter: () => number
@@ -49,8 +49,6 @@ export interface RaftGroupServices {
   isUp(node: NodeId): boolean
   /** Makes this node watch the peer closely (`peers/partners.ts`). */
   addPartner(peer: NodeId): void
-  /** Whether the node's build supports this feature level. */
-  knowsLevel(node: NodeId, level: number): boolean
   /** True if so many of these voters have full disks that no majority can accept records. */
   lacksSpace(voters: VoterSet): boolean
   /** Whether the node is eligible to lead a new group. */
@@ -59,7 +57,7 @@ export interface RaftGroupServices {
   send(to: NodeId, lane: Lane, frame: readonly Uint8Array[], notes?: FrameSendOptions): boolean
   /**
    * Reserves space in the batched frame that is sent to the node at the end of this event loop turn. Returns undefined
-   * if the node cannot read batched frames or the lane is full; use `send` instead.
+   * if the lane is full; use `send` instead.
    */
   addEntry(to: NodeId, lane: Lane, bytes: number): FrameEntrySlot | undefined
   /** Schedules the group's `pump` for the end of this event loop turn. */
@@ -97,11 +95,6 @@ export interface RaftGroupServices {
   heal(group: RaftGroup): void
   /** Whether a damaged replica may acknowledge or lead despite its damage, because its repair is stuck (law R5). */
   toleratesDamage(group: RaftGroup, activity: DamagedActivity): boolean
-  /**
-   * Raises the data directory's feature level. Called when a message from a leader shows that the cluster is already at
-   * that level.
-   */
-  raiseLevel(level: number): void
   /** Ends the process after a fatal error. */
   failed(what: string, error: unknown): void
 }

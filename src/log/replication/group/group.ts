@@ -32,7 +32,6 @@ import { LogOpApplier } from './log-changes.ts'
 import { LogStartTracker } from './log-starts.ts'
 import type { Replicator } from '../leader/replicator.ts'
 import { hasQuorumWithout } from '../loss/spare.ts'
-import { canStoreFromLeader } from './storage-admission.ts'
 import { createRaft } from './create-raft.ts'
 
 export class RaftGroup {
@@ -223,9 +222,7 @@ export class RaftGroup {
     this.#node.deliverPeerEvents(this)
     this.peers.track(from)
     if (message.kind === 'install') return this.#receiveInstall(from, message, bytes)
-    if (message.kind === 'append' && !canStoreFromLeader(this.#node, this.stored, message, bytes)) {
-      return this.#defer(from, message)
-    }
+    if (message.kind === 'append' && !this.#hasSpaceFor(bytes)) return this.#defer(from, message)
     this.#stepMessage(from, message)
     if (message.kind === 'ack') {
       this.#replicator?.acknowledged(from, message.durable)
@@ -285,9 +282,16 @@ export class RaftGroup {
     return this.#listener.verifyRemote?.(range)
   }
 
+  /** The priority decides how much of the disk's reserved space the batches may use. */
+  #hasSpaceFor(batches: Uint8Array): boolean {
+    return (
+      batches.length === 0 || this.#node.store.admits(batches.length, priorityOfAppend(this.stored.priority, batches))
+    )
+  }
+
   /**
-   * Asks the leader to retry an append later, because the disk is full or the directory is below the feature level. The
-   * append is still processed without its content, so that this follower learns who leads.
+   * Asks the leader to retry an append later, because the disk is full. The append is still processed without its
+   * content, so that this follower learns who leads.
    */
   #defer(from: NodeId, append: AppendRequest<WireBatch>): void {
     this.#stepMessage(from, { ...append, starts: [], batches: [] })

@@ -3,7 +3,6 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { Simulation } from '#foundation/env/sim/simulation.ts'
 import { type SimMember, SimGroup } from '../testing/sim-members.ts'
 
@@ -15,7 +14,7 @@ const names = (count: number, prefix = 'r'): string[] => Array.from({ length: co
 async function started(seed: number): Promise<{ group: SimGroup; simulation: Simulation }> {
   const simulation = new Simulation(seed)
   const group = new SimGroup(simulation, 3)
-  await group.start({ level: FeatureLevel.TIERS })
+  await group.start()
   return { group, simulation }
 }
 

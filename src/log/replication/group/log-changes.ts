@@ -3,7 +3,6 @@
 
 import { assert } from '#foundation/base/assert.ts'
 import { asOffset, type LeaderEpoch, type Offset } from '#foundation/base/brand.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { comparePositions, type Position } from '#foundation/base/position.ts'
 import type { LogOp } from '#log/raft/events.ts'
 import type { StoredLog } from '#log/storage/store.ts'
@@ -71,12 +70,10 @@ export class LogOpApplier {
    * or to false if it is not possible now, for example because the log changed during the call.
    */
   async release(to: Offset): Promise<boolean> {
-    const { node, stored, listener, group, raft } = this.#options
+    const { stored, listener, group, raft } = this.#options
     const at = { epoch: stored.epochs.epochAt(asOffset(to - 1)), offset: to }
     const canGo = (): boolean =>
       !group.isClosed &&
-      // Only from this feature level on may the local log start above the log start offset.
-      node.store.level >= FeatureLevel.TIERS &&
       to > stored.localStart &&
       comparePositions(at, raft.commit) <= 0 &&
       stored.epochs.holds(at, stored.end.offset)

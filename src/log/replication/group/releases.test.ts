@@ -4,7 +4,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asOffset } from '#foundation/base/brand.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { nextTurns } from '#foundation/env/node/testing/event-loop.ts'
 import { at } from '../testing/fake-log.ts'
 import { RaftGroupHarness, type RaftGroupHarnessOptions } from '../testing/group-harness.ts'
@@ -45,18 +44,15 @@ test('records are released after their state is saved, and the release resolves 
   assert.equal(again.outcome, false)
 })
 
-test('nothing is released that is not committed, or before the feature level allows it', async () => {
-  const uncommitted = new RaftGroupHarness()
-  uncommitted.append({ commit: at(1, 3) })
-  const older = following({ level: FeatureLevel.TIERS - 1 })
-  for (const group of [uncommitted, older]) {
-    group.takeTrace()
-    // This promise never resolves, so `release` would hang if it asked the listener to save its state.
-    group.keeps = new Promise(() => {})
-    const asked = release(group, 4)
-    await nextTurns(3)
-    assert.deepEqual([group.takeTrace(), asked.outcome], [[], false])
-  }
+test('nothing is released that is not committed', async () => {
+  const group = new RaftGroupHarness()
+  group.append({ commit: at(1, 3) })
+  group.takeTrace()
+  // This promise never resolves, so `release` would hang if it asked the listener to save its state.
+  group.keeps = new Promise(() => {})
+  const asked = release(group, 4)
+  await nextTurns(3)
+  assert.deepEqual([group.takeTrace(), asked.outcome], [[], false])
 })
 
 const MEANWHILE: Readonly<Record<string, (group: RaftGroupHarness) => void>> = {

@@ -5,15 +5,12 @@
 // demands a response.
 
 import type { LogId, NodeId } from '#foundation/base/brand.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { comparePositions, type Position } from '#foundation/base/position.ts'
 import { payloadCrc } from '#log/peers/transport/frames.ts'
 import type { NextReplicationMessage } from '#log/raft/events.ts'
 import type { Lane } from '#log/peers/transport/transport.ts'
 import type { Raft } from '#log/raft/raft.ts'
-import { hasTransactionalBatch } from '#foundation/records/markers.ts'
 import type { LogReadResult } from '#log/storage/store.ts'
-import { hasVoterConfiguration } from '../epoch-starts-codec.ts'
 import { encodeGroupFrame, type WireBatch } from '../group/group-codec.ts'
 import type { RaftGroupServices } from '../group/group-services.ts'
 
@@ -27,7 +24,6 @@ export class AppendFrame {
   readonly #node: RaftGroupServices
   readonly #plan: AppendPlan
   readonly #chunks: readonly Uint8Array[]
-  readonly #batches: readonly Uint8Array[]
   readonly #crc: number
   readonly #release: (() => void) | undefined
   /**
@@ -52,7 +48,6 @@ export class AppendFrame {
     this.bytes = read?.bytes ?? 0
     this.#node = of.node
     this.#plan = plan
-    this.#batches = read?.chunks ?? []
     this.#crc = payloadCrc(this.#chunks)
     this.#release = read?.release
   }
@@ -65,16 +60,6 @@ export class AppendFrame {
     const own = this.#plan
     if (comparePositions(prev, own.prev) !== 0 || probe !== own.probe) return false
     return below === own.below && starts.length === own.starts.length
-  }
-
-  /**
-   * Whether the follower's build can decode this frame. Older builds support neither voter configurations nor
-   * transactional batches.
-   */
-  isReadableBy(follower: NodeId): boolean {
-    if (hasVoterConfiguration(this.#plan.starts)) return this.#node.knowsLevel(follower, FeatureLevel.MEMBERSHIP)
-    if (this.#node.knowsLevel(follower, FeatureLevel.TRANSACTIONS)) return true
-    return !this.#batches.some(hasTransactionalBatch)
   }
 
   /** Returns false if the lane refused the frame. */

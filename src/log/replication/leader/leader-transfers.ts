@@ -7,7 +7,6 @@ import { asNodeId } from '#foundation/base/brand.ts'
 import { comparePositions } from '#foundation/base/position.ts'
 import type { Clock, Timer, Timers } from '#foundation/env/env.ts'
 import type { RaftTiming } from '#log/raft/raft.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { raceTimeout, sleepFor } from '#foundation/env/retry.ts'
 import { forEachInTurns, PASS_LIMITS } from '#foundation/env/turns.ts'
 import { defineRpc } from '#log/peers/define-rpc.ts'
@@ -32,7 +31,6 @@ const OUTCOMES: readonly TransferOutcome[] = ['done', 'not-leader', 'target-unfi
 /** Asks a group's leader to transfer its leadership to the node `to`. */
 export const TRANSFER_LEADERSHIP_RPC = defineRpc({
   name: 'TRANSFER',
-  since: FeatureLevel.FIRST,
   request: binaryBody(
     (reader) => ({ id: readGroupId(reader), to: asNodeId(reader.int32()) }),
     (writer, { id, to }) => {

@@ -4,7 +4,6 @@ import type { LogId, NodeId, Offset } from '#foundation/base/brand.ts'
 import { comparePositions } from '#foundation/base/position.ts'
 import type { Voter } from '#foundation/base/voter.ts'
 import { EMPTY_LOG_POSITION } from '#log/raft/durability.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { defineRpc } from '#log/peers/define-rpc.ts'
 import { jsonBody } from '#log/peers/rpc-bodies.ts'
 import { json } from '#foundation/protocol/json.ts'
@@ -45,7 +44,6 @@ const VERSION = 1
 /** The request is the group's id in UTF-8. `quorum` is null if the node does not lead the group. */
 export const DESCRIBE_QUORUM_RPC = defineRpc({
   name: 'QUORUM',
-  since: FeatureLevel.FIRST,
   request: { encode: encodeGroupId, decode: decodeGroupId },
   response: jsonBody(json.object({ version: json.oneOf(VERSION), quorum: json.nullable(quorumDescription) })),
 })

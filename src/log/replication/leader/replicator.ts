@@ -198,9 +198,7 @@ export class Replicator {
   #pumpTo(node: NodeId, commitWaits: (() => void) | undefined): void {
     const peer = this.#peer(node)
     if (peer.snapshotAsked) {
-      const plan = this.#startPlan
-      // Drop the request if the follower's build cannot read the install. The follower will ask again.
-      if (this.#installs.isReadable(node, plan) && !this.#installs.send(node, plan)) return
+      if (!this.#installs.send(node, this.#startPlan)) return
       peer.snapshotAsked = false
     }
     while (!peer.reading && !peer.window.isFull) {
@@ -371,11 +369,9 @@ export class Replicator {
 
   #sendAppend(node: NodeId, frame: AppendFrame, permit: CatchUpPermit | undefined): boolean {
     const peer = this.#peer(node)
-    const isReadable = frame.isReadableBy(node)
-    if (!isReadable || !frame.sendTo(node, peer.lane.current)) {
+    if (!frame.sendTo(node, peer.lane.current)) {
       permit?.release()
-      if (isReadable) this.#options.awaitDrain()
-      else this.#options.defer(node)
+      this.#options.awaitDrain()
       return false
     }
     const { upTo, bytes } = frame
@@ -386,10 +382,6 @@ export class Replicator {
   }
 
   #sendInstall(node: NodeId, plan: NextInstallSnapshot): boolean {
-    if (!this.#installs.isReadable(node, plan)) {
-      this.#options.defer(node)
-      return false
-    }
     if (!this.#installs.send(node, plan)) return false
     const epoch = plan.epochs.at(-1)?.epoch ?? this.#raft.term
     this.#raft.sent(node, { epoch, offset: plan.begin })

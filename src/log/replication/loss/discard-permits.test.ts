@@ -14,7 +14,6 @@ const permitsOf = (
 ): DiscardPermits =>
   new DiscardPermits({
     timers,
-    calls: { handle: () => {}, call: () => assert.fail('a call') },
     groupOf: () => leader.group,
     handOver: () => assert.fail('a transfer'),
     closing: new AbortController().signal,
@@ -23,13 +22,24 @@ const permitsOf = (
   })
 
 const [two, three, four] = [asNodeId(2), asNodeId(3), asNodeId(4)]
-const UNVERIFIED = { verifiesLog: false }
+
+/** Has the leader verify its log, so that the next requests need not wait for that. */
+async function verifiedPermitsOf(
+  leader: RaftGroupHarness,
+  changes: Partial<DiscardPermitsOptions> = {},
+): Promise<DiscardPermits> {
+  const time = new FakeClock()
+  const permits = permitsOf(leader, time, changes)
+  assert.equal(permits.request(leader.group, two), 'verifying')
+  await time.settle()
+  return permits
+}
 
 for (const wasSuspect of [false, true]) {
-  test(`R5: the permit of a ${wasSuspect ? 'suspect' : 'trusted replica'} lasts until it has recovered from using it`, () => {
+  test(`R5: the permit of a ${wasSuspect ? 'suspect' : 'trusted replica'} lasts until it has recovered from using it`, async () => {
     const leader = new RaftGroupHarness().established()
-    const permits = permitsOf(leader)
-    const request = (from: number) => permits.request(leader.group, asNodeId(from), { verifiesLog: false })
+    const permits = await verifiedPermitsOf(leader)
+    const request = (from: number) => permits.request(leader.group, asNodeId(from))
     leader.ack(2, { suspect: wasSuspect })
     assert.equal(request(2), 'granted')
     leader.ack(2)
@@ -102,14 +112,11 @@ test('R5: a leader that is damaged, or lacks its snapshot, grants no permit', ()
   damaged.log.damaged(2, 4)
   lacking.group.needSnapshot()
   for (const leader of [damaged, lacking]) {
-    assert.deepEqual(
-      [leader.raft.role, permitsOf(leader).request(leader.group, two, UNVERIFIED)],
-      ['leader', 'refused'],
-    )
+    assert.deepEqual([leader.raft.role, permitsOf(leader).request(leader.group, two)], ['leader', 'refused'])
   }
 })
 
-test("R5: a verification of the leader's log counts for 10 s, and starts only for a request that needs it", async () => {
+test("R5: a verification of the leader's log counts for 10 s", async () => {
   const leader = new RaftGroupHarness().established()
   const time = new FakeClock()
   const permits = permitsOf(leader, time)
@@ -117,7 +124,6 @@ test("R5: a verification of the leader's log counts for 10 s, and starts only fo
     await time.advance(ms)
     return permits.request(leader.group, three)
   }
-  permits.request(leader.group, three, UNVERIFIED)
   assert.deepEqual([await requestAfter(0), await requestAfter(9_999)], ['verifying', 'granted'])
   assert.equal(await requestAfter(1), 'verifying')
 })
@@ -146,21 +152,21 @@ test('a request does not wait for a voter that is down', async () => {
   assert.equal(await answer, 'refused')
 })
 
-test('R5: a leader ends its term if an unused permit keeps blocking another replica', () => {
+test('R5: a leader ends its term if an unused permit keeps blocking another replica', async () => {
   const leader = new RaftGroupHarness().established()
   let handedOver = 0
-  const permits = permitsOf(leader, undefined, { handOver: () => handedOver++ })
-  permits.request(leader.group, two, UNVERIFIED)
-  for (let i = 0; i < 60; i++) assert.equal(permits.request(leader.group, three, UNVERIFIED), 'refused')
+  const permits = await verifiedPermitsOf(leader, { handOver: () => handedOver++ })
+  permits.request(leader.group, two)
+  for (let i = 0; i < 60; i++) assert.equal(permits.request(leader.group, three), 'refused')
   assert.equal(handedOver, 1)
 })
 
-test("R5: a learner's lag blocks no permit, and its own permit ends when it is removed", () => {
+test("R5: a learner's lag blocks no permit, and its own permit ends when it is removed", async () => {
   const leader = new RaftGroupHarness().established()
-  const request = (permits: DiscardPermits, from: NodeId) => permits.request(leader.group, from, UNVERIFIED)
+  const request = (permits: DiscardPermits, from: NodeId) => permits.request(leader.group, from)
   leader.group.peers.setStandingLearners([{ nodeId: four, directoryId: 'd4' }])
-  assert.equal(request(permitsOf(leader), two), 'granted')
-  const permits = permitsOf(leader)
+  assert.equal(request(await verifiedPermitsOf(leader), two), 'granted')
+  const permits = await verifiedPermitsOf(leader)
   assert.deepEqual([request(permits, four), request(permits, two)], ['granted', 'refused'])
   leader.group.peers.setStandingLearners([])
   assert.equal(request(permits, two), 'granted')

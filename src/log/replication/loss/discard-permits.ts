@@ -5,7 +5,6 @@
 
 import { assert } from '#foundation/base/assert.ts'
 import { asOffset, type LeaderEpoch, type LogId, type NodeId } from '#foundation/base/brand.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { NO_EPOCH } from '#foundation/base/epoch-table.ts'
 import { comparePositions, type Position } from '#foundation/base/position.ts'
 import type { Timers } from '#foundation/env/env.ts'
@@ -13,7 +12,6 @@ import { Limiter } from '#foundation/env/limiter.ts'
 import { sleepFor } from '#foundation/env/retry.ts'
 import { defineRpc } from '#log/peers/define-rpc.ts'
 import { jsonBody } from '#log/peers/rpc-bodies.ts'
-import type { RpcTransport } from '#log/peers/rpc.ts'
 import { json } from '#foundation/protocol/json.ts'
 import type { Progress } from '#log/raft/progress.ts'
 import type { StoredLog } from '#log/storage/store.ts'
@@ -28,7 +26,6 @@ export type DiscardAnswer = (typeof ANSWERS)[number]
  */
 export const DISCARD_PERMIT_RPC = defineRpc({
   name: 'DISCARD_PERMIT',
-  since: FeatureLevel.FIRST,
   request: jsonBody(json.object({ log: json.logId, term: json.leaderEpoch })),
   response: jsonBody(json.oneOf(...ANSWERS)),
 })
@@ -50,7 +47,6 @@ const REFUSALS_MAX = 60
 
 export interface DiscardPermitsOptions {
   readonly timers: Timers
-  readonly calls: RpcTransport
   readonly groupOf: (id: LogId) => RaftGroup | undefined
   /** Transfers the group's leadership, which ends the term. */
   readonly handOver: (group: RaftGroup) => void
@@ -75,7 +71,6 @@ export class DiscardPermits {
 
   constructor(options: DiscardPermitsOptions) {
     this.#options = options
-    DISCARD_PERMIT_RPC.serve(options.calls, ({ log, term }, from) => this.answer(log, term, from))
   }
 
   /**
@@ -94,10 +89,10 @@ export class DiscardPermits {
     for (let waits = 0; waits < CATCH_UP_WAITS_MAX && isOnlyLagging(); waits++) {
       await sleepFor(timers, CATCH_UP_WAIT_MS, closing)
     }
-    return groupOf(log) === group && group.raft.term === term ? this.request(group, from, { commit }) : 'refused'
+    return groupOf(log) === group && group.raft.term === term ? this.request(group, from, commit) : 'refused'
   }
 
-  request(group: RaftGroup, from: NodeId, { verifiesLog = true, commit = group.raft.commit } = {}): DiscardAnswer {
+  request(group: RaftGroup, from: NodeId, commit = group.raft.commit): DiscardAnswer {
     const { raft, stored } = group
     const progress = raft.followers.get(from)
     const isIntact = stored.damage === undefined && !group.needsSnapshot
@@ -107,8 +102,8 @@ export class DiscardPermits {
       if (++permits.permit!.refusals % REFUSALS_MAX === 0) this.#options.handOver(group)
       return 'refused'
     }
-    if (verifiesLog && permits.verification === undefined) this.#verify(stored, permits).catch(this.#options.failed)
-    if (verifiesLog && permits.verification?.isPassed !== true) return 'verifying'
+    if (permits.verification === undefined) this.#verify(stored, permits).catch(this.#options.failed)
+    if (permits.verification?.isPassed !== true) return 'verifying'
     assert(raft.role === 'leader' && from !== raft.self, 'only a leader permits a follower to discard (law R5.18)')
     // A holder that is a suspect already may complete that recovery before it uses the permit.
     const recoveredAt = progress.recoveries + (progress.suspect ? 2 : 1)

@@ -1,7 +1,6 @@
 // The RPC by which a damaged replica fetches a range of its log from another replica.
 
 import { asOffset, type Offset } from '#foundation/base/brand.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { defineRpc } from '#log/peers/define-rpc.ts'
 import { binaryBody } from '#log/peers/rpc-bodies.ts'
 import type { Reader } from '#foundation/protocol/reader.ts'
@@ -19,7 +18,6 @@ const NOTHING = new Uint8Array(0)
 
 export const FETCH_RANGE_RPC = defineRpc({
   name: 'FETCH_RANGE',
-  since: FeatureLevel.FIRST,
   request: binaryBody(readRange, writeLogRange),
   response: binaryBody(readFetchRangeResponse, writeFetchRangeResponse),
 })
@@ -27,10 +25,7 @@ export const FETCH_RANGE_RPC = defineRpc({
 /**
  * The response has no bytes unless this replica can read the range intact. `groupOf` is called again after the read.
  */
-export async function serveRange(
-  groupOf: () => RaftGroup | undefined,
-  range: LogRange,
-): Promise<Omit<FetchRangeResponse, 'spared'>> {
+export async function serveRange(groupOf: () => RaftGroup | undefined, range: LogRange): Promise<FetchRangeResponse> {
   const bytes = await read(groupOf(), range)
   const group = groupOf()
   if (group === undefined) return { tombstonesRemovedBelow: asOffset(0), elsewhere: false, bytes: NOTHING }
@@ -56,42 +51,35 @@ export interface FetchRangeResponse {
    * The responder's compaction may have removed tombstones below this offset, which can make its records unsafe to use.
    */
   readonly tombstonesRemovedBelow: Offset
-  /**
-   * True if the requesting replica may discard its log. Only used if one of the two builds lacks `DISCARD_PERMIT_RPC`.
-   */
-  readonly spared: boolean
   /** True if the leader has deleted its local copy of the range, which exists only in tiered storage. */
   readonly elsewhere: boolean
-  /** Set if the responding replica has corrupt data too, anywhere in its log. Older builds neither set nor read it. */
+  /** Set if the responding replica has corrupt data too, anywhere in its log. */
   readonly isCorrupt?: true
   /** Complete batches. Empty if the replica cannot serve the range now. */
   readonly bytes: Uint8Array
 }
 
-/** Response flags. `ELSEWHERE` is never set below feature level 6, which introduced tiered storage. */
-const SPARED = 1
+/** Response flags. The value 1 is reserved, because version 0.8.0 may set it. */
 const ELSEWHERE = 2
 const CORRUPT = 4
 
 function writeFetchRangeResponse(
   writer: Writer,
-  { tombstonesRemovedBelow, spared, elsewhere, isCorrupt, bytes }: FetchRangeResponse,
+  { tombstonesRemovedBelow, elsewhere, isCorrupt, bytes }: FetchRangeResponse,
 ): void {
   writer.int64(tombstonesRemovedBelow)
-  writer.int8((spared ? SPARED : 0) | (elsewhere ? ELSEWHERE : 0) | (isCorrupt ? CORRUPT : 0))
+  writer.int8((elsewhere ? ELSEWHERE : 0) | (isCorrupt ? CORRUPT : 0))
   writer.bytes(bytes)
 }
 
 function readFetchRangeResponse(reader: Reader): FetchRangeResponse {
   const tombstonesRemovedBelow = asOffset(reader.int64())
-  const said = reader.uint8()
-  const [spared, elsewhere] = [(said & SPARED) > 0, (said & ELSEWHERE) > 0]
+  const flags = reader.uint8()
   return {
     tombstonesRemovedBelow,
-    spared,
-    elsewhere,
+    elsewhere: (flags & ELSEWHERE) > 0,
     bytes: reader.rest(),
-    ...((said & CORRUPT) > 0 && { isCorrupt: true }),
+    ...((flags & CORRUPT) > 0 && { isCorrupt: true }),
   }
 }
 

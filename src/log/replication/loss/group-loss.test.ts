@@ -3,7 +3,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asNodeId, asOffset } from '#foundation/base/brand.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { at } from '../testing/fake-log.ts'
 import { RaftGroupHarness } from '../testing/group-harness.ts'
 
@@ -53,20 +52,12 @@ test('R5.12: a replica that gets a floor does not campaign below it, and only an
   assert.deepEqual([lone.group.isSoleVoter, lone.raft.end], [true, at(1, 6)])
 })
 
-test('a directory that cannot store a floor or voters yet raises its level first', () => {
-  for (const order of [{ floor: at(1, 9) }, { voters: [] }]) {
-    const { group } = new RaftGroupHarness({ suspect: true, level: FeatureLevel.MEMBERSHIP - 1 })
-    assert.deepEqual([group.acceptLoss({ term: ERA, ...order }), group.raft.suspect], [false, true])
-  }
-})
-
-test('a group whose voters have never changed accepts a loss at an older feature level, and does not raise it', () => {
-  const level = FeatureLevel.MEMBERSHIP - 1
-  const suspect = new RaftGroupHarness({ suspect: true, level })
+test('a group whose voters have never changed accepts a loss, with or without a floor', () => {
+  const suspect = new RaftGroupHarness({ suspect: true })
   assert.equal(suspect.group.acceptLoss({ term: ERA }), true)
 
   // The leader resets this intact log, which gives it a floor, and is lost before it has refilled the log.
-  const reset = new RaftGroupHarness({ level })
+  const reset = new RaftGroupHarness()
   const [start, begin] = [asOffset(0), asOffset(8)]
   const log = { logStart: begin, begin, keep: at(1, 12), epochs: [{ epoch: asLeaderEpoch(1), start }] }
   reset.receive(2, {
@@ -81,6 +72,4 @@ test('a group whose voters have never changed accepts a loss at an older feature
   assert.deepEqual(reset.group.lossState.floor, at(1, 12))
   assert.equal(reset.group.acceptLoss({ term: ERA, floor: at(1, 10) }), true)
   assert.deepEqual(reset.group.lossState.floor, at(1, 10))
-
-  assert.ok(![...suspect.trace, ...reset.trace].some((call) => call.startsWith('raise level')))
 })

@@ -2,7 +2,6 @@
 // Raft events that apply the decision. A suspect replica does not vote, so a group with too many of them has no leader
 // until an operator accepts the loss.
 
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { buildDataLossAcceptEvents, type LossOrder, lossStateOf } from '#log/raft/accepted-loss.ts'
 import type { RaftEvent } from '#log/raft/events.ts'
 import type { ReplicaDataLossReport } from '#log/raft/loss-verdicts.ts'
@@ -26,13 +25,6 @@ export function lossAcceptanceEvents(
   order: LossOrder,
 ): readonly RaftEvent<WireBatch>[] {
   const { store, clock } = node
-  // Only a group that may change its voters sends these orders, so the cluster has reached the level. A new directory
-  // may lag behind, and would store neither the voters nor the floor.
-  const needsLevel = order.voters !== undefined || (order.floor !== undefined && raft.suspect)
-  if (needsLevel && store.level < FeatureLevel.MEMBERSHIP) {
-    node.raiseLevel(FeatureLevel.MEMBERSHIP)
-    return []
-  }
-  const here = { directoryId: store.directoryId, nowMs: clock.monotonicMs() }
-  return buildDataLossAcceptEvents(raft, stored, { ...order, ...here }) as readonly RaftEvent<WireBatch>[]
+  const replica = { directoryId: store.directoryId, nowMs: clock.monotonicMs() }
+  return buildDataLossAcceptEvents(raft, stored, { ...order, ...replica }) as readonly RaftEvent<WireBatch>[]
 }

@@ -191,12 +191,12 @@ test('R10: if either side removed tombstones in the range, the log is reset, pro
   there.tombstonesRemovedBelow = 3
   await there.heal()
   assert.equal(there.group.log.damage?.from, 2)
-  there.spared = true
+  there.permit = () => Promise.resolve('granted')
   await there.retry()
   assert.deepEqual([there.group.raft.suspect, there.group.log.end.offset], [true, 0])
   const here = sick()
   here.answer = () => records(2, 3)
-  here.spared = true
+  here.permit = () => Promise.resolve('granted')
   here.group.log.tombstonesRemovedBelow = asOffset(5)
   await here.heal()
   assert.ok(here.group.raft.suspect)
@@ -205,8 +205,8 @@ test('R10: if either side removed tombstones in the range, the log is reset, pro
 test('R5: a replica that acknowledges despite its damage stops that, and asks again, before it discards its log', async () => {
   const ward = sick()
   const acknowledges = (): boolean => ward.healing.toleratesDamage(ward.group.group, 'acknowledging')
-  const retryWith = async (spared: boolean): Promise<boolean[]> => {
-    ward.spared = spared
+  const retryWith = async (isGranted: boolean): Promise<boolean[]> => {
+    ward.permit = () => Promise.resolve(isGranted ? 'granted' : 'refused')
     await ward.retry()
     return [acknowledges(), ward.group.raft.suspect]
   }
@@ -225,7 +225,7 @@ test('R5: a range that is only unreadable is fetched after 30 s, and resets the 
   ward.group.log.isUnreadable = true
   ward.answer = () => records(2, 3)
   ward.tombstonesRemovedBelow = 3
-  ward.spared = true
+  ward.permit = () => Promise.resolve('granted')
   await ward.heal()
   let waitedMs = 0
   for (; ward.asked.length === 0 && waitedMs < 60_000; waitedMs += 500) await ward.retry()
@@ -237,7 +237,7 @@ test('R5: a range that is only unreadable is fetched after 30 s, and resets the 
 test('R10: tombstones removed below the damage on the leader, or up to its end locally, do not prevent a repair', async () => {
   const ward = sick()
   ward.answer = () => records(2, 3)
-  ward.spared = true
+  ward.permit = () => Promise.resolve('granted')
   ward.tombstonesRemovedBelow = 2
   ward.group.log.tombstonesRemovedBelow = asOffset(4)
   await ward.heal()
@@ -338,21 +338,11 @@ test('a leader whose own range is damaged returns nothing, and any other failure
   await assert.rejects(broken, /broken/)
 })
 
-test('a response says which tombstones were removed, and whether the replica can be spared', async () => {
+test('a response says which tombstones were removed', async () => {
   const ward = leading()
   ward.group.log.tombstonesRemovedBelow = asOffset(5)
-  ward.group.ack(2)
-  const said = (): Promise<number[]> => ward.head()
-  assert.deepEqual(await said(), [5, 1])
-  ward.group.goesDown(2)
-  assert.deepEqual(await said(), [5, 0])
+  assert.deepEqual(await ward.head(), [5, 0])
   ward.present = undefined
-  assert.deepEqual(await said(), [0, 0])
-})
-
-test('R5: a range request takes no permit if its sender can ask for one', async () => {
-  const ward = leading()
-  ward.permit = () => assert.fail('a leader asks for no permit')
   assert.deepEqual(await ward.head(), [0, 0])
 })
 
@@ -374,11 +364,11 @@ test('a response says whether the leader has released the range to tiered storag
   const ward = leading()
   for (let i = 0; i < 2; i++) ward.group.write()
   ward.group.log.release(asOffset(10))
-  assert.deepEqual(await ward.head(), [0, 1])
+  assert.deepEqual(await ward.head(), [0, 0])
   ward.group.log.release(asOffset(11))
-  assert.deepEqual(await ward.head(), [0, 3])
+  assert.deepEqual(await ward.head(), [0, 2])
   ward.group.log.advanceLogStart(asOffset(11))
-  assert.deepEqual(await ward.head(), [0, 1])
+  assert.deepEqual(await ward.head(), [0, 0])
   // A follower never reports that a range has moved to tiered storage.
   const follower = sick()
   follower.group.log.release(asOffset(11))

@@ -13,8 +13,6 @@
 // discarded, also on a sole voter.
 //
 // If the leader has the range only in tiered storage, the replica deletes its local copy too.
-//
-// Older builds have no RPC for the leader's permit, and use the response's flag `spared`.
 
 import { isDefect } from '#foundation/base/assert.ts'
 import { asOffset, type LogId, type NodeId, type Offset } from '#foundation/base/brand.ts'
@@ -25,15 +23,14 @@ import { Limiter } from '#foundation/env/limiter.ts'
 import type { InstallRequest } from '#log/raft/messages.ts'
 import { batchBytesAt, lastOffsetAt, leaderEpochAt, summarizeBatches } from '#foundation/records/batch-header.ts'
 import { type DamagedRange, type StoredLog, UnreadableError } from '#log/storage/store.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { sleepFor } from '#foundation/env/retry.ts'
-import { defineRpc, type PeerBuild } from '#log/peers/define-rpc.ts'
+import { defineRpc } from '#log/peers/define-rpc.ts'
 import { binaryBody, emptyBody } from '#log/peers/rpc-bodies.ts'
 import type { RpcTransport } from '#log/peers/rpc.ts'
 import type { RaftGroup } from '../group/group.ts'
 import { readGroupId } from '../group/group-id.ts'
-import { DISCARD_PERMIT_RPC, type DiscardAnswer, DiscardPermits } from './discard-permits.ts'
-import { FETCH_RANGE_RPC, type FetchRangeResponse, serveRange } from './fetch-range.ts'
+import { DISCARD_PERMIT_RPC, DiscardPermits } from './discard-permits.ts'
+import { FETCH_RANGE_RPC, serveRange } from './fetch-range.ts'
 import { type DamagedActivity, ReplicaRepair } from './replica-repair.ts'
 
 const CALL_MS_MAX = 5_000
@@ -48,7 +45,6 @@ const REREADING_MAX = 4
  */
 export const REQUEST_LEADER_SNAPSHOT_RPC = defineRpc({
   name: 'SNAPSHOT',
-  since: FeatureLevel.FIRST,
   request: binaryBody(readGroupId, (writer, id) => writer.string(id, false)),
   response: emptyBody,
 })
@@ -59,7 +55,6 @@ export interface ReplicaRepairerOptions {
   readonly groupOf: (id: LogId) => RaftGroup | undefined
   /** Whether a restored disk snapshot may have left the peer with other records at the same positions (law R16). */
   readonly mayHaveDiverged?: (peer: NodeId) => boolean
-  readonly buildOf: (peer: NodeId) => PeerBuild | undefined
   /** Transfers the leadership to an eligible follower that is `allowed`, if there is one. */
   readonly handOver: (group: RaftGroup, allowed?: (node: NodeId) => boolean) => void
   /** Ends the process. */
@@ -115,21 +110,21 @@ export class ReplicaRepairer {
   /** The corrupt replicas that had no other replica to repair from. */
   readonly #soleVoters = new Set<RaftGroup>()
   readonly #closing = new AbortController()
-  readonly #permits: DiscardPermits
 
   constructor(options: ReplicaRepairerOptions) {
     this.#options = options
     const failed = (error: unknown): void => options.failed('the verification of a log', error)
-    this.#permits = new DiscardPermits({
+    const permits = new DiscardPermits({
       ...options,
       timers: options.env.timers,
       closing: this.#closing.signal,
       failed,
     })
-    FETCH_RANGE_RPC.serve(options.calls, async (range, from) => {
+    DISCARD_PERMIT_RPC.serve(options.calls, ({ log, term }, from) => permits.answer(log, term, from))
+    FETCH_RANGE_RPC.serve(options.calls, (range, from) => {
       const groupOf = (): RaftGroup | undefined => options.groupOf(range.log)
       groupOf()?.followers.askedForRepair(from)
-      return { ...(await serveRange(groupOf, range)), spared: this.#sparesOlderBuild(groupOf(), from) }
+      return serveRange(groupOf, range)
     })
     REQUEST_LEADER_SNAPSHOT_RPC.serve(options.calls, (id, from) => {
       options.groupOf(id)?.sendSnapshot(from)
@@ -320,7 +315,7 @@ export class ReplicaRepairer {
       } else if (answer.tombstonesRemovedBelow > from || stored.tombstonesRemovedBelow > to) {
         if (!isLeader || !repair.pacing.mayDiscard || attempt.hasAskedForPermit) continue
         attempt.hasAskedForPermit = true
-        if (await this.#discard(group, repair, answer)) return undefined
+        if (await this.#discard(group, repair)) return undefined
       } else if (answer.bytes.length > 0 && (isLeader || hasOwnEpochs(stored, answer.bytes))) {
         return answer.bytes
       }
@@ -337,21 +332,15 @@ export class ReplicaRepairer {
     await REQUEST_LEADER_SNAPSHOT_RPC.tryCall(this.#options.calls, leader, id, CALL_MS_MAX)
   }
 
-  /**
-   * Discards the replica's log if the leader, which has just sent `answer`, permits it. Returns whether the log was
-   * discarded.
-   */
-  async #discard(group: RaftGroup, repair: ReplicaRepair, answer: FetchRangeResponse): Promise<boolean> {
-    const { calls, buildOf, env, mayHaveDiverged } = this.#options
+  /** Discards the replica's log if the leader permits it. Returns whether the log was discarded. */
+  async #discard(group: RaftGroup, repair: ReplicaRepair): Promise<boolean> {
+    const { calls, env, mayHaveDiverged } = this.#options
     const { id, raft, stored } = group
     const { term, leader } = raft
     const intactTo = stored.damage!.from
     // New damage or a read error may end the acknowledgements during the request, too late for the leader's check.
     repair.hasAcknowledged = repair.allows('acknowledging')
-    let permit: DiscardAnswer = answer.spared ? 'granted' : 'refused'
-    if (DISCARD_PERMIT_RPC.isSupportedBy(buildOf(leader!))) {
-      permit = (await DISCARD_PERMIT_RPC.tryCall(calls, leader!, { log: id, term }, CALL_MS_MAX)) ?? 'refused'
-    }
+    const permit = (await DISCARD_PERMIT_RPC.tryCall(calls, leader!, { log: id, term }, CALL_MS_MAX)) ?? 'refused'
     if (!this.#isUnderRepair(group) || raft.term !== term || stored.damage === undefined) return false
     // Keep the log if this replica has acknowledged more of it since the leader's check. Also keep it if the leader may
     // have diverged, because this may then be the last copy of its records (law R16).
@@ -376,15 +365,6 @@ export class ReplicaRepairer {
   #setWithholdsAcks(group: RaftGroup, repair: ReplicaRepair, withholdsAcks: boolean): void {
     repair.withholdsAcks = withholdsAcks
     if (this.#isUnderRepair(group)) group.repairChanged()
-  }
-
-  /**
-   * An older build discards its log without asking for a permit, so any response to it may count as one. Most of its
-   * requests need none, so the leader does not read its whole log for them.
-   */
-  #sparesOlderBuild(group: RaftGroup | undefined, from: NodeId): boolean {
-    if (group === undefined || DISCARD_PERMIT_RPC.isSupportedBy(this.#options.buildOf(from))) return false
-    return this.#permits.request(group, from, { verifiesLog: false }) === 'granted'
   }
 }
 

@@ -3,8 +3,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asLogId, asNodeId, type LogId } from '#foundation/base/brand.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
-import { RpcMethodId } from '#log/peers/methods.ts'
 import { CallError, type RawRpcHandler } from '#log/peers/rpc.ts'
 import { KnownEras, LogEraReader, type LogEras } from './log-eras.ts'
 
@@ -21,12 +19,11 @@ test("R17: a log's known era only rises, and each rise is announced once", () =>
   assert.deepEqual([eras.isEmpty, eras.of(id)], [false, latest])
 })
 
-const [SELF, PEER, OLD_BUILD, SILENT] = [asNodeId(1), asNodeId(2), asNodeId(3), asNodeId(4)]
+const [SELF, PEER, SILENT] = [asNodeId(1), asNodeId(2), asNodeId(3)]
 const LEADERS = new Map([
   [asLogId('own'), SELF],
   [asLogId('unconfirmed'), PEER],
   [asLogId('remote'), PEER],
-  [asLogId('old'), OLD_BUILD],
   [asLogId('silent'), SILENT],
 ])
 
@@ -36,7 +33,7 @@ const lostFrom = (startOffset: number): LogEras => ({
   logEnd: 100,
 })
 
-test("R17: a log's eras come only from its confirmed leader, with one call to each peer that supports it", async () => {
+test("R17: a log's eras come only from its confirmed leader, with one call to each peer", async () => {
   const handlers = new Map<number, RawRpcHandler>()
   const called: number[] = []
   const start = (nodeId: typeof SELF, logEras: Readonly<Record<LogId, LogEras>>): LogEraReader =>
@@ -49,10 +46,6 @@ test("R17: a log's eras come only from its confirmed leader, with one call to ea
           return to === PEER ? handlers.get(to)!(nodeId, body) : Promise.reject(new CallError('no response'))
         },
       },
-      buildOf: (node) => ({
-        levels: { min: 1, max: FeatureLevel.TRACKED_ERAS },
-        lastCall: node === OLD_BUILD ? RpcMethodId.LOG_ERAS - 1 : RpcMethodId.LOG_ERAS,
-      }),
       leaderOf: (id) => LEADERS.get(id),
       readLocal: (id) => Promise.resolve(logEras[id] ?? null),
     })

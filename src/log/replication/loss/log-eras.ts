@@ -6,8 +6,7 @@
 
 import type { LeaderEpoch, LogId, NodeId } from '#foundation/base/brand.ts'
 import { epochEraOf, type Era, eraOf, type EraStart } from '#foundation/base/era.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
-import { defineRpc, type PeerBuild } from '#log/peers/define-rpc.ts'
+import { defineRpc } from '#log/peers/define-rpc.ts'
 import { jsonBody } from '#log/peers/rpc-bodies.ts'
 import type { RpcTransport } from '#log/peers/rpc.ts'
 import { json } from '#foundation/protocol/json.ts'
@@ -40,7 +39,6 @@ const logEras: json.Type<LogEras> = json.object({
 /** The response has one entry for each log, which is null unless the node is its confirmed leader. */
 export const LOG_ERAS_RPC = defineRpc({
   name: 'LOG_ERAS',
-  since: FeatureLevel.TRACKED_ERAS,
   request: jsonBody(json.array(json.logId)),
   response: jsonBody(json.array(json.nullable(logEras))),
 })
@@ -84,7 +82,6 @@ export class KnownEras {
 export interface LogEraReaderOptions {
   readonly nodeId: NodeId
   readonly calls: RpcTransport
-  readonly buildOf: (node: NodeId) => PeerBuild | undefined
   readonly leaderOf: (id: LogId) => NodeId | undefined
   /** Resolves with null unless this node is the log's confirmed leader. */
   readonly readLocal: (id: LogId) => Promise<LogEras | null>
@@ -110,9 +107,8 @@ export class LogEraReader {
   }
 
   async #ask(leader: NodeId, ids: readonly LogId[]): Promise<readonly (LogEras | null)[] | undefined> {
-    const { nodeId, calls, buildOf, readLocal } = this.#options
+    const { nodeId, calls, readLocal } = this.#options
     if (leader === nodeId) return Promise.all(ids.map(readLocal))
-    if (!LOG_ERAS_RPC.isSupportedBy(buildOf(leader))) return undefined
     return LOG_ERAS_RPC.tryCall(calls, leader, ids, ANSWER_MS_MAX)
   }
 }

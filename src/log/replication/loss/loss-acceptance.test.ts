@@ -4,11 +4,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asLogId, asNodeId, asOffset, type NodeId, type Offset } from '#foundation/base/brand.ts'
-import { SUPPORTED_FEATURE_LEVELS } from '#foundation/base/format-level.ts'
 import type { Position } from '#foundation/base/position.ts'
 import type { Voter } from '#foundation/base/voter.ts'
 import { Prng } from '#foundation/env/sim/prng.ts'
-import type { PeerBuild } from '#log/peers/define-rpc.ts'
 import { CallError, type RawRpcHandler } from '#log/peers/rpc.ts'
 import type { LossOrder } from '#log/raft/accepted-loss.ts'
 import type { RaftGroup } from '../group/group.ts'
@@ -41,7 +39,6 @@ class Nodes {
   /** The voters with which a node was told to begin an epoch. */
   readonly reconfigured = new Map<NodeId, readonly Voter[]>()
   readonly floors = new Map<NodeId, Position>()
-  readonly builds = new Map<NodeId, PeerBuild>()
   /** Nothing becomes durable until this promise resolves. */
   disks = Promise.resolve()
   /** The longest wait for an unresponsive node. */
@@ -89,7 +86,6 @@ class Nodes {
         handle: (method, handler) => this.#handlers.set(`${id} ${method}`, handler),
         call: (to, method, body, withinMs) => this.#call({ from: id, to, method, withinMs }, body),
       },
-      buildOf: (peer) => this.builds.get(peer),
       groupOf: () =>
         ({
           get lossState() {
@@ -250,16 +246,9 @@ test('R5.12: a node gives its own replica a floor, although no peer has reported
   assert.deepEqual([...nodes.floors], [[2, { epoch: 3, offset: 10 }]])
 })
 
-test('R5.12: an order with a floor goes only to a build that is known to take it', async () => {
+test('R5.12: an order with a floor reaches its replica', async () => {
   const nodes = new Nodes()
-  const acceptWith = async (lastCall?: number) => {
-    if (lastCall !== undefined) nodes.builds.set(IDS[1]!, { levels: SUPPORTED_FEATURE_LEVELS, lastCall })
-    return (await nodes.acceptances.get(IDS[0]!)!.accept(MOVED_PAIR)).get(GROUP)
-  }
-  assert.deepEqual(await acceptWith(), { kind: 'unsure' })
-  assert.deepEqual(await acceptWith(RpcMethodId.ACCEPT_LOSS_WITH_FLOORS - 1), { kind: 'older-build', nodes: [2] })
-  assert.deepEqual(nodes.ordered, [])
-  assert.equal((await acceptWith(RpcMethodId.ACCEPT_LOSS_WITH_FLOORS))?.kind, 'lost')
+  assert.equal((await nodes.acceptances.get(IDS[0]!)!.accept(MOVED_PAIR)).get(GROUP)?.kind, 'lost')
   assert.deepEqual([...nodes.floors], [[2, { epoch: 3, offset: 10 }]])
 })
 

@@ -8,11 +8,9 @@
 
 import type { LeaderEpoch, LogId, NodeId } from '#foundation/base/brand.ts'
 import type { Random } from '#foundation/env/env.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import {
   defineRpc,
   MalformedRpcError,
-  type PeerBuild,
   type RpcRequestOf,
   type RpcResponseOf,
   type RpcDefinition,
@@ -44,7 +42,6 @@ export interface LossAcceptanceOptions {
   readonly nodes: readonly NodeId[] | (() => readonly NodeId[])
   readonly random: Random
   readonly calls: RpcTransport
-  readonly buildOf: (peer: NodeId) => PeerBuild | undefined
   readonly groupOf: (id: LogId) => RaftGroup | undefined
   /** Resolves when all accepted writes on this node are durable. */
   readonly flush: () => Promise<void>
@@ -66,15 +63,10 @@ export interface ReplicaLossReports {
   readonly groups: ReadonlyMap<LogId, ReadonlyMap<NodeId, ReplicaDataLossReport | undefined>>
 }
 
-export interface ClusterLossJudgement extends Omit<LossJudgement, 'verdict'> {
-  /** `older-build`: the loss could be accepted, but these nodes need a floor and their builds can't be sent one. */
-  readonly verdict: GroupLossVerdict | { readonly kind: 'older-build'; readonly nodes: readonly NodeId[] }
-}
-
 /**
  * The result of accepting loss for one group. `unsure` means that some replica did not confirm; it is safe to retry.
  */
-export type LossAcceptanceOutcome = ClusterLossJudgement['verdict'] | { readonly kind: 'unsure' }
+export type LossAcceptanceOutcome = GroupLossVerdict | { readonly kind: 'unsure' }
 
 export interface AcceptOptions {
   /** Leaves a group alone if another node has lost data too (law R16.7). */
@@ -114,17 +106,13 @@ const replicaReport: json.Type<SentReport> = json.object({
  */
 export const DESCRIBE_DATA_LOSS_RPC = defineRpc({
   name: 'LOSSES',
-  since: FeatureLevel.FIRST,
   request: jsonBody(json.object({ groups: json.array(json.logId), number: json.optional(json.number) })),
   response: jsonBody(
     json.object({ number: json.number, newDisk: json.boolean, states: json.array(json.nullable(replicaReport)) }),
   ),
 })
 
-/**
- * One replica whose data loss is accepted: its group, its new term and, from the feature level at which a group's
- * voters can change (`MEMBERSHIP`), the voters from `LossJudgement.reconfigure`.
- */
+/** One replica whose data loss is accepted: its group, its new term and any voters from `LossJudgement.reconfigure`. */
 const clearance = json.tuple(json.logId, json.leaderEpoch, json.optional(voterList))
 
 /**
@@ -133,7 +121,6 @@ const clearance = json.tuple(json.logId, json.leaderEpoch, json.optional(voterLi
  */
 export const ACCEPT_LOSS_RPC = defineRpc({
   name: 'ACCEPT_LOSS',
-  since: FeatureLevel.FIRST,
   request: jsonBody(json.object({ number: json.number, clear: json.array(clearance) })),
   response: jsonBody(json.array(json.logId)),
 })
@@ -145,17 +132,15 @@ const groupOrder = json.object({
   floor: json.optional(position),
 })
 
-/** As `ACCEPT_LOSS_RPC`, for orders with a floor. It is an RPC of its own because no build may ignore a floor. */
+/** As `ACCEPT_LOSS_RPC`, for orders with a floor. */
 export const ACCEPT_LOSS_WITH_FLOORS_RPC = defineRpc({
   name: 'ACCEPT_LOSS_WITH_FLOORS',
-  since: FeatureLevel.MEMBERSHIP,
   request: jsonBody(json.object({ number: json.number, orders: json.array(groupOrder) })),
   response: jsonBody(json.array(json.logId)),
 })
 
 export const ACCEPT_NEW_DISK_RPC = defineRpc({
   name: 'ACCEPT_NEW_DISK',
-  since: FeatureLevel.FIRST,
   request: jsonBody(json.object({})),
   response: jsonBody(json.boolean),
 })
@@ -224,17 +209,8 @@ export class LossAcceptance {
     groups: GroupsToCheckForDataLoss,
     id: LogId,
     states: ReadonlyMap<NodeId, ReplicaDataLossReport | undefined>,
-  ): ClusterLossJudgement {
-    const judgement = judgeGroupLoss(states, knownOf(groups.get(id)!))
-    const nodes = judgement.floored?.nodes.filter((node) => this.#takesFloors(node) === false) ?? []
-    return nodes.length > 0 ? { ...judgement, verdict: { kind: 'older-build', nodes } } : judgement
-  }
-
-  /** Undefined if the node has not reported its build yet. */
-  #takesFloors(node: NodeId): boolean | undefined {
-    if (node === this.#options.nodeId) return true
-    const build = this.#options.buildOf(node)
-    return build && ACCEPT_LOSS_WITH_FLOORS_RPC.isSupportedBy(build)
+  ): LossJudgement {
+    return judgeGroupLoss(states, knownOf(groups.get(id)!))
   }
 
   /**
@@ -298,9 +274,7 @@ export class LossAcceptance {
 
   /** Resolves with the groups whose orders the node has carried out. */
   async #order(node: NodeId, { number, orders }: Orders): Promise<readonly LogId[] | undefined> {
-    if (orders.some(({ floor }) => floor !== undefined)) {
-      return this.#takesFloors(node) === true ? this.#sendOrders(node, { number, orders }) : undefined
-    }
+    if (orders.some(({ floor }) => floor !== undefined)) return this.#sendOrders(node, { number, orders })
     const clear = orders.map(({ group, term, voters }): json.Infer<typeof clearance> =>
       voters === undefined ? [group, term] : [group, term, voters],
     )

@@ -4,7 +4,6 @@
 
 import type { LogId, NodeId } from '#foundation/base/brand.ts'
 import { VoterSet } from '#foundation/base/voter-set.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { defineRpc } from '#log/peers/define-rpc.ts'
 import { jsonBody } from '#log/peers/rpc-bodies.ts'
 import type { RpcTransport } from '#log/peers/rpc.ts'
@@ -16,12 +15,7 @@ const ANSWER_MS_MAX = 1_000
 
 const logIds = jsonBody(json.array(json.logId))
 
-export const LIST_SUSPECT_REPLICAS_RPC = defineRpc({
-  name: 'SUSPECTS',
-  since: FeatureLevel.FIRST,
-  request: logIds,
-  response: logIds,
-})
+export const LIST_SUSPECT_REPLICAS_RPC = defineRpc({ name: 'SUSPECTS', request: logIds, response: logIds })
 
 export interface QuorumLossDetectorOptions {
   readonly nodeId: NodeId

@@ -100,9 +100,8 @@ function compacted(permit: Ward['permit'], ward = sick()): Ward {
   return ward
 }
 
-test('R5: a log is discarded only with a permit, whatever the range response says, and each new answer is logged', async () => {
-  const ward = compacted(undefined)
-  ward.spared = true
+test('R5: a log is discarded only with a permit, and each new answer is logged', async () => {
+  const ward = compacted(answers('refused'))
   const outcomes: [boolean, number][] = []
   for (const permit of [() => Promise.reject(new CallError('gone')), answers('refused'), answers('verifying')]) {
     ward.permit = permit
@@ -110,7 +109,6 @@ test('R5: a log is discarded only with a permit, whatever the range response say
     outcomes.push([ward.group.raft.suspect, ward.log.messages.filter((line) => line.includes('in place')).length])
   }
   assert.deepEqual(outcomes.flat(), [false, 1, false, 1, false, 2])
-  ward.spared = false
   ward.permit = answers('granted')
   await ward.retry()
   assert.deepEqual([ward.group.raft.suspect, ward.group.log.end.offset], [true, 0])
@@ -135,7 +133,7 @@ for (const [what, happens] of Object.entries(VOIDS)) {
 
 test("R5: a follower's response never makes a replica discard its log", async () => {
   const ward = sick()
-  ward.spared = true
+  ward.permit = answers('granted')
   ward.answer = () => {
     ward.tombstonesRemovedBelow = isAsking(ward, 3) ? 6 : 0
     return records()

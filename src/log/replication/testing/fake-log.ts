@@ -3,7 +3,6 @@
 
 import { assert } from '#foundation/base/assert.ts'
 import { asLeaderEpoch, asLogId, asOffset, type LeaderEpoch, type Offset } from '#foundation/base/brand.ts'
-import { SUPPORTED_FEATURE_LEVELS } from '#foundation/base/format-level.ts'
 import type { Position } from '#foundation/base/position.ts'
 import type { VoterSet } from '#foundation/base/voter-set.ts'
 import {
@@ -60,7 +59,7 @@ export class FakeLog extends MemoryStoredLog {
   readonly #tell: (what: string) => void
 
   constructor({ end = 6, logStart = 0, suspect = false, damage }: FakeLogOptions, tell: (what: string) => void) {
-    const store = Object.assign(new MemoryStore(), { autoSync: false, level: SUPPORTED_FEATURE_LEVELS.max })
+    const store = Object.assign(new MemoryStore(), { autoSync: false })
     super(asLogId('fake'), store)
     this.#store = store
     this.#tell = tell

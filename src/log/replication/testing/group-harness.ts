@@ -3,7 +3,6 @@
 
 import { assert } from '#foundation/base/assert.ts'
 import { asLeaderEpoch, asNodeId, asOffset, type NodeId, type Offset } from '#foundation/base/brand.ts'
-import { SUPPORTED_FEATURE_LEVELS } from '#foundation/base/format-level.ts'
 import { VoterSet } from '#foundation/base/voter-set.ts'
 import { Limiter } from '#foundation/env/limiter.ts'
 import { Reader } from '#foundation/protocol/reader.ts'
@@ -31,7 +30,6 @@ export interface RaftGroupHarnessOptions extends FakeLogOptions {
   readonly voters?: number
   /** The peers that are reachable when the group starts. */
   readonly up?: readonly number[]
-  readonly level?: number
   /** Set to false if the test starts the group itself. */
   readonly started?: boolean
   readonly commitMayWait?: boolean
@@ -73,10 +71,6 @@ export class RaftGroupHarness {
   toleratesDamage = (activity: DamagedActivity): boolean => this.tolerated.has(activity)
   /** Returned by the listener's `beforeLogStart`, so that a test can delay a log start. */
   keeps: Promise<void> | undefined
-  /** The feature level of this node's directory. */
-  readonly level: number
-  /** The highest feature level of each peer whose build differs from this one. */
-  readonly knows = new Map<number, number>()
   /** Limits concurrent snapshot transfers. */
   readonly installs = new Limiter(1)
   readonly throttle: RaftGroupServices['throttle'] = {
@@ -97,8 +91,7 @@ export class RaftGroupHarness {
 
   constructor(options: RaftGroupHarnessOptions = {}) {
     const tell = (what: string): void => void this.trace.push(what)
-    const { voters = 3, up = [2, 3], started = true, level = SUPPORTED_FEATURE_LEVELS.max } = options
-    this.level = level
+    const { voters = 3, up = [2, 3], started = true } = options
     for (const peer of up) this.up.add(peer)
     this.log = new FakeLog(options, tell)
     this.group = new RaftGroup({
@@ -233,7 +226,7 @@ export class RaftGroupHarness {
   #node(tell: (what: string) => void): RaftGroupServices {
     return {
       nodeId: asNodeId(1),
-      store: { admits: (bytes, priority) => this.admits(bytes, priority), level: this.level, directoryId: 'd1' },
+      store: { admits: (bytes, priority) => this.admits(bytes, priority), directoryId: 'd1' },
       throttle: this.throttle,
       remoteStarts: { ask: (_, __, range) => this.remoteStart(range) },
       roleChanged: () => {},
@@ -243,8 +236,6 @@ export class RaftGroupHarness {
       peerEventCount: 0,
       deliverPeerEvents: () => {},
       awaitDrain: () => tell('awaits drain'),
-      raiseLevel: (level) => tell(`raise level to ${level}`),
-      knowsLevel: (node, level) => level <= (this.knows.get(node) ?? SUPPORTED_FEATURE_LEVELS.max),
       clock: { nowMs: () => this.nowMs, monotonicMs: () => this.nowMs },
       jitter: () => 0.5,
       timing: DEFAULT_TIMING,

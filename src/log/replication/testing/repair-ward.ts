@@ -2,7 +2,6 @@
 
 import assert from 'node:assert/strict'
 import { asNodeId, asOffset, type NodeId } from '#foundation/base/brand.ts'
-import { SUPPORTED_FEATURE_LEVELS } from '#foundation/base/format-level.ts'
 import { nextTurns } from '#foundation/env/node/testing/event-loop.ts'
 import { FakeClock } from '#foundation/env/testing/fake-clock.ts'
 import { FakeLogger } from '#foundation/env/testing/fake-logger.ts'
@@ -16,7 +15,6 @@ import { RaftGroupHarness } from './group-harness.ts'
 
 /** The size of a response's header, before its batches. */
 const HEAD_BYTES = 9
-const BUILD_WITH_PERMITS = { levels: SUPPORTED_FEATURE_LEVELS, lastCall: RpcMethodId.DISCARD_PERMIT }
 
 /** One node with one replica that may be damaged. Its leader is reached through `call`. */
 export class Ward {
@@ -29,14 +27,13 @@ export class Ward {
   answer: (body: Uint8Array) => Promise<Uint8Array> = () => Promise.resolve(new Uint8Array())
   /** The value that every scripted response reports. */
   tombstonesRemovedBelow = 0
-  spared = false
   elsewhere = false
   snapshotAnswer: () => Promise<Uint8Array> = () => Promise.resolve(new Uint8Array())
   mayHaveDiverged = false
   /** The peers that report corruption of their own. */
   readonly corrupt = new Set<number>()
-  /** The leader's answer to a request for a permit. While it is unset, the peers run a build without permits. */
-  permit: (() => Promise<DiscardAnswer>) | undefined
+  /** The leader's answer to a request for a permit. */
+  permit = (): Promise<DiscardAnswer> => Promise.resolve('refused')
   handedOver = 0
   /** The nodes to which the last handover was allowed. */
   successors: readonly number[] = []
@@ -64,7 +61,6 @@ export class Ward {
       },
       groupOf: () => this.present?.group,
       mayHaveDiverged: () => this.mayHaveDiverged,
-      buildOf: () => this.permit && BUILD_WITH_PERMITS,
       handOver: (_, allowed = () => true) => {
         this.handedOver++
         this.successors = [2, 3].map(asNodeId).filter(allowed)
@@ -76,7 +72,7 @@ export class Ward {
   #head(peer: NodeId): Uint8Array {
     const writer = new Writer(16)
     writer.int64(this.tombstonesRemovedBelow)
-    writer.int8((this.spared ? 1 : 0) + (this.elsewhere ? 2 : 0) + (this.corrupt.has(peer) ? 4 : 0))
+    writer.int8((this.elsewhere ? 2 : 0) + (this.corrupt.has(peer) ? 4 : 0))
     return Buffer.concat(writer.finish())
   }
 
@@ -87,7 +83,7 @@ export class Ward {
 
   async #permitAsked(to: number): Promise<Uint8Array> {
     this.asked.push(`permit of ${to}`)
-    return DISCARD_PERMIT_RPC.response.encode(await this.permit!())
+    return DISCARD_PERMIT_RPC.response.encode(await this.permit())
   }
 
   async retry(count = 1): Promise<void> {

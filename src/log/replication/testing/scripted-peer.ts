@@ -3,13 +3,17 @@
 
 import { assert } from '#foundation/base/assert.ts'
 import { asLeaderEpoch, asNodeId, asOffset, type LeaderEpoch, type LogId } from '#foundation/base/brand.ts'
+import { SUPPORTED_FEATURE_LEVELS } from '#foundation/base/format-level.ts'
 import type { SimHost } from '#foundation/env/sim/sim-host.ts'
 import type { Simulation } from '#foundation/env/sim/simulation.ts'
 import { Reader } from '#foundation/protocol/reader.ts'
 import { Writer } from '#foundation/protocol/writer.ts'
 import type { Message } from '#log/raft/messages.ts'
 import { FrameKind } from '#log/peers/frame-kinds.ts'
+import { readEntry } from '../batched/entry-codec.ts'
+import { decodeGroupId } from '../group/group-id.ts'
 import { decodeGroupMessage, encodeGroupMessage, type GroupMessage } from '../group/group-codec.ts'
+import { newBootId } from '#log/peers/level-admission.ts'
 import { Liveness } from '#log/peers/liveness/liveness.ts'
 import { hostName, RAFT_PORT, SECRET } from '#log/peers/transport/testing/sim-node.ts'
 import { type Lane, Transport } from '#log/peers/transport/transport.ts'
@@ -31,7 +35,6 @@ export class ScriptedPeer {
   readonly #ids: readonly number[]
   #transport: Transport | undefined
   #liveness: Liveness | undefined
-  #boots = 0
 
   constructor(simulation: Simulation, nodeId: number, ids: readonly number[]) {
     this.nodeId = nodeId
@@ -47,7 +50,7 @@ export class ScriptedPeer {
 
   async start(directoryId = `d${this.nodeId}`): Promise<void> {
     const env = this.host.boot()
-    const self = { nodeId: asNodeId(this.nodeId), bootId: `b${this.nodeId}.${++this.#boots}` }
+    const self = { nodeId: asNodeId(this.nodeId), bootId: newBootId(env.random, SUPPORTED_FEATURE_LEVELS) }
     const liveness = new Liveness({
       env,
       self,
@@ -81,6 +84,7 @@ export class ScriptedPeer {
             const kind = reader.uint8()
             if (kind === FrameKind.LIVENESS) liveness.receive(from, reader.rest())
             else if (kind === FrameKind.GROUP) this.#take(decodeGroupMessage(reader))
+            else if (kind === FrameKind.GROUP_BATCH) this.#takeEntries(reader.rest())
             else this.frames.push(kind)
           },
         },
@@ -110,6 +114,14 @@ export class ScriptedPeer {
 
   #hear(node: number, what: string): void {
     if (node === 1) this.heard.push(what)
+  }
+
+  #takeEntries(frame: Uint8Array): void {
+    for (let at = 0; at < frame.length;) {
+      const entry = readEntry(frame, at)
+      this.#take({ ...entry, group: decodeGroupId(frame.subarray(entry.keyAt, entry.keyEnd)) })
+      at = entry.end
+    }
   }
 
   #take({ group, message }: GroupMessage): void {

@@ -142,11 +142,6 @@ export class SimMember {
   }
 }
 
-interface StartOptions {
-  /** The feature level of the members' directories. Defaults to the first. */
-  readonly level?: number
-}
-
 export class SimGroup {
   readonly members: readonly SimMember[]
   readonly #simulation: Simulation
@@ -158,11 +153,8 @@ export class SimGroup {
     this.members = ids.map((id) => new SimMember(simulation, id, ids))
   }
 
-  async start({ level }: StartOptions = {}): Promise<void> {
-    for (const member of this.members) {
-      await member.start(undefined)
-      if (level !== undefined) await this.#simulation.settle(member.store!.raiseLevel(level))
-    }
+  async start(): Promise<void> {
+    for (const member of this.members) await member.start(undefined)
     this.#directories = new Map(this.members.map(({ nodeId, store }) => [nodeId, store?.directoryId ?? '']))
     for (const member of this.members) await member.open(this.#directories)
   }

@@ -34,14 +34,14 @@ async function fill(world: StoreTestMachine, log: StoredLog, batches: number, ba
 
 async function crashedWith(batches: number) {
   const world = new StoreTestMachine()
-  await fill(world, createTestLog(await world.openAtLevel(), 'a', LARGE_LOG), batches)
+  await fill(world, createTestLog(await world.open(), 'a', LARGE_LOG), batches)
   world.host.kill()
   return world
 }
 
 test('a scan that ends during a truncation saves no entry for the truncated batches', async () => {
   const world = await crashedWith(10)
-  const log = existingLog(await world.openAtLevel({ indexSaveBytes: 10 * BATCH_BYTES + 1 }))
+  const log = existingLog(await world.open({ indexSaveBytes: 10 * BATCH_BYTES + 1 }))
   const { disk } = world
   disk.holds = isSegmentRead
   // This write starts a background scan that completes the index and then saves it.
@@ -61,7 +61,7 @@ test('a scan that ends during a truncation saves no entry for the truncated batc
 for (const kind of ['log', 'timeindex']) {
   test(`a read of the .${kind} file that outlasts a truncation hides no later timestamp`, async () => {
     const world = new StoreTestMachine()
-    const store = await world.openAtLevel()
+    const store = await world.open()
     await fill(world, createTestLog(store, 'a', LARGE_LOG), 10)
     await world.do(store.close())
     const { disk } = world
@@ -79,7 +79,7 @@ for (const kind of ['log', 'timeindex']) {
       return { ...file, read: lateRead }
     }
     if (kind === 'log') await world.do(disk.unlink(`${FILE}.index`))
-    const log = existingLog(await world.openAtLevel())
+    const log = existingLog(await world.open())
     const reading = read(log, 2)
     await world.pass(50)
     assert.equal(reads, 1)
@@ -95,7 +95,7 @@ for (const kind of ['log', 'timeindex']) {
 for (const when of ['before', 'after']) {
   test(`a lookup that starts ${when} the file is truncated survives a rebuild for the old length`, async () => {
     const world = await crashedWith(560)
-    const log = existingLog(await world.openAtLevel())
+    const log = existingLog(await world.open())
     await world.do(read(log, 500))
     const { disk } = world
     disk.holds = isSegmentRead
@@ -117,12 +117,12 @@ for (const event of ['restart', 'truncation']) {
   test(`the index file keeps growing after a ${event}, although nobody reads`, async () => {
     const world = new StoreTestMachine()
     const options = { indexSaveBytes: 30 * BATCH_BYTES }
-    const store = await world.openAtLevel(options)
+    const store = await world.open(options)
     let log = createTestLog(store, 'a', LARGE_LOG)
     await fill(world, log, 20)
     if (event === 'restart') {
       await world.do(store.close())
-      log = existingLog(await world.openAtLevel(options))
+      log = existingLog(await world.open(options))
     } else log.truncate(position(1, 18))
     await fill(world, log, 20)
     const calls = world.disk.calls.length
@@ -134,7 +134,7 @@ for (const event of ['restart', 'truncation']) {
 
 test('a seal that completes before the journal commit still takes effect', async () => {
   const world = new StoreTestMachine()
-  const store = await world.openAtLevel()
+  const store = await world.open()
   const [log, other] = [createTestLog(store), createTestLog(store, 'b')]
   await fill(world, log, 10)
   world.disk.holds = ({ operation, path }) => operation === 'sync' && path.endsWith('.journal')
@@ -145,13 +145,13 @@ test('a seal that completes before the journal commit still takes effect', async
   assert.ok(sealedBytes)
   world.disk.release()
   await world.do(store.close())
-  await world.openAtLevel()
+  await world.open()
   assert.equal(await world.bytesOf(`${FILE}.timeindex`), sealedBytes)
 })
 
 test('writes alone evict indexes, whose files are still completed without a scan', async () => {
   const world = new StoreTestMachine()
-  const store = await world.openAtLevel({ indexEntriesMax: 50, indexSaveBytes: 30 * BATCH_BYTES })
+  const store = await world.open({ indexEntriesMax: 50, indexSaveBytes: 30 * BATCH_BYTES })
   const config = { ...SMALL_LOG_CONFIG, segmentBytes: 200 * BATCH_BYTES }
   const logs = ['a', 'b', 'c'].map((id) => createTestLog(store, id, config))
   for (let round = 0; round < 15; round++) for (const log of logs) await fill(world, log, 10)
@@ -163,7 +163,7 @@ test('writes alone evict indexes, whose files are still completed without a scan
   await fill(world, logs[0]!, 60)
   assert.ok(!calls.some((call) => isSegmentRead(call) && call.path.startsWith(FILE)))
   await world.do(store.close())
-  await world.openAtLevel()
+  await world.open()
   assert.equal(await savedEntries(world), 199)
   assert.equal(await world.bytesOf(`${FILE}.timeindex`), 199 * 12)
 })
@@ -172,7 +172,7 @@ test('recovery trims the index of a segment file that is too short', async () =>
   const world = await crashedWith(560)
   const file = await world.do(world.disk.open(`${FILE}.log`, 'write'))
   await world.do(file.truncate(100 * BATCH_BYTES))
-  await world.openAtLevel()
+  await world.open()
   assert.equal(await savedEntries(world), 99)
 })
 
@@ -180,10 +180,10 @@ test('indexes that fall behind together are each loaded once, and survive reads 
   const world = new StoreTestMachine()
   const options = { indexEntriesMax: 50, indexSaveBytes: 50 * BATCH_BYTES }
   const ids = ['a', 'b', 'c', 'd']
-  let store = await world.openAtLevel(options)
+  let store = await world.open(options)
   for (const id of ids) await fill(world, createTestLog(store, id, LARGE_LOG), 40)
   await world.do(store.close())
-  store = await world.openAtLevel(options)
+  store = await world.open(options)
   const logs = ids.map((id) => existingLog(store, id))
   const calls = world.disk.calls.length
   for (let round = 0; round < 15; round++) {
@@ -194,13 +194,13 @@ test('indexes that fall behind together are each loaded once, and survive reads 
   assert.equal(reads.filter(({ path }) => path.endsWith('.index')).length, ids.length)
   for (const log of logs) await world.do(read(log, 100))
   await world.do(store.close())
-  await world.openAtLevel()
+  await world.open()
   assert.equal(await world.bytesOf(`${FILE}.timeindex`), 189 * 12)
 })
 
 test('a shutdown does not wait for the end of a catch-up', async () => {
   const world = await crashedWith(400)
-  const store = await world.openAtLevel({ indexSaveBytes: 1 })
+  const store = await world.open({ indexSaveBytes: 1 })
   world.disk.holds = isSegmentRead
   await fill(world, existingLog(store), 1)
   const closing = store.close()
@@ -213,7 +213,7 @@ test('a catch-up scan that hit corruption is not repeated', async () => {
   const world = await crashedWith(10)
   const file = await world.do(world.disk.open(`${FILE}.log`, 'write'))
   await world.do(file.write([new Uint8Array(61)], 5 * BATCH_BYTES))
-  const log = existingLog(await world.openAtLevel({ indexSaveBytes: 1 }))
+  const log = existingLog(await world.open({ indexSaveBytes: 1 }))
   for (let i = 0; i < 5; i++) await fill(world, log, 1)
   assert.equal(world.disk.calls.filter(isSegmentRead).length, 1)
 })

@@ -26,9 +26,12 @@ async function appendMany(world: StoreTestMachine, log: StoredLog): Promise<Uint
   return batches
 }
 
-async function crashed(level?: number) {
+/** The options of a build that does not trim an offset index before it truncates the segment. */
+const UNTRIMMED = { levels: { min: FeatureLevel.TRIMMED_INDEXES - 1, max: FeatureLevel.TRIMMED_INDEXES - 1 } }
+
+async function crashed(options = {}) {
   const world = new StoreTestMachine()
-  const log = createTestLog(await world.openAtLevel({}, level), 'a', { ...SMALL_LOG_CONFIG, segmentBytes: 1 << 30 })
+  const log = createTestLog(await world.open(options), 'a', { ...SMALL_LOG_CONFIG, segmentBytes: 1 << 30 })
   const batches = await appendMany(world, log)
   world.host.kill()
   return { world, batches }
@@ -74,13 +77,13 @@ test("a read from a segment's start, or within one index interval, loads no inde
 })
 
 test('an offset index that an older version may have left stale is deleted, durably', async () => {
-  const { world, batches } = await crashed(FeatureLevel.TIERS)
+  const { world, batches } = await crashed(UNTRIMMED)
   // Plant a stale index entry, which older versions could leave because they truncated the segment before its index.
   const file = await world.do(world.env.disk.open(INDEX, 'write'))
   await world.do(file.sync())
   await world.do(world.env.disk.syncDirectory('/data/logs/a.1'))
   assert.ok((await world.do(file.size())) > 0)
-  await world.openAtLevel()
+  await world.open()
   world.host.powerCut('lose')
   const log = existingLog(await world.open())
   assert.equal(await world.bytesOf(INDEX), undefined)
@@ -147,7 +150,7 @@ test('no index entry survives its truncated batch, whenever the power fails duri
   for (const isLoaded of [false, true]) {
     for (let step = 0, hasFailed = true; hasFailed; step++) {
       const world = new StoreTestMachine(step)
-      const store = await world.openAtLevel()
+      const store = await world.open()
       const written = createTestLog(store)
       for (let i = 0; i < 10; i++) appendTestBatch(written, 1000)
       await world.do(written.settled())
@@ -173,7 +176,7 @@ test('no index entry survives its truncated batch, whenever the power fails duri
 
 test('a store opens only once the deletion of indexes that may be stale is durable', async () => {
   const world = new StoreTestMachine()
-  appendTestBatch(createTestLog(await world.openAtLevel({}, FeatureLevel.TIERS)), 10_000)
+  appendTestBatch(createTestLog(await world.open(UNTRIMMED)), 10_000)
   await world.pass(500)
   world.host.kill()
   world.disk.holds = ({ operation, path }) => operation === 'syncDirectory' && path === '/data/logs/a.1'

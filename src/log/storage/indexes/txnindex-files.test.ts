@@ -4,7 +4,6 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLogId, asOffset } from '#foundation/base/brand.ts'
 import { crc32c } from '#foundation/base/crc32c.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { assignBatchOffsetsAndEpoch, summarizeBatches } from '#foundation/records/batch-header.ts'
 import { buildMarker } from '#foundation/records/markers.ts'
 import { ByteWriter } from '../byte-io.ts'
@@ -25,7 +24,6 @@ test('the checkpoint survives a power cut but not an install, and the files are 
   const names = () =>
     world.host.files.files().flatMap(({ path }) => (path.includes('txnindex') ? [path.split('/').at(-1)] : []))
   const first = await world.open()
-  await world.do(first.raiseLevel(FeatureLevel.TRANSACTIONS))
   appendTestBatch(createTestLog(first))
   await world.do(first.flush())
   for (const base of [1, 2]) assert.ok(await world.do(existingLog(first).txnIndex.save(update(base))))
@@ -53,7 +51,6 @@ test('a dropped log keeps its folder until a slow index or snapshot write has en
   for (const [name, write] of Object.entries(writes)) {
     const world = new StoreTestMachine()
     const store = await world.open()
-    await world.do(store.raiseLevel(FeatureLevel.TRANSACTIONS))
     appendTestBatch(createTestLog(store))
     await world.do(store.flush())
     world.disk.holds = ({ path }) => path.includes(name)
@@ -72,7 +69,6 @@ test('a dropped log keeps its folder until a slow index or snapshot write has en
 test('a repair deletes the checkpoint', async () => {
   const world = new StoreTestMachine()
   const first = await world.open({ tailCacheBytes: 1 })
-  await world.do(first.raiseLevel(FeatureLevel.TRANSACTIONS))
   const created = createTestLog(first)
   const sent = Array.from({ length: 3 }, () => appendTestBatch(created, SMALL_STORE_OPTIONS.directBytesMin + 500))
   await world.do(created.txnIndex.save(update(1)))
@@ -106,7 +102,6 @@ test('a marker is accepted when producers are refused for lack of space', async 
 test('the process exits before an install takes effect if the checkpoint cannot be durably deleted', async () => {
   const world = new StoreTestMachine()
   const store = await world.open()
-  await world.do(store.raiseLevel(FeatureLevel.TRANSACTIONS))
   const log = createTestLog(store)
   await world.do(store.flush())
   assert.ok(await world.do(log.txnIndex.save(update(1))))

@@ -64,7 +64,7 @@ const SCENARIOS: readonly Scenario[] = [
   {
     name: 'a start after a kill, with a segment that is longer than it counts',
     prepare: async (world) => {
-      const store = await world.openAtLevel()
+      const store = await world.open()
       const log = createTestLog(store)
       appendTestBatch(log, 3000)
       await world.do(store.flush())
@@ -337,7 +337,7 @@ async function shortenedLog(world: StoreTestMachine): Promise<StoredLog> {
   const file = await closedSegment(world)
   await world.do(file.truncate(2000))
   world.host.kill()
-  const log = existingLog(await world.openAtLevel())
+  const log = existingLog(await world.open())
   assert.deepEqual(log.damage, { from: 0, to: 1 })
   return log
 }

@@ -3,7 +3,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asLogId, asOffset } from '#foundation/base/brand.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { Log } from '../log/log.ts'
 import { SegmentWriter } from '../segments/segment-writer.ts'
 import type { Store, StoredHardState } from '../store.ts'
@@ -20,7 +19,7 @@ const INSTALL = { logStart: asOffset(5), epochs: [{ epoch: asLeaderEpoch(3), sta
 /** Returns a store with one log, which holds two durable records. */
 async function started(): Promise<{ world: StoreTestMachine; store: Store; log: Log }> {
   const world = new StoreTestMachine()
-  const store = await world.openAtLevel({}, FeatureLevel.MEMBERSHIP)
+  const store = await world.open()
   const log = createTestLog(store)
   assert.ok(log instanceof Log)
   appendTestBatch(log)
@@ -123,7 +122,6 @@ test('truncation: a frame that ends before the entries that follow the truncatio
 
 test('truncation: an install that waits for the aborted index may follow in a later frame', async () => {
   const { world, store } = await started()
-  await world.do(store.raiseLevel(FeatureLevel.TRIMMED_INDEXES))
   await world.do(store.close())
   const log = existingLog(await world.open())
   world.disk.holds = ({ operation }) => operation === 'unlink'

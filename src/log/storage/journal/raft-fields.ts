@@ -2,7 +2,7 @@
 //
 // hard state: term i64, vote i64 (-1: none), flags u8; with the floor flag, its epoch i32 and offset i64
 // voters:     number of sets u8 (0: inherited); per set a count u8; per voter node id i64, directory id string
-// epochs:     count u32; per start epoch i32, offset i64 and, in the formats of `FeatureLevel.MEMBERSHIP`, voters
+// epochs:     count u32; per start epoch i32, offset i64 and, in the formats with membership, voters
 
 import { asLeaderEpoch, asNodeId, asOffset } from '#foundation/base/brand.ts'
 import type { EpochStart } from '#foundation/base/epoch-table.ts'

@@ -2,9 +2,6 @@
 // this directory again. It keeps the new replica from voting twice in a term. `suspect` says that the replica may have
 // lost acknowledged data.
 
-import { assert } from '#foundation/base/assert.ts'
-import type { LogId } from '#foundation/base/brand.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { comparePositions, type Position } from '#foundation/base/position.ts'
 import type { StoredHardState } from '../store.ts'
 
@@ -26,15 +23,4 @@ export function mergeReplicaTombstones(
 function higher(a: Position | undefined, b: Position | undefined): Position | undefined {
   if (a === undefined || b === undefined) return a ?? b
   return comparePositions(a, b) >= 0 ? a : b
-}
-
-/**
- * `level` is the version of the directory's formats. Versions before `FeatureLevel.MEMBERSHIP`, which added the removal
- * of replicas, can't store a tombstone.
- */
-export function assertTombstoneLevel(id: LogId, level: number, tombstone: StoredHardState | undefined): void {
-  assert(
-    tombstone === undefined || level >= FeatureLevel.MEMBERSHIP,
-    () => `a tombstone of ${id} below the feature level`,
-  )
 }

@@ -3,7 +3,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asOffset } from '#foundation/base/brand.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { StoreError, type Store, type StoredLog } from '../store.ts'
 import { SMALL_LOG_CONFIG, SMALL_STORE_OPTIONS } from '../testing/batches.ts'
 import { appendTestBatch, createTestLog, existingLog, position, StoreTestMachine } from '../testing/world.ts'
@@ -22,7 +21,6 @@ async function begunLater(world: StoreTestMachine): Promise<{ store: Store; log:
   for (const at of [position(1, 1), position(2, 4)]) {
     await world.do(log.snapshots.save(at, Buffer.from(`${at.offset}`)))
   }
-  await world.do(store.raiseLevel(FeatureLevel.TIERS))
   log.release(asOffset(3))
   await world.do(store.close())
   return reopened(world)

@@ -19,8 +19,6 @@ export interface LogStoreCallbacks {
   queued(bytes: number): void
   segmentMsChanged(log: Log): void
   roll(log: Log): void
-  /** The directory's feature level, which determines the formats that may be written. */
-  level(): number
   /** Replaces damaged batches with those of another replica. Resolves to the offset at which to continue. */
   repair(log: Log, batches: Uint8Array, summary: readonly BatchSummary[]): Promise<Offset>
   /** Signals that a damaged range may be gone, so that its unfinished repair is abandoned. */

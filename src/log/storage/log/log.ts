@@ -15,7 +15,6 @@ import {
   type Offset,
 } from '#foundation/base/brand.ts'
 import { epochStartOf, NO_EPOCH, type EpochTable } from '#foundation/base/epoch-table.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { type Position } from '#foundation/base/position.ts'
 import type { VoterSet } from '#foundation/base/voter-set.ts'
 import { type BatchSummary } from '#foundation/records/batch-header.ts'
@@ -31,7 +30,6 @@ import { DurableState } from './durable-state.ts'
 import { LogLifecycle } from './log-lifecycle.ts'
 import { LogDamage } from '../recovery/log-damage.ts'
 import { previousLogPosition } from './previous-position.ts'
-import { hasVoters } from '../journal/raft-fields.ts'
 import type { LogStoreCallbacks } from './log-store-callbacks.ts'
 import type { LogReadPath } from './log-reads.ts'
 import { priorityOfAppend } from '../directory/space.ts'
@@ -169,10 +167,7 @@ export class Log implements StoredLog {
 
   saveHardState(state: StoredHardState): void {
     this.lifecycle.checkOpen()
-    const { term, votedFor, suspect } = state
-    // Below `FeatureLevel.MEMBERSHIP`, don't store the hard state's `floor`. It is needed only when the voter set can
-    // change.
-    this.#hardState = this.#host.level() >= FeatureLevel.MEMBERSHIP ? state : { term, votedFor, suspect }
+    this.#hardState = state
     this.queue.putHardState(this.#hardState)
     this.#host.wake(this)
   }
@@ -180,7 +175,6 @@ export class Log implements StoredLog {
   startEpoch(epoch: LeaderEpoch, voters?: VoterSet): void {
     this.lifecycle.checkOpen()
     assert(epoch > this.#epochs.last, () => `epoch ${epoch} after ${this.#epochs.last}`)
-    if (voters !== undefined) this.#checkVoters()
     const entry = epochStartOf({ epoch, start: this.#end.offset, voters })
     this.#epochs.add(entry)
     this.#end = { epoch, offset: entry.start }
@@ -237,10 +231,8 @@ export class Log implements StoredLog {
   install(to: LogInstallState): void {
     this.lifecycle.checkOpen()
     checkSnapshotInstall(to)
-    if (hasVoters(to.epochs)) this.#checkVoters()
     this.damages.clear()
     const { logStart, begin = logStart, epochs } = to
-    if (begin > logStart) this.#checkReleases()
     this.#epochs.truncate({ epoch: NO_EPOCH, offset: logStart })
     for (const entry of epochs) this.#epochs.add(entry)
     this.#starts.reset(logStart, begin)
@@ -266,7 +258,6 @@ export class Log implements StoredLog {
     this.lifecycle.checkOpen()
     assert(to <= this.#end.offset, () => `release up to ${to}, above the end ${this.#end.offset}`)
     if (to <= this.localStart) return
-    this.#checkReleases()
     this.#starts.release(to)
     this.#push({ kind: 'release', ordinal: this.order.accept(), offset: to, after: this.#end, isTruncation: false })
   }
@@ -419,17 +410,5 @@ export class Log implements StoredLog {
   #push(op: QueuedOp): void {
     this.queue.push(op)
     this.#host.wake(this)
-  }
-
-  /**
-   * Asserts the feature level for tiered storage, because older builds can't handle a local start above the log start
-   * offset.
-   */
-  #checkReleases(): void {
-    assert(this.#host.level() >= FeatureLevel.TIERS, () => `${this.id} begins above its log start`)
-  }
-
-  #checkVoters(): void {
-    assert(this.#host.level() >= FeatureLevel.MEMBERSHIP, () => `${this.id} changes voters below the feature level`)
   }
 }

@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asLogId, asNodeId, asOffset } from '#foundation/base/brand.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
+import { SUPPORTED_FEATURE_LEVELS } from '#foundation/base/format-level.ts'
 import type { Voter } from '#foundation/base/voter.ts'
 import { VoterSet } from '#foundation/base/voter-set.ts'
 import { ByteReader, ByteWriter } from '../byte-io.ts'
@@ -13,7 +13,7 @@ import { logsInJournal } from '../recovery/damaged-logs.ts'
 import { dumpCheckpoint } from '../dump.ts'
 import { readWholeFile } from '../files.ts'
 import { decodeJournalRecord, encodeJournalRecord, type JournalRecord } from '../journal/journal-record.ts'
-import { JournalDamageError, type Store, type StoredHardState } from '../store.ts'
+import { JournalDamageError, type StoredHardState } from '../store.ts'
 import { SMALL_LOG_CONFIG } from '../testing/batches.ts'
 import { appendTestBatch, createTestLog, DIRECTORY, existingLog, position, StoreTestMachine } from '../testing/world.ts'
 
@@ -77,44 +77,22 @@ test('the encoding of a version 4 checkpoint is unchanged', () => {
   assert.deepEqual(encodeCheckpoint(decodeCheckpoint(CHECKPOINT_BYTES)), CHECKPOINT_BYTES)
 })
 
-async function opened(world: StoreTestMachine): Promise<Store> {
-  const store = await world.open()
-  await world.do(store.raiseLevel(FeatureLevel.MEMBERSHIP))
-  return store
-}
-
 async function checkpointVersion(world: StoreTestMachine): Promise<number | undefined> {
   return (await world.do(readWholeFile(world.env.disk, `${DIRECTORY}/checkpoint`)))[5]
 }
 
-test('no membership state is written below its feature level', async () => {
-  const world = new StoreTestMachine()
-  const store = await world.open()
-  const log = createTestLog(store)
-  assert.throws(() => log.startEpoch(asLeaderEpoch(2), JOINT), /feature level/)
-  assert.throws(() => log.install({ logStart: asOffset(5), epochs: EPOCHS }), /feature level/)
-  assert.throws(() => store.drop(A, TOMBSTONE), /feature level/)
-  log.saveHardState(TOMBSTONE)
-  await world.do(store.close())
-  assert.equal(await checkpointVersion(world), 2)
-  assert.deepEqual(existingLog(await world.open()).hardState, { term: 7, votedFor: 3, suspect: false })
-})
-
 test('the feature level may be raised concurrently, and never decreases', async () => {
   const world = new StoreTestMachine()
   const store = await world.open()
-  await world.do(
-    Promise.all(
-      [FeatureLevel.MEMBERSHIP, FeatureLevel.TIERS, FeatureLevel.MEMBERSHIP].map((level) => store.raiseLevel(level)),
-    ),
-  )
+  const { min, max } = SUPPORTED_FEATURE_LEVELS
+  await world.do(Promise.all([max, min, max].map((level) => store.raiseLevel(level))))
   world.host.powerCut()
-  assert.equal((await world.open()).level, FeatureLevel.MEMBERSHIP)
+  assert.equal((await world.open()).level, max)
 })
 
 test('a replica is created from the stricter of its tombstone and the given one', async () => {
   const world = new StoreTestMachine()
-  let store = await opened(world)
+  let store = await world.open()
   createTestLog(store)
   store.drop(A, TOMBSTONE)
   await world.do(store.close())
@@ -131,7 +109,7 @@ test('a replica is created from the stricter of its tombstone and the given one'
 test('a removed tombstone is gone, whether its drop was journaled or not', async () => {
   for (const isJournaled of [true, false]) {
     const world = new StoreTestMachine()
-    const store = await opened(world)
+    const store = await world.open()
     createTestLog(store)
     store.drop(A, TOMBSTONE)
     if (isJournaled) await world.do(store.flush())
@@ -144,7 +122,7 @@ test('a removed tombstone is gone, whether its drop was journaled or not', async
 
 test('the latest voters are recovered from the journal if the checkpoint is damaged', async () => {
   const world = new StoreTestMachine()
-  const store = await opened(world)
+  const store = await world.open()
   const log = createTestLog(store)
   log.startEpoch(asLeaderEpoch(2), JOINT)
   appendTestBatch(log)
@@ -166,7 +144,7 @@ test('the voters of the highest epoch are reported, in whatever order the journa
     [2, JOINT],
     [3, JOINT.final],
   ] as const) {
-    const store = await opened(world)
+    const store = await world.open()
     const log = store.get(A) ?? createTestLog(store)
     log.startEpoch(asLeaderEpoch(epoch), set)
     appendTestBatch(log)

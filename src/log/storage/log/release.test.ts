@@ -4,7 +4,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asOffset } from '#foundation/base/brand.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { summarizeBatches } from '#foundation/records/batch-header.ts'
 import { CHECKPOINT_FILE, decodeCheckpoint } from '../journal/checkpoint.ts'
 import { readWholeFile } from '../files.ts'
@@ -22,7 +21,6 @@ async function sixAndOne(
   segmentBytes = 100,
 ): Promise<{ store: Store; log: StoredLog; sent: Uint8Array[] }> {
   const store = await world.open(UNCACHED)
-  await world.do(store.raiseLevel(FeatureLevel.TIERS))
   const log = createTestLog(store, 'a', { ...SMALL_LOG_CONFIG, segmentBytes })
   const sent: Uint8Array[] = []
   for (let i = 0; i < 6; i++) {
@@ -199,17 +197,11 @@ test('an install atomically sets a local start offset above the log start offset
   }
 })
 
-test('a release is rejected in a directory that an older build may open', async () => {
+test('a release reaches at most the log end', async () => {
   const world = new StoreTestMachine()
   const store = await world.open()
   const log = createTestLog(store)
   appendTestBatch(log)
-  assert.throws(() => log.release(asOffset(1)), /begins above its log start/)
-  const epochs = log.epochs.entries.slice()
-  const above = { logStart: asOffset(0), begin: asOffset(1), epochs }
-  assert.throws(() => log.install(above), /begins above its log start/)
-  assert.deepEqual([startsOf(log), log.end], [[0, 0], position(1, 1)])
-  await world.do(store.raiseLevel(FeatureLevel.TIERS))
   assert.throws(() => log.release(asOffset(2)), /above the end/)
   log.release(asOffset(1))
   assert.deepEqual([startsOf(log), log.end], [[0, 1], position(1, 1)])

@@ -1,6 +1,5 @@
 // Creates the stores of the files that lie beside a log's segments: its snapshots and its aborted-transaction index.
 
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { TxnIndexFiles, type TxnIndexFilesOptions } from '../indexes/txnindex-files.ts'
 import type { StoreEnv } from '../options.ts'
 import type { StoredLog } from '../store.ts'
@@ -8,24 +7,20 @@ import { SnapshotFiles, type SnapshotFilesOptions } from './snapshots.ts'
 
 export interface SideFilesOptions extends Pick<SnapshotFilesOptions, 'isClosed' | 'ready' | 'freeSpace'> {
   readonly env: StoreEnv
-  /** The version of the directory's formats. Below `TRANSACTIONS`, no earlier process can have written an index. */
-  readonly level: () => number
 }
 
 export class SideFiles {
   /** Shared by all logs. */
   readonly #shared: SnapshotFilesOptions & TxnIndexFilesOptions
-  readonly #level: () => number
   readonly #snapshots = new Map<StoredLog, SnapshotFiles>()
 
-  constructor({ env, level, ...rest }: SideFilesOptions) {
+  constructor({ env, ...rest }: SideFilesOptions) {
     this.#shared = { ...rest, disk: env.disk, time: env, host: env.host, logger: env.log }
-    this.#level = level
   }
 
   /** `isRecovered` is false for a log that this process has created. */
   newTxnIndex(directory: string, isRecovered: boolean): TxnIndexFiles {
-    return new TxnIndexFiles(this.#shared, directory, isRecovered && this.#level() >= FeatureLevel.TRANSACTIONS)
+    return new TxnIndexFiles(this.#shared, directory, isRecovered)
   }
 
   readonly newSnapshots = (log: StoredLog, directory: string): SnapshotFiles => {

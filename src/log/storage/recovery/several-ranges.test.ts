@@ -11,7 +11,7 @@ import { appendTestBatch, createTestLog, StoreTestMachine } from '../testing/wor
 /** A log of three segments. `rot` corrupts a segment's first batch on the disk, but not in the page cache. */
 async function storedLog() {
   const world = new StoreTestMachine()
-  const log = createTestLog(await world.openAtLevel())
+  const log = createTestLog(await world.open())
   const sent = Array.from({ length: 40 }, () => appendTestBatch(log, 1000))
   await world.pass(500)
   const bases = log.segments().map(({ baseOffset }) => baseOffset)

@@ -6,7 +6,6 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { asLogId, asOffset } from '#foundation/base/brand.ts'
 import { crc32c } from '#foundation/base/crc32c.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { summarizeBatches } from '#foundation/records/batch-header.ts'
 import { IDENTITY_FILE } from '../directory/identity.ts'
 import { readFileIfExists, writeFileAtomically } from '../files.ts'
@@ -26,7 +25,7 @@ async function scrubbed(given: Partial<ScrubSettings> = {}, takeSnapshot = () =>
   const world = new StoreTestMachine()
   const settings = () => ({ intervalMs: undefined, bytesPerSecondMax: 1e8, ...given })
   const open = async () => {
-    const store = await world.openAtLevel()
+    const store = await world.open()
     return { store, scrubber: new Scrubber({ env: world.env, target: store.scrubTarget, settings, takeSnapshot }) }
   }
   const { store, scrubber } = await open()
@@ -159,8 +158,7 @@ test('a damaged snapshot is deleted only once a later one is intact and settled'
 })
 
 test('a transaction index is discarded only if one of its files fails its checksum', async () => {
-  const { world, store, log, pass, rot } = await scrubbed()
-  await world.do(store.raiseLevel(FeatureLevel.TRANSACTIONS))
+  const { world, log, pass, rot } = await scrubbed()
   const [base, bytes] = [asOffset(0), Uint8Array.of(1, 2, 3)]
   const offsets = { base, lastMarker: base, firstOffsetMin: base, lastStableOffset: base }
   const files = [{ ...offsets, length: bytes.length, crc: crc32c(bytes) }]

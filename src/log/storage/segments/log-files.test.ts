@@ -3,7 +3,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLogId, asOffset } from '#foundation/base/brand.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { FakeClock } from '#foundation/env/testing/fake-clock.ts'
 import { summarizeBatches } from '#foundation/records/batch-header.ts'
 import { BulkWrites } from './bulk-writes.ts'
@@ -65,7 +64,6 @@ async function oneSegment(world: StoreTestMachine) {
       queued() {},
       segmentMsChanged() {},
       roll() {},
-      level: () => FeatureLevel.FIRST,
       repair: async () => asOffset(0),
       damageChanged() {},
       cleanerFiles: () => assert.fail('nothing is compacted'),

@@ -10,7 +10,7 @@ import {
   type Offset,
 } from '#foundation/base/brand.ts'
 import { NO_EPOCH } from '#foundation/base/epoch-table.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
+import { SUPPORTED_FEATURE_LEVELS } from '#foundation/base/format-level.ts'
 import { comparePositions, type Position } from '#foundation/base/position.ts'
 import type { VoterSet } from '#foundation/base/voter-set.ts'
 import type { BatchSummary } from '#foundation/records/batch-header.ts'
@@ -59,7 +59,7 @@ export class MemoryStore implements Store {
   readonly durableLsn = 0
   readonly recoveredLsn = 0
   readonly suspect = false
-  level = 1
+  level = SUPPORTED_FEATURE_LEVELS.max
 
   raiseLevel(level: number): Promise<void> {
     this.level = level
@@ -266,7 +266,6 @@ export class MemoryStoredLog implements StoredLog {
   }
 
   release(to: Offset): void {
-    assert(this.#store.level >= FeatureLevel.TIERS, `release at level ${this.#store.level}`)
     this.#keepDurable()
     this.#log.release(to)
     if (this.damage !== undefined && this.damage.to <= to) this.damage = undefined

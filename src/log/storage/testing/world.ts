@@ -2,7 +2,6 @@
 
 import assert from 'node:assert/strict'
 import { asLeaderEpoch, asLogId, asOffset } from '#foundation/base/brand.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import type { Position } from '#foundation/base/position.ts'
 import type { Disk, DiskFile, OpenMode, OpenOptions } from '#foundation/env/disk.ts'
 import type { Env } from '#foundation/env/env.ts'
@@ -130,19 +129,6 @@ export class StoreTestMachine {
 
   open(options: Partial<OpenStoreOptions> = {}): Promise<DiskStore> {
     return this.do(this.opening(options))
-  }
-
-  /**
-   * Opens the store and raises its feature level, by default to the one from which recovery keeps unsealed offset
-   * indexes.
-   */
-  async openAtLevel(
-    options: Partial<OpenStoreOptions> = {},
-    level: number = FeatureLevel.TRIMMED_INDEXES,
-  ): Promise<DiskStore> {
-    const store = await this.open(options)
-    await this.do(store.raiseLevel(level))
-    return store
   }
 
   do<T>(promise: Promise<T>): Promise<T> {

@@ -261,7 +261,6 @@ function newLossAcceptance(
     get nodes() {
       return [nodeId, ...node.cluster.peers].toSorted((a, b) => a - b)
     },
-    buildOf: (peer) => node.cluster.buildOf(peer),
     groupOf: (id) => node.get(id),
     flush: () => store.flush(),
   })

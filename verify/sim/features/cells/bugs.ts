@@ -1,11 +1,9 @@
 // The planted bugs of quiet peers. Each removes one of the ways in which a node learns of a peer that it does not watch.
 
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { ClusterNode } from '#log/peers/cluster-node.ts'
 import { HistoryCheck } from '#log/peers/history/history-check.ts'
 import { LatePartners } from '#log/peers/late-partners.ts'
 import { PeerHeartbeatState } from '#log/peers/liveness/peer.ts'
-import { Partners } from '#log/peers/partners.ts'
 import { FrameKind } from '#log/peers/frame-kinds.ts'
 import { GroupPeers } from '#log/replication/group/group-peers.ts'
 import type { Bug } from '../../world/bug.ts'
@@ -61,11 +59,5 @@ export const CELL_BUGS: readonly Bug[] = [
     what: "a node never fetches a quiet peer's health report",
     needs: only('sick-shard'),
     plant: () => replaceMethod(ClusterNode.prototype, 'hasFindings', () => false),
-  },
-  {
-    name: 'quiet-below-level',
-    what: `nodes are quiet below feature level ${FeatureLevel.QUIET_PEERS}`,
-    needs: { cells: { incidents: [], isUpgraded: true } },
-    plant: () => replaceGetter(Partners.prototype, 'isSelective', (self) => self.isLarge),
   },
 ]

@@ -10,7 +10,7 @@ import { INCIDENTS, type IncidentName, upgrade } from './incidents.ts'
 export interface ForcedCellChoices {
   readonly cells?: {
     readonly incidents?: readonly IncidentName[]
-    /** Whether the machines begin with a build that has no quiet peers, and are upgraded one by one. */
+    /** Whether the machines begin with the previous feature level, and are upgraded one by one. */
     readonly isUpgraded?: boolean
   }
 }

@@ -3,17 +3,14 @@
 
 import assert from 'node:assert/strict'
 import { Producer } from '#clients/client/producer/producer.ts'
-import { FeatureLevel, SUPPORTED_FEATURE_LEVELS } from '#foundation/base/format-level.ts'
+import { SUPPORTED_FEATURE_LEVELS } from '#foundation/base/format-level.ts'
 import type { Prng } from '#foundation/env/sim/prng.ts'
 import { decodeRecordValues, fetchRequest } from '#kafka/broker/testing/requests.ts'
 import { fetch } from '#foundation/protocol/messages/fetch.ts'
 import { BACK_OFF } from '#log/health/incidents.ts'
-import { decodeHeartbeat } from '#log/peers/liveness/heartbeat.ts'
-import { Liveness } from '#log/peers/liveness/liveness.ts'
 import type { NodeView } from '#node/admin/cluster-admin.ts'
 import type { SimCluster } from '#node/server/testing/sim-cluster.ts'
 import { SimMachines } from '#node/server/testing/sim-machines.ts'
-import { replaceMethod } from '../../world/replace.ts'
 import type { World } from '../../world/world.ts'
 
 export const TOPIC = 't'
@@ -27,7 +24,7 @@ const ACROSS_CELLS = [
 /** No partition has replicas both in and outside of one of these cells. */
 export const CLOSED_CELLS = [4, 5]
 export const cellOf = (nodeId: number): number => Math.floor((nodeId - 1) / SIZE.machines)
-const OLD_LEVELS = { min: SUPPORTED_FEATURE_LEVELS.min, max: FeatureLevel.QUIET_PEERS - 1 }
+const OLD_LEVELS = { min: SUPPORTED_FEATURE_LEVELS.min, max: SUPPORTED_FEATURE_LEVELS.max - 1 }
 const WRITE_INTERVAL_MS = 100
 const POLL_MS = 100
 const STALL_MEMORY_MS = 61_000
@@ -51,7 +48,6 @@ export class Fleet {
   /** When frozen nodes last ran again, the latest first. */
   #thawedMs: readonly [number, number] = [-Infinity, -Infinity]
   #isWriting = true
-  #isBelowLevel = false
 
   constructor(world: World, chance: Prng) {
     const config = { 'chronik.upgrade.delay.ms': '-1' }
@@ -61,18 +57,10 @@ export class Fleet {
     this.cluster = this.machines.cluster
     this.#assignments = [...this.machines.assignments(PARTITIONS_IN_CELLS), ...ACROSS_CELLS]
     this.#acknowledged = this.#assignments.map(() => new Map())
-    world.instrument(
-      replaceMethod(Liveness.prototype, 'receive', (_self, original, [from, bytes]) => {
-        if (this.#isBelowLevel && decodeHeartbeat(bytes)?.quiet)
-          this.#failures.push('a node is quiet below the feature level')
-        original(from, bytes)
-      }),
-    )
   }
 
   async start({ isOld }: { readonly isOld: boolean }): Promise<void> {
     const { cluster, machines } = this
-    this.#isBelowLevel = isOld
     for (const id of isOld ? machines.ids : []) cluster.levels.set(id, OLD_LEVELS)
     await machines.form()
     await cluster.create(TOPIC, { assignments: this.#assignments })
@@ -83,7 +71,6 @@ export class Fleet {
   }
 
   async raiseLevel(): Promise<void> {
-    this.#isBelowLevel = false
     const result = await this.finish('the upgrade', this.cluster.node(1).admin.upgrade({ dryRun: false }))
     assert.ok(result.ok, JSON.stringify(result))
   }

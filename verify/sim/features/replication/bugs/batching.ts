@@ -1,9 +1,7 @@
 // Planted bugs in the frames that carry the appends and acknowledgements of many groups.
 
-import { FrameKind } from '#log/peers/frame-kinds.ts'
 import { UnsentBatches } from '#log/replication/batched/unsent-batches.ts'
 import { GroupIndex } from '#log/replication/batched/group-index.ts'
-import { ReplicaServices } from '#log/replication/replica-services.ts'
 import { LogTail } from '#log/storage/cache/log-tail.ts'
 import type { Bug } from '../../../world/bug.ts'
 import { replaceMethod } from '../../../world/replace.ts'
@@ -35,17 +33,6 @@ export const BATCHING_BUGS: readonly Bug[] = [
     plant: () =>
       replaceMethod(GroupIndex.prototype, 'find', (_self, original, [bytes, from, to]) =>
         original(bytes.slice(from, to).with(-1, 0x30), 0, to - from),
-      ),
-  },
-  {
-    name: 'batched-for-any-build',
-    what: 'batched frames are sent to a released build, which cannot read them',
-    nodes: 3,
-    builds: '0.2.0',
-    needs: { upgradeDelayMs: 4_000 },
-    plant: () =>
-      replaceMethod(ReplicaServices.prototype, 'addEntry', (self, _original, [to, lane, bytes]) =>
-        self.cluster.queueTo(to, lane)?.addEntry(FrameKind.GROUP_BATCH, bytes),
       ),
   },
 ]
