@@ -17,7 +17,7 @@ import { decodeResponse, encodeRequest } from '#foundation/protocol/requests.ts'
 import type { ClientEnv } from './client-env.ts'
 import { ClientError, CLOSED_BY_BROKER, RequestError } from './client-error.ts'
 import { authenticateWithSasl } from './login.ts'
-import { unlistedApisAt } from './unlisted-apis.ts'
+import { UNLISTED_APIS } from './unlisted-apis.ts'
 import type { ConnectionOptions, RequestOptions } from './connection-options.ts'
 
 interface VersionRange {
@@ -92,6 +92,7 @@ export class BrokerConnection {
   #sentMs = -Infinity
   /** The monotonic time after which the SASL session must be renewed. */
   #reauthenticateAtMs = Infinity
+  /** The highest feature level that the node's build supports. 0 for other brokers. */
   #levelMax = 0
   /** While true, only SASL requests are sent. */
   #isAuthenticating = false
@@ -160,11 +161,6 @@ export class BrokerConnection {
   /** False for Apache Kafka and other brokers. */
   get isChronik(): boolean {
     return this.#levelMax > 0
-  }
-
-  /** The highest feature level that the node's build supports. 0 for other brokers. */
-  get levelMax(): number {
-    return this.#levelMax
   }
 
   get isClosed(): boolean {
@@ -265,8 +261,7 @@ export class BrokerConnection {
     this.#levelMax = levels?.maxVersion ?? 0
     this.#versions = new Map<number, { min: number; max: number }>([
       ...body.apiKeys.map((api) => [api.apiKey, { min: api.minVersion, max: api.maxVersion }] as const),
-      // ApiVersions does not list Chronik's own APIs, so they are inferred from the node's feature level.
-      ...unlistedApisAt(this.#levelMax).map(({ key }) => [key, { min: 0, max: 0 }] as const),
+      ...(this.isChronik ? UNLISTED_APIS : []).map(({ key }) => [key, { min: 0, max: 0 }] as const),
     ])
   }
 

@@ -1,11 +1,9 @@
 // Applies the options of a job queue's worker to its share group (decision 0112), on top of the set-up that all of
 // Chronik's workers share (`share-group.ts`).
 //
-// `topic.level` is the cluster's feature level. From `FeatureLevel.QUEUES` on, topics can be queues, and the brokers
-// apply a worker's own attempts and back-off. The option `deadLetterTopic` names a topic, or is null to discard failed
-// jobs, or false to leave the group's dead-letter configs alone.
+// Only Chronik has queues, and applies a worker's own attempts and back-off. The option `deadLetterTopic` names a
+// topic, or is null to discard failed jobs, or false to leave the group's dead-letter configs alone.
 
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { formatBackoff } from '#foundation/base/features/queue-terms.ts'
 import { retryKafkaRequest } from '#clients/client/retrying.ts'
 import { shareFetch } from '#foundation/protocol/messages/share-fetch.ts'
@@ -47,21 +45,20 @@ export async function prepareWorkerGroup(
   if ((connection.versionOf(shareFetch) ?? 0) < SHARE_FETCH_VERSION_MIN) {
     throw new QueueError('unsupported', 'a Worker needs the share groups of Chronik, or of Apache Kafka 4.2 or later')
   }
-  const takesRetries = topic.level >= FeatureLevel.QUEUES
-  if (!takesRetries && typeof settings.backoff === 'object') {
-    throw new QueueError('unsupported', `backoff as an object needs Chronik at feature level ${FeatureLevel.QUEUES}`)
+  if (!topic.isChronik && settings.backoff !== undefined && settings.backoff !== 0) {
+    throw new QueueError('unsupported', 'backoff needs Chronik; this cluster delivers a failed job again at once')
   }
   const group = new ShareGroupSetup(context, settings.group, settings.topic)
   const denial = await group.loadConfigs()
   const { deadLetterTopic, backoff = '' } = settings
   const choosesDeadLetters = deadLetterTopic !== undefined && deadLetterTopic !== false
-  if (denial !== undefined && (choosesDeadLetters || (backoff !== '' && !takesRetries))) throw denial
+  if (denial !== undefined && choosesDeadLetters) throw denial
   // An earlier worker's `deadLetterTopic: null` must not outlast the option.
   if (deadLetterTopic === undefined && group.discardsFailures) await group.routeDeadLetters(undefined)
   const attempts =
     (topic.isQueue ?? (await group.isOnQueue()))
       ? await prepareOnQueue(context, settings, group, denial)
-      : await prepareOnOrdinaryTopic(settings, group, takesRetries)
+      : await prepareOnOrdinaryTopic(settings, group, topic.isChronik)
   await warnOfGroupConfigs(context, settings, group)
   return {
     attempts: attempts ?? ATTEMPTS,
@@ -99,11 +96,11 @@ async function prepareOnQueue(
   return attempts ?? (hasOwnLimit ? ATTEMPTS : undefined)
 }
 
-/** Returns the worker's attempts. With `takesRetries`, the brokers take them and the back-off from its fetches. */
+/** Returns the worker's attempts. Chronik's brokers take them and the back-off from its fetches. */
 async function prepareOnOrdinaryTopic(
   settings: WorkerSettings,
   group: ShareGroupSetup,
-  takesRetries: boolean,
+  isChronik: boolean,
 ): Promise<number> {
   const { attempts, deadLetterTopic } = settings
   const isNewGroup = await group.applyQueueDefaults(deadLetterTopic === null ? false : deadLetterTopic)
@@ -117,21 +114,12 @@ async function prepareOnOrdinaryTopic(
       if (error.code !== 'refused') throw error
     })
   }
-  if (!takesRetries) await configureRetries(settings, group)
+  if (!isChronik && (attempts ?? 0) > Number(group.configValue(DELIVERY_LIMIT) ?? Infinity))
+    await group.alter({ [DELIVERY_LIMIT]: `${attempts}` })
   // The topic may become a queue.
-  if (deadLetterTopic === null && !group.discardsFailures && (takesRetries || group.deadLetterTopic))
+  if (deadLetterTopic === null && !group.discardsFailures && (isChronik || group.deadLetterTopic))
     await group.routeDeadLetters('')
   return attempts ?? Math.min(ATTEMPTS, Number(group.configValue(DELIVERY_LIMIT) ?? ATTEMPTS))
-}
-
-async function configureRetries({ attempts = 0, backoff }: WorkerSettings, group: ShareGroupSetup): Promise<void> {
-  if (attempts > Number(group.configValue(DELIVERY_LIMIT) ?? Infinity))
-    await group.alter({ [DELIVERY_LIMIT]: `${attempts}` })
-  if (typeof backoff !== 'number' || backoff === Number(group.configValue(BACKOFF) ?? 0)) return
-  if (!group.knows(BACKOFF)) {
-    throw new QueueError('unsupported', 'backoff needs Chronik; this cluster delivers a failed job again at once')
-  }
-  await group.alter({ [BACKOFF]: `${backoff}` })
 }
 
 /** Somebody has chosen these configs, but perhaps not with this worker in mind. */

@@ -6,6 +6,7 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { Simulation } from '#foundation/env/sim/simulation.ts'
 import { FakeClock } from '#foundation/env/testing/fake-clock.ts'
+import { UNIQUE_JOB_ID_HEADER } from '#foundation/base/features/unique-job-terms.ts'
 import { jobIdOfSchedule, jobOfRecord, jobRecordOf, deduplicationEndOf } from './job-record.ts'
 
 const FILE = new URL('fixtures/jobs-v0.json', import.meta.url)
@@ -37,7 +38,8 @@ test('the records of jobs keep their keys and headers', () => {
 test('a jobId that is due at once is unique, and a bad ttl names the real limit', () => {
   const env = new Simulation(1).host('program').boot()
   const recordOf = (options: object) => jobRecordOf(env, Buffer.from('1'), { jobId: 'a', ...options })
-  const isUnique = (options: object) => recordOf(options).features.includes('a unique jobId')
+  const isUnique = (options: object) =>
+    recordOf(options).headers.some(({ key }) => Buffer.from(key).toString() === UNIQUE_JOB_ID_HEADER)
   const immediate = [{}, { delay: 0 }, { deduplication: { id: 'd' } }, { deduplication: { id: 'd', ttl: 5 } }]
   assert.ok(immediate.every(isUnique))
   assert.ok(![{ delay: 1 }, { at: new Date(1.8e12) }, { repeat: { every: 100 } }].some(isUnique))

@@ -39,16 +39,8 @@ import { deduplicationIdArgument, type JobTiming, jobTimingOf } from './job-timi
 import { ATTEMPT_OPTIONS, type AttemptSettings, attemptSettingsOf, optionsArgument, textArgument } from './options.ts'
 import type { Job } from './types.ts'
 
-/** What only some clusters and topics support. */
-export type JobFeature =
-  | 'retries'
-  | 'ordering'
-  | 'repeat'
-  | 'deduplication'
-  | 'skipIfWaiting'
-  | 'a unique jobId'
-  | 'deduplication without a ttl'
-  | 'a repeating job that is added only once'
+/** What the sender must know about a job. With `uniqueId`, the job holds an id until its group has finished it. */
+type JobFeature = 'retries' | 'repeat' | 'uniqueId'
 
 export interface JobRecord {
   readonly key: Uint8Array | null
@@ -77,10 +69,6 @@ export function jobRecordBytes({
   for (const header of headers) bytes += header.key.length + (header.value?.length ?? 0)
   return bytes
 }
-
-/** Whether the job holds an id until its group has finished it. */
-export const holdsUniqueId = (features: readonly JobFeature[]): boolean =>
-  features.includes('a unique jobId') || features.includes('deduplication without a ttl')
 
 export const jobIdAt = (at: { readonly partition: number; readonly offset: number }): string =>
   `${at.partition}:${at.offset}`
@@ -125,9 +113,7 @@ export function jobRecordOf(
     return { key: key === undefined ? null : Buffer.from(key), value, headers, scheduleId: undefined, features }
   }
   if (timing.repeat !== undefined) features.push('repeat')
-  if (timing.repeat?.skipIfWaiting === true) features.push('skipIfWaiting')
-  if (timing.deduplication !== undefined)
-    features.push(timing.deduplication.ttlMs === undefined ? 'deduplication without a ttl' : 'deduplication')
+  if (timing.deduplication !== undefined && timing.deduplication.ttlMs === undefined) features.push('uniqueId')
   const { repeat } = timing
   // Only the header gets the normalized pattern. A default id hashes the original, so that it is the same in every
   // release.
@@ -136,7 +122,6 @@ export function jobRecordOf(
   headers.push(...timingHeaders(sent ? { ...timing, repeat: { ...repeat, pattern: sent.pattern } } : timing))
   // The broker drops such a job if the stored one with its id is next due at the same time.
   if (timing.yieldsToPending === true) {
-    features.push('a repeating job that is added only once')
     headers.push(headerOf(DEDUPLICATION_BY_KEY_HEADER, 'true'))
   }
   if (key !== undefined) headers.push(headerOf(TARGET_KEY_HEADER, key))
@@ -144,11 +129,11 @@ export function jobRecordOf(
   const prefix = bullMq !== undefined && timing.repeat === undefined ? JOB_ID_PREFIX : ''
   let stored = cancellationOf(jobId, timing.dueMs === undefined ? '' : prefix)
   if (timing.hasUniqueJobId === true) {
-    features.push('a unique jobId')
+    features.push('uniqueId')
     headers.push(headerOf(UNIQUE_JOB_ID_HEADER, cancellationOf(jobId, prefix).scheduleId!))
     if (timing.dueMs === undefined) stored = cancellationOf(jobId, immediatePrefixOf(env))
   }
-  if (defaults.group !== undefined && holdsUniqueId(features))
+  if (defaults.group !== undefined && features.includes('uniqueId'))
     headers.push(headerOf(UNIQUE_GROUP_HEADER, defaults.group))
   return { ...stored, value, headers, features }
 }
@@ -183,7 +168,7 @@ function defaultScheduleId(
 /** The record that ends a deduplication window. Throws TypeError. */
 export function deduplicationEndOf(deduplicationId: unknown): JobRecord {
   const id = deduplicationIdArgument(deduplicationId)
-  return { ...cancellationOf(id), headers: [headerOf(DEDUPLICATION_ID_HEADER, id)], features: ['deduplication'] }
+  return { ...cancellationOf(id), headers: [headerOf(DEDUPLICATION_ID_HEADER, id)], features: [] }
 }
 
 /** The tombstone that cancels a scheduled job. Throws TypeError. */

@@ -1,7 +1,6 @@
 // Writes the records of a `Queue`: sets up its topics, bounds the memory of unacknowledged jobs, and keeps the calls in order.
 
 import { BATCH_PATTERNS_MAX, scheduleTopicOf } from '#foundation/base/features/schedule-terms.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
 import { type ProducedRecordMetadata, ProduceError } from '#clients/client/producer/produce-batch.ts'
 import { Producer } from '#clients/client/producer/producer.ts'
@@ -10,7 +9,7 @@ import { Condition } from '#foundation/env/condition.ts'
 import { Limiter } from '#foundation/env/limiter.ts'
 import { isMissingAcl, QueueError, toQueueError, withSecurityHint } from './errors.ts'
 import { IdTurns } from './id-turns.ts'
-import { holdsUniqueId, type JobRecord, jobRecordBytes, RELEASE_HEADERS } from './job-record.ts'
+import { type JobRecord, jobRecordBytes, RELEASE_HEADERS } from './job-record.ts'
 import type { QueueSettings } from './options.ts'
 import type { Sending, Setup, TopicKind } from './sending.ts'
 import { SerializerCalls } from './serializers.ts'
@@ -19,7 +18,7 @@ import {
   ensureScheduledJobTopic,
   type QueueSetupContext,
   topicExists,
-  unsupportedFeatureProblem,
+  jobRetriesProblem,
 } from './topic-setup.ts'
 
 /** What a waiting job counts against `bufferBytes` beyond its record, for the objects that track it. */
@@ -113,11 +112,10 @@ export class JobWriter {
     const barrier = removal === undefined ? this.#barrier : undefined
     try {
       const ready = await setup
-      for (const feature of features) {
-        const problem = unsupportedFeatureProblem(this.#name, ready, feature)
-        if (problem === undefined) continue
-        // The next call sees an upgrade or a changed config.
-        this.forgetSetup(kind, setup)
+      const problem = features.includes('retries') ? jobRetriesProblem(this.#name, ready) : undefined
+      if (problem !== undefined) {
+        // The next call sees a changed config.
+        this.#forgetSetup(kind, setup)
         throw new QueueError('unsupported', problem)
       }
       const write = async (): Promise<ProducedRecordMetadata> => {
@@ -126,7 +124,7 @@ export class JobWriter {
         const final = revise === undefined ? headers : [...(await revise(scheduleId!)).headers, ...serializerHeaders]
         const send = (some: JobRecord['headers']) =>
           ready.producer.send({ topic, key, value, headers: some, timestampMs })
-        if (removal?.releasesWindow !== true || ready.level < FeatureLevel.JOB_RULES) return send(final)
+        if (removal?.releasesWindow !== true) return send(final)
         return (await Promise.all([send(RELEASE_HEADERS), send(final)]))[1]
       }
       // While repeating jobs wait for their turn, other schedules must not overtake them.
@@ -138,24 +136,24 @@ export class JobWriter {
           : write())
       if (this.#cluster.topic(topic)?.topicId !== this.#topicIds.get(topic)) {
         // The topic was deleted and created again, perhaps automatically and so with the default configs.
-        this.forgetSetup(kind, setup)
+        this.#forgetSetup(kind, setup)
         if (kind === 'schedules') await this.#confirmScheduleTopic()
       }
-      if (holdsUniqueId(features)) this.#onUniqueId()
+      if (features.includes('uniqueId')) this.#onUniqueId()
       return stored
     } catch (cause) {
       const error = toQueueError(
         cause,
         `Write on topic ${topic}${kind === 'jobs' ? '' : ` and on topic ${this.#name}`}`,
       )
-      if (this.#cluster.topic(topic)?.topicId !== this.#topicIds.get(topic)) this.forgetSetup(kind, setup)
+      if (this.#cluster.topic(topic)?.topicId !== this.#topicIds.get(topic)) this.#forgetSetup(kind, setup)
       if (kind === 'schedules' && cause instanceof ProduceError && cause.error === 'MESSAGE_TOO_LARGE') {
         const advice = `this job must fit the max.message.bytes of both ${topic} and ${this.#name}`
         throw new QueueError(error.code, `${error.message}; ${advice}`, { cause })
       }
       if (error.code !== 'unavailable') throw error
       // The topic may have been deleted, so the next call sets it up again.
-      this.forgetSetup(kind, setup)
+      this.#forgetSetup(kind, setup)
       if (!(cause instanceof ProduceError) || this.#cluster.topic(topic) !== undefined) throw error
       throw new QueueError('unavailable', `topic ${topic} was deleted; the next call creates it again`, { cause })
     } finally {
@@ -176,7 +174,7 @@ export class JobWriter {
     return kind === 'jobs' ? this.#name : scheduleTopicOf(this.#name)
   }
 
-  forgetSetup(kind: TopicKind, setup: Promise<Setup>): void {
+  #forgetSetup(kind: TopicKind, setup: Promise<Setup>): void {
     if (this.#setups.get(kind) === setup) this.#setups.delete(kind)
   }
 

@@ -11,9 +11,7 @@ import {
   RATE_LIMIT_CONFIG,
   type RateLimit,
 } from '#foundation/base/features/queue-limits.ts'
-import { CHRONIK_FEATURE_NAME, FeatureLevel } from '#foundation/base/format-level.ts'
 import { alterConfig, describeConfig } from '#clients/client/admin/configs.ts'
-import { fetchClusterFeatureLevel } from '#clients/client/admin/feature-level.ts'
 import { KafkaError } from '#clients/client/client-error.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
 import { retryKafkaRequest } from '#clients/client/retrying.ts'
@@ -34,14 +32,9 @@ export function limiterArgument(value: unknown): RateLimit | undefined {
   return rateLimitArgument('limiter.', max, duration)
 }
 
-/** `level` is the cluster's feature level, or 0 unless the cluster is Chronik. Throws QueueError. */
-export function refuseLimitsBelowLevel(what: string, level: number): void {
-  if (level >= FeatureLevel.QUEUE_LIMITS) return
-  const advice =
-    level === 0
-      ? "Chronik; this cluster can't limit a queue"
-      : `${CHRONIK_FEATURE_NAME} ${FeatureLevel.QUEUE_LIMITS}: upgrade all nodes, and run "chronik cluster upgrade"`
-  throw new QueueError('unsupported', `${what} needs ${advice}`)
+/** Throws QueueError. */
+export function requireLimitSupport(what: string, { isChronik }: { readonly isChronik: boolean }): void {
+  if (!isChronik) throw new QueueError('unsupported', `${what} needs Chronik; this cluster can't limit a queue`)
 }
 
 /** Its methods reject with TypeError for a bad argument, and otherwise with QueueError. */
@@ -95,8 +88,7 @@ export class QueueLimits {
 
   async #set(call: string, name: string, value: string | null): Promise<void> {
     const alter = async (): Promise<void> => {
-      const { isChronik } = await this.#retried(() => this.#cluster.anyConnection())
-      refuseLimitsBelowLevel(call, isChronik ? await fetchClusterFeatureLevel(this.#cluster) : 0)
+      requireLimitSupport(call, await this.#retried(() => this.#cluster.anyConnection()))
       await alterConfig(this.#cluster, { type: 'topic', name: this.#topic }, { [name]: value })
     }
     await this.#onTopic('AlterConfigs', alter)

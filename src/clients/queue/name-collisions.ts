@@ -3,7 +3,6 @@
 
 import { REDRIVE_TOPIC_SUFFIX } from '#foundation/base/features/queue-terms.ts'
 import { SCHEDULE_TARGET_CONFIG, SCHEDULE_TOPIC_SUFFIX } from '#foundation/base/features/schedule-terms.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { findScheduleTarget } from '#clients/client/admin/schedules.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
 import { QueueError } from './errors.ts'
@@ -19,10 +18,10 @@ export const isRedriveTopic = (topic: string, configs: TopicConfig | undefined):
 export async function refuseCompanionTopic(
   cluster: Cluster,
   topic: string,
-  level: number,
+  isChronik: boolean,
   configs?: TopicConfig,
 ): Promise<void> {
-  const mustAsk = configs === undefined && level >= FeatureLevel.SCHEDULES
+  const mustAsk = configs === undefined && isChronik
   const target = mustAsk ? await findScheduleTarget(cluster, topic) : configs?.[SCHEDULE_TARGET_CONFIG]
   if (target)
     throw new QueueError('refused', `topic ${topic} holds the delayed and repeating jobs of ${target}; ${RENAME}`)

@@ -1,13 +1,11 @@
 // The producing side of a job queue, with an API like BullMQ's.
 //
 // With `isLikeBullMq` (the option `compatibility: 'bullmq'`), the calls that have BullMQ's names also have its meanings
-// and defaults. The feature level `QUEUES` adds queue topics, `JOB_RULES` lets a cancellation end a window, and
-// `UNIQUE_JOBS` adds the lookup of a job by its id.
+// and defaults.
 
 // oxlint-disable-next-line no-restricted-imports -- the public interface is an EventEmitter, which does no I/O
 import { EventEmitter } from 'node:events'
 import { integerArgument, objectArgument, refuseArgument } from '#foundation/base/arguments.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { scheduleTopicOf } from '#foundation/base/features/schedule-terms.ts'
 import { type CancelResult, prepareCancellation } from '#clients/client/admin/schedule-records.ts'
 import { Cluster } from '#clients/client/cluster.ts'
@@ -22,7 +20,6 @@ import { countJobs, jobStatesArgument, type QueueOfGroup, retryFailedJobs } from
 import { encodeJobData } from './job-data.ts'
 import {
   cancellationOf,
-  holdsUniqueId,
   jobIdAt,
   jobIdOfSchedule,
   type JobRecord,
@@ -125,7 +122,7 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
     if (!isLikeBullMq) revise = this.#sharedIds.guard(record, revise)
     this.#refuseIfClosed()
     const admission =
-      holdsUniqueId(record.features) && !this.#settings.isGroupGiven ? this.#watch.admitUniqueId() : undefined
+      record.features.includes('uniqueId') && !this.#settings.isGroupGiven ? this.#watch.admitUniqueId() : undefined
     const stored = await this.#send(record, { revise, admission, job: { data } })
     const added = { id: record.scheduleId === undefined ? jobIdAt(stored) : jobIdOfSchedule(record.scheduleId), data }
     return isLikeBullMq ? Object.defineProperties(added, this.#missingOfAdded) : added
@@ -220,7 +217,7 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
   async getJobState(id: string): Promise<JobStateOfId> {
     const key = Buffer.from((this.#settings.isLikeBullMq ? JOB_ID_PREFIX : '') + textArgument("the job's id", id))
     if (await this.#isMissing()) return 'unknown'
-    return this.#withGroup('getJobState', (of) => findJobState(of, id, key), FeatureLevel.UNIQUE_JOBS)
+    return this.#withGroup('getJobState', (of) => findJobState(of, id, key))
   }
 
   /**
@@ -247,20 +244,10 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
     return this.#writer.isTopicMissing()
   }
 
-  async #withGroup<T>(
-    call: string,
-    use: (of: QueueOfGroup) => Promise<T>,
-    needed: number = FeatureLevel.QUEUES,
-  ): Promise<T> {
+  async #withGroup<T>(call: string, use: (of: QueueOfGroup) => Promise<T>): Promise<T> {
     this.#refuseIfClosed()
-    const setup = this.#writer.setUp('jobs')
-    const { level } = await setup
-    if (level < needed) {
-      // The next call sees an upgrade.
-      this.#writer.forgetSetup('jobs', setup)
-      const advice = level === 0 ? '' : ': upgrade all nodes, and run "chronik cluster upgrade"'
-      throw new QueueError('unsupported', `${call} needs Chronik at feature level ${needed}${advice}`)
-    }
+    const { isChronik } = await this.#writer.setUp('jobs')
+    if (!isChronik) throw new QueueError('unsupported', `${call} needs Chronik`)
     this.#watch.onUse({ holdsId: false })
     return use(this.#group).catch((error: unknown) => {
       throw toQueueError(error)

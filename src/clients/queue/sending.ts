@@ -18,7 +18,7 @@ export interface Sending {
   readonly revise?: Revision | undefined
   /** Set for `remove`. Later calls wait for it, because they may need the ids that it frees. */
   readonly removal?: {
-    /** Whether it also ends the job's deduplication window. Brokers do that from `FeatureLevel.JOB_RULES` on. */
+    /** Whether it also ends the job's deduplication window. */
     readonly releasesWindow: boolean
   }
   /** The record is sent only once this has resolved. Later calls wait for it too, which keeps their order. */

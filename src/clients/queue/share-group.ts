@@ -8,9 +8,7 @@ import {
   defaultDeadLetterTopic,
   QUEUE_CONFIG,
 } from '#foundation/base/features/queue-terms.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { alterConfig, type ConfigEntry, describeConfig } from '#clients/client/admin/configs.ts'
-import { fetchClusterFeatureLevel } from '#clients/client/admin/feature-level.ts'
 import { alterListConfig } from '#clients/client/admin/list-configs.ts'
 import { KafkaError } from '#clients/client/client-error.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
@@ -51,7 +49,7 @@ export class ShareGroupSetup {
 
   async isOnQueue(): Promise<boolean> {
     if ((await this.#describeSource()).isQueue) return true
-    // Earlier versions report it only among the topic's configs.
+    // Version 0.8.0 reports it only among the topic's configs.
     const configs = await unlessDenied(describeConfig(this.#cluster, { type: 'topic', name: this.#topic }))
     return configs?.some(({ name, value }) => name === QUEUE_CONFIG && value === 'true') === true
   }
@@ -142,10 +140,7 @@ export class ShareGroupSetup {
   async routeDeadLetters(name: string | undefined): Promise<void> {
     const resource = { type: 'group', name: this.#group } as const
     if (name) await ensureDeadLetterTopic(this.#context, name)
-    if (
-      !this.knows(DEAD_LETTER_TOPICS_CONFIG) ||
-      (await fetchClusterFeatureLevel(this.#cluster)) < FeatureLevel.QUEUES
-    ) {
+    if (!this.knows(DEAD_LETTER_TOPICS_CONFIG)) {
       if (name) return this.alter({ [DEAD_LETTER_TOPIC]: name })
       const advice = `remove the group's ${DEAD_LETTER_TOPIC} instead`
       throw new QueueError('unsupported', `this cluster can't turn off dead letters for one topic; ${advice}`)

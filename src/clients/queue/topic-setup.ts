@@ -4,7 +4,6 @@
 
 import { PROTECTION_CONFIG } from '#foundation/base/config/topic/deletion-protection.ts'
 import { SHARE_ORDERING_CONFIG } from '#foundation/base/config/topic/ordering-configs.ts'
-import { CHRONIK_FEATURE_NAME, FeatureLevel } from '#foundation/base/format-level.ts'
 import {
   defaultDeadLetterTopic,
   QUEUE_CONFIG,
@@ -14,7 +13,6 @@ import {
 } from '#foundation/base/features/queue-terms.ts'
 import { SCHEDULE_TARGET_CONFIG } from '#foundation/base/features/schedule-terms.ts'
 import { alterConfig, type ConfigEntry, describeConfig, describeConfigAt } from '#clients/client/admin/configs.ts'
-import { fetchClusterFeatureLevel } from '#clients/client/admin/feature-level.ts'
 import { noDeliveryWarning } from '#clients/client/admin/schedule-warnings.ts'
 import { describeScheduleTopic, ensureScheduleTopic } from '#clients/client/admin/schedules.ts'
 import { findTopicReaders } from '#clients/client/admin/topic-readers.ts'
@@ -25,7 +23,6 @@ import { groupByLeader } from '#clients/client/partition-offsets.ts'
 import { retryKafkaRequest } from '#clients/client/retrying.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { isMissingAcl, needingAcls, QueueError } from './errors.ts'
-import type { JobFeature } from './job-record.ts'
 import { isRedriveTopic, refuseCompanionName, refuseCompanionTopic } from './name-collisions.ts'
 import type { CommonQueueSettings } from './options.ts'
 import {
@@ -47,8 +44,8 @@ export interface QueueSetupContext {
 }
 
 export interface JobTopic {
-  /** The cluster's feature level. 0 unless it is Chronik. */
-  readonly level: number
+  /** False for Apache Kafka, which has no queues. */
+  readonly isChronik: boolean
   /** Whether the topic has the queue property. Undefined if this client may not know. */
   readonly isQueue: boolean | undefined
   /** Whether the topic is known to have deletion protection. */
@@ -62,18 +59,6 @@ export interface JobTopic {
 const JOB_BYTES_CONFIG = 'max.message.bytes'
 const JOB_BYTES_DEFAULT = 1_048_588
 
-/** The feature level from which the brokers support each job option. `QUEUES` also introduces the queue property. */
-const FEATURE_LEVELS: Readonly<Record<JobFeature, number>> = {
-  retries: FeatureLevel.QUEUES,
-  ordering: FeatureLevel.KEY_ORDER,
-  repeat: FeatureLevel.REPEATING_JOBS,
-  deduplication: FeatureLevel.REPEATING_JOBS,
-  skipIfWaiting: FeatureLevel.JOB_RULES,
-  'a repeating job that is added only once': FeatureLevel.JOB_RULES,
-  'a unique jobId': FeatureLevel.UNIQUE_JOBS,
-  'deduplication without a ttl': FeatureLevel.UNIQUE_JOBS,
-}
-
 /** `operation` is the ACL that the client needs on the topic anyway. Throws QueueError. */
 export async function ensureJobTopic(
   context: QueueSetupContext,
@@ -84,11 +69,10 @@ export async function ensureJobTopic(
   const { isChronik } = await retryKafkaRequest(cluster, { timeoutMs: cluster.requestTimeoutMs }, () =>
     cluster.anyConnection(),
   )
-  const level = isChronik ? await fetchClusterFeatureLevel(cluster) : 0
   const isOrdered = topicConfig[SHARE_ORDERING_CONFIG] === 'key'
-  const levelProblem = isOrdered ? unsupportedFeatureProblem(topic, { level }, 'ordering') : undefined
-  if (levelProblem !== undefined) throw new QueueError('unsupported', levelProblem)
-  const wantsQueue = level >= FeatureLevel.QUEUES && allowsQueue(topicConfig)
+  if (isOrdered && !isChronik)
+    throw new QueueError('unsupported', "ordering needs Chronik; this cluster's share groups have no order")
+  const wantsQueue = isChronik && allowsQueue(topicConfig)
   const newConfigs = (): TopicConfig => {
     refuseCompanionName(topic)
     // The reader of another queue's dead letters may start before that queue's workers.
@@ -96,9 +80,9 @@ export async function ensureJobTopic(
     return { ...newTopicConfig(topicConfig, wantsQueue), ...letters, ...topicConfig }
   }
   if (await createIfMissing(cluster, topic, newConfigs, operation))
-    return jobTopicOf(level, { ...topicConfig, [QUEUE_CONFIG]: String(wantsQueue) })
+    return jobTopicOf(isChronik, { ...topicConfig, [QUEUE_CONFIG]: String(wantsQueue) })
   const stored = await topicConfigsOf(cluster, topic)
-  await refuseCompanionTopic(cluster, topic, level, stored?.values)
+  await refuseCompanionTopic(cluster, topic, isChronik, stored?.values)
   if (stored === undefined) {
     const requested = Object.keys(topicConfig)
     const need = 'this needs the ACL DescribeConfigs on the topic'
@@ -107,15 +91,10 @@ export async function ensureJobTopic(
       throw new QueueError('unauthorized', `${problem}; ${need}, or leave out topicConfig and ordering`)
     }
     context.warn(`can't check that the retention of topic ${topic} keeps waiting jobs; ${need}`)
-    return {
-      level,
-      isQueue: level >= FeatureLevel.QUEUES ? undefined : false,
-      mayBeOrdered: level >= FeatureLevel.KEY_ORDER,
-      jobBytesMax: undefined,
-    }
+    return { isChronik, isQueue: isChronik ? undefined : false, mayBeOrdered: isChronik, jobBytesMax: undefined }
   }
   const changes = await configureTopic(context, { topic, wantsQueue, operation }, stored, topicConfig)
-  const jobTopic = jobTopicOf(level, { ...stored.values, ...changes })
+  const jobTopic = jobTopicOf(isChronik, { ...stored.values, ...changes })
   // Leaders apply a topic's configs by their own copies, which may lag.
   const awaited = Object.keys(changes)
   if (isOrdered) awaited.push(SHARE_ORDERING_CONFIG)
@@ -125,9 +104,9 @@ export async function ensureJobTopic(
   return jobTopic
 }
 
-function jobTopicOf(level: number, configs: TopicConfig): JobTopic {
+function jobTopicOf(isChronik: boolean, configs: TopicConfig): JobTopic {
   return {
-    level,
+    isChronik,
     isQueue: configs[QUEUE_CONFIG] === 'true',
     isProtected: configs[PROTECTION_CONFIG] === 'true',
     mayBeOrdered: configs[SHARE_ORDERING_CONFIG] === 'key',
@@ -211,19 +190,11 @@ async function refuseToStopRetention(
 const withoutNulls = (changes: Record<string, string | null>): TopicConfig =>
   Object.fromEntries(Object.entries(changes).filter((entry): entry is [string, string] => entry[1] !== null))
 
-/** Why a job with this feature would not be treated as its options say. */
-export function unsupportedFeatureProblem(
-  topic: string,
-  { level, isQueue }: Pick<JobTopic, 'level'> & Partial<JobTopic>,
-  feature: JobFeature,
-): string | undefined {
-  const what = feature === 'retries' ? "a job's attempts and backoff need" : `${feature} needs`
-  const needed = FEATURE_LEVELS[feature]
-  if (level === 0 && feature === 'ordering') return `${what} Chronik; this cluster's share groups have no order`
-  if (level === 0) return `${what} Chronik; with this cluster, only the Worker's attempts apply`
-  if (level < needed)
-    return `${what} ${CHRONIK_FEATURE_NAME} ${needed}: upgrade all nodes, and run "chronik cluster upgrade"`
-  return feature === 'retries' && isQueue === false ? `${what} ${QUEUE_CONFIG}=true on topic ${topic}` : undefined
+/** Why the brokers would ignore a job's own attempts and back-off. */
+export function jobRetriesProblem(topic: string, { isChronik, isQueue }: JobTopic): string | undefined {
+  const what = "a job's attempts and backoff need"
+  if (!isChronik) return `${what} Chronik; with this cluster, only the Worker's attempts apply`
+  return isQueue === false ? `${what} ${QUEUE_CONFIG}=true on topic ${topic}` : undefined
 }
 
 /**

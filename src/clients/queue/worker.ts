@@ -9,7 +9,6 @@
 import { EventEmitter } from 'node:events'
 import { integerArgument, objectArgument, optionalIntegerArgument, refuseArgument } from '#foundation/base/arguments.ts'
 import { scheduleTopicOf, SCHEDULING_HEADERS } from '#foundation/base/features/schedule-terms.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { describeJob } from '#clients/client/admin/jobs.ts'
 import { isTransient } from '#clients/client/client-error.ts'
 import { Cluster } from '#clients/client/cluster.ts'
@@ -21,7 +20,7 @@ import { prepareWorkerGroup, type WorkerGroupRules } from './group-setup.ts'
 import { hasWaitingJobs } from './job-counts.ts'
 import { jobIdOfRecord, textHeadersOf } from './job-record.ts'
 import { JobRunner } from './job-runner.ts'
-import { refuseLimitsBelowLevel } from './limits.ts'
+import { requireLimitSupport } from './limits.ts'
 import { declareMissingMembers, jobPrototypeOf, warnOfMissingMembers } from './missing-members.ts'
 import { refuseCompanionTopic } from './name-collisions.ts'
 import { type WorkerSettings, workerSettingsOf } from './options.ts'
@@ -64,8 +63,7 @@ export class JobWorker<Data = unknown, Result = unknown> extends EventEmitter<Wo
   #concurrency: number
   /** Set while the worker is paused, and resolved when that ends. */
   #pause: PromiseWithResolvers<void> | undefined
-  /** The cluster's feature level. */
-  #level = 0
+  #isChronik = false
   #mayBeOrdered = false
   /** The id that the topic had when it was last found to be no schedule topic. */
   #checkedTopicId: string | undefined
@@ -237,7 +235,7 @@ export class JobWorker<Data = unknown, Result = unknown> extends EventEmitter<Wo
     const { topic, group } = this.#settings
     let isDrained = false
     try {
-      isDrained = this.#level < FeatureLevel.QUEUES || !(await hasWaitingJobs({ cluster: this.#cluster, topic, group }))
+      isDrained = !this.#isChronik || !(await hasWaitingJobs({ cluster: this.#cluster, topic, group }))
     } catch (error) {
       const { code, message } = toQueueError(error)
       // The loop reports outages.
@@ -272,9 +270,9 @@ export class JobWorker<Data = unknown, Result = unknown> extends EventEmitter<Wo
     try {
       const topic = await ensureJobTopic(context, this.#settings, 'Read')
       this.#checkedTopicId = this.#cluster.topic(this.name)?.topicId
-      this.#level = topic.level
+      this.#isChronik = topic.isChronik
       this.#mayBeOrdered = topic.mayBeOrdered
-      if (this.#settings.limiter !== undefined) refuseLimitsBelowLevel('limiter', topic.level)
+      if (this.#settings.limiter !== undefined) requireLimitSupport('limiter', topic)
       return await prepareWorkerGroup(context, this.#settings, topic)
     } catch (error) {
       throw withSecurityHint(toQueueError(error), this.#settings.connection)
@@ -331,7 +329,7 @@ export class JobWorker<Data = unknown, Result = unknown> extends EventEmitter<Wo
     const { signal } = this.#stopping
     const topicId = this.#cluster.topic(this.name)?.topicId
     try {
-      if (topicId !== this.#checkedTopicId) await refuseCompanionTopic(this.#cluster, this.name, this.#level)
+      if (topicId !== this.#checkedTopicId) await refuseCompanionTopic(this.#cluster, this.name, this.#isChronik)
       this.#checkedTopicId = topicId
       return !signal.aborted
     } catch (error) {

@@ -16,19 +16,21 @@ import { DEAD_LETTER_PREFIX_CONFIG, QUEUE_DEAD_LETTER_TOPIC_CONFIGS } from '#fou
 import { escapeControlCharacters } from '#foundation/base/text/visible-text.ts'
 import { readAcls } from '#clients/client/admin/acls.ts'
 import { type ConfigEntry, configsOfResources, listConfiguredGroups } from '#clients/client/admin/configs.ts'
-import { fetchClusterFeatureLevel, fetchClusterFeatures } from '#clients/client/admin/feature-level.ts'
+import { fetchClusterFeatures } from '#clients/client/admin/feature-level.ts'
 import { listQuotas } from '#clients/client/admin/quotas.ts'
 import { listUsers } from '#clients/client/admin/users.ts'
 import { KafkaError } from '#clients/client/client-error.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
-import { formatAclBinding, Permission } from '#foundation/security/acls/acl-binding.ts'
-import { aclLevelProblem } from '#foundation/security/acls/user-group-acls.ts'
+import { formatAclBinding } from '#foundation/security/acls/acl-binding.ts'
+import { isUserGroupAllow } from '#foundation/security/acls/user-group-acls.ts'
 import type { RegistryClient } from '#commands/cli-common/schema/registry-client.ts'
 import {
   contextPrefixOf,
   readRegistryContents,
   type RegistryContents,
 } from '#commands/cli-common/schema/registry-contents.ts'
+import { describeRequester } from '#clients/client/admin/requester.ts'
+import { isSubnetAllow } from '#foundation/security/acls/subnet-acls.ts'
 import { aclEntriesOf } from './acl-entries.ts'
 import { clusterConfigs, isClusterConfig, readChosenDefaults, unexportedNodeSettings } from './cluster-configs.ts'
 import { overridesIn } from './config-values.ts'
@@ -104,15 +106,12 @@ const EXPORTERS: Readonly<Record<ClusterFileSection, (source: ExportContext) => 
     ),
   acls: async ({ cluster, warn }) => {
     const acls = (await readAcls(cluster)) ?? []
-    // Apache Kafka has no Chronik feature level, and is treated as having the lowest.
-    const level = await fetchClusterFeatureLevel(cluster)
-    // These ACLs need a higher feature level, the cluster's format version, to take effect.
-    const dormant = acls.filter(
-      (acl) => acl.permission === Permission.allow && aclLevelProblem(acl, level) !== undefined,
-    )
+    const { isChronik } = await describeRequester(cluster)
+    // Apache Kafka may store these without enforcing them.
+    const dormant = isChronik ? [] : acls.filter((acl) => isSubnetAllow(acl) || isUserGroupAllow(acl))
     if (dormant.length > 0) {
       warn(
-        `these ACLs may match no client here, but would grant access on a current Chronik:${indentedList(dormant.map(formatAclBinding))}`,
+        `these ACLs may match no client here, but would grant access on Chronik:${indentedList(dormant.map(formatAclBinding))}`,
       )
     }
     return aclEntriesOf(acls)

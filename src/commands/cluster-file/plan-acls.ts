@@ -2,7 +2,6 @@
 // storing it, so this repeats the cluster's checks.
 
 import { readAcls } from '#clients/client/admin/acls.ts'
-import { fetchClusterFeatureLevel } from '#clients/client/admin/feature-level.ts'
 import { openCopyWarnings } from '#clients/client/admin/open-copies.ts'
 import { aclPrincipalWarnings, riskyAclProblems } from '#clients/client/admin/user-groups.ts'
 import {
@@ -20,7 +19,7 @@ import { AclIndex } from '#foundation/security/acls/acl-index.ts'
 import { ACL_OPERATIONS_BY_RESOURCE, AclResource } from '#foundation/security/acls/acl-operations.ts'
 import { INACTIVE_HOST_PREFIX, isSubnetAcl } from '#foundation/security/acls/subnet-acls.ts'
 import { unmatchableAclProblem } from '#foundation/security/acls/unmatchable-acl.ts'
-import { aclLevelProblem, isUserGroupAcl } from '#foundation/security/acls/user-group-acls.ts'
+import { isUserGroupAcl } from '#foundation/security/acls/user-group-acls.ts'
 import { aclIdentity, aclResourceOf } from './acl-entries.ts'
 import { type AclDifference, aclIndexAfter } from './acl-order.ts'
 import { possibleAllowEveryone } from './caller-access.ts'
@@ -61,7 +60,7 @@ export async function planAcls(context: PlanContext, deletedTopics: ReadonlySet<
   if (added.length + removed.length === 0) return NO_DIFFERENCE
   for (const acl of added) plan.add('create', 'acl', formatAclBinding(acl))
   for (const acl of removed) plan.add('delete', 'acl', formatAclBinding(acl))
-  await checkAdditions(context, missing)
+  checkAdditions(context, missing)
   for (const warning of await aclPrincipalWarnings(cluster, added, spec.users.keys())) plan.warnings.add(warning)
   for (const risk of await riskyAclProblems(cluster, added, spec.users.keys())) plan.needs('open-access', risk)
   // The old ACLs are removed only after the new ones are added.
@@ -105,16 +104,9 @@ export function declaredAclProblems({ at, acl }: DeclaredAcl): string[] {
   return problem === undefined ? [] : [`${at}: ${problem}`]
 }
 
-async function checkAdditions(
-  { cluster, requester, plan }: PlanContext,
-  additions: readonly DeclaredAcl[],
-): Promise<void> {
-  // Some kinds of ACL need a recent feature level.
-  const level = requester.isChronik ? await fetchClusterFeatureLevel(cluster) : Infinity
+function checkAdditions({ requester, plan }: PlanContext, additions: readonly DeclaredAcl[]): void {
   for (const { at, acl } of additions) {
     plan.problems.push(...declaredAclProblems({ at, acl }))
-    const tooEarly = aclLevelProblem(acl, level)
-    if (tooEarly !== undefined) plan.problems.push(`${at}: ${tooEarly}`)
     if (isSubnetAcl(acl) && !requester.isChronik) plan.warnings.add('Kafka before 4.4 matches no client with a subnet')
     const doubt = likelyMistakeIn(acl, requester.isChronik)
     if (doubt === undefined) continue

@@ -58,7 +58,7 @@ export async function planUsers(
   }
   const deleted = changes.filter(({ set }) => set.length === 0).map(({ user }) => user)
   const remaining = [...existing.keys(), ...changes.map(({ user }) => user)].filter((user) => !deleted.includes(user))
-  await checkDeletedSuperusers(context, deleted, remaining)
+  checkDeletedSuperusers(context, deleted, remaining)
   if (count > existing.size) requireWithinBrokerLimit(context, 'chronik.users.max', count)
   return changes
 }

@@ -13,8 +13,7 @@ import {
 import { type AclIndex, MATCH_ALL_ACL_FILTER } from '#foundation/security/acls/acl-index.ts'
 import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
 import { aclCoversName, EVERY_USER, mayNameSameUser } from '#foundation/security/acls/acl-overlap.ts'
-import { readAcls } from '#clients/client/admin/acls.ts'
-import { brokerSetting, type PlanContext, unlessClusterDenies } from './plan-context.ts'
+import { brokerSetting, type PlanContext } from './plan-context.ts'
 import type { ClusterPlan, PlannedChange } from './plan.ts'
 import { type ClusterSpec, PRUNED_SECTIONS } from './spec.ts'
 
@@ -103,33 +102,17 @@ function mayOverlap(allow: AclBinding, deny: AclBinding): boolean {
  * `remaining` are the SCRAM users after the plan. Nobody can tell whether another principal in `super.users` can still
  * log in.
  */
-export async function checkDeletedSuperusers(
+export function checkDeletedSuperusers(
   context: PlanContext,
   deleted: readonly string[],
   remaining: readonly string[],
-): Promise<void> {
-  const { plan, requester, cluster } = context
+): void {
+  const { plan, requester } = context
   if (deleted.length === 0) return
   const listed = brokerSetting(context, 'super.users') ?? requester.superusers
-  if (listed === undefined) {
-    const doubt = "super.users can't be read"
-    const warning = `${doubt}; check that --prune users leaves a superuser`
-    if (!requester.isChronik) return void plan.warnings.add(warning)
-    // Nodes up to 0.6.0 don't tell. A superuser needs no ACL, so a user that has one is most likely none.
-    const acls = await unlessClusterDenies(readAcls(cluster))
-    const named = new Set(
-      acls?.filter(({ permission }) => permission === Permission.allow).map(({ principal }) => principal),
-    )
-    const mayBeSuperuser = (user: string): boolean => !named.has(`User:${user}`)
-    if (remaining.some(mayBeSuperuser)) return void plan.warnings.add(warning)
-    for (const user of deleted.filter(mayBeSuperuser)) {
-      plan.needs(
-        'superuser-deletion',
-        `user ${user} may be the last superuser: ${doubt} without describeConfigs on the cluster`,
-      )
-    }
-    return
-  }
+  // Chronik tells every requester who may delete users.
+  if (listed === undefined)
+    return void plan.warnings.add("super.users can't be read; check that --prune users leaves a superuser")
   const superusers = new Set(parseSuperusers(listed))
   const going = deleted.map((user) => `User:${user}`).filter((principal) => superusers.has(principal))
   const staying = [...remaining.map((user) => `User:${user}`), ...(requester.principals ?? [])]

@@ -1,5 +1,6 @@
 // Test support: a program that uses `chronik/queue` against simulated nodes.
 
+import type { TestContext } from 'node:test'
 import { alterConfig } from '#clients/client/admin/configs.ts'
 import { Consumer } from '#clients/client/consumer/consumer.ts'
 import { findShareOffsets } from '#clients/client/share/admin-share-offsets.ts'
@@ -9,11 +10,17 @@ import { JobWorker } from '#clients/queue/worker.ts'
 import type { QueueError } from '#clients/queue/errors.ts'
 import type { JobHandler, QueueOptions, WorkerOptions } from '#clients/queue/types.ts'
 import type { SimCluster } from '#node/server/testing/sim-cluster.ts'
+import { BrokerConnection } from '#clients/client/connection.ts'
 
 export const CONFIG = {
   'share.coordinator.state.topic.num.partitions': '1',
   'offsets.topic.num.partitions': '1',
   'group.share.min.record.lock.duration.ms': '1000',
+}
+
+/** Until the test ends, clients take every broker for Apache Kafka. */
+export function poseAsKafka(t: TestContext): void {
+  t.mock.getter(BrokerConnection.prototype, 'isChronik', () => false)
 }
 
 /** A program that uses the library. `events` has what its workers have reported. */

@@ -1,32 +1,28 @@
 // Tests that a worker reports a job as completed only if its own acknowledgement took effect, and that planned maintenance costs no
-// such report. Each case also runs on nodes that ignore acknowledgements below the start offset, as 0.5.0 and Kafka do.
+// such report. Each case also runs on nodes that ignore acknowledgements below the start offset, as Kafka does.
 
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { deleteRecordsBefore } from '#clients/client/admin/topics.ts'
 import { SimCluster } from '#node/server/testing/sim-cluster.ts'
-import { DeliveryWindow } from '#kafka/share/delivery/delivery-window.ts'
-import { App, CONFIG, numbers } from './app.ts'
+import { ShareFetchHandler } from '#kafka/broker/handlers/share-fetch.ts'
+import { App, CONFIG, numbers, poseAsKafka } from './app.ts'
 
 const JOBS = { topic: 'jobs', partition: 0 }
 const LOCK_MS = 30_000
-/** The highest feature level of each kind of node. Below `QUEUES`, as on Kafka, no lock outlives its leader. */
-const LEVELS = { current: undefined, '0.5.0': FeatureLevel.QUEUES, '0.4.0': FeatureLevel.QUEUES - 1 }
-type Brokers = keyof typeof LEVELS
+type Brokers = 'Chronik' | 'Kafka'
 
 async function start(t: TestContext, brokers: Brokers, nodes = 3) {
   const cluster = SimCluster.off({ nodes, config: { ...CONFIG, 'auto.leader.rebalance.enable': 'false' } })
-  const max = LEVELS[brokers]
-  if (max !== undefined) {
-    for (const id of cluster.ids) cluster.levels.set(id, { min: 1, max })
+  if (brokers === 'Kafka') {
+    poseAsKafka(t)
+    // Kafka ignores this field: no lock outlives its leader, and an acknowledgement needs none.
     // oxlint-disable-next-line typescript/unbound-method -- it is called with its object
-    const { acknowledge } = DeliveryWindow.prototype
-    const lenient: typeof acknowledge = function (this: DeliveryWindow, member, all, now) {
-      const asKafkaClient = all.map((one) => ({ ...one, needsLock: false }))
-      return acknowledge.call(this, member, asKafkaClient, now)
+    const { handle } = ShareFetchHandler.prototype
+    const withoutKeptLocks: typeof handle = function (this: ShareFetchHandler, context, request) {
+      return handle.call(this, context, { ...request, keepsLocks: false })
     }
-    t.mock.method(DeliveryWindow.prototype, 'acknowledge', lenient)
+    t.mock.method(ShareFetchHandler.prototype, 'handle', withoutKeptLocks)
   }
   await cluster.boot(...cluster.ids)
   return { cluster, app: new App(cluster), other: new App(cluster, 'other') }
@@ -52,7 +48,7 @@ async function finishElsewhere(other: App): Promise<void> {
   await other.settle(worker.close())
 }
 
-for (const brokers of ['current', '0.5.0'] as const) {
+for (const brokers of ['Chronik', 'Kafka'] as const) {
   for (const end of ['finish', 'fail'] as const) {
     test(`${brokers} brokers: after a crash, a worker can't ${end} a job that another has finished`, async (t) => {
       const { cluster, app, other } = await start(t, brokers)
@@ -76,32 +72,32 @@ for (const brokers of ['current', '0.5.0'] as const) {
     cluster.kill(cluster.leaderOf('jobs')!)
     await finishElsewhere(other)
     cluster.simulation.network.heal()
-    await cluster.until('the job is aborted', () => signal.aborted, brokers === 'current' ? 15_000 : 2 * LOCK_MS)
+    await cluster.until('the job is aborted', () => signal.aborted, brokers === 'Chronik' ? 15_000 : 2 * LOCK_MS)
     finish()
     await app.settle(worker.close())
     assert.equal(app.count(/^completed/), 0)
   })
-
-  test(`${brokers} brokers: a job that runs during a leader move and a restart is completed`, async (t) => {
-    const { cluster, app } = await start(t, brokers)
-    for (const delayMs of [0, 2 * LOCK_MS]) {
-      const { worker, finish } = await runJob(app)
-      await cluster.settle(cluster.node(1).admin.transferLeader(JOBS))
-      await cluster.pass(delayMs)
-      const leader = cluster.leaderOf('jobs')!
-      await cluster.stop(leader)
-      finish()
-      await app.until(/^completed a|^error \S+ job/)
-      assert.deepEqual([app.count(/^completed a/), app.count(/^error \S+ job/)], [1, 0])
-      await cluster.boot(leader)
-      await app.settle(worker.close())
-    }
-  })
 }
+
+test('a job that runs during a leader move and a restart is completed', async (t) => {
+  const { cluster, app } = await start(t, 'Chronik')
+  for (const delayMs of [0, 2 * LOCK_MS]) {
+    const { worker, finish } = await runJob(app)
+    await cluster.settle(cluster.node(1).admin.transferLeader(JOBS))
+    await cluster.pass(delayMs)
+    const leader = cluster.leaderOf('jobs')!
+    await cluster.stop(leader)
+    finish()
+    await app.until(/^completed a|^error \S+ job/)
+    assert.deepEqual([app.count(/^completed a/), app.count(/^error \S+ job/)], [1, 0])
+    await cluster.boot(leader)
+    await app.settle(worker.close())
+  }
+})
 
 for (const end of ['throws', 'returns after its abort'] as const) {
   test(`a woken worker whose handler ${end} announces no retry of a job that has finished`, async (t) => {
-    const { cluster, app, other } = await start(t, 'current', 1)
+    const { cluster, app, other } = await start(t, 'Chronik', 1)
     const { worker, finish, fail, signal } = await runJob(app)
     const causes: unknown[] = []
     worker.on('error', ({ message, cause }) => message.startsWith('job') && causes.push(cause))
@@ -119,7 +115,7 @@ for (const end of ['throws', 'returns after its abort'] as const) {
   })
 }
 
-for (const brokers of ['current', '0.5.0', '0.4.0'] as const) {
+for (const brokers of ['Chronik', 'Kafka'] as const) {
   test(`${brokers} brokers: a worker that wakes after its lock has expired does not complete the job`, async (t) => {
     const { cluster, app, other } = await start(t, brokers, 1)
     const { worker, finish } = await runJob(app)
@@ -130,7 +126,7 @@ for (const brokers of ['current', '0.5.0', '0.4.0'] as const) {
     host.resume()
     await app.until(/^completed|^error \S+ job/)
     assert.equal(app.count(/^completed/), 0)
-    assert.equal(app.count(brokers === 'current' ? /^error lock-lost job/ : /^error unknown-outcome job/), 1)
+    assert.equal(app.count(brokers === 'Chronik' ? /^error lock-lost job/ : /^error unknown-outcome job/), 1)
     await app.settle(worker.close())
   })
 
@@ -147,7 +143,7 @@ for (const brokers of ['current', '0.5.0', '0.4.0'] as const) {
 }
 
 test('every job of a stream is completed once, although leaders move and nodes restart', async (t) => {
-  const { cluster, app } = await start(t, 'current')
+  const { cluster, app } = await start(t, 'Chronik')
   await app.add('jobs', ...numbers(600))
   let runs = 0
   const worker = app.worker('jobs', () => (runs++, app.sleep(5)), { concurrency: 4 })

@@ -3,7 +3,6 @@
 import assert from 'node:assert/strict'
 import { before, test } from 'node:test'
 import { CONCURRENCY_LIMIT_CONFIG, isLimitConfig, RATE_LIMIT_CONFIG } from '#foundation/base/features/queue-limits.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { alterConfig, describeConfig } from '#clients/client/admin/configs.ts'
 import { Producer } from '#clients/client/producer/producer.ts'
 import { ShareConsumer } from '#clients/client/share/share-consumer.ts'
@@ -11,7 +10,7 @@ import type { JobQueue } from '#clients/queue/queue.ts'
 import type { Job, WorkerOptions } from '#clients/queue/types.ts'
 import { LinkedClusters } from '#node/server/testing/linked.ts'
 import { SimCluster } from '#node/server/testing/sim-cluster.ts'
-import { App, CONFIG, numbers } from './app.ts'
+import { App, CONFIG, numbers, poseAsKafka } from './app.ts'
 
 let app: App
 before(async () => {
@@ -194,22 +193,17 @@ test('a link follows the limits of its source', async () => {
   )
 })
 
-test('an older cluster refuses every limit, with advice', async () => {
-  const cluster = SimCluster.off({ nodes: 1, config: CONFIG })
-  cluster.levels.set(1, { min: FeatureLevel.FIRST, max: FeatureLevel.JOB_RULES })
-  await cluster.boot(1)
-  const old = new App(cluster)
-  await old.add('old', 1)
-  const queue = old.queue('old')
-  const worker = old.worker('old', () => undefined, { limiter: { max: 1, duration: 1 } })
-  const advice = { message: /chronik cluster upgrade/ }
-  await assert.rejects(old.settle(worker.waitUntilReady()), { code: 'unsupported', ...advice })
-  await assert.rejects(old.settle(queue.setGlobalConcurrency(1)), { code: 'unsupported', ...advice })
-  await assert.rejects(
-    old.settle(alterConfig(old.admin, { type: 'topic', name: 'old' }, { [RATE_LIMIT_CONFIG]: '1/s' })),
-    advice,
-  )
+test('with Kafka, every limit is refused', async (t) => {
+  poseAsKafka(t)
+  const cluster = await SimCluster.start({ nodes: 1, config: CONFIG })
+  const kafka = new App(cluster)
+  await kafka.add('jobs', 1)
+  const queue = kafka.queue('jobs')
+  const worker = kafka.worker('jobs', () => undefined, { limiter: { max: 1, duration: 1 } })
+  const advice = { message: /needs Chronik; this cluster can't limit/ }
+  await assert.rejects(kafka.settle(worker.waitUntilReady()), { code: 'unsupported', ...advice })
+  await assert.rejects(kafka.settle(queue.setGlobalConcurrency(1)), { code: 'unsupported', ...advice })
   await cluster.pass(2000)
-  assert.equal(old.count(/^completed/), 0)
-  await old.settle(Promise.all([queue.close(), worker.close()]))
+  assert.equal(kafka.count(/^completed/), 0)
+  await kafka.settle(Promise.all([queue.close(), worker.close()]))
 })

@@ -2,13 +2,12 @@
 
 import assert from 'node:assert/strict'
 import { before, test } from 'node:test'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { alterConfig } from '#clients/client/admin/configs.ts'
 import { resetShareOffsets } from '#clients/client/share/admin-share-offsets.ts'
 import type { Job } from '#clients/queue/types.ts'
 import { readCopies, scheduleConfigs } from '#node/server/testing/schedules.ts'
 import { SimCluster } from '#node/server/testing/sim-cluster.ts'
-import { App, CONFIG, numbers } from './app.ts'
+import { App, CONFIG, numbers, poseAsKafka } from './app.ts'
 
 let app: App
 before(async () => {
@@ -217,26 +216,32 @@ test('clean keeps a job that failed without a dead letter before its topic was a
   await app.settle(queue.close())
 })
 
-test("an older cluster refuses the new options, and clean keeps a dead job's headers there", async () => {
-  const cluster = SimCluster.off({ nodes: 1, config: CONFIG })
-  cluster.levels.set(1, { min: FeatureLevel.FIRST, max: FeatureLevel.SCHEDULES })
-  await cluster.boot(1)
-  const old = new App(cluster)
-  const queue = old.queue('old')
+test("with Kafka, Chronik's options are refused", async (t) => {
+  poseAsKafka(t)
+  const cluster = await SimCluster.start({ nodes: 1, config: CONFIG })
+  const kafka = new App(cluster)
+  const queue = kafka.queue('jobs')
   for (const options of [
     { attempts: 2 },
     { backoff: 1, delay: 1 },
     { repeat: { every: 100 } },
     { deduplication: { id: 'a', ttl: 1 } },
   ]) {
-    await assert.rejects(old.settle(queue.add(0, options)), { code: 'unsupported', message: /chronik cluster upgrade/ })
+    await assert.rejects(kafka.settle(queue.add(0, options)), { code: 'unsupported', message: /Chronik/ })
   }
-  await old.settle(Promise.all([queue.add(1), queue.add(2, { headers: { trace: 'a' } })]))
-  const worker = old.worker('old', fail, { attempts: 2 })
-  await old.until(/^dead/, 2)
-  await cluster.pass(1000)
-  assert.equal(await old.settle(queue.clean(0)), 1)
-  await old.settle(Promise.all([queue.close(), worker.close()]))
+  await kafka.settle(queue.close())
+})
+
+test("on an ordinary topic, whose dead letters have no headers, clean keeps a dead job's headers", async () => {
+  const plain = new App(await SimCluster.start({ nodes: 1, config: CONFIG }))
+  const topicConfig = { 'chronik.queue.enable': false }
+  const queue = plain.queue('jobs', { topicConfig })
+  await plain.settle(Promise.all([queue.add(1), queue.add(2, { headers: { trace: 'a' } })]))
+  const worker = plain.worker('jobs', fail, { attempts: 2, topicConfig })
+  await plain.until(/^dead/, 2)
+  await plain.cluster.pass(1000)
+  assert.equal(await plain.settle(queue.clean(0)), 1)
+  await plain.settle(Promise.all([queue.close(), worker.close()]))
 })
 
 test('a rolling restart repeats no job, and a crash starts no second copy beside the first', async () => {

@@ -2,7 +2,6 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { deleteRecordsBefore, deleteTopic } from '#clients/client/admin/topics.ts'
 import { removeShareOffsets, resetShareOffsets } from '#clients/client/share/admin-share-offsets.ts'
 import { ShareConsumer } from '#clients/client/share/share-consumer.ts'
@@ -15,6 +14,7 @@ import { BackedUpCluster } from '#node/server/testing/backed-up.ts'
 import { LinkedClusters, linkOptions } from '#node/server/testing/linked.ts'
 import { copyBackupStore, newRestoreRun } from '#node/server/testing/restored.ts'
 import { SimCluster } from '#node/server/testing/sim-cluster.ts'
+import { DescribeShareGroupOffsetsHandler } from '#kafka/broker/handlers/share-groups/describe-offsets.ts'
 import { App, CONFIG as config } from './app.ts'
 
 const JOBS = ['good', 'bad', 'good', 'bad', 'good']
@@ -24,12 +24,7 @@ const TRIMMED = 'unknown unknown completed failed completed, 1 failed'
 const AFTER_ANOTHER_FAILURE = 'unknown unknown completed failed completed failed completed, 2 failed'
 const WITHOUT_LETTERS = 'unknown unknown unknown unknown completed, 0 failed'
 
-async function start(levelMax?: number): Promise<App> {
-  const cluster = SimCluster.off({ nodes: 1, config })
-  if (levelMax !== undefined) cluster.levels.set(1, { min: FeatureLevel.FIRST, max: levelMax })
-  await cluster.boot(1)
-  return new App(cluster)
-}
+const start = async (): Promise<App> => new App(await SimCluster.start({ nodes: 1, config }))
 
 const handler = ({ data }: Job) => (data === 'bad' ? Promise.reject(new UnrecoverableError('bad')) : undefined)
 
@@ -110,26 +105,25 @@ test('dead letters of an earlier or a later time than the group stand in for no 
   assert.match(await statesOf(ahead, 'q', 6), / unknown completed,/)
 })
 
-test('what finished below feature level 26 is not called completed, after a restore or an upgrade', async () => {
-  const expected = 'unknown unknown unknown failed unknown completed, 1 failed'
-  for (const level of [FeatureLevel.QUEUES, FeatureLevel.UNIQUE_JOBS]) {
-    const old = await start(level)
-    await run(old, 'q', JOBS)
-    await trim(old, 'q', 1)
+test('what finished without a failure history, as in an old backup, is not called completed', async (t) => {
+  const source = await start()
+  await run(source, 'q', JOBS)
+  await trim(source, 'q', 1)
+  // oxlint-disable-next-line typescript/unbound-method -- it is called with its object
+  const { handle } = DescribeShareGroupOffsetsHandler.prototype
+  const withoutHistory: typeof handle = function (this: DescribeShareGroupOffsetsHandler, context, request) {
+    return handle.call(this, context, { ...request, withFailureHistory: false })
+  }
+  const { mock } = t.mock.method(DescribeShareGroupOffsetsHandler.prototype, 'handle', withoutHistory)
+  const store = await (await backupsOf(source))()
+  mock.restore()
+  for (const isReset of [false, true]) {
     const app = await start()
-    await restore(app, await (await backupsOf(old))())
+    await restore(app, store)
+    // A reset leaves no trace of the failures.
+    if (isReset) await reset(app, 'q', JOBS.length)
     await run(app, 'q', ['good'])
-    assert.equal(await statesOf(app, 'q', 6), expected)
-
-    // This leaves no trace of the failures.
-    await reset(old, 'q', JOBS.length)
-    await old.cluster.stop(1)
-    old.cluster.levels.delete(1)
-    await old.cluster.boot(1)
-    await old.progress('q')
-    await old.settle(old.cluster.node(1).admin.upgrade({ dryRun: false }))
-    await run(old, 'q', ['good'])
-    assert.equal(await statesOf(old, 'q', 6), expected)
+    assert.equal(await statesOf(app, 'q', 6), 'unknown unknown unknown failed unknown completed, 1 failed')
   }
 })
 

@@ -2,10 +2,9 @@
 
 import assert from 'node:assert/strict'
 import { before, test } from 'node:test'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import type { Job } from '#clients/queue/types.ts'
 import { SimCluster } from '#node/server/testing/sim-cluster.ts'
-import { App, CONFIG, numbers } from './app.ts'
+import { App, CONFIG, numbers, poseAsKafka } from './app.ts'
 
 let app: App
 before(async () => {
@@ -71,7 +70,7 @@ test('the jobs around one that is refused keep their order', async () => {
   )
 })
 
-test('a queue that cannot be ordered takes no job', async () => {
+test('a queue that cannot be ordered takes no job', async (t) => {
   const off = app.queue('off', { topicConfig: { 'retention.ms': -1, 'chronik.share.ordering': 'none' } })
   const queue = app.queue('off', { ordering: 'key' })
   await app.settle(off.waitUntilReady())
@@ -80,13 +79,12 @@ test('a queue that cannot be ordered takes no job', async () => {
     message: /has chronik.share.ordering=none/,
   })
   await app.settle(Promise.all([off.close(), queue.close()]))
-  const cluster = SimCluster.off({ nodes: 1, config: CONFIG })
-  cluster.levels.set(1, { min: FeatureLevel.FIRST, max: FeatureLevel.KEY_ORDER - 1 })
-  await cluster.boot(1)
-  const older = new App(cluster)
-  await assert.rejects(older.settle(older.queue('old', { ordering: 'key' }).add(1)), {
+  poseAsKafka(t)
+  const cluster = await SimCluster.start({ nodes: 1, config: CONFIG })
+  const kafka = new App(cluster)
+  await assert.rejects(kafka.settle(kafka.queue('plain', { ordering: 'key' }).add(1)), {
     code: 'unsupported',
-    message: /cluster upgrade/,
+    message: /ordering needs Chronik/,
   })
   assert.throws(
     () => app.queue('both', { ordering: 'key', topicConfig: { 'chronik.share.ordering': 'none' } }),

@@ -3,7 +3,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { PROTECTION_CONFIG } from '#foundation/base/config/topic/deletion-protection.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { SimulatedCliRunner } from '#commands/cli/testing/sim-commands.ts'
 import { alterConfig, configAlterationOf, type ConfigResource, describeConfig } from '#clients/client/admin/configs.ts'
 import { removeShareOffsets, resetShareOffsets } from '#clients/client/share/admin-share-offsets.ts'
@@ -15,14 +14,13 @@ import { App, CONFIG } from './app.ts'
 const QUEUE = { type: 'topic', name: 'pay' } as const
 const REFUSED = { error: 'POLICY_VIOLATION' }
 
-async function start(nodes: number, level?: number, config: Record<string, string> = {}) {
+async function start(nodes: number, config: Record<string, string> = {}) {
   const lines: string[] = []
   const cluster = SimCluster.off({
     nodes,
     log: (line) => void lines.push(line),
     config: { ...CONFIG, 'log.retention.check.interval.ms': '500', ...config },
   })
-  if (level !== undefined) cluster.levels.set(1, { min: FeatureLevel.FIRST, max: level })
   await cluster.boot(...cluster.ids)
   const [app, shell] = [new App(cluster), new SimulatedCliRunner(cluster)]
   await shell.out(
@@ -62,21 +60,13 @@ test('a tool that deletes unknown overrides is refused, and only a deliberate re
 })
 
 test('a node warns that it ignores a deletion of the recorded defaults, unless the protection ends too', async () => {
-  const { lines, alterAsTool } = await start(1, undefined, { 'log.retention.hours': '48' })
+  const { lines, alterAsTool } = await start(1, { 'log.retention.hours': '48' })
   const removal = { [`${PROTECTION_CONFIG}.defaults`]: null }
   const warnings = () => lines.filter((line) => /protection\.defaults was ignored.*pay/.test(line)).length
   assert.deepEqual([await alterAsTool(QUEUE, removal), warnings()], ['NONE', 1])
   assert.deepEqual([await alterAsTool(QUEUE, { ...removal, 'retention.ms': '1' }), warnings()], [REFUSED.error, 1])
   assert.deepEqual([await alterAsTool(QUEUE, { ...removal, [PROTECTION_CONFIG]: 'false' }), warnings()], ['NONE', 1])
   assert.deepEqual([await alterAsTool(QUEUE, removal), warnings()], ['NONE', 1])
-})
-
-test('the protection also stays during an upgrade, when the controller gets no word of the intent', async () => {
-  const { app, shell, alterAsTool } = await start(1, FeatureLevel.PROTECTION_INTENT - 1)
-  assert.equal(await alterAsTool(QUEUE, { [PROTECTION_CONFIG]: null }), REFUSED.error)
-  assert.match((await shell.run('topic delete pay --yes')).said, /first set chronik.deletion.protection=false/)
-  for (const value of ['false', null]) await alterAsTool(QUEUE, { [PROTECTION_CONFIG]: value })
-  assert.ok((await app.settle(describeConfig(app.admin, QUEUE))).every(({ name }) => name !== PROTECTION_CONFIG))
 })
 
 test('a group cannot abandon the jobs of a protected queue, and harmless changes succeed', async () => {

@@ -2,7 +2,6 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { alterConfig } from '#clients/client/admin/configs.ts'
 import { deleteRecordsBefore, deleteTopic } from '#clients/client/admin/topics.ts'
 import { UnrecoverableError } from '#clients/queue/errors.ts'
@@ -11,7 +10,7 @@ import { FINISHED_JOBS_SEARCHED_MAX } from '#clients/queue/job-state.ts'
 import type { Job, JobOptions, QueueOptions } from '#clients/queue/types.ts'
 import { readCopies } from '#node/server/testing/schedules.ts'
 import { SimCluster } from '#node/server/testing/sim-cluster.ts'
-import { App, CONFIG, numbers } from './app.ts'
+import { App, CONFIG, numbers, poseAsKafka } from './app.ts'
 
 const ONCE = { deduplication: { id: 'a' } }
 const config = { ...CONFIG, 'transaction.state.log.num.partitions': '1' }
@@ -253,16 +252,13 @@ test('a job that is newer than the failures without a dead letter is completed, 
   await app.settle(queue.close())
 })
 
-test('an older cluster refuses the calls with advice', async () => {
-  const cluster = SimCluster.off({ nodes: 1, config })
-  cluster.levels.set(1, { min: FeatureLevel.FIRST, max: FeatureLevel.JOB_RULES })
-  await cluster.boot(1)
+test('with Kafka, the calls are refused', async (t) => {
+  poseAsKafka(t)
+  const cluster = await SimCluster.start({ nodes: 1, config })
   const app = new App(cluster)
   const queue = app.queue('q')
+  await app.settle(queue.add(0))
   for (const call of [() => queue.add(1, ONCE), () => queue.add(1, { jobId: 'a' }), () => queue.getJobState('a')])
-    await assert.rejects(app.settle<unknown>(call()), {
-      code: 'unsupported',
-      message: /25: .*"chronik cluster upgrade"/,
-    })
+    await assert.rejects(app.settle<unknown>(call()), { code: 'unsupported', message: /needs? Chronik/ })
   await app.settle(queue.close())
 })

@@ -2,7 +2,6 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { deleteTopic } from '#clients/client/admin/topics.ts'
 import type { Job } from '#clients/queue/types.ts'
 import { readCopies } from '#node/server/testing/schedules.ts'
@@ -61,18 +60,5 @@ test('no occurrence is skipped for a job that runs, has finished behind a retry,
   await app.add('q', ...Array.from({ length: 9 }, () => 'other'))
   await cluster.pass(60_000)
   assert.equal(await stored(), 0, "a new topic gets none of the deleted one's occurrences")
-  await app.settle(queue.close())
-})
-
-test('an older cluster refuses the option', async () => {
-  const cluster = SimCluster.off({ nodes: 1, config: CONFIG })
-  cluster.levels.set(1, { min: FeatureLevel.FIRST, max: FeatureLevel.ROLLBACKS })
-  await cluster.boot(1)
-  const app = new App(cluster)
-  const queue = app.queue('q')
-  await assert.rejects(app.settle(queue.upsertJobScheduler('tick', RULE)), {
-    code: 'unsupported',
-    message: /version 24/,
-  })
   await app.settle(queue.close())
 })

@@ -1,7 +1,6 @@
 // Fetches the committed offsets of all consumer groups, and the start offsets of all share groups, from their
 // coordinators.
 
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { describeCluster } from '#foundation/protocol/messages/describe-cluster.ts'
 import { describeShareGroupOffsets } from '#foundation/protocol/messages/describe-share-group-offsets.ts'
 import { offsetFetch } from '#foundation/protocol/messages/offset-fetch.ts'
@@ -213,7 +212,7 @@ export async function startOffsetsOf(
     groups: groupIds.map((groupId) => ({ groupId, topics: null })),
     withShareState: options.withShareState === true && connection.isChronik,
     // The failure history is a hash chain over the failed offsets, by which a reader notices a missing dead letter.
-    withFailureHistory: options.withShareState === true && connection.levelMax >= FeatureLevel.FAILURE_HISTORY,
+    withFailureHistory: options.withShareState === true && connection.isChronik,
   }))
   return readEach(groups, { ...options, ofShareGroup: true }, ({ groupId: group, topics, errorCode, errorMessage }) => {
     throwIfError(errorCode, `offsets of share group ${group}`, errorMessage)

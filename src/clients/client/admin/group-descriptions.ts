@@ -72,8 +72,8 @@ export async function describeGroupsAtCoordinator(
 }
 
 /**
- * Whether the result means that no such group exists. UNSUPPORTED_VERSION counts, because the feature level does not
- * allow that group type yet.
+ * Whether the result means that no such group exists. UNSUPPORTED_VERSION counts, because the cluster does not
+ * support that group type.
  */
 function isAbsent(description: Description | undefined): boolean {
   if (!(description instanceof KafkaError)) return description === undefined || description.state === 'Dead'

@@ -1,4 +1,4 @@
-// Asks coordinators for their groups' lag in time and status. Apache Kafka and older versions of Chronik report none.
+// Asks coordinators for their groups' lag in time and status. Apache Kafka reports none.
 // Progress only adds to other results, so a failed or late request makes it unknown instead of failing the caller.
 
 import { isDefect } from '#foundation/base/assert.ts'

@@ -241,7 +241,7 @@ function explanationOf(errorCode: number, operation: string, brokerMessage?: str
 }
 
 function requireSupport(connection: BrokerConnection): void {
-  if (connection.versionOf(describeIcebergApi) !== undefined) return
-  const problem = 'the cluster does not support them: it must be a Chronik cluster whose nodes are all upgraded'
+  if (connection.isChronik) return
+  const problem = 'only Chronik supports them, and this is another kind of Kafka cluster'
   throw new KafkaError(ErrorCode.UNSUPPORTED_VERSION, CONTEXT, problem)
 }

@@ -1,4 +1,4 @@
-// Asks a partition's leader how far a share group has got with a job. The cluster must have `FeatureLevel.UNIQUE_JOBS`.
+// Asks a partition's leader how far a share group has got with a job. Only Chronik serves this.
 // The functions retry transient failures, and throw KafkaError, RequestError or ClientError.
 
 import type { JobProgress } from '#foundation/base/features/unique-job-terms.ts'

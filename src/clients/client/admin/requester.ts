@@ -8,12 +8,12 @@ import { callController } from './topics.ts'
 
 export interface DescribedRequester {
   readonly isChronik: boolean
-  /** The user, and then its groups. Kafka and Chronik up to 0.4.0 report neither these nor the host. */
+  /** The user, and then its groups. Kafka reports neither these nor the host. */
   readonly principals: readonly string[] | undefined
   readonly host: string | undefined
   /**
    * Those entries of `super.users` that are SCRAM users or among `principals`, separated by semicolons. It needs
-   * Chronik after 0.6.0, and Alter on the cluster.
+   * Chronik, and Alter on the cluster.
    */
   readonly superusers?: string | undefined
   /** Empty without Describe on the cluster. Undefined before Kafka 2.8. */

@@ -55,9 +55,7 @@ export function reinstateUser(cluster: Cluster, user: string): Promise<void> {
 }
 
 function requireSupport(connection: BrokerConnection): BrokerConnection {
-  if (connection.versionOf(revokeUserApi) !== undefined) return connection
-  const problem = connection.isChronik
-    ? 'this version of Chronik does not support them: upgrade all nodes, and run "chronik cluster upgrade"'
-    : 'only Chronik supports them, and this is another kind of Kafka cluster'
+  if (connection.isChronik) return connection
+  const problem = 'only Chronik supports them, and this is another kind of Kafka cluster'
   throw new KafkaError(ErrorCode.UNSUPPORTED_VERSION, 'revocations', problem)
 }

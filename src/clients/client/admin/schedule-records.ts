@@ -1,6 +1,5 @@
 // The records that schedule and cancel a delivery, for the command line, the HTTP API and `chronik/queue`.
 
-import { CHRONIK_FEATURE_NAME, FeatureLevel } from '#foundation/base/format-level.ts'
 import { sentPatternOf } from '#foundation/base/features/cron-days.ts'
 import {
   DEDUPLICATION_ID_HEADER,
@@ -34,13 +33,6 @@ export interface ScheduleTiming {
   readonly repeat?: RepeatRule | undefined
   /** The leader drops the schedule if an earlier one with this `id` still holds it, as it does for `ttlMs`. */
   readonly deduplication?: { readonly id: string | Uint8Array; readonly ttlMs?: number } | undefined
-}
-
-/** Refuses repetition and deduplication below their feature level, because an older leader would ignore both. */
-export function timingLevelProblem({ repeat, deduplication }: ScheduleTiming, level: number): string | undefined {
-  if ((repeat ?? deduplication) === undefined || level >= FeatureLevel.REPEATING_JOBS) return undefined
-  const needs = `${CHRONIK_FEATURE_NAME} ${FeatureLevel.REPEATING_JOBS}`
-  return `repeating and deduplication need ${needs}: upgrade all nodes, and run "chronik cluster upgrade"`
 }
 
 export function timingHeaders({ dueMs, repeat, deduplication }: ScheduleTiming): { key: Buffer; value: Buffer }[] {

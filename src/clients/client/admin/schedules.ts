@@ -302,9 +302,7 @@ function requestScheduleTopics(cluster: Cluster, topic: string | null): Promise<
 }
 
 function requireSupport(connection: BrokerConnection): BrokerConnection {
-  if (connection.versionOf(describeSchedulesApi) !== undefined) return connection
-  const problem = connection.isChronik
-    ? 'this version of Chronik does not support it: upgrade all nodes, and run "chronik cluster upgrade"'
-    : 'only Chronik supports it, and this is another kind of Kafka cluster'
+  if (connection.isChronik) return connection
+  const problem = 'only Chronik supports it, and this is another kind of Kafka cluster'
   throw new KafkaError(ErrorCode.UNSUPPORTED_VERSION, 'scheduled delivery', problem)
 }

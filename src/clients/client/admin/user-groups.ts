@@ -16,7 +16,7 @@ import type { Cluster } from '../cluster.ts'
 import { describeConfig } from './configs.ts'
 import { listUsers } from './users.ts'
 
-/** Returns undefined for Kafka and for earlier versions. Throws KafkaError, RequestError. */
+/** Returns undefined for Kafka. Throws KafkaError, RequestError. */
 export async function describeUserGroupNames(cluster: Cluster): Promise<UserGroupNames | undefined> {
   const { controllerId, nodes } = await cluster.refresh([])
   const entries = await describeConfig(cluster, {

@@ -4,8 +4,8 @@
 //   locked → lost            the broker has refused a renewal, or none was confirmed for a lock's duration
 //   locked, lost → accepting, returning → forgotten, once the acknowledgement has an outcome
 //
-// Kafka, and Chronik before 0.6.0, report success for any offset below the start offset, although another consumer may
-// have finished the record. Their success counts only while the lock is certain (decision 0177). A session
+// Kafka reports success for any offset below the start offset, although another consumer may
+// have finished the record. Its success counts only while the lock is certain (decision 0177). A session
 // `checksLocks` if its broker refuses such an acknowledgement instead. It `keepsLocks` if its locks pass to the next
 // leader.
 

@@ -4,7 +4,6 @@
 // node then releases its records.
 
 import { messageOfError } from '#foundation/base/error-text.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import type { Timer } from '#foundation/env/env.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import type { ResponseOf } from '#foundation/protocol/message.ts'
@@ -127,11 +126,11 @@ export class ClientShareSession {
   }
 
   /**
-   * Whether the node is known to refuse every acknowledgement without a lock. Builds that support the feature level
-   * `CHECKED_LOCKS` do so. Other brokers ignore those below the start offset.
+   * Whether the node is known to refuse every acknowledgement without a lock. Chronik does so.
+   * Other brokers ignore those below the start offset.
    */
   get checksLocks(): boolean {
-    return this.#member.keepsLocks === true && (this.#connected?.levelMax ?? 0) >= FeatureLevel.CHECKED_LOCKS
+    return this.#member.keepsLocks === true && this.#connected?.isChronik === true
   }
 
   /**

@@ -20,12 +20,7 @@ export type CutOutcome =
 export async function takeCut(cluster: Cluster): Promise<CutOutcome> {
   try {
     const any = await cluster.anyConnection()
-    if (any.versionOf(takeCutApi) === undefined) {
-      const reason = any.isChronik
-        ? 'a node runs a version of Chronik without cuts'
-        : 'the cluster is not a Chronik cluster'
-      return { kind: 'unsupported', reason }
-    }
+    if (!any.isChronik) return { kind: 'unsupported', reason: 'the cluster is not a Chronik cluster' }
     // Responses arrive in order, so a cut that waits must not share a connection with other requests.
     const connection = await cluster.connectionTo(any.address, 'cut')
     const { errorCode, errorMessage, cut } = await connection.request(takeCutApi, () => ({}))
@@ -33,8 +28,7 @@ export async function takeCut(cluster: Cluster): Promise<CutOutcome> {
     if (errorCode === ErrorCode.CLUSTER_AUTHORIZATION_FAILED) {
       return { kind: 'denied', reason: 'a cut needs the Describe ACL on the cluster' }
     }
-    const kind = errorCode === ErrorCode.UNSUPPORTED_VERSION ? 'unsupported' : 'failed'
-    return { kind, reason: errorMessage ?? errorName(errorCode) }
+    return { kind: 'failed', reason: errorMessage ?? errorName(errorCode) }
   } catch (error) {
     if (error instanceof ClientError && error.code === 'refused') return { kind: 'denied', reason: error.message }
     if (!(error instanceof RequestError || error instanceof KafkaError || error instanceof ClientError)) throw error

@@ -11,7 +11,6 @@ import { Coordinator } from '#clients/client/coordinator.ts'
 import { ShareConsumer } from '#clients/client/share/share-consumer.ts'
 import { STANDARD_AUTHORIZER } from '#foundation/base/config/authorization-configs.ts'
 import type { PartitionVerdict } from '#foundation/base/features/group-progress.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { ACL_RESOURCES, PatternType, Permission } from '#foundation/security/acls/acl-binding.ts'
 import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
 import { SavedProgress } from '#kafka/groups/progress-records.ts'
@@ -216,27 +215,6 @@ test('groups are listed and described although their progress never arrives', as
   assert.match(await chronik.out('group list'), /billing/)
   assert.partialDeepStrictEqual(await verdictOf('billing'), { lag: 1, status: 'unknown' })
 })
-
-test('an older leader or coordinator is not asked', async () => {
-  const mixed = SimCluster.off({ config })
-  const { cluster, chronik, produce, verdictOf } = await open(withOlderNodes(mixed))
-  await cluster.create('old', { assignments: [[3]] })
-  await produce('old', 2)
-  const causes = new Set<string | undefined>()
-  for (const group of ['a', 'b', 'c']) {
-    await chronik.out(`consume old --group ${group} --max 1`)
-    const verdict = await verdictOf(group)
-    assert.partialDeepStrictEqual(verdict, { lag: 1, status: 'unknown', lagSeconds: null })
-    causes.add(verdict.cause?.kind)
-  }
-  assert.deepEqual(causes, new Set(['older-node', undefined]))
-})
-
-function withOlderNodes(cluster: SimCluster): SimCluster {
-  cluster.levels.set(3, { min: FeatureLevel.FIRST, max: FeatureLevel.GROUP_PROGRESS - 1 })
-  for (const id of cluster.ids) cluster.configs.set(id, { 'offsets.topic.num.partitions': '3' })
-  return cluster
-}
 
 test('the wait is that of the oldest record that compaction has left', async () => {
   const quick = { ...config, 'log.cleaner.backoff.ms': '1000' }

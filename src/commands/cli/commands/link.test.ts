@@ -199,28 +199,6 @@ test('after a failover, no context assigns an id that the source may have assign
   }
 })
 
-for (const command of ['failover', 'promote']) {
-  test(`below level 22, ${command} skips ids only in the copied contexts, and warns of those and of schedules`, async (t) => {
-    const [source, { run, http }] = [await side(t, {}), await side(t, {}, { levels: { min: 1, max: 21 } })]
-    const from = `--from ${source.node.bootstrap} --from-registry http://${source.http}/schema-registry`
-    await source.run('topic create a --partitions 1')
-    const schedules = 'cleanup.policy=compact chronik.schedule.target.topic=a chronik.schedule.paused=true'.split(' ')
-    await source.run(`topic create later --partitions 1 --config ${schedules.join(' --config ')}`)
-    await source.run('schema register copied - --type avro', { input: ['"int"'] })
-    await run(`link start ${from} --json`, { stopWhen: (line) => /"topics":2.*"following"/.test(line) })
-    const said = await run(`link ${command} --yes${command === 'promote' ? ` ${from}` : ''}`)
-    assert.match(said, /a new schema may get an id that the source has assigned/)
-    assert.match(said, /later.*below feature level 22/)
-    assert.ok(JSON.parse(await run('schema register own - --type avro --json', { input: ['"long"'] })).id > 100_000)
-    const response = await fetch(`http://${http}/schema-registry/v1/import/reserved-ids`, {
-      method: 'PUT',
-      headers: { 'content-type': 'application/json' },
-      body: '{"context":".__GLOBAL","upTo":100000}',
-    })
-    assert.match(await response.text(), /The context .__GLOBAL needs chronik.version 22/)
-  })
-}
-
 test('a registry must be copied or skipped, and a promotion copies what changed after the link stopped', async (t) => {
   const [source, { run }] = [
     await side(t, { 'offsets.topic.num.partitions': '1' }),

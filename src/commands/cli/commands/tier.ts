@@ -30,8 +30,6 @@ interface CheckFlags extends AdminConnectionOptions {
 
 type Checked = OperationResponse<Operations['checkTiers']>
 type FenceStatus = Checked['fence']
-/** `damaged` and `fence` are optional, because nodes of version 0.2.0 do not send them. */
-type Answer = Omit<Checked, 'damaged' | 'fence'> & Partial<Checked>
 
 const checkHelp = `
 Compares the bucket with the manifest of every partition. Exits with 1 if an object is missing or has the wrong size (at most 100 are
@@ -52,17 +50,17 @@ function check(getContext: () => AdminCliContext): Command {
       const client = await AdminClient.open({ output, say, ...rest }, options)
       const remove = options.remove === true
       const total = { count: 0, bytes: 0 }
-      const objects: Answer['objects'][number][] = []
+      const objects: Checked['objects'][number][] = []
       const damaged: DamagedPartitionObject[] = []
-      const advice: NonNullable<Answer['advice']>[number][] = []
+      const advice: NonNullable<Checked['advice']>[number][] = []
       let fence: FenceStatus | undefined
       for (let after: string | null | undefined; after !== null;) {
         // Do not retry: the check can take arbitrarily long, and a retry would start a second check while the first is
         // still running.
-        const page: Answer = await client.change('check-tiers', { remove, after }, { once: true })
+        const page: Checked = await client.change('check-tiers', { remove, after }, { once: true })
         total.count += page.count
         total.bytes += page.bytes
-        damaged.push(...(page.damaged ?? []))
+        damaged.push(...page.damaged)
         advice.push(...(page.advice ?? []))
         fence = page.fence
         after = page.next

@@ -1,7 +1,6 @@
 // Formats the results of the `chronik link` commands as text or JSON. A *notice* is one warning or problem, which may
 // name a topic or partition.
 
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import {
   LINK_PROBLEM_KIND_TITLES,
   type LinkProblem,
@@ -98,4 +97,4 @@ export const formatTopicPartitionCounts = (topics: readonly { readonly partition
 
 export const unknownLinkStatusWarning = (sourceClusterId: string): string =>
   `it is not known whether the topics, group offsets and metadata of cluster ${sourceClusterId} are complete: ` +
-  `its link has not reported yet, or this cluster or the link is not upgraded to feature level ${FeatureLevel.LINK_REPORTS}`
+  'its link has not reported yet'

@@ -5,7 +5,6 @@
 
 import { Failure, usageError } from '#foundation/base/failure.ts'
 import type { LinkProblem, LinkProblemSeverity } from '#foundation/base/features/link-report.ts'
-import { fetchClusterFeatureLevel } from '#clients/client/admin/feature-level.ts'
 import { listTopics } from '#clients/client/admin/topics.ts'
 import { SCHEMAS_TOPIC } from '#foundation/base/topic-names.ts'
 import { readLinkState } from '#side-processes/link/metadata/state-topic.ts'
@@ -31,9 +30,6 @@ const IMPORT_MODE = 'import mode'
 const RELEASED = 'released'
 const NOT_FOLLOWED =
   'the registry here has accepted schemas since a promotion, so the link does not lock it again; use "chronik schema import"'
-const NOT_RESERVED =
-  "warning: at this cluster's feature level, a new schema may get an id that the source has assigned since the last copy, and " +
-  'records with that id would be decoded wrongly; run "chronik schema import" before producers start'
 const NOT_COPIED =
   'the source seems to have a schema registry, and the registry here would give its ids to other schemas: ' +
   'copy it with --from-registry URL, or give --skip schemas if the clients keep using it'
@@ -137,11 +133,10 @@ export async function endRegistryImportMode(
   options: LinkCommandOptions,
   scope: Scope,
 ): Promise<void> {
-  const level = await fetchClusterFeatureLevel(scope.destination)
   try {
     const registry = await ownRegistry(context, options, scope)
     const { mode } = await registry.get<{ mode: string }>('/mode')
-    if (!(await reserveSourceSchemaIds(registry, level, context.env.random))) context.say(NOT_RESERVED)
+    await reserveSourceSchemaIds(registry, context.env.random)
     if (mode === 'IMPORT') await registry.send('PUT', '/mode', { mode: 'READWRITE' })
   } catch (error) {
     if (!(error instanceof Failure)) throw error

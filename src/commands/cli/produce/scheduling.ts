@@ -5,13 +5,7 @@ import { Failure, usageError } from '#foundation/base/failure.ts'
 import { parseDuration } from '#foundation/base/text/point-in-time.ts'
 import { repeatText } from '#foundation/base/text/repeat-text.ts'
 import { type RepeatRule, scheduleTopicOf, SCHEDULING_HEADERS } from '#foundation/base/features/schedule-terms.ts'
-import { fetchClusterFeatureLevel } from '#clients/client/admin/feature-level.ts'
-import {
-  randomScheduleId,
-  scheduleRecordOf,
-  type ScheduleTiming,
-  timingLevelProblem,
-} from '#clients/client/admin/schedule-records.ts'
+import { randomScheduleId, scheduleRecordOf, type ScheduleTiming } from '#clients/client/admin/schedule-records.ts'
 import { noDeliveryWarning } from '#clients/client/admin/schedule-warnings.ts'
 import { describeScheduleTopic, ensureScheduleTopic, listScheduleTopics } from '#clients/client/admin/schedules.ts'
 import { ClientError } from '#clients/client/client-error.ts'
@@ -129,9 +123,6 @@ export class InputScheduler {
   /** Finds the schedule topic, and creates it if necessary. The named topic may itself be one. */
   async open(cluster: Cluster): Promise<void> {
     const known = await listScheduleTopics(cluster)
-    // Repetition and deduplication need a recent feature level.
-    const problem = timingLevelProblem(this.#timingOf(new Uint8Array(0)), await fetchClusterFeatureLevel(cluster))
-    if (problem !== undefined) throw new Failure(problem)
     const isScheduleTopic = known.some(({ topic }) => topic === this.#target)
     await cluster.refresh([this.#target], { autoCreate: true })
     this.#topic = isScheduleTopic ? this.#target : await ensureScheduleTopic(cluster, this.#target)

@@ -77,7 +77,7 @@ export class ReassignmentWatcher {
     this.#waitMs = waitSeconds === undefined ? Infinity : parsePositiveNumber(waitSeconds, '--wait-seconds') * 1000
   }
 
-  /** Fails a dry run if the ACLs would refuse the real run. Older nodes do not report `deniedOperations`. */
+  /** Fails a dry run if the ACLs would refuse the real run. */
   checkAuthorized(
     { deniedOperations = [] }: Pick<BalanceReport, 'deniedOperations'>,
     { setsThrottle = this.#throttle !== undefined } = {},

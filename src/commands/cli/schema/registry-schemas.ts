@@ -68,10 +68,7 @@ export class RegistrySchemas {
     return found && this.#withReferences(found, scopeOf)
   }
 
-  /**
-   * Lets a replica answer while there is no leader. Nodes up to 0.3.0 refuse the parameter, as another vendor's
-   * registry may.
-   */
+  /** Lets a replica answer while there is no leader. Another vendor's registry may refuse the parameter. */
   async #findOrStale<T>(path: string): Promise<T | undefined> {
     try {
       return await this.#registry.find<T>(`${path}${path.includes('?') ? '&' : '?'}allowStale=true`)

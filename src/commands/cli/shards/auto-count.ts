@@ -17,12 +17,12 @@ import { toShardedMachineOptions } from './layout.ts'
 const SHARD_MEMORY_BYTES = 768 * 2 ** 20
 const MEMORY_CONFIG = 'chronik.memory.bytes'
 
-export const machineShareOf = (membersMax: number, { cluster }: Pick<NodeOptions, 'cluster'>): number =>
+const machineShareOf = (membersMax: number, { cluster }: Pick<NodeOptions, 'cluster'>): number =>
   Math.max(1, Math.floor(membersMax / (Math.max(3, cluster?.peers?.length ?? 1) + 1)))
 
 export interface AutoCount {
   readonly count: number
-  /** New shards join only while the cluster has fewer nodes, even if its feature level allows more. */
+  /** New shards join only while the cluster has fewer nodes, even if it may have more. */
   readonly membersMax: number
   /** What the operator should know about the count. */
   readonly notice: string | undefined

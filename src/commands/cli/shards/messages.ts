@@ -35,8 +35,7 @@ export interface ShardReadiness {
 }
 
 export interface ServingShardInfo extends Pick<BannerInfo, 'nodeId' | 'listeners' | 'http' | 'registryAddress'> {
-  /** The cluster's feature level, and how many nodes it has. Only shard 0 keeps them current. */
-  readonly level: number
+  /** How many nodes the cluster has. Only shard 0 keeps it current. */
   readonly members: number
 }
 

@@ -232,7 +232,7 @@ export class ShardNode implements ShardContext {
 }
 
 function servingOf({ nodeId, listeners, http, registryAddress, admin }: Chronik): ServingShardInfo {
-  const { level, nodes, joining = [] } = admin.view()
+  const { nodes, joining = [] } = admin.view()
   const members = nodes.length + joining.length
-  return { nodeId, listeners: bannerListeners(listeners), http, registryAddress, level: level?.inForce ?? 0, members }
+  return { nodeId, listeners: bannerListeners(listeners), http, registryAddress, members }
 }

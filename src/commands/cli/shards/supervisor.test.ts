@@ -2,10 +2,10 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import type { LinkedEvents } from '#foundation/env/node/processes/linked-process.ts'
 import { Simulation } from '#foundation/env/sim/simulation.ts'
 import { ShutdownStage } from '#node/server/host/shard.ts'
+import { MEMBERS_MAX } from '#kafka/controller/members/member-image.ts'
 import type { MessageFromShard, ServingShardInfo, ShardStatus, MessageToShard } from './messages.ts'
 import { type ShardStartupPlan, ShardSupervisor } from './supervisor.ts'
 import { optionsOf } from './testing/options.ts'
@@ -38,7 +38,7 @@ function machine(plan: Partial<ShardStartupPlan> = {}) {
   const tell = (index: number, message: MessageFromShard) => running.get(index)!.events.onMessage(message)
   const report = (index: number, status: Partial<ShardStatus> = {}, cluster: Partial<ServingShardInfo> = {}) => {
     const nodeId = index + 1
-    const serving = { nodeId, listeners: [], http: undefined, level: 13, members: 1, ...cluster }
+    const serving = { nodeId, listeners: [], http: undefined, members: 1, ...cluster }
     tell(index, { kind: 'status', status: { nodeId, readiness: READY, serving, ...status } })
   }
   return {
@@ -119,35 +119,25 @@ test('a shard whose directory belongs to the wrong cluster stops the whole machi
 
 test('no shard joins unless all fit into the cluster; auto takes what fits', async () => {
   const fixed = machine()
-  fixed.report(0, {}, { members: 63 })
+  fixed.report(0, {}, { members: MEMBERS_MAX - 1 })
   assert.deepEqual(fixed.running(), [0])
   await assert.rejects(fixed.simulation.settle(fixed.supervisor.started), /only 2 of 3 shards/)
   const auto = machine({ isAuto: true })
-  auto.report(0, {}, { members: 63 })
+  auto.report(0, {}, { members: MEMBERS_MAX - 1 })
   auto.report(1)
   assert.equal((await auto.simulation.settle(auto.supervisor.started)).length, 2)
 })
 
-test('auto takes its share of the limit that the feature level has, and a fixed number asks for room first', () => {
+test("auto adds no shards beyond its machine's limit, and a fixed number asks for room first", () => {
   const started = (plan: Partial<ShardStartupPlan>, cluster: Partial<ServingShardInfo>) => {
     const { report, running, last } = machine({ count: 32, isAuto: true, ...plan })
     report(0, {}, cluster)
     return [running().length, last(0, 'start')?.spec.joinsWith]
   }
-  const level = FeatureLevel.QUIET_PEERS
-  assert.deepEqual(started({}, { level, members: 65 }), [32, 0])
-  assert.deepEqual(started({}, { level: level - 1, members: 3 }), [16, 0])
-  assert.deepEqual(started({ isAuto: false }, { level: level - 1, members: 3 }), [32, 31])
+  assert.deepEqual(started({}, { members: 65 }), [32, 0])
+  assert.deepEqual(started({ isAuto: false }, { members: 3 }), [32, 31])
   // The limit of 64 had left this machine short, and the upgrade has lifted that limit.
-  for (const members of [64, 70]) assert.deepEqual(started({ count: 16, membersMax: 64 }, { level, members }), [1, 0])
-})
-
-test('shard 0 serves alone until the feature level allows joins', () => {
-  const { supervisor, report, running } = machine()
-  report(0, {}, { level: 12 })
-  assert.deepEqual([running(), supervisor.readiness()], [[0], { ready: true }])
-  report(0)
-  assert.deepEqual(running(), [0, 1, 2])
+  for (const members of [64, 70]) assert.deepEqual(started({ count: 16, membersMax: 64 }, { members }), [1, 0])
 })
 
 test('a removed shard stays stopped, and the machine stays ready', async () => {

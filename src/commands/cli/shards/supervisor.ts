@@ -7,13 +7,11 @@
 
 import type { Readiness } from '#node/admin/cluster-admin.ts'
 import { Failure, usageError } from '#foundation/base/failure.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { VERSION } from '#foundation/base/version.ts'
-import { higherLimitHint, membersMaxAt } from '#kafka/controller/members/member-image.ts'
+import { MEMBERS_MAX } from '#kafka/controller/members/member-image.ts'
 import type { Timer } from '#foundation/env/env.ts'
 import type { Container } from '../start/container.ts'
 import type { NodeOptions } from '../options/start.ts'
-import { machineShareOf } from './auto-count.ts'
 import { type ShardedMachineOptions, shardOptions, shardRaftAddress } from './layout.ts'
 import { lostDirectoriesHint } from './lost-directories.ts'
 import { MachineShutdown } from './machine-shutdown.ts'
@@ -34,11 +32,6 @@ export interface ShardStartupPlan {
   readonly isUnderSystemd?: boolean | undefined
 }
 
-/**
- * The feature level that shards need. Below it, the controller treats shard 0 as a separate machine and could colocate
- * two replicas.
- */
-const SHARDS_LEVEL = FeatureLevel.BATCHED_FRAMES
 const TICK_MS = 1_000
 /**
  * After a shard fails to start, the supervisor waits this many ticks for the others, so that it reports all failures
@@ -57,10 +50,8 @@ export class ShardSupervisor {
   readonly #first: ShardProcess
   readonly #metrics: MetricsRelay
   #phase: 'starting' | 'running' | 'stopping' = 'starting'
-  /**
-   * Whether new shards may join. `deferred`: the feature level is too low, and the machine runs without them meanwhile.
-   */
-  #joins: 'unknown' | 'deferred' | 'open' = 'unknown'
+  /** True once shard 0 has reported the cluster's size, by which the new shards that fit are chosen. */
+  #hasDecidedJoins = false
   #failedTicks = 0
   #upAtStop: readonly ShardProcess[] = []
   #shutdown: MachineShutdown | undefined
@@ -120,9 +111,7 @@ export class ShardSupervisor {
   }
 
   get #expected(): readonly ShardProcess[] {
-    return this.#shards.filter(
-      ({ isRetired, nodeId }) => !isRetired && (this.#joins !== 'deferred' || nodeId !== undefined),
-    )
+    return this.#shards.filter(({ isRetired }) => !isRetired)
   }
 
   #tick(): void {
@@ -172,7 +161,7 @@ export class ShardSupervisor {
     const machine = String(this.#first.nodeId)
     // During a disk replacement, start new shards early, because shard 0 cannot serve until all other members respond,
     // including this machine's shards.
-    const mayJoin = this.#joins === 'open' || (this.#joins === 'unknown' && this.#mayReplaceDisk)
+    const mayJoin = this.#hasDecidedJoins || this.#mayReplaceDisk
     for (const shard of this.#shards.slice(1)) {
       const { index, nodeId, spec } = shard
       if (shard.isDue && (nodeId !== undefined || mayJoin)) {
@@ -214,32 +203,17 @@ export class ShardSupervisor {
   #decideJoins(): Failure | undefined {
     const { log } = this.#context.env
     const { serving } = this.#first.status
-    if (serving === undefined || this.#joins === 'open') return undefined
-    if (serving.level < SHARDS_LEVEL) {
-      if (this.#joins === 'unknown') {
-        log.warn(
-          `only shard 0 runs until feature level ${SHARDS_LEVEL}: upgrade all nodes, then run "chronik cluster upgrade"`,
-        )
-      }
-      this.#joins = 'deferred'
-      return undefined
-    }
-    this.#joins = 'open'
-    const { count, isAuto, options, membersMax: ownMax = Infinity } = this.#plan
-    const membersMax = membersMaxAt(serving.level)
+    if (serving === undefined || this.#hasDecidedJoins) return undefined
+    this.#hasDecidedJoins = true
+    const { count, isAuto, membersMax = MEMBERS_MAX } = this.#plan
     const waiting = this.#shards.filter(({ nodeId, spec }) => nodeId === undefined && spec === undefined)
-    const present = count - waiting.length
-    // `auto` has planned for the highest limit. Under a lower one, its share is smaller too.
-    const stored = Math.max(0, ...this.#plan.nodeIds.keys()) + 1
-    const share = isAuto ? Math.max(stored, machineShareOf(membersMax, options)) : count
-    const room = Math.min(Math.min(membersMax, ownMax) - serving.members, share - present)
-    const surplus = waiting.slice(Math.max(0, room))
+    const surplus = waiting.slice(Math.max(0, membersMax - serving.members))
     if (surplus.length === 0) return undefined
-    const [hint, running] = [higherLimitHint(serving.level), `${count - surplus.length} of ${count} shards`]
+    const running = `${count - surplus.length} of ${count} shards`
     const text =
-      ownMax < membersMax
-        ? `beyond ${ownMax} nodes, auto adds no shards to an existing machine, so it runs ${running}; give --shards a number`
-        : `a cluster has at most ${membersMax} nodes${hint && ` (${hint})`}, so this machine can run only ${running}`
+      membersMax < MEMBERS_MAX
+        ? `beyond ${membersMax} nodes, auto adds no shards to an existing machine, so it runs ${running}; give --shards a number`
+        : `a cluster has at most ${membersMax} nodes, so this machine can run only ${running}`
     if (!isAuto && this.#phase === 'starting') return usageError(`${text}; lower --shards`)
     log.warn(text)
     for (const shard of surplus) shard.retire()
