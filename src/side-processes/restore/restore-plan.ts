@@ -4,6 +4,7 @@
 import type { PointInTimeBackupView } from '#side-processes/backup/open-backup.ts'
 import { listStaleItems, type StaleItem } from '#side-processes/backup/stale-items.ts'
 import { RESTORE_STATE_TOPIC } from '#foundation/base/features/link-status.ts'
+import { describeMachines } from '#clients/client/admin/machines.ts'
 import { createTopic } from '#clients/client/admin/topics.ts'
 import { KafkaError } from '#clients/client/client-error.ts'
 import type { Cluster, ClusterInfo } from '#clients/client/cluster.ts'
@@ -211,9 +212,8 @@ async function planTopics(
 ) {
   const { cluster, backup, transactions: mode } = options
   const selection = { ...options, topics: await withNeededTopics(options, metadata) }
-  // Count the nodes in replica lists too, because the Metadata response lists only the nodes that are up.
-  const placed = there.topics.flatMap(({ partitions }) => partitions.flatMap((partition) => partition.replicas))
-  const brokers = new Set([...there.nodes.map(({ id }) => id), ...placed]).size
+  // The Metadata response lists only the nodes that are up.
+  const brokers = (await describeMachines(cluster, { includeFencedBrokers: true })).size
   const names = new Set(there.topics.map(({ name }) => name))
   const sample = chooseTopics(metadata, selection, brokers).chosen.find(({ name }) => !names.has(name))
   const nodes = sample === undefined ? brokers : await replicationFactorMax(cluster, sample, brokers)

@@ -361,3 +361,16 @@ test('a restore escapes no Deny, and omits neither ACLs nor credentials unasked'
   await assert.rejects(planned(open, store, checked), /its ACLs name: ada\..*\n.* no authorizer.*\n.*--skip-acl-check/)
   await assert.rejects(planned(open, store, single), /would not cover topic payroll/)
 })
+
+test('a node that is down costs a restored topic no replica', async () => {
+  const source = await SimCluster.start({ nodes: 3 })
+  await source.create('state')
+  await source.writeEach('state', ['kept'])
+  const store = await backUp(await BackedUpCluster.of(source))
+  const target = await SimCluster.start({ nodes: 3 })
+  target.kill(3)
+  await target.pass(30_000)
+  await restore(target, store)
+  assert.equal((await topicsOf(target))[0]!.partitions[0]!.replicas.length, 3)
+  assert.equal((await target.settle(dumpLog(newClient(target), STATE))).records[0]?.value, 'kept')
+})
