@@ -1,4 +1,5 @@
-// Selects the backup copy that `restore` and `backup verify` read, and suggests alternatives if that copy is damaged.
+// Selects the backup copy that `restore`, `backup verify` and `backup drill` read, and suggests alternatives if that copy
+// is damaged.
 
 import type { Command } from 'commander'
 import { backupBaseIdOf, earliestRestoreMs, listBackupBases } from '#side-processes/backup/bases.ts'
@@ -10,6 +11,7 @@ import { Failure } from '#foundation/base/failure.ts'
 import { formatLocalTime } from '#foundation/env/node/dates.ts'
 import type { SelfTestingObjectStore } from '#foundation/objects/self-testing-store.ts'
 import type { ObjectStore } from '#foundation/objects/object-store.ts'
+import { listLaterBackups } from './ambiguous-choice.ts'
 import type { NamedBackupOptions, BackupCliContext } from './backup-options.ts'
 import { parseTimeOptionMs } from '#commands/cli-common/connect/cluster-access.ts'
 import { plural } from '#commands/cli-common/terminal/amounts.ts'
@@ -18,6 +20,14 @@ import { suggestedBackupList } from '#commands/cli-common/terminal/suggestion.ts
 export interface BackupCopyOptions extends NamedBackupOptions {
   readonly at?: string
   readonly copy?: string
+  /** False if `name` is the default. */
+  readonly hasName: boolean
+}
+
+/** Commander assigns the options that a subcommand shares with `backup` to that parent, so this reads both. */
+export function backupCopyOptionsOf<Options extends BackupCopyOptions>(command: Command): Options {
+  const hasName = [command, command.parent].some((owner) => owner?.getOptionValueSource('name') === 'cli')
+  return { ...command.optsWithGlobals<Options>(), hasName }
 }
 
 /** The copy is damaged; the message says how. */
@@ -65,6 +75,12 @@ export async function withBackupCopy(
     // The backup's own time counts too, because the machine that wrote it may have a clock that is ahead.
     if (atMs !== undefined && atMs > Math.max(context.env.clock.nowMs(), backup.atMs)) {
       context.say(`warning: --at ${formatLocalTime(atMs)} is in the future; check its date and time zone`)
+    }
+    const later = copy === undefined ? await listLaterBackups(store, { name, endMs: backup.recordsUpToMs, atMs }) : []
+    if (later.length > 0) {
+      const newer = `the store has newer backups than ${name}: ${later.join(', ')} (see ${suggestedBackupList(options)})`
+      if (!options.hasName) throw new Failure(`${newer}\nchoose one with --name ${later[0]}, or --name ${name}`)
+      context.say(`warning: ${newer}`)
     }
     await action(backup)
   } catch (error) {

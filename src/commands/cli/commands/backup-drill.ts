@@ -5,6 +5,7 @@ import { Failure } from '#foundation/base/failure.ts'
 import { parsePositiveNumber } from '#foundation/base/parse-options.ts'
 import {
   addBackupCopyOptions,
+  backupCopyOptionsOf,
   type BackupCopyOptions,
   formatTimeToSecond,
   withBackupCopy,
@@ -57,8 +58,7 @@ export function backupDrillCommand(getContext: () => BackupCliContext): Command 
     .option('--max-age-seconds <seconds>', 'fail if the backup is further behind than this')
     .option('--json', 'print one JSON object')
     .addHelpText('after', helpEnd)
-    // Commander assigns options shared with the parent command `backup` to the parent, so read the options of both.
-    .action((_: unknown, own: Command) => run(getContext(), own.optsWithGlobals<Flags>()))
+    .action((_: unknown, own: Command) => run(getContext(), backupCopyOptionsOf<Flags>(own)))
 }
 
 async function run(context: BackupCliContext, options: Flags): Promise<void> {

@@ -12,6 +12,7 @@ import {
   type BackupCopyOptions,
   formatTimeToSecond,
   addBackupCopyOptions,
+  backupCopyOptionsOf,
   withBackupCopy,
 } from '../backup/backup-copy.ts'
 import { type BackupCliContext, loadBackupEncryptionKey, addBackupNameAndKeyOptions } from '../backup/backup-options.ts'
@@ -34,8 +35,7 @@ export function backupVerifyCommand(getContext: () => BackupCliContext): Command
     .description('Reads a whole copy of a backup and reports missing, stale or corrupt data.')
     .option('--json', 'print one JSON object')
     .action(async (_: unknown, own: Command) => {
-      // Commander assigns options shared with the parent command `backup` to the parent, so read the options of both.
-      const options = own.optsWithGlobals<Flags>()
+      const options = backupCopyOptionsOf<Flags>(own)
       const context = getContext()
       // The sealer decrypts the users' credentials in the backup.
       const sealer = await loadBackupEncryptionKey(context, options)

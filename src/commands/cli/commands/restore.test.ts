@@ -102,8 +102,11 @@ test('a second cluster gets the data of the first, and existing data is not over
 
   await atNew('backup --store STORE --name next --once --key-file KEY')
   const repeat = 'restore --store STORE --key-file KEY --skip-existing --dry-run'
-  const unnamed = await atNew(repeat)
-  assert.deepEqual([unnamed.code, /choose one with --name next, or --name cluster/.test(unnamed.said)], [1, true])
+  for (const line of [repeat, 'backup verify --store STORE', 'backup drill --store STORE']) {
+    const { code, said } = await atNew(line)
+    assert.deepEqual([code, /choose one with --name next, or --name cluster/.test(said)], [1, true], line)
+  }
+  assert.equal((await atNew('backup verify --store STORE --name cluster')).code, 0)
   const named = await atNew(`${repeat} --name cluster`)
   assert.deepEqual([named.code, /warning: the store has newer backups than cluster: next/.test(named.said)], [0, true])
 })

@@ -4,7 +4,6 @@ import { Command, Option } from 'commander'
 import type { PointInTimeBackupView } from '#side-processes/backup/open-backup.ts'
 import { Failure, usageError } from '#foundation/base/failure.ts'
 import { parseWholeNumber } from '#foundation/base/parse-options.ts'
-import type { ObjectStore } from '#foundation/objects/object-store.ts'
 import {
   EXPIRED_CHOICES,
   RESTORED_FROM_CONFIG_NAME,
@@ -16,13 +15,14 @@ import { type RestorePlan, RestoreRefused } from '#side-processes/restore/restor
 import type { RestoreOptions, RestoreProgress } from '#side-processes/restore/restore-run.ts'
 import { WrongKey } from '#foundation/security/crypto/sealed.ts'
 import { bytesText, plural } from '#commands/cli-common/terminal/amounts.ts'
-import { suggestedBackupList, suggestedCommand } from '#commands/cli-common/terminal/suggestion.ts'
-import { deletedTopicHints, listLaterBackups, reusedNameRefusals } from '../backup/ambiguous-choice.ts'
+import { suggestedCommand } from '#commands/cli-common/terminal/suggestion.ts'
+import { deletedTopicHints, reusedNameRefusals } from '../backup/ambiguous-choice.ts'
 import {
   DamagedCopy,
   type BackupCopyOptions,
   reachText,
   addBackupCopyOptions,
+  backupCopyOptionsOf,
   withBackupCopy,
 } from '../backup/backup-copy.ts'
 import {
@@ -35,7 +35,6 @@ import { withBackupStore, addStoreOptions } from '../backup/backup-store.ts'
 import {
   type KafkaConnectionOptions,
   parseNameValueOption,
-  parseTimeOptionMs,
   collectRepeatedOption,
   addKafkaConnectionOptions,
   withCluster,
@@ -50,8 +49,6 @@ import {
 } from '../backup/restore-report.ts'
 
 interface Flags extends BackupCopyOptions, KafkaConnectionOptions {
-  /** False if `name` is the default. */
-  readonly hasName: boolean
   readonly topic?: readonly string[]
   readonly rename?: readonly string[]
   readonly replicationFactor?: string
@@ -125,9 +122,7 @@ export function command(getContext: () => BackupCliContext = tunedBackupCliConte
     .addOption(new Option('--with-companions', 'the default').hideHelp())
     .addOption(new Option('--strict', 'the default').hideHelp().conflicts('skipExisting'))
     .addHelpText('after', helpEnd)
-    .action((options: Omit<Flags, 'hasName'>) =>
-      run(getContext(), { ...options, hasName: restore.getOptionValueSource('name') !== 'default' }),
-    )
+    .action(() => run(getContext(), backupCopyOptionsOf<Flags>(restore)))
 }
 
 async function run(context: BackupCliContext, flags: Flags): Promise<void> {
@@ -138,7 +133,8 @@ async function run(context: BackupCliContext, flags: Flags): Promise<void> {
     withBackupCopy(context, { store, options: flags }, async (opened) => {
       const backup = flags.latestOffsets === true ? opened.withLatestOffsets() : opened
       context.say(introOf(backup))
-      await refuseAmbiguousChoice(context, { store, backup }, flags)
+      const reused = flags.at === undefined && flags.topic ? await reusedNameRefusals(backup, flags.topic) : []
+      if (reused.length > 0) throw refusalOf(reused)
       await withCluster(context, flags, (cluster) => {
         const options = { env: context.storeEnv, cluster, store, backup, sealer, ...choice }
         return restoreWith(context, options, flags)
@@ -149,23 +145,6 @@ async function run(context: BackupCliContext, flags: Flags): Promise<void> {
 
 const introOf = (backup: PointInTimeBackupView): string =>
   `the backup has ${reachText(backup)} (copy ${backup.copy} of cluster ${backup.clusterId})`
-
-async function refuseAmbiguousChoice(
-  context: BackupCliContext,
-  { store, backup }: { readonly store: ObjectStore; readonly backup: PointInTimeBackupView },
-  flags: Flags,
-): Promise<void> {
-  const { name, at, copy, topic: topics } = flags
-  const atMs = at === undefined ? undefined : parseTimeOptionMs(at, '--at', context)
-  const later = copy === undefined ? await listLaterBackups(store, { name, endMs: backup.recordsUpToMs, atMs }) : []
-  if (later.length > 0) {
-    const newer = `the store has newer backups than ${name}: ${later.join(', ')} (see ${suggestedBackupList(flags)})`
-    if (!flags.hasName) throw refusalOf([newer, `choose one with --name ${later[0]}, or --name ${name}`])
-    context.say(`warning: ${newer}`)
-  }
-  const reused = at === undefined && topics !== undefined ? await reusedNameRefusals(backup, topics) : []
-  if (reused.length > 0) throw refusalOf(reused)
-}
 
 const refusalOf = (reasons: readonly string[], options?: { readonly cause: unknown }): Failure =>
   new Failure(`nothing was restored:\n${reasons.join('\n')}`, options)
