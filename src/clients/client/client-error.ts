@@ -1,5 +1,6 @@
 // The client's error types. Each indicates whether the failed request may still have taken effect.
 
+import { OLDEST_RUNNING_LEVEL } from '#foundation/base/format-level.ts'
 import { errorMessage, errorName, isRetriable, type ErrorName } from '#foundation/protocol/error-codes.ts'
 
 export type RequestFault =
@@ -25,6 +26,20 @@ export class RequestError extends Error {
   /** Whether the request may have taken effect on the broker. */
   get mayBeDone(): boolean {
     return this.fault === 'lost' || this.fault === 'timed-out' || this.fault === 'malformed'
+  }
+}
+
+/**
+ * The node reports a feature level that this version cannot work with. It is transient, because a node that is still
+ * replaying or migrating its metadata reports such a level too.
+ */
+export class OlderClusterError extends RequestError {
+  constructor(address: string, level: number) {
+    super(
+      'not-sent',
+      `${address}: the cluster is at feature level ${level}, and this version of Chronik needs level ${OLDEST_RUNNING_LEVEL}: ` +
+        'if all its nodes run 0.8.0, run "chronik cluster upgrade"; otherwise see docs/operations/upgrade.md#upgrading-an-older-cluster',
+    )
   }
 }
 

@@ -10,7 +10,7 @@ import type { ResponseOf } from '#foundation/protocol/message.ts'
 import { StaleTopicIdTracker } from './incarnations.ts'
 import { hasLostRecords, isFromStartingBroker } from './metadata-changes.ts'
 import type { ClientEnv } from './client-env.ts'
-import { ClientError, RequestError, throwIfError } from './client-error.ts'
+import { ClientError, RequestError, throwIfError, OlderClusterError } from './client-error.ts'
 import { BrokerConnection, formatBrokerAddress } from './connection.ts'
 import { CONNECTION_DEFAULTS, type ConnectionOptions } from './connection-options.ts'
 
@@ -237,10 +237,11 @@ export class Cluster {
         opening.catch((error: unknown) => (failure = error))
       } catch (error) {
         if (error instanceof ClientError) throw error
-        failure = error
+        if (!(failure instanceof OlderClusterError)) failure = error
       }
     }
     if (silent.length > 0) return Promise.race(silent)
+    if (failure instanceof OlderClusterError) throw failure
     const why = failure instanceof Error ? failure.message : 'no bootstrap address'
     throw new RequestError('not-sent', `no broker is reachable: ${why}`, { cause: failure })
   }

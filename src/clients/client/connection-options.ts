@@ -18,6 +18,8 @@ export interface ConnectionOptions {
   readonly login?: ClientLogin | undefined
   /** For a node's client: the requester whose ACLs apply (`encodeRequester`). A request can override it. */
   readonly onBehalfOf?: string | undefined
+  /** Also connect to a Chronik cluster below `OLDEST_RUNNING_LEVEL`, which may ignore or mishandle what this client sends. */
+  readonly acceptsOlderCluster?: boolean | undefined
 }
 
 export const CONNECTION_DEFAULTS: ConnectionOptions = {

@@ -4,7 +4,7 @@
 // behind it.
 
 import { messageOfError } from '#foundation/base/error-text.ts'
-import { CHRONIK_FEATURE_NAME, FeatureLevel } from '#foundation/base/format-level.ts'
+import { CHRONIK_FEATURE_NAME, FeatureLevel, OLDEST_RUNNING_LEVEL } from '#foundation/base/format-level.ts'
 import type { Connection, NetAddress } from '#foundation/env/network.ts'
 import type { Timer } from '#foundation/env/env.ts'
 import { VERSION } from '#foundation/base/version.ts'
@@ -15,7 +15,7 @@ import type { Api } from '#foundation/protocol/message.ts'
 import { apiVersions } from '#foundation/protocol/messages/api-versions.ts'
 import { decodeResponse, encodeRequest } from '#foundation/protocol/requests.ts'
 import type { ClientEnv } from './client-env.ts'
-import { ClientError, CLOSED_BY_BROKER, RequestError } from './client-error.ts'
+import { ClientError, CLOSED_BY_BROKER, RequestError, OlderClusterError } from './client-error.ts'
 import { authenticateWithSasl } from './login.ts'
 import { UNLISTED_APIS } from './unlisted-apis.ts'
 import type { ConnectionOptions, RequestOptions } from './connection-options.ts'
@@ -148,6 +148,7 @@ export class BrokerConnection {
       await opened.#authenticate()
     } catch (error) {
       opened.close()
+      if (error instanceof OlderClusterError) throw error
       if (error instanceof ClientError) {
         throw new ClientError(error.code, `${formatBrokerAddress(address)}: ${error.message}`)
       }
@@ -257,6 +258,9 @@ export class BrokerConnection {
     if (body.errorCode !== 0) {
       throw new Error(`ApiVersions: ${errorName(body.errorCode)}: ${errorMessage(body.errorCode)}`)
     }
+    const level = body.finalizedFeatures.find(({ name }) => name === CHRONIK_FEATURE_NAME)?.maxVersionLevel
+    if (level !== undefined && level < OLDEST_RUNNING_LEVEL && this.#options.acceptsOlderCluster !== true)
+      throw new OlderClusterError(formatBrokerAddress(this.address), level)
     const levels = body.supportedFeatures.find(({ name }) => name === CHRONIK_FEATURE_NAME)
     this.#levelMax = levels?.maxVersion ?? 0
     this.#versions = new Map<number, { min: number; max: number }>([

@@ -13,6 +13,7 @@ import { BOOTSTRAP_ENV_VAR, COMMAND_CONFIG_ENV_VAR } from './access-variables.ts
 import { type CommandConfig, EMPTY_COMMAND_CONFIG, readCommandConfig } from './command-config.ts'
 import type { CliContext } from '../cli-context.ts'
 import { usageError } from '#foundation/base/failure.ts'
+import type { ConnectionOptions } from '#clients/client/connection-options.ts'
 import { explainClientError } from './cluster-errors.ts'
 import { bootstrapServerAlias, brokersAlias } from '../kafka-option-aliases.ts'
 import { findClusterLogin, loggedInBootstrapServers, refusePlaintextToRemoteBroker } from '../login/cluster-login.ts'
@@ -86,7 +87,7 @@ export function retryOnceIfLost<T>(request: () => Promise<T>): Promise<T> {
  */
 export async function withUnconnectedCluster<T>(
   context: ClientCliContext,
-  options: KafkaConnectionOptions,
+  options: KafkaConnectionOptions & Pick<ConnectionOptions, 'acceptsOlderCluster'>,
   action: (cluster: Cluster, onConnected: () => void) => Promise<T>,
 ): Promise<T> {
   const config = await commandConfigOf(context, options)
@@ -97,6 +98,7 @@ export async function withUnconnectedCluster<T>(
     bootstrap,
     clientId: 'chronik-cli',
     rack: options.rack,
+    acceptsOlderCluster: options.acceptsOlderCluster,
     requestTimeoutMs: timeoutMsOf(options),
     connectTimeoutMs: Math.min(timeoutMsOf(options), 10_000),
   })

@@ -114,7 +114,10 @@ export class HttpDiscovery {
   #askBootstrapServers(): Promise<HttpEndpoints> {
     const { access, cluster } = this.#options
     if (cluster !== undefined) return describeHttpEndpoints(cluster)
-    return withUnconnectedCluster(this.#context, access, (own) => retryOnceIfLost(() => describeHttpEndpoints(own)))
+    // An older cluster's HTTP API must be found too, to show its status and to finalize its upgrade.
+    return withUnconnectedCluster(this.#context, { ...access, acceptsOlderCluster: true }, (own) =>
+      retryOnceIfLost(() => describeHttpEndpoints(own)),
+    )
   }
 
   async #firstUsable(

@@ -24,6 +24,8 @@ import { createCommandRunner } from '../testing/run-command.ts'
 import type { AdminCliContext } from '#commands/cli-common/connect/admin-client.ts'
 import type { HttpTarget } from '#commands/cli-common/connect/http-route.ts'
 import { resolveHttpTarget } from '#commands/cli-common/connect/http-target.ts'
+import { ApiVersionsHandler } from '#kafka/broker/handlers/api-versions.ts'
+import { CHRONIK_FEATURE_NAME } from '#foundation/base/format-level.ts'
 
 const LOCAL = { host: '127.0.0.1', port: 0 }
 
@@ -248,6 +250,22 @@ test('a node with stale metadata still leads to the status, and older nodes and 
   t.mock.getter(BrokerConnection.prototype, 'isChronik', () => false)
   assert.match(await run('schema list'), /^1 .*is a Kafka broker, but not a Chronik node/)
   assert.deepEqual(calls, [])
+})
+
+test('a cluster below level 36 shows its status and can be upgraded, and is otherwise refused', async (t) => {
+  const { run } = shell(await start(t))
+  // oxlint-disable-next-line typescript/unbound-method -- it is called with its object
+  const { handle } = ApiVersionsHandler.prototype
+  const unfinalized: typeof handle = function (this: ApiVersionsHandler, context, request) {
+    const finalizedFeatures = [{ name: CHRONIK_FEATURE_NAME, minVersionLevel: 35, maxVersionLevel: 35 }]
+    return { ...handle.call(this, context, request), finalizedFeatures }
+  }
+  t.mock.method(ApiVersionsHandler.prototype, 'handle', unfinalized)
+  assert.match(await run('cluster status'), /^0 /)
+  assert.match(await run('cluster upgrade'), /^0 /)
+  for (const line of ['topic list', 'topic create a', 'group list']) {
+    assert.match(await run(line), /^1 chronik: \S+ the cluster is at feature level 35, .* "chronik cluster upgrade"/)
+  }
 })
 
 test('the default addresses stand in for default bootstrap servers that are down, but never for nodes that were found', async (t) => {
