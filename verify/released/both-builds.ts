@@ -1,11 +1,10 @@
-// Loads the format tables of `formats/` twice: against the current sources, and against those of a released build.
+// Loads the format tables of `formats/` twice: against the current sources, and against those of the last release.
 
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { releasedSources } from '../../harness/released/checkout.ts'
 import * as today from './formats/all.ts'
-import type { Release } from '../../harness/released/releases.ts'
 
 export type FormatTables = typeof today
 
@@ -14,70 +13,19 @@ export interface FormatTablePair {
   readonly released: FormatTables
 }
 
-/** Maps an export's current name to its name in released builds. */
-const FORMER_NAMES: Readonly<Record<string, string>> = {
-  Rpc: 'Calls',
-  DiskHealth: 'Fitness',
-  originalDirectoryId: 'voterOf',
-  directoryGeneration: 'generationOf',
-  successorDirectoryId: 'successorOf',
-  isSuccessorDirectoryId: 'isSuccessor',
-  ReplicaRepairer: 'Healing',
-  writeFileAtomically: 'writeFileWhole',
-  encodeSlotHeader: 'encodeSlotHead',
-  decodeSlotHeader: 'decodeSlotHead',
-  encodeJournalFrameHeader: 'encodeFrameHead',
-  decodeJournalFrameHeader: 'decodeFrameHead',
-  StoreTestMachine: 'World',
-  NodeMonitoring: 'Watching',
-  encodeCommandResponse: 'encodeAnswer',
-  decodeCommandResponse: 'decodeAnswer',
-  encodeFormationStatus: 'encodeStatus',
-  decodeFormationStatus: 'decodeStatus',
-  FORMATION_STATUS_VERSION: 'STATUS_VERSION',
-  encodeHandshakeMessage: 'encodeMessage',
-  decodeHandshakeMessage: 'decodeMessage',
-  QuorumDescriber: 'QuorumDescriptions',
-  TailAppend: 'Piece',
-  createEmptyDataLayout: 'formatEmpty',
-  REPLACED_DIRECTORIES_FILE: 'REPLACED_FILE',
-  DATA_LOSS_MARKER_FILE: 'SUSPECT_FILE',
-  hasDataLossMarker: 'isSuspect',
-  resetDamagedDirectory: 'beginAnew',
-  writeDataLossMarker: 'beginAsSuspect',
-  appendTestBatch: 'append',
-  commandError: 'failed',
-  COMMAND_OK: 'DONE',
-  HighWatermarkCache: 'EndOffsets',
-  encodeRaftConfiguration: 'encodeDescriptor',
-  decodeRaftConfiguration: 'decodeDescriptor',
-  encodeLaggingReplicas: 'encodeLagging',
-  decodeLaggingReplicas: 'decodeLagging',
-  QuorumLossDetector: 'LostGroups',
-  UncreatedRaftGroupTracker: 'UnknownGroups',
-  encodeJournalRecord: 'encodeRecord',
-  decodeJournalRecord: 'decodeRecord',
-  JournaledNodeState: 'NodeState',
-  SMALL_LOG_CONFIG: 'SMALL_LOG',
-  SMALL_STORE_OPTIONS: 'SMALL_STORE',
-  encodeCommandCall: 'encodeCall',
-  decodeCommandCall: 'decodeCall',
-  partitionDirectoryName: 'directoryOf',
-  offsetsPartitionForGroup: 'groupPartition',
-  ClusterFormation: 'Formation',
-  RpcMethodId: 'CallMethod',
-}
+/** Maps an export's current name to its name in the last release. Empty this at each release. */
+const FORMER_NAMES: Readonly<Record<string, string>> = {}
 
 const SOURCE_IMPORT = /^import (type )?\{([^}]*)\} from '#[\w-]+\/([^']+)'$/gm
 
 /** Loads the format tables for both builds. For the released build, it copies the tables and rewrites their imports. */
-export async function loadFormatTablePair(release: Release): Promise<FormatTablePair> {
-  const beside = path.dirname(releasedSources(release))
+export async function loadFormatTablePair(): Promise<FormatTablePair> {
+  const beside = path.dirname(releasedSources())
   const copy = mkdtempSync(path.join(beside, 'formats-'))
   try {
     const tables = path.join(copy, 'released', 'formats')
     cpSync(path.join(import.meta.dirname, 'formats'), tables, { recursive: true })
-    const modules = modulesByExport(releasedSources(release))
+    const modules = modulesByExport(releasedSources())
     for (const name of readdirSync(tables)) {
       const file = path.join(tables, name)
       writeFileSync(file, withReleasedImports(readFileSync(file, 'utf8'), modules))
@@ -115,7 +63,7 @@ function withReleasedImports(table: string, modules: ReadonlyMap<string, readonl
         const [name = '', local = name] = specifier.split(' as ')
         const exported = modules.has(name) ? name : (FORMER_NAMES[name] ?? name)
         const all = modules.get(exported) ?? []
-        const namesakes = all.length > 1 ? all.filter((one) => path.basename(one) === path.basename(from)) : all
+        const namesakes = all.length > 1 ? all.filter((module) => path.basename(module) === path.basename(from)) : all
         const [file, other] = all.includes(from) ? [from] : namesakes
         if (file === undefined || other !== undefined) {
           throw new Error(`the released build has ${all.length} exports named ${name}: see FORMER_NAMES`)

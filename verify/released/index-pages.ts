@@ -9,13 +9,12 @@ import type * as written from '#side-processes/backup/testing/written-backup.ts'
 import { openChainTail } from '#side-processes/backup/chain.ts'
 import type { Env } from '#foundation/env/env.ts'
 import type { ObjectStore } from '#foundation/objects/object-store.ts'
-import { sourceIn } from '../../harness/released/layout.ts'
 
 const LISTED_PAGES_MAX = 2
 
 /** `checkout` has the sources of the build that writes the fixture. */
 export async function appendIndexPages(checkout: string, env: Env, store: ObjectStore, backup: string): Promise<void> {
-  const url = pathToFileURL(sourceIn(path.join(checkout, 'src'), 'backup/testing/written-backup.ts'))
+  const url = pathToFileURL(path.join(checkout, 'src/side-processes/backup/testing/written-backup.ts'))
   const { openWriter, writeChunk } = (await import(url.href)) as typeof written
   const [folder] = await listBackupBases(store, backup)
   assert.ok(folder !== undefined)

@@ -4,7 +4,6 @@ import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { pathToFileURL } from 'node:url'
 import type { Command } from 'commander'
-import { sourceIn } from '../../harness/released/layout.ts'
 import type * as openApi from '#node/admin/api/openapi.ts'
 import type * as api from '#node/admin/api/operations.ts'
 import type { AnyConfigDefinition } from '#foundation/base/config/definition.ts'
@@ -65,7 +64,7 @@ const SAMPLE_VALUES = [
 
 const offering = (offers: string[] = []): Surface => ({ offers, demands: [], ranges: [] })
 const importFile = <T>(...parts: string[]) => import(pathToFileURL(path.join(...parts)).href) as Promise<T>
-const load = <T>(root: string, flatPath: string) => importFile<T>(sourceIn(path.join(root, 'src'), flatPath))
+const load = <T>(root: string, file: string) => importFile<T>(root, 'src', file)
 const read = (root: string, file: string): string => readFileSync(path.join(root, file), 'utf8')
 
 async function commandsOf(root: string): Promise<Surface> {
@@ -87,7 +86,7 @@ async function commandsOf(root: string): Promise<Surface> {
     }
     for (const child of command.commands) visit(child, `${of} ${child.name()}`)
   }
-  for (const entry of (await load<typeof cli>(root, 'cli/commands.ts')).commands) {
+  for (const entry of (await load<typeof cli>(root, 'commands/cli/commands.ts')).commands) {
     visit((await entry.load()).command(), entry.name)
   }
   return surface
@@ -127,8 +126,8 @@ function addSchema(
 }
 
 async function routesOf(root: string): Promise<Surface> {
-  const { buildOpenApiDocument } = await load<typeof openApi>(root, 'admin/api/openapi.ts')
-  const document = await buildOpenApiDocument((await load<typeof api>(root, 'admin/api/operations.ts')).operations)
+  const { buildOpenApiDocument } = await load<typeof openApi>(root, 'node/admin/api/openapi.ts')
+  const document = await buildOpenApiDocument((await load<typeof api>(root, 'node/admin/api/operations.ts')).operations)
   const surface = offering()
   const addContent = (content: Content, of: string, flow: 'in' | 'out'): void => {
     for (const [type, { schema = {} }] of Object.entries(content))
@@ -159,14 +158,17 @@ async function configsOf(root: string): Promise<Surface> {
     if (dynamic !== 'read-only') surface.offers.push(`${of}, ${dynamic}`)
     surface.ranges.push({ of, min: min ?? -Infinity, max: max ?? Infinity })
   }
-  const { settings } = await load<typeof options>(root, 'cli/options/options.ts')
+  const { settings } = await load<typeof options>(root, 'commands/cli/options/options.ts')
   for (const { key, environment, definition } of settings) {
     add(key, definition)
     surface.offers.push(`${key}, variable ${environment}`)
   }
-  const { topicConfigs } = await load<typeof topics>(root, 'base/config/topic-configs.ts')
+  const { topicConfigs } = await load<typeof topics>(root, 'foundation/base/config/topic/topic-configs.ts')
   for (const [name, definition] of Object.entries(topicConfigs)) add(`topic ${name}`, definition)
-  const { validateBrokerConfigs, validateTopicConfigs } = await load<typeof validate>(root, 'base/config/validate.ts')
+  const { validateBrokerConfigs, validateTopicConfigs } = await load<typeof validate>(
+    root,
+    'foundation/base/config/validate.ts',
+  )
   const addAccepted = (
     of: string,
     name: string,
@@ -179,7 +181,7 @@ async function configsOf(root: string): Promise<Surface> {
   for (const { key, definition } of settings) addAccepted(key, key, definition, validateBrokerConfigs)
   for (const [name, definition] of Object.entries(topicConfigs))
     addAccepted(`topic ${name}`, name, definition, validateTopicConfigs)
-  const { groupConfigs } = await load<typeof groups>(root, 'base/config/group-configs.ts')
+  const { groupConfigs } = await load<typeof groups>(root, 'foundation/base/config/group/group-configs.ts')
   for (const [name, definition] of Object.entries(groupConfigs)) add(`group ${name}`, definition)
   return surface
 }

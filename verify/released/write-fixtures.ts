@@ -1,9 +1,9 @@
-// Writes the fixtures of a released build, with real processes of that build: `node verify/released/write-fixtures.ts VERSION`.
+// Writes the fixtures of the last release, with real processes of that build: `node verify/released/write-fixtures.ts`.
 // It fails if they already exist, because a fixture never changes.
 //
 // To try the writer before a release, write the fixtures of this checkout elsewhere, and open them:
 //
-//   node verify/released/write-fixtures.ts current DIRECTORY
+//   node verify/released/write-fixtures.ts DIRECTORY
 //   CHRONIK_FIXTURES=DIRECTORY node --test verify/released/open-fixtures.suite.ts
 
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs'
@@ -12,7 +12,6 @@ import path from 'node:path'
 import { ROOT } from '../../harness/paths.ts'
 import { waitFor } from '../../harness/wait.ts'
 import { ROLLED_BACK_FILE } from '#foundation/base/features/rollback-terms.ts'
-import { FeatureLevel, SUPPORTED_FEATURE_LEVELS } from '#foundation/base/format-level.ts'
 import { addAcls } from '#clients/client/admin/acls.ts'
 import { listReassignments, reassignPartitions } from '#clients/client/admin/reassignments.ts'
 import { Cluster } from '#clients/client/cluster.ts'
@@ -48,7 +47,7 @@ import {
 } from './protection.ts'
 import { writeQueue } from './queues.ts'
 import { rackOf, writeAroundRollback } from './rollback.ts'
-import { findRelease } from '../../harness/released/releases.ts'
+import { LAST_RELEASE } from '../../harness/released/releases.ts'
 import { writeSavedProgress } from './saved-progress.ts'
 import {
   leaveRepeatingSchedulePending,
@@ -74,12 +73,6 @@ import {
   MULTI_PARTITION_TOPIC,
   untilCompacted,
 } from './workload.ts'
-
-interface Build {
-  readonly checkout: string
-  /** The highest feature level that it supports. */
-  readonly level: number
-}
 
 interface Kind {
   readonly name: string
@@ -131,7 +124,7 @@ class Nodes {
   }
 
   static async start(
-    { checkout, level }: Build,
+    checkout: string,
     root: string,
     ids: readonly number[],
     configs: Readonly<Record<string, string>>,
@@ -146,7 +139,8 @@ class Nodes {
     ]
     const flagsOf = (nodeId: number): string[] => [
       ...settings.flatMap((setting) => ['--set', setting]),
-      ...(level >= FeatureLevel.RACKS ? ['--rack', rackOf(nodeId)] : []),
+      '--rack',
+      rackOf(nodeId),
     ]
     const base = await freePorts(3 * ids.length + 3)
     const raft = ids.map((id, i) => `${id}@${RAFT_HOST}:${base + 2 * ids.length + i}`)
@@ -245,7 +239,7 @@ class Nodes {
 }
 
 /** Backs up the cluster and notes its end offsets. No client may write meanwhile. */
-async function noteStores({ level }: Build, nodes: Nodes, root: string): Promise<FixtureObjectStoreState> {
+async function noteStores(nodes: Nodes, root: string): Promise<FixtureObjectStoreState> {
   const { cluster } = nodes
   await nodes.untilTiered()
   await nodes.backUp(root)
@@ -256,63 +250,58 @@ async function noteStores({ level }: Build, nodes: Nodes, root: string): Promise
   )
   return {
     security: await describeSecurity(cluster),
-    ...(level >= FeatureLevel.REVOCATIONS && { revocations: await describeRevocations(cluster) }),
+    revocations: await describeRevocations(cluster),
     backedUp: ends.map(({ topic, partition, offset }) => ({ topic, partition, offset })),
   }
 }
 
-/** Writes the data of each feature that the build has. It precedes the nodes' restart and the backup. */
+/** Writes the data of each feature. It precedes the nodes' restart and the backup. */
 async function fill(
-  { checkout, level }: Build,
+  checkout: string,
   nodes: Nodes,
   notes: ProduceRecorder,
   root: string,
   ids: readonly number[],
 ): Promise<void> {
   const { cluster } = nodes
-  if (level >= FeatureLevel.EARLY_EXPIRY) await writeExpiredProducers(cluster)
-  if (level >= FeatureLevel.ROLLBACKS)
-    await writeAroundRollback(cluster, notes, ids.length, () => nodes.rollBackLast(root))
+  await writeExpiredProducers(cluster)
+  await writeAroundRollback(cluster, notes, ids.length, () => nodes.rollBackLast(root))
   await fillTopics(cluster, notes, ids)
   if (existsSync(bucketPath(root))) {
     await writeTieredAndSecurityData(cluster, notes, ids.length)
-    if (level >= FeatureLevel.USER_GROUPS) await addAcls(cluster, USER_GROUP_ACLS)
-    if (level >= FeatureLevel.REVOCATIONS) await writeRevocationAndFormerSource(cluster, ids.length)
+    await addAcls(cluster, USER_GROUP_ACLS)
+    await writeRevocationAndFormerSource(cluster, ids.length)
   }
-  if (level >= FeatureLevel.LINK) {
-    await writeFeatureFixtureData(nodes, ids.length)
-    await copyTopicWithReleasedLink(programOf(checkout), root, nodes)
-  }
-  if (level >= FeatureLevel.SCHEDULES) await writeDeliveredSchedule(cluster, ids.length)
-  if (level >= FeatureLevel.REPEATING_JOBS) await writeRepeatingSchedules(cluster, ids.length)
-  if (level >= FeatureLevel.QUEUES) await writeQueue(cluster, ids.length)
-  if (level >= FeatureLevel.DELETION_PROTECTION) await writeProtectedTopic(cluster, ids.length)
-  if (level >= FeatureLevel.FAILURE_HISTORY) await writeJobRules(nodes, ids.length)
-  if (level >= FeatureLevel.STREAMS_GROUPS) await writeStreamsGroup(cluster, ids.length)
-  if (level >= FeatureLevel.SAVED_PROGRESS) await writeSavedProgress(cluster, ids.length)
-  if (level >= FeatureLevel.KEY_ORDER) await writeBlockedKey(cluster, ids.length)
-  if (level >= FeatureLevel.WEBHOOKS) await writeWebhook(nodes, ids.length)
-  if (level >= FeatureLevel.PAYLOAD_VALIDATION) await writeValidatedTopic(cluster, ids.length)
+  await writeFeatureFixtureData(nodes, ids.length)
+  await copyTopicWithReleasedLink(programOf(checkout), root, nodes)
+  await writeDeliveredSchedule(cluster, ids.length)
+  await writeRepeatingSchedules(cluster, ids.length)
+  await writeQueue(cluster, ids.length)
+  await writeProtectedTopic(cluster, ids.length)
+  await writeJobRules(nodes, ids.length)
+  await writeStreamsGroup(cluster, ids.length)
+  await writeSavedProgress(cluster, ids.length)
+  await writeBlockedKey(cluster, ids.length)
+  await writeWebhook(nodes, ids.length)
+  await writeValidatedTopic(cluster, ids.length)
 }
 
 const programOf = (checkout: string): string => path.join(checkout, 'bin', 'chronik')
 
-async function make(build: Build, { name, nodes: ids, end }: Kind, target: string): Promise<void> {
+async function make(checkout: string, { name, nodes: ids, end }: Kind, target: string): Promise<void> {
   const root = mkdtempSync(path.join(tmpdir(), 'chronik-released-'))
-  const { checkout, level } = build
-  const hasStores = level >= FeatureLevel.TIERS && ids.length > 1
+  const hasStores = ids.length > 1
   if (hasStores) mkdirSync(bucketPath(root))
-  const hasFeatures = level >= FeatureLevel.LINK
-  const joined = hasFeatures && ids.length > 1 ? [JOINED] : []
-  const nodes = await Nodes.start(build, root, ids, {
+  const joined = ids.length > 1 ? [JOINED] : []
+  const nodes = await Nodes.start(checkout, root, ids, {
     ...(hasStores ? storeConfigs(root) : {}),
-    ...(hasFeatures ? FEATURE_SETTINGS : {}),
-    ...(level >= FeatureLevel.DELETION_PROTECTION ? PROTECTED_DEFAULTS : {}),
+    ...FEATURE_SETTINGS,
+    ...PROTECTED_DEFAULTS,
   })
   const { cluster } = nodes
   const notes = new ProduceRecorder(cluster)
   try {
-    await fill(build, nodes, notes, root, ids)
+    await fill(checkout, nodes, notes, root, ids)
     if (joined.length > 0) {
       await nodes.join()
       await nodes.move(MULTI_PARTITION_TOPIC)
@@ -321,13 +310,11 @@ async function make(build: Build, { name, nodes: ids, end }: Kind, target: strin
     await nodes.all((server) => server.stop())
     await nodes.all((server) => server.start())
     await untilCompacted(cluster)
-    const stores = hasStores ? { stores: await noteStores(build, nodes, root) } : {}
-    if (level >= FeatureLevel.QUEUES) {
-      const isSaved = (id: number) => existsSync(path.join(root, String(id), 'data', CLEANER_CHECKPOINT))
-      await waitFor('the cleaner checkpoints', 120_000, () => ids.every(isSaved))
-      const env = nodeEnv()
-      if (hasStores) await appendIndexPages(checkout, env, new DirectoryStore(backupPath(root), env), 'cluster')
-    }
+    const stores = hasStores ? { stores: await noteStores(nodes, root) } : {}
+    const isSaved = (id: number) => existsSync(path.join(root, String(id), 'data', CLEANER_CHECKPOINT))
+    await waitFor('the cleaner checkpoints', 120_000, () => ids.every(isSaved))
+    const env = nodeEnv()
+    if (hasStores) await appendIndexPages(checkout, env, new DirectoryStore(backupPath(root), env), 'cluster')
     // Reassign a partition after the restart, so that the fixture has one move that is only in the journals.
     if (joined.length > 0) await nodes.move(TRANSACTIONAL_TOPIC)
     const draining = ids.slice(1).slice(-1)
@@ -336,10 +323,10 @@ async function make(build: Build, { name, nodes: ids, end }: Kind, target: strin
     const loading = produceUntilAborted(notes, done.signal)
     await nodes.killFirst()
     const { groups, member } = await createFixtureGroups(cluster)
-    const features = hasFeatures ? await leaveTxnAndGroupOpen(cluster) : undefined
+    const features = await leaveTxnAndGroupOpen(cluster)
     const state = await describeCluster(cluster)
-    const dueMs = level >= FeatureLevel.SCHEDULES ? await leaveSchedulePending(cluster) : Infinity
-    if (level >= FeatureLevel.REPEATING_JOBS) await leaveRepeatingSchedulePending(cluster, dueMs)
+    const dueMs = await leaveSchedulePending(cluster)
+    await leaveRepeatingSchedulePending(cluster, dueMs)
     await sleep(LOAD_MS)
     if (end === 'stopped') {
       done.abort()
@@ -348,7 +335,7 @@ async function make(build: Build, { name, nodes: ids, end }: Kind, target: strin
     await nodes.all((server) => (end === 'killed' ? server.kill() : server.stop()))
     const endedMs = Date.now()
     member.abort()
-    features?.abort()
+    features.abort()
     done.abort()
     // Let in-flight responses arrive, so that their records are recorded as acknowledged.
     await sleep(200)
@@ -357,21 +344,9 @@ async function make(build: Build, { name, nodes: ids, end }: Kind, target: strin
     if (endedMs >= dueMs) throw new Error('the nodes stopped after the pending schedule was due; use an idle machine')
     const { records, batches } = notes
     const all = [...ids, ...joined]
-    const later = features === undefined ? {} : { joined, features: features.noted }
-    const racks = level >= FeatureLevel.RACKS ? { racks: Object.fromEntries(all.map((id) => [id, rackOf(id)])) } : {}
-    const rollback = level >= FeatureLevel.ROLLBACKS ? { rolledBack: ids.slice(-1) } : {}
-    const whole = {
-      endedMs,
-      nodes: all,
-      draining,
-      ...racks,
-      ...rollback,
-      ...state,
-      groups,
-      batches,
-      ...stores,
-      ...later,
-    }
+    const racks = Object.fromEntries(all.map((id) => [id, rackOf(id)]))
+    const members = { nodes: all, draining, racks, rolledBack: ids.slice(-1), joined }
+    const whole = { endedMs, ...members, ...state, groups, batches, ...stores, features: features.noted }
     writeFixture(target, { state: whole, records }, gathered(root, all))
     console.log(`${name}: ${records.length} records`)
   } finally {
@@ -393,15 +368,10 @@ function gathered(root: string, ids: readonly number[]): string {
   return all
 }
 
-function chosenBuild(version = '', directory?: string): { readonly build: Build; readonly target: string } {
-  if (version === 'current' && directory !== undefined) {
-    return { build: { checkout: ROOT, level: SUPPORTED_FEATURE_LEVELS.max }, target: path.join(directory, version) }
-  }
-  const release = findRelease(version)
-  if (release === undefined) throw new Error('give a version that releases.ts lists, or "current" and a directory')
-  const build = { checkout: buildRelease(release), level: release.level }
-  return { build, target: path.join(directory ?? fixturesDirectory, release.commit.slice(0, 7)) }
-}
-
-const { build, target } = chosenBuild(process.argv[2], process.argv[3])
-for (const kind of KINDS) await make(build, kind, path.join(target, kind.name))
+const directory = process.argv[2]
+const checkout = directory === undefined ? buildRelease(LAST_RELEASE) : ROOT
+const target =
+  directory === undefined
+    ? path.join(fixturesDirectory, LAST_RELEASE.commit.slice(0, 7))
+    : path.join(directory, 'current')
+for (const kind of KINDS) await make(checkout, kind, path.join(target, kind.name))

@@ -48,7 +48,7 @@ function hurried(): Timers {
 }
 
 /** A node that leads no partition. Node 3 is the leader. */
-const follower = (): Omit<LeaderTransferContext, 'calls'> & { isFit: LeaderTransferContext['isLeaderEligible'] } => ({
+const follower = (): Omit<LeaderTransferContext, 'calls'> => ({
   nodeId: one,
   clock: new FakeClock({ nowMs: 1_001_000 }),
   timers: hurried(),
@@ -58,8 +58,6 @@ const follower = (): Omit<LeaderTransferContext, 'calls'> & { isFit: LeaderTrans
   groups: () => [],
   isLeaderEligible: (node) => node === four,
   isDemoted: () => false,
-  // Released builds call `isLeaderEligible` by this older name.
-  isFit: (node) => node === four,
 })
 
 const transfers: Conversation = {
@@ -259,9 +257,8 @@ function lossAcceptance(nodeId: NodeId, calls: Rpc, hear: (what: unknown) => voi
     groupOf: (id) =>
       replica({
         lossState: reportOf(nodeId),
-        // The released builds pass the term alone.
-        acceptLoss: (order: number | { readonly term: number }) => {
-          hear([id, typeof order === 'number' ? order : order.term])
+        acceptLoss: ({ term: next }: { readonly term: number }) => {
+          hear([id, next])
           return true
         },
       }),

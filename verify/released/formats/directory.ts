@@ -43,13 +43,17 @@ function drawing(env: Env, id: string): Env {
   return { ...env, random: { bytes, float: () => random.float(), below: (bound) => random.below(bound) } }
 }
 
+/** Release 0.8.0 formats a directory at level 1, and raises it to this one with its cluster. */
+const RELEASED_LEVEL = 36
+
 const identity = format<string>({
   name: 'identity',
   values: ['F5cWq0Xe9aLmF5cWq0Xe9Q'],
   write: (id) =>
-    fileOf(IDENTITY_FILE, (world) =>
-      world.do(openStore(drawing(world.env, id), { ...SMALL_STORE_OPTIONS, directory: DIRECTORY })),
-    ),
+    fileOf(IDENTITY_FILE, async (world) => {
+      const store = await world.do(openStore(drawing(world.env, id), { ...SMALL_STORE_OPTIONS, directory: DIRECTORY }))
+      await world.do(store.raiseLevel(RELEASED_LEVEL))
+    }),
   read: (bytes) =>
     withFile(IDENTITY_FILE, bytes, async (env) => {
       await createEmptyDataLayout(env.disk, DIRECTORY)

@@ -57,7 +57,7 @@ const broker: BrokerImage = {
 }
 const plainBroker: BrokerImage = { nodeId: two, directoryId: 'x', rack: null, raft: null, http: null, listeners: [] }
 
-/** Record types that are written only once every node supports them. */
+/** Record types that have no sample here. The fixtures of the releases hold them. */
 type Later =
   | 'level'
   | 'member'
@@ -124,41 +124,9 @@ const metadataSnapshot = format<readonly MetadataRecord[]>({
   // Leave out the record that deletes a node's last config, because the resulting empty entry does not survive a snapshot round trip.
   values: [[], allMetadataRecords.filter((one) => one !== metadataRecords.brokerConfig[1])],
   write: (records) => encodeMetadataSnapshot(stateAfter(records)),
-  read: (bytes) => sharedPart(decodeMetadataSnapshot(bytes, asOffset(LARGE))),
-  means: (records) => sharedPart(stateAfter(records)),
+  read: (bytes) => decodeMetadataSnapshot(bytes, asOffset(LARGE)),
+  means: stateAfter,
 })
-
-/** The fields of the metadata state that were added after the first release. */
-const laterParts: readonly string[] = [
-  'accessRules',
-  'users',
-  'decoySeed',
-  'delegationTokens',
-  'revocations',
-  'logouts',
-  'reservedEra',
-  'deniedGroups',
-  'webhooks',
-  'clientQuotas',
-  'reassignments',
-  'metadataGroup',
-  'members',
-  'removedMembers',
-  'links',
-  'icebergRetiredNames',
-  'linkReports',
-  'icebergTables',
-  'icebergWriters',
-  'warehouseLease',
-  'tiers',
-  'formerManifests',
-  'bucketLease',
-  'groupConfigs',
-  'replicaCounts',
-]
-
-const sharedPart = (state: object): object =>
-  Object.fromEntries(Object.entries(state).filter(([name]) => !laterParts.includes(name)))
 
 function stateAfter(records: readonly MetadataRecord[]): typeof EMPTY_METADATA {
   return applyMetadata(EMPTY_METADATA, records, asOffset(LARGE))
@@ -242,9 +210,7 @@ const producerSnapshot = format<readonly Omit<ProducerEntry, 'earlierRecords'>[]
     return encodeProducerSnapshot(state, FIRST_LEVEL)
   },
   read(bytes) {
-    // Releases up to 0.3 return only the entries.
-    const decoded = decodeProducerSnapshot(bytes) as ReturnType<typeof decodeProducerSnapshot> | ProducerEntry[]
-    const entries = Array.isArray(decoded) ? decoded : decoded?.entries
+    const entries = decodeProducerSnapshot(bytes)?.entries
     return entries && Array.from(entries, ({ earlierRecords: _, ...stored }) => stored)
   },
 })

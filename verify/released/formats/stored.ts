@@ -19,7 +19,7 @@ import {
 } from '#log/storage/journal/journal-frame.ts'
 import { decodeJournalRecord, encodeJournalRecord, type JournalRecord } from '#log/storage/journal/journal-record.ts'
 import { JournaledNodeState } from '#log/storage/journal/node-state.ts'
-import type { JournalLocation, TailAppend } from '#log/storage/cache/tail-append.ts'
+import type { TailAppend } from '#log/storage/cache/tail-append.ts'
 import { SegmentIndex } from '#log/storage/indexes/segment-index.ts'
 import { decodeSnapshot, encodeSnapshot } from '#log/storage/log/snapshots.ts'
 import { type Format, format } from './format.ts'
@@ -86,9 +86,8 @@ const journalRecords: {
     },
   ],
   'log-start': [{ ...log, type: 'log-start', offset: asOffset(LARGE) }],
-  // Added in feature level 6.
+  // The fixtures of the releases hold these two.
   release: [],
-  // Added in feature level 12.
   tombstone: [],
 }
 
@@ -180,27 +179,33 @@ function stateAfter(records: readonly JournalRecord[]): JournaledNodeState {
       state.apply(record)
       continue
     }
-    const place = { sequence: LARGE, position: 640, bytes: record.bytes, crc: record.crc }
-    const { base, end, bytes, maxTimestampMs } = record
-    const flat = { ...place, blobBytes: bytes, blobCrc: place.crc, memory: new Uint8Array(0), at: 0 }
-    // Released builds expect the data's journal position in a `blob` field.
-    const piece = { ...flat, base, end, maxTimestampMs, blob: { place } }
+    const { base, end, bytes, maxTimestampMs, crc } = record
+    const place = { sequence: LARGE, position: 640, blobBytes: bytes, blobCrc: crc }
+    const piece = { ...place, base, end, bytes, maxTimestampMs, memory: new Uint8Array(0), at: 0 }
     state.apply(record, piece)
   }
   return state
 }
 
-function viewOfPiece(piece: TailAppend & { readonly blob?: { readonly place: JournalLocation } }): unknown {
-  const { base, end, bytes, maxTimestampMs, sequence, position, blobBytes, blobCrc } = piece
-  const place = piece.blob?.place ?? { sequence, position, bytes: blobBytes, crc: blobCrc }
-  return { base, end, bytes, maxTimestampMs, place }
+function viewOfPiece({
+  base,
+  end,
+  bytes,
+  maxTimestampMs,
+  sequence,
+  position,
+  blobBytes,
+  blobCrc,
+}: TailAppend): unknown {
+  return { base, end, bytes, maxTimestampMs, sequence, position, blobBytes, blobCrc }
 }
 
 function viewOf({ cursor: at, state }: ReturnType<typeof decodeCheckpoint>): unknown {
-  const logs = [...state.logs.values()].map((one) => {
-    // Ignore `released`, which tracks tiered segments and is unused in the released build.
-    return { ...one, released: undefined, epochs: one.epochs.entries, tail: one.tail.map(viewOfPiece) }
-  })
+  const logs = [...state.logs.values()].map((stored) => ({
+    ...stored,
+    epochs: stored.epochs.entries,
+    tail: stored.tail.map(viewOfPiece),
+  }))
   return { cursor: at, nextIncarnation: state.nextIncarnation, logs }
 }
 

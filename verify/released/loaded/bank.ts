@@ -5,7 +5,6 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { StreamsProtocol } from '../../../harness/kafka/streams-protocols.ts'
 import type { Program } from '../../../harness/program.ts'
 import { compileApplication, drawTransfer } from '../../recovery/application.ts'
 import { auditLedger } from '../../recovery/audit.ts'
@@ -38,7 +37,6 @@ export const BANK_SETUP = [
 
 export class Bank {
   readonly #site: Site
-  readonly #protocol: StreamsProtocol
   readonly #application: Program
   readonly #client: Cluster
   readonly #consumer: Consumer
@@ -50,9 +48,8 @@ export class Bank {
   readonly #entries: string[] = []
   #isStopping = false
 
-  private constructor(site: Site, protocol: StreamsProtocol, application: Program, client: Cluster) {
+  private constructor(site: Site, application: Program, client: Cluster) {
     this.#site = site
-    this.#protocol = protocol
     this.#application = application
     this.#client = client
     this.#consumer = new Consumer(client, {})
@@ -60,18 +57,18 @@ export class Bank {
     this.#sending = this.#keepSending()
   }
 
-  static async start(site: Site, protocol: StreamsProtocol): Promise<Bank> {
+  static async start(site: Site): Promise<Bank> {
     const startApplication = await compileApplication()
     const application = startApplication({
       directory: site.file('.'),
       bootstrap: site.bootstrap,
-      protocol,
+      protocol: 'streams',
       properties: [readFileSync(site.file('bank.properties'), 'utf8'), COMMIT_INTERVAL],
       logFile: site.file('bank.log'),
     })
     const { connection } = await readCommandConfig(site.file('app.properties'), (file) => readFile(file))
     const client = new Cluster(nodeEnv(), { ...connection, bootstrap: parseAddresses(site.bootstrap, 'the cluster') })
-    return new Bank(site, protocol, application, client)
+    return new Bank(site, application, client)
   }
 
   get count(): number {
@@ -99,12 +96,12 @@ export class Bank {
     this.#client.close()
   }
 
-  /** Kills the application, which must have run until now, in a group of its protocol. */
+  /** Kills the application, which must have run until now, in a streams group. */
   async stopApplication(): Promise<void> {
     const { type } = await this.#site.get<{ type: string }>('/api/v1/groups/bank')
     if (this.#application.hasEnded) throw this.#application.failure('ended before it was stopped')
     await this.#application.kill()
-    assert.equal(type, this.#protocol)
+    assert.equal(type, 'streams')
   }
 
   /** The ledger of `site` must follow from the acknowledged transfers, and the changelog must end with the same balances. */

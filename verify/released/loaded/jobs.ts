@@ -105,7 +105,7 @@ export class BusyQueue {
     await waitFor(what, WAIT_MS, () => open().length === 0)
   }
 
-  /** If the topic is no queue yet, the first current client makes it one, under the released clients. */
+  /** The current library must leave the queue usable for the released clients. */
   async addWithCurrentLibrary(): Promise<void> {
     const queue = new currentLibrary.Queue<Email>(BUSY, connectionTo(this.#site))
     await this.#add({ id: 'current', kind: 'flaky' }, queue)
@@ -173,11 +173,7 @@ async function untilNoLag(site: Site, group: string): Promise<void> {
 }
 
 /** Leaves a job that waits an hour for its retry, a finished and a dead one behind it, and one that no worker has taken. */
-export async function parkJobs(
-  site: Site,
-  { Queue, Worker, UnrecoverableError }: QueueLibrary,
-  hasQueues: boolean,
-): Promise<void> {
+export async function parkJobs(site: Site, { Queue, Worker, UnrecoverableError }: QueueLibrary): Promise<void> {
   const queue = new Queue<string>(PARKED, connectionTo(site))
   const taken = ['retrying', 'finished', 'dead']
   for (const data of taken) await queue.add(data)
@@ -185,8 +181,8 @@ export async function parkJobs(
     if (data !== 'finished') throw data === 'dead' ? new UnrecoverableError('as planned') : new Error('as planned')
   }
   let outcomes = 0
-  // The wait must be the group's, so that lowering it ends the wait. Before queues, a worker's back-off replaced the group's.
-  const worker = new Worker(PARKED, handler, { ...connectionTo(site), ...(!hasQueues && { backoff: HOUR_MS }) })
+  // The wait must be the group's, so that lowering it ends the wait.
+  const worker = new Worker(PARKED, handler, connectionTo(site))
     .on('completed', () => outcomes++)
     .on('failed', () => outcomes++)
   await waitFor('the jobs to park', WAIT_MS, () => outcomes === taken.length)

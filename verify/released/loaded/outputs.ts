@@ -37,8 +37,7 @@ const ROUTES = `acls chaos cluster cluster/balance cluster/losses cluster/metada
   groups/readers groups/workers groups/workers/configs iceberg?topic=orders links quotas session sql stats stats/history topics
   topics/events topics/events/configs topics/settings/records?partition=0 topics/orders/transactions
   transactions transactions/pipeline users cluster/scrub groups/emails groups/reports/dead-letters schedule-topics
-  topics/reminders/schedules groups/bank`
-const QUEUE_ROUTES = 'queues groups/reports/jobs?topic=reports&state=retrying topics/digests/schedules'
+  topics/reminders/schedules groups/bank queues groups/reports/jobs?topic=reports&state=retrying topics/digests/schedules`
 const OTHER_ROUTES = `/schema-registry/subjects/orders-value/versions/1 /schema-registry/config /iceberg/v1/config
   /iceberg/v1/namespaces/chronik/tables/orders`
 
@@ -48,9 +47,8 @@ export async function recordCommands(site: Site, program: string, store: string)
   return outputs
 }
 
-export async function recordRoutes(site: Site, hasQueues: boolean): Promise<Outputs> {
-  const ofApi = hasQueues ? `${ROUTES} ${QUEUE_ROUTES}` : ROUTES
-  const routes = [...ofApi.split(/\s+/).map((one) => `/api/v1/${one}`), ...OTHER_ROUTES.split(/\s+/)]
+export async function recordRoutes(site: Site): Promise<Outputs> {
+  const routes = [...ROUTES.split(/\s+/).map((route) => `/api/v1/${route}`), ...OTHER_ROUTES.split(/\s+/)]
   const outputs = new Map(await Promise.all(routes.map(async (route) => [route, await site.get(route)] as const)))
   const schedule = { delayMs: 86_400_000, value: '"tomorrow"' }
   return outputs.set('a new schedule', await site.create('/api/v1/topics/reports/schedules', schedule))

@@ -1,4 +1,4 @@
-// A topic's `max.decompressed.message.bytes`, which a loaded upgrade from 0.7.0 or later sets with the released build.
+// A topic's `max.decompressed.message.bytes`, which a loaded upgrade sets with the released build.
 
 import assert from 'node:assert/strict'
 import type { Site } from './site.ts'

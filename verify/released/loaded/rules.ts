@@ -1,4 +1,4 @@
-// The rules that a loaded upgrade from 0.6.0 or later sets with the released build: a topic's deletion protection, a revoked user,
+// The rules that a loaded upgrade sets with the released build: a topic's deletion protection, a revoked user,
 // a unique job that no worker has taken, and its queue's limits. Each must still be enforced after the upgrade.
 
 import assert from 'node:assert/strict'

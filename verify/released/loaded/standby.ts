@@ -1,32 +1,29 @@
 // A rolling upgrade of a standby in three racks, and of its source. A link copies a topic that is being written, and a restore that the
 // released build has begun is finished by the current one.
 //
-//   node verify/released/loaded/standby.ts [--from VERSION]
+//   node verify/released/loaded/standby.ts
 //
-// --from names an earlier release, from 0.5.0 on. A failed run keeps its directory, with the logs of all processes.
+// A failed run keeps its directory, with the logs of all processes.
 
 import assert from 'node:assert/strict'
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { choiceOf, exitOnUsageError, parseProgramArguments } from '../../../harness/command-line.ts'
+import { parseProgramArguments } from '../../../harness/command-line.ts'
 import { CHRONIK } from '../../../harness/paths.ts'
 import { killAll, Program } from '../../../harness/program.ts'
 import { buildRelease } from '../../../harness/released/checkout.ts'
-import { findRelease, LAST_RELEASE, RELEASES } from '../../../harness/released/releases.ts'
+import { LAST_RELEASE } from '../../../harness/released/releases.ts'
 import { waitFor } from '../../../harness/wait.ts'
 import { ClusterProcesses, PORTS_PER_CLUSTER } from '#commands/testbed/processes/nodes.ts'
-import { run as runProcess, runOrThrow } from '#commands/testbed/processes/process.ts'
-import { FeatureLevel, SUPPORTED_FEATURE_LEVELS } from '#foundation/base/format-level.ts'
+import { runOrThrow } from '#commands/testbed/processes/process.ts'
+import { SUPPORTED_FEATURE_LEVELS } from '#foundation/base/format-level.ts'
 import { freePorts } from '#foundation/env/node/testing/free-ports.ts'
 import { WAIT_MS } from './site.ts'
 
-const { values: options } = parseProgramArguments(import.meta.filename, {
-  options: { from: { type: 'string', default: LAST_RELEASE.version } },
-})
-const VERSIONS = RELEASES.filter(({ level }) => level >= FeatureLevel.QUEUES).map(({ version }) => version)
-const RELEASE = findRelease(exitOnUsageError(() => choiceOf('from', options.from, VERSIONS)))!
-const RELEASED = path.join(buildRelease(RELEASE), 'bin/chronik')
+parseProgramArguments(import.meta.filename, { options: {} })
+
+const RELEASED = path.join(buildRelease(LAST_RELEASE), 'bin/chronik')
 
 /** The rack of each node of the standby. */
 const RACKS = ['a', 'b', 'c', 'a']
@@ -158,12 +155,6 @@ async function finalize(cluster: ClusterProcesses): Promise<void> {
   await waitFor('the new feature level', WAIT_MS, isFinal)
 }
 
-/** Before the level of racks, all four founders vote. The controller repairs that some seconds after finalizing. */
-async function waitForRackRepair(standby: ClusterProcesses): Promise<void> {
-  const whatIf = argumentsOf(standby, 'cluster what-if --rack a')
-  await waitFor('the rack repair', WAIT_MS, async () => (await runProcess(CHRONIK, whatIf)).code === 0, 1000)
-}
-
 async function main(): Promise<void> {
   const source = await startCluster('source', ['a', 'b', 'c'])
   const standby = await startCluster('standby', RACKS)
@@ -176,7 +167,7 @@ async function main(): Promise<void> {
   await run(RELEASED, source, 'consume orders --group readers --from-beginning --max 50')
   const placements = () => Promise.all(['orders', 'history'].map((topic) => placementOf(standby, topic)))
   const placed = await placements()
-  console.log(`${RELEASE.version} runs a link, and has left a restore unfinished`)
+  console.log(`${LAST_RELEASE.version} runs a link, and has left a restore unfinished`)
 
   for (const cluster of [standby, source]) await upgradeNodes(cluster, () => orders.reach(standby))
   for (const program of [CHRONIK, RELEASED]) {
@@ -197,7 +188,6 @@ async function main(): Promise<void> {
     assert.deepEqual(await valuesOf(RELEASED, standby, topic), HISTORY.toSorted())
   console.log('ok: the current build finishes the restore, and the released one restores into the upgraded cluster')
 
-  if (RELEASE.level < FeatureLevel.RACKS) await waitForRackRepair(standby)
   assert.deepEqual(await placements(), placed)
   await placementOf(standby, 'again')
   for (const rack of new Set(RACKS)) await run(CHRONIK, standby, `cluster what-if --rack ${rack}`)
@@ -228,9 +218,7 @@ try {
   rmSync(directory, { recursive: true, maxRetries: 3 })
 } catch (error) {
   console.error(error)
-  console.error(
-    `The logs are in ${directory}. To repeat: node verify/released/loaded/standby.ts --from ${RELEASE.version}`,
-  )
+  console.error(`The logs are in ${directory}. To repeat: node verify/released/loaded/standby.ts`)
   process.exitCode = 1
 }
 killAll()

@@ -1,9 +1,9 @@
 // A rolling upgrade of a secured, loaded cluster from the last release, as in docs/operations/upgrade.md: the nodes, then the backup and
 // the Iceberg writer, and then the feature level. The released build creates everything, and the applications run throughout.
 //
-//   node verify/released/loaded/upgrade.ts [--from VERSION]
+//   node verify/released/loaded/upgrade.ts
 //
-// --from names an earlier release, from 0.4.0 on. A failed run keeps its directory, with the logs of all processes.
+// A failed run keeps its directory, with the logs of all processes.
 
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
@@ -11,18 +11,18 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { choiceOf, exitOnUsageError, parseProgramArguments } from '../../../harness/command-line.ts'
+import { parseProgramArguments } from '../../../harness/command-line.ts'
 import { Engine } from '../../../harness/iceberg/engine.ts'
 import { offsetOf, partitionOf } from '../../../harness/iceberg/rows.ts'
 import { listLiveFiles } from '../../../harness/live-files.ts'
 import { CHRONIK } from '../../../harness/paths.ts'
 import { killAll, type Program } from '../../../harness/program.ts'
 import { buildRelease } from '../../../harness/released/checkout.ts'
-import { findRelease, LAST_RELEASE, RELEASES } from '../../../harness/released/releases.ts'
+import { LAST_RELEASE } from '../../../harness/released/releases.ts'
 import { ACCESS_KEY, ObjectServer, SECRET_KEY } from '../../../harness/s3/object-server.ts'
 import { s3Server } from '../../../harness/s3/server-commands.ts'
 import { waitFor } from '../../../harness/wait.ts'
-import { FeatureLevel, SUPPORTED_FEATURE_LEVELS } from '#foundation/base/format-level.ts'
+import { SUPPORTED_FEATURE_LEVELS } from '#foundation/base/format-level.ts'
 import { freePorts } from '#foundation/env/node/testing/free-ports.ts'
 import { Bank, BANK_SETUP } from './bank.ts'
 import { checkCompacted, COMPACTED_SETUP, waitUntilCompacted } from './compacted.ts'
@@ -36,19 +36,9 @@ import { checkRules, setRules } from './rules.ts'
 import { PASSWORD, Site, WAIT_MS } from './site.ts'
 import { checkWebhookTopic, createWebhookTopic } from './webhook-topic.ts'
 
-const { values: options } = parseProgramArguments(import.meta.filename, {
-  options: { from: { type: 'string', default: LAST_RELEASE.version } },
-})
-const VERSIONS = RELEASES.filter(({ level }) => level >= FeatureLevel.SCHEDULES).map(({ version }) => version)
-const RELEASE = findRelease(exitOnUsageError(() => choiceOf('from', options.from, VERSIONS)))!
-/** False for 0.4.0, whose jobs are in ordinary topics, and neither repeat nor deduplicate. */
-const HAS_QUEUES = RELEASE.level >= FeatureLevel.QUEUES
-const HAS_RULES = RELEASE.level >= FeatureLevel.UNIQUE_JOBS
-const HAS_RECORD_LIMIT = RELEASE.level >= FeatureLevel.RECORD_SIZE_LIMIT
-const HAS_WEBHOOK_TOPIC = RELEASE.level >= FeatureLevel.PAYLOAD_VALIDATION
-const STREAMS_PROTOCOL = RELEASE.level >= FeatureLevel.STREAMS_GROUPS ? 'streams' : 'classic'
+parseProgramArguments(import.meta.filename, { options: {} })
 
-const CHECKOUT = buildRelease(RELEASE)
+const CHECKOUT = buildRelease(LAST_RELEASE)
 const RELEASED = path.join(CHECKOUT, 'bin/chronik')
 const releasedLibrary = (await import(pathToFileURL(path.join(CHECKOUT, 'dist/lib/queue.mjs')).href)) as QueueLibrary
 const TOPICS = ['events', 'orders']
@@ -247,32 +237,28 @@ async function createData(site: Site): Promise<void> {
   await site.run(RELEASED, 'consume settings --group idle --from-beginning --max 2')
   await site.run(RELEASED, 'produce reminders --delay 720h --key-separator = --key-as-id', 'a=1\nb=2\nc=3\n')
   await site.run(RELEASED, 'schedule cancel reminders b')
-  await parkJobs(site, releasedLibrary, HAS_QUEUES)
-  if (HAS_RULES) await setRules(site, RELEASED, releasedLibrary)
-  if (HAS_RECORD_LIMIT) await setRecordLimit(site, RELEASED)
+  await parkJobs(site, releasedLibrary)
+  await setRules(site, RELEASED, releasedLibrary)
+  await setRecordLimit(site, RELEASED)
 }
 
-/** Version 0.4.0 may be unable to read a backup that the current one has continued, so its rollback needs another. */
-const storesOf = ({ storeFlags }: Site) => ({
-  store: `--store s3://backups ${storeFlags}`,
-  rollbackStore: `--store s3://${RELEASE.version === '0.4.0' ? 'rollback' : 'backups'} ${storeFlags}`,
-})
+const storeOf = ({ storeFlags }: Site): string => `--store s3://backups ${storeFlags}`
 
 interface Applications {
   readonly load: Load
   readonly bank: Bank
   readonly jobs: BusyQueue
-  readonly repeating: RepeatingJobs | undefined
+  readonly repeating: RepeatingJobs
 }
 
 /** Replaces the released build everywhere, and returns the new backup and writer. Every step must leave all applications running. */
 async function upgrade(site: Site, applications: Applications, released: Program[]): Promise<Program[]> {
   const { load, bank, jobs, repeating } = applications
-  const { store, rollbackStore } = storesOf(site)
+  const store = storeOf(site)
   const applicationsCatchUp = async (): Promise<void> => {
     await Promise.all([load.catchUp(SOME_RECORDS), bank.catchUp()])
     await jobs.catchUp()
-    await repeating?.catchUp()
+    await repeating.catchUp()
   }
   for (const id of site.nodes.ids) {
     await site.restart(id, CHRONIK)
@@ -284,10 +270,9 @@ async function upgrade(site: Site, applications: Applications, released: Program
   let services = released
   for (const program of [CHRONIK, RELEASED, CHRONIK]) {
     await stopServices(services)
-    const itsStore = program === RELEASED ? rollbackStore : store
-    services = startServices(site, program, itsStore)
+    services = startServices(site, program, store)
     await applicationsCatchUp()
-    await servicesCatchUp(site, program, itsStore)
+    await servicesCatchUp(site, program, store)
   }
   say('the backup and the writer are upgraded, rolled back, and upgraded again')
   await site.run(CHRONIK, 'cluster upgrade')
@@ -310,7 +295,7 @@ async function prepare(directory: string) {
   const s3Endpoint = `http://127.0.0.1:${port}`
   const s3 = new ObjectServer({ directory: path.join(directory, 's3'), port })
   await s3.start()
-  for (const bucket of ['cluster', 'target', 'backups', 'rollback']) s3.createBucket(bucket)
+  for (const bucket of ['cluster', 'target', 'backups']) s3.createBucket(bucket)
   writeFileSync(path.join(directory, 'backup.key'), randomBytes(32).toString('base64'), { mode: 0o600 })
   const startSite = (bucket: string, nodes: number, program: string): Promise<Site> =>
     Site.start({ directory: path.join(directory, bucket), nodes, program, s3Endpoint, bucket })
@@ -320,15 +305,15 @@ async function prepare(directory: string) {
 async function main(directory: string): Promise<void> {
   const { startSite, s3Endpoint } = await prepare(directory)
   const site = await startSite('cluster', 3, RELEASED)
-  const { store, rollbackStore } = storesOf(site)
+  const store = storeOf(site)
   await createData(site)
-  const webhookSecret = HAS_WEBHOOK_TOPIC ? await createWebhookTopic(site, RELEASED) : undefined
-  const bank = await Bank.start(site, STREAMS_PROTOCOL)
+  const webhookSecret = await createWebhookTopic(site, RELEASED)
+  const bank = await Bank.start(site)
   const load = await Load.start(site)
   const jobs = new BusyQueue(site, releasedLibrary)
   await jobs.start()
-  if (HAS_QUEUES) await jobs.assertIsQueue()
-  const repeating = HAS_QUEUES ? await RepeatingJobs.start(site, releasedLibrary) : undefined
+  await jobs.assertIsQueue()
+  const repeating = await RepeatingJobs.start(site, releasedLibrary)
   const released = startServices(site, RELEASED, store)
   await Promise.all([load.catchUp(SOME_RECORDS), bank.catchUp()])
   const then = await load.ask('report')
@@ -337,19 +322,19 @@ async function main(directory: string): Promise<void> {
   await waitUntilTiered(site)
   await waitUntilCompacted(site, RELEASED, load)
   const [state, tableId] = [await stateOf(site, RELEASED), await tableIdOf(site)]
-  const [commands, routes] = [await recordCommands(site, RELEASED, store), await recordRoutes(site, HAS_QUEUES)]
-  say(`${RELEASE.version} runs the applications, tiering, compaction, a backup and an Iceberg writer`)
+  const [commands, routes] = [await recordCommands(site, RELEASED, store), await recordRoutes(site)]
+  say(`${LAST_RELEASE.version} runs the applications, tiering, compaction, a backup and an Iceberg writer`)
 
   const services = await upgrade(site, { load, bank, jobs, repeating }, released)
   await check('the routes return the same keys and types', async () =>
-    assert.deepEqual(breaksOfOutputs(routes, await recordRoutes(site, HAS_QUEUES)), []),
+    assert.deepEqual(breaksOfOutputs(routes, await recordRoutes(site)), []),
   )
-  for (const [name, program, itsStore] of [
-    ['released', RELEASED, rollbackStore],
-    ['current', CHRONIK, store],
+  for (const [name, program] of [
+    ['released', RELEASED],
+    ['current', CHRONIK],
   ] as const) {
     await check(`the ${name} command line prints the same keys and types`, async () =>
-      assert.deepEqual(breaksOfOutputs(commands, await recordCommands(site, program, itsStore)), []),
+      assert.deepEqual(breaksOfOutputs(commands, await recordCommands(site, program, store)), []),
     )
   }
   await check('the released command line creates, changes and deletes', () => runAdministration(site, RELEASED))
@@ -358,9 +343,7 @@ async function main(directory: string): Promise<void> {
     assert.deepEqual(await stateOf(site, RELEASED), state),
   )
 
-  if (repeating !== undefined) {
-    await check('the schedulers are unchanged, and the deduplication window holds', () => repeating.finish())
-  }
+  await check('the schedulers are unchanged, and the deduplication window holds', () => repeating.finish())
   await bank.stopSending()
   await jobs.stop()
   await check(`each of ${jobs.count} jobs ran, none early, and only the hopeless ones are dead letters`, () =>
@@ -380,13 +363,10 @@ async function main(directory: string): Promise<void> {
   await check('the compacted topics have the last write of each key, and nothing aborted', () =>
     checkCompacted(site, RELEASED, end),
   )
-  await check(
-    `Kafka Streams applied each of ${bank.count} transfers once, in a ${STREAMS_PROTOCOL} group`,
-    async () => {
-      await bank.stopApplication()
-      await bank.check(site, RELEASED)
-    },
-  )
+  await check(`Kafka Streams applied each of ${bank.count} transfers once, in a streams group`, async () => {
+    await bank.stopApplication()
+    await bank.check(site, RELEASED)
+  })
   await check('the same table has each committed record once', async () => {
     await site.run(CHRONIK, 'iceberg status orders --wait 200 --strict')
     await site.run(CHRONIK, `iceberg verify orders ${site.storeFlags}`)
@@ -405,12 +385,9 @@ async function main(directory: string): Promise<void> {
   })
   const offsets = await Promise.all(GROUPS.map((group) => offsetsOf(site, group)))
   await check('the waiting, dead and retrying jobs of the released worker run', () => finishParkedJobs(site))
-  if (HAS_RULES)
-    await check('the protection, the revocation, the unique id and the limits hold', () => checkRules(site))
-  if (HAS_RECORD_LIMIT) await check('the limit on decompressed records holds', () => checkRecordLimit(site, RELEASED))
-  if (webhookSecret !== undefined) {
-    await check('the webhook secret and the payload validation hold', () => checkWebhookTopic(site, webhookSecret))
-  }
+  await check('the protection, the revocation, the unique id and the limits hold', () => checkRules(site))
+  await check('the limit on decompressed records holds', () => checkRecordLimit(site, RELEASED))
+  await check('the webhook secret and the payload validation hold', () => checkWebhookTopic(site, webhookSecret))
   await check('no node crashed', () => assert.deepEqual(site.crashes, []))
   await site.nodes.close()
 
@@ -424,9 +401,7 @@ async function main(directory: string): Promise<void> {
     await bank.check(target, CHRONIK)
   })
   await check('the restored waiting, dead and retrying jobs run', () => finishParkedJobs(target))
-  if (repeating !== undefined) {
-    await check('the restored scheduler is due at the same time', () => repeating.checkScheduler(target))
-  }
+  await check('the restored scheduler is due at the same time', () => repeating.checkScheduler(target))
   await check('the backup restores a time before the upgrade', () =>
     checkEarlierRestore(target, store, before.toMs, then, end),
   )
@@ -437,9 +412,6 @@ const directory = mkdtempSync(path.join(tmpdir(), 'chronik-upgrade-'))
 await check('the run reaches its end', () => main(directory))
 killAll()
 if (process.exitCode === undefined) rmSync(directory, { recursive: true, maxRetries: 3 })
-else
-  console.error(
-    `The logs are in ${directory}. To repeat: node verify/released/loaded/upgrade.ts --from ${RELEASE.version}`,
-  )
+else console.error(`The logs are in ${directory}. To repeat: node verify/released/loaded/upgrade.ts`)
 // After a failure, nodes may still be running. They end with this process.
 process.exit()

@@ -1,4 +1,4 @@
-// A topic that a loaded upgrade from 0.8.0 or later creates with the released build: it has a webhook secret, validates its values, and
+// A topic that a loaded upgrade creates with the released build: it has a webhook secret, validates its values, and
 // is ordered by key.
 
 import assert from 'node:assert/strict'
