@@ -1,33 +1,21 @@
-// Builds past releases from the repository's history, to test them together with the current build. Each is built once and kept in
+// Builds releases from the repository's history, to test them together with the current build. Each is built once and kept in
 // `.cache/released`.
 
 import { execFileSync, spawnSync } from 'node:child_process'
 import { hash } from 'node:crypto'
-import {
-  existsSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs'
+import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, symlinkSync } from 'node:fs'
 import path from 'node:path'
-import { sourceIn } from './layout.ts'
-import { type Release, RELEASES } from './releases.ts'
+import { LAST_RELEASE, type Release } from './releases.ts'
 import { ROOT, cachePath } from '../paths.ts'
 
 const cache = cachePath('released')
 
-/** Why the released builds are not available in this checkout; undefined if they are. */
+/** Why the last release is not available in this checkout; undefined if it is. */
 export function whyReleasesMissing(): string | undefined {
-  const missing = RELEASES.find(({ commit }) => {
-    const args = ['cat-file', '-e', `${commit}^{commit}`]
-    return spawnSync('git', args, { cwd: ROOT, stdio: 'ignore' }).status !== 0
-  })
-  if (missing === undefined) return undefined
-  return `release ${missing.version} (${missing.commit.slice(0, 7)}) is not in this checkout's history: run git fetch --unshallow`
+  const { version, commit } = LAST_RELEASE
+  if (spawnSync('git', ['cat-file', '-e', `${commit}^{commit}`], { cwd: ROOT, stdio: 'ignore' }).status === 0)
+    return undefined
+  return `release ${version} (${commit.slice(0, 7)}) is not in this checkout's history: run git fetch --unshallow`
 }
 
 /** Returns a checkout of the release, built with its own dependencies and build script. Its `bin/chronik` runs it. */
@@ -39,32 +27,26 @@ export function buildRelease({ commit }: Release): string {
 }
 
 /**
- * Returns the release's sources, for importing alongside the current ones. They share the current ports in `src/foundation/env`, so one
- * environment works for nodes of either version, and both see the same error classes. A release keeps its `OWN_ENTRIES`.
+ * Returns the last release's sources, for importing alongside the current ones. They share the current ports in `src/foundation/env`, so one
+ * environment works for nodes of either version, and both see the same error classes. The release keeps its own `env/node`.
  */
-export function releasedSources({ commit, edits = [] }: Release): string {
+export function releasedSources(): string {
+  const { commit } = LAST_RELEASE
   const currentEnv = path.join(ROOT, 'src/foundation/env')
   const shared = sharedEntriesOf(currentEnv)
-  // The directory is named after its symlinks and edits, because several checkouts may share the cache and
+  // The directory is named after its symlinks, because several checkouts may share the cache and
   // `src/foundation/env` gains files.
-  const links = hash('sha256', [currentEnv, ...shared, ...edits.flat()].join('\n')).slice(0, 8)
+  const links = hash('sha256', [currentEnv, ...shared].join('\n')).slice(0, 8)
   const made = once(path.join(cache, `${commit}-sources-${links}`), (fresh) => {
     extractCommit(commit, fresh, ['src', 'package.json'])
-    const env = sourceIn(path.join(fresh, 'src'), 'env')
+    const env = path.join(fresh, 'src/foundation/env')
     for (const name of sharedEntriesOf(env)) rmSync(path.join(env, name), { recursive: true })
     for (const name of shared) symlinkSync(path.join(currentEnv, name), path.join(env, name))
-    for (const [file, text, replacement] of edits) {
-      const source = readFileSync(path.join(fresh, 'src', file), 'utf8')
-      if (!source.includes(text)) throw new Error(`${file} of ${commit} does not contain "${text}"`)
-      writeFileSync(path.join(fresh, 'src', file), source.replace(text, replacement))
-    }
   })
   return path.join(made, 'src')
 }
 
-/** Version 0.2.0 calls a method that today's `SeldomLog` lacks. */
-const OWN_ENTRIES = ['node', 'seldom-log.ts']
-const sharedEntriesOf = (env: string): string[] => readdirSync(env).filter((name) => !OWN_ENTRIES.includes(name))
+const sharedEntriesOf = (env: string): string[] => readdirSync(env).filter((name) => name !== 'node')
 
 /** Extracts `paths`, or everything, of a commit or tree from the repository's history. */
 export function extractCommit(commit: string, directory: string, paths: readonly string[] = []): void {

@@ -2,7 +2,7 @@
 // runs here; the scenarios in test/kubernetes scale a running cluster.
 
 import assert from 'node:assert/strict'
-import { RELEASE_0_2 } from '../../harness/released/releases.ts'
+import { releaseOf } from '../../harness/released/releases.ts'
 import { waitFor } from '../../harness/wait.ts'
 import { helmChartDirectory, type HelmTestHarness, type HelmVersion, helmVersions } from './charts.ts'
 import { Release } from './release.ts'
@@ -22,9 +22,9 @@ export function scalingTests(charts: HelmTestHarness): readonly ChartTest[] {
     test('Helm 4', 'without lookups, Kubernetes guards the founders', (one) => withoutLookups(charts, one)),
     ...[1, 5].map((nodes) =>
       test('Helm 3', `the chart of 0.2.0 with nodes=${nodes} is upgraded first`, async (release) => {
-        await release.helm('install', { nodes, access: 'open' }, charts.released(RELEASE_0_2))
+        await release.helm('install', { nodes, access: 'open' }, charts.released(releaseOf('0.2.0')))
         await release.untilPods(nodes)
-        await release.refuses({ nodes: 7, access: 'open' }, /chronik cluster upgrade/)
+        await release.refuses({ nodes: 7, access: 'open' }, /First upgrade with nodes=/)
         await release.helm('upgrade', { nodes, access: 'open' })
         const template = await templateOf(release)
         await release.helm('upgrade', { nodes: 7, access: 'open' })

@@ -1,13 +1,7 @@
-// Upgrades from the charts of 0.3.0-rc.1, 0.3.0 and the last release to the current one, and back. No pod runs here; test/kubernetes
-// covers running nodes.
+// Upgrades from the chart of the last release to the current one, and back. No pod runs here; test/kubernetes covers running nodes.
 
 import assert from 'node:assert/strict'
-import {
-  LAST_RELEASE,
-  type Release as ReleasedBuild,
-  RELEASE_0_3,
-  RELEASE_0_3_RC,
-} from '../../harness/released/releases.ts'
+import { LAST_RELEASE } from '../../harness/released/releases.ts'
 import { waitFor } from '../../harness/wait.ts'
 import { VERSION } from '#foundation/base/version.ts'
 import { type HelmTestHarness, helmVersions } from './charts.ts'
@@ -18,41 +12,15 @@ const VALUES = { monitoring: { serviceMonitor: { enabled: true } } }
 const WITH_USER = { monitoring: { serviceMonitor: { enabled: true, basicAuthSecret: 'scraper' } } }
 
 export function upgradeTests(charts: HelmTestHarness): readonly ChartTest[] {
-  return helmVersions.flatMap((version, index) => [
-    {
-      name: `${version}: an upgrade from ${RELEASE_0_3_RC.version} closes /metrics, and a downgrade restores the pods`,
-      run: () => upgradesAndDowngrades(charts, new Release(charts, version, `upgraded${index}`)),
-    },
-    ...[RELEASE_0_3, LAST_RELEASE].map((from, i) => ({
-      name: `${version}: an upgrade from ${from.version} forbids founding, and a downgrade restores the pods`,
-      run: () => forbidsFounding(charts, new Release(charts, version, `founded${index}${i}`), from),
-    })),
-  ])
+  return helmVersions.map((version, index) => ({
+    name: `${version}: an upgrade from ${LAST_RELEASE.version} forbids founding, and a downgrade restores the pods`,
+    run: () => forbidsFounding(charts, new Release(charts, version, `founded${index}`)),
+  }))
 }
 
-async function upgradesAndDowngrades(charts: HelmTestHarness, release: Release): Promise<void> {
+async function forbidsFounding(charts: HelmTestHarness, release: Release): Promise<void> {
   const { name } = release
-  const released = charts.released(RELEASE_0_3_RC)
-  const template = () => release.get(`statefulset/${name}`, '{.spec.template}')
-  const scrapeSecret = () => release.get(`servicemonitor/${name}`, '{.spec.endpoints[0].basicAuth.password.name}')
-  await release.helm('install', VALUES, released)
-  await release.untilPods(3)
-  const [firstIdentity, firstTemplate] = [await identityOf(release), await template()]
-
-  await release.helm('upgrade', WITH_USER)
-  assert.deepEqual(await identityOf(release), firstIdentity)
-  assert.match(await template(), /--set=http\.metrics=rights/)
-  assert.equal(await scrapeSecret(), 'scraper')
-
-  await release.helm('upgrade', VALUES, released)
-  assert.deepEqual(await identityOf(release), firstIdentity)
-  assert.equal(await template(), firstTemplate)
-  assert.equal(await scrapeSecret(), '')
-}
-
-async function forbidsFounding(charts: HelmTestHarness, release: Release, from: ReleasedBuild): Promise<void> {
-  const { name } = release
-  const released = charts.released(from)
+  const released = charts.released(LAST_RELEASE)
   const template = () => release.get(`statefulset/${name}`, '{.spec.template}')
   await release.helm('install', VALUES, released)
   await release.untilPods(3)
@@ -65,6 +33,7 @@ async function forbidsFounding(charts: HelmTestHarness, release: Release, from: 
   assert.deepEqual(await identityOf(release), firstIdentity)
   assert.equal(await release.get(`configmap/${name}-nodes`, '{.data.founding}'), 'never')
   assert.match(await template(), /CHRONIK_FOUNDING/)
+  assert.equal(await release.get(`servicemonitor/${name}`, '{.spec.endpoints[0].basicAuth.password.name}'), 'scraper')
   assert.ok((await template()).includes(`:${VERSION}"`), 'the pods get the image of this version')
 
   await release.helm('upgrade', VALUES, released)

@@ -1,7 +1,7 @@
 // Tests that neither an eviction nor an upgrade takes away a voter that a majority needs. The tests play the kubelets' part.
 
 import assert from 'node:assert/strict'
-import { RELEASE_0_4 } from '../../harness/released/releases.ts'
+import { releaseOf } from '../../harness/released/releases.ts'
 import { waitFor } from '../../harness/wait.ts'
 import { type HelmTestHarness, helmVersions } from './charts.ts'
 import { Release } from './release.ts'
@@ -12,7 +12,7 @@ const OPEN = { access: 'open' }
 export function voterTests(charts: HelmTestHarness): readonly ChartTest[] {
   const tests = [
     ['an unready pod is evicted only while all others are ready', evicts],
-    [`an upgrade from ${RELEASE_0_4.version} waits for a pod that is down`, upgrades],
+    ['an upgrade from the chart of 0.4.0 waits for a pod that is down', upgrades],
     ['nodes drops an unready pod only if it was removed', drops],
   ] as const
   return helmVersions.flatMap((version, i) =>
@@ -43,7 +43,7 @@ async function evicts(charts: HelmTestHarness, release: Release): Promise<void> 
 }
 
 async function upgrades(charts: HelmTestHarness, release: Release): Promise<void> {
-  const released = charts.released(RELEASE_0_4)
+  const released = charts.released(releaseOf('0.4.0'))
   const template = () => release.get(`statefulset/${release.name}`, '{.spec.template}')
   await release.helm('install', OPEN, released)
   const first = await template()

@@ -11,11 +11,11 @@ import { neededVoterScenario } from './scenarios/needed-voter.ts'
 import { restartOrderScenario } from './scenarios/orders.ts'
 import { podLifecycleScenario } from './scenarios/pod-life.ts'
 import { rollingRestartScenario } from './scenarios/rolling.ts'
-import { scalingScenario, scalingAfterUpgradeScenarios } from './scenarios/scaling.ts'
+import { scalingScenario, scalingAfterUpgradeScenario } from './scenarios/scaling.ts'
 import { securedUpgradeScenario } from './scenarios/secured-upgrade.ts'
 import { toKubeScenario } from './scenarios/shaking.ts'
 import { shardsScenario } from './scenarios/shards.ts'
-import { upgradeScenarios } from './scenarios/upgrade.ts'
+import { imageUpgradeScenario } from './scenarios/upgrade.ts'
 import { volumeLostScenario } from './scenarios/volume-lost.ts'
 
 export const scenarios: readonly Scenario[] = [
@@ -25,11 +25,11 @@ export const scenarios: readonly Scenario[] = [
   toKubeScenario(neededVoterScenario),
   toKubeScenario(deleteAllPodsScenario),
   toKubeScenario(restartOrderScenario),
-  ...upgradeScenarios.map(toKubeScenario),
+  toKubeScenario(imageUpgradeScenario),
   securedUpgradeScenario,
   toKubeScenario(volumeLostScenario),
   toKubeScenario(scalingScenario),
-  ...scalingAfterUpgradeScenarios.map(toKubeScenario),
+  toKubeScenario(scalingAfterUpgradeScenario),
   toKubeScenario(shardsScenario),
   clusterLinkScenario,
   drainScenario,

@@ -1,4 +1,4 @@
-// Membership changes with real processes and the CLI: clusters upgraded from version 0.2.0 grow and shrink, and so does a secured cluster.
+// Membership changes with real processes and the CLI: a cluster upgraded from the last release grows and shrinks, and so does a secured cluster.
 
 import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
@@ -7,7 +7,7 @@ import { test, type TestContext } from 'node:test'
 import { createTestMachines } from '../../harness/machines.ts'
 import type { ClusterStatus } from '#node/admin/cluster-status.ts'
 import { buildRelease, whyReleasesMissing } from '../../harness/released/checkout.ts'
-import { RELEASE_0_2 } from '../../harness/released/releases.ts'
+import { LAST_RELEASE } from '../../harness/released/releases.ts'
 
 const options = { skip: whyReleasesMissing(), timeout: 300_000 }
 
@@ -26,9 +26,9 @@ async function memberMachines(t: TestContext) {
   return { ...all, raft, listening, join, refusedJoin }
 }
 
-test('a standalone node of version 0.2.0 grows to five nodes, and shrinks to three others', options, async (t) => {
+test('a standalone node of the last release grows to five nodes, and shrinks to three others', options, async (t) => {
   const { at, raft, start, listening, runOn, join, refusedJoin } = await memberMachines(t)
-  const old = await start(1, '', `${buildRelease(RELEASE_0_2)}/bin/chronik`).ready()
+  const old = await start(1, '', `${buildRelease(LAST_RELEASE)}/bin/chronik`).ready()
   await runOn(1, 'topic create t --partitions 1')
   await runOn(1, 'produce t', 'a\n')
   await old.stop()
@@ -53,23 +53,6 @@ test('a standalone node of version 0.2.0 grows to five nodes, and shrinks to thr
   await runOn(5, 'produce t', 'c\n')
   assert.equal(await runOn(3, 'consume t --until-end'), 'a\nb\nc\n')
   await join(2, raft(1)).says(/node 6, is ready/)
-})
-
-test('a cluster that version 0.2.0 formed refuses joins until its upgrade', options, async (t) => {
-  const { raft, start, listening, runOn, join, refusedJoin } = await memberMachines(t)
-  const peers = [1, 2, 3].map((id) => `${id}@${raft(id)}`).join()
-  const founder = (id: number, program?: string) =>
-    start(id, `--node-id ${id} --peers ${peers} ${listening(id)}`, program).ready()
-  const program = `${buildRelease(RELEASE_0_2)}/bin/chronik`
-  const old = await Promise.all([1, 2, 3].map((id) => founder(id, program)))
-  await refusedJoin(4, raft(1), /runs a version of Chronik that nodes cannot join/)
-  for (const [i, node] of old.entries()) {
-    await node.stop()
-    await founder(i + 1)
-  }
-  await refusedJoin(4, raft(1), /at feature level 6.*chronik cluster upgrade/)
-  await runOn(1, 'cluster upgrade')
-  await join(4, raft(1)).says(/node 4, is ready/)
 })
 
 test(

@@ -15,7 +15,7 @@ import path from 'node:path'
 import { choiceOf, exitOnUsageError, parseProgramArguments, UsageError } from '../../harness/command-line.ts'
 import { ROOT } from '../../harness/paths.ts'
 import { buildRelease } from '../../harness/released/checkout.ts'
-import { RELEASE_0_4 } from '../../harness/released/releases.ts'
+import { releaseOf } from '../../harness/released/releases.ts'
 import { formatSeedRange, seedRangeOf, seedsIn } from '../../harness/seed-range.ts'
 import { formatCommandLine } from '#commands/testbed/processes/process.ts'
 import { LISTED_DIFFERENCES } from './answers/listed.ts'
@@ -45,7 +45,7 @@ const { range, systems } = exitOnUsageError(() => {
     systems: only === undefined ? SYSTEM_NAMES : [choiceOf('system', only, SYSTEM_NAMES)],
   }
 })
-const checkout = path.resolve(values.checkout ?? (values.rediscover ? buildRelease(RELEASE_0_4) : ROOT))
+const checkout = path.resolve(values.checkout ?? (values.rediscover ? buildRelease(releaseOf('0.4.0')) : ROOT))
 const options = { checkout, directory: mkdtempSync(path.join(tmpdir(), 'chronik-parity-')) }
 // The nodes are killed on `exit`, which a signal alone would skip.
 for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(1))

@@ -43,7 +43,7 @@ function growingPart(seed: number): Part {
   )
   return {
     name: 'growing',
-    what: 'clusters grow and shrink: in simulated time, and as real processes on data of an earlier release',
+    what: 'clusters grow and shrink: in simulated time, and as real processes on data of the last release',
     gate: [
       slot(15, simulated),
       slot(95, released, underLoad(1, seed), chaos(`reassign --seed ${seed}`), ...zoneSearches, whatIf),
@@ -133,11 +133,7 @@ const FAILURE_HALVES = [0, 1].map((half) =>
 )
 /** Only every second round of this scenario kills a leader, every fifth fills a disk, and every tenth fills all of them. */
 const idempotence = (args: string): Command => scenarios('failures', 'idempotence', args)
-/** From the last release to the oldest. */
-const LOADED_FROM = ['', '--from 0.7.0', '--from 0.6.0', '--from 0.5.0', '--from 0.4.0']
-const loadedUpgrade = (from: string): Command => node(`verify/released/loaded/upgrade.ts ${from}`)
-const standbyUpgrade = (from: string): Command => node(`verify/released/loaded/standby.ts ${from}`)
-const LOADED_UPGRADES = [...LOADED_FROM.map(loadedUpgrade), ...LOADED_FROM.slice(0, -1).map(standbyUpgrade)]
+const LOADED_UPGRADES = ['upgrade', 'standby'].map((name) => node(`verify/released/loaded/${name}.ts`))
 
 function failuresPart(seed: number): Part {
   const oneClient = (names: string): Command => scenarios('failures', names, `--rotate ${seed}`)
@@ -155,8 +151,7 @@ function failuresPart(seed: number): Part {
     ],
     release: [
       ...['upgrade', FAILURES[0]!].map(oneClient),
-      ...LOADED_FROM.slice(0, 2).map(loadedUpgrade),
-      standbyUpgrade(''),
+      ...LOADED_UPGRADES,
       idempotence(`--repeat 10 --rotate ${seed}`),
       node(`verify/soak/main.ts --seed ${seed}`),
     ],

@@ -16,10 +16,9 @@ const PACKAGE = [
 
 const KUBERNETES = [
   'plane pod-life',
-  'upgrade secured-upgrade upgrade-from-0.7 upgrade-from-0.6 upgrade-from-0.5 upgrade-from-0.4 upgrade-from-0.1',
+  'upgrade secured-upgrade upgrade-and-scale',
   'rolling needed-voter all-gone orders volume-lost',
   'scaling shards link',
-  'upgrade-and-scale-1 upgrade-and-scale-3 upgrade-and-scale-5',
   'drain machine-lost disk-lost cut-off',
 ]
 /** Two scenarios take as long as the systemd suite, with which they take turns in the gate. */

@@ -26,7 +26,7 @@ const withoutBug = (name: string): Slot => slot(8, sim(`--seed 1 --bug ${name} -
 const PROFILES: readonly Profile[] = [
   {
     name: 'simulation',
-    what: 'whole clusters under simulated faults, also beside the released builds; the planted bugs and regressions',
+    what: 'whole clusters under simulated faults, also beside the last release; the planted bugs and regressions',
     mode: 'full',
     seeds: 16,
     budgetSeconds: 120,

@@ -9,7 +9,7 @@ import { waitFor } from '../../harness/wait.ts'
 import { createTestMachines, shardPids } from '../../harness/machines.ts'
 import type { ClusterStatus } from '#node/admin/cluster-status.ts'
 import { buildRelease, whyReleasesMissing } from '../../harness/released/checkout.ts'
-import { RELEASE_0_2, RELEASE_0_7 } from '../../harness/released/releases.ts'
+import { LAST_RELEASE } from '../../harness/released/releases.ts'
 
 const options = { timeout: 900_000 }
 const RECORDS = ['a', 'b', 'c', 'd']
@@ -69,16 +69,14 @@ test('a single machine survives crashes, and goes back to one node', options, as
 })
 
 test(
-  'a node of an earlier release gets shards, and its backup is restored to new shards',
+  'a node of the last release gets shards, and its backup is restored to new shards',
   { ...options, skip: whyReleasesMissing() },
   async (t) => {
     const { root, start, run, status, fill, checkRecords } = await shardedMachines(t)
-    const old = await start(1, '', `${buildRelease(RELEASE_0_2)}/bin/chronik`).ready()
+    const old = await start(1, '', `${buildRelease(LAST_RELEASE)}/bin/chronik`).ready()
     await fill()
     await old.stop()
-    const machine = await start(1, '--shards 2').says(/only shard 0 runs[^]*is ready/)
-    await run('cluster upgrade')
-    await machine.says(/serving shard=1/)
+    const machine = await start(1, '--shards 2').ready()
     await run('cluster balance --execute')
     assert.deepEqual(
       (await status()).nodes.map(({ replicas }) => replicas),
@@ -92,24 +90,6 @@ test(
     await start(1, '--shards 2 --reset --yes').ready()
     await run(`restore --store ${root}/backup`)
     await checkRecords()
-  },
-)
-
-test(
-  'a machine whose shards do not fit leaves no member behind',
-  { ...options, skip: whyReleasesMissing() },
-  async (t) => {
-    const { root, at, launch, start, status } = await shardedMachines(t)
-    // The cluster stays at the release's feature level, which allows 64 nodes.
-    await (await start(1, `--raft ${at('raft')}`, `${buildRelease(RELEASE_0_7)}/bin/chronik`).ready()).stop()
-    await start(1, `--raft ${at('raft')}`).ready()
-    const addresses = `--kafka ${at('kafka', 2)} --http off --raft ${at('raft', 2)} --join ${at('raft')}`
-    const refused = await launch(`--data-dir ${root}/2 --shards 64 ${addresses}`).says(
-      /no room for 64 shards.*--shards 63 or fewer/,
-    )
-    assert.equal((await refused.ended).code, 2)
-    const { nodes, joining } = await status()
-    assert.deepEqual([nodes.length, joining], [1, undefined])
   },
 )
 

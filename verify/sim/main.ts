@@ -25,7 +25,7 @@
 //                 consumers, queues, jobs, limits, registry, responses, schedules, operators, backup, iceberg, iceberg-takeover, link,
 //                 replication, tiering, streams, unique-jobs, key-order, payloads, validation, shards, cells, sick, distance, racks, scale
 //   --nodes N     that many nodes (default: as many as --bug needs, or as the seed draws, mostly 3)
-//   --builds B    one: today's build on every node; two: a released one on some; or the version of that release, such as 0.2.0
+//   --builds B    one: today's build on every node; two: the last release on some
 //                 (default: as the seed draws, mostly one)
 //   --jobs N      processes (default: one per core)
 //   --minutes N   begin no more seeds after so many minutes, and print what is skipped; the run fails if that is a regression seed, a

@@ -94,7 +94,6 @@ export const EXPECTED_BUG_FINDINGS: Partial<Record<ProfileName, Readonly<Record<
     'strays-not-blocked': from(42, 'key-overtaken'),
     'late-acknowledgement-confirmed': from(10, 'stale-receipt'),
     'link-drops-order': from(1, 'key-overtaken'),
-    'order-before-upgrade': from(2, 'key-overtaken'),
   },
   payloads: {
     'cached-versions-reject': from(1, 'valid-payload-refused'),
@@ -154,7 +153,6 @@ export const EXPECTED_BUG_FINDINGS: Partial<Record<ProfileName, Readonly<Record<
   },
   scale: {
     // A storm, not a single wrong declaration.
-    'election-storm-of-0.3.0': { seed: 1, finding: /^wrongly-down: [^:]*: \d{2,} times/ },
     'elections-unpaced': from(1, 'wrongly-down'),
     'own-stalls-ignored': { seed: 1, finding: /^wrongly-down: stall all, then each/ },
   },

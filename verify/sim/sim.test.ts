@@ -75,7 +75,7 @@ test('plans: a third of the clusters have two builds, which changes nothing else
   for (let i = 0; i < 300; i++) {
     const two = planOf(i, 'two')
     const faults = two.faults.filter(({ name }) => !upgrades.includes(name))
-    const one = { ...two, builds: undefined, release: undefined, upgrade: undefined, upgradeDelayMs: undefined, faults }
+    const one = { ...two, builds: undefined, upgradeDelayMs: undefined, faults }
     const alone = planOf(i, 'one')
     assert.deepEqual(one, { ...alone, faults: alone.faults.filter(({ name }) => !ofReads.includes(name)) })
     assert.ok(two.faults.length > faults.length)

@@ -1,4 +1,4 @@
-// Builds cached image archives for the machines: the current image from the Dockerfile, and variants that contain a released build.
+// Builds cached image archives for the machines: the current image from the Dockerfile, and a variant that contains the last release.
 
 import {
   cpSync,
@@ -13,20 +13,9 @@ import {
 } from 'node:fs'
 import path from 'node:path'
 import { cachePath } from '../../../harness/paths.ts'
-import { DEFAULT_DATA_DIR_ENV_VAR } from '#commands/cli/options/options.ts'
 import { runOrThrow } from '#commands/testbed/processes/process.ts'
 import { buildRelease } from '../../../harness/released/checkout.ts'
-import {
-  FIRST_RELEASE,
-  LAST_RELEASE,
-  RELEASE_0_4,
-  RELEASE_0_5,
-  RELEASE_0_6,
-  RELEASE_0_7,
-  RELEASE_0_3_RC,
-  type Release,
-  RELEASE_0_2,
-} from '../../../harness/released/releases.ts'
+import { LAST_RELEASE } from '../../../harness/released/releases.ts'
 import { buildImageRoot, type ImageRoot } from '../../image/root.ts'
 import { writeImageArchive, type ImageConfig } from '../kubelet/image-archive.ts'
 
@@ -46,22 +35,13 @@ export async function currentImage(): Promise<PodImage> {
   return archived(currentImageTag, root, () => Promise.resolve(root.directory))
 }
 
-export const firstReleaseImage = (): Promise<PodImage> => imageOf(FIRST_RELEASE)
-export const release02Image = (): Promise<PodImage> => imageOf(RELEASE_0_2)
-export const releaseCandidateImage = (): Promise<PodImage> => imageOf(RELEASE_0_3_RC)
-export const release04Image = (): Promise<PodImage> => imageOf(RELEASE_0_4)
-export const release05Image = (): Promise<PodImage> => imageOf(RELEASE_0_5)
-export const release06Image = (): Promise<PodImage> => imageOf(RELEASE_0_6)
-export const release07Image = (): Promise<PodImage> => imageOf(RELEASE_0_7)
-export const lastReleaseImage = (): Promise<PodImage> => imageOf(LAST_RELEASE)
-
-/** Returns the current image with its program replaced by a released build. */
-async function imageOf(release: Release): Promise<PodImage> {
+/** Returns the current image with its program replaced by that of the last release. */
+export async function lastReleaseImage(): Promise<PodImage> {
   const root = await buildImageRoot()
-  return archived(release.version, root, async (staging) => {
+  return archived(LAST_RELEASE.version, root, async (staging) => {
     const copy = path.join(staging, 'root')
     await runOrThrow('cp', ['-a', root.directory, copy])
-    takeProgram(release, path.join(copy, 'opt/chronik'))
+    takeProgram(path.join(copy, 'opt/chronik'))
     return copy
   })
 }
@@ -100,11 +80,8 @@ interface Manifest {
   readonly dependencies: Readonly<Record<string, string>>
 }
 
-/** Settings that the chart passes to every node but that the first release, which had no chart, rejects. */
-const unknownSettings = ['chronik.stop.wait.ms']
-
-function takeProgram(release: Release, target: string): void {
-  const build = buildRelease(release)
+function takeProgram(target: string): void {
+  const build = buildRelease(LAST_RELEASE)
   const program = path.join(target, 'dist/cli/main.js')
   const [firstLine = ''] = readFileSync(program, 'utf8').split('\n')
   for (const name of ['dist', 'node_modules']) rmSync(path.join(target, name), { recursive: true })
@@ -120,15 +97,5 @@ function takeProgram(release: Release, target: string): void {
     cpSync(from, path.join(target, 'node_modules', name), { recursive: true })
   }
   renameSync(program, path.join(target, 'dist/cli/released.js'))
-  const unknown = release === FIRST_RELEASE ? unknownSettings : []
-  const refused = JSON.stringify(unknown.map((name) => `--set=${name}=`))
-  const lines = [
-    firstLine,
-    `const isKnown = (arg) => !${refused}.some((refused) => arg.startsWith(refused))`,
-    'process.argv = process.argv.filter(isKnown)',
-    // Today's image sets this variable. The images up to 0.7.0 did not, and their programs reject it.
-    ...(release.level <= RELEASE_0_7.level ? [`delete process.env.${DEFAULT_DATA_DIR_ENV_VAR}`] : []),
-    "await import('./released.js')",
-  ]
-  writeFileSync(program, `${lines.join('\n')}\n`, { mode: 0o755 })
+  writeFileSync(program, `${firstLine}\nawait import('./released.js')\n`, { mode: 0o755 })
 }

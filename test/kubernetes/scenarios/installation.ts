@@ -16,7 +16,7 @@ import { TimingSamples } from '../../../harness/load/figures.ts'
 import { Group } from '../../../harness/load/group.ts'
 import { measureRecoveryTime } from '../../../harness/load/probe.ts'
 import { verifyTopicAgainstHistory, describeProduceAttempt } from '../../../harness/load/judged.ts'
-import { findRelease } from '../../../harness/released/releases.ts'
+import { LAST_RELEASE } from '../../../harness/released/releases.ts'
 import { helmChartDirectory } from '../../helm/charts.ts'
 import { extractReleasedChart } from '../../helm/released-chart.ts'
 import { buildImageStore } from '../kubelet/image-store.ts'
@@ -102,8 +102,7 @@ export class ChartInstallationFixture {
     const { helm, directory } = this.#stage.plane
     // For a released image, use that release's chart, because the current chart passes flags that older builds reject.
     const { tag } = this.#values['image'] as { readonly tag: string }
-    const released = findRelease(tag)
-    const matching = released === undefined ? helmChartDirectory : extractReleasedChart(directory, released)
+    const matching = tag === LAST_RELEASE.version ? extractReleasedChart(directory, LAST_RELEASE) : helmChartDirectory
     await helm(['upgrade', '--install', helmReleaseName, matching, '-f', file, ...flags])
   }
 

@@ -1,7 +1,7 @@
 // Runs one round of several scenarios on a single cluster, because creating a cluster for each would take most of the time.
 
 import { deleteAllPodsScenario } from './all-gone.ts'
-import { firstReleaseImage, currentImage } from './images.ts'
+import { lastReleaseImage, currentImage } from './images.ts'
 import { restartOrderScenario } from './orders.ts'
 import { rollingRestartScenario } from './rolling.ts'
 import type { DisruptionScenario } from './shaking.ts'
@@ -12,10 +12,10 @@ const parts = [rollingRestartScenario, restartOrderScenario, deleteAllPodsScenar
 
 export const podLifecycleScenario: DisruptionScenario = {
   name: 'pod-life',
-  about: `an upgrade from 0.1.0, then a round of ${parts.map(({ name }) => name).join(', ')}`,
-  images: [firstReleaseImage, currentImage],
+  about: `an upgrade from the last release, then a round of ${parts.map(({ name }) => name).join(', ')}`,
+  images: [lastReleaseImage, currentImage],
   async round(installation, number) {
-    if (number > 0) await switchToImage(installation, firstReleaseImage)
+    if (number > 0) await switchToImage(installation, lastReleaseImage)
     await switchToImage(installation, currentImage)
     for (const part of parts) await part.round(installation, number)
   },

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { waitFor } from '../../../harness/wait.ts'
 import type { ClusterStatus } from '#node/admin/cluster-status.ts'
-import { release02Image, currentImage } from './images.ts'
+import { lastReleaseImage, currentImage } from './images.ts'
 import { type ChartInstallationFixture, helmReleaseName, topic } from './installation.ts'
 import type { DisruptionScenario } from './shaking.ts'
 import { switchToImage } from './upgrade.ts'
@@ -27,11 +27,11 @@ export const scalingScenario: DisruptionScenario = {
   },
 }
 
-export const scalingAfterUpgradeScenarios: readonly DisruptionScenario[] = [1, 3, 5].map((nodes) => ({
-  name: `upgrade-and-scale-${nodes}`,
-  about: `version 0.2.0, installed by its own chart with nodes=${nodes}, is upgraded and scaled`,
-  images: [release02Image, currentImage],
-  values: { ...sharedMachineHelmValues, nodes },
+export const scalingAfterUpgradeScenario: DisruptionScenario = {
+  name: 'upgrade-and-scale',
+  about: 'a single node of the last release, installed by its own chart, is upgraded and scaled',
+  images: [lastReleaseImage, currentImage],
+  values: { ...sharedMachineHelmValues, nodes: 1 },
   async round(installation, number) {
     if (number === 0) {
       await switchToImage(installation, currentImage)
@@ -40,7 +40,7 @@ export const scalingAfterUpgradeScenarios: readonly DisruptionScenario[] = [1, 3
     if ((await installation.pods()).length > 3) await scaleDown(installation, 3)
     await scaleUp(installation, (await installation.pods()).length + 2)
   },
-}))
+}
 
 export function scaleUp(installation: ChartInstallationFixture, nodes: number): Promise<void> {
   return scale(installation, nodes, async () => {

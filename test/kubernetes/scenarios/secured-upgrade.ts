@@ -1,9 +1,9 @@
-// A secured installation of version 0.3.0-rc.1 is upgraded with its chart and rolled back. The upgrade closes /metrics.
+// A secured installation of the last release is upgraded with its chart and rolled back.
 
 import assert from 'node:assert/strict'
 import { get } from 'node:https'
 import { whyReleasesMissing } from '../../../harness/released/checkout.ts'
-import { RELEASE_0_3_RC } from '../../../harness/released/releases.ts'
+import { LAST_RELEASE } from '../../../harness/released/releases.ts'
 import { helmChartDirectory } from '../../helm/charts.ts'
 import { extractReleasedChart } from '../../helm/released-chart.ts'
 import { buildImageStore } from '../kubelet/image-store.ts'
@@ -11,16 +11,16 @@ import { Kubelet } from '../kubelet/kubelet.ts'
 import type { KubeTestCluster } from '../plane/plane.ts'
 import type { Scenario } from '../scenario.ts'
 import { kubeNamespace } from './client-pod.ts'
-import { releaseCandidateImage, imageRepository, currentImage, currentImageTag } from './images.ts'
+import { lastReleaseImage, imageRepository, currentImage, currentImageTag } from './images.ts'
 import { installPodDependencies } from './needs.ts'
 
 const release = 'chronik'
-const images = [releaseCandidateImage, currentImage]
+const images = [lastReleaseImage, currentImage]
 const WAIT = ['--wait', '--timeout=600s']
 
 export const securedUpgradeScenario: Scenario = {
   name: 'secured-upgrade',
-  about: `a secured cluster of ${RELEASE_0_3_RC.version} is upgraded, which closes /metrics, and rolled back`,
+  about: `a secured cluster of ${LAST_RELEASE.version} is upgraded and rolled back`,
   plane: { kubelets: true },
   prepare: async () => whyReleasesMissing() ?? installPodDependencies(images),
   async run({ plane, say }) {
@@ -34,11 +34,10 @@ export const securedUpgradeScenario: Scenario = {
       return plane.helm(['upgrade', '--install', release, from, '--set', values, ...WAIT])
     }
 
-    await install(extractReleasedChart(plane.directory, RELEASE_0_3_RC), RELEASE_0_3_RC.version)
+    await install(extractReleasedChart(plane.directory, LAST_RELEASE), LAST_RELEASE.version)
     await chronik('topic create orders --partitions 1')
     await chronik('produce orders', 'before\n')
-    assert.equal((await scrape(plane)).status, 200)
-    say(`${RELEASE_0_3_RC.version} runs, and serves /metrics to anyone`)
+    say(`${LAST_RELEASE.version} runs`)
 
     await install(helmChartDirectory, currentImageTag)
     await chronik('produce orders', 'upgraded\n')
@@ -51,7 +50,6 @@ export const securedUpgradeScenario: Scenario = {
 
     await plane.helm(['rollback', release, '1', ...WAIT])
     await chronik('produce orders', 'rolled back\n')
-    assert.equal((await scrape(plane)).status, 200)
     assert.equal(await chronik('consume orders --until-end'), 'before\nupgraded\nrolled back\n')
     say('rolled back with all records')
     await Promise.all(kubelets.map((kubelet) => kubelet.stop()))

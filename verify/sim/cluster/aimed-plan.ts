@@ -1,13 +1,11 @@
 // Plans a short run with few faults. Most are "aimed": they fire when a client reaches a labelled step, such as sending a commit.
 
 import type { Prng } from '#foundation/env/sim/prng.ts'
-import { findRelease, FIRST_RELEASE, type Release, RELEASE_0_2, RELEASES } from '../../../harness/released/releases.ts'
 import { planTiering, SLOW_TIERING_INTERVALS } from './bucket.ts'
 import type { Build, BuildMix } from './builds.ts'
 import {
   type TargetedFault,
   type ForcedPlanChoices,
-  supportsMembershipChanges,
   makePlan,
   type Plan,
   type AnyFaultName,
@@ -38,8 +36,7 @@ export function makeTargetedFaultPlan(
   const isTiered = conditions.tiers ?? chance.chance(0.25)
   const base = makePlan(chance.split('base'), 'short', { nodes, builds: 'one' })
   const builds = planBuilds(chance.split('builds'), nodes, wanted.builds)
-  const release = builds && chooseReleasedVersion(chance, wanted.builds)
-  const commonConfigs = {
+  const configs = {
     'offsets.topic.num.partitions': '1',
     // Sometimes roll segments quickly by time, because the offsets topic's large segments would otherwise never be compacted.
     'log.roll.ms': String(chance.pick([700, 60_000, 60_000])),
@@ -53,8 +50,6 @@ export function makeTargetedFaultPlan(
     ...base,
     ...planFaults(chance.split('faults'), nodes, moments, conditions.faults),
     builds,
-    release,
-    upgrade: upgradePhaseFor(release),
     needsLatestLevel: true,
     upgradeDelayMs: builds && chance.pick([0, 300]),
     durationMs: FAULT_PHASE_MS,
@@ -73,20 +68,9 @@ export function makeTargetedFaultPlan(
       idleWritebackMs: chance.pick([100, 300]),
     },
     tiering: isTiered ? { ...tiering, bounds: { ...tiering.bounds, pace: SLOW_TIERING_INTERVALS } } : undefined,
-    commonConfigs,
+    configs,
     delayedShare: chance.pick([0, 0.02, 0.06]),
   }
-}
-
-export function upgradePhaseFor(release: Release | undefined): Plan['upgrade'] {
-  return release && (supportsMembershipChanges(release) ? 'after faults' : 'before faults')
-}
-
-/** Chooses the released version to run alongside the current build. Throws for 0.1.0, which lacks configs that these plans set. */
-export function chooseReleasedVersion(chance: Prng, builds: BuildMix | undefined): Release {
-  const wanted = findRelease(builds ?? '')
-  if (wanted === FIRST_RELEASE) throw new Error(`this mode runs beside ${RELEASE_0_2.version} or later`)
-  return wanted ?? chance.split('release').pick(RELEASES.filter((release) => release !== FIRST_RELEASE))
 }
 
 function planBuilds(chance: Prng, nodes: number, wanted: BuildMix | undefined): Build[] | undefined {

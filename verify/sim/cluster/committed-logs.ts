@@ -29,7 +29,7 @@ export class CommittedLogs {
 
   constructor(world: World) {
     this.#world = world
-    for (const { prototype } of inEachBuild(world.plan.release, RaftGroup, 'replication/group/group.ts')) {
+    for (const { prototype } of inEachBuild(world.plan, RaftGroup, 'log/replication/group/group.ts')) {
       world.instrument(
         replaceMethod(prototype, 'append', (group, append, args) => {
           const result = append(...args)

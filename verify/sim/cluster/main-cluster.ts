@@ -11,6 +11,7 @@ import { TieringInvariantChecker } from '../invariants/tiered-storage.ts'
 import { watchUnknownFrames } from '../invariants/unknown-frames.ts'
 import type { Problem } from '../world/problems.ts'
 import type { World } from '../world/world.ts'
+import { LAST_RELEASE } from '../../../harness/released/releases.ts'
 import type { ServerBuilds, RunningNode } from './builds.ts'
 import type { ClusterHandle } from './handle.ts'
 import { type NodeEnvWrapper, NODE_PORT, SimNode } from './node.ts'
@@ -32,7 +33,11 @@ export class MainCluster implements ClusterHandle {
     const report = (problem: Problem): void => world.report(problem)
     const store = plan.tiering && world.store
     this.#world = world
-    this.downgrades = new DowngradeChecker(simulation, () => this.machines, plan.release?.level ?? Infinity)
+    this.downgrades = new DowngradeChecker(
+      simulation,
+      () => this.machines,
+      plan.builds === undefined ? Infinity : LAST_RELEASE.level,
+    )
     this.tiers = store && new TieringInvariantChecker(store, invariants, report)
     const shutdowns = new ShutdownInvariantChecker({
       nodes: plan.nodes,

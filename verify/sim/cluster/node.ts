@@ -2,7 +2,6 @@
 
 import type { ClusterAdmin } from '#node/admin/cluster-admin.ts'
 import type { DataLossAdmin } from '#node/admin/loss-admin.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { CLEAN_SHUTDOWN_TIMEOUT_MS } from '#commands/cli/start/stopping.ts'
 import type { PeerEncryptionMode } from '#log/peers/transport/encryption.ts'
 import type { MetadataView } from '#kafka/controller/metadata/metadata-view.ts'
@@ -12,13 +11,12 @@ import type { SimHost } from '#foundation/env/sim/sim-host.ts'
 import type { Simulation } from '#foundation/env/sim/simulation.ts'
 import type { ClusterOptions } from '#node/server/members/cluster-options.ts'
 import type { ChronikOptions } from '#node/server/options.ts'
-import { FIRST_RELEASE } from '../../../harness/released/releases.ts'
 import type { Build, ServerBuild, ServerBuilds, RunningNode } from './builds.ts'
 import { bucketConfig } from './bucket.ts'
 import type { ShutdownInvariantChecker } from '../invariants/controlled-shutdown.ts'
 import type { RaftInvariants } from '../invariants/raft.ts'
 import { damageSimJournal, directoryIdOn } from '../faults/journal-damage.ts'
-import { supportsMembershipChanges, type Plan } from './plan.ts'
+import type { Plan } from './plan.ts'
 import { formatErrorStack, type Problem } from '../world/problems.ts'
 import type { TieringInvariantChecker } from '../invariants/tiered-storage.ts'
 import type { DowngradeChecker } from '../invariants/downgrade.ts'
@@ -145,9 +143,9 @@ export class SimNode {
     return this.#chronik?.admin
   }
 
-  /** The active feature level as this node knows it. Version 0.1.0 does not report one. */
+  /** The active feature level as this node knows it, or 0 while it is down. */
   get level(): number {
-    return this.#chronik?.admin.view().level?.inForce ?? FeatureLevel.FIRST
+    return this.#chronik?.admin.view().level?.inForce ?? 0
   }
 
   /** The node's interface for accepting data loss, or undefined while it is down. */
@@ -230,14 +228,9 @@ export class SimNode {
     this.#simulation.network.renumber(this.host.name, lagMs)
   }
 
-  /**
-   * The node's listen address. With changing addresses, version 0.1.0 must listen on 0.0.0.0, because it does not wait for its host
-   * name to resolve.
-   */
   get #listensOn(): { readonly host: string; readonly advertisedHost?: string } {
-    const { moves, release } = this.#plan
     const { name } = this.host
-    const onAll = moves && (release === FIRST_RELEASE || this.id % 2 === 0)
+    const onAll = this.#plan.moves && this.id % 2 === 0
     return onAll ? { host: '0.0.0.0', advertisedHost: name } : { host: name }
   }
 
@@ -266,33 +259,24 @@ export class SimNode {
 
   #config(): Record<string, string> {
     const { nodes, segmentBytes, metadataSnapshotRecords, upgradeDelayMs, tiering } = this.#plan
-    const recent = {
-      'chronik.cluster.encryption': this.#encryption(),
-      'chronik.stop.wait.ms': String(this.#plan.stopWaitMs),
-    }
-    // Omit the newer configs for version 0.1.0, which does not know them.
-    const isRecent = this.#begun === 'today' || this.#plan.release !== FIRST_RELEASE
-    const knowsDelay = isRecent && upgradeDelayMs !== undefined
     return {
       ...CONFIG,
       'log.segment.bytes': String(segmentBytes),
       'chronik.metadata.snapshot.records': String(metadataSnapshotRecords),
       'log.cleaner.backoff.ms': String(this.#plan.compactionMs),
       'offsets.topic.replication.factor': String(Math.min(3, nodes)),
-      ...(isRecent ? recent : {}),
-      ...(isRecent && tiering !== undefined ? bucketConfig(tiering) : {}),
-      ...(knowsDelay ? { 'chronik.upgrade.delay.ms': String(upgradeDelayMs) } : {}),
-      ...this.#plan.commonConfigs,
-      ...(this.#begun === 'today' || supportsMembershipChanges(this.#plan.release) ? this.#plan.configs : {}),
+      'chronik.cluster.encryption': this.#encryption(),
+      'chronik.stop.wait.ms': String(this.#plan.stopWaitMs),
+      ...(tiering !== undefined ? bucketConfig(tiering) : {}),
+      ...(upgradeDelayMs !== undefined ? { 'chronik.upgrade.delay.ms': String(upgradeDelayMs) } : {}),
+      ...this.#plan.configs,
     }
   }
 
   #encryption(): PeerEncryptionMode {
-    const { encryption, release } = this.#plan
+    const { encryption } = this.#plan
     if (encryption !== 'changing') return encryption
-    // Version 0.1.0 does not support encryption between nodes.
-    const count = release === FIRST_RELEASE ? 2 : 3
-    const policies = (['preferred', 'accepted', 'required'] as const).slice(0, count)
+    const policies = ['preferred', 'accepted', 'required'] as const
     return policies[(this.starts + this.id) % policies.length]!
   }
 
@@ -360,7 +344,7 @@ export class SimNode {
     if (chronik === undefined) return
     const { starts } = this
     this.#chronik = undefined
-    if (this.#plan.stopWaitMs > 0 && chronik.leave !== undefined) {
+    if (this.#plan.stopWaitMs > 0) {
       this.#shutdowns.told(this.id)
       await chronik.leave()
       const { nodes } = chronik.admin.view()

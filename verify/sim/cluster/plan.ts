@@ -2,13 +2,11 @@
 // others.
 
 import type { PeerEncryptionMode } from '#log/peers/transport/encryption.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import type { Prng } from '#foundation/env/sim/prng.ts'
 import type { Codec } from '#foundation/records/codecs.ts'
 import { CODECS } from '#foundation/records/codecs.ts'
 import type { StoreOptions } from '#log/storage/options.ts'
 import { planTiering, type TieringPlan } from './bucket.ts'
-import { findRelease, type Release, RELEASES } from '../../../harness/released/releases.ts'
 import type { Build, BuildMix } from './builds.ts'
 import { CLUSTER_FAULTS, type ClusterFaultName, type DamageFaultName } from '../faults/cluster-faults.ts'
 import type { ImitatedClient } from '../features/replication/clients/pipeline.ts'
@@ -130,10 +128,6 @@ export interface Plan {
   readonly clientRack?: string
   /** The initial build of each node. Undefined if all nodes run the current build. */
   readonly builds: readonly Build[] | undefined
-  /** The release that the `released` nodes run. */
-  readonly release: Release | undefined
-  /** When the remaining released nodes are upgraded. This must be before the faults if the release lacks the features under test. */
-  readonly upgrade: 'before faults' | 'after faults' | undefined
   /** Whether the cluster must reach the latest feature level right after the fault phase, rather than at the end of the run. */
   readonly needsLatestLevel: boolean
   /** The delay between the last node's upgrade and the rise of the feature level, which rules out a rollback. -1 means never. */
@@ -180,9 +174,7 @@ export interface Plan {
    * topic then has three replicas, and no other corruption is injected, because the last replica could not be repaired.
    */
   readonly lastLoss: boolean
-  /** Broker configs for all nodes. Version 0.2.0 must support each of them. */
-  readonly commonConfigs: Readonly<Record<string, string>>
-  /** The features' broker configs, for the builds that have those features (`supportsMembershipChanges`). */
+  /** Broker configs for all nodes. In a cluster of two builds, the release must know each of them. */
   readonly configs: Readonly<Record<string, string>>
 }
 
@@ -238,8 +230,6 @@ export function makePlan(
     mode,
     nodes,
     builds,
-    release: builds && (findRelease(wanted.builds ?? '') ?? chance.split('release').pick(RELEASES)),
-    upgrade: builds && 'after faults',
     needsLatestLevel: false,
     upgradeDelayMs: builds && (conditions.upgradeDelayMs ?? drawnDelayMs),
     stopWaitMs,
@@ -250,7 +240,6 @@ export function makePlan(
     faults,
     aimed: [],
     delayedShare: 0,
-    commonConfigs: {},
     configs: {},
     victim: damages.length === 0 ? undefined : (conditions.victim ?? drawn),
     leisure: full ? chance.split('leisure').pick(LEISURE) : 1,
@@ -279,14 +268,6 @@ export function makePlan(
 
 export function withConfigs(plan: Plan, configs: Plan['configs']): Plan {
   return { ...plan, configs: { ...plan.configs, ...configs } }
-}
-
-/** Captured at load time, because a planted bug modifies `FeatureLevel.MEMBERSHIP`. */
-const FEATURES_LEVEL = FeatureLevel.MEMBERSHIP
-
-/** Whether the release has transactions, the newer groups and membership changes, so that its nodes can serve those features. */
-export function supportsMembershipChanges(release: Release | undefined): boolean {
-  return release !== undefined && release.level >= FEATURES_LEVEL
 }
 
 const durationMsOf = (full: boolean): number => (full ? 30_000 : 5_000)

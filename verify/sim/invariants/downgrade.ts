@@ -5,7 +5,7 @@ import type { SimNode } from '../cluster/node.ts'
 import type { Problem } from '../world/problems.ts'
 
 /** Matches the errors with which the released build rejects a directory or metadata of a later feature level. */
-const REFUSAL = /needs a newer Chronik|written by a later version of Chronik|has formats of level|is at feature level/
+const REFUSAL = /needs a newer Chronik|written by a later version of Chronik|is at feature level/
 /** How long the other nodes may take to notice that a node runs a different build. */
 const NOTICED_MS_MAX = 3_000
 

@@ -19,8 +19,6 @@ const ELECTION_MESSAGES: ReadonlySet<string> = new Set(['pre-vote', 'vote', 'tim
 
 export interface QuietOptions {
   readonly settlingMs?: number
-  /** The class of the replicas, if the nodes run a released build. */
-  readonly groupClass?: typeof RaftGroup
   /** Called after each sample. Describes any other activity since the previous call. */
   readonly otherActivity?: (sampleMs: number) => readonly string[]
 }
@@ -33,8 +31,8 @@ const isAnyNodeBackingOff = ({ cluster }: World): boolean =>
 
 /** A node gets its leaderships back only after its back-off, so the time to settle counts from the end of a running one. */
 export async function requireQuiet(world: World, options: QuietOptions = {}): Promise<void> {
-  const { settlingMs = SETTLING_MS, groupClass = RaftGroup, otherActivity } = options
-  const peers = new PeerActivity(world, groupClass)
+  const { settlingMs = SETTLING_MS, otherActivity } = options
+  const peers = new PeerActivity(world)
   const beganMs = world.nowMs
   let settlesFromMs = beganMs
   let isBackOffRunning = true
@@ -58,9 +56,9 @@ class PeerActivity {
   #elections = 0
   #lastElection = ''
 
-  constructor(world: World, groupClass: typeof RaftGroup) {
+  constructor(world: World) {
     world.instrument(
-      replaceMethod(groupClass.prototype, 'receive', (group, original, [from, received]) => {
+      replaceMethod(RaftGroup.prototype, 'receive', (group, original, [from, received]) => {
         const { kind, term } = received.message
         if (ELECTION_MESSAGES.has(kind)) {
           this.#elections += 1

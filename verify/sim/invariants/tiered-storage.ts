@@ -192,8 +192,7 @@ export class TieringInvariantChecker {
       const logStart = Math.max(seenStart, ...replicas.map(({ group }) => group.stored.logStart))
       for (const { node, group } of replicas) {
         const { localStart } = group.stored
-        // Replicas of a released build without tiered storage have no local start, and never delete tiered data.
-        if (!(localStart > logStart) || !this.#exists(id)) continue
+        if (localStart <= logStart || !this.#exists(id)) continue
         const state = image.tiers.get(id)
         if (state !== undefined && state.start <= logStart && localStart <= state.end.offset) continue
         const there = state === undefined ? 'nothing' : `${state.start} to ${state.end.offset}`

@@ -2,7 +2,6 @@
 
 import { parseArgs } from 'node:util'
 import { choiceOf, UsageError, wholeNumberOf } from '../../../harness/command-line.ts'
-import { RELEASES } from '../../../harness/released/releases.ts'
 import { BUGS, featureOf, FEATURES, PROFILE_NAMES, profileOf } from '../profiles.ts'
 import { EXPECTED_BUG_FINDINGS } from '../recorded-findings.ts'
 import type { Bug } from '../world/bug.ts'
@@ -46,13 +45,12 @@ export function firstTaskOf(values: SimArguments): SeedTask {
   const bug = values.bug === undefined ? undefined : named('bug', BUGS, values.bug)
   const features = values.features?.split(',').map((name) => named('features', FEATURES, name).name)
   const mode = values.mode ?? (features === undefined ? bug && profileOf(bug) : 'combined') ?? 'full'
-  const mixes = ['one', 'two', ...RELEASES.map(({ version }) => version)] as const
   const task: SeedTask = {
     seed: values.seed === undefined ? wholeNumberOf('from', values.from, 0) : wholeNumberOf('seed', values.seed, 0),
     mode: choiceOf('mode', mode, PROFILE_NAMES),
     features,
     nodes: values.nodes === undefined ? bug?.nodes : wholeNumberOf('nodes', values.nodes),
-    builds: values.builds === undefined ? undefined : choiceOf('builds', values.builds, mixes),
+    builds: values.builds === undefined ? undefined : choiceOf('builds', values.builds, ['one', 'two'] as const),
     bug: bug?.name,
     fixed: values.fixed,
   }

@@ -24,8 +24,7 @@ export function featuresOf({ mode, features }: Selection): readonly Feature[] {
 
 /** Whether nodes of a released build may run in seeds of this selection. */
 export function allowsMixedVersions(selection: Selection): boolean {
-  const isAimed = faultsOf(selection) === 'aimed'
-  return featuresOf(selection).every(({ releases }) => releases === 'all' || (releases === 'recent' && isAimed))
+  return featuresOf(selection).every(({ runsBesideRelease }) => runsBesideRelease)
 }
 
 function faultsOf(selection: Selection): Profile['faults'] {

@@ -27,7 +27,7 @@ export async function runSeed(options: SeedOptions): Promise<SeedResult> {
   const bug = options.fixed === true ? undefined : options.bug
   const simulation = new Simulation(seed, log === undefined ? {} : { log })
   const { spec, plan, features, counters } = planSeed(simulation.chance.split('plan'), options)
-  const world = new World({ simulation, spec, plan, without, products: await loadServerBuilds(plan.release) })
+  const world = new World({ simulation, spec, plan, without, products: await loadServerBuilds(plan) })
   const { cluster } = world
   for (const name of counters) world.count(name, 0)
   if (options.endsAt !== undefined) endAtFinding(world, options.endsAt)
@@ -94,7 +94,6 @@ async function play(world: World, runs: readonly FeatureHooks[]): Promise<void> 
 
   world.phase = 'working'
   for (const run of runs) run.start?.()
-  if (plan.upgrade === 'before faults') await upgradeAll(world)
   world.scheduleFaults()
   const timeline = Promise.all([...runs.map(async (run) => run.disturb?.()), world.sleep(plan.durationMs)])
   const withinMs = plan.durationMs + OVERTIME_MS_MAX
@@ -104,7 +103,7 @@ async function play(world: World, runs: readonly FeatureHooks[]): Promise<void> 
   world.phase = 'healed'
   world.note('the faults end')
   if (world.hasCluster) cluster.faults.heal()
-  if (plan.upgrade === 'after faults') await upgradeAll(world)
+  if (plan.builds !== undefined) await upgradeAll(world)
   if (plan.builds !== undefined && plan.needsLatestLevel) await requireLatestFeatureLevel(world)
   await inTurn('heal')
   await inTurn('recover')

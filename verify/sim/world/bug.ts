@@ -2,7 +2,6 @@
 
 import type { Prng } from '#foundation/env/sim/prng.ts'
 import type { Simulation } from '#foundation/env/sim/simulation.ts'
-import type { ReleasedVersion } from '../../../harness/released/releases.ts'
 import type { NodeEnvWrapper } from '../cluster/node.ts'
 import type { SeedConstraints } from './feature.ts'
 import type { World } from './world.ts'
@@ -16,8 +15,8 @@ export interface Bug {
   readonly plant?: (chance: Prng) => () => void
   /** The cluster size that the bug needs, if it does not show at every size. */
   readonly nodes?: number
-  /** The released build that must run alongside the current one. Only the current build has the bug. */
-  readonly builds?: ReleasedVersion
+  /** Set if the last release must run alongside the current one. Only the current build has the bug. */
+  readonly builds?: 'two'
   readonly needs?: SeedConstraints
   /** Starts faults that a plan would draw too rarely, at the beginning of the fault phase. They are also injected with `--fixed`. */
   readonly provoke?: (world: World) => Promise<unknown> | void

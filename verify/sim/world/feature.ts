@@ -60,8 +60,8 @@ export interface Feature {
   readonly counters?: readonly string[]
   /** The labelled client steps (`World.reach`) that can trigger faults. Repeating a label makes it more likely to be chosen. */
   readonly moments?: readonly string[]
-  /** The released versions that this feature can run alongside: `all`, or only `recent` ones (0.2.0 and later). The default is none. */
-  readonly releases?: 'all' | 'recent'
+  /** Set if some nodes may run the last release. */
+  readonly runsBesideRelease?: true
   /** Set if the feature can also run without the main cluster, on its own clusters. */
   readonly isStandalone?: true
   readonly needs?: SeedConstraints

@@ -89,7 +89,6 @@ export const problemMeanings = {
   'healed-too-early': 'A suspect replica was healed before every other voter had confirmed the term.',
   'tombstones-not-kept': 'Compaction was free to remove tombstones that a learner had yet to copy.',
   'wrong-member': 'A node was admitted twice, or under a wrong id.',
-  'below-level': 'A partition was reassigned before the feature level allowed it.',
   'move-stalled': 'A partition took no writes for 5 s after its new replica had died.',
   'change-stuck': 'After the faults had ended, a join, removal or reassignment did not finish.',
   'two-owners': 'Two members of a group owned one partition at the same time.',

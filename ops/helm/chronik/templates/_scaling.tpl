@@ -99,7 +99,7 @@ three pods that every replicated cluster has.
 {{- $isScalable := dig "metadata" "annotations" "chronik/scalable" "" $present -}}
 {{- $isSharded := ne (include "chronik.shards" .) "1" -}}
 {{- if and $present $recorded (not $isScalable) (or $isSharded (ne $nodes (int $recorded))) -}}
-{{- fail (printf "nodes: the running pods can't add or remove nodes yet. First upgrade with nodes=%s,founders=%s,shards=1 and --wait, then raise the feature level, and then change nodes or shards:\n  kubectl exec -n %s %s-0 -- chronik cluster upgrade" $recorded $recorded $namespace $name) -}}
+{{- fail (printf "nodes: the running pods can't add or remove nodes yet. First upgrade with nodes=%s,founders=%s,shards=1 and --wait, and then change nodes or shards." $recorded $recorded) -}}
 {{- end -}}
 {{- if lt $nodes $running -}}
 {{- if and (lt $nodes (int $founders)) (not (dig "status" "readyReplicas" 0 $present)) -}}

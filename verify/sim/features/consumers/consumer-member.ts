@@ -77,10 +77,9 @@ export class ConsumerMember extends Member {
     })
   }
 
-  /** Whether the error is expected: the instance id's previous holder has not left yet, or the cluster is still being upgraded. */
+  /** Whether the error is expected: the instance id's previous holder has not left yet. */
   #mayBeRefused(outcome: string): boolean {
-    if (outcome === 'UNRELEASED_INSTANCE_ID') return this.instanceId !== null
-    return outcome === 'UNSUPPORTED_VERSION' && this.client.world.plan.builds !== undefined
+    return outcome === 'UNRELEASED_INSTANCE_ID' && this.instanceId !== null
   }
 
   #aimAt(assigned: { readonly topicId: string; readonly partitions: readonly number[] } | undefined): void {

@@ -32,7 +32,7 @@ const ROLLOUTS: readonly (readonly Protocol[])[] = [
 export const consumers: Feature = {
   name: 'consumers',
   bugs: CONSUMER_BUGS,
-  releases: 'recent',
+  runsBesideRelease: true,
   moments: ['reconcile', 'reconcile', 'reconcile done', 'reconcile done', 'heartbeat', 'leave'],
   counters: [
     'assigned partitions',

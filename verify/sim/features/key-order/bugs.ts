@@ -2,7 +2,6 @@
 
 import { SHARE_ORDERING_CONFIG } from '#foundation/base/config/topic/ordering-configs.ts'
 import { topicPolicies } from '#foundation/base/config/topic/topic-policy.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { DeliveryWindow } from '#kafka/share/delivery/delivery-window.ts'
 import { KeyOrder } from '#kafka/share/delivery/key-order.ts'
 import { KeyScanner } from '#kafka/share/delivery/key-scanner.ts'
@@ -86,13 +85,5 @@ export const KEY_ORDER_BUGS: readonly Bug[] = [
     what: 'a link does not copy the config that orders a topic',
     needs: { tiers: false, keyOrder: { copy: 'failover', beginsLate: false } },
     plant: () => withPolicy({ link: 'never' }),
-  },
-  {
-    name: 'order-before-upgrade',
-    what: 'a topic can be ordered while a node ignores that config',
-    nodes: 3,
-    builds: '0.7.0',
-    needs: { tiers: false, keyOrder: { copy: 'none' } },
-    plant: () => withPolicy({ level: FeatureLevel.FIRST }),
   },
 ]

@@ -1,7 +1,6 @@
 // The workload of the `queues` feature on a topic that is ordered by key (law R9.23). The order is there from the start, or begins
 // while the group works: on a topic that was compacted until then, or once an upgrade allows it. Some seeds then copy the topic.
 
-import { alterConfig } from '#clients/client/admin/configs.ts'
 import { SHARE_ORDERING_CONFIG } from '#foundation/base/config/topic/ordering-configs.ts'
 import { CODECS } from '#foundation/records/codecs.ts'
 import { KeyScanner } from '#kafka/share/delivery/key-scanner.ts'
@@ -11,7 +10,6 @@ import type { Feature, FeatureHooks } from '../../world/feature.ts'
 import { formatErrorStack } from '../../world/problems.ts'
 import { replaceMethod } from '../../world/replace.ts'
 import type { World } from '../../world/world.ts'
-import { isOperationalError } from '../link/pair.ts'
 import { queues, QueueWorkload } from '../queues/feature.ts'
 import { SHARE_TOPIC } from '../queues/share-member.ts'
 import { KEY_ORDER_BUGS } from './bugs.ts'
@@ -36,7 +34,6 @@ export const keyOrder: Feature = {
   counters: [
     'pairs of one key compared',
     'orders begun under load',
-    'orders begun after an upgrade',
     'stops of reading ahead',
     'failovers of an ordered topic',
     'restores of an ordered topic',
@@ -45,19 +42,13 @@ export const keyOrder: Feature = {
     'deliveries over HTTP',
     'dead letters',
   ],
-  plan(plan, chance, spec) {
-    // The order needs the latest feature level, so otherwise it would meet no fault in a mixed cluster.
-    const isEarly = plan.builds !== undefined && chance.split('early upgrade').chance(0.6)
-    return { ...queues.plan!(plan, chance, spec), ...(isEarly && { upgrade: 'before faults' }) }
-  },
   create: createOrderedWorkload,
 }
 
 function createOrderedWorkload(world: World): FeatureHooks {
   const chance = world.simulation.chance.split('key order')
   const forced = world.spec.needs.keyOrder
-  const isMixed = world.plan.builds !== undefined
-  const beginsLate = isMixed || (forced?.beginsLate ?? chance.chance(0.3))
+  const beginsLate = forced?.beginsLate ?? chance.chance(0.3)
   const copy = world.plan.tiering ? 'none' : (forced?.copy ?? chance.pick(['none', 'failover', 'restore'] as const))
   const workload = new QueueWorkload(world, {
     settings: (drawn) => ({ ...drawn, isCompacted: drawn.isCompacted && beginsLate }),
@@ -77,11 +68,10 @@ function createOrderedWorkload(world: World): FeatureHooks {
 
   async function beginOrder(client: Client): Promise<void> {
     await client.sleep(chance.between(200, 2_000))
-    if (isMixed) await awaitUpgrade(client)
     await setConfigs(client, TOPIC_RESOURCE_TYPE, SHARE_TOPIC, ORDERED)
     orderedFromMs = world.nowMs
     world.note('the topic is ordered')
-    world.count(isMixed ? 'orders begun after an upgrade' : 'orders begun under load')
+    world.count('orders begun under load')
   }
 
   async function copyTopic(kind: CopyKind): Promise<void> {
@@ -118,26 +108,6 @@ function createOrderedWorkload(world: World): FeatureHooks {
       checked.resolve()
     },
     audit: () => world.stage(copied ?? Promise.resolve(), `the ${copy}`, ENDING_MS_MAX),
-  }
-}
-
-/** Asks for the order until the controller grants it, which it must not while a node runs a build that ignores it. */
-async function awaitUpgrade(client: Client): Promise<void> {
-  for (; ; await client.sleep(200)) {
-    try {
-      await alterConfig(client.cluster, { type: 'topic', name: SHARE_TOPIC }, ORDERED)
-      break
-    } catch (error) {
-      if (!isOperationalError(error)) throw error
-    }
-  }
-  for (const { id, build } of client.world.cluster.nodes) {
-    if (build === 'today') continue
-    client.world.report({
-      name: 'key-overtaken',
-      where: `node ${id}`,
-      text: 'it runs a released build, and the topic is ordered',
-    })
   }
 }
 

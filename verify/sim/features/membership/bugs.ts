@@ -1,7 +1,6 @@
 // Planted bugs of voter changes and of joining: each breaks one rule.
 
 import { asOffset } from '#foundation/base/brand.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { VoterSet } from '#foundation/base/voter-set.ts'
 import { ClusterNode } from '#log/peers/cluster-node.ts'
 import { FoundingDelay } from '#log/peers/founding-delay.ts'
@@ -17,7 +16,6 @@ import { MultiRaft } from '#log/replication/multiraft.ts'
 import { TieredRangeVerifier } from '#log/replication/catch-up/remote-starts.ts'
 import { JoinRequestHandler } from '#node/server/members/join-request-handler.ts'
 import { LocalStore } from '#log/storage/local-store.ts'
-import { RELEASE_0_2 } from '../../../../harness/released/releases.ts'
 import type { Bug } from '../../world/bug.ts'
 import type { ProblemName } from '../../world/problems.ts'
 import { replaceMethod, replaceGetter, undoAll } from '../../world/replace.ts'
@@ -215,17 +213,6 @@ const OF_REPLICAS: readonly MembershipBug[] = [
 ]
 
 const OF_NODES: readonly MembershipBug[] = [
-  {
-    name: 'membership-without-level',
-    what: 'partitions may be reassigned at the feature level of version 0.2.0',
-    foundAs: 'below-level',
-    builds: '0.2.0',
-    plant: () => {
-      const { MEMBERSHIP } = FeatureLevel
-      Object.assign(FeatureLevel, { MEMBERSHIP: RELEASE_0_2.level })
-      return () => void Object.assign(FeatureLevel, { MEMBERSHIP })
-    },
-  },
   {
     name: 'unknown-members-refused',
     what: 'a node that was away never learns of the members that joined meanwhile',

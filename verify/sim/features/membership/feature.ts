@@ -27,7 +27,7 @@ const BUSY_MS_MAX: Partial<Record<Scenario, number>> = { 'new-replica-dies': 15_
 export const membership: Feature = {
   name: 'membership',
   bugs: MEMBERSHIP_BUGS,
-  releases: 'recent',
+  runsBesideRelease: true,
   moments: [...REASSIGNMENT_STEP_NAMES, ...REASSIGNMENT_STEP_NAMES, 'replica deleted', 'end', 'produce done'],
   counters: [
     'reassignments',
@@ -64,7 +64,6 @@ const COUNTERS_OF_ALL_SCENARIOS = [
   'healings after a voter change',
   'log resets below a held commit',
   'balanced clusters',
-  'reassignments tried below the level',
   ...REASSIGNMENT_STEP_NAMES.map(replicaKillCounterName),
 ]
 
@@ -98,12 +97,11 @@ class MembershipWorkload implements FeatureHooks {
 
   start(): void {
     this.#checkRegularly()
-    if (this.#world.plan.builds !== undefined) void this.#operator.moveBelowLevel()
   }
 
   disturb(): void {
     const operator = this.#operator
-    this.#played = operator.awaitLevel().then(() => SCENARIO_RUNNERS[this.#scenario](operator, this.#watch))
+    this.#played = operator.awaitMetadata().then(() => SCENARIO_RUNNERS[this.#scenario](operator, this.#watch))
   }
 
   /**

@@ -1,10 +1,9 @@
 // What an operator does to a cluster's members and partitions. Each command goes to a random node that is up, and may get no response.
 
 import { asNodeId } from '#foundation/base/brand.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import type { CommandResult } from '#kafka/controller/commands.ts'
 import { isLeaving } from '#kafka/controller/members/member-image.ts'
-import { activeFeatureLevelOf, type MetadataImage } from '#kafka/controller/metadata/metadata-image.ts'
+import type { MetadataImage } from '#kafka/controller/metadata/metadata-image.ts'
 import type { MetadataView } from '#kafka/controller/metadata/metadata-view.ts'
 import { membershipOf, movingPartitions, nodeIdsOf, targetVotersOf } from '#kafka/controller/reassignment/membership.ts'
 import type { Prng } from '#foundation/env/sim/prng.ts'
@@ -18,8 +17,6 @@ const RESPONSE_MS_MAX = 500
 const RETRY_MS = 100
 /** How long the volume stays unmounted. It is longer than a founding node waits for peers before it forms a new cluster. */
 const UNMOUNTED_MS = 3_000
-/** Captured at load time, because a planted bug modifies `FeatureLevel.MEMBERSHIP`. */
-const LEVEL = FeatureLevel.MEMBERSHIP
 
 export class Operator {
   readonly world: World
@@ -44,29 +41,8 @@ export class Operator {
     await this.world.until(holds)
   }
 
-  /** Waits for the feature level of membership changes. An upgraded cluster reaches it some time after its last node's upgrade. */
-  awaitLevel(): Promise<void> {
-    return this.until('the feature level', () => {
-      const { image } = this.world.invariants
-      return image !== undefined && activeFeatureLevelOf(image) >= LEVEL
-    })
-  }
-
-  /** During a rolling upgrade, every reassignment must be refused. */
-  async moveBelowLevel(): Promise<void> {
-    const { world, chance } = this
-    await world.until(() => world.invariants.image !== undefined)
-    while (activeFeatureLevelOf(this.image) < LEVEL && world.problems.length === 0) {
-      const place = chance.pick(this.places())
-      const isAccepted = await this.reassign(place, this.targetOf(place).toReversed())
-      if (activeFeatureLevelOf(this.image) >= LEVEL) return
-      world.count('reassignments tried below the level')
-      if (isAccepted) {
-        const text = `it was reassigned at feature level ${activeFeatureLevelOf(this.image)}`
-        world.report({ name: 'below-level', where: formatTopicPartition(place), text })
-      }
-      await world.sleep(RETRY_MS)
-    }
+  awaitMetadata(): Promise<void> {
+    return this.until('the metadata', () => this.world.invariants.image !== undefined)
   }
 
   /** Starts the next spare, and resolves once it is a broker. */

@@ -1,9 +1,8 @@
 // What a seed does to the members of the main cluster: its scenario, its machines and its faults.
 
 import type { Prng } from '#foundation/env/sim/prng.ts'
-import { chooseReleasedVersion, upgradePhaseFor } from '../../cluster/aimed-plan.ts'
 import type { BuildMix } from '../../cluster/builds.ts'
-import { supportsMembershipChanges, type Plan, type PlanOverrides, withConfigs } from '../../cluster/plan.ts'
+import { type Plan, type PlanOverrides, withConfigs } from '../../cluster/plan.ts'
 import { isDamageFault } from '../../faults/injector.ts'
 import type { SeedSpec } from '../../world/feature.ts'
 
@@ -100,19 +99,13 @@ export function planMembership(base: Plan, chance: Prng, spec: SeedSpec): Plan {
   return { ...plan, faults: [...plan.faults, ...damages], victim: chance.between(1, nodes) }
 }
 
-/**
- * Some clusters are formed by version 0.2.0, and change their members after a rolling upgrade. Others change them while some founders run
- * a later release.
- */
+/** Some clusters change their members while some founders run the last release. */
 function planUpgrade(chance: Prng, nodes: number, wanted: BuildMix | undefined): Partial<Plan> {
   const isUpgraded = wanted === undefined ? chance.chance(0.12) : wanted !== 'one'
   if (!isUpgraded) return {}
-  const release = chooseReleasedVersion(chance, wanted)
-  const released = supportsMembershipChanges(release) ? chance.between(1, Math.max(1, nodes - 1)) : nodes
+  const released = chance.between(1, Math.max(1, nodes - 1))
   return {
     builds: Array.from({ length: nodes }, (_, i) => (i < released ? 'released' : 'today')),
-    release,
-    upgrade: upgradePhaseFor(release),
     upgradeDelayMs: chance.pick([0, 300]),
   }
 }

@@ -4,7 +4,6 @@ import type { LogId } from '#foundation/base/brand.ts'
 import { comparePositions, type Position } from '#foundation/base/position.ts'
 import type { VoterSet } from '#foundation/base/voter-set.ts'
 import type { ObservedGroup } from '#log/replication/observer.ts'
-import { RELEASE_0_2 } from '../../../../harness/released/releases.ts'
 import { formatPosition, type Message, EMPTY_LOG_POSITION, type ReplicaStepObserver } from '../../invariants/raft.ts'
 import type { ProblemName } from '../../world/problems.ts'
 import type { World } from '../../world/world.ts'
@@ -83,8 +82,6 @@ export class QuorumInvariantChecker implements ReplicaStepObserver {
 
   stepped(node: number, group: ObservedGroup): void {
     const { raft } = group
-    // Older released builds have no voter sets.
-    if (!(raft.voters as Partial<VoterSet> | undefined)?.sets) return
     const facts = this.#factsOf(group)
     const replica = this.#replicaOf(facts, node, group)
     if (raft.role === 'leader' && !facts.history.epochs.has(raft.term)) this.#elected(facts, replica)
@@ -93,7 +90,7 @@ export class QuorumInvariantChecker implements ReplicaStepObserver {
     }
     if (isBefore(replica.end, raft.end) && raft.role !== 'leader') this.#received(facts, replica)
     if (raft.role === 'leader' && isBefore(replica.commit, raft.commit)) this.#committed(facts, replica)
-    if (this.#isRecorded(facts.history)) this.#checkFloor(facts, replica)
+    this.#checkFloor(facts, replica)
     replica.end = raft.end
     replica.commit = raft.commit
     replica.voters = raft.voters
@@ -115,14 +112,6 @@ export class QuorumInvariantChecker implements ReplicaStepObserver {
     } else if (message.kind === 'clear') {
       this.#checkHealing(facts, replica, to, message.round)
     }
-  }
-
-  /**
-   * Whether the checker has this group's votes and acknowledgements. It lacks those of version 0.2.0 nodes, which are upgraded before
-   * any voter change.
-   */
-  #isRecorded({ hasChanged }: VoterHistory): boolean {
-    return hasChanged || this.#world.plan.release !== RELEASE_0_2
   }
 
   #factsOf(group: ObservedGroup): GroupFacts {
@@ -168,7 +157,7 @@ export class QuorumInvariantChecker implements ReplicaStepObserver {
     const { term, voters, end: start } = leader.group.raft
     const [before, sets] = [history.setsOf(parent.epoch), sortVoterSets(voters.sets)]
     const voted = (id: number): boolean => id === node || replicas.get(id)?.votes.get(term) === node
-    if (this.#isRecorded(history) && !hasQuorum(before, voted)) {
+    if (!hasQuorum(before, voted)) {
       this.#fail('no-quorum', leader, `won term ${term} without a quorum of ${formatVoterSets(before)}`)
     }
     const obstacle = this.#obstacleOf(history, leader, sets)
@@ -231,7 +220,7 @@ export class QuorumInvariantChecker implements ReplicaStepObserver {
     const sets = history.setsOf(term)
     const durableOn = (id: number): Position =>
       id === leader.node ? stored.durable : (replicas.get(id)?.acks.get(term)?.durable ?? EMPTY_LOG_POSITION)
-    if (this.#isRecorded(history) && !hasQuorum(sets, (id) => !isBefore(durableOn(id), commit))) {
+    if (!hasQuorum(sets, (id) => !isBefore(durableOn(id), commit))) {
       this.#fail('no-quorum', leader, `commits ${formatPosition(commit)} without a quorum of ${formatVoterSets(sets)}`)
     }
     if (areVoterSetsEqual(history.setsOf(leader.commit.epoch), sets) || !history.hasChanged) return

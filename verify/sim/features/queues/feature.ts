@@ -34,7 +34,7 @@ const HTTP_WORKERS = 2
 export const queues: Feature = {
   name: 'queues',
   bugs: QUEUE_BUGS,
-  releases: 'recent',
+  runsBesideRelease: true,
   moments: ['acquire done', 'acknowledge', 'acknowledge', 'acknowledge done', 'acknowledge done'],
   counters: [
     'deliveries',

@@ -10,7 +10,6 @@ import { isRequestFailure } from '#clients/client/share/share-session.ts'
 import { AcknowledgeType } from '#foundation/protocol/messages/share-acknowledge.ts'
 import { SharePartition } from '#kafka/share/delivery/share-partition.ts'
 import { ReceiptLocks } from '#kafka/share/receipts/receipt-locks.ts'
-import { RELEASE_0_4 } from '../../../../harness/released/releases.ts'
 import type { Client } from '../../client/client.ts'
 import { tokenOf } from '../../client/fetch.ts'
 import { inEachBuild } from '../../cluster/builds.ts'
@@ -37,8 +36,6 @@ export class UnseenAcquisitions {
 
   constructor(world: World, history: QueueHistory) {
     this.#history = history
-    // Earlier releases have no HTTP queues.
-    const release = (world.plan.release?.level ?? 0) >= RELEASE_0_4.level ? world.plan.release : undefined
     const watchAcquire = ({ prototype }: typeof ReceiptLocks): (() => void) =>
       replaceMethod(prototype, 'acquire', async (_self, original, args) => {
         const response = await original(...args)
@@ -52,8 +49,6 @@ export class UnseenAcquisitions {
     const watchUndo = ({ prototype }: typeof SharePartition): (() => void) =>
       replaceMethod(prototype, 'undoAcquire', (self, original, args) => {
         if (self.hasLocksOf(args[0]) && this.settle(args[0], self.id.partition)) world.count('undone acquisitions')
-        // Version 0.4.0 can't list its jobs.
-        if (prototype !== SharePartition.prototype) return original(...args)
         const held = self.jobs(true, Infinity)
         original(...args)
         // The history rarely shows this, because any lost fetch of the partition explains one more attempt.
@@ -63,8 +58,8 @@ export class UnseenAcquisitions {
         }
       })
     world.instrument(
-      ...inEachBuild(release, ReceiptLocks, 'share/receipts/receipt-locks.ts').map(watchAcquire),
-      ...inEachBuild(release, SharePartition, 'share/delivery/share-partition.ts').map(watchUndo),
+      ...inEachBuild(world.plan, ReceiptLocks, 'kafka/share/receipts/receipt-locks.ts').map(watchAcquire),
+      ...inEachBuild(world.plan, SharePartition, 'kafka/share/delivery/share-partition.ts').map(watchUndo),
     )
   }
 
@@ -190,9 +185,9 @@ export async function callHttpQueues<T>(
   const called = open()
     .then(call)
     .catch((error: unknown) => {
-      const { release } = world.plan
-      if (inEachBuild(release, ApiError, 'admin/errors.ts').some((type) => error instanceof type)) return undefined
-      if (inEachBuild(release, isRequestFailure, 'client/share/share-session.ts').some((is) => is(error)))
+      if (inEachBuild(world.plan, ApiError, 'node/admin/errors.ts').some((type) => error instanceof type))
+        return undefined
+      if (inEachBuild(world.plan, isRequestFailure, 'clients/client/share/share-session.ts').some((is) => is(error)))
         return undefined
       throw error
     })

@@ -104,7 +104,7 @@ export class ShareMember {
       } else if (['UNKNOWN_MEMBER_ID', 'FENCED_MEMBER_EPOCH'].includes(outcome)) {
         this.#epoch = 0
         this.#assigned = []
-      } else if (!mayPass && !this.#isUpgrading(outcome)) {
+      } else if (!mayPass) {
         throw new Error(`ShareGroupHeartbeat: unexpected ${outcome}: ${response?.errorMessage}`)
       }
       await client.sleep(this.#hasFailed ? 60 : 200)
@@ -282,7 +282,7 @@ export class ShareMember {
       session.epoch += 1
       return true
     }
-    if (!mayPass && !this.#isUpgrading(outcome)) throw new Error(`share session: unexpected ${outcome}`)
+    if (!mayPass) throw new Error(`share session: unexpected ${outcome}`)
     this.#client.note(`loses its session with node ${session.nodeId}: ${outcome}`)
     this.#sessions.delete(session.nodeId)
     session.held = []
@@ -296,10 +296,6 @@ export class ShareMember {
     if (!isRetriable(errorCode)) throw new Error(`share partition: unexpected ${errorName(errorCode)}`)
     this.#view.failed()
     this.#client.forget({ topic: SHARE_TOPIC, partition })
-  }
-
-  #isUpgrading(outcome: string): boolean {
-    return outcome === 'UNSUPPORTED_VERSION' && this.#client.world.plan.builds !== undefined
   }
 }
 

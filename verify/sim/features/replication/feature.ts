@@ -30,9 +30,9 @@ const FLOOD_EVERY = 16
 export const replication: Feature = {
   name: 'replication',
   bugs: REPLICATION_BUGS,
-  releases: 'all',
+  runsBesideRelease: true,
   plan(plan, chance, { seed, needs }) {
-    // Released builds lack the flood's configs. Aimed faults, and the conditions that another bug needs, assume the usual clients.
+    // A flood runs only on today's build. Aimed faults, and the conditions that another bug needs, assume the usual clients.
     const isDue = seed % FLOOD_EVERY === 0 && plan.aimed.length === 0 && Object.keys(needs).length === 0
     const floods = plan.builds === undefined && (needs.floodsProducers ?? isDue)
     return floods ? planProducerFlood(plan, chance.split('flood')) : plan

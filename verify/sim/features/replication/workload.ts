@@ -6,7 +6,6 @@ import type { Cluster } from '#clients/client/cluster.ts'
 import type { CallOutcome } from '#commands/testbed/history/history.ts'
 import { HistoryRecorder } from '#commands/testbed/history/recorder.ts'
 import { KafkaError, RequestError } from '#clients/client/client-error.ts'
-import { FIRST_RELEASE } from '../../../../harness/released/releases.ts'
 import { sleepFor } from '#foundation/env/retry.ts'
 import type { TieringPlan } from '../../cluster/bucket.ts'
 import type { LastKeyWrite } from './clients/compacted-topic.ts'
@@ -74,9 +73,9 @@ export class Workload {
     }
   }
 
-  /** The tiering plan for new topics. Undefined in a cluster with version 0.1.0, which has no tiered storage. */
+  /** The tiering plan for new topics. */
   get tiering(): TieringPlan | undefined {
-    return this.world.plan.release === FIRST_RELEASE ? undefined : this.world.plan.tiering
+    return this.world.plan.tiering
   }
 
   progressed(client: Client): void {
@@ -90,11 +89,9 @@ export class Workload {
   spawn(role: string, main: (client: Client) => Promise<void>, generation = 1): Client {
     const name = generation === 1 ? role : `${role}.${generation}`
     const host = this.world.simulation.host(role)
-    const env = withResponseOrderChecks(host.boot(), (problem, text) => {
-      // Ignore spurious out-of-order errors in clusters with version 0.1.0, where they are a known bug.
-      const isKnown = problem === 'out-of-order' && this.world.plan.release === FIRST_RELEASE
-      if (!isKnown) this.world.report({ name: problem, where: name, text })
-    })
+    const env = withResponseOrderChecks(host.boot(), (problem, text) =>
+      this.world.report({ name: problem, where: name, text }),
+    )
     const chance = this.world.simulation.chance.split(`client ${name}`)
     const options = { clientId: name, requestTimeoutMs: REQUEST_TIMEOUT_MS, connectTimeoutMs: 500 }
     const cluster = this.world.cluster.client(env, options)

@@ -10,11 +10,6 @@ import { replaceMethod } from '../../world/replace.ts'
 
 export const SCALE_BUGS: readonly Bug[] = [
   {
-    name: 'election-storm-of-0.3.0',
-    what: 'all nodes run release 0.3.0, whose recovery work stalls the heartbeats and so causes more recovery work',
-    builds: '0.3.0',
-  },
-  {
     name: 'elections-unpaced',
     what: 'every election starts as soon as it is due, and every pass over the groups takes one turn',
     plant() {

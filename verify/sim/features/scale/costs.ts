@@ -1,11 +1,13 @@
 // Gives the nodes a finite CPU, and charges it for their work on partitions. The charges are patched into the classes of a replica, so
-// the product has no accounting code, a released build pays the same, and so does any new pass over all replicas.
+// the product has no accounting code, and any new pass over all replicas pays the same.
 
 import { CpuProfile } from '#foundation/env/sim/cpu-profile.ts'
 import { SimDisk } from '#foundation/env/sim/sim-disk.ts'
-import type { Raft } from '#log/raft/raft.ts'
-import type { RaftGroup } from '#log/replication/group/group.ts'
-import { exportOf } from '../../cluster/builds.ts'
+import { Partition } from '#kafka/partition/partition.ts'
+import { Raft } from '#log/raft/raft.ts'
+import { RaftLog } from '#log/replicated-log/raft-log.ts'
+import { RaftGroup } from '#log/replication/group/group.ts'
+import { Log } from '#log/storage/log/log.ts'
 import { replaceMethod } from '../../world/replace.ts'
 import type { World } from '../../world/world.ts'
 import { weightOf } from './plan.ts'
@@ -30,36 +32,24 @@ const COST_US = {
   byte: 0.02,
 }
 
-/** The classes that have one instance for each replica, and their files. */
-const REPLICA_CLASSES = {
-  RaftGroup: 'replication/group/group.ts',
-  RaftLog: 'replicated-log/raft-log.ts',
-  Partition: 'partition/partition.ts',
-  Log: 'storage/log/log.ts',
-}
+/** The classes that have one instance for each replica. */
+const REPLICA_CLASSES = [RaftGroup, RaftLog, Partition, Log]
 
 type Charge = (cause: string, microseconds: number) => void
-
-/** Returns a class of the build that the nodes run. */
-const classOf = <T>({ plan }: World, name: string, file: string): T => exportOf(plan.release, name, file)
-
-export const groupClassOf = (world: World): typeof RaftGroup => classOf(world, 'RaftGroup', REPLICA_CLASSES.RaftGroup)
 
 /** Returns the CPU profile of each node, by id. */
 export function limitCpus(world: World): ReadonlyMap<number, CpuProfile> {
   const msPerUs = weightOf(world.spec) / 1000
   const charge: Charge = (cause, microseconds) => world.simulation.chargeCpu(cause, microseconds * msPerUs)
-  for (const [name, file] of Object.entries(REPLICA_CLASSES)) {
-    world.instrument(...chargeVisits(classOf(world, name, file), charge))
-  }
+  for (const replicaClass of REPLICA_CLASSES) world.instrument(...chargeVisits(replicaClass, charge))
   world.instrument(
-    replaceMethod(classOf<typeof Raft>(world, 'Raft', 'raft/raft.ts').prototype, 'step', (_raft, step, [event]) => {
+    replaceMethod(Raft.prototype, 'step', (_raft, step, [event]) => {
       const isMessage = event.kind === 'message' || event.kind === 'appended'
       const cause = event.kind === 'message' ? `${event.message.kind} messages` : `${event.kind} steps`
       charge(cause, isMessage ? COST_US.message : COST_US.step)
       return step(event)
     }),
-    replaceMethod(groupClassOf(world).prototype, 'start', (_group, start) => {
+    replaceMethod(RaftGroup.prototype, 'start', (_group, start) => {
       charge('replica starts', COST_US.start)
       start()
     }),
@@ -78,9 +68,9 @@ export function limitCpus(world: World): ReadonlyMap<number, CpuProfile> {
 }
 
 /** Charges a visit whenever a method or getter is called on another instance than the previous one. Returns the undo functions. */
-function chargeVisits({ name, prototype }: new () => object, charge: Charge): (() => void)[] {
+function chargeVisits({ name, prototype }: { name: string; prototype: object }, charge: Charge): (() => void)[] {
   const last: { instance?: object } = {}
-  const members = Object.entries(Object.getOwnPropertyDescriptors(prototype as object))
+  const members = Object.entries(Object.getOwnPropertyDescriptors(prototype))
   return members.flatMap(([member, descriptor]) => {
     const kind = descriptor.get === undefined ? 'value' : 'get'
     const original: unknown = Reflect.get(descriptor, kind)

@@ -7,7 +7,7 @@ import { requireQuiet } from '../../invariants/quiet.ts'
 import type { Feature } from '../../world/feature.ts'
 import type { World } from '../../world/world.ts'
 import { SCALE_BUGS } from './bugs.ts'
-import { groupClassOf, limitCpus } from './costs.ts'
+import { limitCpus } from './costs.ts'
 import { DownWatch } from './down-watch.ts'
 import { scaleLimits } from './limits.ts'
 import { MODELLED_PARTITIONS, partitionsOf, weightOf, withDefaults } from './plan.ts'
@@ -27,8 +27,7 @@ const QUIET_CPU_SHARE_MAX = 0.1
 export const scale: Feature = {
   name: 'scale',
   bugs: SCALE_BUGS,
-  releases: 'all',
-  wants: (spec) => ({ nodes: Math.max(3, spec.nodes ?? 3), builds: 'one' }),
+  wants: (spec) => ({ nodes: Math.max(3, spec.nodes ?? 3) }),
   plan: withDefaults,
   create(world) {
     world.instrument(scaleLimits(weightOf(world.spec)))
@@ -139,7 +138,7 @@ class ScaleScenario {
         sampledMs.set(id, total.ms)
         return share > QUIET_CPU_SHARE_MAX ? `node ${id} used ${Math.round(100 * share)}% of its CPU` : []
       })
-    await requireQuiet(world, { settlingMs: SETTLING_MS, groupClass: groupClassOf(world), otherActivity: busyCpus })
+    await requireQuiet(world, { settlingMs: SETTLING_MS, otherActivity: busyCpus })
     this.#endStep('going quiet')
   }
 }

@@ -11,7 +11,6 @@ import { TRANSFER_LIMITS } from '#log/replication/leader/leader-transfers.ts'
 import { DEFER_LIMITS } from '#log/replication/measured-timing.ts'
 import { GROUP_LIMITS } from '#log/storage/journal/committer.ts'
 import { RECYCLE_LIMITS } from '#log/storage/journal/maintenance.ts'
-import { type Release, RELEASE_0_3 } from '../../../../harness/released/releases.ts'
 
 /** Every member of these objects is a number of partitions. */
 const COUNTS: readonly Record<string, number>[] = [
@@ -34,16 +33,4 @@ export function scaleLimits(weight: number): () => void {
     for (const [name, count] of Object.entries(limits)) limits[name] = Math.max(1, Math.round(count / weight))
   }
   return () => COUNTS.forEach((limits, i) => Object.assign(limits, before[i]))
-}
-
-/** Release 0.3.0, with its limits divided by about 100. */
-export const SCALED_RELEASE: Release = {
-  ...RELEASE_0_3,
-  edits: [
-    ['broker/partitions.ts', '{ begunPerTurn: 50, underWay: 2000 }', '{ begunPerTurn: 1, underWay: 20 }'],
-    ['broker/housekeeping.ts', 'PARTITIONS_PER_TURN = 200', 'PARTITIONS_PER_TURN = 2'],
-    ['broker/leader-balancer.ts', 'CONCURRENT_TRANSFERS_MAX = 4', 'CONCURRENT_TRANSFERS_MAX = 1'],
-    ['replication/group-scheduler.ts', 'WOKEN_PER_TICK_MAX = 64', 'WOKEN_PER_TICK_MAX = 1'],
-    ['replication/leader/leader-transfers.ts', 'CONCURRENT_TRANSFERS_MAX = 64', 'CONCURRENT_TRANSFERS_MAX = 1'],
-  ],
 }

@@ -3,7 +3,6 @@
 import type { Prng } from '#foundation/env/sim/prng.ts'
 import type { Plan } from '../../cluster/plan.ts'
 import type { SeedSpec } from '../../world/feature.ts'
-import { SCALED_RELEASE } from './limits.ts'
 
 /** The number of partitions that the simulated ones stand for. */
 export const MODELLED_PARTITIONS = 49_000
@@ -17,13 +16,11 @@ export const partitionsOf = ({ seed }: SeedSpec): number => SIMULATED_PARTITIONS
 /** The number of modelled partitions for each simulated one. */
 export const weightOf = (spec: SeedSpec): number => MODELLED_PARTITIONS / partitionsOf(spec)
 
-/** Replaces the plan's random faults and small limits by production defaults. With `--builds`, all nodes run release 0.3.0. */
-export function withDefaults(plan: Plan, chance: Prng, { builds = 'one' }: SeedSpec): Plan {
+/** Replaces the plan's random faults and small limits by production defaults. */
+export function withDefaults(plan: Plan, chance: Prng): Plan {
   const slowness = chance.split('scale disks').pick([1, 4, 20])
   return {
     ...plan,
-    builds: builds === 'one' ? undefined : plan.syncSlowness.map(() => 'released'),
-    release: builds === 'one' ? undefined : SCALED_RELEASE,
     faults: [],
     victim: undefined,
     moves: false,
@@ -36,6 +33,6 @@ export function withDefaults(plan: Plan, chance: Prng, { builds = 'one' }: SeedS
     compactionMs: 15_000,
     // A smaller journal fills, and causes checkpoints, about as often as that of the modelled cluster.
     storage: { journalFileBytes: MIB / 4, journalFirstFileBytes: MIB / 4, journalBytesMax: 8 * MIB },
-    commonConfigs: { 'log.retention.check.interval.ms': '300000' },
+    configs: { 'log.retention.check.interval.ms': '300000', ...plan.configs },
   }
 }

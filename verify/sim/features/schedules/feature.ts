@@ -3,8 +3,6 @@
 
 import { SCHEDULE_PAUSED_CONFIG } from '#foundation/base/features/schedule-terms.ts'
 import { listSchedules } from '#clients/client/admin/schedules.ts'
-import { createTopic, type NewTopic } from '#clients/client/admin/topics.ts'
-import { isTransient, KafkaError } from '#clients/client/client-error.ts'
 import { scheduleConfigs } from '#node/server/testing/schedules.ts'
 import { setConfigs, TOPIC_RESOURCE_TYPE } from '../../client/admin.ts'
 import { type Client, ignoreTransientError } from '../../client/client.ts'
@@ -25,7 +23,7 @@ const SOUND_SKEW_MS_MAX = 40
 export const schedules: Feature = {
   name: 'schedules',
   bugs: SCHEDULE_BUGS,
-  releases: 'recent',
+  runsBesideRelease: true,
   moments: ['due', 'due', 'due', 'schedule done'],
   counters: [
     'schedules delivered',
@@ -42,10 +40,8 @@ class ScheduleWorkload implements FeatureHooks {
   readonly topics: readonly FeatureTopic[]
   readonly checksQuiet?: true
   readonly #world: World
-  readonly #topic: NewTopic
   readonly #logs: CommittedLogs
   readonly #clients: ScheduleClients
-  #exists: boolean
   #stopped: Promise<unknown> = Promise.resolve()
   #skewMsMax = 0
 
@@ -57,13 +53,10 @@ class ScheduleWorkload implements FeatureHooks {
       // A link or a backup that misses a tombstone has a different log, which their checks report.
       'delete.retention.ms': String(world.spec.needs.isScheduleProfile === true ? chance.pick([0, 300]) : 3_600_000),
     }
-    this.#topic = { name: SCHEDULES.topic, partitions: 1, configs: { ...scheduleConfigs(TARGET), ...compaction } }
-    // While a released build runs, the feature level is too low for a schedule topic.
-    this.#exists = world.plan.builds === undefined
+    const scheduled = { name: SCHEDULES.topic, partitions: 1, configs: { ...scheduleConfigs(TARGET), ...compaction } }
     const tiered = world.plan.tiering === undefined ? {} : tieredConfigs(chance)
     const target = { name: TARGET, partitions: TARGET_PARTITIONS, configs: { 'retention.ms': '-1', ...tiered } }
-    const topics = this.#exists ? [target, this.#topic] : [target]
-    this.topics = topics.map((topic) => ({ ...topic, isScheduled: true }))
+    this.topics = [target, scheduled].map((topic) => ({ ...topic, isScheduled: true }))
     // The wait for a quiet cluster costs as much as the rest of a seed, so most seeds of this feature's own profile skip it.
     if (world.spec.needs.isScheduleProfile === true && world.spec.seed % 5 !== 0) this.checksQuiet = true
     this.#world = world
@@ -72,16 +65,15 @@ class ScheduleWorkload implements FeatureHooks {
   }
 
   start(): void {
-    const created = this.#world.spawn('schedule-admin', (client) => this.#create(client))
-    this.#stopped = created.then(() => (this.#exists ? this.#clients.run() : undefined))
+    this.#stopped = this.#clients.run()
   }
 
   disturb(): Promise<unknown> {
     const world = this.#world
     const { isScheduleProfile, staleLeader, losesResponses } = world.spec.needs
-    const mayDepose = this.#exists && world.plan.nodes > 1 && isScheduleProfile === true
+    const mayDepose = world.plan.builds === undefined && world.plan.nodes > 1 && isScheduleProfile === true
     const deposes = mayDepose && (staleLeader ?? world.simulation.chance.split('stale leader').chance(0.15))
-    const mayLose = mayDepose && world.plan.tiering !== undefined && world.plan.builds === undefined
+    const mayLose = mayDepose && world.plan.tiering !== undefined
     if (mayLose && (losesResponses ?? (!deposes && world.simulation.chance.split('lost responses').chance(0.3))))
       return world.sleep(100).then(() => world.spawn('unheard', (client) => this.#clients.loseResponses(client)))
     if (!deposes) return this.#jumpClocks()
@@ -115,7 +107,7 @@ class ScheduleWorkload implements FeatureHooks {
 
   async check(): Promise<void> {
     const world = this.#world
-    if (!(await world.stage(this.#stopped, 'the scheduling clients')) || !this.#exists) return
+    if (!(await world.stage(this.#stopped, 'the scheduling clients'))) return
     const check = (): Promise<boolean> =>
       world.stage(
         world.spawn('schedule-checker', (client) => this.#check(client)),
@@ -125,22 +117,6 @@ class ScheduleWorkload implements FeatureHooks {
     // Cut the power, so that each replica builds its index from the compacted log.
     for (const node of world.cluster.nodes) node.powerCut(20)
     await check()
-  }
-
-  async #create(client: Client): Promise<void> {
-    const world = this.#world
-    const topic = { ...this.#topic, replicationFactor: Math.min(3, world.plan.nodes) }
-    while (!this.#exists && world.phase !== 'ending') {
-      const error = await createTopic(client.cluster, topic).then(
-        () => undefined,
-        (thrown: unknown) => thrown,
-      )
-      const name = error instanceof KafkaError ? error.error : undefined
-      this.#exists = error === undefined || name === 'TOPIC_ALREADY_EXISTS'
-      if (this.#exists) return
-      if (name !== 'INVALID_CONFIG' && !isTransient(error)) throw error
-      await client.sleep(300)
-    }
   }
 
   async #check(client: Client): Promise<void> {

@@ -17,7 +17,7 @@ const CLEANUP_MS_MAX = 600_000
 export const tiering: Feature = {
   name: 'tiering',
   bugs: TIER_BUGS,
-  releases: 'all',
+  runsBesideRelease: true,
   plan(plan, chance) {
     // Add object store faults only to plans with aimed faults. Random plans already include them.
     if (plan.aimed.length === 0 || plan.tiering === undefined || chance.split('has store faults').chance(0.5))

@@ -20,7 +20,7 @@ const { INPUTS, OUTPUT, COMPACTED_TABLE_PARTITION: TABLE } = observing
 export const transactions: Feature = {
   name: 'transactions',
   bugs: TRANSACTION_BUGS,
-  releases: 'recent',
+  runsBesideRelease: true,
   moments: ['end', 'end', 'end done', 'end done', 'produce', 'produce done', 'offsets', 'offsets done'],
   counters: [
     "transactions of Chronik's client",

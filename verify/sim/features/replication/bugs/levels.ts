@@ -11,7 +11,7 @@ export const FEATURE_LEVEL_BUGS: readonly Bug[] = [
     name: 'record-too-early',
     what: 'a node takes it that the others know what it knows, so that records of a later level reach the released build',
     nodes: 3,
-    builds: '0.1.0',
+    builds: 'two',
     needs: { upgradeDelayMs: 4_000 },
     plant: () =>
       replaceMethod(PeerBuildTracker.prototype, 'of', () => ({

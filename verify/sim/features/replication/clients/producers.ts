@@ -6,7 +6,6 @@ import type { ProducerRecord } from '#clients/client/producer/record-partitioner
 import { ProduceError } from '#clients/client/producer/produce-batch.ts'
 import { PRODUCER_DEFAULTS, type ProducerOptions } from '#clients/client/producer/producer-options.ts'
 import type { CallOutcome, ProduceHistoryOperation, SentRecord } from '#commands/testbed/history/history.ts'
-import { FIRST_RELEASE } from '../../../../../harness/released/releases.ts'
 import { PipeliningProducer } from './pipelined-producer.ts'
 import type { ProducerPlan } from '../../../cluster/plan.ts'
 import { pause, TOPIC, type Client } from '../workload.ts'
@@ -45,8 +44,7 @@ function optionsOf(plan: Settings): ProducerOptions {
 }
 
 export async function runProducer(client: Client, plan: ProducerPlan): Promise<void> {
-  // Use Chronik's own producer with version 0.1.0, which mishandles pipelined batches that follow a rejected one.
-  const isCareful = plan.manner === 'chronik' || client.workload.world.plan.release === FIRST_RELEASE
+  const isCareful = plan.manner === 'chronik'
   const producer = isCareful ? makeProducer(client, plan) : new PipeliningProducer(client, optionsOf(plan), plan.manner)
   const lane = isCareful ? plan : { ...plan, pauseMs: plan.pauseMs * BURST_FACTOR }
   const counts = isCareful ? COUNTS : BURSTS
