@@ -5,7 +5,7 @@
 import { asNodeId } from '#foundation/base/brand.ts'
 import { Failure } from '#foundation/base/failure.ts'
 import { misplacementTest, misplacementWarning } from '#foundation/base/rack-rule.ts'
-import { listReassignments, reassignPartitions } from '#clients/client/admin/reassignments.ts'
+import { listReassignments, reassignPartitions, targetReplicasOf } from '#clients/client/admin/reassignments.ts'
 import { describeTopics } from '#clients/client/admin/topics.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
 import { describeMachines } from '#clients/client/admin/machines.ts'
@@ -58,19 +58,16 @@ export async function changeReplicationFactor(
 async function plan(cluster: Cluster, { topic, factor }: ReplicationFactorChange): Promise<readonly ReplicaChange[]> {
   const [described] = await describeTopics(cluster, [topic])
   const timeoutMs = cluster.requestTimeoutMs
-  // List reassignments before refreshing metadata. In the opposite order, a reassignment that finished between the two
-  // calls would leave us with an outdated replica list.
   const moving = await listReassignments(cluster)
   const { nodes, topics } = await retryKafkaRequest(cluster, { timeoutMs }, () => cluster.refresh('all'))
-  const partitions = topics.flatMap(({ name, partitions: all }) => {
-    const targets = new Map(moving.get(name)?.map((move) => [move.partition, move.replicas]))
-    return all.map(({ partition, replicas }) => ({
-      topic: name,
+  const partitions = topics.flatMap((info) =>
+    targetReplicasOf(info, moving).map(({ partition, replicas }) => ({
+      topic: info.name,
       partition,
       bytes: 0,
-      replicas: (targets.get(partition) ?? replicas).map(asNodeId),
-    }))
-  })
+      replicas: replicas.map(asNodeId),
+    })),
+  )
   const machines = await describeMachines(cluster)
   const able = nodes.map(({ id, rack }) => ({
     nodeId: asNodeId(id),

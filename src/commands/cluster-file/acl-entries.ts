@@ -16,6 +16,7 @@ import {
   CLUSTER_RESOURCE_NAME,
   SUBJECT_RESOURCE_PREFIX,
 } from '#foundation/security/acls/acl-operations.ts'
+import { aclIdentity } from '#clients/client/admin/acls.ts'
 import type { YamlValue } from './yaml-value.ts'
 
 /** Kafka's resource type User is `tokenOwner` here, because a key `user` would be taken for the principal. */
@@ -33,11 +34,6 @@ type ResourceKey = keyof typeof RESOURCE_TYPES
 export const ACL_RESOURCE_KEYS = Object.keys(RESOURCE_TYPES) as readonly ResourceKey[]
 export const ACL_ENTRY_KEYS = ['principal', 'allow', 'deny', ...ACL_RESOURCE_KEYS, 'prefix', 'host'] as const
 export const DECLARED_ACLS_MAX = 1_000_000
-
-export function aclIdentity(acl: AclBinding): string {
-  const { principal, resourceType, resourceName, patternType, host, permission, operation } = acl
-  return JSON.stringify([principal, resourceType, resourceName, patternType, host, permission, operation])
-}
 
 /** `countMax` is how many more ACLs the files may declare. */
 export function readAclEntry(entry: YamlValue, countMax: number): AclBinding[] {

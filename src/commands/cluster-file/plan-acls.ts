@@ -1,9 +1,7 @@
 // Compares the cluster's ACLs with the `acls` section of a cluster file. No Kafka request validates an ACL without
 // storing it, so this repeats the cluster's checks.
 
-import { readAcls } from '#clients/client/admin/acls.ts'
-import { openCopyWarnings } from '#clients/client/admin/open-copies.ts'
-import { aclPrincipalWarnings, riskyAclProblems } from '#clients/client/admin/user-groups.ts'
+import { readAcls, aclIdentity } from '#clients/client/admin/acls.ts'
 import {
   ACL_OPERATION_ALL,
   ACL_WILDCARD,
@@ -20,7 +18,8 @@ import { ACL_OPERATIONS_BY_RESOURCE, AclResource } from '#foundation/security/ac
 import { INACTIVE_HOST_PREFIX, isSubnetAcl } from '#foundation/security/acls/subnet-acls.ts'
 import { unmatchableAclProblem } from '#foundation/security/acls/unmatchable-acl.ts'
 import { isUserGroupAcl } from '#foundation/security/acls/user-group-acls.ts'
-import { aclIdentity, aclResourceOf } from './acl-entries.ts'
+import { reviewNewAcls } from '#clients/client/admin/acl-review.ts'
+import { aclResourceOf } from './acl-entries.ts'
 import { type AclDifference, aclIndexAfter } from './acl-order.ts'
 import { possibleAllowEveryone } from './caller-access.ts'
 import { brokerSetting, type PlanContext, requireWithinBrokerLimit } from './plan-context.ts'
@@ -61,8 +60,6 @@ export async function planAcls(context: PlanContext, deletedTopics: ReadonlySet<
   for (const acl of added) plan.add('create', 'acl', formatAclBinding(acl))
   for (const acl of removed) plan.add('delete', 'acl', formatAclBinding(acl))
   checkAdditions(context, missing)
-  for (const warning of await aclPrincipalWarnings(cluster, added, spec.users.keys())) plan.warnings.add(warning)
-  for (const risk of await riskyAclProblems(cluster, added, spec.users.keys())) plan.needs('open-access', risk)
   // The old ACLs are removed only after the new ones are added.
   if (added.length > 0) requireWithinBrokerLimit(context, 'chronik.acls.max', existing.length + added.length)
   const before = aclIndexAfter(AclIndex.EMPTY, { action: 'add', acls: existing })
@@ -71,8 +68,9 @@ export async function planAcls(context: PlanContext, deletedTopics: ReadonlySet<
     acls: removed,
   })
   const mayAllowEveryone = possibleAllowEveryone(context).includes(true)
-  // A Deny on a topic may leave copies of its records readable, as in a dead-letter topic.
-  for (const warning of await openCopyWarnings(cluster, added, [...after])) plan.warnings.add(warning)
+  const review = await reviewNewAcls(cluster, added, { newUsers: [...spec.users.keys()], after: [...after] })
+  for (const warning of review.warnings) plan.warnings.add(warning)
+  for (const risk of review.risks) plan.needs('open-access', risk)
   checkRemovedDenies(context, removed, after, mayAllowEveryone)
   const staysDeleted = brokerSetting(context, 'auto.create.topics.enable') === 'false'
   const isOfDeletedTopic = ({ resourceType, patternType, resourceName }: AclBinding): boolean =>

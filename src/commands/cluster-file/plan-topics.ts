@@ -20,7 +20,7 @@ import {
 import { type ConfigEntry, configsOfTopics } from '#clients/client/admin/configs.ts'
 import type { EndangeredTopic } from '#clients/client/admin/deletion-preview.ts'
 import { describeMachines } from '#clients/client/admin/machines.ts'
-import { listReassignments } from '#clients/client/admin/reassignments.ts'
+import { listReassignments, targetReplicasOf } from '#clients/client/admin/reassignments.ts'
 import { listTopics, type NewTopic } from '#clients/client/admin/topics.ts'
 import { KafkaError } from '#clients/client/client-error.ts'
 import type { Cluster, TopicInfo } from '#clients/client/cluster.ts'
@@ -46,13 +46,9 @@ export interface ExistingTopic extends TopicInfo {
 export const isReservedTopic = ({ name, internal }: TopicInfo): boolean => internal || name.startsWith('__')
 
 export async function readExistingTopics(cluster: Cluster): Promise<Map<string, ExistingTopic>> {
-  // In the opposite order, a reassignment that ends between the two calls would leave its extra replicas in the count.
   const moving = await unlessClusterDenies(listReassignments(cluster))
   const topics = (await listTopics(cluster)).map((topic) => {
-    const targets = new Map(moving?.get(topic.name)?.map(({ partition, replicas }) => [partition, replicas]))
-    const factors = new Set(
-      topic.partitions.map((partition) => (targets.get(partition.partition) ?? partition.replicas).length),
-    )
+    const factors = new Set(targetReplicasOf(topic, moving).map(({ replicas }) => replicas.length))
     return [topic.name, { ...topic, factors: [...factors].toSorted((a, b) => b - a) }] as const
   })
   return new Map(topics)

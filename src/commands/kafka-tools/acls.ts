@@ -3,7 +3,7 @@
 import { type Command, Option } from 'commander'
 import { principalProblem } from '#foundation/base/config/security/superusers.ts'
 import { usageError } from '#foundation/base/failure.ts'
-import { addAcls, findAcls, removeAcls } from '#clients/client/admin/acls.ts'
+import { addAcls, findAcls, removeAcls, findAclsMatchingAny } from '#clients/client/admin/acls.ts'
 import { KafkaError } from '#clients/client/client-error.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
 import {
@@ -27,6 +27,7 @@ import { operationOf } from '#commands/cli/acl-options.ts'
 import type { CliContext } from '#commands/cli-common/cli-context.ts'
 import { collectRepeatedOption } from '#commands/cli-common/connect/cluster-access.ts'
 import { linesOf } from '#commands/cli/produce/lines.ts'
+import { MATCH_ALL_ACL_FILTER } from '#foundation/security/acls/acl-index.ts'
 import { addToolConnectionOptions, type ToolConnectionOptions, withToolConnection } from './connection.ts'
 import { exactlyOneOf, refuseWith, toolWithoutOperands } from './options.ts'
 import { exceptionText, printLines } from './output.ts'
@@ -221,21 +222,15 @@ const entryList = (entries: readonly Entry[]): string =>
     .toSorted()
     .join('\n')
 
-const EVERY_PATTERN = { resourceType: ACL_FILTER_ANY, resourceName: null, patternType: ACL_FILTER_ANY }
 const EVERY_ENTRY = { principal: null, host: null, operation: ACL_FILTER_ANY, permission: ACL_FILTER_ANY }
-
-const aclsOf = (cluster: Cluster, pattern: Pattern | typeof EVERY_PATTERN): Promise<AclBinding[]> =>
-  findAcls(cluster, { ...pattern, ...EVERY_ENTRY })
 
 async function listing(
   cluster: Cluster,
   patterns: readonly Pattern[],
   principals: readonly string[] | undefined,
 ): Promise<string[]> {
-  const found = await Promise.all(
-    (patterns.length > 0 ? patterns : [EVERY_PATTERN]).map((pattern) => aclsOf(cluster, pattern)),
-  )
-  const all = [...new Map(found.flat().map((acl) => [patternText(acl) + entryText(acl), acl])).values()]
+  const filters = patterns.map((pattern) => ({ ...pattern, ...EVERY_ENTRY }))
+  const all = await findAclsMatchingAny(cluster, filters.length > 0 ? filters : [MATCH_ALL_ACL_FILTER])
   const blocks = (acls: readonly AclBinding[]): string[] =>
     [...Map.groupBy(acls, patternText)]
       .map(([pattern, entries]) => `Current ACLs for resource \`${pattern}\`:\n${entryList(entries)}\n`)
@@ -248,7 +243,7 @@ async function listing(
 }
 
 async function add(context: CliContext, cluster: Cluster, pattern: Pattern, entries: readonly Entry[]): Promise<void> {
-  const existing = new Set((await aclsOf(cluster, pattern)).map(entryText))
+  const existing = new Set((await findAcls(cluster, { ...pattern, ...EVERY_ENTRY })).map(entryText))
   const repeated = entries.map(entryText).filter((text) => existing.has(text))
   await printLines(
     context,

@@ -1,10 +1,10 @@
 // `kafka-configs` for users, clients and addresses: their quotas, and the SCRAM passwords of users.
 
 import { usageError } from '#foundation/base/failure.ts'
-import { alterQuotas, listQuotas } from '#clients/client/admin/quotas.ts'
+import { alterQuotas, listQuotas, findQuotas } from '#clients/client/admin/quotas.ts'
 import { alterCredentials, type CredentialInfo, listCredentials } from '#clients/client/admin/users.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
-import { type QuotaEntity, quotaEntityKey } from '#foundation/security/client-quota.ts'
+import type { QuotaEntity } from '#foundation/security/client-quota.ts'
 import { SCRAM_ITERATIONS, SCRAM_MECHANISMS, type ScramMechanism } from '#foundation/security/sasl/scram-credential.ts'
 import { doubleText } from './output.ts'
 
@@ -84,7 +84,7 @@ async function changeQuotas(cluster: Cluster, parts: readonly ClientEntity[], ch
   })
   const deleted = values.filter(([, value]) => value === null).map(([name]) => name)
   if (deleted.length > 0) {
-    const current = (await listQuotas(cluster)).find((quota) => quotaEntityKey(quota.entity) === quotaEntityKey(entity))
+    const current = await findQuotas(cluster, entity)
     const unset = deleted.filter((name) => current?.values[name] === undefined)
     if (unset.length > 0) throw usageError(`Invalid config(s): ${unset.join()}; the entity has no such quota`)
   }

@@ -4,7 +4,7 @@
 import { findAcls, removeAcls } from '#clients/client/admin/acls.ts'
 import type { DescribedGroup } from '#clients/client/admin/group-descriptions.ts'
 import { deleteGroup, findGroup, listAllGroups } from '#clients/client/admin/groups.ts'
-import { alterQuotas, listQuotas } from '#clients/client/admin/quotas.ts'
+import { listQuotas, removeQuotas } from '#clients/client/admin/quotas.ts'
 import { callController, createTopic, deleteTopic, listTopics, type NewTopic } from '#clients/client/admin/topics.ts'
 import { listUsers, removeUser } from '#clients/client/admin/users.ts'
 import { KafkaError, throwIfError } from '#clients/client/client-error.ts'
@@ -102,9 +102,8 @@ export async function deleteAllSettings(cluster: Cluster): Promise<void> {
       await callController(cluster, true, deleteDynamicConfigs)
     }),
   ])
-  const nulls = (values: object) => Object.fromEntries(Object.keys(values).map((name) => [name, null]))
   await Promise.all([
-    ...quotas.map(({ entity, values }) => alterQuotas(cluster, entity, nulls(values))),
+    ...quotas.map((listed) => removeQuotas(cluster, listed)),
     ...users.map(({ name }) => removeUser(cluster, name)),
   ])
   if (acls.length > 0) await removeAcls(cluster, acls)

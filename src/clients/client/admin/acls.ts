@@ -4,9 +4,17 @@ import { apiVersions } from '#foundation/protocol/messages/api-versions.ts'
 import { createAcls } from '#foundation/protocol/messages/create-acls.ts'
 import { deleteAcls } from '#foundation/protocol/messages/delete-acls.ts'
 import { describeAcls } from '#foundation/protocol/messages/describe-acls.ts'
-import { ACL_FILTER_ANY, type AclBinding, type AclBindingFilter } from '#foundation/security/acls/acl-binding.ts'
+import {
+  type AclBinding,
+  type AclBindingFilter,
+  aclOperationName,
+  aclResourceTypeName,
+  PatternType,
+  Permission,
+} from '#foundation/security/acls/acl-binding.ts'
 import { isSubnetAcl } from '#foundation/security/acls/subnet-acls.ts'
 import { isUserGroupAcl } from '#foundation/security/acls/user-group-acls.ts'
+import { MATCH_ALL_ACL_FILTER } from '#foundation/security/acls/acl-index.ts'
 import { callController } from './topics.ts'
 import { KafkaError, throwIfError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
@@ -38,6 +46,34 @@ export const toAclRequestFilter = (filter: AclBindingFilter) => ({
 export function findAcls(cluster: Cluster, filter: AclBindingFilter): Promise<AclBinding[]> {
   return callController(cluster, true, (connection) => requestAcls(connection, filter))
 }
+
+/** The ACLs that match any of the filters, each once. */
+export async function findAclsMatchingAny(
+  cluster: Cluster,
+  filters: readonly AclBindingFilter[],
+): Promise<AclBinding[]> {
+  return distinctAcls((await Promise.all(filters.map((filter) => findAcls(cluster, filter)))).flat())
+}
+
+export const distinctAcls = (acls: readonly AclBinding[]): AclBinding[] => [
+  ...new Map(acls.map((acl) => [aclIdentity(acl), acl])).values(),
+]
+
+export function aclIdentity(acl: AclBinding): string {
+  const { principal, resourceType, resourceName, patternType, host, permission, operation } = acl
+  return JSON.stringify([principal, resourceType, resourceName, patternType, host, permission, operation])
+}
+
+/** An ACL as the HTTP API and `chronik acl list --json` show it. */
+export const aclAsJson = (acl: AclBinding) => ({
+  principal: acl.principal,
+  host: acl.host,
+  permission: acl.permission === Permission.allow ? ('allow' as const) : ('deny' as const),
+  operation: aclOperationName(acl.operation),
+  resource: aclResourceTypeName(acl.resourceType),
+  name: acl.resourceName,
+  prefix: acl.patternType === PatternType.prefixed,
+})
 
 /**
  * Also returns the cluster's finalized features. One node reports both, so the ACLs are at least as new as the
@@ -91,20 +127,10 @@ export async function removeAcls(cluster: Cluster, rules: readonly AclBindingFil
   })
 }
 
-const EVERY_ACL = {
-  resourceType: ACL_FILTER_ANY,
-  resourceName: null,
-  patternType: ACL_FILTER_ANY,
-  principal: null,
-  host: null,
-  operation: ACL_FILTER_ANY,
-  permission: ACL_FILTER_ANY,
-}
-
 /** Returns all ACLs, or undefined if the cluster has no authorizer. */
 export async function readAcls(cluster: Cluster): Promise<AclBinding[] | undefined> {
   try {
-    return await findAcls(cluster, EVERY_ACL)
+    return await findAcls(cluster, MATCH_ALL_ACL_FILTER)
   } catch (error) {
     if (error instanceof KafkaError && error.error === 'SECURITY_DISABLED') return undefined
     throw error

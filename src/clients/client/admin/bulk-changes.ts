@@ -12,7 +12,7 @@ import { KafkaError } from '../client-error.ts'
 import type { Cluster, TopicInfo } from '../cluster.ts'
 import type { BrokerConnection } from '../connection.ts'
 import { configAlterationOf } from './configs.ts'
-import { callController, type NewTopic } from './topics.ts'
+import { callController, type NewTopic, creatableTopicOf } from './topics.ts'
 
 export type BulkRefusals = ReadonlyMap<string, KafkaError>
 
@@ -43,13 +43,7 @@ export async function createTopicsInBulk(
     weightOf: ({ partitions, configs }) => (isWhole ? 0.02 : Math.max(5, partitions) + Object.keys(configs).length),
     send: async (connection, some) => {
       const response = await connection.request(createTopics, () => ({
-        topics: some.map(({ name, partitions, replicationFactor, configs }) => ({
-          name,
-          numPartitions: partitions,
-          replicationFactor,
-          assignments: [],
-          configs: Object.entries(configs).map(([key, value]) => ({ name: key, value })),
-        })),
+        topics: some.map(creatableTopicOf),
         timeoutMs: cluster.requestTimeoutMs,
         validateOnly,
       }))

@@ -27,6 +27,35 @@ export function listQuotas(cluster: Cluster): Promise<ListedQuotas[]> {
   })
 }
 
+/** The quotas of exactly this entity. Undefined if it has none. */
+export async function findQuotas(cluster: Cluster, entity: QuotaEntity): Promise<ListedQuotas | undefined> {
+  const key = quotaEntityKey(entity)
+  return (await listQuotas(cluster)).find((quotas) => quotaEntityKey(quotas.entity) === key)
+}
+
+export function removeQuotas(cluster: Cluster, { entity, values }: ListedQuotas): Promise<void> {
+  return alterQuotas(cluster, entity, Object.fromEntries(Object.keys(values).map((name) => [name, null])))
+}
+
+/** An entity as the HTTP API and `chronik quota list --json` show it. Null is the default entity. */
+export interface QuotaEntityJson {
+  readonly user?: string | null | undefined
+  readonly clientId?: string | null | undefined
+  readonly ip?: string | null | undefined
+}
+
+export const quotaEntityAsJson = ({ user, 'client-id': clientId, ip }: QuotaEntity): QuotaEntityJson => ({
+  user,
+  clientId,
+  ip,
+})
+
+export const quotaEntityFromJson = ({ user, clientId, ip }: QuotaEntityJson): QuotaEntity => ({
+  ...(user !== undefined && { user }),
+  ...(clientId !== undefined && { 'client-id': clientId }),
+  ...(ip !== undefined && { ip }),
+})
+
 /** `changes` is keyed by quota name, and null removes a quota. Other quotas are unchanged. */
 export async function alterQuotas(
   cluster: Cluster,

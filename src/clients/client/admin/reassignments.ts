@@ -4,7 +4,7 @@ import { alterPartitionReassignments } from '#foundation/protocol/messages/alter
 import { listPartitionReassignments } from '#foundation/protocol/messages/list-partition-reassignments.ts'
 import { callController } from './topics.ts'
 import { throwIfError } from '../client-error.ts'
-import type { Cluster } from '../cluster.ts'
+import type { Cluster, TopicInfo } from '../cluster.ts'
 
 export interface PartitionReassignmentTarget {
   readonly partition: number
@@ -32,6 +32,18 @@ export async function reassignPartitions(
       throwIfError(result.errorCode, `reassigning ${topic}-${result.partitionIndex}`, result.errorMessage)
     }
   })
+}
+
+/**
+ * The replicas that each partition has, or is being reassigned to. List `moving` before the topic is described: in the
+ * opposite order, a reassignment that ends in between would leave its extra replicas in the result.
+ */
+export function targetReplicasOf(
+  { name, partitions }: TopicInfo,
+  moving: Awaited<ReturnType<typeof listReassignments>> | undefined,
+): PartitionReassignmentTarget[] {
+  const targets = new Map(moving?.get(name)?.map(({ partition, replicas }) => [partition, replicas]))
+  return partitions.map(({ partition, replicas }) => ({ partition, replicas: targets.get(partition) ?? replicas }))
 }
 
 export function listReassignments(

@@ -68,28 +68,34 @@ export interface TopicRetryOptions {
   readonly repeat?: boolean
 }
 
+interface AssignedTopic extends NewTopic {
+  /** The replicas of each partition, instead of `partitions` and `replicationFactor`. */
+  readonly assignment?: readonly (readonly number[])[] | undefined
+}
+
+/** The topic's entry in a CreateTopics request. */
+export function creatableTopicOf(topic: AssignedTopic) {
+  const { name, partitions = -1, replicationFactor = -1, configs = {}, assignment = [] } = topic
+  return {
+    name,
+    numPartitions: partitions,
+    replicationFactor,
+    assignments: assignment.map((brokerIds, partitionIndex) => ({ partitionIndex, brokerIds })),
+    configs: Object.entries(configs).map(([key, value]) => ({ name: key, value })),
+  }
+}
+
 export async function createTopic(
   cluster: Cluster,
-  topic: NewTopic & {
-    /** The replicas of each partition, instead of `partitions` and `replicationFactor`. */
-    readonly assignment?: readonly (readonly number[])[] | undefined
-  },
+  topic: AssignedTopic,
   options: TopicRetryOptions & { readonly validateOnly?: boolean } = {},
 ): Promise<CreatedTopic> {
-  const { name, partitions = -1, replicationFactor = -1, configs = {}, assignment = [] } = topic
+  const { name } = topic
   // After `replaced` is called, the client ignores an older topic of this name that a stale node may still report.
   const replaced = cluster.replacingTopic(name)
   const create = async (connection: BrokerConnection) => {
     const response = await connection.request(createTopics, () => ({
-      topics: [
-        {
-          name,
-          numPartitions: partitions,
-          replicationFactor,
-          assignments: assignment.map((brokerIds, partitionIndex) => ({ partitionIndex, brokerIds })),
-          configs: Object.entries(configs).map(([key, value]) => ({ name: key, value })),
-        },
-      ],
+      topics: [creatableTopicOf(topic)],
       timeoutMs: cluster.requestTimeoutMs,
       validateOnly: options.validateOnly ?? false,
     }))

@@ -31,6 +31,10 @@ export async function listUsers(cluster: Cluster): Promise<ListedUser[]> {
   }))
 }
 
+export async function findUser(cluster: Cluster, name: string): Promise<ListedUser | undefined> {
+  return (await listUsers(cluster)).find((user) => user.name === name)
+}
+
 export interface CredentialInfo {
   readonly mechanism: ScramMechanism
   readonly iterations: number
@@ -87,7 +91,7 @@ export function alterCredentials(
 
 /** Throws KafkaError, with `RESOURCE_NOT_FOUND` if there is no such user, or RequestError. */
 export async function removeUser(cluster: Cluster, name: string): Promise<void> {
-  const user = (await listUsers(cluster)).find((user) => user.name === name)
+  const user = await findUser(cluster, name)
   if (user === undefined) throw new KafkaError(ErrorCode.RESOURCE_NOT_FOUND, `user ${name}`)
   await removeCredentials(cluster, name, user.mechanisms)
 }

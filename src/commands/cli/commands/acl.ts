@@ -2,18 +2,14 @@
 
 import { Command } from 'commander'
 import { coveringDenyNotes } from '#clients/client/admin/acl-reach-notes.ts'
-import { addAcls, findAcls, removeAcls } from '#clients/client/admin/acls.ts'
+import { addAcls, removeAcls, aclAsJson, distinctAcls, findAclsMatchingAny } from '#clients/client/admin/acls.ts'
 import { briefly } from '#clients/client/admin/deletion-amounts.ts'
-import { openCopyWarnings } from '#clients/client/admin/open-copies.ts'
-import { aclPrincipalWarnings, riskyAclProblems } from '#clients/client/admin/user-groups.ts'
 import {
   type AclBinding,
   type AclBindingFilter,
   ACL_FILTER_ANY,
-  aclOperationName,
   PatternType,
   Permission,
-  aclResourceTypeName,
   ACL_OPERATIONS,
   ACL_WILDCARD,
 } from '#foundation/security/acls/acl-binding.ts'
@@ -47,6 +43,7 @@ import {
 } from '../acl-options.ts'
 import { suggestedCommand } from '#commands/cli-common/terminal/suggestion.ts'
 import { textTable } from '#commands/cli-common/terminal/text-table.ts'
+import { reviewNewAcls } from '#clients/client/admin/acl-review.ts'
 
 interface AclCommandOptions extends KafkaConnectionOptions, AclResourceOptions, AclPermissionOptions {
   readonly user?: readonly string[]
@@ -117,17 +114,15 @@ function add(getContext: () => CliContext): Command {
         principals,
         (options.host ?? [ACL_WILDCARD]).map((host) => ({ host })),
       )
-      const rules = distinct(combine(clients, grants))
+      const rules = distinctAcls(combine(clients, grants))
       if (rules.length === 0) throw usageError('give the operations: --allow or --deny')
       const context = getContext()
       checkNewAcls(rules, (text) => context.say(text))
       await withCluster(context, options, async (cluster) => {
-        const risks = options.force === true ? [] : await riskyAclProblems(cluster, rules)
-        if (risks.length > 0)
+        const { risks, warnings } = await reviewNewAcls(cluster, rules)
+        if (risks.length > 0 && options.force !== true)
           throw usageError([...risks, 'no ACL was added; if you mean it so, add --force'].join('\n'))
-        for (const warning of await aclPrincipalWarnings(cluster, rules)) context.say(`warning: ${warning}`)
-        // A Deny on a topic may leave copies of its records readable, as in a dead-letter topic.
-        for (const warning of await openCopyWarnings(cluster, rules)) context.say(`warning: ${warning}`)
+        for (const warning of warnings) context.say(`warning: ${warning}`)
         await addAcls(cluster, rules)
       })
       context.say(`added ${plural(rules.length, 'ACL')}`)
@@ -185,17 +180,20 @@ function list(getContext: () => CliContext): Command {
       const rules = await withCluster(context, options, async (cluster) => {
         const { match: patternType } = PatternType
         const isExact = options.prefix === true || resourcePatternsOf(options).length === 0
-        const found: AclBinding[] = []
-        for (const filter of filtersOf(options)) {
-          found.push(...(await findAcls(cluster, isExact ? filter : { ...filter, patternType })))
+        const filters = filtersOf(options)
+        const found = await findAclsMatchingAny(
+          cluster,
+          isExact ? filters : filters.map((filter) => ({ ...filter, patternType })),
+        )
+        for (const filter of isExact ? [] : filters) {
           // A Deny on another topic can cover this one too, if this one holds copies of its records.
-          const notes = isExact ? [] : await briefly(cluster, coveringDenyNotes(cluster, filter))
+          const notes = await briefly(cluster, coveringDenyNotes(cluster, filter))
           for (const note of notes ?? []) context.say(`note: ${note}`)
         }
-        return distinct(found).toSorted((a, b) => (sortKey(a) < sortKey(b) ? -1 : 1))
+        return found.toSorted((a, b) => (sortKey(a) < sortKey(b) ? -1 : 1))
       })
       if (options.json === true) {
-        for (const rule of rules) await context.output.write(`${JSON.stringify(shown(rule))}\n`)
+        for (const rule of rules) await context.output.write(`${JSON.stringify(aclAsJson(rule))}\n`)
         return
       }
       if (rules.length === 0) {
@@ -217,9 +215,7 @@ function remove(getContext: () => CliContext): Command {
       }
       const context = getContext()
       await withCluster(context, options, async (cluster) => {
-        const found: AclBinding[] = []
-        for (const filter of filters) found.push(...(await findAcls(cluster, filter)))
-        const rules = distinct(found)
+        const rules = await findAclsMatchingAny(cluster, filters)
         if (rules.length === 0) {
           context.say(`no ACLs match; ${suggestedCommand(context, options, 'acl list')} lists all ACLs`)
           return
@@ -264,28 +260,14 @@ function combine<A extends object, B extends object>(these: readonly A[], those:
   return these.flatMap((first) => those.map((other) => ({ ...first, ...other })))
 }
 
-function distinct(rules: readonly AclBinding[]): AclBinding[] {
-  return [...new Map(rules.map((rule) => [sortKey(rule), rule])).values()]
-}
-
 const isEverything = (filter: AclBindingFilter): boolean =>
   Object.values(filter).every((value) => value === null || value === ACL_FILTER_ANY)
 
-const shown = (rule: AclBinding) => ({
-  principal: rule.principal,
-  host: rule.host,
-  permission: rule.permission === Permission.allow ? 'allow' : 'deny',
-  operation: aclOperationName(rule.operation),
-  resource: aclResourceTypeName(rule.resourceType),
-  name: rule.resourceName,
-  prefix: rule.patternType === PatternType.prefixed,
-})
-
-const sortKey = (rule: AclBinding): string => JSON.stringify(Object.values(shown(rule)))
+const sortKey = (rule: AclBinding): string => JSON.stringify(Object.values(aclAsJson(rule)))
 
 function table(rules: readonly AclBinding[]): string {
   const rows = rules.map((rule) => {
-    const { principal, host, permission, operation, resource, name, prefix } = shown(rule)
+    const { principal, host, permission, operation, resource, name, prefix } = aclAsJson(rule)
     return [principal, host, permission, operation, resource, prefix ? `${name}…` : name]
   })
   return textTable(['principal', 'host', 'permission', 'operation', 'resource', 'name'], rows)

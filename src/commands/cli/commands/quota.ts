@@ -3,8 +3,16 @@
 import { Command } from 'commander'
 import { parseAmountInConfigUnit } from '#foundation/base/config/amount.ts'
 import { usageError } from '#foundation/base/failure.ts'
-import { alterQuotas, type ListedQuotas, listQuotas } from '#clients/client/admin/quotas.ts'
-import { type QuotaEntity, quotaEntityKey } from '#foundation/security/client-quota.ts'
+import {
+  alterQuotas,
+  type ListedQuotas,
+  listQuotas,
+  findQuotas,
+  quotaEntityAsJson,
+  quotaEntityFromJson,
+  removeQuotas,
+} from '#clients/client/admin/quotas.ts'
+import type { QuotaEntity } from '#foundation/security/client-quota.ts'
 import {
   type KafkaConnectionOptions,
   addKafkaConnectionOptions,
@@ -103,8 +111,7 @@ function list(getContext: () => CliContext): Command {
       )
       if (options.json === true) {
         for (const { entity, values } of found) {
-          const { user, 'client-id': clientId, ip } = entity
-          await context.output.write(`${JSON.stringify({ user, clientId, ip, quotas: values })}\n`)
+          await context.output.write(`${JSON.stringify({ ...quotaEntityAsJson(entity), quotas: values })}\n`)
         }
       } else if (found.length === 0) {
         context.say('no quotas match; to set one, see "chronik quota set --help"')
@@ -122,8 +129,7 @@ function remove(getContext: () => CliContext): Command {
       const entity = entityOf(options)
       const context = getContext()
       await withCluster(context, options, async (cluster) => {
-        const key = quotaEntityKey(entity)
-        const found = (await listQuotas(cluster)).find((quota) => quotaEntityKey(quota.entity) === key)
+        const found = await findQuotas(cluster, entity)
         if (found === undefined) {
           context.say(`no quotas match; ${suggestedCommand(context, options, 'quota list')} lists all quotas`)
           return
@@ -132,20 +138,15 @@ function remove(getContext: () => CliContext): Command {
           const question = `${table([found])}Remove the quotas of ${nameOf(entity)}?`
           await confirm(context, { question, command: self })
         }
-        const changes = Object.fromEntries(Object.keys(found.values).map((name) => [name, null]))
-        await alterQuotas(cluster, entity, changes)
+        await removeQuotas(cluster, found)
         context.say(`removed the quotas of ${nameOf(entity)}`)
       })
     })
 }
 
 function givenEntity({ user, clientId, ip }: EntityOptions): QuotaEntity {
-  const nameIn = (text: string): string | null => (text === EVERYBODY ? null : text)
-  return {
-    ...(user === undefined ? {} : { user: nameIn(user) }),
-    ...(clientId === undefined ? {} : { 'client-id': nameIn(clientId) }),
-    ...(ip === undefined ? {} : { ip: nameIn(ip) }),
-  }
+  const nameIn = (text: string | undefined) => (text === EVERYBODY ? null : text)
+  return quotaEntityFromJson({ user: nameIn(user), clientId: nameIn(clientId), ip: nameIn(ip) })
 }
 
 function entityOf(options: EntityOptions): QuotaEntity {

@@ -3,7 +3,7 @@
 
 import { Command } from 'commander'
 import { addAcls, readAcls } from '#clients/client/admin/acls.ts'
-import { listUsers, removeUser, setPassword } from '#clients/client/admin/users.ts'
+import { listUsers, removeUser, setPassword, findUser } from '#clients/client/admin/users.ts'
 import { hostPort } from '#foundation/base/hosts.ts'
 import { type AclBinding, ACL_WILDCARD } from '#foundation/security/acls/acl-binding.ts'
 import { DiskError } from '#foundation/env/disk.ts'
@@ -92,10 +92,10 @@ function add(getContext: () => CliContext): Command {
         throw usageError('--client-files: the password must not contain line breaks, tabs or other control characters')
       }
       const isNew = await withCluster(context, options, async (cluster) => {
-        const before = await listUsers(cluster)
+        const before = await findUser(cluster, name)
         if (rules.length > 0) await addAcls(cluster, rules)
         await setPassword(cluster, name, password)
-        return !before.some((user) => user.name === name)
+        return before === undefined
       })
       context.say(isNew ? `added ${name}` : `changed the password of ${name}`)
       if (rules.length > 0) context.say(`added ${plural(rules.length, 'ACL')}`)
@@ -108,8 +108,7 @@ function add(getContext: () => CliContext): Command {
 /** Throws if the user exists, unless the replacement of its password is confirmed. */
 async function confirmReplacement(context: CliContext, name: string, options: Add, self: Command): Promise<void> {
   if (options.replace === true) return
-  const users = await withCluster(context, options, listUsers)
-  if (!users.some((user) => user.name === name)) return
+  if ((await withCluster(context, options, (cluster) => findUser(cluster, name))) === undefined) return
   const nothing = `nothing was changed; to add only ACLs, use ${suggestedCommand(context, options, 'acl add --user', name)}`
   if (context.ask === undefined) {
     throw usageError(`user ${name} exists; --replace sets a new password and disconnects its clients\n${nothing}`)

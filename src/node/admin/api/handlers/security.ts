@@ -1,23 +1,20 @@
 // Users, ACLs and quotas go through the Kafka protocol's own APIs, so that their validation and limits hold here too.
 
 import { assert } from '#foundation/base/assert.ts'
-import { addAcls, findAcls, removeAcls } from '#clients/client/admin/acls.ts'
+import { addAcls, findAcls, removeAcls, aclAsJson } from '#clients/client/admin/acls.ts'
 import { openCopyWarnings } from '#clients/client/admin/open-copies.ts'
-import { alterQuotas, listQuotas } from '#clients/client/admin/quotas.ts'
-import { listUsers, removeUser, setPassword } from '#clients/client/admin/users.ts'
+import { alterQuotas, listQuotas, quotaEntityAsJson, quotaEntityFromJson } from '#clients/client/admin/quotas.ts'
+import { listUsers, removeUser, setPassword, findUser } from '#clients/client/admin/users.ts'
 import { knownPrincipalsAt, principalWarningsAt } from '#kafka/controller/metadata/principal-warnings.ts'
 import { riskyAclProblem } from '#foundation/security/acls/risky-acl.ts'
 import {
   type AclBinding,
-  aclOperationName,
   PatternType,
   Permission,
-  aclResourceTypeName,
   ACL_OPERATIONS,
   ACL_WILDCARD,
 } from '#foundation/security/acls/acl-binding.ts'
 import { MATCH_ALL_ACL_FILTER } from '#foundation/security/acls/acl-index.ts'
-import type { QuotaEntity } from '#foundation/security/client-quota.ts'
 import { AclResource } from '#foundation/security/acls/acl-operations.ts'
 import { storedAclHost } from '#foundation/security/acls/acl-host.ts'
 import { unmatchableAclProblem } from '#foundation/security/acls/unmatchable-acl.ts'
@@ -28,7 +25,6 @@ import type { securityOperations } from '../operations/security.ts'
 
 type Operations = typeof securityOperations
 type AclJson = OperationResponse<Operations['acls']>['acls'][number]
-type EntityJson = OperationResponse<Operations['quotas']>['quotas'][number]['entity']
 
 export const securityHandlers: Handlers<Operations> = {
   users: async (_input, { kafka }) => ({ users: await listUsers(kafka.cluster) }),
@@ -80,7 +76,7 @@ export const securityHandlers: Handlers<Operations> = {
 
   quotas: async (_input, { kafka }) => ({
     quotas: (await listQuotas(kafka.cluster)).map(({ entity, values }) => ({
-      entity: { user: entity.user, clientId: entity['client-id'], ip: entity.ip },
+      entity: quotaEntityAsJson(entity),
       values,
     })),
   }),
@@ -89,12 +85,13 @@ export const securityHandlers: Handlers<Operations> = {
     if (Object.keys(values).length === 0) {
       throw new ApiError('BAD_REQUEST', '"values" is empty; name at least one quota')
     }
-    await alterQuotas(kafka.cluster, entityOf(entity), values)
+    checkUnicode(entity)
+    await alterQuotas(kafka.cluster, quotaEntityFromJson(entity), values)
   },
 }
 
 async function hasUser({ kafka }: ApiContext, name: string): Promise<boolean> {
-  return (await listUsers(kafka.cluster)).some((user) => user.name === name)
+  return (await findUser(kafka.cluster, name)) !== undefined
 }
 
 function notFound(what: string): ApiError {
@@ -110,21 +107,8 @@ export function checkUnicode(fields: Readonly<Record<string, unknown>>): void {
   }
 }
 
-/**
- * The fields are those of `chronik acl list --json`. The controller stores only operations and resource types that have
- * a name.
- */
-function aclJson(binding: AclBinding): AclJson {
-  return {
-    principal: binding.principal,
-    host: binding.host,
-    permission: binding.permission === Permission.allow ? 'allow' : 'deny',
-    operation: aclOperationName(binding.operation) as AclJson['operation'],
-    resource: aclResourceTypeName(binding.resourceType) as AclJson['resource'],
-    name: binding.resourceName,
-    prefix: binding.patternType === PatternType.prefixed,
-  }
-}
+/** The controller stores only operations and resource types that have a name. */
+const aclJson = (binding: AclBinding): AclJson => aclAsJson(binding) as AclJson
 
 function bindingOf(acl: AclJson): AclBinding {
   checkUnicode(acl)
@@ -138,15 +122,5 @@ function bindingOf(acl: AclJson): AclBinding {
     resourceType: AclResource[acl.resource],
     resourceName: acl.name,
     patternType: acl.prefix ? PatternType.prefixed : PatternType.literal,
-  }
-}
-
-function entityOf(entity: EntityJson): QuotaEntity {
-  checkUnicode(entity)
-  const { user, clientId, ip } = entity
-  return {
-    ...(user === undefined ? {} : { user }),
-    ...(clientId === undefined ? {} : { 'client-id': clientId }),
-    ...(ip === undefined ? {} : { ip }),
   }
 }
