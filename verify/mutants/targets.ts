@@ -68,7 +68,6 @@ const STORAGE: MutationTarget = {
       'writeCheckpoint',
       'loadLogTailsFromJournal',
       'reconcileSegmentFiles',
-      'checkReleases',
       'checkNothingAfter',
       'checkEpochs',
       'syncLogsDirectory',

@@ -225,6 +225,8 @@ const SCENARIOS: readonly Scenario[] = [
       'syncDirectory /data/logs',
       `sync /data/logs/a.1/${LOG_FILE}.1.swap`,
       'syncDirectory /data/logs/a.1',
+      // The aborted-transaction index is discarded before the segment is replaced.
+      'syncDirectory /data/logs/a.1',
       'sync /data/journal/000001.journal',
       `rename /data/logs/a.1/${LOG_FILE}.log`,
       'syncDirectory /data/logs/a.1',
