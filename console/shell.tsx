@@ -9,7 +9,6 @@ import { useObservable } from './live/use-observable.ts'
 import { Help } from './parts/help.tsx'
 import { CurrentUser } from './parts/current-user.tsx'
 import { Menu } from './parts/menu.tsx'
-import { WarningBanner } from './parts/state.tsx'
 import { viewGroups, views } from './views/views.ts'
 import { formatZonedTime } from './words/format.ts'
 
@@ -41,7 +40,6 @@ export function Shell() {
       </nav>
       <main id="main" tabIndex={-1}>
         <ConnectionLostBanner />
-        <ResponseWarnings />
         {view === undefined ? <Nowhere /> : <view.View key={JSON.stringify(path)} path={rest} query={query} />}
       </main>
       <Toast />
@@ -128,20 +126,6 @@ function Toast() {
     <div class={text === '' ? 'toast' : 'toast shown'} role="status">
       {text}
     </div>
-  )
-}
-
-function ResponseWarnings() {
-  const { api } = useApp()
-  const warnings = useObservable(api.warnings)
-  if (warnings.length === 0) return null
-  return (
-    <WarningBanner>
-      Warning: {warnings.join('. ')}.{' '}
-      <button type="button" onClick={() => api.warnings.set([])}>
-        Dismiss
-      </button>
-    </WarningBanner>
   )
 }
 

@@ -8,7 +8,6 @@ import { Observable } from '../live/observable.ts'
 import { REGISTRY_PATH } from './registry.ts'
 
 const TOKEN_KEY = 'chronik.token'
-const WARNINGS_MAX = 10
 
 /** An error response from the node, with the node's message, or a failure to get any response. */
 export class ApiError extends Error {
@@ -45,8 +44,6 @@ type Values = Readonly<Record<string, unknown>>
 export class Api {
   /** True while the node rejects all requests until the user logs in. */
   readonly locked = new Observable(false)
-  /** The latest `Chronik-Warning` headers, until the user dismisses them. */
-  readonly warnings = new Observable<readonly string[]>([])
   #token = sessionStorage.getItem(TOKEN_KEY)
 
   get hasToken(): boolean {
@@ -92,18 +89,18 @@ export class Api {
   }
 
   /**
-   * Sends a mutating request. Values that are not path parameters form the body. Returns undefined for an empty
-   * response.
+   * Sends a mutating request. Values that are not path parameters form the body, or the query of a DELETE. Returns
+   * undefined for an empty response.
    */
   async send<M extends Exclude<Method, 'GET'>, Path extends PathOf<M>>(
     method: M,
     path: Path,
-    asked: ParamsOf<Path> & BodyOf<OperationForRoute<M, Path>>,
+    asked: ParamsOf<Path> & BodyOf<OperationForRoute<M, Path>> & QueryOf<OperationForRoute<M, Path>>,
     signal?: AbortSignal,
   ): Promise<OperationResponse<OperationForRoute<M, Path>>> {
     const { target, others } = expandPath(path, asked as Values)
-    const body = Object.keys(others).length === 0 ? undefined : others
-    const answer = await this.request(method, target, body, signal)
+    const body = method === 'DELETE' || Object.keys(others).length === 0 ? undefined : others
+    const answer = await this.request(method, body === undefined ? withQuery(target, others) : target, body, signal)
     return (answer.status === 204 ? undefined : await answer.json()) as OperationResponse<OperationForRoute<M, Path>>
   }
 
@@ -136,8 +133,6 @@ export class Api {
       if (signal?.aborted === true) throw error
       throw new ApiError(0, 'NO_ANSWER', 'This node is not responding. Check that it is running.')
     })
-    const warning = answer.headers.get('chronik-warning')
-    if (warning) this.warnings.set([...new Set([...this.warnings.value, warning])].slice(-WARNINGS_MAX))
     if (answer.ok) return answer
     if (answer.status === 401) this.locked.set(true)
     throw await refusalOf(answer)

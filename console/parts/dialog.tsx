@@ -2,6 +2,7 @@
 
 import type { ComponentChildren } from 'preact'
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
+import { CONSENT_ADVICE } from '#node/admin/api-path.ts'
 import { ApiError } from '../api/client.ts'
 import { useApp } from '../live/app.ts'
 
@@ -36,7 +37,8 @@ export function FormDialog(props: {
   readonly danger?: boolean
   readonly wide?: boolean
   readonly ready?: boolean
-  readonly act: () => Promise<void>
+  /** `consent` is true if the dialog shows a refusal for lack of consent, and the user submits again. */
+  readonly act: (consent: boolean) => Promise<void>
   /** A further button, before the submit button. */
   readonly otherAction?: ComponentChildren
   /** If given, an error is shown only as long as this is the value that caused it. */
@@ -44,7 +46,9 @@ export function FormDialog(props: {
   readonly onClose: () => void
   readonly children: ComponentChildren
 }) {
-  const [problem, setProblem] = useState<{ readonly text: string; readonly input: unknown }>()
+  const [problem, setProblem] = useState<{ readonly error: ApiError; readonly input: unknown }>()
+  const shown = problem?.input === props.input ? problem?.error : undefined
+  const consent = shown?.code === 'CONSENT_REQUIRED'
   const [busy, setBusy] = useState(false)
   const { done } = useApp()
   const form = useRef<HTMLFormElement>(null)
@@ -56,14 +60,14 @@ export function FormDialog(props: {
     isActing.current = true
     setBusy(true)
     try {
-      await props.act()
+      await props.act(consent)
       props.onClose()
     } catch (error) {
       if (!(error instanceof ApiError)) throw error
       // The user may have closed the dialog while waiting.
       if (form.current === null) done.say(`${props.title}: ${error.message}`)
       isActing.current = false
-      setProblem({ text: error.message, input: props.input })
+      setProblem({ error, input: props.input })
       setBusy(false)
     }
   }
@@ -77,9 +81,9 @@ export function FormDialog(props: {
         }}
       >
         {props.children}
-        {problem !== undefined && problem.input === props.input && (
+        {shown !== undefined && (
           <p class="problem" role="alert">
-            {problem.text}
+            {shown.message.replace(CONSENT_ADVICE, '')}
           </p>
         )}
         <footer>
@@ -89,11 +93,11 @@ export function FormDialog(props: {
           {props.otherAction}
           <button
             type="submit"
-            class={props.danger === true ? 'danger' : 'primary'}
+            class={props.danger === true || consent ? 'danger' : 'primary'}
             disabled={busy || props.ready === false}
             onClick={ignoreSecondClick}
           >
-            {props.action}
+            {consent ? `${props.action} anyway` : props.action}
           </button>
         </footer>
       </form>

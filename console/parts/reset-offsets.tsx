@@ -62,9 +62,9 @@ export function ResetOffsets(props: {
     JSON.stringify(reset ?? null),
     async (asked) => reset && asked.send('POST', '/groups/{id}/offsets', { id: group.id, ...reset, dryRun: true }),
   )
-  const act = async (): Promise<void> => {
+  const act = async (consent: boolean): Promise<void> => {
     if (reset === undefined) return
-    const { offsets } = await api.send('POST', '/groups/{id}/offsets', { id: group.id, ...reset })
+    const { offsets } = await api.send('POST', '/groups/{id}/offsets', { id: group.id, ...reset, consent })
     done.say(`Reset the offsets of ${pluralize(offsets.length, 'partition')} of ${topic}.`)
     onDone()
   }
@@ -76,6 +76,7 @@ export function ResetOffsets(props: {
       wide
       ready={preview.data !== undefined}
       act={act}
+      input={reset}
       onClose={onClose}
     >
       <GroupWarnings group={group} skipped={skipped} />

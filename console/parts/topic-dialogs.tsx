@@ -2,8 +2,6 @@
 
 import { useState } from 'preact/hooks'
 import { messageOfError } from '#foundation/base/error-text.ts'
-import { MOVED_KEYS_RISK } from '#foundation/base/text/moved-keys.ts'
-import { ApiError } from '../api/client.ts'
 import type { TopicDetail } from '../api/types.ts'
 import { useApp } from '../live/app.ts'
 import { href } from '../live/route.ts'
@@ -57,12 +55,12 @@ export function DeleteTopic({ name, onClose }: { readonly name: string; readonly
   const [typed, setTyped] = useState('')
   const [chosen, setChosen] = useState<readonly string[]>([])
   const data = useTopic(name)
-  const act = async (): Promise<void> => {
+  const act = async (consent: boolean): Promise<void> => {
     // The topic goes first, so that the broker does not create its dead-letter topic again.
-    await api.send('DELETE', '/topics/{name}', { name })
+    await api.send('DELETE', '/topics/{name}', { name, consent })
     const failures: string[] = []
     for (const topic of chosen) {
-      await api.send('DELETE', '/topics/{name}', { name: topic }).catch((error: unknown) => {
+      await api.send('DELETE', '/topics/{name}', { name: topic, consent: true }).catch((error: unknown) => {
         failures.push(` ${topic} remains: ${messageOfError(error)}`)
       })
     }
@@ -119,8 +117,8 @@ export function PurgeTopicDialog(props: {
   const { name, onDone, onClose } = props
   const { api, done } = useApp()
   const data = useTopic(name)
-  const act = async (): Promise<void> => {
-    await api.send('DELETE', '/topics/{name}/records', { name })
+  const act = async (consent: boolean): Promise<void> => {
+    await api.send('DELETE', '/topics/{name}/records', { name, consent })
     done.say(`Deleted all messages of ${name}.`)
     onDone()
   }
@@ -150,33 +148,17 @@ export function AddPartitions(props: {
 }) {
   const { api, done } = useApp()
   const [total, setTotal] = useState(String(props.now + 1))
-  const isCompacted = useTopic(props.name)?.cleanupPolicy.includes('compact') === true
-  // The dialog shows the refusal's reasons, and a second submit consents to them.
-  const [consent, setConsent] = useState(false)
-  const act = async (): Promise<void> => {
-    const { name } = props
-    try {
-      await api.send('POST', '/topics/{name}/partitions', { name, total: Number(total), consent })
-    } catch (error) {
-      if (error instanceof ApiError && error.code === 'CONSENT_REQUIRED') setConsent(true)
-      throw error
-    }
+  const act = async (consent: boolean): Promise<void> => {
+    await api.send('POST', '/topics/{name}/partitions', { name: props.name, total: Number(total), consent })
     done.say(`The topic now has ${pluralize(Number(total), 'partition')}.`)
     props.onDone()
   }
   return (
-    <FormDialog
-      title="Add partitions"
-      action={consent ? 'Add anyway' : 'Add'}
-      danger={consent}
-      act={act}
-      onClose={props.onClose}
-    >
+    <FormDialog title="Add partitions" action="Add" act={act} onClose={props.onClose}>
       <p>
         More partitions let more consumers work in parallel. New messages may go to a different partition than older
         ones with the same key. Partitions cannot be removed.
       </p>
-      {isCompacted && <WarningBanner>The topic is compacted, and {MOVED_KEYS_RISK}.</WarningBanner>}
       <Field label="Total number of partitions">
         <input
           type="number"

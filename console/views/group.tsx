@@ -182,8 +182,8 @@ function offsetColumns(clients: ReadonlyMap<string, string>): readonly Column<Gr
 function DeleteGroup(props: { readonly id: string; readonly isShare: boolean; readonly onClose: () => void }) {
   const { id, isShare, onClose } = props
   const { api, done } = useApp()
-  const act = async (): Promise<void> => {
-    await api.send('DELETE', '/groups/{id}', { id })
+  const act = async (consent: boolean): Promise<void> => {
+    await api.send('DELETE', '/groups/{id}', { id, consent })
     done.say(`Deleted group ${escapeInvisibleCharacters(id)}.`)
     location.hash = href(['groups'])
   }

@@ -27,3 +27,5 @@ export const CONSOLE_HEADER = 'x-chronik-console'
  * parameter.
  */
 export const NAME_IN_QUERY_PLACEHOLDER = '-'
+/** Ends the message of `CONSENT_REQUIRED`. The console shows a button instead. */
+export const CONSENT_ADVICE = ' To go on, repeat the request with consent set to true.'

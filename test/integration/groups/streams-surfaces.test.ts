@@ -11,6 +11,7 @@ import { runTool } from '#commands/kafka-tools/testing/run-tool.ts'
 import { deleteAllGroups } from '#commands/test-cluster/reset.ts'
 import { STANDARD_AUTHORIZER } from '#foundation/base/config/authorization-configs.ts'
 import { hostPort } from '#foundation/base/hosts.ts'
+import { ApiCaller } from '#node/admin/testing/call-api.ts'
 import { Chronik } from '#node/server/chronik.ts'
 import { BackedUpCluster } from '#node/server/testing/backed-up.ts'
 import { copyBackupStore, newRestoreRun } from '#node/server/testing/restored.ts'
@@ -149,31 +150,31 @@ test('a group without any source topic has a cause, which its description does n
   assert.doesNotMatch(await chronik.out('group describe app'), /assigns no tasks/)
 })
 
-test('adding partitions to a topic of a streams group, or deleting it, warns those who may describe the group', async (t) => {
+test('growing a topic of a streams group, deleting it or reading it again needs the consent of those who may describe the group', async (t) => {
   const authorization = { 'authorizer.class.name': STANDARD_AUTHORIZER, 'allow.everyone.if.no.acl.found': 'true' }
   const { node, client, run } = await realNode(t, authorization)
   for (const topic of ['clicks', 'unused']) await run(`topic create ${topic} --partitions 1`)
-  await new TestStreamsMember(client, 'app', ['clicks']).awaitTasks()
+  const member = new TestStreamsMember(client, 'app', ['clicks'])
+  await member.awaitTasks()
   const stops = /streams group app uses topic clicks; .*until you reset it/
   const losesState = /streams group app uses topic app-changelog; .*without the state/
   assert.doesNotMatch(await run('topic alter unused --partitions 2'), /streams/)
   assert.match(await run('topic alter clicks --partitions 2', { exit: 2 }), stops)
   assert.match(await run('topic delete clicks', { exit: 2 }), /streams group app .*can't run without it/)
 
-  const topics = `http://${hostPort(node.http!)}/api/v1/topics`
-  const headers = { 'content-type': 'application/json' }
-  const grow = async (total: number): Promise<string> =>
-    (await fetch(`${topics}/clicks/partitions`, { method: 'POST', headers, body: JSON.stringify({ total }) })).text()
-  const refusal = await grow(3)
-  assert.match(refusal, /CONSENT_REQUIRED/)
-  assert.match(refusal, stops)
-  const deletion = await fetch(`${topics}/app-changelog`, { method: 'DELETE' })
-  assert.match(deletion.headers.get('chronik-warning') ?? '', losesState)
+  const api = new ApiCaller(node.http)
+  const grow = { params: { name: 'clicks' }, body: { total: 3 } }
+  assert.match((await api.refused('addPartitions', grow)).message, stops)
+  assert.match((await api.refused('deleteTopic', { params: { name: 'app-changelog' } })).message, losesState)
+  await api.call('produce', { params: { name: 'clicks' }, body: { value: 'a' } })
+  await member.commit('clicks', 1)
+  await member.leave()
+  const rewind = (more: object) => ({ params: { id: 'app' }, body: { topic: 'clicks', to: 'earliest', ...more } })
+  assert.match((await api.refused('resetOffsets', rewind({}))).message, /counted again/)
+  for (const more of [{ dryRun: true }, { consent: true }]) await api.call('resetOffsets', rewind(more))
   await run('acl add --user alice --allow read --group app')
-  assert.match(await grow(4), /^(?!.*streams group).*"name":"clicks"/)
-  await new TestStreamsMember(client, 'app€', ['unused']).heartbeat()
-  const { headers: answered } = await fetch(`${topics}/unused`, { method: 'DELETE' })
-  assert.match(answered.get('chronik-warning') ?? '', /^streams group app\? uses/)
+  await api.call('addPartitions', grow)
+  await api.call('deleteTopic', { params: { name: 'app-changelog' } })
 })
 
 test('a restore keeps the offsets and configs', async () => {

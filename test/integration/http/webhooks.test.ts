@@ -193,7 +193,8 @@ test('a secret ends with its topic', async () => {
   const topic = 'recreated'
   await createWithSecret(topic)
   assert.deepEqual(await statusesOf(topic, [FIRST]), [201])
-  await node.api.call('deleteTopic', { params: { name: topic } })
+  assert.match((await node.api.refused('deleteTopic', { params: { name: topic } })).message, /ends its webhook secret/)
+  await node.api.call('deleteTopic', { params: { name: topic }, query: { consent: true } })
   await node.create(topic)
   assert.deepEqual(await statusesOf(topic, [FIRST]), [401])
   await node.api.call('setWebhook', { body: { topic, scheme: 'github', secret: SECOND } })

@@ -51,6 +51,7 @@ test('a deletion names the companions that stay and the owner that loses one, an
   const { names, shell } = await start()
   const declined = async (line: string) => (await shell.run(line, { answer: false })).said
   assert.match(await declined('topic delete pay'), /dlq.money stays with the failed jobs of pay; --with-companions/)
+  await shell.out('produce pay --delay 1h', { input: 'job\n' })
   assert.match(await declined('topic delete pay'), /repeating jobs of pay in pay-scheduled are deleted too/)
   assert.match(await declined('topic delete dlq.shared'), /loses the failed jobs of mails[^]*of pings/)
   const { said } = await shell.run('topic delete mails --with-companions --yes')

@@ -39,6 +39,8 @@ export interface OffsetResetPlan {
   readonly group: DescribedGroup | undefined
   /** Each selected partition once. `from` is null if the group has no offset there. */
   readonly offsets: readonly (TopicPartition & { from: number | null; to: number; end: number })[]
+  /** Says why the reset needs consent, if it does. */
+  readonly harm: string | undefined
   /** Commits in one request, or in requests of `batchSize` partitions. It is safe to repeat. */
   commit(batchSize?: number): Promise<void>
 }
@@ -75,6 +77,10 @@ export class NoOffsetToShiftError extends Error {
     this.partition = partitionName(partition)
   }
 }
+
+const STREAMS_HARM =
+  'a streams group keeps its state stores and internal topics, so records that it reads again are counted again; ' +
+  "to reset the state too, use Kafka's kafka-streams-application-reset.sh and delete each instance's local state"
 
 /** Changes nothing until `commit`. Throws ActiveGroupError, the errors above, Failure, KafkaError or RequestError. */
 export async function planOffsetReset(
@@ -122,7 +128,9 @@ export async function planOffsetReset(
       throw error
     }
   }
-  return { group, offsets, commit }
+  const isStateful = group?.type === 'streams' && (group.internalTopics ?? []).length > 0
+  const movesBack = offsets.some((planned) => planned.from !== null && planned.to < planned.from)
+  return { group, offsets, harm: isStateful && movesBack ? STREAMS_HARM : undefined, commit }
 }
 
 /** Returns each partition once. Throws UnknownPartitionsError for listed partitions, even if their topic is missing. */

@@ -61,10 +61,6 @@ Examples:
   chronik group reset-offsets billing --topic orders:0,3 --shift-by -100 --execute
   chronik group reset-offsets billing --all-topics --to-datetime 2026-01-31T12:00:00Z --execute`
 
-const STREAMS_RISK =
-  'a streams group keeps its state stores and internal topics, so records that it reads again are counted again; ' +
-  "to reset the state too, use Kafka's kafka-streams-application-reset.sh and delete each instance's local state"
-
 export function resetOffsetsCommand(getContext: () => CliContext): Command {
   return addKafkaConnectionOptions(addTopicOrGroupArgument(new Command('reset-offsets'), 'group'))
     .description('Resets the offsets of a group that has no members.')
@@ -100,16 +96,15 @@ export function resetOffsetsCommand(getContext: () => CliContext): Command {
           throw await failureOf(context, options, cluster, error)
         }
         const reset = await planOffsetReset(cluster, { groupId, topics, to, isShare: options.share }).catch(explain)
-        const { group } = reset
+        const { group, harm } = reset
         const planned = reset.offsets.toSorted(compareTopicPartitions)
         if (planned.length === 0) {
           throw new Failure(
             `group ${escapeControlCharacters(groupId)} has no committed offsets; name its topics with --topic`,
           )
         }
-        const isStateful = group?.type === 'streams' && (group.internalTopics ?? []).length > 0
-        if (isStateful && planned.some(({ from, to }) => from !== null && to < from)) {
-          context.say(`warning: ${STREAMS_RISK}`)
+        if (harm !== undefined) {
+          context.say(`warning: ${harm}`)
           if (options.execute === true && options.yes !== true) {
             const question = 'Read the records again with the present state?'
             await confirm(context, { question, command: self, nothing: 'nothing was changed', ifUnanswered: 'stops' })

@@ -5,9 +5,9 @@ import { Failure } from '#foundation/base/failure.ts'
 import { type Companion, companionContents } from '#foundation/base/features/companion-topics.ts'
 import { readFamilyOf } from '#clients/client/admin/companions.ts'
 import { briefly } from '#clients/client/admin/deletion-amounts.ts'
+import { topicDeletionHarms } from '#clients/client/admin/deletion-harms.ts'
 import { describeTopicContents } from '#clients/client/admin/deletion-preview.ts'
 import { deleteTopic } from '#clients/client/admin/topics.ts'
-import { topicsWithWebhook, webhookDeletionWarning } from '#clients/client/admin/webhook-warnings.ts'
 import { KafkaError } from '#clients/client/client-error.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
 import type { CliContext } from '#commands/cli-common/cli-context.ts'
@@ -19,7 +19,6 @@ import {
 import { tableShortfallOf, unknownOnFailure } from '../notes/iceberg-warnings.ts'
 import { confirm } from '#commands/cli-common/terminal/confirm.ts'
 import { addTopicOrGroupArgument } from '#commands/cli-common/kafka-option-aliases.ts'
-import { streamsTopicWarnings } from '#clients/client/admin/streams-warnings.ts'
 
 interface Flags extends KafkaConnectionOptions {
   readonly yes?: boolean
@@ -102,28 +101,20 @@ async function inspect(cluster: Cluster, name: string, { withCompanions = false 
   const family = await (withCompanions ? reading : briefly(cluster, reading))
   const exclusive = family?.exclusiveCompanionsOf(name).map(({ topic }) => topic) ?? []
   const names = withCompanions ? [name, ...exclusive] : [name]
-  const [contents, tableLacks, streamsWarnings, withWebhook] = await Promise.all([
+  const [contents, tableLacks, harms] = await Promise.all([
     describeTopicContents(cluster, names),
     tableShortfallOf(cluster, name),
-    streamsTopicWarnings(cluster, 'delete', names),
-    topicsWithWebhook(cluster, names),
+    topicDeletionHarms(cluster, names, family),
   ])
   const fateOf = (companion: Companion): string => {
-    if (companion.role === 'schedule' && names.includes(companion.owner))
-      return `${companionContents(companion)} in ${companion.topic} are deleted too`
     const why = exclusive.includes(companion.topic) ? '--with-companions deletes it too' : 'another topic shares it'
     return `${companion.topic} stays with ${companionContents(companion)}; ${why}`
   }
-  const owners = family?.ownersOf(name).filter(({ topic, owner }) => topic === name && family.has(owner)) ?? []
+  const staying = family?.leftOutOf(names).filter(({ role, owner }) => role !== 'schedule' || !names.includes(owner))
   return {
     topics: names.map((topic, i) => ({ name: topic, contents: contents[i] })),
     refusal: names.map((topic) => family?.protectionOf(topic)).find((reason) => reason !== undefined),
-    warnings: [
-      ...streamsWarnings,
-      ...withWebhook.map(webhookDeletionWarning),
-      ...owners.map((owner) => `deleting ${name} loses ${companionContents(owner)}`),
-      ...(family?.leftOutOf(names) ?? []).map(fateOf),
-    ],
+    warnings: [...harms, ...(staying ?? []).map(fateOf)],
     tableLacks,
   }
 }

@@ -5,11 +5,12 @@ import { parsePointInTime } from '#foundation/base/text/point-in-time.ts'
 import { linkedTopicReadOnlyMessage } from '#foundation/base/features/topic-link.ts'
 import { describeConfig } from '#clients/client/admin/configs.ts'
 import { briefly } from '#clients/client/admin/deletion-amounts.ts'
+import { cutTransactionProblem, type TrimmedRange } from '#clients/client/admin/deletion-harms.ts'
 import { KafkaError } from '#clients/client/client-error.ts'
 import { isLinkedTopic, whyTopicIsKept } from '#clients/client/admin/deletion-preview.ts'
 import { deleteRecordsBefore, describeTopics } from '#clients/client/admin/topics.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
-import { findOffsets, consumerLagAtPosition, type TopicPartition } from '#clients/client/partition-offsets.ts'
+import { findOffsets, consumerLagAtPosition } from '#clients/client/partition-offsets.ts'
 import { formatLocalTime, localOffsetMs } from '#foundation/env/node/dates.ts'
 import { plural } from '#commands/cli-common/terminal/amounts.ts'
 import { parseWholeNumber } from '#foundation/base/parse-options.ts'
@@ -26,7 +27,6 @@ import { Failure, usageError } from '#foundation/base/failure.ts'
 import { addTopicOrGroupArgument } from '#commands/cli-common/kafka-option-aliases.ts'
 import { suggestedCommand } from '#commands/cli-common/terminal/suggestion.ts'
 import { textTable } from '#commands/cli-common/terminal/text-table.ts'
-import { partitionName } from '#foundation/base/text/partition-name.ts'
 import { confirmUnfinished, UNFINISHED_OPTION } from './queue-consent.ts'
 
 interface Flags extends KafkaConnectionOptions {
@@ -34,14 +34,6 @@ interface Flags extends KafkaConnectionOptions {
   readonly partition?: readonly string[]
   readonly yes?: boolean
 }
-
-interface Trimmed extends TopicPartition {
-  readonly from: number
-  /** The new log start offset. */
-  readonly offset: number
-}
-
-const PARTITIONS_SHOWN_MAX = 3
 
 const helpEnd = `
 Deleted records cannot be recovered. Consumers that have not read them continue according to their auto.offset.reset. The disk space is
@@ -77,14 +69,11 @@ export function topicTrimCommand(getContext: () => CliContext): Command {
         // A topic with deletion protection (`chronik.deletion.protection`) cannot be trimmed.
         const kept = await whyTopicIsKept(cluster, topic)
         if (kept !== undefined) throw new Failure(`nothing was deleted, because ${kept}`)
-        const split = await splitTransactions(cluster, trimmed)
-        if (split.length > 0) {
-          const list = suggestedCommand(context, options, `transaction list --topic ${topic}`)
+        const cut = await cutTransactionProblem(cluster, trimmed)
+        if (cut !== undefined)
           throw new Failure(
-            `nothing was deleted, because that would cut an open transaction in ${namesOf(split)}, and consumers would ` +
-              `get only the rest of it; wait until it has ended, or abort it (${list} shows it)`,
+            `${cut} (${suggestedCommand(context, options, `transaction list --topic ${topic}`)} shows it)`,
           )
-        }
         const policy = await cleanupPolicyOf(cluster, topic)
         const amount = policy.includes('compact')
           ? `${plural(count, 'offset')} (compaction may have left fewer records)`
@@ -120,28 +109,14 @@ async function cleanupPolicyOf(cluster: Cluster, topic: string): Promise<string>
   return configs?.find(({ name }) => name === 'cleanup.policy')?.value?.trim() ?? ''
 }
 
-/** The partitions in which a transaction is open below the new log start offset. */
-async function splitTransactions(cluster: Cluster, trimmed: readonly Trimmed[]): Promise<Trimmed[]> {
-  const wanted = trimmed.map((partition) => ({ ...partition, at: 'end' as const }))
-  const stable = await findOffsets(cluster, wanted, cluster.requestTimeoutMs, 'read_committed')
-  return trimmed.filter(({ offset }, i) => stable[i]!.offset < offset)
-}
-
 /**
  * Whether the partitions hold transaction markers or aborted records, in which case there are more offsets than
  * records.
  */
-async function hasSkippedOffsets(cluster: Cluster, trimmed: readonly Trimmed[]): Promise<boolean> {
+async function hasSkippedOffsets(cluster: Cluster, trimmed: readonly TrimmedRange[]): Promise<boolean> {
   const wanted = trimmed.map((partition) => ({ ...partition, at: 'end' as const, lagFrom: partition.from }))
   const ends = await findOffsets(cluster, wanted)
   return trimmed.some(({ from }, i) => consumerLagAtPosition(ends[i]!, from) < ends[i]!.offset - from)
-}
-
-function namesOf(partitions: readonly TopicPartition[]): string {
-  const shown = partitions.slice(0, PARTITIONS_SHOWN_MAX)
-  const names = shown.map(partitionName).join(', ')
-  const more = partitions.length - shown.length
-  return more > 0 ? `${names} and ${more} more` : names
 }
 
 /** Parses --before. A number that could be an offset or a date is rejected, because deletion is irreversible. */
@@ -161,7 +136,7 @@ async function planned(
     readonly partitions: readonly number[] | undefined
     readonly place: ConsumePosition
   },
-): Promise<Trimmed[]> {
+): Promise<TrimmedRange[]> {
   const [{ name: topic, partitions: all } = { name: wanted.topic, partitions: [] }] = await describeTopics(cluster, [
     wanted.topic,
   ])

@@ -1,6 +1,7 @@
-// A change that deletes records or moves keys needs the caller's consent, as it needs --yes on the command line.
+// A change that does harm beyond what it names needs the caller's consent, as it needs a flag on the command line.
 
 import * as z from 'zod/mini'
+import { CONSENT_ADVICE } from '../api-path.ts'
 import { ApiError } from '../errors.ts'
 import { withDescription } from './fields.ts'
 
@@ -9,5 +10,11 @@ export const consentField = withDescription(
   z.optional(z.boolean()),
 )
 
-export const consentRequiredError = (warnings: readonly string[]): ApiError =>
-  new ApiError('CONSENT_REQUIRED', `${warnings.join('. ')}. Nothing was changed, because that needs "consent": true`)
+/** For a DELETE, which has no body. */
+export const consentQuery = z.strictObject({ consent: consentField })
+
+/** Throws ApiError if there is a harm. Call it for a request without `consent`. */
+export function refuseHarms(...harms: readonly (string | undefined)[]): void {
+  const text = harms.filter((harm) => harm !== undefined).join('. ')
+  if (text !== '') throw new ApiError('CONSENT_REQUIRED', `Nothing was changed: ${text}.${CONSENT_ADVICE}`)
+}

@@ -73,8 +73,6 @@ interface OperationFacts {
   readonly headers?: Readonly<Record<string, string>>
   /** Defaults to 200. */
   readonly status?: 201 | 204
-  /** With status 204: the handler returns warnings, which are sent as ASCII in the header `Chronik-Warning`. */
-  readonly warnsInHeader?: true
   /** Error codes in addition to those that any operation can return. */
   readonly errors?: readonly ApiErrorCode[]
 }
@@ -176,9 +174,7 @@ export type OperationResponse<O extends Operation> = O extends { answer: infer S
     ? O extends { streamsBytes: true }
       ? AsyncIterable<Uint8Array>
       : string | AsyncIterable<string>
-    : O extends { warnsInHeader: true }
-      ? readonly string[]
-      : void
+    : void
 
 /** Deeply readonly, so that callers cannot modify what a handler returns. */
 export type DeepReadonly<T> = T extends readonly (infer Item)[]

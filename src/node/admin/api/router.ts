@@ -27,10 +27,6 @@ import { partialFailures } from './partial-failures.ts'
 import { pathParams } from './path-params.ts'
 import { QuotaMeter } from './quota-meter.ts'
 
-/** Proxies limit the size of a response's headers. */
-const HEADER_WARNINGS_MAX = 3
-const HEADER_WARNINGS_LENGTH_MAX = 3_000
-
 interface Route {
   readonly segments: readonly string[]
   readonly byMethod: ReadonlyMap<Method, Served>
@@ -155,13 +151,7 @@ async function answer(
     return meter.charged({ ...(await chunkedJsonResponse(failure.status, result, new Turns(context.timers))), headers })
   }
   const status = operation.status ?? 200
-  if (status === 204) {
-    const warnings = operation.warnsInHeader ? (value as readonly string[]) : []
-    // A warning may name a group, whose id can be long and have characters that a header can't.
-    const text = warnings.slice(0, HEADER_WARNINGS_MAX).join('. ').slice(0, HEADER_WARNINGS_LENGTH_MAX)
-    const headers = { 'chronik-warning': text.replaceAll(/[^ -~]/g, '?') }
-    return { status, contentType: 'application/json', body: '', ...(warnings.length > 0 && { headers }) }
-  }
+  if (status === 204) return { status, contentType: 'application/json', body: '' }
   if (operation.text === undefined) {
     return meter.charged(await chunkedJsonResponse(status, value, new Turns(context.timers)))
   }

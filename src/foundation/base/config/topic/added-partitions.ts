@@ -1,6 +1,5 @@
 // The warning for adding partitions to a compacted topic, which every surface gives in the same words.
 
-import { MOVED_KEYS_RISK } from '../../text/moved-keys.ts'
 import { cleanupPoliciesOf, type TopicConfigTexts } from './topic-policy.ts'
 
 /** Undefined unless the topic is compacted. */
@@ -8,5 +7,8 @@ export function addedPartitionsWarning(topic: string, configs: TopicConfigTexts)
   // A schedule topic gets no further partitions.
   if (!cleanupPoliciesOf(configs).includes('compact') || configs('chronik.schedule.target.topic') !== '')
     return undefined
-  return `topic ${topic} is compacted, and ${MOVED_KEYS_RISK}`
+  return (
+    `topic ${topic} is compacted, and more partitions move keys: a key's old value stays in its old partition, where no ` +
+    'newer record or tombstone replaces it, so readers can end up with stale or deleted values'
+  )
 }

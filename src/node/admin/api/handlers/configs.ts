@@ -13,7 +13,7 @@ import type { ResponseOf } from '#foundation/protocol/message.ts'
 import { describeConfigs } from '#foundation/protocol/messages/describe-configs.ts'
 import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
 import { ApiError } from '../../errors.ts'
-import { consentRequiredError } from '../consent.ts'
+import { refuseHarms } from '../consent.ts'
 import type { Handlers, ApiContext } from '../context.ts'
 import { compareByCodeUnit } from '../../names.ts'
 import type { IsAuthorized, OperationResponse } from '../operation.ts'
@@ -70,7 +70,7 @@ async function alterWithPreview(
   const isUnprotecting = changes[PROTECTION_CONFIG] === null && topic !== undefined && isProtected(topic.configs)
   const notes = isUnprotecting ? [`topic ${resource.name}: without ${PROTECTION_CONFIG}, it can be deleted`] : []
   const warnings = [...preview.warnings, ...notes]
-  if (preview.deletesNow === true && body.consent !== true && body.dryRun !== true) throw consentRequiredError(warnings)
+  if (preview.deletesNow === true && body.consent !== true && body.dryRun !== true) refuseHarms(...warnings)
   await alterConfig(cluster, resource, changes, { validateOnly: body.dryRun === true })
   return warnings.length === 0 ? {} : { warnings, needsConsent: preview.needsConsent }
 }

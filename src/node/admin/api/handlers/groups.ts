@@ -3,6 +3,7 @@
 // A group's progress is its coordinator's assessment of its lag. It gives each partition a status, such as stuck, and
 // its cause. Requests for the progress use a separate client lane, because they may wait for other nodes.
 
+import { rerunHarm } from '#clients/client/admin/deletion-harms.ts'
 import { deleteGroup, findGroup } from '#clients/client/admin/groups.ts'
 import { type OffsetResetTarget, planOffsetReset, type ResetLookup } from '#clients/client/admin/offset-reset.ts'
 import { Coordinator } from '#clients/client/coordinator.ts'
@@ -14,6 +15,7 @@ import { type DescribedGroup, memberHostOf } from '#clients/client/admin/group-d
 import { fetchGroupProgress } from '#clients/client/admin/group-progress.ts'
 import { ApiError } from '../../errors.ts'
 import { authorizationError } from '../access.ts'
+import { refuseHarms } from '../consent.ts'
 import { partitionExists, listGroupsOf, parseGroupState, fetchGroupSummaries } from '../group-summaries.ts'
 import { offsetRowsOf, shareGroupTotals } from '../group-offsets.ts'
 import type { Handlers, ApiContext } from '../context.ts'
@@ -57,7 +59,9 @@ export const groupHandlers: Handlers<Operations> = {
 
   group: ({ params: { id } }, context, may) => detailOf(context, id, may),
 
-  deleteGroup: async ({ params: { id } }, { kafka }) => {
+  deleteGroup: async ({ params: { id }, query }, { kafka }, may) => {
+    if (query.consent !== true)
+      refuseHarms(await rerunHarm(kafka.readOnly, id, (topic) => mayDescribeTopic(may, topic)))
     await deleteGroup(kafka.cluster, id)
   },
 
@@ -69,6 +73,7 @@ export const groupHandlers: Handlers<Operations> = {
     requirePartitionsExist(context, body.topic, partitions ?? [])
     const request = { groupId: id, topics: [{ name: body.topic, partitions }], to: targetOf(body) }
     const reset = await planOffsetReset(context.kafka.cluster, request, nodeLookup(context))
+    if (!body.dryRun && body.consent !== true) refuseHarms(reset.harm)
     if (!body.dryRun) await reset.commit(COMMITTED_AT_ONCE)
     return { offsets: reset.offsets.map(({ topic, partition, from, to }) => ({ topic, partition, from, to })) }
   },

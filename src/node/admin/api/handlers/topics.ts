@@ -1,6 +1,5 @@
 // Topic handlers. Reads combine local metadata with data from partition leaders; changes go through the Kafka protocol.
 
-import { webhookDeletionWarning } from '#clients/client/admin/webhook-warnings.ts'
 import { addedPartitionsRisks } from '#clients/client/admin/added-partitions.ts'
 import { topicConfigTextsIn } from '#foundation/base/config/resolve.ts'
 import { cleanupPoliciesOf } from '#foundation/base/config/topic/topic-policy.ts'
@@ -8,10 +7,15 @@ import { type Companion, companionContents } from '#foundation/base/features/com
 import { DEAD_LETTER_PREFIX_CONFIG } from '#foundation/base/features/queue-terms.ts'
 import { isLinked, linkedTopicReadOnlyMessage } from '#foundation/base/features/topic-link.ts'
 import { twoReplicasWarnings } from '#foundation/base/two-replicas.ts'
-import { streamsTopicWarnings } from '#clients/client/admin/streams-warnings.ts'
+import {
+  cutTransactionProblem,
+  topicDeletionHarms,
+  type TrimmedRange,
+  unfinishedJobsHarm,
+} from '#clients/client/admin/deletion-harms.ts'
 import { createTopic, deleteRecordsBefore, deleteTopic, increasePartitionCount } from '#clients/client/admin/topics.ts'
 import { KafkaError } from '#clients/client/client-error.ts'
-import { clientPartitionKey } from '#clients/client/partition-offsets.ts'
+import { clientPartitionKey, type TopicPartition } from '#clients/client/partition-offsets.ts'
 import { internalTopicSpec } from '#kafka/controller/internal-topics.ts'
 import { companionTopicsIn } from '#kafka/controller/metadata/companions-of-image.ts'
 import { Turns } from '#foundation/env/turns.ts'
@@ -26,7 +30,7 @@ import { AclOperation, AclResource } from '#foundation/security/acls/acl-operati
 import { ApiError } from '../../errors.ts'
 import { ElectionGrace } from '../../survival/election-grace.ts'
 import { requireCreateOnTopic } from '../access.ts'
-import { consentRequiredError } from '../consent.ts'
+import { refuseHarms } from '../consent.ts'
 import { type ApiContext, catchUpMetadata, type Handlers } from '../context.ts'
 import {
   allPartitions,
@@ -36,12 +40,14 @@ import {
   type PartitionOffsetBounds,
   fetchPartitionOffsetBounds,
   fetchLocalStartOffsets,
+  noLeaderError,
+  retryUntilAllLeadersRespond,
 } from '../leaders.ts'
 import type { OperationResponse, IsAuthorized } from '../operation.ts'
 import { pageOfNames } from '../pages.ts'
 import type { topicOperations } from '../operations/topics.ts'
 import { poll } from '#foundation/env/retry.ts'
-import { maySeeTopology } from '../visible.ts'
+import { mayDescribeTopic, maySeeTopology } from '../visible.ts'
 
 type TopicDetail = OperationResponse<(typeof topicOperations)['topic']>
 type PartitionDetail = TopicDetail['partitionsDetail'][number]
@@ -87,13 +93,20 @@ export const topicHandlers: Handlers<typeof topicOperations> = {
 
   topic: ({ params: { name } }, context, may) => detailOf(context, name, may),
 
-  deleteTopic: async ({ params: { name } }, { admin, kafka, controller }, may, _visit, meter) => {
+  deleteTopic: async ({ params: { name }, query }, context, may, _visit, meter) => {
+    const { admin, kafka, controller } = context
     meter.mutates(admin.partitionCount(name))
-    const warnings = await streamsTopicWarnings(kafka.readOnly, 'delete', [name], (group) => maySeeTopology(may, group))
-    const { topics, webhooks } = controller.image
-    if (webhooks.has(topics.get(name)?.id ?? '')) warnings.push(webhookDeletionWarning(name))
+    if (!controller.image.topics.has(name)) await catchUpMetadata(context)
+    const family = companionsIn(context)
+    if (query.consent !== true && family.has(name) && family.protectionOf(name) === undefined) {
+      const ranges = family.isQueue(name) ? await rangesOf(context, allPartitions(context, name)) : undefined
+      const harms = await topicDeletionHarms(kafka.readOnly, [name], family, {
+        topic: (topic) => mayDescribeTopic(may, topic),
+        group: (group) => maySeeTopology(may, group),
+      })
+      refuseHarms(ranges && (await unfinishedJobsHarm(kafka.readOnly, name, ranges)), ...harms)
+    }
     await deleteTopic(kafka.cluster, name)
-    return warnings
   },
 
   addPartitions: async ({ params: { name }, body: { total, consent } }, context, may, _visit, meter) => {
@@ -107,38 +120,65 @@ export const topicHandlers: Handlers<typeof topicOperations> = {
       const risks = await addedPartitionsRisks(kafka.readOnly, [{ name, configs }], (group) =>
         maySeeTopology(may, group),
       )
-      if (risks.length > 0) throw consentRequiredError(risks)
+      refuseHarms(...risks)
     }
     await increasePartitionCount(kafka.cluster, name, total)
     await waitForLeaders(context, name)
     return detailOf(context, name, may)
   },
 
-  emptyTopic: async ({ params: { name } }, context) => {
-    const partitions = allPartitions(context, name)
-    for (let at = 0; at < partitions.length; at += EMPTIED_AT_ONCE) {
-      const some = partitions.slice(at, at + EMPTIED_AT_ONCE)
-      await deleteRecordsBefore(
-        context.kafka.cluster,
-        some.map((partition) => ({ ...partition, offset: ALL_RECORDS })),
-      ).catch(withCause(context, name))
+  emptyTopic: async ({ params: { name }, query }, context) => {
+    const ranges = await rangesOf(context, allPartitions(context, name))
+    await checkTrim(context, name, ranges, query.consent)
+    for (let at = 0; at < ranges.length; at += EMPTIED_AT_ONCE) {
+      const some = ranges.slice(at, at + EMPTIED_AT_ONCE)
+      await deleteRecordsBefore(context.kafka.cluster, some).catch(withCause(context, name))
     }
   },
 
-  deleteRecords: async ({ params: { name }, body: { partition, before } }, context) => {
+  deleteRecords: async ({ params: { name }, body: { partition, before, consent } }, context) => {
     requirePartitionsExist(context, name, [partition])
-    const at = { topic: name, partition }
-    const old = (await fetchPartitionOffsetBounds(context, [at])).get(clientPartitionKey(at))
-    const [done] = await deleteRecordsBefore(context.kafka.cluster, [{ ...at, offset: before }]).catch(
-      withCause(context, name),
-    )
-    if (done === undefined) throw new Error('the response lacks the requested partition')
-    return {
-      partition,
-      logStart: done.logStart,
-      deleted: old === undefined ? null : Math.max(0, done.logStart - old.logStart),
+    const whole = (await rangesOf(context, [{ topic: name, partition }]))[0]!
+    if (before > whole.offset) {
+      throw new ApiError('OFFSET_OUT_OF_RANGE', `partition ${partition} ends at offset ${whole.offset}`, {
+        status: 400,
+      })
     }
+    const range = { ...whole, offset: before }
+    await checkTrim(context, name, [range], consent)
+    const [done] = await deleteRecordsBefore(context.kafka.cluster, [range]).catch(withCause(context, name))
+    if (done === undefined) throw new Error('the response lacks the requested partition')
+    return { partition, logStart: done.logStart, deleted: Math.max(0, done.logStart - whole.from) }
   },
+}
+
+const companionsIn = ({ controller }: ApiContext) =>
+  companionTopicsIn(controller.image, controller.brokerConfigs()[DEAD_LETTER_PREFIX_CONFIG])
+
+/** Each partition from its start to its end. Throws ApiError. */
+async function rangesOf(context: ApiContext, partitions: readonly TopicPartition[]): Promise<TrimmedRange[]> {
+  const [bounds] = await retryUntilAllLeadersRespond(context, partitions.length, async () => [
+    await fetchPartitionOffsetBounds(context, partitions),
+  ])
+  return partitions.map((at) => {
+    const log = bounds?.get(clientPartitionKey(at))
+    if (log === undefined) throw noLeaderError(at)
+    return { ...at, from: log.logStart, offset: log.end }
+  })
+}
+
+/** Throws ApiError. A protected topic passes, so that the broker refuses it. */
+async function checkTrim(
+  context: ApiContext,
+  name: string,
+  ranges: readonly TrimmedRange[],
+  consent: boolean | undefined,
+): Promise<void> {
+  if (companionsIn(context).protectionOf(name) !== undefined) return
+  const filled = ranges.filter(({ from, offset }) => offset > from)
+  const problem = await cutTransactionProblem(context.kafka.readOnly, filled)
+  if (problem !== undefined) throw new ApiError('POLICY_VIOLATION', problem)
+  if (consent !== true) refuseHarms(await unfinishedJobsHarm(context.kafka.readOnly, name, filled))
 }
 
 /** A DeleteRecords response has no message, so the cause of a refusal comes from this node's metadata. */
@@ -157,8 +197,6 @@ const withCause =
     throw cause === undefined ? error : new ApiError('POLICY_VIOLATION', cause)
   }
 
-/** The DeleteRecords offset that means "up to the high watermark". */
-const ALL_RECORDS = -1
 const EMPTIED_AT_ONCE = 200
 const LEADER_WAIT_MS_MAX = 2_000
 const POLL_INTERVAL_MS = 20
@@ -227,11 +265,11 @@ async function detailOf(context: ApiContext, name: string, may: IsAuthorized): P
  * A companion is exclusive if it has only one owner.
  */
 function relativesOf(
-  { controller }: ApiContext,
+  context: ApiContext,
   name: string,
   may: IsAuthorized,
 ): Pick<TopicDetail, 'companions' | 'belongsTo' | 'protection'> {
-  const all = companionTopicsIn(controller.image, controller.brokerConfigs()[DEAD_LETTER_PREFIX_CONFIG])
+  const all = companionsIn(context)
   const isVisible = (topic: string): boolean => may(AclOperation.describe, AclResource.topic, topic)
   const shown = (relations: readonly Companion[]) =>
     relations

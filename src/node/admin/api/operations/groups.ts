@@ -12,6 +12,7 @@ import {
   integerField,
 } from '../fields.ts'
 import { PROGRESS_STATUSES } from '#foundation/base/features/group-progress.ts'
+import { consentField, consentQuery } from '../consent.ts'
 import type { Operation } from '../operation.ts'
 
 const topicPartition = { topic: z.string(), partition: nodeIdOrPartitionField() }
@@ -265,8 +266,10 @@ export const groupOperations = {
     needs: { named: { group: AclOperation.delete } },
     subject: 'Consumer groups',
     summary: 'Deletes a group that has no members, with its offsets',
+    details: "It needs `consent` if workers that return would run a queue's finished jobs again.",
+    query: consentQuery,
     status: 204,
-    errors: [...UNKNOWN, 'NON_EMPTY_GROUP', 'POLICY_VIOLATION'],
+    errors: [...UNKNOWN, 'NON_EMPTY_GROUP', 'POLICY_VIOLATION', 'CONSENT_REQUIRED'],
   },
   resetOffsets: {
     method: 'POST',
@@ -278,7 +281,8 @@ export const groupOperations = {
     summary: 'Resets the offsets of a group that has no members, in one topic',
     details:
       'For a share group this sets the start offsets, and discards the acknowledgements, delivery counts and totals ' +
-      'of those partitions. A group that does not exist is created as a classic group.',
+      'of those partitions. A group that does not exist is created as a classic group. Moving a stateful streams ' +
+      'group back needs `consent`.',
     body: z.strictObject({
       topic: textField(),
       to: withDescription(
@@ -301,6 +305,7 @@ export const groupOperations = {
         z.optional(z.array(nodeIdOrPartitionField()).check(z.minLength(1))),
       ),
       dryRun: withDescription('Returns the new offsets without committing them.', z._default(z.boolean(), false)),
+      consent: consentField,
     }),
     answer: z.strictObject({
       offsets: z.array(
@@ -311,6 +316,6 @@ export const groupOperations = {
         }),
       ),
     }),
-    errors: ['UNKNOWN_TOPIC_OR_PARTITION', 'NON_EMPTY_GROUP', 'POLICY_VIOLATION'],
+    errors: ['UNKNOWN_TOPIC_OR_PARTITION', 'NON_EMPTY_GROUP', 'POLICY_VIOLATION', 'CONSENT_REQUIRED'],
   },
 } as const satisfies Readonly<Record<string, Operation>>

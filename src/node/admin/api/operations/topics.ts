@@ -11,11 +11,13 @@ import {
   textField,
   integerField,
 } from '../fields.ts'
-import { consentField } from '../consent.ts'
+import { consentField, consentQuery } from '../consent.ts'
 import type { Operation } from '../operation.ts'
 import { partitionViewSchema } from './cluster.ts'
 
 const INT32_MAX = 2 ** 31 - 1
+const TRIM_RULES =
+  "Deleting a queue's unfinished jobs needs `consent`. Records of an open transaction can't be deleted."
 
 const topicRow = {
   name: z.string(),
@@ -194,11 +196,11 @@ export const topicOperations = {
     subject: 'Topics',
     summary: 'Deletes a topic with all its records',
     details:
-      'Its delayed and repeating records are deleted too. Its `companions` stay, and each needs a request of its own. ' +
-      'Describe the topic first to find them. The response header `Chronik-Warning` says if a streams group used it.',
-    warnsInHeader: true,
+      'Its `companions` stay, and each needs a request of its own. The deletion needs `consent` if it takes unfinished, ' +
+      'delayed or repeating jobs or a webhook secret, or if another topic or a streams group depends on the topic.',
+    query: consentQuery,
     status: 204,
-    errors: [...UNKNOWN, 'POLICY_VIOLATION'],
+    errors: [...UNKNOWN, 'POLICY_VIOLATION', 'CONSENT_REQUIRED'],
   },
   addPartitions: {
     method: 'POST',
@@ -227,9 +229,10 @@ export const topicOperations = {
     needs: { named: { topic: AclOperation.delete } },
     subject: 'Topics',
     summary: 'Deletes all current records of a topic',
-    details: 'The topic and its configs are kept, and new records continue from the current offsets.',
+    details: `The topic and its configs are kept, and new records continue from the current offsets. ${TRIM_RULES}`,
+    query: consentQuery,
     status: 204,
-    errors: [...UNKNOWN, 'POLICY_VIOLATION'],
+    errors: [...UNKNOWN, 'POLICY_VIOLATION', 'CONSENT_REQUIRED'],
   },
   deleteRecords: {
     method: 'POST',
@@ -239,18 +242,17 @@ export const topicOperations = {
     needs: { named: { topic: AclOperation.delete } },
     subject: 'Topics',
     summary: 'Deletes the oldest records of a partition',
+    details: TRIM_RULES,
     body: z.strictObject({
       partition: nodeIdOrPartitionField(),
       before: withDescription('Records below this offset are deleted.', integerField()),
+      consent: consentField,
     }),
     answer: z.strictObject({
       partition: nodeIdOrPartitionField(),
       logStart: withDescription('The new log start offset.', integerField()),
-      deleted: withDescription(
-        'The number of deleted offsets; null if the old log start offset is unknown.',
-        z.nullable(integerField()),
-      ),
+      deleted: withDescription('The number of deleted offsets.', integerField()),
     }),
-    errors: [...UNKNOWN, 'OFFSET_OUT_OF_RANGE', 'POLICY_VIOLATION'],
+    errors: [...UNKNOWN, 'OFFSET_OUT_OF_RANGE', 'POLICY_VIOLATION', 'CONSENT_REQUIRED'],
   },
 } as const satisfies Readonly<Record<string, Operation>>
