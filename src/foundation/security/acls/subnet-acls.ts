@@ -2,14 +2,10 @@
 // with them. An Allow from that time must not begin to grant access by itself, so its host gets a prefix with which it
 // still matches no client.
 
-import { CHRONIK_FEATURE_NAME, FeatureLevel } from '#foundation/base/format-level.ts'
 import { ACL_NAME_LENGTH_MAX, type AclBinding, Permission } from './acl-binding.ts'
 import { parseSubnet } from './subnet.ts'
 
 export const INACTIVE_HOST_PREFIX = 'inactive-'
-
-export const SUBNET_LEVEL_NEEDED =
-  `an ACL for a subnet needs ${CHRONIK_FEATURE_NAME} ${FeatureLevel.SUBNET_ACLS}: ` + `run "chronik cluster upgrade"`
 
 /** As in Kafka, any host with a slash is meant as a subnet. It may be invalid. */
 export const isSubnetAcl = ({ host }: AclBinding): boolean =>

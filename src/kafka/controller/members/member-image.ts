@@ -2,22 +2,12 @@
 // a member before it is a broker, so placement ignores it until it has caught up with the metadata and registered.
 
 import type { NodeId } from '#foundation/base/brand.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 
 /** The maximum cluster size. Nodes form a full mesh (decision 0227). */
 export const MEMBERS_MAX = 256
-/** The maximum below `FeatureLevel.QUIET_PEERS`, where every pair of nodes exchanges regular heartbeats. */
+/** The size up to which every pair of nodes can exchange regular heartbeats. Larger clusters need quiet peers. */
 export const WATCHED_MEMBERS_MAX = 64
 export const SHARDS_MAX = 64
-
-export const membersMaxAt = (level: number): number =>
-  level >= FeatureLevel.QUIET_PEERS ? MEMBERS_MAX : WATCHED_MEMBERS_MAX
-
-/** Says how to raise the limit. Empty if the level has the highest. */
-export const higherLimitHint = (level: number): string =>
-  membersMaxAt(level) === MEMBERS_MAX
-    ? ''
-    : `from feature level ${FeatureLevel.QUIET_PEERS} it may have ${MEMBERS_MAX}: upgrade all nodes, then run "chronik cluster upgrade"`
 
 export interface MemberImage {
   readonly nodeId: NodeId
