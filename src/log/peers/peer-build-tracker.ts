@@ -37,6 +37,10 @@ export const BUILD_INFO_RPC = defineRpc({
   response: structBody(
     'BuildFacts',
     [
+      /**
+       * The lowest level whose formats the build reads, not the lowest at which it runs. A leader of version 0.8.0 sends
+       * a follower no transaction, voter change or snapshot whose level is below this.
+       */
       field('min', int16),
       field('max', int16),
       field('version', string),
@@ -72,7 +76,8 @@ export class PeerBuildTracker {
     BUILD_INFO_RPC.serve(options.calls, () => {
       const { levels, version, replicasMax, founders } = options.own
       const knownForMs = Math.floor(options.own.knownForMs())
-      return { ...levels, version, knownForMs, lastCall: HIGHEST_RPC_ID, replicasMax, founders }
+      const readable = { min: FeatureLevel.FIRST, max: levels.max }
+      return { ...readable, version, knownForMs, lastCall: HIGHEST_RPC_ID, replicasMax, founders }
     })
   }
 
@@ -107,11 +112,12 @@ export class PeerBuildTracker {
   async #fetchBuild(peer: NodeId): Promise<void> {
     const asked = this.#peers.get(peer)
     if (asked === undefined) return
-    const { calls, clock } = this.#options
+    const { calls, clock, own } = this.#options
     try {
       const { min, max, knownForMs, ...reported } = await BUILD_INFO_RPC.call(calls, peer, null, RPC_TIMEOUT_MS)
       const knownSinceMs = clock.monotonicMs() - knownForMs
-      asked.facts = { ...reported, levels: { min, max }, knownSinceMs }
+      // No peer runs beside this node at a level below this node's lowest.
+      asked.facts = { ...reported, levels: { min: Math.max(min, own.levels.min), max }, knownSinceMs }
     } catch (error) {
       // Any other failure says nothing about the build, so retry.
       if (!isUnsupportedRpcError(error, BUILD_INFO_RPC.id) && this.#peers.get(peer) === asked) {
