@@ -4,7 +4,7 @@ import type { ErrorName } from '#foundation/protocol/error-codes.ts'
 import { NO_SEQUENCE } from '#foundation/records/batch-header.ts'
 import { BatchBuilder, type BatchOptions } from '#foundation/records/build.ts'
 import { setProducer } from '#foundation/records/rewrite.ts'
-import type { Delivery, DeliveryRange } from './delivery.ts'
+import type { Submission, SubmissionRange } from './submission.ts'
 
 export interface ProducedRecordMetadata {
   readonly topic: string
@@ -65,8 +65,8 @@ export class ProduceBatch {
   baseSequence = NO_SEQUENCE
   #builder: BatchBuilder | undefined = new BatchBuilder()
   #bytes: Uint8Array | undefined
-  /** For each record, its delivery and its index there. */
-  readonly #deliveries: Delivery[] = []
+  /** For each record, its submission and its index there. */
+  readonly #submissions: Submission[] = []
   readonly #indexes: number[] = []
   #settled = false
 
@@ -89,8 +89,8 @@ export class ProduceBatch {
   }
 
   /** The batch's records, one range each. */
-  get ranges(): DeliveryRange[] {
-    return this.#indexes.map((from, i) => ({ delivery: this.#deliveries[i]!, from, to: from + 1 }))
+  get ranges(): SubmissionRange[] {
+    return this.#indexes.map((from, i) => ({ submission: this.#submissions[i]!, from, to: from + 1 }))
   }
 
   /** The batch's size as sent, or its uncompressed size while it is still open. */
@@ -98,12 +98,12 @@ export class ProduceBatch {
     return this.#bytes?.length ?? this.#builder?.bytes ?? 0
   }
 
-  /** Appends a delivery's record, unless the batch has others and would grow beyond `bytesMax`. */
-  append(delivery: Delivery, index: number, bytesMax = Infinity): boolean {
-    const { key, value, headers } = delivery.records[index]!
-    const record = { key, value, headers, timestampMs: delivery.timestampOf(index) }
+  /** Appends a submission's record, unless the batch has others and would grow beyond `bytesMax`. */
+  append(submission: Submission, index: number, bytesMax = Infinity): boolean {
+    const { key, value, headers } = submission.records[index]!
+    const record = { key, value, headers, timestampMs: submission.timestampOf(index) }
     if (!this.#builder!.append(record, bytesMax)) return false
-    this.#deliveries.push(delivery)
+    this.#submissions.push(submission)
     this.#indexes.push(index)
     return true
   }
@@ -135,7 +135,7 @@ export class ProduceBatch {
       part.attempts = this.attempts
       return part
     })
-    for (const [i, { delivery, from }] of this.ranges.entries()) parts[i < half ? 0 : 1]!.append(delivery, from)
+    for (const [i, { submission, from }] of this.ranges.entries()) parts[i < half ? 0 : 1]!.append(submission, from)
     return parts
   }
 
@@ -149,10 +149,10 @@ export class ProduceBatch {
   ): ProduceBatch {
     const rest = new ProduceBatch(this)
     rest.attempts = this.attempts
-    for (const [i, { delivery, from }] of this.ranges.entries()) {
-      const problem = problemOf(i, delivery.records[from]!.value === null)
-      if (problem === undefined) rest.append(delivery, from)
-      else delivery.fail(new ProduceError('refused', problem, error), from)
+    for (const [i, { submission, from }] of this.ranges.entries()) {
+      const problem = problemOf(i, submission.records[from]!.value === null)
+      if (problem === undefined) rest.append(submission, from)
+      else submission.fail(new ProduceError('refused', problem, error), from)
     }
     return rest.count === this.count ? this : rest
   }
@@ -162,12 +162,12 @@ export class ProduceBatch {
     this.#settled = true
     const { topic, partition } = this
     this.#indexes.forEach((index, i) => {
-      const delivery = this.#deliveries[i]!
-      delivery.succeed(index, {
+      const submission = this.#submissions[i]!
+      submission.succeed(index, {
         topic,
         partition,
         offset: baseOffset < 0 ? -1 : baseOffset + i,
-        timestampMs: logAppendTimeMs < 0 ? delivery.timestampOf(index) : logAppendTimeMs,
+        timestampMs: logAppendTimeMs < 0 ? submission.timestampOf(index) : logAppendTimeMs,
       })
     })
   }
@@ -180,6 +180,6 @@ export class ProduceBatch {
     if (this.#settled) return
     this.#settled = true
     const failure = new ProduceError(this.uncertain ? 'unknown' : 'refused', message, error)
-    for (const { delivery, from } of this.ranges) delivery.fail(failure, from)
+    for (const { submission, from } of this.ranges) submission.fail(failure, from)
   }
 }

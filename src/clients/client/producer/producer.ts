@@ -13,7 +13,7 @@ import { contentBytes } from '#foundation/records/content-bytes.ts'
 import { KafkaError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
 import { backoffMs } from '#foundation/env/retry.ts'
-import { Delivery, type ProduceOutcome } from './delivery.ts'
+import { Submission, type ProduceOutcome } from './submission.ts'
 import { ProduceBatch, ProduceError, type ProducedRecordMetadata } from './produce-batch.ts'
 import { ProduceQueue } from './produce-queue.ts'
 import { ProduceSender, type SendOutcome } from './produce-sender.ts'
@@ -44,7 +44,7 @@ export class Producer {
   /** By name, the id of the topic for which the queued records were placed. */
   readonly #topicIds = new Map<string, string | undefined>()
   #nextOrdinal = 0
-  #nextDeliveryOrdinal = 0
+  #nextSubmissionOrdinal = 0
   #wake: Timer | undefined
   #pumpSoon = false
   #flushing = 0
@@ -56,7 +56,8 @@ export class Producer {
     this.#cluster = cluster
     this.#buffer = new ProducerBuffer(this.#options.bufferBytes, this.#options.sharedBuffer)
     this.#placement = new RecordPartitioner(cluster, this.#options, {
-      placed: (partition, delivery, index) => this.#append(this.#queue(delivery.topic, partition), delivery, index),
+      placed: (partition, submission, index) =>
+        this.#append(this.#queue(submission.topic, partition), submission, index),
       changed: () => this.#pump(),
     })
     this.#identity = new ProducerIdSource(cluster, this.#options, {
@@ -94,12 +95,12 @@ export class Producer {
   #accept(records: readonly ProducerRecord[], onSettled: (outcomes: readonly ProduceOutcome[]) => void): void {
     let bytes = 0
     for (const record of records) {
-      assert(record.topic === records[0]!.topic, 'a delivery has one topic')
+      assert(record.topic === records[0]!.topic, 'a submission has one topic')
       bytes += RECORD_OVERHEAD_BYTES + contentBytes(record)
     }
     const isTaken = !this.#closed && this.#buffer.take(bytes)
-    const delivery = new Delivery(records, {
-      ordinal: this.#nextDeliveryOrdinal++,
+    const submission = new Submission(records, {
+      ordinal: this.#nextSubmissionOrdinal++,
       deadlineMs: this.#nowMs() + this.#options.deliveryTimeoutMs,
       timestampMs: this.#cluster.env.clock.nowMs(),
       onError: (error) => this.#transaction?.failed(error),
@@ -108,9 +109,9 @@ export class Producer {
         onSettled(outcomes)
       },
     })
-    if (isTaken) return this.#placement.place(delivery)
+    if (isTaken) return this.#placement.place(submission)
     const full = `the producer's buffer of ${this.#options.bufferBytes} bytes is full`
-    delivery.fail(new ProduceError('refused', this.#closed ? 'the producer is closed' : full), 0, records.length)
+    submission.fail(new ProduceError('refused', this.#closed ? 'the producer is closed' : full), 0, records.length)
   }
 
   /** Resolves when the buffer is at most half full. */
@@ -159,20 +160,20 @@ export class Producer {
     return topicId !== undefined && topicId !== this.#cluster.topic(topic)?.topicId
   }
 
-  #append(queue: ProduceQueue, delivery: Delivery, index: number): void {
-    if (this.#isForOtherTopic(delivery.records[index]!))
-      return delivery.fail(new ProduceError('refused', RECREATED, 'UNKNOWN_TOPIC_ID'), index)
+  #append(queue: ProduceQueue, submission: Submission, index: number): void {
+    if (this.#isForOtherTopic(submission.records[index]!))
+      return submission.fail(new ProduceError('refused', RECREATED, 'UNKNOWN_TOPIC_ID'), index)
     const batchBytes = Math.min(this.#options.batchBytes, queue.batchBytesMax)
-    if (queue.open?.append(delivery, index, batchBytes) !== true) {
+    if (queue.open?.append(submission, index, batchBytes) !== true) {
       if (queue.open !== undefined) this.#closeOpen(queue)
       queue.open = new ProduceBatch({
         topic: queue.topic,
         partition: queue.partition,
         ordinal: this.#nextOrdinal++,
         createdMs: this.#nowMs(),
-        deadlineMs: delivery.deadlineMs,
+        deadlineMs: submission.deadlineMs,
       })
-      queue.open.append(delivery, index)
+      queue.open.append(submission, index)
     }
     if (queue.open!.bytes >= batchBytes) this.#closeOpen(queue)
     this.#pumpLater()
@@ -247,7 +248,7 @@ export class Producer {
       queue.all().flatMap((batch) => {
         if (
           batch.uncertain &&
-          batch.ranges.some(({ delivery, from }) => this.#isForOtherTopic(delivery.records[from]!))
+          batch.ranges.some(({ submission, from }) => this.#isForOtherTopic(submission.records[from]!))
         ) {
           queue.remove(batch)
           batch.fail(RECREATED, 'UNKNOWN_TOPIC_ID')

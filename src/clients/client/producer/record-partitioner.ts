@@ -10,7 +10,7 @@ import type { Cluster, ClusterInfo } from '../cluster.ts'
 import { metadataAgeMsMax } from '../metadata-changes.ts'
 import { raceTimeout } from '#foundation/env/retry.ts'
 import { partitionOfKey, StickyPartitioner } from '#foundation/records/partitioner.ts'
-import type { Delivery, DeliveryRange } from './delivery.ts'
+import type { Submission, SubmissionRange } from './submission.ts'
 import { ProduceError } from './produce-batch.ts'
 import type { ProducerOptions } from './producer-options.ts'
 
@@ -28,8 +28,8 @@ export interface ProducerRecord {
 }
 
 export interface RecordPartitionerCallbacks {
-  /** Called when a delivery's record has been assigned to this partition. */
-  placed(partition: number, delivery: Delivery, index: number): void
+  /** Called when a submission's record has been assigned to this partition. */
+  placed(partition: number, submission: Submission, index: number): void
   /** Called when a topic's metadata may have changed. */
   changed(): void
 }
@@ -41,7 +41,7 @@ export class RecordPartitioner {
   readonly #options: ProducerOptions
   readonly #events: RecordPartitionerCallbacks
   readonly #sticky: StickyPartitioner
-  readonly #waiting = new Map<string, DeliveryRange[]>()
+  readonly #waiting = new Map<string, SubmissionRange[]>()
   /**
    * The topics refreshed within the last backoff period, so that a missing leader does not cause a tight refresh loop.
    */
@@ -57,9 +57,9 @@ export class RecordPartitioner {
   }
 
   /** Calls `placed` for each record now or once the topic is known, preserving their order, or fails the record. */
-  place(delivery: Delivery): void {
-    const { topic, records } = delivery
-    const range = { delivery, from: 0, to: records.length }
+  place(submission: Submission): void {
+    const { topic, records } = submission
+    const range = { submission, from: 0, to: records.length }
     const before = this.#waiting.get(topic)
     if (before !== undefined) before.push(range)
     else if (records.some(({ partition }) => partition === undefined) && this.mustRefreshFirst(topic)) {
@@ -68,8 +68,8 @@ export class RecordPartitioner {
   }
 
   /** Places records that were batched for an earlier topic of the same name, ahead of any that wait. */
-  placeAgain(ranges: readonly DeliveryRange[]): void {
-    const inOrder = ranges.toSorted((a, b) => a.delivery.ordinal - b.delivery.ordinal || a.from - b.from)
+  placeAgain(ranges: readonly SubmissionRange[]): void {
+    const inOrder = ranges.toSorted((a, b) => a.submission.ordinal - b.submission.ordinal || a.from - b.from)
     for (const range of inOrder) this.#place(range, true)
   }
 
@@ -88,8 +88,8 @@ export class RecordPartitioner {
   }
 
   /** If no node responds soon, the cached count is used, because the leaders may be reachable all the same. */
-  #placeAfterRefresh(range: DeliveryRange): void {
-    const { topic } = range.delivery
+  #placeAfterRefresh(range: SubmissionRange): void {
+    const { topic } = range.submission
     const waiting = [range]
     this.#waiting.set(topic, waiting)
     void raceTimeout(this.#cluster.env.timers, this.#refresh(topic), REFRESH_WAIT_MS).then(() => {
@@ -98,22 +98,24 @@ export class RecordPartitioner {
   }
 
   /** `asked` is true if the topic's metadata was just refreshed. */
-  #place({ delivery, from, to }: DeliveryRange, asked: boolean): void {
-    const { topic, records } = delivery
+  #place({ submission, from, to }: SubmissionRange, asked: boolean): void {
+    const { topic, records } = submission
     const partitions = this.partitionCountOf(topic)
     const isKnown = partitions > 0 && this.#cluster.topic(topic) !== undefined
     for (let index = from; index < to; index++) {
       const { partition, key } = records[index]!
       const isMissing = partition !== undefined && partition >= partitions
       if (partitions > 0 && isMissing && asked) {
-        delivery.fail(new ProduceError('refused', `${topic} has only partitions 0 to ${partitions - 1}`), index)
+        submission.fail(new ProduceError('refused', `${topic} has only partitions 0 to ${partitions - 1}`), index)
       } else if (isMissing || !isKnown) {
         // Wait for fresh metadata, because partitions may have been added.
-        this.#waiting.getOrInsertComputed(topic, () => []).push({ delivery, from: index, to: isKnown ? index + 1 : to })
+        this.#waiting
+          .getOrInsertComputed(topic, () => [])
+          .push({ submission, from: index, to: isKnown ? index + 1 : to })
         this.refresh(topic)
         if (!isKnown) return
       } else {
-        this.#events.placed(partition ?? this.#choose(topic, key, partitions), delivery, index)
+        this.#events.placed(partition ?? this.#choose(topic, key, partitions), submission, index)
       }
     }
   }
@@ -157,7 +159,8 @@ export class RecordPartitioner {
   #failWaiting(topic: string, message: string, error?: ErrorName): void {
     const ranges = this.#waiting.get(topic) ?? []
     this.#waiting.delete(topic)
-    for (const { delivery, from, to } of ranges) delivery.fail(new ProduceError('refused', message, error), from, to)
+    for (const { submission, from, to } of ranges)
+      submission.fail(new ProduceError('refused', message, error), from, to)
   }
 
   #choose(topic: string, key: Uint8Array | null, partitions: number): number {
@@ -172,8 +175,8 @@ export class RecordPartitioner {
     const cause = this.#causes.get(topic) ?? 'no node responded'
     const message = `timed out waiting for the metadata of topic ${topic}: ${cause}`
     for (const range of list) {
-      if (range.delivery.deadlineMs > nowMs) this.#place(range, asked)
-      else range.delivery.fail(new ProduceError('refused', message), range.from, range.to)
+      if (range.submission.deadlineMs > nowMs) this.#place(range, asked)
+      else range.submission.fail(new ProduceError('refused', message), range.from, range.to)
     }
     if (!this.#waiting.has(topic)) this.#causes.delete(topic)
     this.#events.changed()

@@ -5,7 +5,7 @@
 
 import { Failure } from '#foundation/base/failure.ts'
 import { contentBytes } from '#foundation/records/content-bytes.ts'
-import type { ProduceOutcome } from '#clients/client/producer/delivery.ts'
+import type { ProduceOutcome } from '#clients/client/producer/submission.ts'
 import { ProduceError } from '#clients/client/producer/produce-batch.ts'
 import type { ProducerRecord } from '#clients/client/producer/record-partitioner.ts'
 import { bytesText, plural } from '#commands/cli-common/terminal/amounts.ts'

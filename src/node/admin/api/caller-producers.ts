@@ -3,7 +3,7 @@
 // id, so the brokers' producer state grows with the concurrent callers, not with all callers.
 
 import type { Cluster } from '#clients/client/cluster.ts'
-import type { ProduceOutcome } from '#clients/client/producer/delivery.ts'
+import type { ProduceOutcome } from '#clients/client/producer/submission.ts'
 import { type ProducedRecordMetadata, ProduceError } from '#clients/client/producer/produce-batch.ts'
 import { ProducerBuffer } from '#clients/client/producer/producer-buffer.ts'
 import { PRODUCER_DEFAULTS, type ProducerOptions } from '#clients/client/producer/producer-options.ts'

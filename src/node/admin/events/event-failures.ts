@@ -1,7 +1,7 @@
 // The error response for a POST of which some events were not stored. Senders look only at the status, so it is never
 // a 2xx. It is 504 exactly if an outcome is unknown, and another 5xx whenever a retry could store more.
 
-import type { ProduceOutcome } from '#clients/client/producer/delivery.ts'
+import type { ProduceOutcome } from '#clients/client/producer/submission.ts'
 import { ProduceError } from '#clients/client/producer/produce-batch.ts'
 import { ErrorCode, isRetriable } from '#foundation/protocol/error-codes.ts'
 import { ApiError, statusOfError } from '../errors.ts'

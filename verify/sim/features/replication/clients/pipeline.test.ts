@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Delivery } from '#clients/client/producer/delivery.ts'
+import { Submission } from '#clients/client/producer/submission.ts'
 import { ProduceBatch } from '#clients/client/producer/produce-batch.ts'
 import { PartitionSendQueue, type ImitatedClient } from './pipeline.ts'
 
@@ -22,7 +22,7 @@ class Line {
       const onSettled = ([outcome]: readonly unknown[]) =>
         (outcome instanceof Error ? this.lost : this.written).push(ordinal)
       const options = { ordinal, deadlineMs: 100, timestampMs: 0, onSettled }
-      batch.append(new Delivery([{ ...PLACE, key: null, value: null }], options), 0)
+      batch.append(new Submission([{ ...PLACE, key: null, value: null }], options), 0)
       this.pipeline.add(batch)
       return batch
     })

@@ -2,7 +2,7 @@
 // duplicated or reordered records that real users would see.
 
 import type { Timer } from '#foundation/env/env.ts'
-import { Delivery, type ProduceOutcome } from '#clients/client/producer/delivery.ts'
+import { Submission, type ProduceOutcome } from '#clients/client/producer/submission.ts'
 import { ProduceBatch, ProduceError, type ProducedRecordMetadata } from '#clients/client/producer/produce-batch.ts'
 import { ProduceSender, type SendOutcome } from '#clients/client/producer/produce-sender.ts'
 import { ProducerIdSource } from '#clients/client/producer/producer-identity.ts'
@@ -61,7 +61,7 @@ export class PipeliningProducer {
       const onSettled = ([outcome]: readonly ProduceOutcome[]): void =>
         outcome instanceof ProduceError ? reject(outcome) : resolve(outcome!)
       batch.append(
-        new Delivery([{ topic, key, value }], { ordinal, deadlineMs, timestampMs: clock.nowMs(), onSettled }),
+        new Submission([{ topic, key, value }], { ordinal, deadlineMs, timestampMs: clock.nowMs(), onSettled }),
         0,
       )
     })

@@ -1,12 +1,12 @@
-// A *delivery* is the records of one call to the producer, with their outcomes. They may end up in several batches.
+// A *submission* is the records of one call to the producer, with their outcomes. They may end up in several batches.
 
 import type { ProducedRecordMetadata, ProduceError } from './produce-batch.ts'
 import type { ProducerRecord } from './record-partitioner.ts'
 
 export type ProduceOutcome = ProducedRecordMetadata | ProduceError
 
-export interface DeliveryOptions {
-  /** The delivery's position in the order of calls. */
+export interface SubmissionOptions {
+  /** The submission's position in the order of calls. */
   readonly ordinal: number
   /** On the monotonic clock. */
   readonly deadlineMs: number
@@ -17,24 +17,24 @@ export interface DeliveryOptions {
   readonly onSettled: (outcomes: readonly ProduceOutcome[]) => void
 }
 
-/** The records of a delivery whose indexes are in `[from, to)`. */
-export interface DeliveryRange {
-  readonly delivery: Delivery
+/** The records of a submission whose indexes are in `[from, to)`. */
+export interface SubmissionRange {
+  readonly submission: Submission
   readonly from: number
   readonly to: number
 }
 
-export class Delivery {
+export class Submission {
   /** At least one, and all for the same topic. */
   readonly records: readonly ProducerRecord[]
   readonly topic: string
   readonly ordinal: number
   readonly deadlineMs: number
-  readonly #options: DeliveryOptions
+  readonly #options: SubmissionOptions
   readonly #outcomes: ProduceOutcome[]
   #unsettled: number
 
-  constructor(records: readonly ProducerRecord[], options: DeliveryOptions) {
+  constructor(records: readonly ProducerRecord[], options: SubmissionOptions) {
     this.records = records
     this.topic = records[0]!.topic
     this.ordinal = options.ordinal
