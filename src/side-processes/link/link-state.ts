@@ -47,10 +47,8 @@ export async function describeLinks(
 
 export function readLinkStates(destination: Cluster, { includePartitions = true } = {}): Promise<LinkStates> {
   return callController(destination, true, async (connection) => {
-    if (connection.versionOf(messages.describeLinksApi) === undefined) {
-      throw new LinkError(
-        'the destination does not support cluster links: it must be a Chronik cluster whose nodes are all upgraded',
-      )
+    if (!connection.isChronik) {
+      throw new LinkError('the destination does not support cluster links: it must be a Chronik cluster')
     }
     const { errorCode, topics, reports } = await connection.request(messages.describeLinksApi, () => ({
       includePartitions,
