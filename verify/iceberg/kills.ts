@@ -81,7 +81,11 @@ async function produceUnderFaults(lake: Lake, directory: string): Promise<Transa
 async function compare(engine: Engine, lake: Lake, transactions: readonly Transaction[]): Promise<void> {
   await engine.attach(lake.catalog)
   for (const topic of TOPICS) {
-    const expected = rowsOf(transactions, topic)
+    const expected = rowsOf(transactions, topic).map((row, _, all) => {
+      const { amount, ...rest } = row
+      // The column gets a suffix once its field has a second one.
+      return amount !== undefined && 'amount_v2' in all.at(-1)! ? { ...rest, amount_v1: amount } : row
+    })
     const differences = differencesOfRows(await engine.rows(topic), expected)
     assert.deepEqual(differences.slice(0, 20), [], `${engine.name} finds ${differences.length} differences in ${topic}`)
     console.log(`${engine.name} returns each of the ${expected.length} committed records of ${topic} once`)

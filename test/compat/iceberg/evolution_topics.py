@@ -23,7 +23,9 @@ def avro_evolution(serializers):
         )
 
     def value(count, ratio, price, amount, inner=None, **more):
-        nested = {"n": count, **(inner or {})}
+        first_type = lambda name, item: item if isinstance(item, Becomes) else moved(f"{name}_v1", item)
+        amount = first_type("amount", amount)
+        nested = {"n": count, **{name: first_type(name, item) for name, item in (inner or {}).items()}}
         containers = {"nested": nested, "items": [nested, nested], "by_name": Map(a=nested), "ratios": [ratio]}
         return {"count": count, "ratio": ratio, "price": Decimal(price), "amount": amount, **containers, **more}
 
@@ -52,11 +54,12 @@ def protobuf_evolution(serializers):
     def value(inner, **fields):
         return {"nested": inner, "items": [inner, {}], **fields}
 
+    firsts = {"name": "name_v1", "amount": "amount_v1"}
     first = source("int32 count = 1; string name = 2; int32 amount = 3;", "string city = 1;")
-    yield serializers.protobuf(first, value({"city": "Oslo"}, count=-(2**31), name="first", amount=1))
+    yield serializers.protobuf(first, value({"city": "Oslo"}, count=-(2**31), name="first", amount=1), columns=firsts)
     # A renamed field keeps its number, and so its column.
     renamed = source("int32 count = 1; string title = 2; int32 amount = 3;", "string town = 1; int32 zip = 2;")
-    names = {"title": "name", "town": "city"}
+    names = {**firsts, "title": "name_v1", "town": "city"}
     yield serializers.protobuf(renamed, value({"town": "Lima", "zip": 15}, count=2, title="second", amount=2), columns=names)
     widened = source("int64 count = 1; string title = 2; string amount = 3;", "string town = 1; int64 zip = 2;")
     record = value({"town": "Lyon", "zip": 2**40}, count=2**63 - 1, title="third", amount="three")
@@ -64,7 +67,7 @@ def protobuf_evolution(serializers):
     # A new field takes the name that another number had.
     reused = source("string name = 4;", "string town = 1;")
     yield serializers.protobuf(reused, value({"town": "Perth"}, name="another field"), columns={**names, "name": "name_v2"})
-    yield serializers.protobuf(first, value({"city": "Quito"}, count=5, name="old producer", amount=5))
+    yield serializers.protobuf(first, value({"city": "Quito"}, count=5, name="old producer", amount=5), columns=firsts)
 
 
 def json_properties(amount="integer", **more):
@@ -74,11 +77,11 @@ def json_properties(amount="integer", **more):
 
 def json_schema_evolution(serializers):
     note = {"type": "string"}
-    yield serializers.json_schema(json_properties(), {"amount": 1, "nested": {"n": 1}})
-    yield serializers.json_schema(json_properties(note=note), {"amount": 2, "nested": {"n": 2, "note": "inner"}, "note": "outer"})
+    yield serializers.json_schema(json_properties(), {"amount": moved("amount_v1", 1), "nested": {"n": 1}})
+    yield serializers.json_schema(json_properties(note=note), {"amount": moved("amount_v1", 2), "nested": {"n": 2, "note": "inner"}, "note": "outer"})
     yield serializers.json_schema(json_properties("number"), {"amount": moved("amount_v2", 2.5)})
     yield serializers.json_schema(json_properties("string"), {"amount": moved("amount_v3", "three")})
-    yield serializers.json_schema(json_properties(), {"amount": 4, "undeclared": Becomes("only in the bytes", None)})
+    yield serializers.json_schema(json_properties(), {"amount": moved("amount_v1", 4), "undeclared": Becomes("only in the bytes", None)})
 
 
 def plain_json_evolution(serializers):

@@ -36,13 +36,9 @@ const runHelp = `
 Reads records over the Kafka protocol (--bootstrap) and schemas over HTTP. The cluster names the warehouse, and --config or
 --set give the chronik.s3.* configs for it. Several writers share the tables. "chronik dev" starts a writer automatically.`
 
-/**
- * A gap is a range of offsets that were deleted before the writer read them. A column is diverted if its field changed
- * type, so that the values are in several columns.
- */
+/** A gap is a range of offsets that were deleted before the writer read them. */
 const statusHelp = `
-Exits with 1 if a table is stopped, is blocked, or has no writer. Gaps, undecodable records, diverted columns and missed
-tombstones are warnings.`
+Exits with 1 if a table is stopped, is blocked, or has no writer. Gaps, undecodable records and missed tombstones are warnings.`
 
 const verifyHelp = `
 Reads the whole table and the whole topic, and compares the values of every row whose record still exists. Exits with 1 if a row is

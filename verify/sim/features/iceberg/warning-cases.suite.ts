@@ -41,7 +41,7 @@ test('the status names diverted, renamed and omitted fields', async () => {
     await commit(lake, '{"items":[{"amount":1,"extra":2}]}')
   }
   const expected = [
-    /^warning diverted-columns: .*: items\.amount \(long\) and items\.amount_v2 \(double\)$/,
+    /^note diverted-columns: .*: items\.amount_v1 \(long\) and items\.amount_v2 \(double\)$/,
     /^note renamed-columns: .*"_file" is in _file_1$/,
     /^note omitted-fields: .* "items\.extra"$/,
   ]

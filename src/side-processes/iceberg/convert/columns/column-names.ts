@@ -35,8 +35,8 @@ export interface NameContext {
   readonly taken: readonly string[]
   /** The fields of the source's struct, which keep their own names where they can. */
   readonly siblings: readonly Column[]
-  /** The number of columns that hold earlier types of this field. */
-  readonly predecessors: number
+  /** Counts from 1 among the columns of a field that has several. */
+  readonly version: number | undefined
   readonly isTopLevel: boolean
 }
 
@@ -44,10 +44,10 @@ export interface NameContext {
  * Dots are replaced like all punctuation, because Iceberg cannot tell a column `a.b` from the field `b` of a struct
  * `a`.
  */
-export function newColumnName(field: Column, { taken, siblings, predecessors, isTopLevel }: NameContext): string {
+export function newColumnName(field: Column, { taken, siblings, version, isTopLevel }: NameContext): string {
   if (isRecordSource(field.source) && !taken.some((name) => foldCase(name) === field.name)) return field.name
   const plain = withoutPunctuation(field.source)
-  const base = predecessors > 0 ? `${plain}_v${predecessors + 1}` : plain
+  const base = version === undefined ? plain : `${plain}_v${version}`
   // Of fields whose names differ only in case, `chronik sql` leaves one without a suffix. The same field keeps its name
   // here.
   const rivals = siblings.filter((other) => other !== field && other.name === other.source).map(({ name }) => name)
@@ -65,6 +65,12 @@ function hasChosenName(column: IcebergField): boolean {
   if (isRecordSource(source)) return column.name.startsWith('_kafka_')
   const plain = withoutPunctuation(source)
   return column.name.startsWith(plain) && /^(_v\d+)?(_\d+)?$/.test(column.name.slice(plain.length))
+}
+
+/** Whether a query would take the column for the only one of its field. A name that the owner chose does not count. */
+export function lacksVersion(column: IcebergField): boolean {
+  const plain = withoutPunctuation(parseOrigin(column.doc)!.source)
+  return hasChosenName(column) && !column.name.startsWith(`${plain}_v`)
 }
 
 /**

@@ -1,11 +1,10 @@
 // Adds and widens columns until an Iceberg table has one for each field of a source schema (the records' Avro, Protobuf
-// or JSON schema). No column is removed or renamed. A field first tries to claim an existing column, by the column's
-// origin.
+// or JSON schema). No column is removed. A field first tries to claim an existing column, by the column's origin.
 
 import { assert } from '#foundation/base/assert.ts'
 import type { Column, ColumnType } from '#side-processes/query/columns/types.ts'
 import type { IcebergField, IcebergSchema, IcebergType } from '../../table/schema.ts'
-import { newColumnName } from './column-names.ts'
+import { lacksVersion, newColumnName } from './column-names.ts'
 import { originText } from './column-origin.ts'
 import { encodingOf, icebergPrimitiveOf, widerPrimitive } from './iceberg-types.ts'
 import { type Claim, ColumnClaims } from './match-fields.ts'
@@ -42,11 +41,16 @@ class Evolution {
       const claim = claims.claim(field)
       if (claim !== undefined) columns[claim.index] = this.#follow(columns[claim.index]!, claim, field)
       else if (this.#hasRoomFor(field)) {
-        const taken = columns.map(({ name }) => name)
         // A field that has since been renamed starts under its latest name.
         const source = field.traits?.laterNames?.filter(isShortName).at(-1) ?? field.source
         const named = source === field.source ? field : { ...field, source }
-        const name = newColumnName(named, { taken, siblings, predecessors: claims.countNamed(source), isTopLevel })
+        const nameOf = (version: number | undefined): string =>
+          newColumnName(named, { taken: columns.map(({ name }) => name), siblings, version, isTopLevel })
+        const earlier = claims.named(source)
+        // No column keeps the field's name, so that a query of it fails instead of missing the new column's rows.
+        for (const [i, index] of earlier.entries())
+          if (lacksVersion(columns[index]!)) columns[index] = { ...columns[index]!, name: nameOf(i + 1) }
+        const name = nameOf(earlier.length === 0 ? undefined : earlier.length + 1)
         columns.push(this.#add(name, named, source === field.source ? [] : [field.source]))
       }
     }

@@ -73,8 +73,9 @@ export class ColumnClaims {
     return unlabelled !== undefined && field.hasKeptItsUnit?.() === true ? unlabelled : undefined
   }
 
-  countNamed(source: string): number {
-    return this.#origins.filter((origin) => origin?.source === source).length
+  /** The indexes of the columns that hold a field of this name, oldest first. */
+  named(source: string): number[] {
+    return this.#byAge.filter((index) => this.#origins[index]?.source === source)
   }
 }
 

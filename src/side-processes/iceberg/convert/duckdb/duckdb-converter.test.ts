@@ -301,11 +301,11 @@ describe('the DuckDB converter', { skip: await skipWithoutDuckDb() }, () => {
     const second = await convert(registry, [young(row({ n: 2 ** 40, s: 'x', l: [3] })), old, {}], {
       schema: first.schema,
     })
-    const item = 'struct<n long, s int, l list<int>, s_v2 string>'
+    const item = 'struct<n long, s_v1 int, l list<int>, s_v2 string>'
     assert.equal(second.columns, `items list<${item}>, byName map<${item}>, extra list<struct<x int>>`)
     const [before, later] = [
-      `{'n': 1, 's': 2, 'l': NULL, 's_v2': NULL}`,
-      `{'n': 1099511627776, 's': NULL, 'l': [3], 's_v2': x}`,
+      `{'n': 1, 's_v1': 2, 'l': NULL, 's_v2': NULL}`,
+      `{'n': 1099511627776, 's_v1': NULL, 'l': [3], 's_v2': x}`,
     ]
     assert.deepEqual(await select(await merge(second.schema, [first.file, second.file]), 'items, byName, extra'), [
       `[${before}] | {k=${before}} | NULL`,
@@ -314,12 +314,13 @@ describe('the DuckDB converter', { skip: await skipWithoutDuckDb() }, () => {
       'NULL | NULL | NULL',
     ])
 
-    const renamed = JSON.parse(JSON.stringify(second.schema).replace('"name":"s"', '"name":"t"')) as IcebergSchema
     const files = readdirSync(`${folder}/convert`)
-    await assert.rejects(merge(renamed, [first.file]), /renamed to "t"/)
     await assert.rejects(merge(first.schema, [second.file]), /the table lacks/)
     await assert.rejects(merge(first.schema, [{ ...first.file, recordCount: 2 }]), /1 rows instead of 2/)
-    await assert.rejects(merge(first.schema, [{ ...first.file, body: objectBody(Buffer.alloc(99)) }]), /magic bytes/)
+    await assert.rejects(
+      merge(first.schema, [{ ...first.file, body: objectBody(Buffer.alloc(99)) }]),
+      /lacks the footer/,
+    )
     assert.deepEqual(readdirSync(`${folder}/convert`), files)
     await first.file.remove()
     assert.equal(readdirSync(`${folder}/convert`).length, files.length - 1)

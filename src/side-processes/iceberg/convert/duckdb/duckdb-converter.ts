@@ -90,7 +90,7 @@ class DuckDbConverter implements Converter {
       const digests = new DigestTable(database.connection, fields)
       for (const [i, file] of files.entries()) {
         await scratch.download(file, `${folder}/${i}`)
-        await digests.add(`${folder}/${i}`)
+        await digests.add(scratch.disk, `${folder}/${i}`)
         await scratch.remove(`${folder}/${i}`)
       }
       yield* digests.sorted()

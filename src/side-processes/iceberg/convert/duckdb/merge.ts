@@ -5,8 +5,9 @@ import { assert } from '#foundation/base/assert.ts'
 import type { IcebergField } from '../../table/schema.ts'
 import { writtenFields } from '../columns/written-fields.ts'
 import type { MergeRequest, ScratchFile } from '../converter.ts'
+import { alignFieldNames } from '../parquet/field-names.ts'
 import type { FileJob } from './file-job.ts'
-import { checkFieldIds, columnAlias, parquetSource } from './parquet.ts'
+import { columnAlias, parquetSource } from './parquet.ts'
 
 export interface MergeJob {
   readonly fields: readonly IcebergField[]
@@ -23,7 +24,7 @@ export async function mergeFiles(
   const fields = [...kafka, ...value]
   const inputs: string[] = []
   for (const file of files) inputs.push(await job.download(file))
-  await checkFieldIds(job.connection, inputs, { fields, isExhaustive: true })
+  await alignFieldNames(job.scratch.disk, inputs, { fields, isExhaustive: true })
   const [file] = await job.write(fields, [{ from: parquetSource(inputs, fields), day, recordCount }])
   await checkMerged(job.connection, { fields, inputs, output: file!.path })
   return file!

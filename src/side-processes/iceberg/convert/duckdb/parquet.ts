@@ -42,7 +42,7 @@ export async function writeParquet(
 }
 
 /** A list's element and a map's key and value count as fields. */
-function childrenOf(type: IcebergType): readonly Omit<IcebergField, 'required'>[] {
+export function childrenOf(type: IcebergType): readonly Omit<IcebergField, 'required'>[] {
   if (typeof type === 'string') return []
   if (type.type === 'struct') return type.fields
   if (type.type === 'list') return [{ id: type['element-id'], name: 'element', type: type.element }]
@@ -68,7 +68,7 @@ function sqlTypeOf(type: IcebergType): string {
 
 /**
  * Returns a table expression with the fields under their aliases. It matches by id, widens, and has nulls for what a
- * file lacks.
+ * file lacks. A file of an earlier schema needs `alignFieldNames` first.
  */
 export function parquetSource(paths: readonly string[], fields: readonly IcebergField[]): string {
   const schema = fields.map(
@@ -76,34 +76,6 @@ export function parquetSource(paths: readonly string[], fields: readonly Iceberg
       `${field.id}: {name: '${columnAlias(field)}', type: ${quoteString(sqlTypeOf(field.type))}, default_value: NULL}`,
   )
   return `read_parquet([${paths.map(quoteString).join()}], schema = MAP {${schema.join()}}, hive_partitioning = false)`
-}
-
-/**
- * DuckDB matches nested fields by name, and would read a renamed one as null. So this throws unless each nested field
- * of the files has the table's name for its id. With `isExhaustive`, it also throws for a field that the table lacks.
- */
-export async function checkFieldIds(
-  connection: DuckDBConnection,
-  paths: readonly string[],
-  { fields, isExhaustive }: { readonly fields: readonly IcebergField[]; readonly isExhaustive: boolean },
-): Promise<void> {
-  const names = new Map<number, string | null>(fields.map(({ id }) => [id, null]))
-  const visit = (type: IcebergType): void => {
-    for (const child of childrenOf(type)) {
-      names.set(child.id, child.name)
-      visit(child.type)
-    }
-  }
-  for (const { type } of fields) visit(type)
-  const result = await connection.runAndReadAll(
-    `SELECT DISTINCT field_id::INTEGER, name FROM parquet_schema([${paths.map(quoteString).join()}]) WHERE field_id IS NOT NULL`,
-  )
-  for (const [id, name] of result.getRows() as [number, string][]) {
-    const expected = names.get(id)
-    if (expected === null || expected === name || (expected === undefined && !isExhaustive)) continue
-    const now = expected === undefined ? 'the table lacks' : `was renamed to ${JSON.stringify(expected)}`
-    throw new Error(`A data file cannot be read, because it has the field ${JSON.stringify(name)}, which ${now}.`)
-  }
 }
 
 export interface ParquetDescription {

@@ -128,7 +128,7 @@ describe('the DuckDB converter on stored rows', { skip: await skipWithoutDuckDb(
       properties: { n: { type: 'number' }, ...integers('late'), o: { properties: integers('y') } },
     })
     const again = await rewrite(schema, file, decoding(registry))
-    const columns = "n, 'v2', n_v2, gone, o, k, _kafka_error IS NULL, _kafka_value IS NULL, _kafka_schema_id"
+    const columns = "n_v1, 'v2', n_v2, gone, o, k, _kafka_error IS NULL, _kafka_value IS NULL, _kafka_schema_id"
     assert.deepEqual(await select(again.files![0]!, columns), [
       "1 | v2 | 1.0 | 2 | {'x': 3, 'y': 4} | true | false",
       'v2 | 1.5 | true | false',

@@ -16,11 +16,12 @@ import {
   type RowChange,
 } from '../converter.ts'
 import { isConformingParquet } from '../parquet/conform.ts'
+import { alignFieldNames } from '../parquet/field-names.ts'
 import { Remarks } from '../remarks.ts'
 import { isDayOutOfRange } from '../rows/days.ts'
 import type { FileJob } from './file-job.ts'
 import { rowChecksumOf } from './merge.ts'
-import { checkFieldIds, columnAlias, parquetSource } from './parquet.ts'
+import { columnAlias, parquetSource } from './parquet.ts'
 
 /** The part of `_kafka_error` that is about the record's timestamp (`row-chunk.ts`). */
 const TIMESTAMP_ERROR = String.raw`^(the timestamp -?\d+ does not fit _kafka_timestamp)(?:; )?`
@@ -40,7 +41,10 @@ type Input = RewriteRequest & { readonly path: string }
 
 export async function rewriteFile(job: FileJob, request: RewriteRequest, converter: Converter): Promise<Rewritten> {
   const input = { ...request, path: await job.download(request.file) }
-  await checkFieldIds(job.connection, [input.path], { fields: columnsOf(request.schema).fields, isExhaustive: true })
+  await alignFieldNames(job.scratch.disk, [input.path], {
+    fields: columnsOf(request.schema).fields,
+    isExhaustive: true,
+  })
   const { change } = request
   if (change.kind === 'offsets') return changeOffsets(job, input, change)
   return change.kind === 'erase' ? erase(job, input, change.keys) : decode(job, input, { ...change, converter })
@@ -122,6 +126,7 @@ async function decode(job: FileJob, input: Input, decoding: Decoding): Promise<R
   const { schema, remarks, paths } = await convertRows(job, input, decoding)
   const columns = columnsOf(schema)
   const { fields, field, alias } = columns
+  await alignFieldNames(job.scratch.disk, [input.path, ...paths], { fields, isExhaustive: true })
   const before = parquetSource([input.path], fields)
   const fresh = paths.length === 0 ? `(FROM ${before} LIMIT 0)` : parquetSource(paths, fields)
   const isUndated = isDayOutOfRange(input.day)

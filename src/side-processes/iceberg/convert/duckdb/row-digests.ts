@@ -2,14 +2,16 @@
 // digests are sorted by partition and offset on disk, so that memory does not grow with the table.
 
 import type { DuckDBConnection } from '@duckdb/node-api'
+import type { Disk } from '#foundation/env/disk.ts'
 import { quoteIdentifier } from '#side-processes/query/sql-text.ts'
 import type { IcebergField, IcebergType } from '../../table/schema.ts'
 import { isRecordSource, parseOrigin } from '../columns/column-origin.ts'
 import type { WrittenFields } from '../columns/written-fields.ts'
 import type { RowDigest } from '../converter.ts'
+import { alignFieldNames } from '../parquet/field-names.ts'
 import { dayOfMicroseconds } from '../rows/days.ts'
 import { DUCKDB_MEMORY_LIMIT } from './database.ts'
-import { checkFieldIds, columnAlias, parquetSource } from './parquet.ts'
+import { columnAlias, parquetSource } from './parquet.ts'
 
 /** Beyond this, the digests that are waiting and the sort spill to disk. */
 const SORT_MEMORY = '128MiB'
@@ -72,8 +74,8 @@ export class DigestTable {
     ].join()
   }
 
-  async add(path: string): Promise<void> {
-    await checkFieldIds(this.#connection, [path], { fields: this.#fields, isExhaustive: false })
+  async add(disk: Disk, path: string): Promise<void> {
+    await alignFieldNames(disk, [path], { fields: this.#fields, isExhaustive: false })
     // DuckDB 2.0 fails internally if it reads only some fields of a struct that the file lacks.
     await this.#connection.run("SET disabled_optimizers = 'unused_columns'")
     const into = this.#isEmpty ? 'CREATE TABLE digests AS' : 'INSERT INTO digests'

@@ -3,6 +3,7 @@
 
 import { writtenFields } from '../columns/written-fields.ts'
 import type { ScratchFile, SplitRequest } from '../converter.ts'
+import { alignFieldNames } from '../parquet/field-names.ts'
 import { recordCountsOf } from '../rows/scattered-rows.ts'
 import type { FileJob } from './file-job.ts'
 import { columnAlias, parquetSource } from './parquet.ts'
@@ -13,6 +14,7 @@ export async function splitFiles(job: FileJob, { schema, files }: SplitRequest):
   const timestamp = columnAlias(kafka.find(({ name }) => name === '_kafka_timestamp')!)
   const inputs: string[] = []
   for (const { body } of files) inputs.push(await job.download(body))
+  await alignFieldNames(job.scratch.disk, inputs, { fields, isExhaustive: true })
   // DuckDB's own partitioned COPY keeps buffers for all days at once. In a sorted table, each day's rows lie together.
   await job.connection.run(
     `CREATE TABLE scattered AS SELECT *, ${timestamp}::TIMESTAMP::DATE - DATE '1970-01-01' AS day

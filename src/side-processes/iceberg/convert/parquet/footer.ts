@@ -4,7 +4,16 @@ import type { DiskFile } from '#foundation/env/disk.ts'
 import { encodeThrift, ThriftReader, type ThriftStruct } from './thrift.ts'
 
 export const FILE = { schema: 2, rowGroups: 4 } as const
-export const ELEMENT = { length: 2, children: 5, convertedType: 6, scale: 7, precision: 8, logicalType: 10 } as const
+export const ELEMENT = {
+  length: 2,
+  name: 4,
+  children: 5,
+  convertedType: 6,
+  scale: 7,
+  precision: 8,
+  fieldId: 9,
+  logicalType: 10,
+} as const
 export const ROW_GROUP = { columns: 1, bytes: 2, offset: 5, compressedBytes: 6 } as const
 export const CHUNK = { offset: 2, metadata: 3, offsetIndex: 4, columnIndex: 6 } as const
 export const COLUMN = {

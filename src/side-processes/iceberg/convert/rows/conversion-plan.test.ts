@@ -66,7 +66,7 @@ test('a column is widened where Iceberg allows it, and any other type gets a new
   ]
   assert.equal(
     (await columnsAfter(registry, records)).join(', '),
-    'n long, f double, d decimal(20,2), n_v2 string, d_v2 decimal(20,3), n_v3 string, n_v2_1 boolean, n_v4 long',
+    'n_v1 long, f double, d_v1 decimal(20,2), n_v2 string, d_v2 decimal(20,3), n_v3 string, n_v2_1 boolean, n_v4 long',
   )
 })
 
@@ -81,7 +81,7 @@ test('Protobuf fields are matched by number within a message, and by name betwee
   const schema = await evolve(registry, [empty(first, 0), empty(first, 2, 2), empty(second, 0)])
   assert.deepEqual(fieldTexts(valueFields(schema)), [
     'id long',
-    'note string',
+    'note_v1 string',
     'why string',
     '_kafka_schema string',
     'note_v2 string',
@@ -280,7 +280,7 @@ test('a column of an older table keeps its type and its unit, and a new table ha
     const schema = await evolve(registry, records, table)
     assert.deepEqual((await targets(registry, micros, schema)).names, ['seen_v2 TIMESTAMP', 'paid VARCHAR'])
     const isFirst = records[0] === millis
-    assert.equal((await targets(registry, millis, schema)).names[0], isFirst ? 'seen BIGINT' : 'seen_v2 TIMESTAMP')
+    assert.equal((await targets(registry, millis, schema)).names[0], isFirst ? 'seen_v1 BIGINT' : 'seen_v2 TIMESTAMP')
     assert.equal(valueFields(schema)[0]!.doc, isFirst ? 'Field "seen". Counts local-timestamp-millis' : 'Field "seen"')
   }
 })

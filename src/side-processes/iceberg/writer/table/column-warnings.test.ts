@@ -141,9 +141,11 @@ test('a dropped column that returns has a warning until its owner accepts it', a
   assert.deepEqual(await write('{}'), ['city,lines'])
 })
 
-test("dropping the column of a field's former type ends the warning", async () => {
+test("a field's several columns have a warning only while one has the field's own name", async () => {
   const { registry, write, alter } = await orders()
   registry.add('JSON', { properties: { city: { type: 'integer' } } })
+  assert.deepEqual(await write('{}'), ['city_v2'])
+  alter((fields) => fields.map((field) => (field.name === 'city_v1' ? { ...field, name: 'city' } : field)))
   assert.match((await write('{}'))[1]!, /^diverted-columns/)
   alter(dropped('city'))
   assert.deepEqual(await write('{}'), ['city_v2'])

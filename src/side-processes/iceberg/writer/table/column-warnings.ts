@@ -3,7 +3,7 @@
 
 import type { IcebergWarning } from '#foundation/base/features/iceberg-table.ts'
 import type { IcebergTopic } from '#clients/client/admin/iceberg.ts'
-import { shadowingColumnOf } from '../../convert/columns/column-names.ts'
+import { lacksVersion, shadowingColumnOf } from '../../convert/columns/column-names.ts'
 import { KEY_FIELDS_SOURCE, parseOrigin } from '../../convert/columns/column-origin.ts'
 import { IGNORED_SETTINGS_PROPERTY, ignoredSettingsOf } from '../../table/owner-settings.ts'
 import { type IcebergField, innerFieldsOf } from '../../table/schema.ts'
@@ -55,7 +55,8 @@ function divertedColumns(fields: readonly StoredField[]): IcebergWarning | undef
     )
   if (texts.length === 0) return undefined
   return {
-    isNote: false,
+    // In a table of an older writer, the first column still has the field's name.
+    isNote: !fields.some(({ columns }) => columns.length > 1 && columns.some(lacksVersion)),
     kind: 'diverted-columns',
     message:
       `a field's values are in several columns, as after a change of its type or Protobuf number: ` +
