@@ -11,17 +11,24 @@ type TopicPartition = Pick<CommittedOffsetEntry, 'topic' | 'partition'>
 
 const keyOf = (groupId: string, { topic, partition }: TopicPartition): string => `${topic} ${partition} ${groupId}`
 
-/** Has at most one entry for each offset that a loss has affected. */
+/** Clients can fetch the offsets of any number of groups that don't exist. */
+const OFFSETS_MAX = 100_000
+
 export class MendedOffsetFetchers {
   readonly #connections = new Map<string, WeakSet<object>>()
 
   note({ groupId, connection }: GroupClient, offset: TopicPartition): void {
     if (connection === undefined) return
     this.#connections.getOrInsertComputed(keyOf(groupId, offset), () => new WeakSet()).add(connection)
+    if (this.#connections.size > OFFSETS_MAX) this.#connections.delete(this.#connections.keys().next().value!)
   }
 
   has({ groupId, connection }: GroupClient, offset: TopicPartition): boolean {
     return connection !== undefined && this.#connections.get(keyOf(groupId, offset))?.has(connection) === true
+  }
+
+  hasAny({ groupId }: GroupClient, offset: TopicPartition): boolean {
+    return this.#connections.has(keyOf(groupId, offset))
   }
 
   forget(groupId: string, offset: TopicPartition): void {

@@ -128,6 +128,7 @@ async function fetchGroup(
     if (topic === undefined) return absent(ErrorCode.UNKNOWN_TOPIC_ID)
     if (isUnstable(topic, partition)) return absent(ErrorCode.UNSTABLE_OFFSET_COMMIT)
     const entry = offsets.committed.get(groupId, topic, partition)
+    if (asked !== undefined) mender?.noteStart({ groupId, connection }, { topic, partition }, entry)
     if (entry === undefined || isOutlived({ topic, partition, entry })) return undefined
     const reported = mender === undefined ? entry : mender.reported({ topic, partition, entry })
     if (reported === undefined) return absent(ErrorCode.UNSTABLE_OFFSET_COMMIT)

@@ -44,6 +44,8 @@ import type { OffsetCommit } from './offsets-partition.ts'
  * `max.poll.interval.ms`.
  */
 const ZOMBIE_MS = 300_000
+/** How long after a loss a group's first commit needs proof, if it comes from outside the group. */
+const FIRST_COMMIT_MS = 3_600_000
 const REFUSAL_LOG_INTERVAL_MS = 60_000
 const NAMED_MAX = 20
 
@@ -63,6 +65,8 @@ const namesOf = (offsets: readonly CommittedOffsetEntry[]): string =>
 export class OffsetMender {
   readonly earlierMembers: EarlierMembers
   readonly fetchers = new MendedOffsetFetchers()
+  /** The fetches that named the partition, as that of a starting consumer does, since the latest loss. */
+  readonly #starts = new MendedOffsetFetchers()
   readonly #host: CoordinatedGroups
   readonly #losses: LossView
   readonly #loop: MendingLoop
@@ -71,6 +75,8 @@ export class OffsetMender {
   /** The groups that may have offsets to mend. */
   readonly #waiting = new Set<string>()
   #mustScan = false
+  /** When this node last learned of a loss, or became the coordinator after one. */
+  #lossNotedAtMs = -Infinity
 
   constructor(host: CoordinatedGroups, losses: LossView) {
     this.#host = host
@@ -127,6 +133,33 @@ export class OffsetMender {
       const erasOf = await this.#losses.readEras(mended().map((offset) => this.#idOf(offset)))
       return (topic, partition, offset) => offset > (erasOf(this.#idOf({ topic, partition }))?.logEnd ?? Infinity)
     })
+  }
+
+  /** Call it when a client has fetched the group's offset of a partition by name. `entry` is undefined if there is none. */
+  noteStart(
+    client: Pick<Committer, 'groupId' | 'connection'>,
+    at: TopicPartition,
+    entry: OffsetEntry | undefined,
+  ): void {
+    if (entry === undefined ? this.#hasRecentLoss(at) : entry.mendedAtMs !== undefined) this.#starts.note(client, at)
+  }
+
+  #hasRecentLoss(at: TopicPartition): boolean {
+    const { clock } = this.#host.env
+    if (clock.monotonicMs() - this.#lossNotedAtMs > FIRST_COMMIT_MS) return false
+    const era = this.#losses.eraOf(this.#idOf(at))
+    return era?.isTracked === true && isRecentEra(era.epoch, clock.nowMs())
+  }
+
+  /** Whether a commit from outside the group shows neither by its leader epoch nor by a fetch that it follows the loss. */
+  #mayPredateLoss(commit: Committer, offset: CommittedOffsetEntry): boolean {
+    const { entry } = offset
+    if (commit.isOfTool || commit.isOfRestore || entry.leaderEpoch === LINKED_OFFSET_EPOCH) return false
+    if (commit.generationIdOrMemberEpoch >= 0 || (this.#host.groups.get(commit.groupId)?.memberCount ?? 0) > 0)
+      return false
+    if (entry.leaderEpoch > 0 && !hasEarlierEpoch(entry, this.#eraOf(offset)!)) return false
+    // A transaction's offsets come over the producer's connection.
+    return !(commit.isTransactional ? this.#starts.hasAny(commit, offset) : this.#starts.has(commit, offset))
   }
 
   /** Refuses offsets that may come from a consumer that has read lost records. */
@@ -192,14 +225,16 @@ export class OffsetMender {
     for (const offset of offsets) {
       const era = this.#eraOf(offset)
       const previous = this.#previous(groupId, offset)
-      if (era === undefined || previous === undefined) continue
-      if (isUnchecked(previous, era)) {
+      if (era === undefined) continue
+      if (previous !== undefined && isUnchecked(previous, era)) {
         // Overlapping transactions would otherwise delay the mend for ever.
         this.#request(groupId)
         return ErrorCode.COORDINATOR_LOAD_IN_PROGRESS
       }
-      if (mayBeZombie && this.#isJustMended(previous) && offset.entry.offset > previous.offset)
-        return ErrorCode.ILLEGAL_GENERATION
+      const passesMend = previous?.mendedAtMs !== undefined && offset.entry.offset > previous.offset
+      if (passesMend && mayBeZombie && this.#isJustMended(previous)) return ErrorCode.ILLEGAL_GENERATION
+      const needsProof = passesMend || (previous === undefined && this.#hasRecentLoss(offset))
+      if (needsProof && this.#mayPredateLoss(commit, offset)) return ErrorCode.ILLEGAL_GENERATION
     }
     return ErrorCode.NONE
   }
@@ -252,12 +287,8 @@ export class OffsetMender {
       // histories.
       return commit.generationIdOrMemberEpoch < 0 && isMendedToFork(previous) && entry.offset > previous.offset
     }
-    if (previous === undefined) {
-      const group = this.#host.groups.get(commit.groupId)
-      if (group !== undefined && group.memberCount > 0)
-        return this.#cohortsOf(commit, offset).some(({ era: before }) => before === UNKNOWN_ERA)
-      return isRecentEra(era.epoch, this.#host.env.clock.nowMs())
-    }
+    if ((this.#host.groups.get(commit.groupId)?.memberCount ?? 0) === 0) return false
+    if (previous === undefined) return this.#cohortsOf(commit, offset).some(({ era: before }) => before === UNKNOWN_ERA)
     if (commit.generationIdOrMemberEpoch >= 0) return false
     return isUnchecked(previous, era) || (previous.mendedAtMs !== undefined && entry.offset > previous.offset)
   }
@@ -301,7 +332,10 @@ export class OffsetMender {
     // Only a mend, which removes the members, shows that they no longer hold positions from before a loss.
     if (previous !== undefined && (isOfConsumer(commit) || era === undefined)) return previous.checkedEra ?? 0
     const current = this.#losses.checkedEraOf(this.#idOf(offset))
-    if (!isOfConsumer(commit)) return current
+    if (!isOfConsumer(commit)) {
+      const isFirstAfterLoss = previous === undefined && era !== undefined && this.#hasRecentLoss(offset)
+      return isFirstAfterLoss && this.#mayPredateLoss(commit, offset) ? era.era - 1 : current
+    }
     // The clients that commit leader epochs in transactions detect a truncation themselves (KIP-320), and moving them
     // back would duplicate their output.
     const { entry } = offset
@@ -360,6 +394,8 @@ export class OffsetMender {
   }
 
   #requestScan(): void {
+    this.#lossNotedAtMs = this.#host.env.clock.monotonicMs()
+    this.#starts.clear()
     this.#mustScan = true
     this.#loop.request()
   }

@@ -71,6 +71,43 @@ test('a commit below the loss offset does not excuse a later one among the lost 
   assert.equal(await commit(cluster, client, 'assigned', 5, lostEpoch), ErrorCode.OFFSET_OUT_OF_RANGE)
 })
 
+test("a group's first commit from outside it goes back to the loss offset, unless its consumer began after the loss", async () => {
+  const { cluster, client, epoch, rollBack } = await withDoomedRecords()
+  await rollBack()
+  await cluster.writeEach('audit', ['new 2', 'new 3', 'new 4'])
+  const restarted = cluster.client(cluster.simulation.host('restarted').boot())
+  assert.equal(await commit(cluster, client, 'stale', 4), ErrorCode.NONE)
+  await cluster.pass(1_000)
+  assert.equal(await commit(cluster, client, 'stale', 5), ErrorCode.OFFSET_OUT_OF_RANGE)
+  await committed(cluster, restarted, 'new')
+  await commit(cluster, restarted, 'new', 4)
+  await commit(cluster, client, 'with epoch', 4, epoch())
+  for (const [groupId, offset] of Object.entries({ stale: 2, new: 4, 'with epoch': 4 }))
+    assert.equal(await committed(cluster, restarted, groupId), offset, groupId)
+})
+
+test('a transaction cannot commit an offset outside its group until a consumer has fetched it after the loss', async () => {
+  const { cluster, client, rollBack } = await withDoomedRecords()
+  await commit(cluster, client, 'committed', 4)
+  await rollBack()
+  await cluster.writeEach('audit', ['new 2', 'new 3', 'new 4'])
+  for (const groupId of ['committed', 'first']) {
+    const transact = async (): Promise<void> => {
+      const producer = new TransactionalProducer(client, { transactionalId: groupId })
+      await producer.init()
+      await producer.begin()
+      await producer.sendOffsets(groupId, [{ ...PARTITION, offset: 5 }])
+      await producer.commit()
+    }
+    await cluster.settle(fetchAllGroupOffsets(client), WAIT_MS)
+    await assert.rejects(cluster.settle(transact(), WAIT_MS), /ILLEGAL_GENERATION/)
+    await committed(cluster, client, groupId)
+    await cluster.settle(transact(), WAIT_MS)
+    await cluster.pass(500)
+    assert.equal(await committed(cluster, client, groupId), 5)
+  }
+})
+
 test("a mend waits for an open transaction's offset, and then applies to it", async () => {
   const { cluster, client, rollBack } = await withDoomedRecords()
   const producer = new TransactionalProducer(client, { transactionalId: 'pipeline' })
@@ -238,7 +275,6 @@ test('a stale commit from outside a group is refused, and a node names each grou
   await commitAs(newer, 'newer')
   await commit(cluster, client, 'with-epoch', 5, epoch())
   await commit(cluster, client, 'rewound', 1)
-  for (const groupId of ['first', 'first']) await commit(cluster, client, groupId, 5)
   const { NONE, OFFSET_OUT_OF_RANGE: REFUSED } = ErrorCode
   const restarted = cluster.client(cluster.simulation.host('restarted').boot())
   assert.equal(await committed(cluster, restarted, 'assigned'), 2)
@@ -257,7 +293,7 @@ test('a stale commit from outside a group is refused, and a node names each grou
   await cluster.settle(producer.init().then(() => producer.begin()))
   await cluster.settle(producer.sendOffsets('pipeline', [{ ...PARTITION, offset: 5 }]), WAIT_MS)
   await cluster.settle(producer.commit(), WAIT_MS)
-  assert.deepEqual(warned(), ['first', 'pipeline'])
+  assert.deepEqual(warned(), ['pipeline'])
   for (const member of [newer, rejoined]) member.stop()
 })
 
