@@ -141,6 +141,23 @@ export class RegistryService {
     }
   }
 
+  /** Those of `TOPIC-key` and `TOPIC-value` that exist. Undefined if the registry is unavailable. */
+  async subjectsOf(topic: string): Promise<string[] | undefined> {
+    if (this.#options.cluster.topic() === undefined) return []
+    try {
+      const { registry } = await this.load()
+      const subjects = [`${topic}-key`, `${topic}-value`]
+      const list = { kind: 'subjects', deleted: 'without', latestOnly: false, offset: 0, limit: 1 } as const
+      const pages = await Promise.all(
+        subjects.map((prefix) => registry.run({ ...list, prefix }, this.#self(), ADVICE_WAIT_MS)),
+      )
+      return subjects.filter((subject, i) => pages[i]!.items.includes(subject))
+    } catch (error) {
+      if (error instanceof RegistryError) return undefined
+      throw error
+    }
+  }
+
   #self(): Requester {
     return { principal: nodePrincipal(this.#options.cluster.nodeId), clientHost: '', listener: '', via: 'node' }
   }

@@ -16,7 +16,9 @@ import { raceTimeout } from '#foundation/env/retry.ts'
 import { ErrorCode, errorName } from '#foundation/protocol/error-codes.ts'
 import type { RequestOf, ResponseOf } from '#foundation/protocol/message.ts'
 import { describePayloadFindingsApi } from '#foundation/protocol/messages/payload-findings.ts'
+import { ClientError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
+import { retryKafkaRequest } from '../retrying.ts'
 
 const WAIT_MS_MAX = 2_000
 /** A node that takes this long for the subjects still responds within `WAIT_MS_MAX`. */
@@ -82,11 +84,25 @@ export async function fetchSubjectWarnings(cluster: Cluster, topic: string, subj
   return typeof answer === 'string' ? [] : answer.subjectWarnings.map(({ message }) => message)
 }
 
+/**
+ * Those of `TOPIC-key` and `TOPIC-value` that the cluster's registry has. Unlike its REST API, this works for every
+ * client that may produce. Throws ClientError, RequestError.
+ */
+export function fetchSubjectsOfTopic(cluster: Cluster, topic: string): Promise<readonly string[]> {
+  return retryKafkaRequest(cluster, { timeoutMs: cluster.requestTimeoutMs }, async () => {
+    const connection = await cluster.anyConnection()
+    if (connection.versionOf(describePayloadFindingsApi) === undefined) return []
+    const answer = await connection.request(describePayloadFindingsApi, () => ({ topic, includeSubjects: true }))
+    if (answer.errorCode === ErrorCode.NONE) return answer.subjects
+    throw new ClientError('refused', `the schema registry is unavailable (${errorName(answer.errorCode)})`)
+  })
+}
+
 /** Resolves to the answer, or to the reason why there is none. */
 async function askNode(
   cluster: Cluster,
   node: NetAddress,
-  request: RequestOf<typeof describePayloadFindingsApi>,
+  request: Omit<RequestOf<typeof describePayloadFindingsApi>, 'includeSubjects'>,
 ): Promise<Answer | string> {
   // On the main lane, the request could wait behind a batch.
   const connection = await cluster.connectionTo(node, 'progress')

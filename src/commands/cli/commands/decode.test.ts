@@ -7,6 +7,7 @@ import type { OperationResponse } from '#node/admin/api/operation.ts'
 import type { recordOperations } from '#node/admin/api/operations/records.ts'
 import { hostPort } from '#foundation/base/hosts.ts'
 import { temporaryDirectory } from '#foundation/env/node/files/temporary-directory.ts'
+import { freePorts } from '#foundation/env/node/testing/free-ports.ts'
 import { Chronik } from '#node/server/chronik.ts'
 import { createCommandRunner, type CommandRunResult } from '../testing/run-command.ts'
 
@@ -135,6 +136,9 @@ test('plain text for a topic with a schema is refused, and the HTTP API encodes 
   await chronik('topic create typed --partitions 1')
   const value = '{"id":1,"item":"a"}'
   assert.match((await chronik('produce typed -q', value)).said, /typed has a schema; add --schema typed-value/)
+  const closed = `127.0.0.1:${await freePorts(1)}`
+  assert.match((await chronik(`produce typed -q --http ${closed}`, value)).said, /typed has a schema/)
+  assert.match((await chronik(`produce typed -q --registry http://${closed}`, value)).said, /typed may have a schema/)
   assert.equal((await chronik('produce typed -q --value-format string', value)).said, '')
   const post = async (body: object): Promise<string> => {
     const answer = await fetch(`http://${hostPort(node.http!)}/api/v1/topics/typed/records`, {

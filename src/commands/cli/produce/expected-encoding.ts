@@ -1,11 +1,12 @@
 // Finds out whether a topic holds encoded data, judging by its registry subjects and its newest records, so that
-// `chronik produce` sends it no plain text. A lookup that fails or times out is no evidence.
+// `chronik produce` sends it no plain text.
 
 import { plainTextOf } from '#node/admin/api/record-json.ts'
 import { PLAIN_JSON_SUBJECT_CONFIG } from '#foundation/base/config/broker/schema-registry-configs.ts'
 import { Failure } from '#foundation/base/failure.ts'
 import { formatsWithByteLength } from '#foundation/base/text/primitive-formats.ts'
 import { describeConfig } from '#clients/client/admin/configs.ts'
+import { fetchSubjectsOfTopic } from '#clients/client/admin/payload-findings.ts'
 import { ClientError, KafkaError, RequestError } from '#clients/client/client-error.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
 import { sampleNewestRecords } from '#clients/client/consumer/newest-sample.ts'
@@ -14,7 +15,7 @@ import { type UndecodedRecord, hasSchemaIdFraming, type RecordPart } from '#foun
 import { RECORD_PARTS } from '#foundation/schemas/records/primitives.ts'
 import type { CliContext } from '#commands/cli-common/cli-context.ts'
 import type { FormatOptions } from '../format-options.ts'
-import { registryOfCluster } from '../schema/cluster-registry.ts'
+import { openExternalRegistry } from '../schema/external-registry.ts'
 import { urlEncodeSubject } from '#commands/cli-common/schema/registry-client.ts'
 import { raceTimeout } from '#foundation/env/retry.ts'
 import type { EncodingOptions } from './encoding.ts'
@@ -36,9 +37,13 @@ export async function createEncodingCheck(
   const parts = RECORD_PARTS.filter((part) => chosen[part] === undefined)
   if (parts.length === 0) return undefined
   const inTime = async <T>(lookup: Promise<readonly T[]>): Promise<readonly T[]> =>
-    (await raceTimeout(context.env.timers, lookup.catch(noEvidence), LOOKUP_MS_MAX)) ?? []
+    (await raceTimeout(
+      context.env.timers,
+      lookup.catch((error: unknown) => void lookupFailureOf(error)),
+      LOOKUP_MS_MAX,
+    )) ?? []
   const [subjects, newest] = await Promise.all([
-    inTime(subjectsOf(context, cluster, options, topic)),
+    subjectsOf(context, cluster, options, topic).catch(lookupFailureOf),
     inTime(sampleNewestRecords(cluster, topic, LOOKUP_MS_MAX)),
   ])
   const expected = new Map<RecordPart, string>()
@@ -63,8 +68,8 @@ export async function createEncodingCheck(
   }
 }
 
-function noEvidence(error: unknown): never[] {
-  if ([Failure, ClientError, KafkaError, RequestError].some((kind) => error instanceof kind)) return []
+function lookupFailureOf(error: unknown): Error {
+  if ([Failure, ClientError, KafkaError, RequestError].some((kind) => error instanceof kind)) return error as Error
   throw error
 }
 
@@ -73,19 +78,24 @@ async function subjectsOf(
   cluster: Cluster,
   options: EncodingOptions,
   topic: string,
-): Promise<string[]> {
-  const registry = await registryOfCluster(context, { ...options, timeout: `${LOOKUP_MS_MAX / 1000}` }, cluster)
+): Promise<readonly string[]> {
+  const registry = await openExternalRegistry(context, { ...options, timeout: `${LOOKUP_MS_MAX / 1000}` })
+  if (registry === undefined) return fetchSubjectsOfTopic(cluster, topic)
   return registry.get(`/subjects?subjectPrefix=${urlEncodeSubject(`${topic}-`)}`)
 }
 
 function adviceFor(
   topic: string,
   part: RecordPart,
-  subjects: readonly string[],
+  subjects: readonly string[] | Error,
   newest: readonly UndecodedRecord[],
 ): string | undefined {
   const [subject, option] = [`${topic}-${part}`, SCHEMA_OPTIONS[part]]
-  if (subjects.includes(subject)) return `${topic} has a schema; add ${option} ${subject}`
+  if (subjects instanceof Error) {
+    // Plain records show what the topic's consumers read, so producing need not depend on the registry.
+    const isEmpty = newest.length === 0
+    if (isEmpty) return `${topic} may have a schema (${subjects.message}); try again, add ${option} ${subject}`
+  } else if (subjects.includes(subject)) return `${topic} has a schema; add ${option} ${subject}`
   for (const record of newest) {
     const bytes = record[part]
     if (bytes === null) continue

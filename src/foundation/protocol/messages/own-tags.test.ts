@@ -251,6 +251,10 @@ pin(describePayloadFindingsApi.response, 0, {
   subjectWarnings: [{ topic: 'u', message: 'w' }],
 })
 
+pin(describePayloadFindingsApi.request, 0, { topic: 't', includeSubjects: true }, ' for subjects')
+const noFindings = { errorCode: 0, sinceMs: 1, topics: [], omittedTopics: 0, subjectWarnings: [] }
+pin(describePayloadFindingsApi.response, 0, { ...noFindings, subjects: ['t-key'] }, ' with subjects')
+
 pin(describeConfigs.request, 4, { resources: [], includeWebhooks: true })
 const configured = { errorCode: 0, errorMessage: null, resourceType: 2, resourceName: 't', configs: [] }
 pin(describeConfigs.response, 4, { results: [{ ...configured, hasWebhook: true }] })

@@ -1,7 +1,7 @@
 // Chronik's own API that asks a node what its payload validation has found (`base/features/payload-findings.ts`).
 
 import { defineApi } from '../message.ts'
-import { array, field, int16, int32, int64, nullable, string, struct } from '../schema.ts'
+import { array, bool, field, int16, int32, int64, nullable, string, struct } from '../schema.ts'
 
 const finding = struct([
   field('atMs', int64),
@@ -29,6 +29,7 @@ export const describePayloadFindingsApi = defineApi({
     field('topic', nullable(string)),
     /** How long the node may take to find `subjectWarnings`. With 0, it does not look for them. */
     field('subjectsWaitMs', int32, { default: 0 }),
+    field('includeSubjects', bool, { tag: 0, default: false, ignorable: true }),
   ]),
   response: struct([
     field('throttleTimeMs', int32, { default: 0 }),
@@ -40,5 +41,7 @@ export const describePayloadFindingsApi = defineApi({
     field('omittedTopics', int32),
     /** The topics whose subject for plain JSON is unusable. Every node would name the same ones. */
     field('subjectWarnings', array(struct([field('topic', string), field('message', string)]))),
+    /** Those of `TOPIC-key` and `TOPIC-value` that exist, if the caller may write to the topic. */
+    field('subjects', array(string), { tag: 0, default: [], ignorable: true }),
   ]),
 })

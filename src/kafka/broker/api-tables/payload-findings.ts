@@ -20,7 +20,7 @@ export function payloadFindingsApi(services: Services): ServedApi {
   const { env, authorizer, controller } = services
   const { findings } = services.registry
   const catchUp = coalesceCalls(() => controller.catchUp())
-  const { describe, read, describeConfigs } = AclOperation
+  const { describe, read, write, describeConfigs } = AclOperation
   const handler: ApiHandler<RequestOf<Api>, ResponseInputOf<Api>> = {
     notes: 'It leaves out the topics that the caller may not describe, and the reasons for those that it may not read.',
     failed: (_, errorCode) => ({ errorCode, sinceMs: -1, topics: [], omittedTopics: 0, subjectWarnings: [] }),
@@ -32,6 +32,9 @@ export function payloadFindingsApi(services: Services): ServedApi {
       if (stepMs > 0) await raceTimeout(env.timers, catchUp(), stepMs)
       const isAsked = (topic: string): boolean => (request.topic ?? topic) === topic && may(describeConfigs, topic)
       const subjectWarnings = stepMs > 0 ? await subjectWarningsOf(services, isAsked, stepMs) : []
+      const asksSubjects = request.includeSubjects && request.topic !== null && may(write, request.topic)
+      const subjects = asksSubjects ? await services.registry.subjectsOf(request.topic) : []
+      if (subjects === undefined) return handler.failed(request, ErrorCode.LEADER_NOT_AVAILABLE)
       const visible = findings.all().filter(({ topic }) => (request.topic ?? topic) === topic && may(describe, topic))
       const topics = visible
         .toSorted(latestFirst)
@@ -44,10 +47,11 @@ export function payloadFindingsApi(services: Services): ServedApi {
         topics,
         omittedTopics: visible.length - topics.length,
         subjectWarnings,
+        subjects,
       }
     },
   }
   return defineServedApi(describePayloadFindingsApi, 'keep-repeats', handler, {
-    each: { topic: [describe, read, describeConfigs] },
+    each: { topic: [describe, read, write, describeConfigs] },
   })
 }
