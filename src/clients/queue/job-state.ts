@@ -18,7 +18,8 @@ import {
 import { isJobUnfinished, type UnfinishedProgress } from '#foundation/base/features/unique-job-terms.ts'
 import { describeJob, findScheduledJobs } from '#clients/client/admin/jobs.ts'
 import { describeScheduleTopic, findScheduleTopic, listSchedules } from '#clients/client/admin/schedules.ts'
-import { type DeadLetterOrigin, parseDeadLetter } from '#clients/client/redrive/dead-letter.ts'
+import type { DeadLetterOrigin } from '#clients/client/redrive/dead-letter.ts'
+import { RenamedQueueCheck } from '#clients/client/redrive/renamed-queue.ts'
 import type { RedriveProgress } from '#clients/client/redrive/redrive-progress.ts'
 import { openDeadLetters } from '#clients/client/redrive/redrive.ts'
 import { partitionOfKey } from '#foundation/records/partitioner.ts'
@@ -216,9 +217,10 @@ async function readDeadLetters(
   let redriven = 0
   const read = async (topic: string): Promise<void> => {
     let redrives: RedriveProgress | undefined
+    const renamed = new RenamedQueueCheck(cluster, { groupId: of.group, deadLetterTopic: topic })
     for (const range of await storedRangesOf(cluster, topic)) {
       for await (const record of storedJobsIn(cluster, range)) {
-        const origin = record.isUndecided ? undefined : parseDeadLetter(record)
+        const origin = record.isUndecided ? undefined : await renamed.originOf(record.partition, record)
         if (origin?.topic !== of.topic || !origin.groups.includes(of.group)) continue
         const earlier = parseFailureHistory(textHeadersOf(record.headers)[EARLIER_FAILURES_HEADER] ?? '')
         lostIn(origin.partition).noteLetter(origin.offset, earlier)

@@ -2,8 +2,7 @@
 // the redundancy and retention that it chose. What would lose or expose records is refused instead (restore-plan.ts).
 
 import type { PointInTimeBackupView } from '#side-processes/backup/open-backup.ts'
-import { companionTopicsIn } from '#kafka/controller/metadata/companions-of-image.ts'
-import { isRenamed, type TopicToRestore } from './chosen-topics.ts'
+import type { TopicToRestore } from './chosen-topics.ts'
 import type { EffectiveConfigs } from './effective-configs.ts'
 import type { PartitionSummary } from '#side-processes/backup/partition-history.ts'
 import { topicsLackingTombstones } from '#side-processes/backup/topic-cleanup.ts'
@@ -25,8 +24,6 @@ export type RestorePlanWarning = { readonly topic: string } & (
       readonly subject: string
       readonly unreadable?: string
     }
-  /** The queue is renamed, but its failed jobs in `deadLetterTopic` still carry the old name. */
-  | { readonly kind: 'renamed-queue'; readonly formerName: string; readonly deadLetterTopic: string }
   /** The old cluster lost records, which the backup as of `atMs` still has. */
   | { readonly kind: 'lost-records'; readonly atMs: number }
 )
@@ -42,8 +39,6 @@ export async function restorePlanWarnings(facts: {
   const stored = await backup.partitions(new Set(topics.map(({ formerId }) => formerId)))
   const byTopic = Map.groupBy(stored.values(), ({ topicId }) => topicId)
   const lacking = new Set(topicsLackingTombstones(backup, facts.metadata, stored.values()))
-  const companions = companionTopicsIn(facts.metadata)
-  const newNames = new Map(topics.map(({ formerName, name }) => [formerName, name]))
   const warnings: RestorePlanWarning[] = []
   for (const chosen of topics) {
     const { name: topic, formerName } = chosen
@@ -51,11 +46,6 @@ export async function restorePlanWarnings(facts: {
     if (lacking.has(formerName)) warnings.push({ topic, kind: 'lacking-tombstones' })
     if (chosen.replicationFactor === 1 && nodes > 1) warnings.push({ topic, kind: 'one-replica' })
     if (chosen.replicationFactor === 2) warnings.push({ topic, kind: 'two-replicas' })
-    for (const companion of isRenamed(chosen) ? companions.companionsOf(formerName) : []) {
-      const deadLetterTopic = newNames.get(companion.topic)
-      if (companion.role !== 'dead-letter' || companion.owner !== formerName || deadLetterTopic === undefined) continue
-      warnings.push({ topic, kind: 'renamed-queue', formerName, deadLetterTopic })
-    }
     warnings.push(...rollbackWarnings(topic, byTopic.get(chosen.formerId) ?? []))
   }
   return warnings

@@ -100,6 +100,7 @@ test("a restore of single topics carries a group's dead-letter topic, or says ho
   await restore({ topics: ['renamed'], renames: new Map([['renamed', 'new']]) })
   assert.equal(await entriesOf(app, 'new'), 'new:dlq.my-renamed')
   assert.equal(await entriesOf(app, 'renamed'), 'new:dlq.my-renamed')
+  assert.equal(await jobsOf(app, 'new'), FOUND)
 })
 
 test("a queue's group keeps the dead-letter topic that it has for all topics", async () => {
@@ -126,6 +127,16 @@ test('a queue gets its companions back, and a renamed one runs no finished job a
   await app.until(/^completed/, 1)
   await app.settle(worker.close())
   assert.deepEqual(ran, ['waiting'])
+  assert.equal(await jobsOf(app, 'q-restored'), FOUND)
+})
+
+test('a renamed queue does not retry a job that was retried before the backup', async () => {
+  const old = await start()
+  await seed(old, 'q', {})
+  assert.equal(await jobsOf(old, 'q'), FOUND)
+  const { app, restore } = await restorer(old)
+  await restore({ renames: new Map([['q', 'new']]) })
+  assert.match(await jobsOf(app, 'new'), /0 failed, 0 retried/)
 })
 
 test("a link carries a group's dead-letter topic, or the failover says how to set it", async () => {

@@ -6,8 +6,9 @@ import type { LogRecord } from '#foundation/records/read.ts'
 import type { Cluster } from '../cluster.ts'
 import type { TopicPartition } from '../partition-offsets.ts'
 import { readCommittedPage } from './committed-records.ts'
-import { type DeadLetterOrigin, failureIdOf, parseDeadLetter } from './dead-letter.ts'
+import { type DeadLetterOrigin, failureIdOf } from './dead-letter.ts'
 import type { RedriveProgress, ScannedOffset } from './redrive-progress.ts'
+import { RenamedQueueCheck } from './renamed-queue.ts'
 
 export interface DeadLetterRange extends TopicPartition {
   readonly start: number
@@ -37,6 +38,7 @@ export class DeadLetterScan {
   readonly #cluster: Cluster
   readonly #groupId: string
   readonly #progress: RedriveProgress
+  readonly #renamed: RenamedQueueCheck
   /** The recently redriven failures, each with the offset below which another dead letter of it is a duplicate. */
   readonly #redriven = new Map<string, number>()
 
@@ -45,6 +47,7 @@ export class DeadLetterScan {
     this.#groupId = groupId
     this.#progress = progress
     this.range = range
+    this.#renamed = new RenamedQueueCheck(cluster, { groupId, deadLetterTopic: range.topic })
   }
 
   async *pages(): AsyncGenerator<DeadLetterPage, void, void> {
@@ -55,7 +58,7 @@ export class DeadLetterScan {
       // Also read the done records just before, because a pending one may be a duplicate of them.
       at = Math.max(at, pending - DUPLICATE_DISTANCE_MAX)
       const { records, next, bytes } = await readCommittedPage(this.#cluster, this.range, at, end)
-      yield { ...this.#classify(records, at), bytes }
+      yield { ...(await this.#classify(records, at)), bytes }
       at = next
     }
   }
@@ -78,14 +81,14 @@ export class DeadLetterScan {
     this.#redriven.delete(failureIdOf(origin))
   }
 
-  #classify(records: readonly LogRecord[], from: number): Omit<DeadLetterPage, 'bytes'> {
+  async #classify(records: readonly LogRecord[], from: number): Promise<Omit<DeadLetterPage, 'bytes'>> {
     const { partition } = this.range
     const letters: DeadLetter[] = []
     const foreign: ScannedOffset[] = []
     for (const [i, record] of records.entries()) {
       const { offset, timestampMs } = record
       const scanned = { from: i === 0 ? from : records[i - 1]!.offset + 1, offset, timestampMs }
-      const origin = parseDeadLetter(record)
+      const origin = await this.#renamed.originOf(partition, record)
       const isForeign = origin !== undefined && origin.groups.length > 0 && !origin.groups.includes(this.#groupId)
       if (this.#progress.skipDone(partition, offset) > offset) {
         if (origin !== undefined && !isForeign) this.noteRedriven(origin, this.#progress.endSeenAt(partition, offset))

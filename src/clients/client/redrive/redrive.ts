@@ -91,8 +91,7 @@ export class Redrive {
   readonly #cluster: Cluster
   readonly #options: RedriveOptions
   readonly #targets = new Map<string, Promise<TopicInfo | undefined>>()
-  /** By topic: why a record must not go back to it. */
-  readonly #sharedTopics = new Map<string, Promise<string | undefined>>()
+  readonly #readersByTopic = new Map<string, ReturnType<typeof findTopicReaders>>()
   /** Detects dead letters that still name the old topic after a queue was restored under a new name. */
   readonly #renamed: RenamedQueueCheck
   readonly #recreated: RecreatedTopicCheck
@@ -204,9 +203,7 @@ export class Redrive {
     const staleness = to === undefined ? await this.#recreated.problemOf(letter, source, target) : undefined
     if (staleness !== undefined) return { ...about, outcome: 'failed', message: staleness }
     const repetition =
-      topic === origin.topic && allGroups !== true
-        ? await this.#sharedTopics.getOrInsertComputed(topic, () => this.#otherReadersProblem(topic))
-        : undefined
+      topic === origin.topic && allGroups !== true ? await this.#otherReadersProblem(origin) : undefined
     if (repetition !== undefined) return { ...about, outcome: 'failed', message: repetition }
     scan.noteRedriven(origin)
     const keepsPartition = topic === origin.topic && origin.partition < target.partitions.length
@@ -219,8 +216,9 @@ export class Redrive {
   }
 
   /** A log has no record that only one group gets. */
-  async #otherReadersProblem(topic: string): Promise<string | undefined> {
-    const others = (await findTopicReaders(this.#cluster, topic)).filter(({ group }) => group !== this.#options.groupId)
+  async #otherReadersProblem({ topic, groups: failedIn }: DeadLetterOrigin): Promise<string | undefined> {
+    const readers = await this.#readersByTopic.getOrInsertComputed(topic, () => findTopicReaders(this.#cluster, topic))
+    const others = readers.filter(({ group }) => group !== this.#options.groupId && !failedIn.includes(group))
     if (others.length === 0) return undefined
     const who = `group ${others[0]!.group}${others.length > 1 ? ` and ${others.length - 1} more` : ''}`
     return `${who} would also process it again; send it to another topic, or allow that (--all-groups, allGroups)`

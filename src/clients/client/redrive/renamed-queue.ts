@@ -1,28 +1,68 @@
-// Keeps a redrive from writing to the wrong topic after a restore. If a queue was restored under a new name, its dead
-// letters still name the old topic, which may be in use.
-//
-// A restore keeps offsets. So this checks whether the queue that owns the dead-letter
-// topic has the failed job at the dead letter's original offset.
+// The dead letters of a queue that was restored under a new name still name the old topic, which may be in use. They
+// count as the new queue's if its former sources prove the rename, and the old topic has no part in their dead-letter
+// topic. Otherwise a redrive makes the user choose if the queue has the failed job, which a restore keeps at its offset.
 
-import { defaultDeadLetterTopic } from '#foundation/base/features/queue-terms.ts'
+import { defaultDeadLetterTopic, FORMER_SOURCES_CONFIG, redriveTopicOf } from '#foundation/base/features/queue-terms.ts'
+import type { LogRecord } from '#foundation/records/read.ts'
 import { readCompanionTopics } from '../admin/companions.ts'
+import { describeConfig } from '../admin/configs.ts'
+import { describeTopics } from '../admin/topics.ts'
 import { KafkaError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
 import { findOffsets } from '../partition-offsets.ts'
-import type { DeadLetterOrigin, RecordContent } from './dead-letter.ts'
+import { type DeadLetterOrigin, parseDeadLetter, type RecordContent } from './dead-letter.ts'
 import { deadLetterTopicsBySource } from './dead-letter-topics.ts'
 import { findTopic, hasSameKeyAndValue, readOriginals } from './originals.ts'
+import { RedriveProgress } from './redrive-progress.ts'
 
 export class RenamedQueueCheck {
   readonly #cluster: Cluster
   readonly #groupId: string
   readonly #deadLetterTopic: string
   readonly #problems = new Map<string, Promise<string | undefined>>()
+  /** Both by the old name. */
+  readonly #newNames = new Map<string, Promise<string | undefined>>()
+  readonly #formerProgress = new Map<string, Promise<RedriveProgress>>()
 
   constructor(cluster: Cluster, of: { readonly groupId: string; readonly deadLetterTopic: string }) {
     this.#cluster = cluster
     this.#groupId = of.groupId
     this.#deadLetterTopic = of.deadLetterTopic
+  }
+
+  /**
+   * Parses a dead letter of that partition, with the present name of its queue. A job that failed in the old name's
+   * default group has failed in the new one's too, unless it was redriven. Throws KafkaError, RequestError.
+   */
+  async originOf(partition: number, record: LogRecord): Promise<DeadLetterOrigin | undefined> {
+    const origin = parseDeadLetter(record)
+    if (origin === undefined || defaultDeadLetterTopic(origin.topic) === this.#deadLetterTopic) return origin
+    const topic = await this.#newNames.getOrInsertComputed(origin.topic, (name) => unlessUnknown(this.#newNameOf(name)))
+    if (topic === undefined) return origin
+    if (topic !== this.#groupId || !origin.groups.includes(origin.topic)) return { ...origin, topic }
+    const progress = await this.#formerProgress.getOrInsertComputed(origin.topic, (name) => this.#progressOf(name))
+    const isPending = progress.skipDone(partition, record.offset) === record.offset
+    return { ...origin, topic, groups: isPending ? [...origin.groups, topic] : origin.groups }
+  }
+
+  async #newNameOf(name: string): Promise<string | undefined> {
+    const [cluster, letters] = [this.#cluster, this.#deadLetterTopic]
+    // Finding the owners reads the configs of all topics, which the usual case must not cost.
+    const configs = await describeConfig(cluster, { type: 'topic', name: letters })
+    const isCopy = configs.some((config) => config.name === FORMER_SOURCES_CONFIG && config.value)
+    if (!isCopy && (await findTopic(cluster, name)) !== undefined) return undefined
+    const companions = await readCompanionTopics(cluster, [letters])
+    const owners = new Set(companions.ownersOf(letters).flatMap(({ topic, owner }) => (topic === letters ? owner : [])))
+    const renamed = [...owners].filter((owner) => companions.sourcesOf(owner).includes(name))
+    return renamed.length === 1 && !(owners.has(name) && companions.has(name)) ? renamed[0] : undefined
+  }
+
+  async #progressOf(groupId: string): Promise<RedriveProgress> {
+    const [cluster, progressTopic] = [this.#cluster, redriveTopicOf(this.#deadLetterTopic)]
+    const deadLetterTopic = (await describeTopics(cluster, [this.#deadLetterTopic]))[0]!
+    const progress = new RedriveProgress({ groupId, deadLetterTopic, progressTopic })
+    if ((await findTopic(cluster, progressTopic)) !== undefined) await progress.load(cluster, false)
+    return progress
   }
 
   /**

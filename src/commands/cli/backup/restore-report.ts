@@ -335,11 +335,6 @@ export function planWarningLines(warning: RestorePlanWarning): string[] {
         `restored, but producers are refused until the schema is registered or chronik.${field}.payload.validation is warn or off`,
     ]
   }
-  // A queue is a topic of jobs for a share group. To redrive its dead letters is to send them back to it.
-  if (warning.kind === 'renamed-queue') {
-    const { topic, formerName, deadLetterTopic } = warning
-    return [`the dead letters in ${deadLetterTopic} still name ${formerName}: redrive them with --to ${topic}`]
-  }
   if (warning.kind !== 'lost-records') return []
   return [
     `the old cluster lost backed-up records of ${warning.topic}: --at "${formatLocalTime(warning.atMs)}" still has them`,

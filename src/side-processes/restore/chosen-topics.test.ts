@@ -2,7 +2,6 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { EMPTY_METADATA } from '#kafka/controller/metadata/metadata-state.ts'
 import { chooseTopics, withFormerNames } from './chosen-topics.ts'
-import { restorePlanWarnings } from './plan-warnings.ts'
 import type { TopicImage } from '#kafka/controller/metadata/metadata-image.ts'
 
 const backedUp = Object.entries({
@@ -16,7 +15,7 @@ const backedUp = Object.entries({
   return all.with(name, topic as unknown as TopicImage)
 }, EMPTY_METADATA.topics)
 
-test('companions follow the new name of their queue, and stay under the Denies of the old names', async () => {
+test('companions follow the new name of their queue, and stay under the Denies of the old names', () => {
   const choice = { topics: ['jobs'], renames: new Map([['jobs', 'old']]) }
   const { chosen, problems } = chooseTopics({ ...EMPTY_METADATA, topics: backedUp }, choice, 1)
   const configs = Object.fromEntries(chosen.map(({ name, configs: own }) => [name, own]))
@@ -28,8 +27,4 @@ test('companions follow the new name of their queue, and stay under the Denies o
     withFormerNames(metadata, topics).flatMap((topic) => topic.configs['chronik.former.sources'] ?? [])
   assert.deepEqual(sourcesOf(chosen).toSorted(), ['dlq.jobs', 'dlq.jobs-redriven', 'jobs'])
   assert.deepEqual(sourcesOf(chosen.filter(({ name }) => name === 'dlq.old')), ['jobs,dlq.jobs'])
-  const backup = { partitions: async () => new Map(), topicDefaults: undefined }
-  const effective = { isAssumed: () => false }
-  const warnings = await restorePlanWarnings({ backup, metadata, topics: chosen, effective, nodes: 1 })
-  assert.deepEqual(warnings, [{ topic: 'old', kind: 'renamed-queue', formerName: 'jobs', deadLetterTopic: 'dlq.old' }])
 })
