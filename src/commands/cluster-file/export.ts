@@ -140,7 +140,7 @@ const EXPORTERS: Readonly<Record<ClusterFileSection, (source: ExportContext) => 
   cluster: async ({ cluster, warn, brokers: readBrokers }) => {
     const brokers = await readBrokers()
     if (brokers.length === 0)
-      return warn("the cluster's defaults are not exported, because that needs describeConfigs on the cluster")
+      throw new Failure('the defaults, on which the retention of topics may rely, need describeConfigs on the cluster')
     const defaults = await readChosenDefaults(cluster, brokers)
     const hasAuthorizer = brokers.some((broker) => broker.get('authorizer.class.name')?.value)
     const reach = hasAuthorizer ? storedAclReachOf(await fetchClusterFeatures(cluster)) : undefined

@@ -410,6 +410,7 @@ acls: [{ principal: User:ops, allow: all, topic: '*' }]`)
   assert.match(await applies(text, '', 'ops'), /keeps its own log\.retention\.ms.*needs the ACL describeConfigs/)
   assert.equal(await exported(), before)
   assert.equal((await run('apply a.yaml --check', text, 'ops')).code, 2)
+  assert.partialDeepStrictEqual(await run('export --only topics,cluster', '', 'ops'), { code: 1, out: '' })
 
   const lacksAcl = /the section cluster needs the ACL describeConfigs/
   await refuses(text.replace(EXPORTED_DEFAULTS_MARK, ''), lacksAcl, '', 'ops')
