@@ -69,7 +69,7 @@ test('an old message format is an error', () => {
 })
 
 test('the transactions behind an open one are limited', () => {
-  const tail = new UnstableTail(2)
+  const tail = new UnstableTail(2, 5)
   const bytes = log()
   const [plain, data] = summarizeBatches(bytes).map((batch) => batch.bytes) as [number, number]
   for (let i = 0; i < UNCOMMITTED_TRANSACTIONS_MAX; i++) for (const at of [plain, plain + data]) tail.add(bytes, at)

@@ -38,10 +38,12 @@ export function takeCommittedBatches(
   { bytes, aborted }: FetchedBatches,
 ): FetchedPiece | undefined {
   const { partition, next: from, end, budget, tail, fillsTail = false } = cursor
+  // A `read_committed` fetch passes the tail's start once its first transaction has ended.
+  const stopAt = tail !== undefined && from < tail.start ? Math.min(end, tail.start) : end
   const recordsMax = budget?.records
   const filter = new AbortedBatchFilter([...aborted, ...(tail?.uncommittedFrom(from) ?? [])])
   const spans: { from: number; to: number }[] = []
-  for (let at = 0; cursor.next < end;) {
+  for (let at = 0; cursor.next < stopAt;) {
     if (at + header.MAGIC_FIELD_POS < bytes.length && header.magicAt(bytes, at) !== header.MAGIC_V2) {
       const where = `Partition ${partition} of ${topic}, at offset ${cursor.next},`
       throw new QueryError('query-failed', `${where} has records in a format from before Kafka 0.11.`)
@@ -51,7 +53,7 @@ export function takeCommittedBatches(
     const after = header.nextOffsetAt(bytes, at)
     if (fillsTail && header.baseOffsetAt(bytes, at) < end) tail!.add(bytes, at)
     const isData = !fillsTail && !filter.isAborted(bytes, at) && !header.isControlAt(bytes, at)
-    if (isData && after > from && header.baseOffsetAt(bytes, at) < end) {
+    if (isData && after > from && header.baseOffsetAt(bytes, at) < stopAt) {
       const last = spans.at(-1)
       if (last?.to === at) last.to += length
       else spans.push({ from: at, to: at + length })
@@ -63,7 +65,7 @@ export function takeCommittedBatches(
     }
     if (budget !== undefined && isData) budget.bytes -= length
     const isSpent = budget !== undefined && (budget.records <= 0 || budget.bytes <= 0)
-    cursor.next = isSpent ? end : Math.min(Math.max(cursor.next, after), end)
+    cursor.next = isSpent ? end : Math.min(Math.max(cursor.next, after), stopAt)
     at += length
   }
   if (cursor.next === from) return undefined

@@ -57,10 +57,7 @@ export class QuerySession {
       case 'list-topics':
         return { reply: await this.#topics.readable() }
       case 'plan':
-        this.#plans.set(
-          call.topic,
-          await planTopic(this.#topics, this.#fetcher, call.topic, call.bounds, this.#pushdown),
-        )
+        this.#plans.set(call.topic, await planTopic(this.#topics, call.topic, call.bounds, this.#pushdown))
         return { reply: null }
       case 'versions':
         this.#topics.authorized(call.topic)

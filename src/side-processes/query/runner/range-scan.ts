@@ -85,8 +85,21 @@ export class RangeScan {
     return true
   }
 
+  /** Reads each tail for its markers, once for all scans. */
+  async #fillTails(cursors: readonly RangeCursor[]): Promise<void> {
+    const unread = cursors.flatMap(({ partition, tail }) =>
+      tail!.filling === undefined ? { partition, tail, start: tail!.start, end: tail!.end, fillsTail: true } : [],
+    )
+    const scan = new RangeScan(this.#fetcher, this.#topic, unread)
+    const filling = (async () => {
+      while ((await scan.next()).length > 0);
+    })()
+    await Promise.all(cursors.map(({ tail }) => (tail!.filling ??= filling)))
+  }
+
   async #fetch(cursors: readonly RangeCursor[]): Promise<void> {
     try {
+      if (cursors.some((cursor) => isInTail(cursor) && cursor.fillsTail !== true)) await this.#fillTails(cursors)
       this.#ready.push(await this.#fetcher.fetch(this.#topic, cursors))
       for (const cursor of cursors) this.#fetching.delete(cursor)
       this.#cursors = this.#cursors.filter((cursor) => cursor.next < cursor.end || this.#fetching.has(cursor))

@@ -4,6 +4,7 @@ import type { ScanBounds } from '../engine-messages.ts'
 import type { RangeCursor } from './committed-batches.ts'
 import type { QueryTopics } from './query-topics.ts'
 import type { RangeFetcher } from './range-fetcher.ts'
+import { RangeScan } from './range-scan.ts'
 import { planTopic } from './topic-plan.ts'
 
 interface Broker {
@@ -30,13 +31,7 @@ async function startOn({ newest, uncommittedMatch = -1 }: Broker): Promise<numbe
     canFindMaxTimestamp: () => Promise.resolve(newest !== undefined),
     offsets,
   }
-  const { ranges } = await planTopic(
-    topics as unknown as QueryTopics,
-    {} as RangeFetcher,
-    't',
-    { timestampMsMin: 5000 },
-    true,
-  )
+  const { ranges } = await planTopic(topics as unknown as QueryTopics, 't', { timestampMsMin: 5000 }, true)
   return ranges[0]?.start
 }
 
@@ -50,24 +45,30 @@ test('a look-up by time that finds nothing skips a trimmed partition only with p
   assert.equal(await startOn({}), 10)
 })
 
-test('the offsets behind an open transaction are read for markers only if a scan reaches them', async () => {
-  const offsets: QueryTopics['offsets'] = (topic, partitions, at, isolation) => {
-    const offset = at === 'beginning' ? 0 : isolation === 'read_uncommitted' ? 9000 : 100
-    return Promise.resolve(partitions.map((partition) => ({ topic, partition, timestampMs: -1, lag: -1, offset })))
-  }
-  const topics = { authorized: () => ({ partitions: [{ partition: 0 }] }), pause: () => Promise.resolve(), offsets }
-  const plan = async (bounds: ScanBounds, pushdown = true) => {
-    const read: number[] = []
-    const fetch = (_: string, [cursor]: readonly RangeCursor[]) => {
-      read.push(cursor!.next, cursor!.end)
-      cursor!.next = cursor!.end
-      return Promise.resolve([])
+test('the offsets behind an open transaction are read for markers only when a scan reaches them', async () => {
+  const planned = async (end: number, bounds: ScanBounds) => {
+    const offsets: QueryTopics['offsets'] = (topic, partitions, at, isolation) => {
+      const offset = at === 'beginning' ? 0 : isolation === 'read_uncommitted' ? end : 100
+      return Promise.resolve(partitions.map((partition) => ({ topic, partition, timestampMs: -1, lag: -1, offset })))
     }
-    const fetcher = { leaderId: () => 1, outstanding: 0, fetch } as unknown as RangeFetcher
-    const { sample } = await planTopic(topics as unknown as QueryTopics, fetcher, 't', bounds, pushdown)
-    return { read, sampleEnd: Math.max(...sample.map(({ end }) => end)) }
+    const topics = { authorized: () => ({ partitions: [{ partition: 0 }] }), pause: () => Promise.resolve(), offsets }
+    const { ranges, sample } = await planTopic(topics as unknown as QueryTopics, 't', bounds, true)
+    return { ranges, sampleEnd: Math.max(...sample.map((range) => range.end)) }
   }
-  assert.deepEqual(await plan({ offsetMax: 99 }), { read: [], sampleEnd: 100 })
-  assert.deepEqual(await plan({ offsetMax: 99 }, false), { read: [100, 9000], sampleEnd: 100 })
-  assert.deepEqual(await plan({ offsetMax: 100 }), { read: [100, 9000], sampleEnd: 9000 })
+  assert.equal((await planned(9000, { offsetMax: 99 })).sampleEnd, 100)
+  assert.equal((await planned(9000, { offsetMax: 100 })).sampleEnd, 9000)
+  const { ranges, sampleEnd } = await planned(90_000, {})
+  assert.equal(sampleEnd, 100)
+  const fetches: string[] = []
+  const fetch = (_: string, [cursor]: readonly RangeCursor[]) => {
+    fetches.push(`${cursor!.fillsTail === true ? 'markers' : 'records'} from ${cursor!.next}`)
+    cursor!.next = cursor!.next < 100 ? 100 : cursor!.end
+    return Promise.resolve([{}])
+  }
+  const fetcher = { leaderId: () => 1, outstanding: 0, fetch } as unknown as RangeFetcher
+  const scans = [new RangeScan(fetcher, 't', ranges), new RangeScan(fetcher, 't', ranges)]
+  for (const scan of scans) await scan.next()
+  assert.deepEqual(fetches.splice(0), ['records from 0', 'records from 0'])
+  await Promise.all(scans.map((scan) => scan.next()))
+  assert.deepEqual(fetches, ['markers from 100', 'records from 100', 'records from 100'])
 })

@@ -3,8 +3,7 @@
 import type { ScanBounds } from '../engine-messages.ts'
 import type { HeldBackPartition, OffsetRange } from '../query.ts'
 import type { QueryTopics } from './query-topics.ts'
-import type { RangeFetcher } from './range-fetcher.ts'
-import { RangeScan, type RangeToScan } from './range-scan.ts'
+import type { RangeToScan } from './range-scan.ts'
 import { UnstableTail } from './unstable-tail.ts'
 
 type PlannedRange = OffsetRange & Pick<RangeToScan, 'tail'>
@@ -19,6 +18,8 @@ export interface TopicPlan {
 const SAMPLE_RECORDS = 1_000
 const SAMPLE_BYTES = 16 * 1024 * 1024
 const PARTITION_SAMPLE_RECORDS_MIN = 10
+/** In offsets. */
+const SAMPLED_TAIL_MAX = 10_000
 
 /** A producer learns of its commit before the markers are written, so a query waits this long for them. */
 const MARKER_WAIT_MS = 1_000
@@ -33,7 +34,6 @@ const MAX_TIMESTAMP = -3
  */
 export async function planTopic(
   topics: QueryTopics,
-  fetcher: RangeFetcher,
   topic: string,
   bounds: ScanBounds,
   pushdown: boolean,
@@ -56,30 +56,23 @@ export async function planTopic(
   const isNothingSelected = !selected.some(hasOffsets) && selected.length < all.length
   const newest = isNothingSelected
     ? await stableRanges(topics, topic, all)
-    : selected.map((range, i) => (reachesTail(narrowed[i]!) ? range : withoutTail(range)))
-  const sample = sampleOf(narrowed.filter(hasOffsets), newest.filter(hasOffsets))
-
-  const reached = new Set(partitionsOf([...ranges, ...newest].filter(reachesTail)))
-  await fillTails(
-    fetcher,
-    topic,
-    whole.filter(({ partition }) => reached.has(partition)),
+    : selected.map((range, i) => sampledPartOf(range, narrowed[i]!))
+  const sample = sampleOf(
+    narrowed.map((range) => sampledPartOf(range, range)).filter(hasOffsets),
+    newest.filter(hasOffsets),
   )
   return { ranges, heldBack, sample }
 }
 
-const reachesTail = (range: PlannedRange): boolean => hasOffsets(range) && range.end > (range.tail?.start ?? Infinity)
-
-/** A tail may be long, so it is sampled for a query that does not reach it only if there are no other records. */
-function withoutTail(range: PlannedRange): PlannedRange {
-  return range.tail !== undefined && range.tail.start > range.start ? { ...range, end: range.tail.start } : range
-}
-
-/** Reads the tails for their markers. No scan may reach a tail before this. */
-async function fillTails(fetcher: RangeFetcher, topic: string, ranges: readonly PlannedRange[]): Promise<void> {
-  const tails = ranges.map((range) => ({ ...range, start: range.tail!.start, fillsTail: true }))
-  const scan = new RangeScan(fetcher, topic, tails)
-  while ((await scan.next()).length > 0);
+/**
+ * Sampling a tail takes a pass over all of it. So a long one is sampled only if the range has no other records, and
+ * none is if the query does not reach it.
+ */
+function sampledPartOf(range: PlannedRange, narrowed: PlannedRange): PlannedRange {
+  const { tail } = range
+  if (tail === undefined || tail.start <= range.start) return range
+  const isSampled = hasOffsets(narrowed) && narrowed.end > tail.start && tail.end - tail.start <= SAMPLED_TAIL_MAX
+  return isSampled ? range : { ...range, end: Math.min(range.end, tail.start) }
 }
 
 const hasOffsets = ({ start, end }: OffsetRange): boolean => start < end
@@ -113,7 +106,7 @@ async function committedRanges(
   // A transaction that began below the last stable offset has its marker below a high watermark that is read later.
   const ends = await highWatermarks()
   return stable.map((range, i) =>
-    isBehind(range, i) ? { ...range, end: ends[i]!.offset, tail: new UnstableTail(range.end) } : range,
+    isBehind(range, i) ? { ...range, end: ends[i]!.offset, tail: new UnstableTail(range.end, ends[i]!.offset) } : range,
   )
 }
 

@@ -12,12 +12,16 @@ export const UNCOMMITTED_TRANSACTIONS_MAX = 100_000
 export class UnstableTail {
   /** The last stable offset. */
   readonly start: number
+  readonly end: number
+  /** The pass for the markers, which the first scan that reaches the tail begins. */
+  filling: Promise<void> | undefined
   /** The first offset of each producer's transaction that has had no marker. */
   readonly #open = new Map<number | bigint, number>()
   readonly #aborted: (AbortedTransactionStart & { readonly markerOffset: number })[] = []
 
-  constructor(start: number) {
+  constructor(start: number, end: number) {
     this.start = start
+    this.end = end
   }
 
   /** Call it for every batch of the tail, in order. */

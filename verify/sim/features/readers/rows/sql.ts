@@ -54,7 +54,7 @@ async function query(cluster: Cluster) {
   try {
     if ((await topics.resolve([TOPIC])) !== null)
       return await sleepFor(cluster.env.timers, POLL_MS).then(() => undefined)
-    const { ranges } = await planTopic(topics, fetcher, TOPIC, {}, true)
+    const { ranges } = await planTopic(topics, TOPIC, {}, true)
     const first = await scan(fetcher, ranges)
     await sleepFor(cluster.env.timers, POLL_MS)
     const second = await scan(fetcher, ranges)
