@@ -12,16 +12,6 @@ import { WarningBanner } from './state.tsx'
 
 const REFRESH_MS = 2000
 
-/** Warns that a deletion takes records that the topic's Iceberg table does not have yet. */
-function TableShortfall({ topic }: { readonly topic: string }) {
-  const { data } = useApiQuery(`iceberg ${topic}`, (api, signal) => api.get('/iceberg', { topic }, signal), REFRESH_MS)
-  const table = data?.tables.find(({ mode }) => mode !== 'off')
-  if (table === undefined || table.lag === 0) return null
-  const lacks =
-    table.lag === null ? 'may lack the latest messages' : `lacks the messages of ${pluralize(table.lag, 'offset')}`
-  return <WarningBanner>The topic's Iceberg table {lacks}. To keep them, wait until its lag is 0.</WarningBanner>
-}
-
 const useTopic = (name: string) =>
   useApiQuery(`contents ${name}`, (api, signal) => api.get('/topics/{name}', { name }, signal), REFRESH_MS).data
 
@@ -79,7 +69,6 @@ export function DeleteTopic({ name, onClose }: { readonly name: string; readonly
     >
       <p>The topic and all its messages are deleted from every node. This cannot be undone.</p>
       <TopicContents data={data} />
-      <TableShortfall topic={name} />
       {data?.companions?.map(({ topic, role, owner, contents, shared }) =>
         role === 'schedule' && owner === name ? (
           <p key={topic}>
@@ -135,7 +124,6 @@ export function PurgeTopicDialog(props: {
         committed offsets are kept.
       </p>
       <TopicContents data={data} />
-      <TableShortfall topic={name} />
     </FormDialog>
   )
 }

@@ -1,6 +1,7 @@
 // Finds the harm of a deletion that its request does not name: finished jobs that run again, unfinished ones that are
 // lost, a transaction that is cut, and what depends on a topic. The command line and the HTTP API ask for consent to it.
 
+import { ICEBERG_MODE_CONFIG } from '#foundation/base/config/topic/iceberg-configs.ts'
 import { type CompanionTopics, companionContents } from '#foundation/base/features/companion-topics.ts'
 import { QUEUE_CONFIG } from '#foundation/base/features/queue-terms.ts'
 import { partitionName } from '#foundation/base/text/partition-name.ts'
@@ -14,9 +15,11 @@ import { describeConfig } from './configs.ts'
 import { briefly } from './deletion-amounts.ts'
 import type { DescribedGroup } from './group-descriptions.ts'
 import { findGroup } from './groups.ts'
+import { describeIceberg } from './iceberg.ts'
 import { listSchedules } from './schedules.ts'
 import { streamsTopicWarnings } from './streams-warnings.ts'
 import { findTopicReaders } from './topic-readers.ts'
+import { describeTopics } from './topics.ts'
 import { topicsWithWebhook, webhookDeletionWarning } from './webhook-warnings.ts'
 
 /** The records of a partition from its log start offset `from` up to `offset`. */
@@ -62,11 +65,7 @@ export async function unfinishedJobsHarm(
   topic: string,
   trimmed: readonly TrimmedRange[],
 ): Promise<string | undefined> {
-  const configs = await describeConfig(cluster, { type: 'topic', name: topic }).catch((error: unknown) => {
-    if (error instanceof KafkaError && error.error === 'TOPIC_AUTHORIZATION_FAILED') return []
-    throw error
-  })
-  if (configs.find(({ name }) => name === QUEUE_CONFIG)?.value !== 'true') return undefined
+  if ((await visibleConfigOf(cluster, topic, QUEUE_CONFIG)) !== 'true') return undefined
   const groups = (await findTopicReaders(cluster, topic)).filter(({ isShareGroup }) => isShareGroup)
   let count = 0
   for (const { partition, from, offset } of trimmed) {
@@ -90,6 +89,45 @@ export async function cutTransactionProblem(
     `nothing was deleted, because that would cut an open transaction in ${cut.slice(0, PARTITIONS_SHOWN_MAX).join(', ')}${more}, ` +
     'and consumers would get only the rest of it; wait until it has ended, or abort it'
   )
+}
+
+/**
+ * Says why the ranges, or else the whole topic, must not be deleted, if the topic's Iceberg table lacks some of their
+ * records. Throws KafkaError, RequestError.
+ */
+export async function tableGapProblem(
+  cluster: Cluster,
+  topic: string,
+  trimmed?: readonly TrimmedRange[],
+): Promise<string | undefined> {
+  if (((await visibleConfigOf(cluster, topic, ICEBERG_MODE_CONFIG)) ?? 'off') === 'off') return undefined
+  const { topicId, partitions } = (await describeTopics(cluster, [topic]))[0]!
+  const [table] = (await describeIceberg(cluster, { topicId })).tables
+  const find = (at: 'beginning' | 'end') =>
+    findOffsets(
+      cluster,
+      partitions.map(({ partition }) => ({ topic, partition, at })),
+    )
+  const starts = await find('beginning')
+  const count = (trimmed ?? (await find('end'))).reduce(
+    (sum, { partition, offset }) =>
+      sum + Math.max(0, offset - Math.max(starts[partition]!.offset, table?.offsets.get(partition) ?? 0)),
+    0,
+  )
+  if (count === 0) return undefined
+  return (
+    `nothing was deleted, because the Iceberg table of ${topic} lacks the records of ${plural(count, 'offset')}; wait with ` +
+    `"chronik iceberg status ${topic} --wait 600", or set ${ICEBERG_MODE_CONFIG}=off to do without them`
+  )
+}
+
+/** Undefined if the topic does not exist, or the caller may not describe its configs. */
+async function visibleConfigOf(cluster: Cluster, topic: string, name: string): Promise<string | null | undefined> {
+  const configs = await describeConfig(cluster, { type: 'topic', name: topic }).catch((error: unknown) => {
+    if (error instanceof KafkaError && /^TOPIC_AUTHORIZATION_FAILED$|^UNKNOWN_TOPIC/.test(error.error)) return []
+    throw error
+  })
+  return configs.find((config) => config.name === name)?.value
 }
 
 /** What is lost with the topics, apart from their own records. Schedules that can't be listed count as lost. */

@@ -74,10 +74,10 @@ test('status names each problem with its remedy, and drop asks first', async (t)
     })
   await commit(null, 1)
   assert.match(await run('iceberg status orders --wait 0.001', 1), /not caught up: orders/)
-  assert.match(await run('topic delete orders', 1, { answer: false }), /table of orders lacks the records of 1 offset;/)
+  for (const line of ['topic delete orders --yes', 'topic trim orders --before end --yes'])
+    assert.match(await run(line, 1), /table of orders lacks the records of 1 offset;/)
   await commit('metadata/1.metadata.json', 2)
   await run('iceberg status chronik.orders --wait 60')
-  assert.doesNotMatch(await run('topic delete orders', 1, { answer: false }), /Iceberg/)
   await run('topic trim orders --partition 0 --before 1 --yes')
   const gaps = [{ partition: 0, from: 5, to: 8 }]
   const report = { ...EMPTY_ICEBERG_REPORT, gaps, gapCount: 2, missedOffsets: 4, undecodableRecords: 1 }
@@ -111,7 +111,8 @@ test('status names each problem with its remedy, and drop asks first', async (t)
 
   // A topic's name never selects the table of a deleted namesake while the topic has a table of its own.
   await run('produce orders', 0, { input: ['c\n'] })
-  assert.match(await run('topic delete orders --yes'), /lacks the records of 1 offset, which are now deleted/)
+  await run('topic alter orders --config chronik.iceberg.mode=off --yes')
+  await run('topic delete orders --yes')
   await run('topic create orders --partitions 1 --config chronik.iceberg.mode=raw')
   await claim()
   assert.match(await run('iceberg drop orders', 0, { answer: true }), /dropped chronik\.orders\n/)

@@ -5,7 +5,7 @@ import { Failure } from '#foundation/base/failure.ts'
 import { type Companion, companionContents } from '#foundation/base/features/companion-topics.ts'
 import { readFamilyOf } from '#clients/client/admin/companions.ts'
 import { briefly } from '#clients/client/admin/deletion-amounts.ts'
-import { topicDeletionHarms } from '#clients/client/admin/deletion-harms.ts'
+import { tableGapProblem, topicDeletionHarms } from '#clients/client/admin/deletion-harms.ts'
 import { describeTopicContents } from '#clients/client/admin/deletion-preview.ts'
 import { deleteTopic } from '#clients/client/admin/topics.ts'
 import { KafkaError } from '#clients/client/client-error.ts'
@@ -16,7 +16,7 @@ import {
   type KafkaConnectionOptions,
   withCluster,
 } from '#commands/cli-common/connect/cluster-access.ts'
-import { tableShortfallOf, unknownOnFailure } from '../notes/iceberg-warnings.ts'
+import { unknownOnFailure } from '../notes/iceberg-warnings.ts'
 import { confirm } from '#commands/cli-common/terminal/confirm.ts'
 import { addTopicOrGroupArgument } from '#commands/cli-common/kafka-option-aliases.ts'
 
@@ -32,8 +32,6 @@ interface Deletion {
   readonly refusal: string | undefined
   /** About the owner that loses a companion, and what becomes of the other companions. */
   readonly warnings: readonly string[]
-  /** Says which of the topic's records have not reached its Iceberg table. */
-  readonly tableLacks: string | undefined
 }
 
 export function topicDeleteCommand(getContext: () => CliContext): Command {
@@ -52,14 +50,9 @@ export function topicDeleteCommand(getContext: () => CliContext): Command {
         const inspecting = withCluster(context, options, (cluster) => inspect(cluster, name, options))
         confirmed = await (options.withCompanions === true ? inspecting : inspecting.catch(unknownOnFailure))
         if (confirmed?.refusal !== undefined) throw new Failure(`nothing was deleted, because ${confirmed.refusal}`)
-        const { topics = [], warnings = [], tableLacks } = confirmed ?? {}
+        const { topics = [], warnings = [] } = confirmed ?? {}
         for (const topic of topics) if (topic.contents !== undefined) warn(`${topic.name} holds ${topic.contents}`)
         warnings.forEach(warn)
-        if (tableLacks !== undefined) {
-          warn(
-            `the Iceberg table of ${name} ${tableLacks}; to keep them, first run "chronik iceberg status ${name} --wait 600"`,
-          )
-        }
         const all = topics.map((topic) => topic.name).join(', ')
         const question =
           topics.length > 1
@@ -72,6 +65,10 @@ export function topicDeleteCommand(getContext: () => CliContext): Command {
         const { topics = [{ name, contents: undefined }], refusal } = unasked ?? confirmed ?? {}
         // For a single topic, send the request anyway, so that the cluster refuses it and audits the attempt.
         if (refusal !== undefined && topics.length > 1) throw new Failure(`nothing was deleted, because ${refusal}`)
+        for (const topic of refusal === undefined ? topics : []) {
+          const gap = await tableGapProblem(cluster, topic.name)
+          if (gap !== undefined) throw new Failure(gap)
+        }
         const failures: string[] = []
         for (const { name: topic, contents } of topics) {
           try {
@@ -83,9 +80,6 @@ export function topicDeleteCommand(getContext: () => CliContext): Command {
             continue
           }
           if (unasked !== undefined && contents !== undefined) warn(`${topic} held ${contents}, which are now deleted`)
-          if (topic === name && unasked?.tableLacks !== undefined) {
-            warn(`the Iceberg table of ${name} ${unasked.tableLacks}, which are now deleted`)
-          }
           if (topic === name) unasked?.warnings.forEach(warn)
           context.say(`deleted ${topic}`)
         }
@@ -101,9 +95,8 @@ async function inspect(cluster: Cluster, name: string, { withCompanions = false 
   const family = await (withCompanions ? reading : briefly(cluster, reading))
   const exclusive = family?.exclusiveCompanionsOf(name).map(({ topic }) => topic) ?? []
   const names = withCompanions ? [name, ...exclusive] : [name]
-  const [contents, tableLacks, harms] = await Promise.all([
+  const [contents, harms] = await Promise.all([
     describeTopicContents(cluster, names),
-    tableShortfallOf(cluster, name),
     topicDeletionHarms(cluster, names, family),
   ])
   const fateOf = (companion: Companion): string => {
@@ -115,6 +108,5 @@ async function inspect(cluster: Cluster, name: string, { withCompanions = false 
     topics: names.map((topic, i) => ({ name: topic, contents: contents[i] })),
     refusal: names.map((topic) => family?.protectionOf(topic)).find((reason) => reason !== undefined),
     warnings: [...harms, ...(staying ?? []).map(fateOf)],
-    tableLacks,
   }
 }

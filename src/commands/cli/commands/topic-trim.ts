@@ -5,7 +5,7 @@ import { parsePointInTime } from '#foundation/base/text/point-in-time.ts'
 import { linkedTopicReadOnlyMessage } from '#foundation/base/features/topic-link.ts'
 import { describeConfig } from '#clients/client/admin/configs.ts'
 import { briefly } from '#clients/client/admin/deletion-amounts.ts'
-import { cutTransactionProblem, type TrimmedRange } from '#clients/client/admin/deletion-harms.ts'
+import { cutTransactionProblem, tableGapProblem, type TrimmedRange } from '#clients/client/admin/deletion-harms.ts'
 import { KafkaError } from '#clients/client/client-error.ts'
 import { isLinkedTopic, whyTopicIsKept } from '#clients/client/admin/deletion-preview.ts'
 import { deleteRecordsBefore, describeTopics } from '#clients/client/admin/topics.ts'
@@ -74,6 +74,8 @@ export function topicTrimCommand(getContext: () => CliContext): Command {
           throw new Failure(
             `${cut} (${suggestedCommand(context, options, `transaction list --topic ${topic}`)} shows it)`,
           )
+        const gap = await tableGapProblem(cluster, topic, trimmed)
+        if (gap !== undefined) throw new Failure(gap)
         const policy = await cleanupPolicyOf(cluster, topic)
         const amount = policy.includes('compact')
           ? `${plural(count, 'offset')} (compaction may have left fewer records)`

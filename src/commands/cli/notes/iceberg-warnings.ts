@@ -3,14 +3,10 @@
 
 import { ICEBERG_MODE_CONFIG } from '#foundation/base/config/topic/iceberg-configs.ts'
 import { Failure } from '#foundation/base/failure.ts'
-import { describeConfig } from '#clients/client/admin/configs.ts'
-import { describeIceberg } from '#clients/client/admin/iceberg.ts'
 import { ClientError, KafkaError, RequestError } from '#clients/client/client-error.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
-import { findOffsets } from '#clients/client/partition-offsets.ts'
 import type { CliContext } from '#commands/cli-common/cli-context.ts'
 import type { KafkaConnectionOptions } from '#commands/cli-common/connect/cluster-access.ts'
-import { plural } from '#commands/cli-common/terminal/amounts.ts'
 import { suggestedCommand } from '#commands/cli-common/terminal/suggestion.ts'
 
 const LOOKUP_MS_MAX = 5000
@@ -18,37 +14,6 @@ const LOOKUP_MS_MAX = 5000
 export function unknownOnFailure(error: unknown): undefined {
   if ([Failure, ClientError, KafkaError, RequestError].some((kind) => error instanceof kind)) return undefined
   throw error
-}
-
-/**
- * Says what the topic's table lacks, as in "lacks 5 offsets". Undefined if it has everything, or no mode is known to be
- * on.
- */
-export async function tableShortfallOf(cluster: Cluster, topic: string): Promise<string | undefined> {
-  const configs = await describeConfig(cluster, { type: 'topic', name: topic }).catch(unknownOnFailure)
-  const mode = configs?.find(({ name }) => name === ICEBERG_MODE_CONFIG)?.value ?? 'off'
-  if (mode === 'off') return undefined
-  const lacking = await countLackingOffsets(cluster, topic).catch(unknownOnFailure)
-  if (lacking === undefined) return 'may lack the latest records'
-  return lacking === 0 ? undefined : `lacks the records of ${plural(lacking, 'offset')}`
-}
-
-async function countLackingOffsets(cluster: Cluster, topic: string): Promise<number | undefined> {
-  const [found] = (await cluster.refresh([topic])).topics
-  if (found === undefined || found.partitions.length === 0) return undefined
-  const [table] = (await describeIceberg(cluster, { topicId: found.topicId })).tables
-  const find = (at: 'beginning' | 'end') =>
-    findOffsets(
-      cluster,
-      found.partitions.map((_, partition) => ({ topic, partition, at })),
-      LOOKUP_MS_MAX,
-    )
-  const [starts, ends] = await Promise.all([find('beginning'), find('end')])
-  return ends.reduce(
-    (sum, { partition, offset }, i) =>
-      sum + Math.max(0, offset - Math.max(starts[i]!.offset, table?.offsets.get(partition) ?? 0)),
-    0,
-  )
 }
 
 /**

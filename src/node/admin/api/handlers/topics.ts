@@ -9,6 +9,7 @@ import { isLinked, linkedTopicReadOnlyMessage } from '#foundation/base/features/
 import { twoReplicasWarnings } from '#foundation/base/two-replicas.ts'
 import {
   cutTransactionProblem,
+  tableGapProblem,
   topicDeletionHarms,
   type TrimmedRange,
   unfinishedJobsHarm,
@@ -106,6 +107,8 @@ export const topicHandlers: Handlers<typeof topicOperations> = {
       })
       refuseHarms(ranges && (await unfinishedJobsHarm(kafka.readOnly, name, ranges)), ...harms)
     }
+    const gap = family.protectionOf(name) === undefined ? await tableGapProblem(kafka.readOnly, name) : undefined
+    if (gap !== undefined) throw new ApiError('POLICY_VIOLATION', gap)
     await deleteTopic(kafka.cluster, name)
   },
 
@@ -176,9 +179,10 @@ async function checkTrim(
 ): Promise<void> {
   if (companionsIn(context).protectionOf(name) !== undefined) return
   const filled = ranges.filter(({ from, offset }) => offset > from)
-  const problem = await cutTransactionProblem(context.kafka.readOnly, filled)
+  const { readOnly } = context.kafka
+  const problem = (await cutTransactionProblem(readOnly, filled)) ?? (await tableGapProblem(readOnly, name, filled))
   if (problem !== undefined) throw new ApiError('POLICY_VIOLATION', problem)
-  if (consent !== true) refuseHarms(await unfinishedJobsHarm(context.kafka.readOnly, name, filled))
+  if (consent !== true) refuseHarms(await unfinishedJobsHarm(readOnly, name, filled))
 }
 
 /** A DeleteRecords response has no message, so the cause of a refusal comes from this node's metadata. */
