@@ -34,7 +34,7 @@ export function withoutFalseEmpties(engine: EngineName, actual: readonly Row[], 
   })
 }
 
-const ADDED_NESTED_FIELDS = new Set(['nested.note_v1', 'nested.note_v2', 'nested.zip'])
+const ADDED_NESTED_FIELDS = new Set(['nested.note', 'nested.note_v1', 'nested.note_v2', 'nested.zip'])
 
 /** Daft and ClickHouse fail on a filter for a nested field while a file lacks that field. */
 export const failsOnOlderStructs = (engine: EngineName, { column }: Filter): boolean =>
