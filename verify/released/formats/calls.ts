@@ -130,16 +130,13 @@ const quorums: Conversation = {
 const batch = buildBatch([{ key: null, value: Uint8Array.of(1), timestampMs: LARGE }])
 const damage = { from: asOffset(LARGE), to: asOffset(LARGE + 10) }
 
-/**
- * The RPCs that repair a damaged replica: fetching a repairable range, a range that forces the log to be discarded, and a lost
- * snapshot.
- */
+/** The RPCs that repair a damaged replica: fetching a range, and a lost snapshot. */
 const healings: Conversation = {
   name: 'healing',
   methods: ['FETCH_RANGE', 'SNAPSHOT'],
   ask: async (calls) => {
     const learned: unknown[] = []
-    for (const id of ['patched', 'forgotten', 'lacks a snapshot'].map(asLogId)) {
+    for (const id of ['patched', 'lacks a snapshot'].map(asLogId)) {
       await new Promise<void>((resolve) => {
         const sick = sickReplica(id, (what) => learned.push(what), resolve)
         const counted: Pick<Rpc, 'call' | 'handle'> = {
@@ -168,7 +165,7 @@ const healings: Conversation = {
         sendSnapshot: (to: NodeId) => hear(['snapshot', id, to]),
         stored: {
           end: { offset: damage.to },
-          tombstonesRemovedBelow: id === 'forgotten' ? damage.to : 5,
+          tombstonesRemovedBelow: 5,
           read: ({ from, below }: { readonly from: number; readonly below: number }) => {
             hear([id, from, below])
             return Promise.resolve({ chunks: [batch] })
@@ -180,13 +177,14 @@ const healings: Conversation = {
   },
   heard: [
     ['patched', damage.from, damage.to],
-    ['forgotten', damage.from, damage.to],
     ['snapshot', 'lacks a snapshot', one],
   ],
-  learned: [batch, 'forgotten'],
+  learned: [batch],
 }
 
-const REPAIRER_HOOKS = { handOver: () => undefined, buildOf: () => undefined, failed: () => undefined }
+/** Release 0.8.0 asks for its peers' builds, and is told its own. */
+const PEER_BUILDS = { buildOf: () => ({ levels: { min: 1, max: 36 }, lastCall: 43 }) }
+const REPAIRER_HOOKS = { handOver: () => undefined, ...PEER_BUILDS, failed: () => undefined }
 
 function sickReplica(id: LogId, learn: (what: unknown) => void, healed: () => void) {
   const stored = {
@@ -209,10 +207,6 @@ function sickReplica(id: LogId, learn: (what: unknown) => void, healed: () => vo
     repairChanged: healed,
     needsSnapshot: id === 'lacks a snapshot',
     raft: { role: 'follower', leader: two, logStart: asOffset(0), voters: { nodes: [] } },
-    distrust: () => {
-      learn(id)
-      Object.assign(stored, { damage: undefined })
-    },
   }
 }
 
@@ -250,7 +244,7 @@ function lossAcceptance(nodeId: NodeId, calls: Rpc, hear: (what: unknown) => voi
     nodeId,
     calls,
     nodes: [one, two, three],
-    buildOf: () => undefined,
+    ...PEER_BUILDS,
     flush: () => Promise.resolve(),
     random: { float: () => 0.25, below: () => 0, bytes: (count) => new Uint8Array(count) },
     formation: { lacksMajority: !isWhole, acceptLoss: () => hear('new disk') },

@@ -192,8 +192,8 @@ const produced = {
   lastOffset: asOffset(LARGE + 9),
 }
 
-/** The first feature level. It is redefined here because the released build has no table of levels to import. */
-const FIRST_LEVEL = 1
+/** Release 0.8.0 takes its feature level too. */
+const encodeAtLevel: (state: ProducerState, level: number) => Uint8Array = encodeProducerSnapshot
 
 const producerSnapshot = format<readonly Omit<ProducerEntry, 'earlierRecords'>[]>({
   name: 'producer snapshot',
@@ -207,7 +207,7 @@ const producerSnapshot = format<readonly Omit<ProducerEntry, 'earlierRecords'>[]
   write: (entries) => {
     const state = new ProducerState()
     for (const one of entries) state.restore({ ...one, earlierRecords: 0 })
-    return encodeProducerSnapshot(state, FIRST_LEVEL)
+    return encodeAtLevel(state, 36)
   },
   read(bytes) {
     const entries = decodeProducerSnapshot(bytes)?.entries

@@ -100,8 +100,9 @@ function compacted(permit: Ward['permit'], ward = sick()): Ward {
   return ward
 }
 
-test('R5: a log is discarded only with a permit, and each new answer is logged', async () => {
+test('R5: a log is discarded only with a permit, whatever the range response says, and each new answer is logged', async () => {
   const ward = compacted(answers('refused'))
+  ward.reservedFlag = 1
   const outcomes: [boolean, number][] = []
   for (const permit of [() => Promise.reject(new CallError('gone')), answers('refused'), answers('verifying')]) {
     ward.permit = permit

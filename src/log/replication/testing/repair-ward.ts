@@ -28,6 +28,8 @@ export class Ward {
   /** The value that every scripted response reports. */
   tombstonesRemovedBelow = 0
   elsewhere = false
+  /** The flag with which version 0.8.0 permits a discard to a peer whose build it does not know yet. */
+  reservedFlag = 0
   snapshotAnswer: () => Promise<Uint8Array> = () => Promise.resolve(new Uint8Array())
   mayHaveDiverged = false
   /** The peers that report corruption of their own. */
@@ -72,7 +74,7 @@ export class Ward {
   #head(peer: NodeId): Uint8Array {
     const writer = new Writer(16)
     writer.int64(this.tombstonesRemovedBelow)
-    writer.int8((this.elsewhere ? 2 : 0) + (this.corrupt.has(peer) ? 4 : 0))
+    writer.int8(this.reservedFlag + (this.elsewhere ? 2 : 0) + (this.corrupt.has(peer) ? 4 : 0))
     return Buffer.concat(writer.finish())
   }
 
