@@ -68,6 +68,12 @@ test('an old message format is an error', () => {
   assert.throws(() => take(0, 9, bytes), { code: 'query-failed', message: /before Kafka 0\.11/ })
 })
 
+test("a fetch from below a tail ends at it, because the tail's markers may be unread", () => {
+  const cursor = { partition: 0, next: 0, end: 9, budget: undefined, tail: new UnstableTail(2, 9) }
+  const fetched = { errorCode: 0, highWatermark: 9, lastStableOffset: 9, aborted: [], bytes: log() }
+  assert.equal(takeCommittedBatches('t', cursor, fetched)?.run.to, 2)
+})
+
 test('the transactions behind an open one are limited', () => {
   const tail = new UnstableTail(2, 5)
   const bytes = log()
