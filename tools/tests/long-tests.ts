@@ -221,6 +221,7 @@ export const LONG_TESTS: readonly string[] = [
   'tools/tests/selection.test.ts',
   'verify/chaos/bugs/planted.test.ts',
   'verify/moves/moves.test.ts',
+  'verify/released/migration/running-peers.test.ts',
   'verify/released/levels/acl-reach.test.ts',
   'verify/released/formats.test.ts',
   'verify/runner/parts.test.ts',

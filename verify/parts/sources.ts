@@ -3,6 +3,7 @@
 import { type Command, node, type Part, slot, task } from '../runner/part.ts'
 
 const OPEN_FIXTURES = node('--test verify/released/open-fixtures.suite.ts')
+const MIGRATION_CRASHES = node('--test verify/released/migration/crashes.suite.ts')
 const SURFACE = node('--test verify/released/surface.suite.ts')
 
 const EXHAUSTIVE: readonly Command[] = [
@@ -51,7 +52,7 @@ export function sourceParts(seed: number): Part[] {
     {
       name: 'released',
       what: 'the data directories, buckets and backups of released builds open whole, and their public names remain',
-      gate: [slot(75, OPEN_FIXTURES), slot(20, SURFACE)],
+      gate: [slot(110, OPEN_FIXTURES), slot(180, MIGRATION_CRASHES), slot(20, SURFACE)],
       sample: [OPEN_FIXTURES],
       isCpuBound: true,
     },

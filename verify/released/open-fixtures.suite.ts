@@ -1,11 +1,13 @@
 // Data of released builds must always open. Current nodes start on the directories that released nodes left when they
-// were stopped, or killed under load, and must serve everything that was acknowledged. Then they reach the newest
+// were stopped, or killed under load, and must serve everything that was acknowledged. A migration is killed halfway
+// first, and one node of each cluster starts late (`migration/` has every other step). Then the nodes reach the newest
 // feature level, write more, stop, and open the data again. If a fixture has a bucket, its tiered records are read and
 // its backup is restored. Its open transactions, groups, schemas and link must continue to work (`features.ts`), and so
 // must each later feature that it has, such as schedules, queues and webhook secrets. `CHRONIK_FIXTURES` names another
 // directory of fixtures.
 
 import assert from 'node:assert/strict'
+import { spawnSync } from 'node:child_process'
 import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
@@ -16,6 +18,7 @@ import type { Cluster } from '#clients/client/cluster.ts'
 import { Coordinator } from '#clients/client/coordinator.ts'
 import { GroupConsumer } from '#clients/client/consumer/group-consumer.ts'
 import { commitOffsets, fetchCommitted } from '#clients/client/consumer/group-offsets.ts'
+import { OLDEST_RUNNING_LEVEL } from '#foundation/base/format-level.ts'
 import { freePorts } from '#foundation/env/node/testing/free-ports.ts'
 import { runOrThrow } from '#commands/testbed/processes/process.ts'
 import { CURRENT_EXECUTABLE } from '../cluster/restarting.ts'
@@ -50,6 +53,8 @@ import { checkStreamsGroup, STREAMS_INPUT } from './streams.ts'
 import { checkWebhook, WEBHOOK_TOPIC, withFinalizedWebhook } from './webhooks.ts'
 
 const ANSWER_MS_MAX = 20_000
+const KILLED_AFTER = ['the data directory was migrated', 'the cluster was migrated']
+const KILLED_WITHIN_MS = 120_000
 const SESSION_MS_MIN = 6_000
 
 const opened = process.env['CHRONIK_FIXTURES'] ?? fixturesDirectory
@@ -80,6 +85,7 @@ async function open(directory: string, raftPort: number): Promise<void> {
     unpackFixtureDataDirs(directory, root)
     const place = { root, raftPort }
     const { stores, features } = fixture.state
+    killMigration(directory, place)
     const { added, endedMs } = await started(place, fixture, async (nodes) => {
       await nodes.finalize()
       if (features !== undefined) await resumeTransactionAndGroups(nodes, features, CURRENT_EXECUTABLE)
@@ -101,6 +107,17 @@ async function open(directory: string, raftPort: number): Promise<void> {
   }
 }
 
+/** The fixtures of successive releases are killed at different steps. Those of the last release need no migration. */
+function killMigration(directory: string, { root, raftPort }: FixtureLocation): void {
+  const index = RELEASES.findIndex(({ commit }) => directory.includes(commit.slice(0, 7)))
+  if (index === -1 || RELEASES[index]!.level >= OLDEST_RUNNING_LEVEL) return
+  const message = KILLED_AFTER[index % KILLED_AFTER.length]!
+  const script = path.join(import.meta.dirname, 'migration/start-and-die.ts')
+  const args = [script, directory, root, String(raftPort), message]
+  const { signal, stderr } = spawnSync(process.execPath, args, { timeout: KILLED_WITHIN_MS, encoding: 'utf8' })
+  assert.equal(signal, 'SIGKILL', stderr)
+}
+
 /** Starts current nodes on the fixture, checks that all expected data is there, and runs `then`. */
 async function started<T>(
   place: FixtureLocation,
@@ -111,6 +128,7 @@ async function started<T>(
     place,
     fixture.state,
     fixture.state.stores === undefined ? {} : storeConfigs(place.root),
+    { late: fixture.state.nodes[1] },
   )
   let done: T
   try {

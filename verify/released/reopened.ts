@@ -4,6 +4,7 @@ import path from 'node:path'
 import { waitFor } from '../../harness/wait.ts'
 import { Cluster } from '#clients/client/cluster.ts'
 import { SUPPORTED_FEATURE_LEVELS } from '#foundation/base/format-level.ts'
+import { withOverrides } from '#foundation/base/with-overrides.ts'
 import type { Env } from '#foundation/env/env.ts'
 import { nodeEnv } from '#foundation/env/node/node-env.ts'
 import { Chronik } from '#node/server/chronik.ts'
@@ -14,6 +15,13 @@ export interface FixtureLocation {
   readonly root: string
   /** The first node's Raft port. The other nodes use the following ports. */
   readonly raftPort: number
+}
+
+export interface FixtureStartOptions {
+  /** A node that starts only once all others serve. */
+  readonly late?: number | undefined
+  /** Called with each line that a node logs at the level `info`. */
+  readonly onInfo?: (message: string) => void
 }
 
 const FINALIZE_MS_MAX = 20_000
@@ -36,16 +44,18 @@ export class FixtureCluster {
     { root, raftPort }: FixtureLocation,
     { nodes, joined = [], racks, endedMs }: Pick<FixtureState, 'nodes' | 'joined' | 'racks' | 'endedMs'>,
     config: Readonly<Record<string, string>>,
+    { late, onInfo = () => {} }: FixtureStartOptions = {},
   ): Promise<FixtureCluster> {
     const complaints: string[] = []
     const world = nodeEnv({ log: { level: 'error', write: (line) => complaints.push(line) } })
     const { clock } = world
     const startedMs = clock.monotonicMs()
     const nowMs = (): number => Math.round(endedMs + clock.monotonicMs() - startedMs)
-    const env = { ...world, clock: { nowMs, monotonicMs: () => clock.monotonicMs() } }
+    const log = withOverrides(world.log, { info: onInfo })
+    const env = { ...world, log, clock: { nowMs, monotonicMs: () => clock.monotonicMs() } }
     const all = nodes.map((nodeId, i) => ({ nodeId, host: '127.0.0.1', port: raftPort + i }))
     const peers = all.filter(({ nodeId }) => !joined.includes(nodeId))
-    const started = all.map((raft) =>
+    const start = (raft: (typeof all)[number]): Promise<Chronik> =>
       Chronik.start({
         env,
         nodeId: raft.nodeId,
@@ -53,16 +63,13 @@ export class FixtureCluster {
         dataDir: path.join(root, String(raft.nodeId)),
         ...(nodes.length > 1 ? { cluster: peers.includes(raft) ? { raft, peers } : { raft, join: peers } } : {}),
         http: { host: '127.0.0.1', port: 0 },
-        config: {
-          'group.initial.rebalance.delay.ms': '0',
-
-          ...config,
-        },
+        config: { 'group.initial.rebalance.delay.ms': '0', ...config },
         // Use small journal files, which are faster to preallocate.
         storage: { journalFileBytes: 1 << 20 },
-      }),
-    )
-    return new FixtureCluster(env, await Promise.all(started), complaints)
+      })
+    const early = await Promise.all(all.filter(({ nodeId }) => nodeId !== late).map(start))
+    const others = await Promise.all(all.filter(({ nodeId }) => nodeId === late).map(start))
+    return new FixtureCluster(env, [...early, ...others], complaints)
   }
 
   get bootstrap(): string {

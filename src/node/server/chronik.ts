@@ -400,7 +400,7 @@ async function startParts(asked: ChronikOptions, basis: StartBasis, closing: Cle
     options,
     unlessRemoved: replication.unlessRemoved,
   })
-  await makeFirstUser({ env, controller, closing }, options)
+  await makeFirstUser({ env, controller }, options)
   await createInitialTopics(env, controller, options.initialTopics)
   dropOrphanedReplicas({ env, store, host, controller })
   const suspects = openRecovery({ ...member, controller, log, broker, losses, closing })

@@ -374,6 +374,11 @@ export class SimNode {
     if (error instanceof Error && error.name === 'NodeRemovedError' && this.isRemoved()) {
       return this.retire()
     }
+    // The released build begins a directory, and sometimes a cluster, at level 1. The operator does as the message says.
+    if (this.#plan.builds !== undefined && String(error).includes('an earlier version still runs')) {
+      this.build = 'released'
+      return this.kill()
+    }
     const isRefused = this.wiped || this.isUnmounted
     if (this.diskFaults.size === 0 && !isRefused) this.#failed(`${what} failed: ${formatErrorStack(error)}`)
     this.kill(this.wiped ? 2_000 : undefined)

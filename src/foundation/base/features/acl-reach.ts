@@ -21,7 +21,7 @@ export type AclReach = (typeof ACL_REACHES)[number]
 
 /**
  * The stored values. `byLevel` is what version 0.6.0 does: `copies` below `STRICT_REACH_LEVEL`, and `strict` from it
- * on.
+ * on. Only metadata that has not been migrated, as in a backup, still depends on it.
  */
 export const ACL_REACH_CODES = { direct: 1, copies: 2, strict: 3, byLevel: 4 } as const
 
@@ -41,13 +41,6 @@ export function aclReachOf(features: Features): AclReach {
   return features.has(ACL_REACH) ? 'copies' : 'direct'
 }
 
-/**
- * Whether a build with this latest feature level covers copies in every cluster, as version 0.6.0 does. Builds that
- * support `FeatureLevel.ACL_REACH` follow the stored reach instead.
- */
-export const alwaysCoversCopies = (latestLevel: number): boolean =>
-  latestLevel >= STRICT_REACH_LEVEL && latestLevel < FeatureLevel.ACL_REACH
-
 /** Whether a request for broker configs sets the reach. That needs Alter on the cluster, like any change of ACLs. */
 export const setsAclReach = (configs: readonly { readonly name: string; readonly value: string | null }[]): boolean =>
   configs.some(({ name, value }) => name === ACL_REACH && value !== null)
@@ -55,17 +48,12 @@ export const setsAclReach = (configs: readonly { readonly name: string; readonly
 const commandFor = (reach: AclReach): string => `"chronik cluster config set ${ACL_REACH}=${reach}"`
 const MANUAL = 'docs/operations/acls.md#the-reach-of-acls'
 
-/** The reach that has effect at the active feature level, with a warning. Undefined if that reach is strict. */
+/** The reach with a warning. Undefined if it is strict. */
 export function aclReachStatus(
   reach: AclReach,
   level: number,
 ): { readonly reach: Exclude<AclReach, 'strict'>; readonly warning: string } | undefined {
-  if (reach !== 'strict') return { reach, warning: aclReachWarning(reach, level) }
-  if (level >= STRICT_REACH_LEVEL) return undefined
-  const warning =
-    `${ACL_REACH} is strict, but a group's Deny covers credentials without that group only from feature level ` +
-    `${STRICT_REACH_LEVEL} on. Run "chronik cluster upgrade" (${MANUAL}).`
-  return { reach: 'copies', warning }
+  return reach === 'strict' ? undefined : { reach, warning: aclReachWarning(reach, level) }
 }
 
 function aclReachWarning(reach: Exclude<AclReach, 'strict'>, level: number): string {

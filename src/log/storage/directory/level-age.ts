@@ -14,10 +14,7 @@ import { isDiskError, readFileIfExists, writeFileAtomically } from '../files.ts'
 import { type JournalGeneration, sameGeneration } from '../journal/journal-frame.ts'
 
 export const FEATURE_LEVEL_AGE_FILE = 'level-age.json'
-/**
- * The file is kept in the journal's folder, so that it is moved aside together with a damaged journal. Older builds
- * ignore the file.
- */
+/** The file is kept in the journal's folder, so that it is moved aside together with a damaged journal. */
 const folderIn = (directory: string): string => `${directory}/journal`
 const FORMAT = 'chronik-level-age'
 const VERSION = 1

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { decodeGroupRecord } from '#kafka/groups/group-records.ts'
 import type { LogRecord } from '#foundation/records/read.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { MEMORY_BUDGET_BYTES_MIN } from '#foundation/base/memory-budget.ts'
 import { APIS } from '#foundation/protocol/apis.ts'
 import { readRecordBatches } from '#log/replicated-log/record-batches.ts'
@@ -116,18 +115,11 @@ test('a restarted node is not ready before its groups are loaded', async () => {
   await cluster.until('it is ready', () => cluster.node(1).readiness().ready)
 })
 
-for (const [max, errors] of [
-  [FeatureLevel.EARLY_EXPIRY, 'NONE'],
-  [FeatureLevel.EARLY_EXPIRY - 1, 'NONE,POLICY_VIOLATION'],
-] as const) {
-  test(`at feature level ${max}, a burst of new transactional ids among idle ones gets ${errors}`, async () => {
-    const config = { 'chronik.transactional.ids.max': '300', 'chronik.transactional.id.expiration.min.ms': '5000' }
-    const cluster = SimCluster.off({ nodes: 1, config })
-    cluster.levels.set(1, { min: FeatureLevel.FIRST, max })
-    await cluster.boot(1)
-    const load = await CoordinatorLoad.open(cluster)
-    assert.equal(await load.initIds('idle', 250), 'NONE')
-    await cluster.pass(6_000)
-    assert.equal(await load.initIds('new', 200), errors)
-  })
-}
+test('a burst of new transactional ids among idle ones gets no error', async () => {
+  const config = { 'chronik.transactional.ids.max': '300', 'chronik.transactional.id.expiration.min.ms': '5000' }
+  const cluster = await SimCluster.start({ nodes: 1, config })
+  const load = await CoordinatorLoad.open(cluster)
+  assert.equal(await load.initIds('idle', 250), 'NONE')
+  await cluster.pass(6_000)
+  assert.equal(await load.initIds('new', 200), 'NONE')
+})

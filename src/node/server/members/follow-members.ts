@@ -21,7 +21,7 @@ export function syncMembersFromMetadata(
   let merged: MetadataImage['members'] | undefined
   const follow = (): void => {
     const { image } = metadata
-    // Below this feature level, the metadata holds no members.
+    // Records from below this feature level, which a node sees before the migration or in a replay, name no members.
     if (activeFeatureLevelOf(image) < FeatureLevel.MEMBERSHIP || image.members === merged) return
     merged = image.members
     const members = [...merged.values()].flatMap(({ nodeId, directoryId, raft }): Member[] => {

@@ -191,7 +191,7 @@ function handshakeOutcome({ fault, detail }: HandshakeError): Outcome {
     case 'malformed':
       return {
         kind: 'unusable',
-        reason: 'it runs a version of Chronik that nodes cannot join; upgrade all nodes of the cluster first',
+        reason: 'it runs a version of Chronik that nodes cannot join; stop the cluster and upgrade it first',
       }
     case 'other':
       return { kind: 'retry', reason: detail }

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
+import { OLDEST_RUNNING_LEVEL } from '#foundation/base/format-level.ts'
 import type { ClusterOptions } from './cluster-options.ts'
 import { SIM_SECRET, SimCluster } from '../testing/sim-cluster.ts'
 
@@ -77,7 +77,7 @@ test('a join that cannot work is refused with the reason, and uses no id', async
     await refusal({ listeners: [{ name: 'LAN', host: 'node-2', port: 9092 }] }),
     /has the listener PLAINTEXT, and this node has only LAN/,
   )
-  assert.match(await refusal({ levels: { min: 1, max: FeatureLevel.MEMBERSHIP - 1 } }), /supports levels 1 to/)
+  assert.match(await refusal({ levels: { min: 1, max: OLDEST_RUNNING_LEVEL - 1 } }), /supports levels 1 to/)
   const peers = [1, 2].map((nodeId) => ({ nodeId, ...cluster.raftAddress(nodeId) }))
   const listed = { raft: cluster.raftAddress(2), peers, secret: SIM_SECRET }
   assert.match(await refusal({ nodeId: 2, cluster: listed }), /add a node with --join/)
@@ -92,24 +92,16 @@ test('a join that cannot work is refused with the reason, and uses no id', async
   assert.match(await cluster.refusal(3), /clusters can't be merged/)
 })
 
-test('a standalone node can be joined once it has a Raft listener and the feature level', async () => {
-  const cluster = SimCluster.off({ nodes: 1, config: { 'chronik.upgrade.delay.ms': '0' } })
-  const old = { min: 1, max: FeatureLevel.MEMBERSHIP - 1 }
-  cluster.options.set(1, { cluster: undefined, levels: old })
+test('a standalone node can be joined once it has a Raft listener', async () => {
+  const cluster = SimCluster.off({ nodes: 1 })
+  cluster.options.set(1, { cluster: undefined })
   await cluster.boot(1)
   await cluster.create('t')
   const { clusterId } = cluster.node(1)
   await cluster.stop(1)
   const listening = { raft: cluster.raftAddress(1), secret: SIM_SECRET }
-  cluster.options.set(1, { cluster: listening, levels: old })
-  await cluster.boot(1)
-  cluster.joinsThrough(2, [1])
-  assert.match(await cluster.refusal(2), /feature level 11.*chronik cluster upgrade/)
-  cluster.kill(2)
-  await cluster.stop(1)
   cluster.options.set(1, { cluster: listening })
   await cluster.boot(1)
-  await cluster.pass(1_500)
   await cluster.join(2, 3)
   assert.equal(cluster.node(3).clusterId, clusterId)
   assert.equal(cluster.leaderOf('t'), 1)

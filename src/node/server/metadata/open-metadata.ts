@@ -3,7 +3,7 @@
 import { createDataLossAdmin } from '#node/admin/node-loss-admin.ts'
 import type { NodeId } from '#foundation/base/brand.ts'
 import type { RawConfigValues } from '#foundation/base/config/resolve.ts'
-import { FeatureLevel, type FeatureLevelRange } from '#foundation/base/format-level.ts'
+import type { FeatureLevelRange } from '#foundation/base/format-level.ts'
 import type { Metrics } from '#foundation/base/metrics/registry.ts'
 import type { Broker } from '#kafka/broker/broker.ts'
 import { defineRpc } from '#log/peers/define-rpc.ts'
@@ -128,12 +128,7 @@ function followLevel(parts: {
 const CONTROLLER_CALL_MS_MAX = 15_000
 
 /** The RPC that forwards a command to the active controller. The controller encodes and validates the bodies itself. */
-export const CONTROLLER_RPC = defineRpc({
-  name: 'CONTROLLER',
-  since: FeatureLevel.FIRST,
-  request: opaqueBody,
-  response: opaqueBody,
-})
+export const CONTROLLER_RPC = defineRpc({ name: 'CONTROLLER', request: opaqueBody, response: opaqueBody })
 
 function controllerLink(node: MultiRaft): ControllerTransport {
   const { calls } = node.cluster

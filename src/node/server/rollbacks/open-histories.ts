@@ -5,7 +5,6 @@
 import { assert } from '#foundation/base/assert.ts'
 import { asLeaderEpoch, type NodeId } from '#foundation/base/brand.ts'
 import { epochEraOf, firstEpochOfNextEra, firstEpochOfTrackedEra } from '#foundation/base/era.ts'
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { ROLLED_BACK_FILE } from '#foundation/base/features/rollback-terms.ts'
 import type { Env } from '#foundation/env/env.ts'
 import { HISTORY_FILE } from '#log/peers/history/history-file.ts'
@@ -89,10 +88,9 @@ async function beginRecovery(
   for (const log of store.logs()) {
     const { hardState } = log
     // A single node has no peer to recover from. It jumps to the next era instead, so that it reuses no epoch from
-    // after the snapshot. In a tracked era, the clock picks the first epoch (`base/era.ts`).
+    // after the snapshot. The clock picks the era's first epoch (`base/era.ts`).
     const next = firstEpochOfNextEra(asLeaderEpoch(hardState.term))
-    const isTracked = store.level >= FeatureLevel.TRACKED_ERAS
-    const term = isTracked ? firstEpochOfTrackedEra(epochEraOf(next), env.clock.nowMs()) : next
+    const term = firstEpochOfTrackedEra(epochEraOf(next), env.clock.nowMs())
     const skipped = { term, votedFor: undefined }
     log.saveHardState({ ...hardState, ...(isAlone ? skipped : { suspect: true }) })
   }

@@ -1,11 +1,9 @@
 // Creates the cluster's first user, who can then authenticate and create others. This happens only once per cluster.
 // The setting `first.user.file` names a file with that user's name and password.
 
-import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { encodeCredentialText, hasHadUsers, type ScramCredentialChange } from '#kafka/controller/alter-users.ts'
 import { COMMAND_OK } from '#kafka/controller/commands.ts'
 import type { MetadataView } from '#kafka/controller/metadata/metadata-view.ts'
-import { activeFeatureLevelOf } from '#kafka/controller/metadata/metadata-image.ts'
 import type { Env } from '#foundation/env/env.ts'
 import { type AuditActor, auditChange } from '#foundation/security/audit.ts'
 import {
@@ -14,7 +12,6 @@ import {
   SCRAM_MECHANISMS,
 } from '#foundation/security/sasl/scram-credential.ts'
 import { protocolUsesSasl } from '#foundation/security/security-protocol.ts'
-import type { CleanupStack } from '../cleanup-stack.ts'
 import type { ChronikOptions, InitialUser } from '../options.ts'
 import { retryControllerCommand } from '../metadata/registration.ts'
 import { gssapiListeners } from './kerberos-problems.ts'
@@ -29,15 +26,11 @@ const CONFIGURED: AuditActor = {
 interface Parts {
   readonly env: Env
   readonly controller: MetadataView
-  readonly closing: CleanupStack
 }
 
-/**
- * Creates the first user and the other initial users, unless the cluster has ever had a user. If the feature level does
- * not support users yet, returns immediately and creates them after the upgrade.
- */
+/** Creates the first user and the other initial users, unless the cluster has ever had a user. */
 export async function makeFirstUser(
-  { env, controller, closing }: Parts,
+  { env, controller }: Parts,
   { firstUser, initialUsers = [], listeners = [] }: ChronikOptions,
 ): Promise<void> {
   const users = firstUser === undefined ? initialUsers : [firstUser, ...initialUsers]
@@ -62,41 +55,26 @@ export async function makeFirstUser(
     }
     return
   }
-  const make = async (): Promise<void> => {
-    // Of two passwords for one user and mechanism, the first is used.
-    const changes = users
-      .flatMap((user) => changesFor(user, env))
-      .filter(
-        (change, i, all) =>
-          all.findIndex((other) => other.user === change.user && other.mechanism === change.mechanism) === i,
-      )
-    await retryControllerCommand('to create the first user', env, async () => {
-      // Check here too, because a 0.2.0 controller checks only that no user exists now, not that none ever did.
-      if (hasHadUsers(controller.image)) return COMMAND_OK
-      const results = await controller.alterUsers(changes, { firstOnly: true })
-      return results.find(({ errorCode }) => errorCode !== COMMAND_OK.errorCode) ?? COMMAND_OK
-    })
-    // All nodes race to create the user. Only the winner, recognized by its random salt, writes the audit record.
-    const stored = [...(controller.image.users.get(user.name)?.values() ?? [])].map(encodeCredentialText)
-    if (!stored.some(({ salt }) => salt === changes[0]?.credential?.salt)) return
-    auditChange(env.log, CONFIGURED, {
-      action: 'user.upsert',
-      message: 'first user created',
-      outcome: 'done',
-      list: { name: 'users', items: [...new Set(users.map(({ name }) => name))] },
-    })
-  }
-  if (activeFeatureLevelOf(controller.image) >= FeatureLevel.USERS) return make()
-  env.log.warn('the first user will be created once the feature level of the cluster supports users', {
-    level: activeFeatureLevelOf(controller.image),
-    needed: FeatureLevel.USERS,
+  // Of two passwords for one user and mechanism, the first is used.
+  const changes = users
+    .flatMap((user) => changesFor(user, env))
+    .filter(
+      (change, i, all) =>
+        all.findIndex((other) => other.user === change.user && other.mechanism === change.mechanism) === i,
+    )
+  await retryControllerCommand('to create the first user', env, async () => {
+    const results = await controller.alterUsers(changes, { firstOnly: true })
+    return results.find(({ errorCode }) => errorCode !== COMMAND_OK.errorCode) ?? COMMAND_OK
   })
-  const stop = controller.onChange(({ image }) => {
-    if (activeFeatureLevelOf(image) < FeatureLevel.USERS) return
-    stop()
-    make().catch((error: unknown) => env.log.error('the first user could not be created', { error: String(error) }))
+  // All nodes race to create the user. Only the winner, recognized by its random salt, writes the audit record.
+  const stored = [...(controller.image.users.get(user.name)?.values() ?? [])].map(encodeCredentialText)
+  if (!stored.some(({ salt }) => salt === changes[0]?.credential?.salt)) return
+  auditChange(env.log, CONFIGURED, {
+    action: 'user.upsert',
+    message: 'first user created',
+    outcome: 'done',
+    list: { name: 'users', items: [...new Set(users.map(({ name }) => name))] },
   })
-  closing.add('first user', stop)
 }
 
 function changesFor({ name, password, mechanism }: InitialUser, { random }: Env): readonly ScramCredentialChange[] {
