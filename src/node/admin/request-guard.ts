@@ -92,11 +92,14 @@ export function checkCallbackGuard(request: HttpRequest, guard: RequestGuardOpti
 }
 
 /**
- * Whether a proxy on this machine may have forwarded the request from the console's public address. No header can
- * disprove that.
+ * Whether a proxy on this machine may have forwarded the request from another one. A public address of the console or a
+ * proxy's header shows that, and no header can disprove it.
  */
-export function isFromLocalProxy({ remoteHost }: Pick<HttpRequest, 'remoteHost'>, publicUrl: URL | undefined): boolean {
-  return publicUrl !== undefined && isLoopback(remoteHost) && !isLoopback(hostName(publicUrl.host) ?? '')
+export function isFromLocalProxy({ remoteHost, headers }: HttpRequest, publicUrl: URL | undefined): boolean {
+  if (!isLoopback(remoteHost)) return false
+  if (headers['forwarded'] !== undefined || (publicUrl && !isLoopback(hostName(publicUrl.host) ?? ''))) return true
+  const callers = [headers['x-forwarded-for'], headers['x-real-ip']].flatMap((list) => list?.split(',') ?? [])
+  return callers.some((address) => !isLoopback(address.trim()))
 }
 
 const OTHER_SITE = 'cross-site requests are not allowed'

@@ -1,4 +1,4 @@
-// `http.public.url` on a node without single sign-on, as a proxy on its machine reaches it.
+// A node without single sign-on, as a proxy on its machine reaches it, with and without `http.public.url`.
 
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
@@ -38,4 +38,19 @@ test('the public address is accepted, its cookie is Secure, and its callers are 
   const [cookie = ''] = (await send('POST', '/session', { origin }, credentials)).headers['set-cookie'] ?? []
   assert.match(cookie, /; Secure$/)
   assert.equal((await send('GET', '/topics', { cookie: cookie.split(';')[0] })).statusCode, 200)
+})
+
+test('a caller whom a proxy on this machine forwards from another one is not anonymous', async (t) => {
+  const node = await Chronik.start({ http: { host: '127.0.0.1', port: 0 } })
+  t.after(() => node.stop())
+  for (const [headers, status] of [
+    [{}, 200],
+    [{ 'x-forwarded-for': '127.0.0.1, ::1' }, 200],
+    [{ 'x-forwarded-for': '127.0.0.1, 203.0.113.7' }, 401],
+    [{ 'x-real-ip': '203.0.113.7' }, 401],
+    [{ forwarded: 'for=203.0.113.7' }, 401],
+  ] as const) {
+    const response = await fetch(`http://127.0.0.1:${node.http!.port}/api/v1/topics`, { headers })
+    assert.equal(response.status, status, await response.text())
+  }
 })

@@ -59,8 +59,8 @@ export interface HttpAuthenticatorOptions {
    * metadata, which is earlier than for `accounts`.
    */
   readonly revocations: () => Revocations | undefined
-  /** Whether a Kafka listener would accept a client from this host without authentication. */
-  readonly letsIn: (host: string) => boolean
+  /** Whether a Kafka listener would accept a client from the caller's host without authentication. */
+  readonly letsIn: (request: HttpRequest) => boolean
   /** Whether the port has a certificate. */
   readonly offersHttps?: boolean
   /** Whether the port asks TLS clients for a certificate. */
@@ -71,8 +71,8 @@ export interface HttpAuthenticatorOptions {
 
 export interface KerberosCallers {
   readonly verifier: TicketVerifier
-  /** Whether `http.kerberos` allows tickets from this host. */
-  readonly allows: (host: string) => boolean
+  /** Whether `http.kerberos` allows tickets from the caller's host. */
+  readonly allows: (request: HttpRequest) => boolean
   /** Undefined while the node is starting. */
   readonly fingerprint: () => string | undefined
 }
@@ -137,7 +137,7 @@ export class HttpAuthenticator {
     if (asksForCertificate === true) accepted.push('present a client certificate over HTTPS')
     const hint = accepted.join(', or ') || NO_WAY_HINT
     if (kerberos === undefined) return hint
-    const condition = kerberos.allows(request.remoteHost) ? '' : ', and from this address only with http.kerberos=all'
+    const condition = kerberos.allows(request) ? '' : ', and from this address only with http.kerberos=all'
     return `${hint}; Kerberos tickets are accepted only from chronik commands with sasl.mechanism=GSSAPI${condition}`
   }
 
@@ -151,9 +151,9 @@ export class HttpAuthenticator {
   }
 
   /** The principal for which this caller may present a ticket. */
-  kerberosPrincipalFor({ remoteHost }: HttpRequest): string | undefined {
+  kerberosPrincipalFor(request: HttpRequest): string | undefined {
     const { kerberos } = this.#options
-    return kerberos?.allows(remoteHost) === true ? kerberos.verifier.principal : undefined
+    return kerberos?.allows(request) === true ? kerberos.verifier.principal : undefined
   }
 
   get sso(): SingleSignOn | undefined {
@@ -242,7 +242,7 @@ export class HttpAuthenticator {
 
   #admitsAnonymous(request: HttpRequest): boolean {
     const { token, sso, letsIn } = this.#options
-    return token === undefined && letsIn(request.remoteHost) && !isFromLocalProxy(request, sso?.redirectUrl)
+    return token === undefined && letsIn(request) && (sso === undefined || !isFromLocalProxy(request, sso.redirectUrl))
   }
 
   /** Whether the request crossed a network in the clear, although it could have used HTTPS. */
@@ -269,7 +269,7 @@ export class HttpAuthenticator {
   /** Throws ApiError. As on the Kafka listeners, only the log says why a ticket is refused. */
   async #identifyTicket(request: HttpRequest, ticket: SignedTicket): Promise<IdentifiedCaller> {
     const { kerberos, revocations } = this.#options
-    if (kerberos?.allows(request.remoteHost) !== true) {
+    if (kerberos?.allows(request) !== true) {
       throw new ApiError('UNAUTHORIZED', `authentication failed: ${this.hintFor(request)}`)
     }
     const fingerprint = kerberos.fingerprint()

@@ -29,7 +29,7 @@ const kerberos: KerberosCallers = {
     principal: SERVICE,
     verify: (ticket, expected, clientHost) => verifySignedTicket(listener, ticket, { expected, clientHost }),
   },
-  allows: (host) => host === '127.0.0.1',
+  allows: ({ remoteHost }) => remoteHost === '127.0.0.1',
   fingerprint: () => 'this node',
 }
 const revocations = new Map<string, Revocation>()

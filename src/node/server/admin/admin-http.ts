@@ -33,7 +33,7 @@ import type { Broker } from '#kafka/broker/broker.ts'
 import type { MetadataImage } from '#kafka/controller/metadata/metadata-image.ts'
 import type { MetadataView } from '#kafka/controller/metadata/metadata-view.ts'
 import type { Env, Timers } from '#foundation/env/env.ts'
-import type { AnswerHttp, HttpListenOptions, HttpMemory } from '#foundation/env/http.ts'
+import type { AnswerHttp, HttpListenOptions, HttpMemory, HttpRequest } from '#foundation/env/http.ts'
 import type { NetAddress, NetListener } from '#foundation/env/network.ts'
 import { QuietLog } from '#foundation/env/quiet-log.ts'
 import type { NodeHealthView } from '#log/health/verdict.ts'
@@ -352,7 +352,8 @@ function callersOf(
   const letsIn = unauthenticatedHostPredicate(listeners, staticConfigs)
   const { http } = certificates
   // A proxy on this machine forwards the requests of other machines.
-  const originOf = (remoteHost: string) => (isFromLocalProxy({ remoteHost }, publicUrl) ? ANOTHER_MACHINE : remoteHost)
+  const originOf = (request: HttpRequest) =>
+    isFromLocalProxy(request, publicUrl) ? ANOTHER_MACHINE : request.remoteHost
   const ticketsFrom = resolveBrokerConfigs({ staticBroker: staticConfigs })['http.kerberos']
   return new HttpAuthenticator({
     env,
@@ -361,12 +362,12 @@ function callersOf(
     principalOf: http && ((certificate) => http.principalOf(certificate)),
     accounts: () => state.accounts,
     revocations: () => image()?.revocations,
-    letsIn: (remoteHost) => letsIn(originOf(remoteHost)),
+    letsIn: (request) => letsIn(originOf(request)),
     offersHttps: http !== undefined,
     asksForCertificate: http?.tls.clientCertificates !== undefined,
     kerberos: verifier && {
       verifier,
-      allows: (remoteHost) => ticketsFrom === 'all' || (ticketsFrom === 'loopback' && isLoopback(originOf(remoteHost))),
+      allows: (request) => ticketsFrom === 'all' || (ticketsFrom === 'loopback' && isLoopback(originOf(request))),
       fingerprint: () => state.fingerprint,
     },
   })
