@@ -125,7 +125,6 @@ test('the first signed post fixes the key and the headers, so that a replay cann
   const topic = 'pinned'
   await createWithSecret(topic)
   const statusOf = async (query: string, headers = {}) => (await deliver(topic, FIRST, { query, headers })).status
-  assert.equal(await statusOf('keyPointer=/mistyped'), 400)
   assert.equal(await statusOf('keyPointer=%2Fid'), 201)
   const cloudEvent = { 'ce-specversion': '1.0', 'ce-id': '1', 'ce-source': 's', 'ce-type': 't', 'ce-partitionkey': 'x' }
   const replays = ['', 'key=x', 'keyPointer=/id&headers=x-role', 'keyPointer=/id&keyOptional=true']
@@ -145,6 +144,12 @@ test('the first signed post fixes the key and the headers, so that a replay cann
     (await node.read(topic)).map(({ key }) => key),
     ['evt_1', 'evt_1', 'x'],
   )
+})
+
+test('a refused first post fixes the parameters too, so that its replay cannot', async () => {
+  await createWithSecret('pinged')
+  for (const query of ['keyPointer=/absent', 'key=chosen'])
+    assert.equal((await deliver('pinged', FIRST, { query })).status, 400)
 })
 
 test('of two first posts with other parameters, only one is stored', async () => {

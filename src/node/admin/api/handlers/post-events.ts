@@ -13,7 +13,7 @@ import { livePreviousSecretOf } from '#foundation/security/webhooks/webhook.ts'
 import { ApiError } from '../../errors.ts'
 import { failureOfEvents } from '../../events/event-failures.ts'
 import { isBinaryCloudEvent } from '../../events/event-headers.ts'
-import { type EventOptions, type PostedEvent, postedEventsOf } from '../../events/posted-events.ts'
+import { type PostedEvent, postedEventsOf } from '../../events/posted-events.ts'
 import { type SignedParameters, signedParametersOf, signedParametersText } from '../../events/signed-parameters.ts'
 import { throwIfCommandFailed } from '../../scaling/results.ts'
 import { requireLogin, requirePermission } from '../access.ts'
@@ -43,12 +43,11 @@ export const postEventHandlers: Handlers<typeof postEventOperations> = {
       throw new ApiError('UNAUTHORIZED', webhooks.has(topicId) ? SIGN : SET_SECRET)
     }
     const recordBytesMax = configs['max.message.bytes']
-    const eventsOf = (parameters: Omit<EventOptions, 'recordBytesMax'>) =>
-      postedEventsOf(body, { ...parameters, recordBytesMax }, new Turns(context.timers))
     const isSigned = requester !== undefined && isWebhookPrincipal(requester.principal)
-    const events = await (isSigned
-      ? withSignedParameters(context, image, { ...query, cloudEvents: isBinaryCloudEvent(body.headers) }, eventsOf)
-      : eventsOf(query))
+    const parameters = isSigned
+      ? await pinnedParameters(context, image, { ...query, cloudEvents: isBinaryCloudEvent(body.headers) })
+      : query
+    const events = await postedEventsOf(body, { ...parameters, recordBytesMax }, new Turns(context.timers))
     meter.expanded(events.reduce((bytes, event) => bytes + contentBytes(event), 0) - body.bytes.length)
     const { cluster, producer } = context.kafka
     // The producer refuses a record for any topic id but the one that it knows.
@@ -102,19 +101,20 @@ export const postEventHandlers: Handlers<typeof postEventOperations> = {
   },
 }
 
-/** Calls `parse` with the topic's parameters. If it has none, it gets those of this post, unless `parse` rejects. */
-async function withSignedParameters<Events>(
+/**
+ * Returns the topic's parameters. If it has none, it gets those of this post, even if the post is then refused, because
+ * a replay of the post could otherwise choose them. Throws ApiError.
+ */
+async function pinnedParameters(
   { controller }: ApiContext,
   topic: TopicImage,
   asked: SignedParameters,
-  parse: (parameters: SignedParameters) => Promise<Events>,
-): Promise<Events> {
+): Promise<SignedParameters> {
   const configs = controller.topicConfigs(topic)
   const stored = configs[WEBHOOK_PARAMETERS_CONFIG]
   const used = signedParametersOf(stored, asked)
-  const events = await parse(used)
   const isComplete = stored !== '' && configs[SIGNATURE_REQUIRED_CONFIG]
-  if (isComplete || activeFeatureLevelOf(controller.image) < FeatureLevel.SAFE_DEFAULTS) return events
+  if (isComplete || activeFeatureLevelOf(controller.image) < FeatureLevel.SAFE_DEFAULTS) return used
   const parameters = signedParametersText(used)
   const { errorCode } = await controller.pinWebhookParameters({ topic: topic.name, parameters })
   const now = controller.image.topicsById.get(topic.id)
@@ -123,7 +123,7 @@ async function withSignedParameters<Events>(
     throw new ApiError('NOT_READY', `the topic's ${WEBHOOK_PARAMETERS_CONFIG} could not be stored; try again`)
   }
   // Another post may have been first.
-  return pinned === parameters ? events : parse(signedParametersOf(pinned, asked))
+  return signedParametersOf(pinned, asked)
 }
 
 function tooLarge(bytesMax: number): ProduceError {
