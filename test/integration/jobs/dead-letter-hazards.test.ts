@@ -8,7 +8,7 @@ import { alterConfig } from '#clients/client/admin/configs.ts'
 import { addAcls } from '#clients/client/admin/acls.ts'
 import { createTopic, deleteRecordsBefore, deleteTopic } from '#clients/client/admin/topics.ts'
 import { UnrecoverableError } from '#clients/queue/errors.ts'
-import { PatternType, Permission } from '#foundation/security/acls/acl-binding.ts'
+import { ACL_OPERATION_ALL, PatternType, Permission } from '#foundation/security/acls/acl-binding.ts'
 import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
 import { SimCluster } from '#node/server/testing/sim-cluster.ts'
 import { App, CONFIG } from './app.ts'
@@ -58,7 +58,17 @@ test("a change that copies failed records somewhere new needs Read on the group'
   await app.settle(addAcls(app.admin, [{ ...pattern, ...rule, permission: Permission.allow }]))
   const ofGroup = { resourceType: AclResource.group, resourceName: 'foreign', operation: AclOperation.alterConfigs }
   await app.settle(addAcls(app.admin, [{ ...pattern, ...rule, ...ofGroup, permission: Permission.allow }]))
+  // Another application may join `shared`, and then begin to read its own topics.
+  const allow = (principal: string, resourceType: AclResource, resourceName: string, patternType: number) => {
+    const acl = { principal, resourceType, resourceName, patternType, host: '*', permission: Permission.allow }
+    return app.settle(addAcls(app.admin, [{ ...acl, operation: ACL_OPERATION_ALL }]))
+  }
+  for (const principal of ['User:ANONYMOUS', 'User:hr'])
+    await allow(principal, AclResource.group, 'shared', PatternType.literal)
+  await alter('shared', { [TOPIC]: 'dlq.first' })
+  await allow('User:hr', AclResource.topic, 'salaries-', PatternType.prefixed)
   for (const [group, changes] of [
+    ['shared', { [TOPIC]: 'dlq.open' }],
     ['foreign', { [TOPIC]: 'dlq.open' }],
     ['payroll', { [TOPIC]: 'dlq.open' }],
     ['payroll', { [COPY]: 'true' }],
@@ -128,4 +138,37 @@ test('a new queue gets neither the delayed, the repeating nor the failed jobs of
     app.events.filter((event) => event.startsWith('completed')),
     ['completed first', 'completed later'],
   )
+})
+
+test('the dead letters of an ordinary topic do not go to a new topic of its name, even after a trim', async () => {
+  const { app } = await start()
+  const shell = new SimulatedCliRunner(app.cluster)
+  await shell.out('topic create plain -c chronik.queue.enable=false')
+  await shell.out('produce plain', { input: '"failed"\n' })
+  const failing = app.worker('plain', () => Promise.reject(new UnrecoverableError('bad')))
+  await app.until(/^dead/)
+  await app.settle(failing.close())
+  await app.cluster.pass(500)
+  await shell.out('topic delete plain --yes')
+  await shell.out('produce plain', { input: 'new\n' })
+  await shell.out('topic trim plain --before end --yes')
+  assert.match((await shell.run('group redrive plain --from dlq.plain')).out, /earlier topic named plain/)
+})
+
+test('a forged dead letter makes a redrive neither read nor write a topic that its group does not read', async () => {
+  const { app } = await start()
+  const shell = new SimulatedCliRunner(app.cluster)
+  await shell.out('produce payroll', { input: 'secret\n' })
+  await app.add('mails', 'failed')
+  const failing = app.worker('mails', () => Promise.reject(new UnrecoverableError('bad')))
+  await app.until(/^dead/)
+  await app.settle(failing.close())
+  await app.cluster.pass(500)
+  const headers = ['topic=payroll', 'partition=0', 'offset=0', 'group=mails'].map(
+    (text) => `--header __dlq.errors.${text}`,
+  )
+  await shell.out(`produce dlq.mails --json ${headers.join(' ')}`, { input: '{"value":null}\n' })
+  for (const to of ['', ' --to mails']) assert.equal((await shell.run(`group redrive mails --execute${to}`)).code, 1)
+  assert.equal(await shell.out('consume payroll --until-end'), 'secret\n')
+  assert.deepEqual(await app.values('mails'), ['"failed"', '"failed"'])
 })

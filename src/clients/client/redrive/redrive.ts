@@ -171,7 +171,7 @@ export class Redrive {
       let why = origin === undefined ? 'its headers name no original record' : denial?.(origin.topic, 'read')
       try {
         const offsets = [...byOffset.keys()].toSorted((a, b) => a - b)
-        for await (const read of why === undefined ? readOriginals(this.#cluster, origin!, offsets) : []) {
+        for await (const read of why === undefined ? this.#originals(origin!, offsets) : []) {
           for (const letter of byOffset.get(read.offset)!) {
             yield [letter, chooseSource(letter.origin!, read, ignoresTimestamps ? undefined : letter.timestampMs)]
           }
@@ -183,6 +183,11 @@ export class Redrive {
       }
       for (const letter of [...byOffset.values()].flat()) yield [letter, { kind: 'missing', why: why! }]
     }
+  }
+
+  async *#originals(origin: DeadLetterOrigin, offsets: readonly number[]): ReturnType<typeof readOriginals> {
+    if (!(await this.#renamed.isForeign(origin.topic))) return yield* readOriginals(this.#cluster, origin, offsets)
+    for (const offset of offsets) yield { offset, kind: 'unreadable', problem: 'the group does not read its topic' }
   }
 
   /** Returns undefined if the filter refuses the dead letter. */

@@ -1,6 +1,8 @@
 // The dead letters of a queue that was restored under a new name still name the old topic, which may be in use. They
 // count as the new queue's if its former sources prove the rename, and the old topic has no part in their dead-letter
 // topic. Otherwise a redrive makes the user choose if the queue has the failed job, which a restore keeps at its offset.
+//
+// A dead letter may also be forged, to have the redrive read or write a topic with the operator's ACLs.
 
 import { defaultDeadLetterTopic, FORMER_SOURCES_CONFIG, redriveTopicOf } from '#foundation/base/features/queue-terms.ts'
 import type { LogRecord } from '#foundation/records/read.ts'
@@ -23,6 +25,7 @@ export class RenamedQueueCheck {
   /** Both by the old name. */
   readonly #newNames = new Map<string, Promise<string | undefined>>()
   readonly #formerProgress = new Map<string, Promise<RedriveProgress>>()
+  readonly #foreign = new Map<string, Promise<boolean>>()
 
   constructor(cluster: Cluster, of: { readonly groupId: string; readonly deadLetterTopic: string }) {
     this.#cluster = cluster
@@ -73,6 +76,16 @@ export class RenamedQueueCheck {
     return this.#problems.getOrInsertComputed(origin.topic, () => unlessUnknown(this.#check(origin, job)))
   }
 
+  /** Whether the share group reads other topics, and the dead-letter topic has never been this topic's. */
+  isForeign(topic: string): Promise<boolean> {
+    return this.#foreign.getOrInsertComputed(topic, async () => {
+      const ofGroup = await unlessUnknown(deadLetterTopicsBySource(this.#cluster, this.#groupId))
+      if (ofGroup === undefined || ofGroup.size === 0 || ofGroup.has(topic)) return false
+      const companions = await unlessUnknown(readCompanionTopics(this.#cluster, [this.#deadLetterTopic]))
+      return companions?.sourcesOf(this.#deadLetterTopic).includes(topic) !== true
+    })
+  }
+
   async #check(origin: DeadLetterOrigin, job: RecordContent): Promise<string | undefined> {
     const letters = this.#deadLetterTopic
     const ofGroup = await unlessUnknown(deadLetterTopicsBySource(this.#cluster, this.#groupId))
@@ -90,7 +103,8 @@ export class RenamedQueueCheck {
         `choose with --to ${owner} or --to ${origin.topic}`
       )
     }
-    return undefined
+    if (!(await this.isForeign(origin.topic))) return undefined
+    return `it names the topic ${origin.topic}, which the group does not read: choose its target with --to`
   }
 
   /**

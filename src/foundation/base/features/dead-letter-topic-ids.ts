@@ -1,4 +1,4 @@
-// The header by which a redrive tells whether a dead letter's queue has been deleted and created again (decision 0237).
+// The header by which a redrive tells whether a dead letter's topic has been deleted and created again (decision 0237).
 // A restore or a link gives topics new ids too, so it also has the id of the dead-letter topic. The source's id proves
 // something only while the dead letter is still in the topic to which the broker wrote it.
 

@@ -214,6 +214,7 @@ test('a rejected record is archived only once its dead letter is committed', asy
         '__dlq.errors.group=g',
         '__dlq.errors.delivery.count=1',
         '__dlq.errors.message=Offset rejected by client.',
+        `__dlq.errors.topic.ids=${['jobs', 'dlq.jobs'].map((name) => rig.controller.image.topics.get(name)!.id).join(':')}`,
       ],
     ],
   )

@@ -113,7 +113,7 @@ export class DeadLetterWriter {
         ranges,
         nowMs: env.clock.nowMs(),
         earlier: configs().queue === undefined ? undefined : window.failureHistory,
-        topicIds: configs().queue === undefined ? undefined : topics.topicIdsOf(id, topic),
+        topicIds: topics.topicIdsOf(id, topic),
         copiesRecords,
         copiesHeaders: configs().queue !== undefined,
         batchBytesMax: Math.min(topic.batchBytesMax, DEAD_LETTER_BYTES_MAX) / (this.#wasTooLarge ? 2 : 1),

@@ -7,8 +7,19 @@ import { DEAD_LETTER_TOPICS_CONFIG } from '#foundation/base/features/queue-terms
 import { type OverridesChange, overridesAfter } from '#kafka/controller/topic-rules/untied-copies.ts'
 import { GroupError } from '#kafka/groups/group-write-batch.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
-import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
+import {
+  ACL_OPERATION_ALL,
+  ACL_WILDCARD,
+  type AclBinding,
+  type AclBindingFilter,
+  aclFilterMatchesPattern,
+  PatternType,
+  Permission,
+} from '#foundation/security/acls/acl-binding.ts'
+import { type AclIndex, MATCH_ALL_ACL_FILTER } from '#foundation/security/acls/acl-index.ts'
+import { AclOperation, AclResource, SUBJECT_RESOURCE_PREFIX } from '#foundation/security/acls/acl-operations.ts'
 import { ALLOWS_ALL, type Requester, withoutDenialLogging } from '#foundation/security/acls/authorizer.ts'
+import { principalText } from '#foundation/security/identity/principal.ts'
 import type { Services } from '../../services.ts'
 
 type Overrides = ReadonlyMap<string, string | null>
@@ -16,8 +27,8 @@ type Overrides = ReadonlyMap<string, string | null>
 /** It names no topic, because the requester may lack Describe on it. */
 const NEEDS_READ = new GroupError(
   ErrorCode.TOPIC_AUTHORIZATION_FAILED,
-  "This change needs the Read ACL on each of the group's topics whose failed records it copies to a dead-letter topic. " +
-    `If the group has not started, name its topics in ${DEAD_LETTER_TOPICS_CONFIG}.`,
+  "This change needs the Read ACL on each topic that the group's members may read, because it copies their failed " +
+    `records to a dead-letter topic. To copy only those of some topics, name them in ${DEAD_LETTER_TOPICS_CONFIG}.`,
 )
 /** Clients retry after this error. */
 const UNCHECKED = new GroupError(
@@ -47,15 +58,44 @@ export async function checkExposedRecords(
       const topic = controller.image.topicsById.get(topicId)
       if (topic !== undefined) topics.add(topic.name)
     }
+    const patterns = patternsOfOtherMembers(
+      controller.image.accessRules,
+      change.name,
+      principalText(requester.principal),
+    )
     // A user who may not join the group configures it for others, who may begin with any topic.
-    if (
+    const isForAny =
       states.length === 0 &&
       !withoutDenialLogging(authorizer).allows(requester, AclOperation.read, AclResource.group, change.name)
+    // A name that ends in a null character stands for the future topics of a prefix.
+    for (const { patternType, resourceName } of patterns)
+      topics.add(patternType === PatternType.prefixed ? `${resourceName}\0` : resourceName)
+    const broad = patterns.filter(
+      (acl) => acl.patternType === PatternType.prefixed || acl.resourceName === ACL_WILDCARD,
     )
-      for (const { name, isInternal } of controller.image.topics.values()) if (!isInternal) topics.add(name)
+    for (const { name, isInternal } of controller.image.topics.values()) {
+      const filter = { resourceName: name, patternType: PatternType.match }
+      const isRead = isForAny || broad.some((acl) => aclFilterMatchesPattern(filter, acl.patternType, acl.resourceName))
+      if (isRead && !isInternal) topics.add(name)
+    }
   }
   const mayRead = (topic: string): boolean => authorizer.allows(requester, AclOperation.read, AclResource.topic, topic)
   return [...topics].filter(isExposed).every(mayRead) ? undefined : NEEDS_READ
+}
+
+/** The ACLs that let the other principals who may join the group read topics, and so bring those into the group. */
+function patternsOfOtherMembers(acls: AclIndex, groupId: string, own: string): AclBinding[] {
+  const readAllows = (filter: Partial<AclBindingFilter>): AclBinding[] =>
+    [...acls.matching({ ...MATCH_ALL_ACL_FILTER, permission: Permission.allow, ...filter })].filter(
+      ({ operation, principal }) =>
+        principal !== own && (operation === AclOperation.read || operation === ACL_OPERATION_ALL),
+    )
+  const ofGroup = readAllows({ resourceType: AclResource.group, resourceName: groupId, patternType: PatternType.match })
+  const members = new Set(ofGroup.map(({ principal }) => principal))
+  return readAllows({ resourceType: AclResource.topic }).filter(
+    ({ principal, resourceName }) =>
+      (members.has(principal) || members.has('User:*')) && !resourceName.startsWith(SUBJECT_RESOURCE_PREFIX),
+  )
 }
 
 /**
