@@ -100,7 +100,7 @@ test('whatever cannot be imported is named before any change, or skipped with it
     assert.deepEqual(await state(), ['READWRITE', ['fine']])
   }
   assert.deepEqual(await api.ok('GET /config'), { compatibilityLevel: 'FULL' })
-  assert.equal(await api.register('new', avroRecordSchemaRequestBody('New')), 9)
+  assert.equal(await api.register('new', avroRecordSchemaRequestBody('New')), 100_009)
 })
 
 test('an import waits out elections, gives up without progress, and is finished by repeating it', async () => {

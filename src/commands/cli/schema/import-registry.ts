@@ -2,6 +2,8 @@
 // repeated.
 
 import { Failure } from '#foundation/base/failure.ts'
+import { SCHEMA_ID_MAX } from '#kafka/schema-registry/model.ts'
+import { SKIPPED_SCHEMA_IDS_MIN } from '#kafka/schema-registry/state/ids.ts'
 import { contextOfSubject } from '#kafka/schema-registry/subjects.ts'
 import { plural } from '#commands/cli-common/terminal/amounts.ts'
 import {
@@ -77,7 +79,9 @@ export async function importRegistry(
   const refused: SkippedImportItem[] = []
   try {
     await sendPlan(target, plan, refused, options)
-    await reserveSkippedIds(target, [...plan.skipped, ...refused], refused)
+    const leap = options.keepImportMode ? 0 : SKIPPED_SCHEMA_IDS_MIN
+    const needed = [...plan.skipped, ...refused, ...(leap === 0 ? [] : source.versions)]
+    await reserveIds(target, needed, leap, refused)
     if (!options.keepImportMode) await mode.leave()
   } catch (error) {
     if (!(error instanceof Failure)) throw error
@@ -138,23 +142,25 @@ async function sendPlan(
 }
 
 /**
- * Reserves the ids of skipped versions. Otherwise a new schema could get such an id, and old records would be decoded
- * with the wrong schema.
+ * Reserves the ids of these versions, and `leap` more, which the source may have deleted or may still assign. Otherwise
+ * a new schema could get such an id, and old records would be decoded with the wrong schema.
  */
-async function reserveSkippedIds(
+async function reserveIds(
   target: RegistryClient,
-  skipped: readonly SkippedImportItem[],
+  versions: readonly Pick<SkippedImportItem, 'subject' | 'id'>[],
+  leap: number,
   refused: SkippedImportItem[],
 ): Promise<void> {
-  const highest = new Map<string, { readonly subject: string; readonly upTo: number }>()
-  for (const { subject, id = 0 } of skipped) {
+  const highest = new Map<string, { readonly subject: string; readonly id: number }>()
+  for (const { subject, id = 0 } of versions) {
     const context = contextOfSubject(subject)
-    if (id > (highest.get(context)?.upTo ?? 0)) highest.set(context, { subject, upTo: id })
+    if (id > (highest.get(context)?.id ?? 0)) highest.set(context, { subject, id })
   }
-  for (const [context, { subject, upTo }] of highest) {
+  for (const [context, { subject, id }] of highest) {
+    const upTo = id + Math.min(leap, Math.floor((SCHEMA_ID_MAX - id) / 2))
     const error = await refusalOf(target.send('PUT', '/v1/import/reserved-ids', { context, upTo }))
     if (error === undefined) continue
-    const reason = `the skipped ids up to ${upTo} are not reserved, so new schemas may get them: ${error.message}`
+    const reason = `the source's ids up to ${upTo} are not reserved, so new schemas may get them: ${error.message}`
     refused.push({ subject, reason })
   }
 }

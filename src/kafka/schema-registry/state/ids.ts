@@ -7,7 +7,7 @@ import type { Random } from '#foundation/env/env.ts'
 import type { MinimumSchemaIds } from './records.ts'
 import type { RegistryTable } from './table.ts'
 
-const SKIPPED_SCHEMA_IDS_MIN = 100_000
+export const SKIPPED_SCHEMA_IDS_MIN = 100_000
 const RANDOM_IDS_MAX = 1_000_000
 /**
  * One more id is skipped for each such interval of the backup's age, so that a second restore also skips the ids
