@@ -14,8 +14,8 @@ export interface SecretFileContext {
   readonly absolute: (path: string) => string
   /** The absolute path of the node's config file, if there is one. */
   readonly configPath?: string | undefined
-  /** If true, a world-readable file is an error, and otherwise a warning. */
-  readonly refusesWorldReadable?: boolean
+  /** Default: a warning. */
+  readonly ifWorldReadable?: 'refuse' | 'accept'
 }
 
 export interface SecretKind {
@@ -59,8 +59,8 @@ const making = (path: string, { content = 'head -c 32 /dev/urandom | base64' }: 
 /** Throws `Failure` or prints a warning, as the context says. `name` says what the file holds. */
 export function reportWorldReadable(path: string, name: string, context: SecretFileContext): void {
   const text = `every user of this machine can read the ${name}; chmod 600 ${quoteShellWord(path)}`
-  if (context.refusesWorldReadable === true) throw new Failure(text)
-  context.say(`warning: ${text}`)
+  if (context.ifWorldReadable === 'refuse') throw new Failure(text)
+  if (context.ifWorldReadable === undefined) context.say(`warning: ${text}`)
 }
 
 /** Returns the trimmed secret. Throws `Failure` if the file is unreadable or empty, and like `reportWorldReadable`. */

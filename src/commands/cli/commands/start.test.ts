@@ -272,6 +272,13 @@ describe('a member of a cluster', () => {
     assert.match(world.said[0] ?? '', /warning: 2 nodes tolerate the loss of 0/)
   })
 
+  test('is refused without a cluster secret if it authenticates its clients', async () => {
+    const local = ['--raft', '127.0.0.1:9192', '--peers', '1@127.0.0.1:9192']
+    const { code, errors } = await run(new FakeWorld(), ...local, '--kafka', 'SASL_PLAINTEXT://127.0.0.1:9092')
+    assert.equal(code, 2)
+    assert.match(errors, /without a cluster secret any process on this machine could join/)
+  })
+
   test('is refused with a world-readable key or secret, except in a container', async () => {
     const file = secretFile('admin:-----BEGIN PRIVATE KEY-----', 0o644)
     for (const key of ['ssl.keystore.location', 'cluster.secret.file', 'http.token.file', 'first.user.file']) {
@@ -280,7 +287,9 @@ describe('a member of a cluster', () => {
       assert.equal(code, 1)
       assert.match(errors, /every user of this machine can read .*; chmod 600 /)
       for (const where of [{ container: { userId: 1 } }, { environment: { CHRONIK_DEFAULT_HTTP: ':6092' } }]) {
-        assert.equal((await run(Object.assign(new FakeWorld(), where), ...args)).code, 0)
+        const world = Object.assign(new FakeWorld(), where)
+        assert.equal((await run(world, ...args)).code, 0)
+        assert.doesNotMatch(world.said.join(), /every user/)
       }
     }
   })

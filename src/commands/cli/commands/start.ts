@@ -32,7 +32,7 @@ import {
   settings,
 } from '../options/options.ts'
 import { realStartCliContext } from '../start/real-start-context.ts'
-import { isUnauthenticatedListener, restrictsAccess } from '#node/server/security/unauthenticated-listeners.ts'
+import { authenticatesClients, isUnauthenticatedListener } from '#node/server/security/unauthenticated-listeners.ts'
 import { isSecurityFilePathConfig } from '#node/server/security/security-problems.ts'
 import {
   directoryHoldsNodeData,
@@ -280,18 +280,19 @@ async function readOptions(commandLine: Given, context: StartCliContext): Promis
   const { httpTokenFile, firstUserFile, ...options } = startOptionsFromSettings(merged, inContainer)
   const { nodeId, dataDir, chaosReportsDir } = options
   const cluster = options.cluster && { ...options.cluster, ...(kafka?.secret && { secret: kafka.secret }) }
-  // Container engines mount secrets world-readable, and a container has no other users. Only the images set these
-  // variables, which show a container even if an init process runs before the node.
+  // A container has no other users, and a mounted file's mode does not show who can read it on the host. Only the images
+  // set these variables, which show a container even if an init process runs before the node.
   const isInImage = [DEFAULT_DATA_DIR_ENV_VAR, DEFAULT_HTTP_ENV_VAR].some((name) => context.environment[name])
-  const refusesWorldReadable = !inContainer && !isInImage
   const secrets = {
     ...context,
     configPath,
-    refusesWorldReadable,
+    ifWorldReadable: inContainer || isInImage ? 'accept' : 'refuse',
     absolute: (path: string) => absolutePath(path, context),
-  }
+  } as const
   await checkKeyFiles(options.config, secrets)
-  const isSecured = restrictsAccess(options.listeners, new Map(Object.entries(options.config)))
+  // Kafka's variables get no secret only if they leave the traffic between nodes open.
+  const needsSecret =
+    kafka === undefined && authenticatesClients(options.listeners, new Map(Object.entries(options.config)))
   const read: NodeOptions = {
     ...options,
     ...(kafka && { initialUsers: kafka.scramUsers, initialTopics: kafka.topics }),
@@ -306,7 +307,7 @@ async function readOptions(commandLine: Given, context: StartCliContext): Promis
       httpTokenFile === undefined ? undefined : await readSecret(httpTokenFile, HTTP_TOKEN_SECRET_KIND, secrets),
     firstUser: firstUserFile === undefined ? undefined : await readInitialUserCredentials(firstUserFile, secrets),
     cluster:
-      cluster === undefined ? undefined : await loadClusterOptionsWithSecret(nodeId, cluster, secrets, isSecured),
+      cluster === undefined ? undefined : await loadClusterOptionsWithSecret(nodeId, cluster, secrets, needsSecret),
   }
   const ofImage = merged.has('log.dirs') ? undefined : context.environment[DEFAULT_DATA_DIR_ENV_VAR]
   const imageDataDir = ofImage ? absolutePath(ofImage, context) : undefined

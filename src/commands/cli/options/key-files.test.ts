@@ -17,7 +17,7 @@ const check = (config: string, file: string): Promise<void> =>
       readSecret: (path) => Promise.resolve({ text: FILES[path]!, worldReadable: path !== '/closed.pem' }),
       absolute: (path) => path,
       say: assert.fail,
-      refusesWorldReadable: true,
+      ifWorldReadable: 'refuse',
     },
   )
 

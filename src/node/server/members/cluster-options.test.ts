@@ -60,10 +60,9 @@ test('an even number of peers is accepted with a warning', () => {
   assert.match(warning ?? '', /2 nodes tolerate the loss of 0, no more than a cluster of 1 does; .* loss of 1/)
 })
 
-test('a weak secret causes a warning, and so does a missing one if clients are authenticated', () => {
+test('a weak secret causes a warning', () => {
   const cluster = { raft: here, peers: three }
-  assert.match(clusterWarnings(cluster, true).join(), /has no cluster secret/)
-  const warnings = (secret: string): string => clusterWarnings({ ...cluster, secret }, true).join()
+  const warnings = (secret: string): string => clusterWarnings({ ...cluster, secret }).join()
   for (const secret of [
     'a'.repeat(64),
     'changeme-changeme-changeme',

@@ -227,21 +227,14 @@ export function resolveInterNodeEncryption(
   return encrypted ? 'preferred' : 'accepted'
 }
 
-/**
- * Warns about valid options that are probably unintended. `isSecured` is true if the node authenticates or authorizes
- * clients.
- */
-export function clusterWarnings({ peers = [], join, secret }: ClusterOptions, isSecured = false): string[] {
+/** Warns about valid options that are probably unintended. */
+export function clusterWarnings({ peers = [], join, secret }: ClusterOptions): string[] {
   const count = peers.length
   const even =
     `${count} nodes tolerate the loss of ${count / 2 - 1}, no more than a cluster of ${count - 1} does; ` +
     `with one more node the cluster would tolerate the loss of ${count / 2}`
-  const unauthenticated =
-    'this node authenticates or authorizes clients, but has no cluster secret: any process on this machine can join as a node, and ' +
-    'read and change all data; give all nodes the same secret (--cluster-secret-file)'
   return [
     count > 0 && count % 2 === 0 && join === undefined ? even : undefined,
-    secret === undefined && isSecured ? unauthenticated : undefined,
     secret === undefined ? undefined : weakSecretWarning(secret),
   ].filter((warning) => warning !== undefined)
 }

@@ -16,11 +16,8 @@ export function isUnauthenticatedListener(
   return !protocolUsesTls(securityProtocol ?? 'PLAINTEXT') || auth !== 'required'
 }
 
-/** Whether the node has ACLs, or a listener that authenticates its clients. */
-export function restrictsAccess(listeners: readonly ListenerOptions[], config: RawConfigValues): boolean {
-  const hasAcls = (config.get('authorizer.class.name') ?? '').trim() !== ''
-  return hasAcls || listeners.some((listener) => !isUnauthenticatedListener(listener, config))
-}
+export const authenticatesClients = (listeners: readonly ListenerOptions[], config: RawConfigValues): boolean =>
+  listeners.some((listener) => !isUnauthenticatedListener(listener, config))
 
 /** Whether `/metrics` needs a login and Describe on the cluster. The page names topics, groups and users. */
 export function guardsMetrics(
@@ -29,7 +26,8 @@ export function guardsMetrics(
 ): boolean {
   const { httpMetrics = 'auto', httpToken, listeners } = options
   if (httpMetrics !== 'auto') return httpMetrics === 'rights'
-  return httpToken !== undefined || restrictsAccess(listeners, config)
+  const hasAcls = (config.get('authorizer.class.name') ?? '').trim() !== ''
+  return httpToken !== undefined || hasAcls || authenticatesClients(listeners, config)
 }
 
 /** Returns a predicate that tells whether a client at `host` can reach a listener that requires no authentication. */
