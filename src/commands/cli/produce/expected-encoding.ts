@@ -17,6 +17,7 @@ import type { CliContext } from '#commands/cli-common/cli-context.ts'
 import type { FormatOptions } from '../format-options.ts'
 import { openExternalRegistry } from '../schema/external-registry.ts'
 import { urlEncodeSubject } from '#commands/cli-common/schema/registry-client.ts'
+import { callHttp } from '#foundation/env/node/http/http-client.ts'
 import { raceTimeout } from '#foundation/env/retry.ts'
 import type { EncodingOptions } from './encoding.ts'
 
@@ -79,7 +80,10 @@ async function subjectsOf(
   options: EncodingOptions,
   topic: string,
 ): Promise<readonly string[]> {
-  const registry = await openExternalRegistry(context, { ...options, timeout: `${LOOKUP_MS_MAX / 1000}` })
+  const registry = await openExternalRegistry(
+    { ...context, workingDirectory: context.absolute('.'), callHttp },
+    { ...options, timeout: `${LOOKUP_MS_MAX / 1000}` },
+  )
   if (registry === undefined) return fetchSubjectsOfTopic(cluster, topic)
   return registry.get(`/subjects?subjectPrefix=${urlEncodeSubject(`${topic}-`)}`)
 }

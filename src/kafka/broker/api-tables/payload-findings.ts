@@ -16,6 +16,8 @@ const SUBJECTS_WAIT_MS_MAX = 5_000
 
 type Api = typeof describePayloadFindingsApi
 
+const failed = (errorCode: ErrorCode) => ({ errorCode, sinceMs: -1, topics: [], omittedTopics: 0, subjectWarnings: [] })
+
 export function payloadFindingsApi(services: Services): ServedApi {
   const { env, authorizer, controller } = services
   const { findings } = services.registry
@@ -23,7 +25,7 @@ export function payloadFindingsApi(services: Services): ServedApi {
   const { describe, read, write, describeConfigs } = AclOperation
   const handler: ApiHandler<RequestOf<Api>, ResponseInputOf<Api>> = {
     notes: 'It leaves out the topics that the caller may not describe, and the reasons for those that it may not read.',
-    failed: (_, errorCode) => ({ errorCode, sinceMs: -1, topics: [], omittedTopics: 0, subjectWarnings: [] }),
+    failed: (_, errorCode) => failed(errorCode),
     async handle(context, request) {
       const may = (operation: AclOperation, topic: string): boolean =>
         withoutDenialLogging(authorizer).allows(context, operation, AclResource.topic, topic)
@@ -34,7 +36,7 @@ export function payloadFindingsApi(services: Services): ServedApi {
       const subjectWarnings = stepMs > 0 ? await subjectWarningsOf(services, isAsked, stepMs) : []
       const asksSubjects = request.includeSubjects && request.topic !== null && may(write, request.topic)
       const subjects = asksSubjects ? await services.registry.subjectsOf(request.topic) : []
-      if (subjects === undefined) return handler.failed(request, ErrorCode.LEADER_NOT_AVAILABLE)
+      if (subjects === undefined) return failed(ErrorCode.LEADER_NOT_AVAILABLE)
       const visible = findings.all().filter(({ topic }) => (request.topic ?? topic) === topic && may(describe, topic))
       const topics = visible
         .toSorted(latestFirst)

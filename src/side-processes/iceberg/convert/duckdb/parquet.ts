@@ -42,7 +42,7 @@ export async function writeParquet(
 }
 
 /** A list's element and a map's key and value count as fields. */
-export function childrenOf(type: IcebergType): readonly Omit<IcebergField, 'required'>[] {
+export function parquetChildrenOf(type: IcebergType): readonly Omit<IcebergField, 'required'>[] {
   if (typeof type === 'string') return []
   if (type.type === 'struct') return type.fields
   if (type.type === 'list') return [{ id: type['element-id'], name: 'element', type: type.element }]
@@ -54,7 +54,7 @@ export function childrenOf(type: IcebergType): readonly Omit<IcebergField, 'requ
 
 function fieldIdEntries(fields: readonly Omit<IcebergField, 'required'>[]): string[] {
   return fields.map(({ id, name, type }) => {
-    const entries = [`__duckdb_field_id: ${id}`, ...fieldIdEntries(childrenOf(type))]
+    const entries = [`__duckdb_field_id: ${id}`, ...fieldIdEntries(parquetChildrenOf(type))]
     return `${quoteString(name)}: ${entries.length === 1 ? id : `{${entries.join()}}`}`
   })
 }

@@ -3,12 +3,12 @@
 
 import type { Disk } from '#foundation/env/disk.ts'
 import type { IcebergField } from '../../table/schema.ts'
-import { childrenOf } from '../duckdb/parquet.ts'
+import { parquetChildrenOf } from '../duckdb/parquet.ts'
 import { ELEMENT, FILE, readFooter, writeFooter } from './footer.ts'
 import { THRIFT } from './thrift.ts'
 
-const namesById = (fields: ReturnType<typeof childrenOf>): [number, string][] =>
-  fields.flatMap(({ id, name, type }) => [[id, name], ...namesById(childrenOf(type))])
+const namesById = (fields: ReturnType<typeof parquetChildrenOf>): [number, string][] =>
+  fields.flatMap(({ id, name, type }) => [[id, name], ...namesById(parquetChildrenOf(type))])
 
 /** With `isExhaustive`, it throws for a field that the table lacks, because a file made from this one would lose it. */
 export async function alignFieldNames(
