@@ -150,7 +150,7 @@ test('a group without any source topic has a cause, which its description does n
   assert.doesNotMatch(await chronik.out('group describe app'), /assigns no tasks/)
 })
 
-test('growing a topic of a streams group, deleting it or reading it again needs the consent of those who may describe the group', async (t) => {
+test('a change that harms a streams group needs the consent of those who may describe the group', async (t) => {
   const authorization = { 'authorizer.class.name': STANDARD_AUTHORIZER, 'allow.everyone.if.no.acl.found': 'true' }
   const { node, client, run } = await realNode(t, authorization)
   for (const topic of ['clicks', 'unused']) await run(`topic create ${topic} --partitions 1`)
