@@ -22,6 +22,8 @@ export interface Network {
 export interface ListenOptions {
   readonly tls?: ListenTls
   readonly sharedKey?: SharedKey
+  /** If present, a listener without TLS admits only this process's OS user, and calls this for each other connection. */
+  readonly onOtherUser?: () => void
 }
 
 export interface ConnectOptions {

@@ -272,11 +272,16 @@ describe('a member of a cluster', () => {
     assert.match(world.said[0] ?? '', /warning: 2 nodes tolerate the loss of 0/)
   })
 
-  test('is refused without a cluster secret if it authenticates its clients', async () => {
+  test('admits only its own OS user as a peer if it authenticates its clients and has no cluster secret', async () => {
     const local = ['--raft', '127.0.0.1:9192', '--peers', '1@127.0.0.1:9192']
-    const { code, errors } = await run(new FakeWorld(), ...local, '--kafka', 'SASL_PLAINTEXT://127.0.0.1:9092')
-    assert.equal(code, 2)
-    assert.match(errors, /without a cluster secret any process on this machine could join/)
+    for (const [protocol, expected] of [
+      ['SASL_PLAINTEXT', true],
+      ['PLAINTEXT', undefined],
+    ] as const) {
+      const world = new FakeWorld()
+      assert.equal((await run(world, ...local, '--kafka', `${protocol}://127.0.0.1:9092`)).code, 0)
+      assert.equal(world.options?.cluster?.admitsOnlyOwnUser, expected)
+    }
   })
 
   test('is refused with a world-readable key or secret, except in a container', async () => {

@@ -291,7 +291,7 @@ async function readOptions(commandLine: Given, context: StartCliContext): Promis
   } as const
   await checkKeyFiles(options.config, secrets)
   // Kafka's variables get no secret only if they leave the traffic between nodes open.
-  const needsSecret =
+  const guardsPeers =
     kafka === undefined && authenticatesClients(options.listeners, new Map(Object.entries(options.config)))
   const read: NodeOptions = {
     ...options,
@@ -307,7 +307,7 @@ async function readOptions(commandLine: Given, context: StartCliContext): Promis
       httpTokenFile === undefined ? undefined : await readSecret(httpTokenFile, HTTP_TOKEN_SECRET_KIND, secrets),
     firstUser: firstUserFile === undefined ? undefined : await readInitialUserCredentials(firstUserFile, secrets),
     cluster:
-      cluster === undefined ? undefined : await loadClusterOptionsWithSecret(nodeId, cluster, secrets, needsSecret),
+      cluster === undefined ? undefined : await loadClusterOptionsWithSecret(nodeId, cluster, secrets, guardsPeers),
   }
   const ofImage = merged.has('log.dirs') ? undefined : context.environment[DEFAULT_DATA_DIR_ENV_VAR]
   const imageDataDir = ofImage ? absolutePath(ofImage, context) : undefined

@@ -11,19 +11,14 @@ export async function loadClusterOptionsWithSecret(
   nodeId: number | undefined,
   { secretFile, lostDirectory, ...addresses }: ClusterOptionsWithSecretPath & Pick<ClusterOptions, 'secret'>,
   context: SecretFileContext,
-  needsSecret: boolean,
+  authenticatesClients: boolean,
 ): Promise<ClusterOptions> {
   const secret = secretFile === undefined ? {} : { secret: await readSecret(secretFile, CLUSTER_SECRET_KIND, context) }
   const lost = lostDirectory === undefined ? {} : { lostDirectory }
   const cluster = { ...addresses, ...secret, ...lost }
   const problem = clusterOptionsProblem(nodeId, cluster)
   if (problem !== undefined) throw usageError(problem)
-  if (needsSecret && cluster.secret === undefined) {
-    throw usageError(
-      'this node authenticates its clients, but without a cluster secret any process on this machine could join as a ' +
-        'node and read everything; stop all nodes, and give them the same secret (--cluster-secret-file)',
-    )
-  }
   for (const warning of clusterWarnings(cluster)) context.say(`warning: ${warning}`)
-  return cluster
+  // Any local process could otherwise join as a node. One of this user can read the data directory anyway.
+  return authenticatesClients && cluster.secret === undefined ? { ...cluster, admitsOnlyOwnUser: true } : cluster
 }

@@ -117,7 +117,7 @@ export const processSettings = {
     importance: 'high',
     documentation:
       'A file that holds the secret that all nodes of the cluster share. The cluster secret is required unless all ' +
-      'nodes run on this machine and authenticate no client.',
+      'nodes run on this machine.',
   }),
   'lost.directory': stringConfig({
     default: '',

@@ -39,6 +39,8 @@ export interface ClusterOptions {
    * are loopback.
    */
   readonly secret?: string
+  /** Without a secret: only processes of this node's OS user may connect to its Raft port. */
+  readonly admitsOnlyOwnUser?: boolean
   /**
    * The id of this node's permanently lost data directory, which authorizes replacing it with the current, empty one.
    * The error that rejects an empty directory shows this id. The option is ignored once the replacement is done. It may

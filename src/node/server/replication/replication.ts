@@ -158,6 +158,19 @@ function openAlone(options: ReplicationOptions): OpenedReplication {
   }
 }
 
+function withOnlyOwnUserAsPeer(env: Env): Env {
+  let hasWarned = false
+  const onOtherUser = (): void => {
+    if (!hasWarned) env.log.warn('refused a peer that may run as another OS user; such nodes need a cluster secret')
+    hasWarned = true
+  }
+  const network: Env['network'] = {
+    connect: (address, options) => env.network.connect(address, options),
+    listen: (address, onConnection, options) => env.network.listen(address, onConnection, { ...options, onOtherUser }),
+  }
+  return { ...env, network }
+}
+
 async function openMember(
   options: ReplicationOptions,
   cluster: ClusterOptions,
@@ -169,7 +182,7 @@ async function openMember(
   const membership = new MemberTable({ env, dataDir, peers, file, self: { ...self, directoryId: store.directoryId } })
   closing.add('members', () => membership.close())
   const node = await MultiRaft.open({
-    env,
+    env: cluster.admitsOnlyOwnUser === true ? withOnlyOwnUserAsPeer(env) : env,
     nodeId,
     store,
     timing: DEFAULT_TIMING,

@@ -6,6 +6,7 @@ import type { Connection, ConnectOptions, ListenOptions, NetAddress, NetListener
 import { HostNames } from './host-names.ts'
 import { NodeConnection } from './node-connection.ts'
 import { connected, listening, SOCKET_OPTIONS } from './node-sockets.ts'
+import { admittingOwnUser } from './own-user.ts'
 
 const CONNECT_TIMEOUT_MS = 30_000
 
@@ -19,7 +20,7 @@ export class NodeNetwork implements Network {
   async listen(
     address: NetAddress,
     onConnection: (connection: Connection) => void,
-    { tls, sharedKey }: ListenOptions = {},
+    { tls, sharedKey, onOtherUser }: ListenOptions = {},
   ): Promise<NetListener> {
     if (sharedKey !== undefined) {
       const { listenWithKey } = await import('../tls/node-shared-key.ts')
@@ -29,8 +30,9 @@ export class NodeNetwork implements Network {
       const { listenEncrypted } = await import('../tls/node-tls.ts')
       return listenEncrypted(address, tls, onConnection)
     }
+    const accept = onOtherUser === undefined ? onConnection : admittingOwnUser(onConnection, onOtherUser)
     const server = net.createServer({ ...SOCKET_OPTIONS, pauseOnConnect: true }, (socket) =>
-      onConnection(new NodeConnection(socket)),
+      accept(new NodeConnection(socket)),
     )
     return listening(server, address)
   }
