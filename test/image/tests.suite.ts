@@ -271,7 +271,6 @@ test('the image for the other CPU architecture serves clients too', async () => 
   const { directory: root, emulator } = await buildEmulatedRoot()
   const [command, ...args] = emulator
   args.push(path.join(root, 'usr/bin/node'))
-  // A build that could not download libatomic falls back to an older Node.
   assert.equal(execFileSync(command, [...args, '--version'], { encoding: 'utf8' }).trim(), process.version)
   args.push(path.join(root, 'opt/chronik/dist/cli/main.js'))
   args.push('start', '--kafka', '127.0.0.1:9092', '--data-dir', path.join(directory, 'emulated'))

@@ -37,7 +37,7 @@ export function schedulerRevision(
       // Reading needs an ACL that writing does not, so a client without it asks only for the form.
       if (!isMissingAcl(error) || replacesByJobId) throw error
       const form = await fetchSchedulerForm(cluster, scheduleTopicOf(queue), Buffer.from(id))
-      return withStoredMeaning(record, call, form ?? 0)
+      return withStoredMeaning(record, call, form)
     }
     if (stored === undefined) return record
     // A scheduler that is named after its id was given no name.

@@ -34,11 +34,3 @@ test('stored values of chronik.restored.from keep their meaning', () => {
   assert.deepEqual(parseRestoredFrom(), { formerId: '', cutId: '' })
   assert.notEqual(parseRestoredFrom(`${formerId} compacted=copy-1,1,0,true,1,more cut=chunk-7`).formerId, formerId)
 })
-
-test('by the parsers of 0.5.0, a node finds the id, and the restore command resumes no compacted topic', () => {
-  for (const value of Object.values(STORED)) {
-    const text = formatRestoredFrom(value)
-    assert.equal(/^[\w-]{22}(?= |$)/.exec(text)?.[0], formerId)
-    assert.equal(text.split(' cut=')[0] === formerId, value.mark === undefined)
-  }
-})

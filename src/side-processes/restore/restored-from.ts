@@ -1,9 +1,6 @@
 // The value of the topic config `chronik.restored.from`, by which a resumed restore recognizes its topics and repeats
 // its choices: `ID[ compacted=…][ cut=ID]`. The first id is the topic's in the backup, and nodes read only that.
 // `compacted` says which superseded records are left out. `cut` names the cut that the first run used.
-//
-// The order matters. The restore command of 0.5.0 takes everything before ` cut=` for the id. It therefore refuses to
-// resume a compacted topic, whose choice of records it could not repeat (law R10 in docs/laws.md).
 
 export interface CompactionChoice {
   /** At least this many of each partition's newest bytes are restored without compaction. */

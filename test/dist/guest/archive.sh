@@ -23,5 +23,4 @@ ln -s "$chronik" elsewhere/chronik
 version=$("$chronik" --version)
 expect 'it runs through a symlink, beside another node' "$version" "$(PATH=$PWD/old-node:$PWD/elsewhere:$PATH chronik --version)"
 expect 'it runs without any environment' "$version" "$(env -i elsewhere/chronik --version)"
-expect 'an older Node can hand over to it' "$version" "$(CHRONIK_OLDER_NODE=20.0.0 "$chronik" --version)"
 expect 'its unit runs it from /opt/chronik' 1 "$(grep -c '^ExecStart=/opt/chronik/bin/chronik start' "$home/ops/systemd/chronik.service")"

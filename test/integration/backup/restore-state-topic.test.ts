@@ -4,7 +4,6 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { RESTORE_STATE_TOPIC } from '#foundation/base/features/link-status.ts'
 import { alterQuotas } from '#clients/client/admin/quotas.ts'
-import { createTopic } from '#clients/client/admin/topics.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { metadata } from '#foundation/protocol/messages/metadata.ts'
 import { BackedUpCluster } from '#node/server/testing/backed-up.ts'
@@ -34,11 +33,4 @@ test('a state topic that the user may not read stops only a restore that could b
   await target.create('own')
   await assert.rejects(plan(), /__chronik_restore can't be read.*--restore-removed/)
   assert.equal((await plan(true)).access.added.length, 1)
-})
-
-test('the restore command of 0.3.0 may create the state topic, as it does every topic of a backup', async () => {
-  const target = await SimCluster.start({ nodes: 1 })
-  const cluster = target.client(target.simulation.host('operator').boot())
-  const topic = { name: RESTORE_STATE_TOPIC, partitions: 1, configs: { 'chronik.restoring': 'true' } }
-  await assert.doesNotReject(target.settle(createTopic(cluster, topic)))
 })

@@ -182,7 +182,7 @@ spec:
               containerPort: {{ .port }}
             {{- end }}
           # Ready when all of its replicas have been in sync once: only then the next pod of a rollout is stopped. A demoted node that
-          # keeps up stays ready. Images up to 0.4.0 know only the first parameter.
+          # keeps up stays ready.
           readinessProbe:
             httpGet:
               path: /readyz?in-sync&voter

@@ -106,7 +106,6 @@ async function askNode(
 ): Promise<Answer | string> {
   // On the main lane, the request could wait behind a batch.
   const connection = await cluster.connectionTo(node, 'progress')
-  if (connection.versionOf(describePayloadFindingsApi) === undefined) return 'its version is too old'
   const answer = await connection.request(describePayloadFindingsApi, () => request)
   return answer.errorCode === ErrorCode.NONE ? answer : `it responded with ${errorName(answer.errorCode)}`
 }

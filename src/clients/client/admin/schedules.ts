@@ -251,13 +251,13 @@ function describeAtLeader(cluster: Cluster, request: RequestInputOf<typeof descr
 /**
  * Returns the form of a scheduler, which is the queue library's name for a repeating schedule. The form is the bits of
  * `SchedulerForm`: two details that versions 0.5.0 and 0.6.0 of the library store differently. It needs only the Write
- * ACL. Undefined if the leader is too old to tell it.
+ * ACL.
  */
-export async function fetchSchedulerForm(cluster: Cluster, topic: string, id: Uint8Array): Promise<number | undefined> {
+export async function fetchSchedulerForm(cluster: Cluster, topic: string, id: Uint8Array): Promise<number> {
   const { partitions } = await describeScheduleTopic(cluster, topic)
   const request = { topic, id, limit: 0, afterDueMs: -1, afterOffset: -1, includeSchedulerForm: true }
   const { schedulerForm } = await describeAtLeader(cluster, { ...request, partition: partitionOfKey(id, partitions) })
-  return schedulerForm < 0 ? undefined : schedulerForm
+  return schedulerForm
 }
 
 function repeatOf(

@@ -60,7 +60,7 @@ const nodesOnMachines = ({ machines = [] }: WhatIfReport): NodeOnMachine[] =>
 const splitsMachine = ({ machines = [], nodes: lost }: WhatIfReport): boolean =>
   machines.some(({ nodes }) => nodes.some((id) => lost.includes(id)) && !nodes.every((id) => lost.includes(id)))
 
-/** The consequences that include the partitions of another. Version 0.6 does not report those others. */
+/** The consequences that include the partitions of another. */
 const INCLUDED: Partial<Record<Consequence, Consequence>> = {
   offline: 'unknownAvailability',
   mayLoseRecords: 'unknownRecords',
@@ -69,15 +69,15 @@ const INCLUDED: Partial<Record<Consequence, Consequence>> = {
 const isOutageCertain = ({ metadata, partitions }: WhatIfReport): boolean =>
   (metadata.offline && !metadata.unknownAvailability) || partitions.alreadyOffline + countOf(partitions, 'offline') > 0
 
-function countOf(partitions: Partial<WhatIfReport['partitions']>, consequence: Consequence): number {
+function countOf(partitions: WhatIfReport['partitions'], consequence: Consequence): number {
   const included = INCLUDED[consequence]
-  return (partitions[consequence] ?? 0) - ((included && partitions[included]) ?? 0)
+  return partitions[consequence] - (included === undefined ? 0 : partitions[included])
 }
 
-function indexesOf(topic: Partial<WhatIfReport['topics'][number]>, consequence: Consequence): readonly number[] {
+function indexesOf(topic: WhatIfReport['topics'][number], consequence: Consequence): readonly number[] {
   const included = INCLUDED[consequence]
   const leftOut = new Set(included && topic[included])
-  return topic[consequence]?.filter((index) => !leftOut.has(index)) ?? []
+  return topic[consequence].filter((index) => !leftOut.has(index))
 }
 
 function linesOf(report: WhatIfReport): string[] {

@@ -270,8 +270,8 @@ function statusText(nodes: readonly DevNodeReport[], nowMs: number): string {
   )
 }
 
-function writerText(writer: DevWriterStatus | undefined): string {
-  if (writer === undefined || writer.state === 'idle') return ''
+function writerText(writer: DevWriterStatus): string {
+  if (writer.state === 'idle') return ''
   return `\nIceberg writer: ${writer.state} (${writer.ended ?? `pid ${writer.pid}`}); its log is ${writer.log}`
 }
 

@@ -25,8 +25,8 @@ export interface SupervisorEndpoint {
 export interface DevStatus {
   readonly supervisor: { readonly pid: number; readonly directory: string }
   readonly nodes: readonly DevNodeReport[]
-  /** Absent if an older version runs the cluster. The writer is the process that copies topics into Iceberg tables. */
-  readonly icebergWriter?: DevWriterStatus
+  /** The process that copies topics into Iceberg tables. */
+  readonly icebergWriter: DevWriterStatus
 }
 
 /** A request to the supervisor. `nodes: 'all'` selects every node. */

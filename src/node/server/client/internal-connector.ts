@@ -10,9 +10,7 @@ import type { Connection } from '#foundation/env/network.ts'
 import type { CommandCaller } from '#kafka/controller/command-caller.ts'
 
 export interface InternalConnector {
-  /**
-   * Fails with NetError, with the code HANDSHAKE_REFUSED_CODE if the other node is too old to accept such connections.
-   */
+  /** Fails with NetError. */
   connect(to: NodeId, timeoutMs: number): Promise<Connection>
   /** Connects to this node, whose controller commands for that connection are then run on behalf of `caller`. */
   connectFor(caller: CommandCaller): Promise<Connection>

@@ -7,9 +7,8 @@ import { assert } from '#foundation/base/assert.ts'
 import { asNodeId, type NodeId } from '#foundation/base/brand.ts'
 import { hostPort, isWildcardAddress, parseHostPort } from '#foundation/base/hosts.ts'
 import { Cluster } from '#clients/client/cluster.ts'
-import { HANDSHAKE_REFUSED_CODE } from '#log/peers/transport/client-lane.ts'
 import type { Env } from '#foundation/env/env.ts'
-import { type NetAddress, NetError, type Network } from '#foundation/env/network.ts'
+import type { NetAddress, Network } from '#foundation/env/network.ts'
 import type { InternalConnector } from './internal-connector.ts'
 import type { NodeListener } from '../metadata/registration.ts'
 import type { CommandCaller } from '#kafka/controller/command-caller.ts'
@@ -121,15 +120,7 @@ export class NodeClient {
       connect: async (address, options) => {
         const to = this.#nodeAt(address)
         if (to === undefined) return network.connect(address, options)
-        try {
-          return await this.#options.own.connect(to, options?.timeoutMs ?? CONNECT_MS_MAX)
-        } catch (error) {
-          // Fall back to the Kafka listener if the peer is too old to accept client connections on the inter-node
-          // transport.
-          const isOlder = error instanceof NetError && error.code === HANDSHAKE_REFUSED_CODE
-          if (!isOlder) throw error
-          return network.connect(address, options)
-        }
+        return this.#options.own.connect(to, options?.timeoutMs ?? CONNECT_MS_MAX)
       },
     }
   }

@@ -33,7 +33,7 @@ const SEEN_MS_MAX = 1_000
 /** The node hands its leaderships over this long before its wait ends, even if a partition still needs it. */
 const LAST_HANDOVER_MS = 5_000
 /**
- * How long after a node restarts its peers are assumed to have reconnected, if they are too old to report reachability.
+ * How long after a node restarts its peers are assumed to have reconnected, unless they report otherwise.
  */
 const NOTICED_MS = 10_000
 
