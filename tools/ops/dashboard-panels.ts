@@ -480,8 +480,3 @@ export const rows: readonly Row[] = [
   iceberg,
   processes,
 ]
-
-/** Every query of the dashboard, with the title of its panel. */
-export const dashboardQueries: readonly { readonly title: string; readonly expr: string }[] = rows
-  .flatMap(({ panels }) => panels)
-  .flatMap(({ title, queries }) => queries.map(({ expr }) => ({ title, expr })))

@@ -277,10 +277,6 @@ export class StoreModel {
     return log?.dropped === true ? undefined : log
   }
 
-  allLive(): LogModel[] {
-    return [...this.#logs.values()].map((all) => all.at(-1)).filter((log) => log?.dropped === false) as LogModel[]
-  }
-
   created(log: LogModel): void {
     const all = this.#logs.get(log.id) ?? []
     all.push(log)

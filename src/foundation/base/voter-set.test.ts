@@ -23,10 +23,6 @@ test('a quorum is a majority of each set', () => {
     new VoterSet(voters(1, 2, 3, 4)).hasQuorum((node) => node <= 2),
     false,
   )
-  assert.equal(
-    joint.countInEachSet((node) => node <= 3),
-    1,
-  )
 })
 
 test('the value that a quorum has reached is the greatest one that passes hasQuorum', () => {

@@ -64,16 +64,6 @@ export class VoterSet {
     return true
   }
 
-  /**
-   * Counts the voters that pass `test` in each set and returns the smaller count, which is what `min.insync.replicas`
-   * is compared with.
-   */
-  countInEachSet(test: (node: NodeId) => boolean): number {
-    let least = Infinity
-    for (const set of this.sets) least = Math.min(least, count(set, test))
-    return least
-  }
-
   /** The greatest value that a majority of each set has reached. `compare` orders ascending. */
   reachedByQuorum<T>(valueOf: (node: NodeId) => T, compare: (a: T, b: T) => number): T {
     const first = reachedByMajority(this.sets[0]!.map(valueOf), compare)

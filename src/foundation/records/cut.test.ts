@@ -1,11 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asOffset } from '#foundation/base/brand.ts'
-import { ProtocolError } from '#foundation/protocol/errors.ts'
 import { batchPositionsIn, setBatchOffsetAndEpoch } from './batch-header.ts'
 import { buildBatch } from './build.ts'
 import { copiedBatchesProblem } from './copied-batches.ts'
-import { abortCommitsBeyondCut, type Cut, cutFollows, decodeCut, encodeCut, isInCut } from './cut.ts'
+import { abortCommitsBeyondCut, type Cut, cutFollows, isInCut } from './cut.ts'
 import { buildMarker, type CommitStamp, markerAt, stampAt } from './markers.ts'
 
 const [STATE, OTHER] = ['AAECAwQFBgcICQoLDA0ODw', 'EBESExQVFhcYGRobHB0eHw']
@@ -23,21 +22,15 @@ const PRODUCER = { producerId: 7, producerEpoch: 2, coordinatorEpoch: 4 }
 const commit = (stamp?: CommitStamp): Uint8Array => buildMarker({ ...PRODUCER, committed: true, stamp }, 1000)
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex')
 
-/** The formats of feature level 20, which logs and backups hold for ever. */
+/** The format of feature level 20, which logs and backups hold for ever. */
 const STORED_MARKER =
   '00000000000000000000006affffffff02509c6ae400300000000000000000000003e800000000000003e800000000000000070002ffffffff00000001' +
   '7000000008000000015c00000000000400000565617374000102030405060708090a0b0c0d0e0f000000010000000300000000000000630000'
-const STORED_CUT =
-  '00000565617374000102030405060708090a0b0c0d0e0f03000000010000000000000005000000000300000000000000640000'
 
-test('a stamped marker and a cut keep their stored form', () => {
+test('a stamped marker keeps its stored form', () => {
   assert.equal(hex(commit(STAMP)), STORED_MARKER)
   assert.deepEqual(stampAt(Buffer.from(STORED_MARKER, 'hex'), 0), STAMP)
   assert.deepEqual(markerAt(commit(STAMP), 0), markerAt(commit(), 0))
-  assert.equal(hex(encodeCut(CUT)), STORED_CUT)
-  assert.deepEqual(decodeCut(Buffer.from(STORED_CUT, 'hex')), CUT)
-  assert.deepEqual(decodeCut(encodeCut(EMPTY)), EMPTY)
-  assert.throws(() => decodeCut(encodeCut(CUT).subarray(0, 30)), ProtocolError)
 })
 
 test('bytes after the value that are no stamp are ignored', () => {

@@ -6,8 +6,6 @@
 // `__transaction_state`, and otherwise *beyond* it. A commit marker's stamp is the position of that record, so every
 // partition reaches the same decision from its own marker.
 
-import { decodeVersioned, defineVersionedRecord, encodeVersioned } from '#foundation/protocol/message.ts'
-import { CUT_FIELDS } from '#foundation/protocol/messages/take-cut.ts'
 import { ZERO_UUID } from '#foundation/protocol/schema.ts'
 import { baseOffsetAt, batchPositionsIn, maxTimestampAt, producerIdAt } from './batch-header.ts'
 import { type CommitStamp, stampAt, turnIntoAbortMarker } from './markers.ts'
@@ -36,13 +34,6 @@ export interface AbortedCommit {
   readonly timestampMs: number
   readonly stamp: CommitStamp
 }
-
-const storedCut = defineVersionedRecord({ name: 'Cut', versions: [0, 0], flexibleSince: 0, fields: CUT_FIELDS })
-
-export const encodeCut = (cut: Cut): Uint8Array => encodeVersioned(storedCut, 0, cutToWire(cut))
-
-/** Throws ProtocolError. */
-export const decodeCut = (bytes: Uint8Array): Cut => cutFromWire(decodeVersioned(storedCut, bytes).value)
 
 type WireCut = Cut & { readonly stateTopicId: string }
 

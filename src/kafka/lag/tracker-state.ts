@@ -163,7 +163,6 @@ type Mutable<T> = T extends readonly unknown[] ? T : { -readonly [Name in keyof 
 
 export type HabitState = Mutable<json.Infer<typeof habit>>
 export type TrendState = Mutable<json.Infer<typeof trend>>
-export type AlarmState = json.Infer<typeof alarm>
 export type MissedState = json.Infer<typeof missed>
 export type SkippedState = json.Infer<typeof skipped>
 export type PartitionState = Mutable<json.Infer<typeof partition>>

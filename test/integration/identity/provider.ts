@@ -19,8 +19,6 @@ const BROWSER_CLIENT = {
 
 export const newSigningKey = (): KeyObject => generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey
 
-export type TestProvider = Awaited<ReturnType<typeof startProvider>>
-
 export async function startProvider(redirectUrl: string, groupsOf: Readonly<Record<string, unknown>>) {
   const server = createServer().listen(0, '127.0.0.1')
   await once(server, 'listening')

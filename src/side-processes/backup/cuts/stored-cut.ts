@@ -1,7 +1,7 @@
 // The format in which a backup stores a cut and its group offsets, as part of a chunk. Chunks are never rewritten, so
 // this format must stay readable forever.
 
-import { type DecodedMessageOf, defineVersionedRecord } from '#foundation/protocol/message.ts'
+import { defineVersionedRecord } from '#foundation/protocol/message.ts'
 import { CUT_FIELDS } from '#foundation/protocol/messages/take-cut.ts'
 import { array, bool, field, int32, int64, nullable, string, struct, uuid } from '#foundation/protocol/schema.ts'
 
@@ -51,5 +51,3 @@ export const storedCut = defineVersionedRecord({
     ),
   ],
 })
-
-export type StoredCut = DecodedMessageOf<typeof storedCut>
