@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { connect, createServer, type Socket } from 'node:net'
-import { test } from 'node:test'
+import { test, type TestContext } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { eventually } from '#foundation/env/node/testing/event-loop.ts'
 import { freePorts } from '#foundation/env/node/testing/free-ports.ts'
@@ -18,14 +18,10 @@ function collect(socket: Socket): () => string {
   return () => text
 }
 
-async function portsByName(): Promise<ReadonlyMap<string, number>> {
+/** A connection from node 1 (`near`) through its link to the server of node 2 (`far`). */
+async function linkedPair(t: TestContext) {
   const first = await freePorts(4)
-  return new Map(['1', '2', '1 2', '2 1'].map((name, i) => [name, first + i]))
-}
-
-test('bytes are held in the cut direction and delivered after the link heals', async (t) => {
-  const ports = await portsByName()
-  const port = (name: string) => ports.get(name) ?? 0
+  const port = (name: string): number => first + ['1', '2', '1 2', '2 1'].indexOf(name)
   const links = new RaftLinkProxies([1, 2], {
     raftPort: (id) => port(String(id)),
     linkPort: (from, to) => port(`${from} ${to}`),
@@ -41,6 +37,11 @@ test('bytes are held in the cut direction and delivered after the link heals', a
     server.close()
     await links.close()
   })
+  return { links, server, near, far }
+}
+
+test('bytes are held in the cut direction and delivered after the link heals', async (t) => {
+  const { links, server, near, far } = await linkedPair(t)
   const [atFar, atNear] = [collect(far), collect(near)]
 
   near.write('a')
@@ -73,22 +74,7 @@ test('bytes are held in the cut direction and delivered after the link heals', a
 })
 
 test('a shaped link holds bytes back, and delivers them in order once it is healed', async (t) => {
-  const ports = await portsByName()
-  const links = new RaftLinkProxies([1, 2], {
-    raftPort: (id) => ports.get(String(id)) ?? 0,
-    linkPort: (from, to) => ports.get(`${from} ${to}`) ?? 0,
-  })
-  await links.open()
-  const server = createServer().listen(ports.get('2'), '127.0.0.1')
-  await once(server, 'listening')
-  const near = connect(links.portOf(1, 2), '127.0.0.1')
-  const [far] = (await once(server, 'connection')) as [Socket]
-  t.after(async () => {
-    near.destroy()
-    far.destroy()
-    server.close()
-    await links.close()
-  })
+  const { links, near, far } = await linkedPair(t)
   const atFar = collect(far)
   const text = Array.from({ length: 2_000 }, (_, i) => i).join()
 
@@ -103,21 +89,7 @@ test('a shaped link holds bytes back, and delivers them in order once it is heal
 })
 
 test('closing one side closes the other, but on a cut link only after it heals', async (t) => {
-  const ports = await portsByName()
-  const links = new RaftLinkProxies([1, 2], {
-    raftPort: (id) => ports.get(String(id)) ?? 0,
-    linkPort: (from, to) => ports.get(`${from} ${to}`) ?? 0,
-  })
-  await links.open()
-  const server = createServer().listen(ports.get('2'), '127.0.0.1')
-  await once(server, 'listening')
-  const near = connect(links.portOf(1, 2), '127.0.0.1')
-  const [far] = (await once(server, 'connection')) as [Socket]
-  t.after(async () => {
-    near.destroy()
-    server.close()
-    await links.close()
-  })
+  const { links, near, far } = await linkedPair(t)
   near.on('error', () => {}) // a reset also counts as a close
   near.resume()
   let ended = false

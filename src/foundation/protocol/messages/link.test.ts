@@ -5,7 +5,7 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import type { AnyApi } from '../message.ts'
-import { alterLinksApi, commitLinkedOffsets, describeLinksApi, writeLinkedApi } from './link.ts'
+import { alterLinksApi, commitLinkedOffsets, describeLinksApi, LinkAction, writeLinkedApi } from './link.ts'
 
 const APIS: readonly AnyApi[] = [describeLinksApi, alterLinksApi, writeLinkedApi, commitLinkedOffsets]
 
@@ -37,4 +37,17 @@ test("a share group's state keeps its place in CommitLinkedOffsets", () => {
     0,
   )
   assert.deepEqual([offsets[0]?.offset, offsets[0]?.shareState.endOffset, offsets[0]?.shareState.data[0]], [3, 9, 7])
+})
+
+test('the numbers of the link actions do not change', () => {
+  assert.deepEqual(LinkAction, {
+    create: 0,
+    claim: 1,
+    update: 2,
+    report: 3,
+    beginPromotion: 4,
+    finishPromotion: 5,
+    endCopy: 6,
+    reportProblems: 7,
+  })
 })
