@@ -5,7 +5,7 @@ import { Consumer } from '#clients/client/consumer/consumer.ts'
 import { Producer } from '#clients/client/producer/producer.ts'
 import { alterConfig } from '#clients/client/admin/configs.ts'
 import { ProduceError } from '#clients/client/producer/produce-batch.ts'
-import { ClientError, KafkaError, RequestError } from '#clients/client/client-error.ts'
+import { isRequestFailure } from '#clients/client/client-error.ts'
 import type { Env } from '#foundation/env/env.ts'
 import { Prng } from '#foundation/env/sim/prng.ts'
 import { SimReassignments } from '#node/server/testing/moves.ts'
@@ -152,7 +152,7 @@ export class DrillCluster {
     try {
       await this.cluster.settle(read(), withinMs + 30_000)
     } catch (error) {
-      if (![ClientError, KafkaError, RequestError].some((kind) => error instanceof kind)) throw error
+      if (!isRequestFailure(error)) throw error
     } finally {
       consumer.close()
       client.close()

@@ -84,6 +84,22 @@ export class ClientError extends Error {
   }
 }
 
+/** Whether the error is an expected request failure rather than a bug, such as a failed assertion. */
+export function isRequestFailure(error: unknown): error is KafkaError | RequestError | ClientError {
+  return error instanceof KafkaError || error instanceof RequestError || error instanceof ClientError
+}
+
+/** Resolves with false if the broker responds with the `expected` error. */
+export async function succeedsUnless(expected: ErrorName, request: Promise<unknown>): Promise<boolean> {
+  try {
+    await request
+    return true
+  } catch (error) {
+    if (error instanceof KafkaError && error.error === expected) return false
+    throw error
+  }
+}
+
 /** Whether a retry, perhaps at another node, may succeed. */
 export function isTransient(error: unknown): boolean {
   if (error instanceof KafkaError) return error.retriable

@@ -3,7 +3,7 @@
 // result applies only to a `read_committed` share group.
 
 import { describeConfig } from '#clients/client/admin/configs.ts'
-import { ClientError, KafkaError, RequestError } from '#clients/client/client-error.ts'
+import { isRequestFailure } from '#clients/client/client-error.ts'
 import { findProducers } from '#clients/client/transactions/admin-transactions.ts'
 import { LAG_EXACT_OFFSETS_MAX } from '#foundation/protocol/messages/list-offsets.ts'
 import { isMissingAcl, toQueueError } from './errors.ts'
@@ -37,7 +37,7 @@ export class MarkerWatch {
       if (isolation?.source !== 'group' || isolation.value === 'read_committed') return true
       this.#warn(`group ${group} is read_uncommitted, and has had no worker yet`)
     } catch (error) {
-      if (!isOfClient(error)) throw error
+      if (!isRequestFailure(error)) throw error
       this.#warn(toQueueError(error, `DescribeConfigs on group ${group}`).message)
     }
     return false
@@ -59,7 +59,7 @@ export class MarkerWatch {
     try {
       return (await findProducers(cluster, partitions)).some(({ coordinatorEpoch }) => coordinatorEpoch >= 0)
     } catch (error) {
-      if (!isOfClient(error)) throw error
+      if (!isRequestFailure(error)) throw error
       // After any other error, the next call asks again.
       this.#isDeniedProducers = isMissingAcl(error)
       return false
@@ -72,6 +72,3 @@ export class MarkerWatch {
     this.#emit(`queue ${this.#of.topic}: the waiting count may include transaction markers and aborted jobs: ${reason}`)
   }
 }
-
-const isOfClient = (error: unknown): boolean =>
-  [KafkaError, RequestError, ClientError].some((kind) => error instanceof kind)

@@ -17,7 +17,7 @@ import { noDeliveryWarning } from '#clients/client/admin/schedule-warnings.ts'
 import { describeScheduleTopic, ensureScheduleTopic } from '#clients/client/admin/schedules.ts'
 import { findTopicReaders } from '#clients/client/admin/topic-readers.ts'
 import { createTopic, describeTopics } from '#clients/client/admin/topics.ts'
-import { KafkaError } from '#clients/client/client-error.ts'
+import { KafkaError, succeedsUnless } from '#clients/client/client-error.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
 import { groupByLeader } from '#clients/client/partition-offsets.ts'
 import { retryKafkaRequest } from '#clients/client/retrying.ts'
@@ -276,16 +276,6 @@ async function createIfMissing(
   const isCreated = await needingAcls(`Create on topic ${name}`, succeedsUnless('TOPIC_ALREADY_EXISTS', creating))
   await needingAcls(acl, retryKafkaRequest(cluster, { timeoutMs: cluster.requestTimeoutMs }, describe))
   return isCreated
-}
-
-async function succeedsUnless(expected: KafkaError['error'], work: Promise<unknown>): Promise<boolean> {
-  try {
-    await work
-    return true
-  } catch (error) {
-    if (error instanceof KafkaError && error.error === expected) return false
-    throw error
-  }
 }
 
 /** Undefined if the client may not describe them. */

@@ -2,7 +2,7 @@
 // and is marked as stale.
 
 import { fetchAllGroupOffsets } from '#clients/client/admin/all-offsets.ts'
-import { ClientError, isTransient, KafkaError, RequestError } from '#clients/client/client-error.ts'
+import { isRequestFailure, isTransient, KafkaError } from '#clients/client/client-error.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
 import type { QuietLog } from '#foundation/env/quiet-log.ts'
 import { ObjectStoreError } from '#foundation/objects/object-store.ts'
@@ -182,8 +182,7 @@ export class GroupOffsetsPoller {
   #failed(error: unknown): number {
     const { cluster, quietLog, timeoutMs } = this.#options
     if (this.#isClosed) return 0
-    const isOfClient = error instanceof KafkaError || error instanceof RequestError || error instanceof ClientError
-    if (!isOfClient && !(error instanceof ObjectStoreError)) {
+    if (!isRequestFailure(error) && !(error instanceof ObjectStoreError)) {
       this.#options.failed(error)
       return OFFSETS_MS
     }
@@ -191,7 +190,7 @@ export class GroupOffsetsPoller {
     const sinceMs = this.#failure?.sinceMs ?? nowMs
     this.#failure = {
       text: `committed offsets can't be read: ${error.message}`,
-      isLasting: isOfClient && (!isTransient(error) || nowMs - sinceMs >= timeoutMs),
+      isLasting: isRequestFailure(error) && (!isTransient(error) || nowMs - sinceMs >= timeoutMs),
       sinceMs,
     }
     quietLog.warn('failed to read committed offsets; retrying', { reason: error.message })

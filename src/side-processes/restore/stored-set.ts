@@ -3,7 +3,7 @@
 // Each item is a record key, prefixed with its kind and source cluster, and a tombstone removes it.
 
 import { createTopic, describeTopics } from '#clients/client/admin/topics.ts'
-import { KafkaError } from '#clients/client/client-error.ts'
+import { succeedsUnless } from '#clients/client/client-error.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
 import { readStoredBatches } from '#clients/client/consumer/stored-batches.ts'
 import { findOffsets, type TopicPartition } from '#clients/client/partition-offsets.ts'
@@ -119,15 +119,5 @@ export class StoredSet {
     } finally {
       producer.abort()
     }
-  }
-}
-
-async function succeedsUnless(expected: KafkaError['error'], request: Promise<unknown>): Promise<boolean> {
-  try {
-    await request
-    return true
-  } catch (error) {
-    if (error instanceof KafkaError && error.error === expected) return false
-    throw error
   }
 }

@@ -12,11 +12,10 @@ import {
 } from '#foundation/base/features/schedule-terms.ts'
 import type { Random } from '#foundation/env/env.ts'
 import { raceTimeout } from '#foundation/env/retry.ts'
-import { ClientError } from '../client-error.ts'
+import { ClientError, isRequestFailure } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
 import type { Producer } from '../producer/producer.ts'
 import type { ProducerRecord } from '../producer/record-partitioner.ts'
-import { isRequestFailure } from '../share/share-session.ts'
 import { listSchedules } from './schedules.ts'
 
 const LOOKUP_MS_MAX = 1_000

@@ -24,7 +24,7 @@ export function assignRanges(
     const subscribed = members
       .filter((member) => member.topics.includes(topic))
       .map((member) => member.memberId)
-      .toSorted(byCodeUnit)
+      .toSorted()
     const count = partitions.get(topic) ?? 0
     const each = Math.floor(count / subscribed.length)
     const extra = count % subscribed.length
@@ -37,8 +37,4 @@ export function assignRanges(
     })
   }
   return assignment
-}
-
-function byCodeUnit(a: string, b: string): number {
-  return a < b ? -1 : a > b ? 1 : 0
 }

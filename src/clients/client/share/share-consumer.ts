@@ -5,7 +5,7 @@
 import { Condition } from '#foundation/env/condition.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { AcknowledgeType } from '#foundation/protocol/messages/share-acknowledge.ts'
-import { ClientError, isTransient, KafkaError } from '../client-error.ts'
+import { ClientError, isRequestFailure, isTransient, KafkaError } from '../client-error.ts'
 import type { Cluster, NodeInfo } from '../cluster.ts'
 import { ServerAssignedMember, type OwnedPartition } from '../consumer/server-assigned-member.ts'
 import { Deadline, raceTimeout } from '#foundation/env/retry.ts'
@@ -17,12 +17,7 @@ import {
   type ShareAcknowledgeAction,
   type ShareConsumerRecord,
 } from './held-records.ts'
-import {
-  isRequestFailure,
-  ClientShareSession,
-  type ShareSessionFetchResult,
-  type ShareWorkerTerms,
-} from './share-session.ts'
+import { ClientShareSession, type ShareSessionFetchResult, type ShareWorkerTerms } from './share-session.ts'
 import { StartOffsets } from './start-offsets.ts'
 
 export type { ShareAcknowledgeAction, ShareConsumerRecord }

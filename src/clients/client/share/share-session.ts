@@ -13,7 +13,7 @@ import {
   ShareSessionEpoch,
 } from '#foundation/protocol/messages/share-acknowledge.ts'
 import { ShareAcquireMode, shareFetch } from '#foundation/protocol/messages/share-fetch.ts'
-import { ClientError, KafkaError, RequestError, throwIfError } from '../client-error.ts'
+import { ClientError, isRequestFailure, KafkaError, RequestError, throwIfError } from '../client-error.ts'
 import type { Cluster, NodeInfo, ConnectionPoolKey } from '../cluster.ts'
 import type { BrokerConnection } from '../connection.ts'
 import { byTopicId, type OwnedPartition } from '../consumer/server-assigned-member.ts'
@@ -418,11 +418,6 @@ function topicsOf(partitions: readonly OwnedPartition[], pending: Pending) {
       acknowledgementBatches: pending.get(idOf(topicId, partitionIndex))?.batches() ?? [],
     })),
   }))
-}
-
-/** Whether the error is an expected request failure rather than a bug, such as a failed assertion. */
-export function isRequestFailure(error: unknown): boolean {
-  return error instanceof KafkaError || error instanceof RequestError || error instanceof ClientError
 }
 
 /** `#send` has ended the session, and reported the failure in the outcome of each acknowledgement. */

@@ -6,7 +6,7 @@ import { nextTurn } from '#foundation/env/turns.ts'
 import type { Cluster } from '../cluster.ts'
 import type { TopicPartition } from '../partition-offsets.ts'
 import { findShareOffsets, type SharePartitionProgress } from './admin-share-offsets.ts'
-import { isRequestFailure } from './share-session.ts'
+import { isRequestFailure } from '../client-error.ts'
 
 export class StartOffsets {
   readonly #cluster: Cluster

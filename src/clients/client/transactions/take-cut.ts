@@ -5,7 +5,7 @@
 import { ErrorCode, errorName } from '#foundation/protocol/error-codes.ts'
 import { takeCutApi } from '#foundation/protocol/messages/take-cut.ts'
 import { type Cut, cutFromWire } from '#foundation/records/cut.ts'
-import { ClientError, KafkaError, RequestError } from '../client-error.ts'
+import { ClientError, isRequestFailure } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
 
 /** `unsupported` needs an upgrade, `denied` needs an ACL, and `failed` is transient. `reason` is a clause for users. */
@@ -31,7 +31,7 @@ export async function takeCut(cluster: Cluster): Promise<CutOutcome> {
     return { kind: 'failed', reason: errorMessage ?? errorName(errorCode) }
   } catch (error) {
     if (error instanceof ClientError && error.code === 'refused') return { kind: 'denied', reason: error.message }
-    if (!(error instanceof RequestError || error instanceof KafkaError || error instanceof ClientError)) throw error
+    if (!isRequestFailure(error)) throw error
     return { kind: 'failed', reason: error.message }
   }
 }

@@ -1,7 +1,7 @@
 // Finds the ACL that refused a consumer. Fetch and Metadata responses have no error message. DescribeProducers has
 // one, needs the same Read ACL and changes nothing, so the command asks with that request.
 
-import { ClientError, KafkaError, RequestError } from '#clients/client/client-error.ts'
+import { isRequestFailure, KafkaError } from '#clients/client/client-error.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
 import { describeProducers } from '#foundation/protocol/messages/describe-producers.ts'
 
@@ -24,8 +24,7 @@ export async function withDenyingAcl(cluster: Cluster, topics: readonly string[]
     }
   } catch (failure) {
     // The refusal is what the user must see, also if the broker is gone or lacks this request.
-    if (!(failure instanceof KafkaError || failure instanceof RequestError || failure instanceof ClientError))
-      throw failure
+    if (!isRequestFailure(failure)) throw failure
   }
   return error
 }

@@ -3,7 +3,7 @@
 import { groupTypeOfConfig } from '#foundation/base/features/group-config-types.ts'
 import { describeConfig } from '#clients/client/admin/configs.ts'
 import { findGroup } from '#clients/client/admin/groups.ts'
-import { ClientError, KafkaError, RequestError } from '#clients/client/client-error.ts'
+import { isRequestFailure, KafkaError } from '#clients/client/client-error.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
 import { findShareOffsets } from '#clients/client/share/admin-share-offsets.ts'
 
@@ -25,7 +25,7 @@ const OPT_IN = 'errors.deadletterqueue.group.enable'
 export async function groupConfigChangeWarnings(change: GroupConfigChange): Promise<string[]> {
   const notes = [groupNotes, deadLetterNotes].map((check) =>
     check(change).catch((error: unknown) => {
-      if ([KafkaError, RequestError, ClientError].some((kind) => error instanceof kind)) return []
+      if (isRequestFailure(error)) return []
       throw error
     }),
   )

@@ -82,7 +82,7 @@ export class DescribeTopicPartitionsHandler extends BrokerHandler<Request, Respo
     const { topics } = this.services.controller.image
     const asked = request.topics.length === 0 ? topics.keys() : request.topics.map(({ name }) => name)
     const from = request.cursor?.topicName ?? ''
-    return [...new Set(asked)].filter((name) => name >= from).toSorted(byCodeUnit)
+    return [...new Set(asked)].filter((name) => name >= from).toSorted()
   }
 
   #topic(context: RequestContext, name: string, part: { readonly from: number; readonly count: number }): TopicAnswer {
@@ -117,8 +117,4 @@ function refused(name: string, errorCode: ErrorCode): TopicAnswer {
 
 function page(topics: TopicAnswer[], nextCursor: Response['nextCursor']): Response {
   return { throttleTimeMs: 0, topics, nextCursor: nextCursor ?? null }
-}
-
-function byCodeUnit(a: string, b: string): number {
-  return a < b ? -1 : a > b ? 1 : 0
 }

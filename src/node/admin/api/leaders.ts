@@ -2,7 +2,7 @@
 // not an error.
 
 import type { BrokerConnection } from '#clients/client/connection.ts'
-import { ClientError, KafkaError, RequestError } from '#clients/client/client-error.ts'
+import { isRequestFailure } from '#clients/client/client-error.ts'
 import { type Isolation, ISOLATION_CODES } from '#clients/client/consumer/consumer-options.ts'
 import { byTopic, clientPartitionKey, type TopicPartition } from '#clients/client/partition-offsets.ts'
 import { Turns } from '#foundation/env/turns.ts'
@@ -266,10 +266,7 @@ export async function askNode<T>(
   if (address === undefined) return undefined
   const cluster = kafka.readOnly
   return raceTimeout(cluster.env.timers, cluster.connectionTo(address).then(ask), timeoutMs).catch((error: unknown) => {
-    if (isNodeQueryFailure(error)) return undefined
+    if (isRequestFailure(error)) return undefined
     throw error
   })
 }
-
-const isNodeQueryFailure = (error: unknown): boolean =>
-  error instanceof RequestError || error instanceof KafkaError || error instanceof ClientError

@@ -3,10 +3,9 @@
 // callers also wait in line here, so that only one of them polls the leaders. An announcement is a leader's notice that
 // records have become available.
 
-import { KafkaError } from '#clients/client/client-error.ts'
+import { isRequestFailure, KafkaError } from '#clients/client/client-error.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
 import { ServerAssignedMember } from '#clients/client/consumer/server-assigned-member.ts'
-import { isRequestFailure } from '#clients/client/share/share-session.ts'
 import { Condition } from '#foundation/env/condition.ts'
 import { type Deadline, poll, raceTimeout } from '#foundation/env/retry.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'

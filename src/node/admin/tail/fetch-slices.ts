@@ -1,6 +1,6 @@
 // One Fetch request for the partitions of many tails, which may belong to different topics.
 
-import { KafkaError, ClientError, RequestError } from '#clients/client/client-error.ts'
+import { isRequestFailure } from '#clients/client/client-error.ts'
 import type { ConnectionPoolKey } from '#clients/client/cluster.ts'
 import type { Isolation } from '#clients/client/consumer/consumer-options.ts'
 import { fetchBatches } from '#clients/client/consumer/fetch-request.ts'
@@ -73,7 +73,7 @@ export async function fetchSlices(
   const limits = { fetchBytesMax: FETCH_BYTES_MAX, partitionBytesMax: PARTITION_BYTES_MAX }
   const options = { ...limits, isolation, fetchWaitMs: waitMs, fetchBytesMin: waitMs > 0 ? 1 : 0 }
   const responses = await fetchBatches(cluster, route, places, options).catch((error: unknown) => {
-    if (error instanceof RequestError || error instanceof KafkaError || error instanceof ClientError) return undefined
+    if (isRequestFailure(error)) return undefined
     throw error
   })
   return places.map((place) => {

@@ -3,7 +3,7 @@
 // The taker requests each cut, and derives its group offsets from an earlier reading. The gate then holds the cut until
 // its records are backed up, or drops it if some are missing.
 
-import { ClientError, KafkaError, RequestError } from '#clients/client/client-error.ts'
+import { isRequestFailure } from '#clients/client/client-error.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
 import { fetchPositionKey } from '#clients/client/consumer/fetch-session.ts'
 import { findOffsets } from '#clients/client/partition-offsets.ts'
@@ -41,9 +41,6 @@ export interface CutPollerOptions {
   /** Called with an unexpected error, which indicates a bug. */
   failed(error: unknown): void
 }
-
-const isOfClient = (error: unknown): error is Error =>
-  error instanceof KafkaError || error instanceof RequestError || error instanceof ClientError
 
 export class CutPoller {
   readonly #options: CutPollerOptions
@@ -164,7 +161,7 @@ export class CutPoller {
     if (trimmed.length === 0) return new Map()
     const wanted = trimmed.map(({ topic, partition }) => ({ topic, partition, at: 'end' as const }))
     const asked = findOffsets(cluster, wanted, ENDS_TIMEOUT_MS).catch((error: unknown) => {
-      if (isOfClient(error)) return undefined
+      if (isRequestFailure(error)) return undefined
       throw error
     })
     const found = await raceTimeout(cluster.env.timers, asked, ENDS_TIMEOUT_MS)

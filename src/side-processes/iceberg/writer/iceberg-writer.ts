@@ -11,7 +11,7 @@
 import { messageOfError } from '#foundation/base/error-text.ts'
 import { ICEBERG_ID_LENGTH_MAX } from '#foundation/base/features/iceberg-table.ts'
 import { describeIceberg, renewIcebergLease } from '#clients/client/admin/iceberg.ts'
-import { ClientError, isTransient, KafkaError, RequestError } from '#clients/client/client-error.ts'
+import { isRequestFailure, isTransient } from '#clients/client/client-error.ts'
 import { QuietLog } from '#foundation/env/quiet-log.ts'
 import { raceTimeout, sleepFor } from '#foundation/env/retry.ts'
 import { CachedSchemas } from './cached-schemas.ts'
@@ -179,7 +179,7 @@ export class IcebergWriter {
   }
 
   #mayPass(error: unknown): boolean {
-    if (this.#hasLease) return [KafkaError, RequestError, ClientError].some((type) => error instanceof type)
+    if (this.#hasLease) return isRequestFailure(error)
     return isTransient(error)
   }
 

@@ -2,7 +2,7 @@
 // them means.
 
 import { assert } from '#foundation/base/assert.ts'
-import { ClientError, KafkaError, RequestError, throwIfError } from '#clients/client/client-error.ts'
+import { ClientError, isRequestFailure, KafkaError, throwIfError } from '#clients/client/client-error.ts'
 import type { TopicInfo } from '#clients/client/cluster.ts'
 import type { Isolation } from '#clients/client/consumer/consumer-options.ts'
 import { findOffsets, type FoundOffset } from '#clients/client/partition-offsets.ts'
@@ -143,7 +143,7 @@ function forbidden(what: string): QueryError {
 
 function asQueryError(error: unknown, what: string): unknown {
   if (error instanceof KafkaError && error.error === 'TOPIC_AUTHORIZATION_FAILED') return forbidden(what)
-  if (!(error instanceof KafkaError || error instanceof RequestError || error instanceof ClientError)) return error
+  if (!isRequestFailure(error)) return error
   const code = error instanceof ClientError && error.code === 'refused' ? 'forbidden' : 'unavailable'
   return new QueryError(code, `Could not read ${what}: ${error.message}`, { cause: error })
 }

@@ -17,11 +17,12 @@ import { failover } from '#side-processes/link/promotion.ts'
 import { ObjectStoreError } from '#foundation/objects/object-store.ts'
 import { dumpLog, linkOptions } from '#node/server/testing/linked.ts'
 import { initTransactionalProducer, SMALL_INTERNAL_TOPICS } from '#node/server/testing/transaction-script.ts'
+import { isRequestFailure } from '#clients/client/client-error.ts'
 import { RESTART_CHECK_INTERVAL_MS, SecondaryCluster } from '../../cluster/side-cluster.ts'
 import type { FeatureHooks } from '../../world/feature.ts'
 import type { World } from '../../world/world.ts'
 import { ENDING_MS_MAX } from './endings.ts'
-import { isClientError, Lakehouse } from './lakehouse.ts'
+import { Lakehouse } from './lakehouse.ts'
 import { type IcebergPlan, ORDERS, planIceberg, tableConfigsOf } from './plan.ts'
 import { textOf } from './records.ts'
 import { WAREHOUSE_CONFIGS } from './warehouse.ts'
@@ -187,7 +188,7 @@ class Succession {
     }
     const failed = (error: unknown): boolean => {
       if (
-        !isClientError(error) &&
+        !isRequestFailure(error) &&
         ![Failure, ObjectStoreError, IcebergTableError].some((type) => error instanceof type)
       )
         throw error

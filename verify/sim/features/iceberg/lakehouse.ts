@@ -2,7 +2,7 @@
 
 import { alterConfig } from '#clients/client/admin/configs.ts'
 import { describeIceberg, dropIcebergTable } from '#clients/client/admin/iceberg.ts'
-import { ClientError, KafkaError, RequestError } from '#clients/client/client-error.ts'
+import { isRequestFailure, RequestError } from '#clients/client/client-error.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
 import type { Env, Logger } from '#foundation/env/env.ts'
 import type { OutgoingHttp } from '#foundation/env/outgoing-http.ts'
@@ -25,9 +25,6 @@ import { SCHEMAS } from './records.ts'
 import { SimWarehouse } from './warehouse.ts'
 
 const CLIENT = { requestTimeoutMs: 2_000 }
-
-export const isClientError = (error: unknown): boolean =>
-  [KafkaError, RequestError, ClientError].some((type) => error instanceof type)
 
 export interface WriterProcess {
   readonly host: SimHost
@@ -96,7 +93,7 @@ export class Lakehouse {
       try {
         return await request()
       } catch (error) {
-        if (!isClientError(error)) throw error
+        if (!isRequestFailure(error)) throw error
         this.world.note(`repeating a request: ${String(error)}`)
         await this.world.sleep(200)
       }

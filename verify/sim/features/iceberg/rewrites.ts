@@ -15,7 +15,8 @@ import { IcebergTableError } from '#side-processes/iceberg/table/table-error.ts'
 import { MemoryConverter } from '#side-processes/iceberg/testing/memory-converter.ts'
 import { ClaimLost } from '#side-processes/iceberg/writer/table-contexts.ts'
 import { type ObjectStore, ObjectStoreError } from '#foundation/objects/object-store.ts'
-import { isClientError, type Lakehouse } from './lakehouse.ts'
+import { isRequestFailure } from '#clients/client/client-error.ts'
+import type { Lakehouse } from './lakehouse.ts'
 import { ORDERS, TIMELINE_MS, TRIMMED } from './plan.ts'
 import { SCHEMAS } from './records.ts'
 
@@ -71,7 +72,7 @@ export class Rewrites {
         const isExpected = [Failure, ClaimLost, IcebergTableError, ObjectStoreError].some(
           (type) => error instanceof type,
         )
-        if (!isExpected && !isClientError(error)) throw error
+        if (!isExpected && !isRequestFailure(error)) throw error
         world.note(`a rewrite has failed: ${String(error)}`)
         return false
       })

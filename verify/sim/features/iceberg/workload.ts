@@ -9,8 +9,9 @@ import { TransactionError } from '#clients/client/transactions/transaction-error
 import type { TransactionalProducer } from '#clients/client/transactions/transactional-producer.ts'
 import { dumpLog } from '#node/server/testing/linked.ts'
 import { initTransactionalProducer } from '#node/server/testing/transaction-script.ts'
+import { isRequestFailure } from '#clients/client/client-error.ts'
 import type { PartitionTruth, TopicTruth } from './history.ts'
-import { isClientError, type Lakehouse } from './lakehouse.ts'
+import type { Lakehouse } from './lakehouse.ts'
 import { COMPACTED, FRAGILE, ORDERS, TIMELINE_MS, TRIMMED } from './plan.ts'
 import { avroValue, isUndecodable, RecordHistory, SCHEMAS, textOf, UNKNOWN_SCHEMA_ID } from './records.ts'
 
@@ -152,7 +153,7 @@ export class Workload {
         if (waitMs > 0) continue
         waitMs = chance.below(pauseMsMax)
         await operation().catch((error: unknown) => {
-          if (!isClientError(error) && !(error instanceof ProduceError || error instanceof TransactionError))
+          if (!isRequestFailure(error) && !(error instanceof ProduceError || error instanceof TransactionError))
             throw error
         })
       }

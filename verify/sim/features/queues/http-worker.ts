@@ -6,10 +6,10 @@ import type { AcknowledgeResult } from '#node/admin/queues/acknowledge.ts'
 import type { HttpQueues } from '#node/admin/queues/http-queues.ts'
 import { decodeReceipt, type Receipt } from '#node/admin/queues/receipt.ts'
 import type { ReceivedRecord } from '#node/admin/queues/receive.ts'
-import { isRequestFailure } from '#clients/client/share/share-session.ts'
 import { AcknowledgeType } from '#foundation/protocol/messages/share-acknowledge.ts'
 import { SharePartition } from '#kafka/share/delivery/share-partition.ts'
 import { ReceiptLocks } from '#kafka/share/receipts/receipt-locks.ts'
+import { ClientError, KafkaError, RequestError } from '#clients/client/client-error.ts'
 import type { Client } from '../../client/client.ts'
 import { tokenOf } from '../../client/fetch.ts'
 import { inEachBuild } from '../../cluster/builds.ts'
@@ -187,8 +187,10 @@ export async function callHttpQueues<T>(
     .catch((error: unknown) => {
       if (inEachBuild(world.plan, ApiError, 'node/admin/errors.ts').some((type) => error instanceof type))
         return undefined
-      if (inEachBuild(world.plan, isRequestFailure, 'clients/client/share/share-session.ts').some((is) => is(error)))
-        return undefined
+      const failures = [KafkaError, RequestError, ClientError].flatMap((type) =>
+        inEachBuild(world.plan, type, 'clients/client/client-error.ts'),
+      )
+      if (failures.some((type) => error instanceof type)) return undefined
       throw error
     })
   const result = await Promise.race([called, client.sleep(TIMEOUT_MS).then(() => undefined)])

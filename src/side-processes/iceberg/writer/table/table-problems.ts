@@ -7,7 +7,7 @@ import {
   type IcebergProblem,
   type IcebergTableRecord,
 } from '#foundation/base/features/iceberg-table.ts'
-import { ClientError, KafkaError, RequestError } from '#clients/client/client-error.ts'
+import { isRequestFailure, KafkaError } from '#clients/client/client-error.ts'
 import { DiskError } from '#foundation/env/disk.ts'
 import { ObjectStoreError } from '#foundation/objects/object-store.ts'
 import { AmbiguousSchemaError, CONTEXT_CONFIG } from '#kafka/schema-registry/choose-schema.ts'
@@ -107,7 +107,7 @@ export function problemOfError(error: unknown, table: Table): TableProblem {
     const grant = `chronik acl add --user WRITER --allow read --topic ${table.topic}`
     return blocked('not-authorized', false, `Let the writer's user read the topic: "${grant}".`)
   }
-  if ([KafkaError, RequestError, ClientError].some((type) => error instanceof type)) {
+  if (isRequestFailure(error)) {
     return blocked('cluster', true, 'Check that the writer reaches every node, and run "chronik cluster status".')
   }
   if (error instanceof Failure) return blocked('settings', false, "Correct the writer's settings, and start it again.")
