@@ -95,8 +95,7 @@ function within(version: number, since: number | undefined, until: number | unde
 }
 
 function compileField(field: Field, version: MessageVersion): CompiledField {
-  const { nullableSince, nullableUntil } = field.options
-  const nullable = field.type.kind === 'nullable' && within(version.number, nullableSince, nullableUntil)
+  const nullable = field.type.kind === 'nullable' && version.number >= (field.options.nullableSince ?? 0)
   const codec =
     field.name === 'errorMessage'
       ? errorMessageCodec(version, { nullable })

@@ -58,8 +58,6 @@ export interface FieldOptions<Value = unknown> {
   readonly until?: number
   /** The first version in which a `nullable` field may be null. Defaults to all versions. */
   readonly nullableSince?: number
-  /** Last version in which a `nullable` field may be null. */
-  readonly nullableUntil?: number
   /**
    * The value in versions without the field, and when a writer omits it. If unset, it is 0, '', false, empty or the
    * zero UUID.

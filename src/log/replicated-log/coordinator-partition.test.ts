@@ -182,17 +182,15 @@ test('a decision can wait for the pending writes of its key, or of the whole par
     offsets.map(({ baseOffset }) => baseOffset),
     [0, 2],
   )
-  assert.equal(coordinator.pendingWrite('other'), undefined)
   assert.equal(errorName(await coordinator.flushed('other')), 'NONE')
   const late = coordinator.flushed('k')
   await time.advance(5_000)
   assert.equal(errorName(await late), 'COORDINATOR_NOT_AVAILABLE')
-  const pending = coordinator.pendingWrite('k')
-  assert.ok(pending !== undefined, 'a write is pending beyond its timeout')
-  const waits = [pending, coordinator.flushed()]
+  const waits = [coordinator.flushed('k'), coordinator.flushed()].map((wait) => wait.then((code) => [code, [...words]]))
+  await time.settle()
   log.commit()
-  assert.deepEqual(await Promise.all(waits), [undefined, 0])
-  assert.deepEqual([words, coordinator.pendingWrite('k')], [['a', 'b', 'c'], undefined])
+  const applied = [0, ['a', 'b', 'c']]
+  assert.deepEqual(await Promise.all(waits), [applied, applied], 'a write is pending beyond its timeout')
 })
 
 test('entries that exceed one batch are refused as a whole, or split if the caller allows it', async () => {

@@ -56,7 +56,7 @@ export interface CoordinatorPartitionOptions<Entry> {
 export interface CoordinatorWriteOptions {
   /** The error if the entries exceed one batch. Defaults to UNKNOWN_SERVER_ERROR. */
   readonly tooLargeError?: ErrorCode
-  /** What the entries belong to, such as a group id; see `pendingWrite` and `flushed`. */
+  /** What the entries belong to, such as a group id; see `flushed`. */
   readonly key?: string
   /** The entries are part of this producer's transaction. */
   readonly transaction?: {
@@ -226,14 +226,6 @@ export class CoordinatorPartition<Entry> {
     if (result.kind === 'rejected') return refused(coordinatorRejectionCode(result.reason))
     const { ended } = this.#track(result.committed, options.key)
     return { accepted: true, baseOffset, settled: this.#errorCodeWithinTimeout(result.committed), ended }
-  }
-
-  /**
-   * Returns a promise for the end of the key's pending writes, or undefined if there are none. Call again after
-   * waiting, because another waiter may have written meanwhile.
-   */
-  pendingWrite(key: string): Promise<void> | undefined {
-    return this.#lastWrites.get(key)?.ended
   }
 
   /**

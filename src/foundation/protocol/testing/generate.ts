@@ -41,8 +41,7 @@ export function hasField(field: Field, version: number): boolean {
 }
 
 export function mayBeNull(field: Field, version: number): boolean {
-  const { nullableSince = 0, nullableUntil = Infinity } = field.options
-  return field.type.kind === 'nullable' && version >= nullableSince && version <= nullableUntil
+  return field.type.kind === 'nullable' && version >= (field.options.nullableSince ?? 0)
 }
 
 function generateStruct(node: StructNode, version: number, random: Random, size: GeneratedSizeLimits): GeneratedStruct {
