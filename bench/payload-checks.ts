@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import { parseExactJson } from '#foundation/schemas/exact-json.ts'
 import { loadRecordCodec } from '#foundation/schemas/records/load-codec.ts'
 import type { SchemaType } from '#foundation/schemas/schema.ts'
+import { avroRecord } from '#foundation/schemas/testing/avro-record.ts'
 
 const RECORDS = Number(process.argv[2] ?? 500_000)
 
@@ -11,11 +12,6 @@ const order = (i: number, firstId: bigint): string =>
   `{"id":${firstId + BigInt(i)},"city":"${['Berlin', 'München', 'San Francisco'][i % 3]}","amount":${(1999 + i * 13) / 100},` +
   `"express":${i % 3 === 0},"customer":{"name":"Customer ${i}","email":"customer${i}@example.com"},"tags":["web","campaign-${i % 7}"]}`
 
-const avroRecord = (name: string, fields: Record<string, unknown>) => ({
-  type: 'record',
-  name,
-  fields: Object.entries(fields).map(([field, type]) => ({ name: field, type })),
-})
 const avro = avroRecord('Order', {
   id: 'long',
   city: 'string',

@@ -4,6 +4,7 @@ import avsc from 'avsc'
 import protobufjs from 'protobufjs'
 import { testSchema, TestTable } from '#side-processes/query/columns/testing/table.ts'
 import { frameWithSchemaId } from '#foundation/schemas/records/framing.ts'
+import { avroRecord } from '#foundation/schemas/testing/avro-record.ts'
 
 const RECORDS = Number(process.argv[2] ?? 300_000)
 const DISTINCT_RECORDS = 2000
@@ -20,11 +21,6 @@ const orders = Array.from({ length: DISTINCT_RECORDS }, (_, i) => ({
   note: `Please leave parcel ${i} with the neighbour on the second floor if nobody is at home.`,
 }))
 
-const avroRecord = (name: string, fields: Record<string, unknown>) => ({
-  type: 'record',
-  name,
-  fields: Object.entries(fields).map(([field, type]) => ({ name: field, type })),
-})
 const avro = avroRecord('Order', {
   id: 'long',
   created: { type: 'long', logicalType: 'timestamp-millis' },

@@ -9,16 +9,12 @@ import { jsonSchemaCodec } from '../json-schema/codec.ts'
 import { PatternCompiler } from '../json-schema/patterns.ts'
 import { protobufCodec } from '../protobuf/codec.ts'
 import { csvRowToJsonObject, parseRecordJson, type RecordCodec, withFieldPath } from './codec.ts'
+import { avroRecord } from '../testing/avro-record.ts'
 
 const textOf = (schema: unknown): string => (typeof schema === 'string' ? schema : JSON.stringify(schema))
 const json = (schema: unknown) => jsonSchemaCodec({ type: 'JSON', text: textOf(schema), references: [] })
 const avro = (schema: unknown) => avroCodec({ type: 'AVRO', text: JSON.stringify(schema), references: [] })
 const proto = (text: string) => protobufCodec({ type: 'PROTOBUF', text, references: [] })
-const record = (name: string, fields: Record<string, unknown>) => ({
-  type: 'record',
-  name,
-  fields: Object.entries(fields).map(([field, type]) => ({ name: field, type })),
-})
 
 function verdict(codec: RecordCodec, payload: Uint8Array | string): string {
   const problem = codec.check(Buffer.from(payload))
@@ -125,7 +121,7 @@ describe('JSON Schema', () => {
 
 describe('Avro', () => {
   it('requires UTF-8 in strings and keys, and the last byte', () => {
-    const codec = avro(record('R', { tags: { type: 'map', values: 'string' } }))
+    const codec = avro(avroRecord('R', { tags: { type: 'map', values: 'string' } }))
     assert.equal(verdict(codec, hex('01 08 0261 0262 00')), 'valid')
     assert.equal(verdict(codec, hex('02 0261 02ff 00')), 'field tags[0]: the string is not valid UTF-8')
     assert.equal(verdict(codec, hex('02 02ff 0262 00')), 'field tags: the string is not valid UTF-8')
@@ -137,14 +133,14 @@ describe('Avro', () => {
     const nulls = avro({ type: 'array', items: 'null' })
     assert.equal(verdict(nulls, hex('eeffffff0f 00')), 'valid')
     assert.match(verdict(nulls, hex('f0ffffff0f 00')), /more than 2147483639 items/)
-    let doubled = record('R0', {})
-    for (let i = 1; i < 60; i++) doubled = record(`R${i}`, { a: doubled, b: `R${i - 1}` })
+    let doubled = avroRecord('R0', {})
+    for (let i = 1; i < 60; i++) doubled = avroRecord(`R${i}`, { a: doubled, b: `R${i - 1}` })
     assert.equal(verdict(avro(doubled), ''), 'valid')
-    assert.match(verdict(avro(record('R', { a: 'R' })), ''), /nested more than 1000/)
+    assert.match(verdict(avro(avroRecord('R', { a: 'R' })), ''), /nested more than 1000/)
   })
 
   it('reads 1,000 levels', () => {
-    const codec = avro(record('R', { next: ['null', 'R'] }))
+    const codec = avro(avroRecord('R', { next: ['null', 'R'] }))
     const list = (depth: number): Buffer => hex(`${'02'.repeat(depth - 1)}00`)
     assert.equal(verdict(codec, list(1000)), 'valid')
     assert.equal(codec.decode(list(1000)).json, `${'{"next":'.repeat(1000)}null${'}'.repeat(1000)}`)
@@ -242,7 +238,7 @@ describe('what version 0.7.0 wrote', () => {
     assert.equal(roundTrip(avro([decimal, 'string']), '"12e3"'), '{"string":"12e3"}')
     assert.equal(roundTrip(avro(['int', decimal, 'double']), '1e3'), '{"double":1000}')
     assert.equal(roundTrip(avro([decimal, 'null']), '"12e3"'), '"12000.00"')
-    const mixed = avro(record('R', { n: 'int', u: ['long', 'double'] }))
+    const mixed = avro(avroRecord('R', { n: 'int', u: ['long', 'double'] }))
     for (const n of ['1', '1.0']) assert.equal(roundTrip(mixed, `{"n":${n},"u":2.0}`), '{"n":1,"u":{"double":2}}')
   })
 

@@ -20,12 +20,6 @@ export function testBatch(records: readonly TestRecord[], baseOffset = 0, option
   return batch
 }
 
-export const avroRecord = (name: string, fields: Readonly<Record<string, unknown>>): object => ({
-  type: 'record',
-  name,
-  fields: Object.entries(fields).map(([field, type]) => ({ name: field, type })),
-})
-
 /** Each schema is a version of the topic's subject. The first has the id 1. */
 export class TestRegistry implements SchemaSource {
   readonly #schemas: SchemaWithReferences[] = []
