@@ -27,7 +27,7 @@ export function buildRelease({ commit }: Release): string {
 }
 
 /**
- * Returns the last release's sources, for importing alongside the current ones. They share the current ports in `src/foundation/env`, so one
+ * Returns the last release's sources, for importing beside today's. They share the current ports in `src/foundation/env`, so one
  * environment works for nodes of either version, and both see the same error classes. The release keeps its own `env/node`.
  */
 export function releasedSources(): string {

@@ -1,4 +1,5 @@
-// Membership changes with real processes and the CLI: a cluster upgraded from the last release grows and shrinks, and so does a secured cluster.
+// Membership changes with real processes and the CLI: a cluster upgraded from the last release grows and shrinks,
+// and so does a secured cluster.
 
 import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
