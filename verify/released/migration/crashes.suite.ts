@@ -164,6 +164,6 @@ describe('an interrupted migration loses nothing', () => {
 
   test('planted bug: no controller commits the level', async (t) => {
     t.mock.method(Controller.prototype, 'migrate', () => Promise.resolve())
-    await assert.rejects(migrate(load(names[0]!), { step: 1, kind: 'power cut' }), /120000/)
+    await assert.rejects(migrate(load(names[0]!), { step: 1, kind: 'power cut' }), /the simulation ended \(time\)/)
   })
 })
