@@ -56,7 +56,7 @@ test('the status has a row for each machine, and one finding for each that is in
   const shards = await run('cluster status --shards')
   assert.match(shards, /^7 +23 +down +0 +3 +a +m7.invalid:9093 /m)
   assert.equal(shards.match(/^\d+ +\d+ +(up|down|demoted) /gm)?.length, 256)
-  assert.match(await run('cluster wait --wait-seconds 0.01'), /^down: machine 3 and node 23;/)
+  assert.match(await run('cluster wait --wait-seconds 0.01 --timeout 60'), /^down: machine 3 and node 23;/)
 })
 
 test('what-if names whole machines, and single shards beside them', async (t) => {
