@@ -19,6 +19,7 @@ import type { FieldBuffers } from './buffer.ts'
 import { AddedFields } from './connect/added-fields.ts'
 import { ConnectEnvelopes } from './connect/envelope.ts'
 import { jsonSchemaColumns } from './json/format.ts'
+import { ProtoVersions } from './protobuf/field-names.ts'
 import { protobufColumns } from './protobuf/format.ts'
 import { COLUMN_LIMITS } from './types.ts'
 import type { ValueFormatOptions, ValueFormat } from './value-format.ts'
@@ -82,6 +83,7 @@ export class RecordSchemas {
   readonly #byId = new Map<number | string, ValueFormat | string>()
   readonly #versions = new Map<string, readonly SchemaWithReferences[]>()
   readonly #avroVersions = new AvroVersions()
+  readonly #protoVersions = new ProtoVersions()
   #unknown = 0
   #characters = 0
 
@@ -120,25 +122,21 @@ export class RecordSchemas {
     const schema = this.#lookUps.schemaById(schemaId, this.#subject)
     if (typeof schema === 'string') this.#unknown++
     else this.#charge(schema)
-    format =
-      typeof schema === 'string'
-        ? schema
-        : formatOf(schema, {
-            evolution: this.#avroVersions.evolution(this.#later(schema)),
-            isKey: this.#part === 'key',
-          })
+    format = typeof schema === 'string' ? schema : formatOf(schema, this.#optionsFor(schema))
     this.#byId.set(key, format)
     return format
   }
 
-  #later(schema: RecordSchema): SchemaWithReferences[] {
+  #optionsFor(schema: RecordSchema): ValueFormatOptions {
     const { versionsOf } = this.#lookUps
-    if (versionsOf === undefined || schema.type !== 'AVRO' || this.#part === 'key') return []
+    if (this.#part === 'key') return { isKey: true }
+    if (versionsOf === undefined || schema.type === 'JSON') return {}
     const { subject = this.#subject } = schema
-    return versionsAfter(
-      schema,
-      this.#versions.getOrInsertComputed(subject, () => versionsOf(subject)),
-    )
+    const versions = this.#versions.getOrInsertComputed(subject, () => versionsOf(subject))
+    const later = versionsAfter(schema, versions)
+    return schema.type === 'AVRO'
+      ? { evolution: this.#avroVersions.evolution(later) }
+      : { protoFieldNames: this.#protoVersions.fieldNames(versions, later) }
   }
 
   #charge({ text, references }: SchemaWithReferences): void {

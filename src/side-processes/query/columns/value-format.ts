@@ -4,6 +4,7 @@
 import type { AvroEvolution } from '#foundation/schemas/avro/evolution.ts'
 import type { ColumnBuffer, FieldBuffers } from './buffer.ts'
 import type { LogicalFields } from './json/read.ts'
+import type { ProtoFieldNames } from './protobuf/field-names.ts'
 import type { Shape } from './shape.ts'
 
 /**
@@ -15,6 +16,8 @@ export type RowReader = (payload: Uint8Array, row: number) => void
 export interface ValueFormatOptions {
   /** What the later versions of the schema's subject say about its records. */
   readonly evolution?: AvroEvolution
+  /** Default: each field has only its own name. */
+  readonly protoFieldNames?: ProtoFieldNames
   /** A key that is a single Avro value has one field, `key`. */
   readonly isKey?: boolean
 }

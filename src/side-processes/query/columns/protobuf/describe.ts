@@ -8,6 +8,7 @@
 import { type DescField, type DescMessage, ScalarType } from '@bufbuild/protobuf'
 import { Shape } from '../shape.ts'
 import { type ScalarColumnKind, TEXT_TYPE } from '../types.ts'
+import type { ProtoFieldNames } from './field-names.ts'
 
 export const PROTO_TIMESTAMP = 'google.protobuf.Timestamp'
 export const PROTO_DURATION = 'google.protobuf.Duration'
@@ -67,30 +68,35 @@ export function wrappedFieldOf(message: DescMessage): DescField | undefined {
 export const isStructMessage = (message: DescMessage): boolean =>
   !VALUE_MESSAGES.has(message.typeName) && wrappedFieldOf(message) === undefined
 
-export function describeMessageFields(
-  message: DescMessage,
-  shape: Shape,
-  ancestors: readonly DescMessage[] = [],
-): void {
-  const inner = [...ancestors, message]
+interface Scope {
+  readonly namesOf: ProtoFieldNames
+  readonly ancestors: readonly DescMessage[]
+}
+
+export function describeMessageFields(message: DescMessage, shape: Shape, { namesOf, ancestors }: Scope): void {
+  const inner = { namesOf, ancestors: [...ancestors, message] }
   shape.addStruct()
   for (const field of message.fields) {
-    let value = shape.field(field.name, { message: message.typeName, number: field.number })
-    if (field.fieldKind === 'list') value = value?.element('LIST')
-    else if (field.fieldKind === 'map') value = value?.element('MAP')
-    if (value !== undefined) describeValue(field, value, inner)
+    for (const name of namesOf(field)) {
+      let value = shape.field(name, { message: message.typeName, number: field.number })
+      if (field.fieldKind === 'list') value = value?.element('LIST')
+      else if (field.fieldKind === 'map') value = value?.element('MAP')
+      if (value !== undefined) describeValue(field, value, inner)
+    }
   }
 }
 
 /** Describes a singular field, or one element of a repeated field or map. */
-function describeValue(field: DescField, shape: Shape, ancestors: readonly DescMessage[]): void {
+function describeValue(field: DescField, shape: Shape, scope: Scope): void {
   const { message, scalar } = field
   if (message === undefined) return shape.addScalar({ kind: scalar === undefined ? 'VARCHAR' : SCALARS[scalar] })
   const wrapped = wrappedFieldOf(message)
-  if (wrapped !== undefined) return describeValue(wrapped, shape, ancestors)
+  if (wrapped !== undefined) return describeValue(wrapped, shape, scope)
   const { typeName } = message
-  const kind = ancestors.includes(message) ? 'JSON' : (VALUE_MESSAGES.get(typeName) ?? VALUE_STRUCTS.get(typeName))
-  if (kind === undefined) return describeMessageFields(message, shape, ancestors)
+  const kind = scope.ancestors.includes(message)
+    ? 'JSON'
+    : (VALUE_MESSAGES.get(typeName) ?? VALUE_STRUCTS.get(typeName))
+  if (kind === undefined) return describeMessageFields(message, shape, scope)
   if (kind === 'DECIMAL') {
     shape.addOpenDecimal(0)
     shape.addTraits({ tableType: TEXT_TYPE })
@@ -98,7 +104,7 @@ function describeValue(field: DescField, shape: Shape, ancestors: readonly DescM
   if (kind === 'INTERVAL') shape.addTraits({ tableType: DURATION_SECONDS, formerTableType: TEXT_TYPE })
   if (kind !== 'JSON' && VALUE_STRUCTS.has(typeName)) {
     const struct = new Shape()
-    describeMessageFields(message, struct, ancestors)
+    describeMessageFields(message, struct, scope)
     shape.addTraits({ formerTableType: { kind: 'STRUCT', fields: struct.columns() } })
   }
 }

@@ -8,15 +8,19 @@ import { ProtoCursor } from '#foundation/schemas/protobuf/cursor.ts'
 import { loadProtobuf } from '#foundation/schemas/protobuf/load.ts'
 import { messageAt, RecordMessages } from '#foundation/schemas/protobuf/record-messages.ts'
 import type { RecordSchema } from '#foundation/schemas/records/record-schema.ts'
-import { NO_FIELDS, type ValueFormat } from '../value-format.ts'
+import { NO_FIELDS, type ValueFormat, type ValueFormatOptions } from '../value-format.ts'
 import { describeMessageFields, isStructMessage } from './describe.ts'
+import { ownFieldName } from './field-names.ts'
 import { ProtoReaders } from './read.ts'
 import type { ProtoRead } from './scalars.ts'
 
-export function protobufColumns(source: RecordSchema): ValueFormat {
+export function protobufColumns(
+  source: RecordSchema,
+  { protoFieldNames: namesOf = ownFieldName }: ValueFormatOptions,
+): ValueFormat {
   const schema = loadProtobuf(source, { lenient: true })
   const messages = new RecordMessages(schema, source.unframed)
-  const readers = new ProtoReaders(schema)
+  const readers = new ProtoReaders(schema, namesOf)
   const messageOf = (payload: Uint8Array): string => messages.of(payload).type.typeName
   return {
     isJson: false,
@@ -26,7 +30,7 @@ export function protobufColumns(source: RecordSchema): ValueFormat {
     describe(root, sampled) {
       const named = [...sampled].flatMap((name) => schema.registry.getMessage(name) ?? [])
       for (const type of named.length > 0 ? named : [messageAt(schema, [0])]) {
-        if (type !== undefined && isStructMessage(type)) describeMessageFields(type, root)
+        if (type !== undefined && isStructMessage(type)) describeMessageFields(type, root, { namesOf, ancestors: [] })
       }
     },
     reader(fields, warn) {

@@ -249,3 +249,42 @@ test("Google's dates, times and decimals are single values, and durations compar
     [null, '10.5'],
   ])
 })
+
+test('a renamed field has the values of all records under each of its names', async () => {
+  const texts = [
+    'message M { int64 amount = 1; N at = 2; repeated int32 ns = 3; oneof o { int32 x = 4; int32 y = 5; } } message N { string town = 1; }',
+    'message M { int32 cents = 1; N to = 2; repeated int32 ms = 3; oneof o { int32 z = 4; int32 y = 5; } } message N { string city = 1; }',
+  ].map(proto3)
+  const [old, young] = texts.map((text) => encoder(text))
+  const records = [
+    framed(1, old!({ amount: 2 ** 40, at: { town: 'Ulm' }, ns: [1, 2], x: 1 }), old!({ y: 2 })),
+    framed(1, old!({ x: 3 })),
+    framed(2, young!({ cents: 5, to: { city: 'Rom' }, ms: [3] })),
+  ]
+  const table = new TestTable(records, { schemas: proto(...texts) })
+  const rows = [
+    [String(2 ** 40), 'Ulm', '[1, 2]', null],
+    ['0', null, '[]', '3'],
+    ['5', 'Rom', '[3]', null],
+  ]
+  assert.deepEqual(await table.rows('SELECT cents, "to".city, ms, z FROM t'), rows)
+  assert.deepEqual(
+    await table.rows('SELECT amount, "at".town, ns, x, cents, "to".city, ms, z FROM t'),
+    rows.map((row) => [...row, ...row]),
+  )
+})
+
+test('a name or a number that passes to another field does not mix their values', async () => {
+  for (const [first, later, expected] of [
+    ['int32 a = 1; int32 b = 2;', ['int32 b = 1; int32 a = 2;'], ['2', '1']],
+    ['int32 a = 1;', ['int32 b = 1; int32 a = 2;'], [null, '1']],
+    ['int32 a = 1; int32 b = 2;', ['int32 b = 1;'], ['1', '1']],
+    ['int32 a = 1; int32 b = 2;', ['int32 a = 3;'], ['1', '2']],
+    ['int32 a = 1;', ['', 'int32 b = 1;'], ['1', null]],
+    ['int32 a = 1;', ['string b = 1;'], ['1', null]],
+  ] as const) {
+    const texts = [first, ...later].map((fields) => proto3(`message M { ${fields} }`))
+    const table = new TestTable([framed(1, encoder(texts[0]!)({ a: 1, b: 2 }))], { schemas: proto(...texts) })
+    assert.deepEqual(await table.rows('SELECT a, b FROM t'), [expected], later.join())
+  }
+})

@@ -12,6 +12,7 @@ import type { ColumnBuffer, FieldBuffers } from '../buffer.ts'
 import { codecJsonWriter } from '../json/read.ts'
 import { NO_FIELDS } from '../value-format.ts'
 import { isStructMessage, wrappedFieldOf } from './describe.ts'
+import type { ProtoFieldNames } from './field-names.ts'
 import { protoEnumReader, type ProtoRead, protoScalarReader, readMapKey, scalarSkipper, wireTypeOf } from './scalars.ts'
 import { valueMessageReader } from './value-messages.ts'
 
@@ -39,9 +40,11 @@ const ZEROS = new Uint8Array(8)
 
 export class ProtoReaders {
   readonly #printer: ProtobufJsonPrinter
+  readonly #namesOf: ProtoFieldNames
   readonly #skips = new Map<DescMessage, ProtoRead>()
 
-  constructor(schema: ProtoSchema) {
+  constructor(schema: ProtoSchema, namesOf: ProtoFieldNames) {
+    this.#namesOf = namesOf
     this.#printer = new ProtobufJsonPrinter(schema.registry)
   }
 
@@ -72,14 +75,15 @@ export class ProtoReaders {
   #compile(type: DescMessage, fields: FieldBuffers): CompiledMessage {
     const byTag = new Map<number, ReadField>()
     const finishes: Finish[] = []
+    const buffersOf = (field: DescField): ColumnBuffer[] =>
+      this.#namesOf(field).flatMap((name) => fields.byName.get(name) ?? [])
     for (const field of type.fields) {
-      const buffer = fields.byName.get(field.name)
-      if (buffer === undefined) fields.onUnknown(field.name)
-      const { read, finish } = this.#field(field, buffer ?? undefined)
-      if (finish !== undefined) finishes.push(finish)
-      const rivals = (field.oneof?.fields ?? []).flatMap((other) =>
-        other === field ? [] : (fields.byName.get(other.name) ?? []),
-      )
+      for (const name of this.#namesOf(field)) if (!fields.byName.has(name)) fields.onUnknown(name)
+      const [first, ...more] = buffersOf(field)
+      const copies = [first, ...more].map((buffer) => this.#field(field, buffer))
+      const read = more.length === 0 ? copies[0]!.read : repeatingReader(copies)
+      finishes.push(...copies.flatMap(({ finish }) => finish ?? []))
+      const rivals = (field.oneof?.fields ?? []).filter((other) => other !== field).flatMap(buffersOf)
       const readAlone: ReadField = (cursor, row, tag) => {
         for (const rival of rivals) rival.setNull(row)
         read(cursor, row, tag)
@@ -185,6 +189,17 @@ export class ProtoReaders {
         }
         if (parts.length > 0 || buffer.valid[row] === 0) write(row, Buffer.concat(parts))
       },
+    }
+  }
+}
+
+/** Reads the value of a renamed field once for each of its columns. */
+function repeatingReader(copies: readonly CompiledField[]): ReadField {
+  return (cursor, row, tag) => {
+    const start = cursor.at
+    for (const { read } of copies) {
+      cursor.at = start
+      read(cursor, row, tag)
     }
   }
 }
