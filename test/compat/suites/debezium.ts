@@ -7,9 +7,7 @@ import { Engine } from '../../../harness/iceberg/engine.ts'
 import { Lake } from '../../../harness/iceberg/lake.ts'
 import { type Cell, offsetOf, type Row } from '../../../harness/iceberg/rows.ts'
 import { throwIfInstallFailed, tryInstallJava } from '../../../harness/install/provide.ts'
-import { CHRONIK } from '../../../harness/paths.ts'
 import { PORTS_PER_CLUSTER } from '#commands/testbed/processes/nodes.ts'
-import { runOrThrow } from '#commands/testbed/processes/process.ts'
 import { prepareJavaLauncher } from '../ecosystem/java.ts'
 import { type Postgres, startPostgres } from '../ecosystem/postgres.ts'
 import type { Suite, SuiteContext } from '../suite.ts'
@@ -112,10 +110,6 @@ class Capture {
     return jsonLines(await this.lake.chronik('sql', sql, '--json', ...addressesOf(this.lake)))
   }
 
-  async warnings(sql: string): Promise<string> {
-    return (await runOrThrow(CHRONIK, ['sql', sql, '-q', ...addressesOf(this.lake)], { timeoutMs })).stderr.toString()
-  }
-
   async inDatabase(select: string): Promise<Record<string, string | null>[]> {
     return jsonLines(await this.postgres.sql(`SELECT row_to_json(t) FROM (${select}) t`))
   }
@@ -184,14 +178,11 @@ async function latestInSql(run: Capture, topic: string): Promise<void> {
 
 async function largeValuesInSql(run: Capture, topic: string): Promise<void> {
   const after = topic === 'json' ? 'payload.after' : 'after'
-  for (const name of [...Object.keys(LARGE_COLUMNS), 'name']) {
-    const warnings = await run.warnings(`SELECT count(${after}.${name}) FROM latest(${topic})`)
-    assert.equal(
-      /records of 3 of the keys .* Debezium's placeholder/.test(warnings),
-      name !== 'name',
-      `${name}: ${warnings}`,
-    )
+  const count = (name: string) => run.query(`SELECT count(${after}.${name}) FROM latest(${topic})`)
+  for (const name of Object.keys(LARGE_COLUMNS)) {
+    await assert.rejects(count(name), /records of 3 of the keys .* Debezium's placeholder/, name)
   }
+  await count('name')
   // The manual's query.
   const body = `arg_max_null(${after}.body, _kafka_offset) FILTER (${after}.body IS DISTINCT FROM '__debezium_unavailable_value')`
   assert.deepEqual(
@@ -244,7 +235,7 @@ export const debeziumSuite: Suite = {
         run: async () => latestInSql(await run(), topic),
       },
       {
-        name: `latest warns of large values that an UPDATE left out (${topic})`,
+        name: `latest refuses large values that an UPDATE left out (${topic})`,
         timeoutMs,
         run: async () => largeValuesInSql(await run(), topic),
       },

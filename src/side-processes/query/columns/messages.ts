@@ -95,9 +95,9 @@ export const alterationMessage = (topic: string, buffer: ColumnBuffer, alteratio
   `The field ${quoteExcerpt(buffer.place.path)} of ${topic} ${ALTERATIONS[alteration](buffer)}`
 
 export const keySchemasMessage = (position: RecordPosition): string =>
-  `The key in ${recordPositionText(position)} has another schema than earlier keys. Like compaction, latest compares ` +
-  'keys by their bytes, so it may return a key once for each schema, or after its tombstone. ' +
-  'Group by _kafka_key_fields instead.'
+  `The key in ${recordPositionText(position)} has another schema than earlier keys, so latest cannot tell which keys ` +
+  'are equal. Name the fields that identify a row, as in: FROM TOPIC QUALIFY row_number() OVER (PARTITION BY ' +
+  '_kafka_key_fields.id ORDER BY _kafka_timestamp DESC, _kafka_offset DESC) = 1 AND _kafka_value_bytes IS NOT NULL'
 
 export const timeUnitMessage = ({ place: { path } }: ColumnBuffer, position: RecordPosition): string =>
   `The field ${quoteExcerpt(path)} was read as Unix milliseconds, but its number in ${recordPositionText(position)} ` +

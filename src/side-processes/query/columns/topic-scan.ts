@@ -14,7 +14,6 @@ import { KAFKA_COLUMNS, type KafkaColumnName } from './kafka-columns.ts'
 import { givesKeyFields, KEY_FIELDS_COLUMN, KeyFieldsWriter } from './key-fields.ts'
 import {
   alterationMessage,
-  keySchemasMessage,
   misfitMessage,
   numberAsJsonMessage,
   type RecordPosition,
@@ -40,8 +39,6 @@ export interface ScanNeeds {
   readonly usesField?: (path: string) => boolean
   /** True if JSON columns are compared as they are, so that the user must be warned of their numbers and strings. */
   readonly warnsOfJson: boolean
-  /** True if keys are compared by their bytes, so that the user must be warned if their schema changes. */
-  readonly comparesKeys?: boolean
 }
 
 /** A value does not fit its column. */
@@ -94,7 +91,6 @@ export class TopicScan {
     partition: this.#partition,
     offset: this.#offset,
   })
-  #firstKeyFormat: ValueFormat | undefined
   #partition = 0
   #offset = 0
 
@@ -192,7 +188,6 @@ export class TopicScan {
     if (key !== null) kafka._kafka_key_bytes?.setBytes(row, key, 0, key.length)
     if (key !== null && kafka._kafka_key !== undefined) this.#setKey(kafka._kafka_key, row, record, key)
     if (this.#keyFields !== undefined) this.#setKeyFields(this.#keyFields, row, record)
-    if (this.#options.needs?.comparesKeys === true) this.#checkKeySchema(record)
     if (kafka._kafka_headers !== undefined) this.#setHeaders(kafka._kafka_headers, row, record.headers)
   }
 
@@ -220,12 +215,6 @@ export class TopicScan {
     const { format, payload } = this.#options.keySchemas.of(record) ?? {}
     if (givesKeyFields(format)) writer.write(row, format, payload!)
     else if (record.key !== null) writer.skip(row)
-  }
-
-  #checkKeySchema(record: LogRecord): void {
-    const format = this.#options.keySchemas.of(record)?.format
-    if (!givesKeyFields(format) || format === (this.#firstKeyFormat ??= format)) return
-    this.#options.warn('key schemas', () => keySchemasMessage(this.#position()))
   }
 
   #setRawText(part: FormattedPart, buffer: ColumnBuffer, row: number, bytes: Uint8Array): void {

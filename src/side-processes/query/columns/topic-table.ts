@@ -13,7 +13,7 @@ import { KEY_FIELDS_COLUMN, KeySample } from './key-fields.ts'
 import { OverrideUsage } from './override-usage.ts'
 import { type DeclaredColumn, parseOverrides, withOverride, withUnknownAsJson } from './overrides.ts'
 import { RawText } from './raw-text.ts'
-import { formatOf, RecordSchemas, type SchemaLookUps } from './record-schemas.ts'
+import { formatOf, RecordSchemas, type SchemaLookUps, type SchemaPayload } from './record-schemas.ts'
 import { SchemaSample } from './schema-sample.ts'
 import { Shape } from './shape.ts'
 import { type ScanNeeds, TopicScan } from './topic-scan.ts'
@@ -162,6 +162,10 @@ export class TopicTable {
     const isCertain = count === this.#sampledRecords
     const which = `${isCertain ? 'The' : 'Some'} sampled records of ${this.#topic}`
     return { message: `${which} add no columns, because they ${firstReason}.`, isCertain }
+  }
+
+  keySchemaOf(record: LogRecord): SchemaPayload | undefined {
+    return this.#keySchemas.of(record)
   }
 
   /** Starts a scan of the columns with these indexes. Several scans may run at once. */

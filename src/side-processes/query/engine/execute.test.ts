@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { DuckDBPreparedStatement } from '@duckdb/node-api'
 import { COLUMN_LIMITS } from '../columns/types.ts'
 import { searchSql } from '../search.ts'
-import { askEngine, topicOfValues } from '../testing/engine-in-process.ts'
+import { askEngine, type MemoryRecord, topicOfValues } from '../testing/engine-in-process.ts'
 
 const TOPICS = {
   orders: topicOfValues([1, 2, 3].map((id) => ({ id, amount: 10 }))),
@@ -151,25 +151,82 @@ test("a change of an envelope's schema is reported where it affects the result",
   for (const [records, sql, warning] of [
     [[old, altered], 'SELECT payload.tier FROM t', /^The field "payload.tier" of t has a default/],
     [[old, altered], 'SELECT payload.id FROM t', /^$/],
-    [[old, altered], 'SELECT count(*) FROM latest(t)', /^The key in .* offset 1 has another schema/],
     [[altered, altered], 'SELECT payload FROM latest(t)', /^$/],
   ] as const) {
     assert.match((await askEngine({ t: { records } }, sql)).warnings.join(), warning, sql)
   }
 })
 
-test("latest warns of Debezium's placeholder in the fields that it returns, and of records without a key", async () => {
-  const placeholder = '__debezium_unavailable_value'
-  const row = (after: object) => ({ key: Buffer.from('k'), value: { after: { id: 1, ...after } } })
-  const unchanged = row({ body: placeholder, codes: [...Buffer.from(placeholder)] })
-  for (const [records, select, warning] of [
-    [[unchanged], 'after.body', /1 of the keys .*"after.body"/],
-    [[unchanged], 'len(after.codes)', /"after.codes"/],
-    [[unchanged], 'after.id', /^$/],
-    [[unchanged, row({ body: 'new' }), { value: {} }], '*', /^latest left out 1 [^.]*\.$/],
-  ] as const) {
-    assert.match((await askEngine({ t: { records } }, `SELECT ${select} FROM latest(t)`)).warnings.join(), warning)
+test('latest compares keys by their fields once their schema has changed, or fails if it cannot', async () => {
+  const keySchema = (name: string, fields: object) => {
+    const list = Object.entries(fields).map(([name, type]: [string, string]) => ({ name, type }))
+    return { type: 'AVRO', text: JSON.stringify({ type: 'record', name, fields: list }), references: [] } as const
   }
+  const schemas = [
+    keySchema('Key', { id: 'int' }),
+    keySchema('Key', { id: 'long' }),
+    keySchema('Key', { number: 'int' }),
+    keySchema('Other', { id: 'int' }),
+    keySchema('Other', { number: 'int' }),
+  ]
+  const record = (schemaId: number, id: number, v: string | null) => ({
+    key: Uint8Array.of(0, 0, 0, 0, schemaId, id * 2),
+    value: v === null ? null : { v },
+  })
+  const plain = ['a', 'b'].map((v) => ({ key: Buffer.from(v), value: { v } }))
+  const old = [record(1, 1, 'old'), record(1, 2, 'deleted'), record(1, 3, 'kept'), ...plain]
+  const ask = async (schemaId: number, sql = 'SELECT v FROM latest(t) ORDER BY v') => {
+    const records = [...old, record(schemaId, 1, 'new'), record(schemaId, 2, null)]
+    return (await askEngine({ t: { records, schemas, sample: 2 } }, sql)).rows.flat()
+  }
+  assert.deepEqual(await ask(2), ['a', 'b', 'kept', 'new'])
+  assert.deepEqual(await ask(5), ['a', 'b', 'deleted', 'kept', 'new', 'old'])
+  await assert.rejects(ask(3), /offset 5 has another schema/)
+  const { message } = await ask(4).then(
+    () => assert.fail('the keys may be equal'),
+    (error: Error) => error,
+  )
+  const advised = message.split('as in: ')[1]!.replace('TOPIC', 't')
+  assert.deepEqual(await ask(4, `SELECT v FROM (${advised}) WHERE v > 'b' ORDER BY v`), ['kept', 'new'])
+
+  const envelopes = [{}, { default: 0 }].map((more, v) => {
+    const schema = { type: 'struct', fields: [{ field: 'id', type: 'int32', ...more }] }
+    return { key: Buffer.from(JSON.stringify({ schema, payload: { id: 1 } })), value: { v } }
+  })
+  const { rows, warnings } = await askEngine({ t: { records: envelopes } }, 'SELECT v FROM latest(t)')
+  assert.deepEqual([rows, warnings], [[['1']], []])
+})
+
+test("latest fails if it would return Debezium's placeholder, and warns of records without a key", async () => {
+  const placeholder = '__debezium_unavailable_value'
+  const row = (body: string, codes: number[] = []) => ({
+    key: Buffer.from('k'),
+    value: { op: 'u', after: { id: 1, body, title: body, codes } },
+  })
+  const unchanged = row(placeholder, [...Buffer.from(placeholder)])
+  const ask = (select: string, records: readonly MemoryRecord[] = [unchanged], rest = '') =>
+    askEngine({ t: { records } }, `SELECT ${select} FROM latest(t) ${rest}`, { delivery: 'immediate' })
+  const asNull = `nullif(after.body, '${placeholder}')`
+  await assert.rejects(ask('after.body'), /1 of the keys .*"after.body".*nullif/)
+  await assert.rejects(ask('*'), /"after.body"/)
+  await assert.rejects(ask('len(after.codes)'), /"after.codes"/)
+  await assert.rejects(ask(`${asNull}, after.title`), /"after.title"/)
+  await assert.rejects(ask(asNull, [row(btoa(placeholder))]), /"after.body"/)
+  await assert.rejects(ask("_kafka_value ->> '$.after.body'"), /"_kafka_value"/)
+  for (const [select, cell, records, rest] of [
+    ['after.id', '1'],
+    ['count(*)', '1', undefined, 'WHERE after IS NOT NULL'],
+    ['after.id', '1', undefined, 'WHERE after IS NOT NULL'],
+    ['* EXCLUDE (after)', 'u'],
+    [asNull, null],
+    ['count(after.body)', '0', undefined, `WHERE after.body <> '${placeholder}'`],
+    ['after.body', `see ${placeholder}`, [row(`see ${placeholder}`)]],
+  ] as const) {
+    const { rows, warnings } = await ask(select, records, rest)
+    assert.deepEqual([rows[0]![0], warnings], [cell, []], select)
+  }
+  const replaced = await ask('*', [unchanged, row('new'), { value: {} }])
+  assert.match(replaced.warnings.join(), /^latest left out 1 [^.]*\.$/)
 })
 
 test('a byte order mark stays in its cell', async () => {

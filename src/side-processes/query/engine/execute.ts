@@ -60,7 +60,7 @@ const isBinderError = (error: unknown): error is Error =>
   error instanceof Error && /\bBinder Error: /.test(error.message)
 
 class Execution {
-  readonly #parts: ExecutionParts
+  #parts: ExecutionParts
   /** The topics whose whole range was surveyed. */
   readonly #surveyed = new Set<string>()
   #prepared: DuckDBPreparedStatement | undefined
@@ -86,9 +86,17 @@ class Execution {
           source.survey(source.feed())
           this.#surveyed.add(source.topic)
         }
+        await this.#expandLatestAgain()
         link.restart()
       }
     }
+  }
+
+  async #expandLatestAgain(): Promise<void> {
+    const { connection, views, job } = this.#parts
+    const topics = views.sources.filter(({ keys }) => keys.comparison === 'fields').map(({ topic }) => topic)
+    if (topics.length > 0)
+      this.#parts = { ...this.#parts, statement: await parseStatement(connection, job.sql, topics) }
   }
 
   /**

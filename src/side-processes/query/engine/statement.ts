@@ -34,7 +34,12 @@ const ONLY_QUERIES = 'Only queries can run: SELECT, DESCRIBE, SUMMARIZE and SHOW
 
 const invalid = (message: string): QueryError => new QueryError('invalid-query', message)
 
-export async function parseStatement(connection: DuckDBConnection, sql: string): Promise<SqlStatement> {
+/** `topicsByFields` are those whose keys `latest` compares by their fields. */
+export async function parseStatement(
+  connection: DuckDBConnection,
+  sql: string,
+  topicsByFields: readonly string[] = [],
+): Promise<SqlStatement> {
   const parsed = await serializeSql(connection, sql)
   if (parsed.error) throw parsed.error_type === 'parser' ? syntaxError(sql, parsed) : invalid(ONLY_QUERIES)
   const [statement, ...more] = parsed.statements ?? []
@@ -45,7 +50,7 @@ export async function parseStatement(connection: DuckDBConnection, sql: string):
   if (source?.type === 'SHOW_REF' && source.table_name === '"tables"' && /^\s*show\s+tables[\s;]*$/i.test(sql)) {
     return { tree: written, sql, topics: [], latestTopics: [], listsTopics: true }
   }
-  const { tree, latestTopics } = await withLatestExpanded(connection, withPastedTimesFixed(written))
+  const { tree, latestTopics } = await withLatestExpanded(connection, withPastedTimesFixed(written), topicsByFields)
   for (const node of sqlNodesIn(tree)) refuseUnlessAllowed(node)
   const topics = new Set<string>()
   collectTopics(tree, [], topics)

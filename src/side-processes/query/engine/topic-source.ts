@@ -5,12 +5,12 @@
 // again.
 //
 // `job.fields` is false if the query needs only the `_kafka_` columns. `use.isWhole` means that the result depends on
-// all top-level fields, as with `SELECT *`. `gaps` collects warnings about what `latest` leaves out, such as records
-// without a key.
+// all top-level fields, as with `SELECT *`. `gaps` finds what the rows of `latest` would lack.
 
 import type { LogRecord } from '#foundation/records/read.ts'
 import { KEY_FIELDS_COLUMN } from '../columns/key-fields.ts'
 import {
+  keySchemasMessage,
   missingDefaultMessage,
   renamedFieldMessage,
   repeatedFieldMessage,
@@ -26,6 +26,7 @@ import { TopicUse } from '../typing/field.ts'
 import { observeColumn, weighStrings } from '../typing/observe.ts'
 import type { SeenValues } from '../typing/seen-values.ts'
 import { LatestGaps } from './latest-gaps.ts'
+import { LatestKeys } from './latest-keys.ts'
 import { RecordFeed, type RunnerLink } from './runner-link.ts'
 import { foldName } from './syntax-tree.ts'
 
@@ -69,6 +70,9 @@ export class TopicSource {
   completeScans = 0
   /** True if the statement calls `latest`, the last record of each key, on this topic. */
   isLatest = false
+  /** The names, in lower case, of the fields in which the statement itself looks for Debezium's placeholder. */
+  guardedNames: ReadonlySet<string> = new Set()
+  readonly keys: LatestKeys = new LatestKeys()
   readonly #link: RunnerLink
   readonly #job: EngineJob
   readonly #isNamed: (name: string) => boolean
@@ -190,10 +194,12 @@ export class TopicSource {
       onUnknownField,
       usesField: (path: string) => use.usesField(path),
       warnsOfJson: use.hasUntypedUse,
-      comparesKeys: this.isLatest && table.columns.some(({ name }) => name === KEY_FIELDS_COLUMN),
     }
     const scan = table.scan(projection, needs, this.#rawText)
-    const gaps = this.isLatest ? new LatestGaps(this.topic, needs.usesField) : undefined
+    // The statement may also read the topic without `latest`, which needs these two columns.
+    const names = projection.map((index) => table.columns[index]?.name)
+    const isForLatest = this.isLatest && names.includes('_kafka_key_bytes') && names.includes('_kafka_value_bytes')
+    const gaps = isForLatest ? new LatestGaps(use, this.guardedNames) : undefined
     if (gaps !== undefined) this.#gaps.push(gaps)
     const state: SourceScan = { gaps, scan, feed: this.feed(), projection, unknown: undefined }
     return state
@@ -213,6 +219,7 @@ export class TopicSource {
         continue
       }
       counts.scannedRecords++
+      if (state.gaps !== undefined) this.#checkKey(record, feed, mayReplan)
       const error = this.#append(state, record, mayReplan)
       state.gaps?.add(feed.partition, record, scan)
       if (scan.hasBinary) counts.binaryRecords++
@@ -220,9 +227,23 @@ export class TopicSource {
       const place = { topic: this.topic, partition: feed.partition, offset: record.offset }
       counts.undecodable.push({ ...place, error: error.slice(0, ERROR_CHARACTERS_MAX) })
     }
-    if (scan.rowCount === 0) this.completeScans++
+    if (scan.rowCount === 0) {
+      // `latest` returns no row before the end of its scan.
+      state.gaps?.refusePlaceholders()
+      this.completeScans++
+    }
     this.#observe(scan, state.projection)
     weighStrings(this.use.columns)
+  }
+
+  #checkKey(record: LogRecord, { partition }: RecordFeed, mayReplan: boolean): void {
+    const { keys, table, topic } = this
+    if (table.columns.at(-1)!.name !== KEY_FIELDS_COLUMN) return
+    const planned = keys.comparison
+    keys.add(table.keySchemaOf(record))
+    if (keys.comparison === planned) return
+    if (keys.comparison === 'fields' && mayReplan) throw new StalePlan(this)
+    throw new QueryError('query-failed', keySchemasMessage({ topic, partition, offset: record.offset }))
   }
 
   #append(state: SourceScan, record: LogRecord, mayReplan: boolean): string | undefined {

@@ -14,6 +14,7 @@ import { quoteIdentifier } from '../sql-text.ts'
 import { fieldText } from '../typing/lineage.ts'
 import { type TypedStatement, typeStatement } from '../typing/queries.ts'
 import { hasAny, Seen } from '../typing/seen-values.ts'
+import { namesTestedForPlaceholder } from './latest-gaps.ts'
 import { boundsOfTopic, TIME_KEYWORDS } from './pushdown.ts'
 import type { RunnerLink } from './runner-link.ts'
 import type { SqlStatement } from './statement.ts'
@@ -58,7 +59,10 @@ export class TopicViews {
     const folded = new Set(names.map((name) => foldName(name)))
     for (const topic of topics) this.sources.push(new TopicSource(link, topic, this.#job, folded))
     // The SQL function `latest` reads a topic as the last record of each key.
-    for (const source of this.sources) source.isLatest = latestTopics.includes(source.topic)
+    for (const source of this.sources) {
+      source.isLatest = latestTopics.includes(source.topic)
+      if (source.isLatest) source.guardedNames = namesTestedForPlaceholder(tree)
+    }
     // A field named like `current_date` hides that keyword, so bounds that used it are wrong. We can only tell now,
     // because the columns are sampled from the ranges.
     const hidesKeyword = ({ columns }: TopicTable): boolean =>

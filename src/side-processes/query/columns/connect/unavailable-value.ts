@@ -3,41 +3,42 @@
 
 import type { ColumnBuffer } from '../buffer.ts'
 
-const TEXT = '__debezium_unavailable_value'
+export const UNAVAILABLE_TEXT = '__debezium_unavailable_value'
 /**
  * By length: as text or bytes, in base64, in hex, as an hstore in JSON, and as the name-based UUID in an array of
  * UUIDs.
  */
 const FORMS: ReadonlyMap<number, Buffer> = new Map(
   [
-    TEXT,
-    btoa(TEXT),
-    Buffer.from(TEXT).toString('hex'),
-    JSON.stringify({ [TEXT]: TEXT }),
+    UNAVAILABLE_TEXT,
+    btoa(UNAVAILABLE_TEXT),
+    Buffer.from(UNAVAILABLE_TEXT).toString('hex'),
+    JSON.stringify({ [UNAVAILABLE_TEXT]: UNAVAILABLE_TEXT }),
     'b68a35a7-17ad-35b3-af2a-ae46edb4545a',
   ].map((form) => [form.length, Buffer.from(form)]),
 )
 
 export function isUnavailableText(bytes: Uint8Array, start: number, end: number): boolean {
-  const form = end - start < TEXT.length ? undefined : FORMS.get(end - start)
+  const form = end - start < UNAVAILABLE_TEXT.length ? undefined : FORMS.get(end - start)
   return form !== undefined && form[0] === bytes[start] && form.compare(bytes, start, end) === 0
 }
 
-const FORMS_IN_JSON = [...FORMS.values(), Buffer.from(Buffer.from(TEXT).join())]
+const FORMS_IN_JSON = [...FORMS.values(), Buffer.from(Buffer.from(UNAVAILABLE_TEXT).join())]
 
 /** For text that may hold several values, as JSON does. */
 export const hasUnavailableText = (bytes: Buffer): boolean =>
-  bytes.length >= TEXT.length && FORMS_IN_JSON.some((form) => bytes.includes(form))
+  bytes.length >= UNAVAILABLE_TEXT.length && FORMS_IN_JSON.some((form) => bytes.includes(form))
 
 /**
  * In an array of numbers, the placeholder has one element for each character code. The last element is not checked, so
  * the caller need not have set it yet.
  */
 export function isUnavailableArray(list: ColumnBuffer, row: number): boolean {
-  if (list.view.getUint32(row * list.width + 8, true) !== TEXT.length) return false
+  if (list.view.getUint32(row * list.width + 8, true) !== UNAVAILABLE_TEXT.length) return false
   const elements = list.children[0]!
   const first = list.view.getUint32(row * list.width, true)
-  for (let i = 0; i < TEXT.length - 1; i++) if (numberAt(elements, first + i) !== TEXT.charCodeAt(i)) return false
+  for (let i = 0; i < UNAVAILABLE_TEXT.length - 1; i++)
+    if (numberAt(elements, first + i) !== UNAVAILABLE_TEXT.charCodeAt(i)) return false
   return true
 }
 
