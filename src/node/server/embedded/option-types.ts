@@ -93,6 +93,7 @@ const cluster = objectOf<ClusterOptions>(
     peers: arrayOf(objectOf({ nodeId: number, host: text, port }, ['nodeId', 'host', 'port'])),
     join: arrayOf(address),
     secret: anyText,
+    admitsOnlyOwnUser: boolean,
     lostDirectory: anyText,
     foundingDelayMs: number,
   },
