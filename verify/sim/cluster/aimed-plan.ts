@@ -36,7 +36,7 @@ export function makeTargetedFaultPlan(
   const isTiered = conditions.tiers ?? chance.chance(0.25)
   const base = makePlan(chance.split('base'), 'short', { nodes, builds: 'one' })
   const builds = planBuilds(chance.split('builds'), nodes, wanted.builds)
-  const configs = {
+  const mainConfigs = {
     'offsets.topic.num.partitions': '1',
     // Sometimes roll segments quickly by time, because the offsets topic's large segments would otherwise never be compacted.
     'log.roll.ms': String(chance.pick([700, 60_000, 60_000])),
@@ -68,7 +68,7 @@ export function makeTargetedFaultPlan(
       idleWritebackMs: chance.pick([100, 300]),
     },
     tiering: isTiered ? { ...tiering, bounds: { ...tiering.bounds, pace: SLOW_TIERING_INTERVALS } } : undefined,
-    configs,
+    mainConfigs,
     delayedShare: chance.pick([0, 0.02, 0.06]),
   }
 }

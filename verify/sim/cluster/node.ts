@@ -1,5 +1,6 @@
 // A simulated node: the real server on a simulated environment, restarted whenever it dies, with methods to crash it in various ways.
 
+import { OLDEST_RUNNING_LEVEL } from '#foundation/base/format-level.ts'
 import type { ClusterAdmin } from '#node/admin/cluster-admin.ts'
 import type { DataLossAdmin } from '#node/admin/loss-admin.ts'
 import { CLEAN_SHUTDOWN_TIMEOUT_MS } from '#commands/cli/start/stopping.ts'
@@ -10,7 +11,7 @@ import type { Prng } from '#foundation/env/sim/prng.ts'
 import type { SimHost } from '#foundation/env/sim/sim-host.ts'
 import type { Simulation } from '#foundation/env/sim/simulation.ts'
 import type { ClusterOptions } from '#node/server/members/cluster-options.ts'
-import type { ChronikOptions } from '#node/server/options.ts'
+import { type ChronikOptions, OptionsError } from '#node/server/options.ts'
 import type { Build, ServerBuild, ServerBuilds, RunningNode } from './builds.ts'
 import { bucketConfig } from './bucket.ts'
 import type { ShutdownInvariantChecker } from '../invariants/controlled-shutdown.ts'
@@ -71,6 +72,11 @@ export class SimNode {
   readonly #tiers: TieringInvariantChecker | undefined
   readonly #shutdowns: ShutdownInvariantChecker
   #chronik: RunningNode | undefined
+  /**
+   * Set while the node runs the release again, because today's build has refused its directory. The release formats a new one at level 1,
+   * and raises it only when it has learned the cluster's level.
+   */
+  #isUpgradeDeferred = false
   #restartAtMs: number | undefined = 0
   /** The active disk faults. While there is one, the node is allowed to fail on its own. */
   readonly diskFaults = new Set<symbol>()
@@ -158,6 +164,10 @@ export class SimNode {
     if (this.service === 'retired') return
     this.#downgrades.isOpen()
     this.#noteFatals()
+    if (this.#isUpgradeDeferred && this.level >= OLDEST_RUNNING_LEVEL) {
+      this.#isUpgradeDeferred = false
+      this.restart()
+    }
     if (!this.host.alive) {
       this.#chronik = undefined
       this.#restartAtMs ??= this.#simulation.nowMs + this.#simulation.chance.between(1, 500)
@@ -236,10 +246,10 @@ export class SimNode {
 
   #product(): ServerBuild {
     if (this.build === 'released' && !this.#downgrades.isOpen()) this.build = 'today'
-    this.#begun = this.build
+    this.#begun = this.#isUpgradeDeferred && this.#downgrades.isOpen() ? 'released' : this.build
     this.#begunMs = this.#simulation.nowMs
-    const product = this.#products[this.build]
-    if (product === undefined) throw new Error(`the build ${this.build} was not loaded`)
+    const product = this.#products[this.#begun]
+    if (product === undefined) throw new Error(`the build ${this.#begun} was not loaded`)
     return product
   }
 
@@ -269,6 +279,7 @@ export class SimNode {
       'chronik.stop.wait.ms': String(this.#plan.stopWaitMs),
       ...(tiering !== undefined ? bucketConfig(tiering) : {}),
       ...(upgradeDelayMs !== undefined ? { 'chronik.upgrade.delay.ms': String(upgradeDelayMs) } : {}),
+      ...this.#plan.mainConfigs,
       ...this.#plan.configs,
     }
   }
@@ -374,9 +385,8 @@ export class SimNode {
     if (error instanceof Error && error.name === 'NodeRemovedError' && this.isRemoved()) {
       return this.retire()
     }
-    // The released build begins a directory, and sometimes a cluster, at level 1. The operator does as the message says.
-    if (this.#plan.builds !== undefined && String(error).includes('an earlier version still runs')) {
-      this.build = 'released'
+    if (!this.wiped && error instanceof OptionsError && error.message.includes('an earlier version still runs')) {
+      this.#isUpgradeDeferred = true
       return this.kill()
     }
     const isRefused = this.wiped || this.isUnmounted

@@ -174,7 +174,9 @@ export interface Plan {
    * topic then has three replicas, and no other corruption is injected, because the last replica could not be repaired.
    */
   readonly lastLoss: boolean
-  /** Broker configs for all nodes. In a cluster of two builds, the release must know each of them. */
+  /** Broker configs of the main cluster, which a link's destination does not get. */
+  readonly mainConfigs: Readonly<Record<string, string>>
+  /** The features' broker configs. In a cluster of two builds, the release must know each of them. */
   readonly configs: Readonly<Record<string, string>>
 }
 
@@ -240,6 +242,7 @@ export function makePlan(
     faults,
     aimed: [],
     delayedShare: 0,
+    mainConfigs: {},
     configs: {},
     victim: damages.length === 0 ? undefined : (conditions.victim ?? drawn),
     leisure: full ? chance.split('leisure').pick(LEISURE) : 1,

@@ -33,13 +33,17 @@ export class RestoreTarget {
   readonly #cluster: SecondaryCluster
 
   constructor(world: World) {
-    const { tiering } = world.plan
+    const { tiering, configs } = world.plan
+    // A restore brings the groups' configs, which must be within this cluster's bounds.
+    const groupBounds = Object.fromEntries(
+      Object.entries(configs).filter(([name]) => /^group\.\w+\.m(in|ax)\./.test(name)),
+    )
     this.#world = world
     this.#chance = world.simulation.chance.split('restore target')
     this.#cluster = new SecondaryCluster(world, {
       hostPrefix: 'restored',
       nodes: this.#chance.chance(0.1) ? 3 : 1,
-      config: { ...(tiering && bucketConfig(tiering)), ...CONFIG },
+      config: { ...(tiering && bucketConfig(tiering)), ...groupBounds, ...CONFIG },
       // Batches go directly to segments, so that segments are sealed and uploaded during the restore.
       bounds: { storage: { directBytesMin: 1 }, ...(tiering && { tiering: tiering.bounds }) },
     })

@@ -5,6 +5,7 @@ import { DeliveryState, isDeliveryDone, type StateBatch } from '#kafka/share/sta
 import { ShareStateClient } from '#kafka/share/state/state-client.ts'
 import { StateCommandKind } from '#kafka/share/state/state-commands.ts'
 import { decodeBatches } from '#kafka/share/state/state-records.ts'
+import { inEachBuild } from '../../cluster/builds.ts'
 import { replaceMethod } from '../../world/replace.ts'
 import type { World } from '../../world/world.ts'
 
@@ -17,7 +18,7 @@ type Times = Map<string, number>
 const nameOf = ({ partition, offset }: RecordPlace): string => `${partition}@${offset}`
 
 export class StoredProgress {
-  /** The partitions whose state a leader of today's build has read. Released builds are not watched. */
+  /** The partitions whose state a leader has read. */
   readonly readPartitions = new Set<number>()
   readonly #world: World
   readonly #finished: Times = new Map()
@@ -26,8 +27,8 @@ export class StoredProgress {
   /** `isWatched` tells the main cluster's topic from its copies. */
   constructor(world: World, isWatched: (topicId: string) => boolean) {
     this.#world = world
-    world.instrument(
-      replaceMethod(ShareStateClient.prototype, 'send', async (_self, original, args) => {
+    const watch = ({ prototype }: typeof ShareStateClient): (() => void) =>
+      replaceMethod(prototype, 'send', async (_self, original, args) => {
         const [command] = args
         const { kind, partition } = command
         if (!isWatched(command.topicId)) return original(...args)
@@ -40,8 +41,8 @@ export class StoredProgress {
           this.readPartitions.add(partition)
         }
         return result
-      }),
-    )
+      })
+    world.instrument(...inEachBuild(world.plan, ShareStateClient, 'kafka/share/state/state-client.ts').map(watch))
   }
 
   /** When a leader first knew that the record's end is committed. Infinity if none did. */

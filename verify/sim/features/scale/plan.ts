@@ -33,6 +33,6 @@ export function withDefaults(plan: Plan, chance: Prng): Plan {
     compactionMs: 15_000,
     // A smaller journal fills, and causes checkpoints, about as often as that of the modelled cluster.
     storage: { journalFileBytes: MIB / 4, journalFirstFileBytes: MIB / 4, journalBytesMax: 8 * MIB },
-    configs: { 'log.retention.check.interval.ms': '300000', ...plan.configs },
+    mainConfigs: { 'log.retention.check.interval.ms': '300000' },
   }
 }

@@ -13,6 +13,10 @@ export const FEATURE_LEVEL_BUGS: readonly Bug[] = [
     nodes: 3,
     builds: 'two',
     needs: { upgradeDelayMs: 4_000 },
+    // Only a controller of today's build has the bug.
+    provoke: async ({ cluster }) => {
+      for (const node of cluster.nodes) if (node.runsRelease) await node.admin?.drain(node.id)
+    },
     plant: () =>
       replaceMethod(PeerBuildTracker.prototype, 'of', () => ({
         levels: SUPPORTED_FEATURE_LEVELS,
