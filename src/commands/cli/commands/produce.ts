@@ -52,6 +52,7 @@ interface Flags extends EncodingOptions, FormatOptions, SchedulingOptions {
   readonly keepPartitions?: boolean
   readonly allowExpired?: boolean
   readonly allowShorterRetention?: boolean
+  readonly skipAclCheck?: boolean
   readonly lines?: boolean
   readonly whole?: boolean
   readonly tombstone?: boolean
@@ -97,8 +98,9 @@ Text must be UTF-8, or UTF-16 with a byte order mark; use --encoding for other e
 
 A file is validated first: if any line is invalid, nothing is written.
 
-With --transaction, read_committed consumers get all of the input or none of it, even after an invalid line, Ctrl-C or a crash. The
-input must end within the transaction timeout, and those consumers wait for it meanwhile.
+With --transaction, read_committed consumers get all of the input or none of it, even after an invalid line, Ctrl-C or a crash of
+this command. If a pipe's writer crashes, what it wrote is committed, because that looks like the end of the input: use a file if the
+writer can fail. The input must end within the transaction timeout, and those consumers wait for it meanwhile.
 
 With --delay, --at, --every, --cron or --deduplicate, the records pass through the topic TOPIC-scheduled, which is created if necessary.
 A record with the id of a pending one replaces it. "chronik schedule" lists and cancels them.
@@ -134,6 +136,7 @@ export function command(getContext: () => CliContext = realCliContext): Command 
     )
     .option('--allow-expired', "with --json: also send records that are older than the topic's retention")
     .option('--allow-shorter-retention', 'with --json: also copy to a topic that keeps less than the source')
+    .option('--skip-acl-check', "with --json: also copy to a topic that the source's Deny ACLs do not cover")
     .addOption(
       new Option('--lines', 'send each line byte for byte, whatever the input looks like').conflicts([
         'json',
@@ -247,6 +250,7 @@ async function fitterOf(context: CliContext, cluster: Cluster, options: Flags, t
     allowsExpired: options.allowExpired === true,
     keepsPartitions: options.keepPartitions === true || options.partition !== undefined,
     allowsShorterRetention: options.allowShorterRetention === true,
+    skipsAclCheck: options.skipAclCheck === true,
     topicCommand: (words) => suggestedCommand(context, options, `topic ${words}`, topic),
   })
 }
@@ -325,8 +329,12 @@ function formatOf(topic: string, options: Flags): InputFormat {
   const [keySeparator, delimiter] = [unescapeSeparator(options.keySeparator), unescapeSeparator(options.delimiter)]
   const hasBinaryValues = (valueFormat ?? 'string') !== 'string'
   if (csv && hasBinaryValues) throw usageError('with --csv, each value is a JSON object; omit --value-format')
-  if ((options.keepPartitions ?? options.allowExpired ?? options.allowShorterRetention) === true && !json)
-    throw usageError('--keep-partitions, --allow-expired and --allow-shorter-retention need --json')
+  if (
+    (options.keepPartitions ?? options.allowExpired ?? options.allowShorterRetention ?? options.skipAclCheck) ===
+      true &&
+    !json
+  )
+    throw usageError('--keep-partitions, --allow-expired, --allow-shorter-retention and --skip-acl-check need --json')
   if (repartition === true && !json && !tombstone) throw usageError('--repartition needs --json or --tombstone')
   if (json && csv) throw usageError('give either --json or --csv')
   if (key !== undefined && keySeparator !== undefined) throw usageError('give either --key or --key-separator (-k)')

@@ -12,12 +12,12 @@ type Configs = readonly { readonly name: string; readonly value: string | null }
 
 /** Undefined if the topic does not exist, or the user may not describe it. Throws RequestError. */
 export async function fetchPartitionCount(cluster: Cluster, topic: string): Promise<number | undefined> {
-  return (await describeTopics(cluster, [topic]).catch(unlessRefused))?.[0]?.partitions.length
+  return (await describeTopics(cluster, [topic]).catch(undefinedIfRefused))?.[0]?.partitions.length
 }
 
 /** Undefined if the topic does not exist, or the user may not read them. Throws RequestError. */
 export async function fetchConfigs(cluster: Cluster, topic: string): Promise<TopicConfigTexts | undefined> {
-  return textsOf(await describeConfig(cluster, { type: 'topic', name: topic }).catch(unlessRefused))
+  return textsOf(await describeConfig(cluster, { type: 'topic', name: topic }).catch(undefinedIfRefused))
 }
 
 function textsOf(configs: Configs | null | undefined): TopicConfigTexts | undefined {
@@ -54,7 +54,7 @@ export class DestinationTopic {
   }
 }
 
-function unlessRefused(error: unknown): undefined {
+export function undefinedIfRefused(error: unknown): undefined {
   if (error instanceof KafkaError) return undefined
   throw error
 }

@@ -1,25 +1,30 @@
 // Fits the records of `chronik produce` to their topic before they are sent. It refuses plain text where encoded data is
-// expected, records that retention would delete at once, and copies that would be kept less long than their source. It
-// gives a copied record the partition of its key.
+// expected, records that retention would delete at once, and copies that would be kept less long than their source or
+// escape its Deny. It gives a copied record the partition of its key.
 
 import { topicConfigTexts } from '#foundation/base/config/topic/deletion-risks.ts'
 import type { TopicConfigTexts } from '#foundation/base/config/topic/topic-policy.ts'
 import { Failure } from '#foundation/base/failure.ts'
 import { durationText } from '#foundation/base/text/amounts.ts'
 import { partitionOfKey } from '#foundation/records/partitioner.ts'
+import { ACL_OPERATION_ALL, type AclBinding, formatAclBinding } from '#foundation/security/acls/acl-binding.ts'
+import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
+import { aclCoversName, escapedDenies } from '#foundation/security/acls/acl-overlap.ts'
+import { readAcls } from '#clients/client/admin/acls.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
 import { sampleNewestRecords } from '#clients/client/consumer/newest-sample.ts'
 import type { InputRecord } from '../record-text.ts'
 import { hasCompaction, missingRetentionConfigs, retentionLimitOf } from './copy-retention.ts'
 import type { EncodingCheck } from './expected-encoding.ts'
 import type { InputFitter } from './record-input.ts'
-import { fetchConfigs, fetchPartitionCount, DestinationTopic } from './target-topic.ts'
+import { fetchConfigs, fetchPartitionCount, DestinationTopic, undefinedIfRefused } from './target-topic.ts'
 
 export interface FitOptions {
   readonly topic: string
   readonly checkEncoding: EncodingCheck | undefined
   readonly allowsExpired: boolean
   readonly allowsShorterRetention: boolean
+  readonly skipsAclCheck: boolean
   /** True if the partitions of copies stay as they are. */
   readonly keepsPartitions: boolean
   /** Formats the command `chronik topic WORDS` for this topic. */
@@ -38,6 +43,7 @@ export class TopicFitter implements InputFitter {
   /** Each is looked up when a record first needs it. */
   #retention: { readonly ms: number; readonly isAssumed: boolean } | undefined
   #partitions: { readonly count: number | undefined } | undefined
+  #acls: readonly AclBinding[] | undefined
   readonly #sourcePartitions = new Map<string, number | undefined>()
   /** By source topic, why its records must not be copied. */
   readonly #copyRefusals = new Map<string, string | undefined>()
@@ -83,11 +89,32 @@ export class TopicFitter implements InputFitter {
       if (isKnowable && !this.#sourcePartitions.has(source)) {
         const count = await fetchPartitionCount(this.#cluster, source)
         this.#sourcePartitions.set(source, count)
-        if (count !== undefined) this.#copyRefusals.set(source, await this.#whyKeepsLess(source, count))
+        if (count !== undefined)
+          this.#copyRefusals.set(source, (await this.#whyExposes(source)) ?? (await this.#whyKeepsLess(source, count)))
       }
       if (partition === undefined || keepsPartitions) continue
       this.#partitions ??= { count: await this.#target.partitionCount() }
     }
+  }
+
+  /** A user who may not describe the ACLs can't be told. */
+  async #whyExposes(source: string): Promise<string | undefined> {
+    const { topic, skipsAclCheck } = this.#options
+    if (skipsAclCheck) return undefined
+    this.#acls ??= (await readAcls(this.#cluster).catch(undefinedIfRefused)) ?? []
+    const reading = this.#acls.filter(
+      ({ operation }) => operation === AclOperation.read || operation === ACL_OPERATION_ALL,
+    )
+    const [escaped] = escapedDenies(
+      reading,
+      source,
+      reading.filter((acl) => aclCoversName(acl, topic)),
+    )
+    if (escaped === undefined) return undefined
+    return (
+      `the ACL "${formatAclBinding(escaped)}" would not cover the copy in ${topic}; ` +
+      'first add it for that topic with "chronik acl add", or add --skip-acl-check'
+    )
   }
 
   async #whyKeepsLess(source: string, partitionCount: number): Promise<string | undefined> {
