@@ -1,5 +1,5 @@
-// Refuses a restore that would open records to users whom the ACLs keep out, or leave the applications without their
-// credentials.
+// Refuses a restore that would open records to users whom the ACLs keep out or to a replaced password, or leave the
+// applications without their credentials.
 
 import type { PointInTimeBackupView } from '#side-processes/backup/open-backup.ts'
 import { aclReachOf } from '#foundation/base/features/acl-reach.ts'
@@ -7,12 +7,17 @@ import { readAcls } from '#clients/client/admin/acls.ts'
 import { fetchClusterFeatures } from '#clients/client/admin/feature-level.ts'
 import { unmatchedUserGroupWarnings } from '#clients/client/admin/user-groups.ts'
 import { listUsers } from '#clients/client/admin/users.ts'
-import type { Cluster } from '#clients/client/cluster.ts'
+import type { Cluster, NodeInfo } from '#clients/client/cluster.ts'
 import type { MetadataState } from '#kafka/controller/metadata/metadata-state.ts'
 import { type AclBinding, formatAclBinding, Permission } from '#foundation/security/acls/acl-binding.ts'
-import { AclResource } from '#foundation/security/acls/acl-operations.ts'
-import { aclCoversName } from '#foundation/security/acls/acl-overlap.ts'
+import { aclCoversName, escapedDenies } from '#foundation/security/acls/acl-overlap.ts'
 import type { SecretSealer } from '#foundation/security/crypto/sealed.ts'
+import {
+  deriveScramCredential,
+  isScramCredentialCurrent,
+  saltPassword,
+} from '#foundation/security/sasl/scram-credential.ts'
+import { isUserRecorded } from './access-history.ts'
 import { isRenamed, type RestoreTopicSelection, type TopicToRestore } from './chosen-topics.ts'
 import { namesOf } from './plan-warnings.ts'
 import { restoredAclsOf } from './restored-acls.ts'
@@ -32,7 +37,6 @@ interface Facts {
 }
 
 const isDeny = ({ permission }: AclBinding): boolean => permission === Permission.deny
-const isTopicDeny = (acl: AclBinding): boolean => isDeny(acl) && acl.resourceType === AclResource.topic
 
 /** Throws KafkaError, RequestError. */
 export async function credentialRefusals(options: Options, { metadata, isSameCluster }: Facts): Promise<string[]> {
@@ -58,6 +62,33 @@ export async function credentialRefusals(options: Options, { metadata, isSameClu
   ]
 }
 
+/**
+ * Nodes that are rebuilt from their old config files create the first user with its first password, which may have been
+ * replaced after a leak. The restore can't set the backup's instead: it is logged in as that user, and the operator may
+ * not know that password. Nodes on other hosts have new config files. Throws RequestError.
+ */
+export async function passwordRefusals(
+  { cluster, topics, keepsPassword }: Options,
+  { metadata, isSameCluster }: Facts,
+  nodes: readonly NodeInfo[],
+): Promise<string[]> {
+  const { login } = cluster.connectionOptions
+  if (topics !== undefined || keepsPassword === true || isSameCluster || !login || !('password' in login)) return []
+  const { user, password } = login
+  const backedUp = metadata.users.get(user)
+  const oldHosts = new Set(metadata.brokers.values().flatMap(({ listeners }) => listeners.map(({ host }) => host)))
+  if (backedUp === undefined || !nodes.some(({ host }) => oldHosts.has(host))) return []
+  const isCurrent = [...backedUp].some(([mechanism, salting]) => {
+    const own = deriveScramCredential(mechanism, saltPassword(mechanism, password, salting), salting)
+    return isScramCredentialCurrent(own, backedUp)
+  })
+  if (isCurrent || (await isUserRecorded(cluster, metadata, user))) return []
+  return [
+    `user ${user} has another password than in the backup, maybe one that you had replaced: set the backup's with ` +
+      `"chronik user add ${user} --replace" and log in with it, or give --keep-password if this one is new`,
+  ]
+}
+
 /** Throws KafkaError, RequestError. */
 export async function aclRefusals(options: Options, facts: Facts): Promise<string[]> {
   if (options.skipsAclCheck === true) return []
@@ -74,18 +105,16 @@ async function findUnenforcedAcls({ cluster, topics: names }: Options, facts: Fa
   if (own === undefined && restored.length > 0) {
     return ['the backup has ACLs, but this cluster has no authorizer: set authorizer.class.name on its nodes']
   }
-  const denies = [...(own ?? []), ...restored].filter(isTopicDeny)
+  const enforced = [...(own ?? []), ...restored]
   const coversCopies = aclReachOf(await fetchClusterFeatures(cluster)) !== 'direct'
-  const expected = [...(own ?? []), ...backedUp].filter(isTopicDeny)
+  const expected = [...(own ?? []), ...backedUp]
   const escapes = topics.flatMap((topic) => {
     const { name, formerName } = topic
     if (names === undefined && !isRenamed(topic)) return []
-    const covering = denies.filter(
+    const covering = enforced.filter(
       (acl) => aclCoversName(acl, name) || (coversCopies && aclCoversName(acl, formerName)),
     )
-    const escaped = expected.filter(
-      (acl) => aclCoversName(acl, formerName) && !covering.some((other) => deniesTheSame(acl, other)),
-    )
+    const escaped = escapedDenies(expected, formerName, covering)
     return [...new Set(escaped.map(formatAclBinding))].map(
       (acl) => `the ACL "${acl}" would not cover topic ${name}: add it for that topic with "chronik acl add"`,
     )
@@ -93,6 +122,3 @@ async function findUnenforcedAcls({ cluster, topics: names }: Options, facts: Fa
   const unmatched = await unmatchedUserGroupWarnings(cluster, restored.filter(isDeny))
   return [...escapes, ...unmatched.map((reason) => `a Deny for a user group would have no effect, because ${reason}`)]
 }
-
-const deniesTheSame = (a: AclBinding, b: AclBinding): boolean =>
-  a.principal === b.principal && a.host === b.host && a.operation === b.operation

@@ -88,6 +88,16 @@ export async function recordAccess(cluster: Cluster, backedUp: BackedUpAccess): 
   if (present.length > 0) await (await recordedItemsOf(cluster, backedUp)).add(present.map(({ key }) => key))
 }
 
+/** Whether an earlier restore has dealt with the user. False if that is unknown. Throws RequestError. */
+export const isUserRecorded = (cluster: Cluster, backedUp: BackedUpAccess, name: string): Promise<boolean> =>
+  recordedItemsOf(cluster, backedUp).then(
+    (recorded) => recorded.has(userItem(name).key),
+    (error: unknown) => {
+      if (error instanceof KafkaError) return false
+      throw error
+    },
+  )
+
 const recordedItemsOf = (cluster: Cluster, { clusterId }: BackedUpAccess): Promise<StoredSet> =>
   StoredSet.read(cluster, { topic: RESTORE_STATE_TOPIC, kind: 'access', sourceClusterId: clusterId })
 

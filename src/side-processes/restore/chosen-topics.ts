@@ -62,6 +62,8 @@ export interface RestoreTopicSelection {
   readonly expired?: (typeof EXPIRED_CHOICES)[number] | undefined
   readonly allowsStale?: boolean | undefined
   readonly withoutCredentials?: boolean | undefined
+  /** Accepts that the restore's own user has another password than in the backup. */
+  readonly keepsPassword?: boolean | undefined
   /** Leaves out a topic that already exists, and the offsets of a group that is in use, instead of failing. */
   readonly skipsExisting?: boolean | undefined
   readonly skipsAclCheck?: boolean | undefined

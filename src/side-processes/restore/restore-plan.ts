@@ -14,7 +14,7 @@ import { findInternalTopic } from '#kafka/controller/internal-topics.ts'
 import type { MetadataState } from '#kafka/controller/metadata/metadata-state.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import type { SecretSealer } from '#foundation/security/crypto/sealed.ts'
-import { aclRefusals, credentialRefusals } from './access-checks.ts'
+import { aclRefusals, credentialRefusals, passwordRefusals } from './access-checks.ts'
 import { type AccessPlan, NO_ACCESS_CHANGES, planAccess } from './access-history.ts'
 import {
   type TopicToRestore,
@@ -133,6 +133,7 @@ export async function planRestore(options: RestorePlanOptions): Promise<RestoreP
     ...resumed.refusals,
     ...(await findClusterLimitProblems(cluster, there, wanted, isFull ? metadata.brokerConfigs.get('') : undefined)),
     ...(await credentialRefusals(options, facts)),
+    ...(await passwordRefusals(options, facts, there.nodes)),
     ...(await aclRefusals(options, facts)),
     ...(await staleRefusals(options, facts)),
     ...(await tombstoneRefusals(options, facts)),

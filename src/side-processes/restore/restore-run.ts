@@ -65,6 +65,7 @@ export const TRIAL_CHOICES: Partial<RestoreTopicSelection> = {
   expired: 'delete',
   allowsStale: true,
   withoutCredentials: true,
+  keepsPassword: true,
   skipsAclCheck: true,
   skipsTombstoneCheck: true,
 }

@@ -3,6 +3,8 @@
 {{- with $backup.store }}{{ $args = append $args (print "--store=" .) }}{{ end }}
 {{- if $backup.keySecret }}{{ $args = append $args "--key-file=/etc/chronik/backup/key" }}{{ end }}
 {{- if eq $backup.run "backup" }}{{ $args = append $args (print "--keep=" (int $backup.keep)) }}{{ end }}
+{{- /* The password in the chart's Secret is the current one, and a new release generates its own. */}}
+{{- if eq $backup.run "restore" }}{{ $args = append $args "--keep-password" }}{{ end }}
 {{- $args = concat $args ($backup.args | default list) }}
 {{- $env := include "chronik.storeVariables" (include "chronik.settings" . | fromJson) | trim }}
 {{- $resources := fromYaml "{ requests: { cpu: 100m, memory: 512Mi }, limits: { memory: 512Mi } }" }}

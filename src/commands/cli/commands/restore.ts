@@ -59,6 +59,7 @@ interface Flags extends BackupCopyOptions, KafkaConnectionOptions {
   readonly transactions?: string
   readonly expired?: RestoreTopicSelection['expired']
   readonly withoutCredentials?: boolean
+  readonly keepPassword?: boolean
   readonly skipExisting?: boolean
   readonly skipAclCheck?: boolean
   readonly skipTombstoneCheck?: boolean
@@ -109,6 +110,7 @@ export function command(getContext: () => BackupCliContext = tunedBackupCliConte
       ).choices(EXPIRED_CHOICES),
     )
     .option('--without-credentials', "leave out the users' credentials")
+    .option('--keep-password', 'restore even if your user has another password than in the backup')
     .option('--skip-existing', 'leave out a topic that already exists, and the offsets of a group that is in use')
     .option('--skip-acl-check', 'restore topics even if this cluster would not enforce their ACLs')
     .option('--skip-tombstone-check', 'restore compacted topics even if deleted keys may return')
@@ -166,6 +168,7 @@ function choiceOf(options: Flags): RestoreTopicSelection {
     expired: options.expired,
     allowsStale: options.allowStale ?? options.latestOffsets,
     withoutCredentials: options.withoutCredentials,
+    keepsPassword: options.keepPassword,
     skipsExisting: options.skipExisting,
     skipsAclCheck: options.skipAclCheck,
     skipsTombstoneCheck: options.skipTombstoneCheck,

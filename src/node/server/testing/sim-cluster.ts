@@ -19,7 +19,7 @@ const KAFKA_PORT = 9092
 const RAFT_PORT = 9192
 export const SIM_SASL_PORT = 9093
 
-const LOGIN_LISTENER: Omit<ListenerOptions, 'host'> = {
+export const LOGIN_LISTENER: Omit<ListenerOptions, 'host'> = {
   name: 'SASL_PLAINTEXT',
   securityProtocol: 'SASL_PLAINTEXT',
   port: SIM_SASL_PORT,
