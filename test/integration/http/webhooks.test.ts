@@ -79,6 +79,21 @@ test('each scheme stores a signed body with its delivery id, under any host name
   }
 })
 
+test('each line of signed NDJSON has an id of its own, which a retry repeats', async () => {
+  await createWithSecret('lines', 'standard')
+  const post = {
+    scheme: 'standard',
+    body: '{}\n{}\n\n{}\n',
+    headers: { 'content-type': 'application/x-ndjson' },
+  } as const
+  for (let attempt = 0; attempt < 2; attempt++) assert.equal((await deliver('lines', FIRST, post)).status, 201)
+  const ids = ['delivery-1', 'delivery-1#2', 'delivery-1#4']
+  assert.deepEqual(
+    (await node.read('lines')).map(({ headers }) => headers['webhook-id']),
+    [...ids, ...ids],
+  )
+})
+
 test('the response does not tell a missing topic or secret from a wrong signature', async () => {
   await createWithSecret('known')
   await node.create('plain')

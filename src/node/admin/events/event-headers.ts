@@ -12,6 +12,7 @@ type Headers = HttpRequest['headers']
 
 /** The record header with the sender's id of a delivery, whatever the scheme. A sender's retry has the same id. */
 export const DELIVERY_ID_HEADER = 'webhook-id'
+const DELIVERY_ID_KEY = Buffer.from(DELIVERY_ID_HEADER)
 
 const HEADER_NAME = /^[!#$%&'*+.^_`|~0-9a-z-]+$/
 const CREDENTIAL = /auth(?!or(?!i[sz]))|cookie|token|secret|signature|hmac|passw|credential|assertion|jwt|oidc/
@@ -74,6 +75,17 @@ export function recordHeadersOf(headers: Headers, chosen: readonly string[], bod
   }
   return [...values].flatMap(([name, value]) => (value === null ? [] : [{ key: Buffer.from(name), value }]))
 }
+
+/**
+ * Gives a later line of an NDJSON delivery an id of its own. The first event keeps the delivery's, which a replay with
+ * another content type gets too.
+ */
+export const withLineId = (headers: readonly RecordHeader[], line: number): RecordHeader[] =>
+  headers.map(({ key, value }) =>
+    value !== null && DELIVERY_ID_KEY.equals(key)
+      ? { key, value: Buffer.concat([value, Buffer.from(`#${line}`)]) }
+      : { key, value },
+  )
 
 /** Unquotes and percent-decodes, as the HTTP binding requires. A stray `%` stays, because some SDKs do not encode. */
 function cloudEventAttribute(headers: Headers, name: string): Uint8Array {

@@ -17,6 +17,7 @@ import {
   isBinaryCloudEvent,
   recordHeadersOf,
   storableHeaderName,
+  withLineId,
 } from './event-headers.ts'
 import { BOM_BYTES, isJsonSpace, jsonAtPointer, stepsOfJsonPointer, startsWithBom } from './json-pointer.ts'
 
@@ -55,7 +56,8 @@ export async function postedEventsOf(body: PostedBody, options: EventOptions, tu
   const isNdjson = NDJSON.test(body.headers['content-type'] ?? '') && !isBinaryCloudEvent(body.headers)
   const bytes = decodedBody(body, Math.min(PRODUCE_BODY_BYTES_MAX, isNdjson ? Infinity : options.recordBytesMax))
   if (isNdjson) requireUtf8Text(bytes)
-  if (isNdjson && webhookSchemeOf(body.headers) !== undefined) requireJsonInFirstLine(bytes)
+  const isSigned = webhookSchemeOf(body.headers) !== undefined
+  if (isNdjson && isSigned) requireJsonInFirstLine(bytes)
   const sent = isNdjson ? { ...body.headers, 'content-type': 'application/json' } : body.headers
   const headers = recordHeadersOf(sent, chosen, bytes)
   const events: PostedEvent[] = []
@@ -63,7 +65,8 @@ export async function postedEventsOf(body: PostedBody, options: EventOptions, tu
   for (const { line, value } of isNdjson ? linesOf(bytes) : [{ line: undefined, value: bytes }]) {
     if (events.length === EVENT_LINES_MAX) throw tooLarge(`the body has more than ${EVENT_LINES_MAX} events`)
     if (turns.spend(value.length / STEP_BYTES)) await turns.take(0)
-    const event = { line, key: keyOf(value, line), value, headers }
+    const isLaterLine = isSigned && events.length > 0
+    const event = { line, key: keyOf(value, line), value, headers: isLaterLine ? withLineId(headers, line!) : headers }
     events.push(event)
     recordsBytes += contentBytes(event)
     if (recordsBytes > RECORDS_BYTES_MAX) {
