@@ -178,7 +178,7 @@ async function refuseToStopRetention(
 ): Promise<void> {
   const limits = unconfirmedLimitsOf(stored, requested)
   if (limits.length === 0) return
-  const readers = await findTopicReaders(cluster, topic)
+  const { visible: readers } = await findTopicReaders(cluster, topic)
   if (readers.some(({ isShareGroup }) => isShareGroup)) return
   // With the cluster's retention and no reader, it was probably created for these jobs.
   if (readers.length === 0 && !limits.some((name) => name in stored.overrides)) return

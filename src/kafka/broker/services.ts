@@ -4,6 +4,7 @@ import type { BrokerConfigs } from '#foundation/base/config/broker/broker-config
 import type { MetadataView } from '#kafka/controller/metadata/metadata-view.ts'
 import type { Env } from '#foundation/env/env.ts'
 import type { GroupApi, GroupCoordinatorControl } from '#kafka/groups/group-api.ts'
+import type { GroupCoordinator } from '#kafka/groups/group-coordinator.ts'
 import type { ScheduleService } from '#kafka/schedule/schedule-service.ts'
 import type { RegistryService } from '#kafka/schema-registry/registry-service.ts'
 import type { ReplicatedLogHost } from '#log/replicated-log/replicated-log.ts'
@@ -32,7 +33,7 @@ export interface Services {
   readonly controller: MetadataView
   /** Catches up on the metadata. Resolves with false if that fails, and quickly if there is no controller. */
   readonly metadataBarrier: () => Promise<boolean>
-  readonly groups: GroupApi & GroupCoordinatorControl
+  readonly groups: GroupApi & GroupCoordinatorControl & Pick<GroupCoordinator, 'coordinatedGroups'>
   readonly transactions: TransactionCoordinator
   readonly cluster: ClusterView
   readonly loggers: BrokerLoggers

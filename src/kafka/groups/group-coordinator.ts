@@ -203,10 +203,7 @@ export class GroupCoordinator implements GroupApi, GroupCoordinatorControl {
     return fetchOffsets(routeOf, request, context, this.#options.metadata)
   }
 
-  async listGroups(
-    { statesFilter, typesFilter }: ListGroupsRequest,
-    _context: GroupRequestContext,
-  ): Promise<ListGroupsResponse> {
+  async listGroups(request: ListGroupsRequest, _context: GroupRequestContext): Promise<ListGroupsResponse> {
     const offsetsPartitions = [...this.#router.all()]
     const confirmed = await Promise.all(offsetsPartitions.map((offsetsPartition) => offsetsPartition.confirm()))
     const failed = offsetsPartitions
@@ -214,7 +211,7 @@ export class GroupCoordinator implements GroupApi, GroupCoordinatorControl {
       .find((error) => error !== ErrorCode.NONE)
     if (failed !== undefined) return { errorCode: failed, groups: [] }
     const groups = offsetsPartitions.flatMap((offsetsPartition) => [...offsetsPartition.host.groups.values()])
-    return { errorCode: ErrorCode.NONE, groups: filterGroups(groups, { statesFilter, typesFilter }) }
+    return { errorCode: ErrorCode.NONE, groups: filterGroups(groups, request) }
   }
 
   async describeGroups(request: DescribeGroupsRequest, context: GroupRequestContext): Promise<DescribeGroupsResponse> {

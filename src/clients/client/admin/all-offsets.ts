@@ -16,6 +16,7 @@ import {
   listGroupsAtCoordinator,
   coversAllCoordinatorPartitions,
   type ListedGroup,
+  type ReadersQuery,
 } from './group-list.ts'
 
 export interface GroupCommittedOffsets {
@@ -42,8 +43,8 @@ interface OffsetsOptions {
   /** Also fetches what share groups have finished or retried above their start offsets. Only Chronik has that. */
   readonly withShareState?: boolean
   readonly withDeadLetterTopics?: boolean
-  /** Accepts that ACLs may hide groups from the caller. */
-  readonly allowsHidden?: boolean
+  /** Accepts that ACLs hide groups from the caller, and reports each node where such groups read the topic, or may. */
+  readonly hidden?: ReadersQuery & { readonly onFound: (readers: 'some' | 'unknown') => void }
   /**
    * Called with the id of each group whose offsets cannot be read, or with null if some coordinator could not list its
    * groups. The affected groups are omitted. Without this callback, both cases throw.
@@ -123,8 +124,13 @@ async function committedAt(
   node: NodeInfo,
   options: OffsetsOptions,
 ): Promise<{ readonly list: CoordinatorGroupListing; readonly committed: readonly GroupCommittedOffsets[] }> {
-  if (options.allowsHidden !== true) await checkSeesAll(connection)
-  const list = await listGroupsAtCoordinator(connection, node.id)
+  const { hidden } = options
+  if (hidden === undefined && !(await seesAllGroups(connection)))
+    throw new ClientError('refused', 'some groups may be hidden: this user needs the Describe ACL on the cluster')
+  const list = await listGroupsAtCoordinator(connection, node.id, hidden)
+  const isUntold = hidden !== undefined && list.hiddenReaders === -1
+  if (list.hiddenReaders === 1) hidden?.onFound('some')
+  if (isUntold && !(await seesAllGroups(connection))) hidden.onFound('unknown')
   // Pipelined, so that the round trips do not add up.
   const asked: Promise<GroupCommittedOffsets[]>[] = []
   for (let i = 0; i < list.groups.length; i += GROUPS_AT_ONCE) {
@@ -134,21 +140,20 @@ async function committedAt(
     if (shared.length > 0) asked.push(startOffsetsOf(connection, shared, options))
     if (others.length > 0) asked.push(committedBy(connection, others, options))
   }
-  return { list, committed: (await Promise.all(asked)).flat() }
+  const committed = (await Promise.all(asked)).flat()
+  // Describe on the cluster lists a group, but does not show its offsets.
+  if (isUntold && committed.length < list.groups.length) hidden.onFound('unknown')
+  return { list, committed }
 }
 
 const isShareGroup = ({ type }: ListedGroup): boolean => type === 'share'
 
-/**
- * Throws unless the caller may describe the cluster. Without that ACL, brokers silently omit the groups that it may not
- * describe.
- */
-async function checkSeesAll(connection: BrokerConnection): Promise<void> {
+/** Without Describe on the cluster, brokers silently omit the groups that the caller may not describe. */
+async function seesAllGroups(connection: BrokerConnection): Promise<boolean> {
   const { clusterAuthorizedOperations: allowed } = await connection.request(describeCluster, () => ({
     includeClusterAuthorizedOperations: true,
   }))
-  if ((allowed & (1 << AclOperation.describe)) !== 0) return
-  throw new ClientError('refused', 'some groups may be hidden: this user needs the Describe ACL on the cluster')
+  return (allowed & (1 << AclOperation.describe)) !== 0
 }
 
 /** Brokers before Kafka 3.0 take one group per request; those requests are pipelined. */

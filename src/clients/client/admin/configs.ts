@@ -52,8 +52,8 @@ const DELETE = 1
 const RESOURCES_AT_ONCE = 200
 
 /** Returns the resource's configs, sorted by name. Throws KafkaError, RequestError. */
-export function describeConfig(cluster: Cluster, resource: ConfigResource): Promise<ConfigEntry[]> {
-  return callController(cluster, true, (connection) => describeConfigAt(connection, resource))
+export function describeConfig(cluster: Cluster, resource: ConfigResource, only?: string): Promise<ConfigEntry[]> {
+  return callController(cluster, true, (connection) => describeConfigAt(connection, resource, only))
 }
 
 /**
@@ -73,8 +73,9 @@ export function describeOneBroker(cluster: Cluster): Promise<ConfigEntry[]> {
 export async function describeConfigAt(
   connection: BrokerConnection,
   { type, name }: ConfigResource,
+  only?: string,
 ): Promise<ConfigEntry[]> {
-  return (await describeSome(connection, type, [name], false)).flatMap(({ entries }) => entries)
+  return (await describeSome(connection, type, [name], false, only)).flatMap(({ entries }) => entries)
 }
 
 /**
@@ -114,9 +115,11 @@ async function describeSome(
   type: ConfigResource['type'],
   names: readonly string[],
   returnsErrors: boolean,
+  only?: string,
 ): Promise<{ name: string; error: KafkaError | undefined; entries: ConfigEntry[] }[]> {
+  const configurationKeys = only === undefined ? null : [only]
   const { results } = await connection.request(describeConfigs, () => ({
-    resources: names.map((resourceName) => ({ resourceType: TYPES[type], resourceName, configurationKeys: null })),
+    resources: names.map((resourceName) => ({ resourceType: TYPES[type], resourceName, configurationKeys })),
   }))
   const isUnavailable = results.every(
     ({ errorCode }) => isRetriable(errorCode) && errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,

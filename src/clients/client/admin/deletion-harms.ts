@@ -66,13 +66,16 @@ export async function unfinishedJobsHarm(
   trimmed: readonly TrimmedRange[],
 ): Promise<string | undefined> {
   if ((await visibleConfigOf(cluster, topic, QUEUE_CONFIG)) !== 'true') return undefined
-  const groups = (await findTopicReaders(cluster, topic)).filter(({ isShareGroup }) => isShareGroup)
+  const { visible, hidden } = await findTopicReaders(cluster, topic)
+  // A hidden group may have finished nothing.
+  const groups = hidden === 'none' ? visible.filter(({ isShareGroup }) => isShareGroup) : []
   let count = 0
   for (const { partition, from, offset } of trimmed) {
     const starts = groups.map(({ offsets }) => Math.max(from, offsets.get(partition) ?? from))
     count += Math.max(0, offset - (starts.length === 0 ? from : Math.min(...starts)))
   }
-  return count === 0 ? undefined : `that deletes up to ${plural(count, 'unfinished job')} of ${topic}`
+  const doubt = hidden === 'none' ? '' : ', as far as you may describe its groups'
+  return count === 0 ? undefined : `that deletes up to ${plural(count, 'unfinished job')} of ${topic}${doubt}`
 }
 
 /** Says why the ranges must not be deleted, if a transaction is open within one. Throws KafkaError, RequestError. */
@@ -121,9 +124,9 @@ export async function tableGapProblem(
   )
 }
 
-/** Undefined if the topic does not exist, or the caller may not describe its configs. */
+/** Undefined if the topic does not exist, or the caller may neither delete it nor describe its configs. */
 async function visibleConfigOf(cluster: Cluster, topic: string, name: string): Promise<string | null | undefined> {
-  const configs = await describeConfig(cluster, { type: 'topic', name: topic }).catch((error: unknown) => {
+  const configs = await describeConfig(cluster, { type: 'topic', name: topic }, name).catch((error: unknown) => {
     if (error instanceof KafkaError && /^TOPIC_AUTHORIZATION_FAILED$|^UNKNOWN_TOPIC/.test(error.error)) return []
     throw error
   })

@@ -24,6 +24,14 @@ export interface CoordinatorGroupListing {
   readonly partitions: number
   /** True if the user may not describe the offsets topic, in which case `led` and `partitions` are meaningless. */
   readonly isHidden?: boolean
+  /** The response to a `ReadersQuery`, as ListGroups has it. */
+  readonly hiddenReaders?: number
+}
+
+/** Asks Chronik whether groups that the caller may not describe read a topic. */
+export interface ReadersQuery {
+  readonly readersOf: string
+  readonly exceptGroup: string
 }
 
 type Coverage = Pick<CoordinatorGroupListing, 'led' | 'partitions' | 'isHidden'>
@@ -37,14 +45,16 @@ const OFFSETS_TOPIC = '__consumer_offsets'
 export async function listGroupsAtCoordinator(
   connection: BrokerConnection,
   nodeId: number,
+  query?: ReadersQuery,
 ): Promise<CoordinatorGroupListing> {
   const { value, ...coverage } = await withLeadershipCheck(connection, nodeId, OFFSETS_TOPIC, async () => {
-    const { errorCode, groups } = await connection.request(listGroups, () => ({}))
-    throwIfError(errorCode, `groups of node ${nodeId}`)
-    return groups
+    const response = await connection.request(listGroups, () => ({ ...(connection.isChronik && query) }))
+    throwIfError(response.errorCode, `groups of node ${nodeId}`)
+    return response
   })
   return {
-    groups: value.map(({ groupId, protocolType, groupState, groupType }) => ({
+    hiddenReaders: value.hiddenReaders,
+    groups: value.groups.map(({ groupId, protocolType, groupState, groupType }) => ({
       groupId,
       type: groupType.toLowerCase() || 'classic',
       protocolType,

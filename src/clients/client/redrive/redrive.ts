@@ -222,11 +222,19 @@ export class Redrive {
 
   /** A log has no record that only one group gets. */
   async #otherReadersProblem({ topic, groups: failedIn }: DeadLetterOrigin): Promise<string | undefined> {
-    const readers = await this.#readersByTopic.getOrInsertComputed(topic, () => findTopicReaders(this.#cluster, topic))
-    const others = readers.filter(({ group }) => group !== this.#options.groupId && !failedIn.includes(group))
-    if (others.length === 0) return undefined
-    const who = `group ${others[0]!.group}${others.length > 1 ? ` and ${others.length - 1} more` : ''}`
-    return `${who} would also process it again; send it to another topic, or allow that (--all-groups, allGroups)`
+    const { groupId } = this.#options
+    const { visible, hidden } = await this.#readersByTopic.getOrInsertComputed(topic, () =>
+      findTopicReaders(this.#cluster, topic, groupId),
+    )
+    const others = visible.filter(({ group }) => group !== groupId && !failedIn.includes(group))
+    const choices = 'send it to another topic, or allow that (--all-groups, allGroups)'
+    if (others.length > 0) {
+      const who = `group ${others[0]!.group}${others.length > 1 ? ` and ${others.length - 1} more` : ''}`
+      return `${who} would also process it again; ${choices}`
+    }
+    if (hidden === 'some') return `a group that you may not describe would also process it again; ${choices}`
+    if (hidden === 'none') return undefined
+    return `a group that ACLs hide may also process it again; get Describe on the cluster and on all groups, ${choices}`
   }
 
   async #flush(scan: DeadLetterScan, progress: RedriveProgress): Promise<void> {

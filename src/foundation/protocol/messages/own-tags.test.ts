@@ -12,6 +12,7 @@ import { describeCluster } from './describe-cluster.ts'
 import { describeConfigs } from './describe-configs.ts'
 import { describeShareGroupOffsets } from './describe-share-group-offsets.ts'
 import { describeJobApi, findScheduledJobsApi } from './jobs.ts'
+import { listGroups } from './list-groups.ts'
 import { listRevocationsApi, reinstateUserApi, revokeUserApi } from './revocations.ts'
 import { describeSchedulesApi } from './schedules.ts'
 import { shareAcknowledge } from './share-acknowledge.ts'
@@ -258,3 +259,6 @@ pin(describePayloadFindingsApi.response, 0, { ...noFindings, subjects: ['t-key']
 pin(describeConfigs.request, 4, { resources: [], includeWebhooks: true })
 const configured = { errorCode: 0, errorMessage: null, resourceType: 2, resourceName: 't', configs: [] }
 pin(describeConfigs.response, 4, { results: [{ ...configured, hasWebhook: true }] })
+
+pin(listGroups.request, 5, { readersOf: 't', exceptGroup: 'g' })
+pin(listGroups.response, 5, { errorCode: 0, groups: [], hiddenReaders: 1 })

@@ -9,12 +9,15 @@ import {
   ConfigSource,
   type DescribedConfig,
 } from '#foundation/base/config/resolve.ts'
+import { ICEBERG_MODE_CONFIG } from '#foundation/base/config/topic/iceberg-configs.ts'
+import { QUEUE_CONFIG } from '#foundation/base/features/queue-terms.ts'
 import { topicNameProblem } from '#foundation/base/topic-names.ts'
 import { ResourceType } from '#kafka/controller/commands.ts'
 import { ErrorCode, errorMessage } from '#foundation/protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '#foundation/protocol/message.ts'
 import type { describeConfigs } from '#foundation/protocol/messages/describe-configs.ts'
-import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
+import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
+import { withoutDenialLogging } from '#foundation/security/acls/authorizer.ts'
 import type { RequestContext } from '../handler.ts'
 import { BrokerHandler } from './broker-handler.ts'
 import { BROKER_LOGGER } from './broker-loggers.ts'
@@ -31,6 +34,8 @@ const THROTTLE_RATES: ReadonlySet<string> = new Set([
   'leader.replication.throttled.rate',
   'follower.replication.throttled.rate',
 ])
+/** Whoever may delete a topic's records may ask for one of these, to learn what that would destroy. */
+const DELETION_GUARDS: ReadonlySet<string> = new Set([QUEUE_CONFIG, ICEBERG_MODE_CONFIG])
 /** The client ids of the command line and the HTTP API begin with this. */
 const OWN_CLIENT_PREFIX = 'chronik'
 
@@ -52,6 +57,7 @@ export class DescribeConfigsHandler extends BrokerHandler<Request, Response> {
     'name), with synonyms and documentation. `broker.id` is reported with the value of `node.id`. ' +
     'Unlike Kafka 4, a broker reports a read-only `inter.broker.protocol.version`, which tools read. ' +
     'As in Kafka, the rates of the replication throttles are listed only while they are set. ' +
+    'Delete on a topic suffices to ask for `chronik.queue.enable` or `chronik.iceberg.mode` alone. ' +
     'Its only logger is `root`. Client metrics have no configs.'
 
   handle(context: RequestContext, request: Request): Response {
@@ -62,7 +68,9 @@ export class DescribeConfigsHandler extends BrokerHandler<Request, Response> {
     return {
       throttleTimeMs: 0,
       results: request.resources.map((resource) => {
-        const error = configAuthorizationError(authorizer, context, AclOperation.describeConfigs, resource)
+        const error = this.#isDeletionCheck(context, resource)
+          ? undefined
+          : configAuthorizationError(authorizer, context, AclOperation.describeConfigs, resource)
         if (error !== undefined) return refused(resource, { error, message: errorMessage(error) ?? '' })
         if (resource.resourceType === BROKER_LOGGER) return loggers.describe(resource)
         const found = this.#find(resource)
@@ -90,6 +98,12 @@ export class DescribeConfigsHandler extends BrokerHandler<Request, Response> {
       throttleTimeMs: 0,
       results: request.resources.map((resource) => refused(resource, { error, message: '' })),
     }
+  }
+
+  #isDeletionCheck(context: RequestContext, { resourceType, resourceName, configurationKeys: keys }: Asked): boolean {
+    if (resourceType !== ResourceType.topic || keys?.length !== 1 || !DELETION_GUARDS.has(keys[0]!)) return false
+    const authorizer = withoutDenialLogging(this.services.authorizer)
+    return authorizer.allows(context, AclOperation.delete, AclResource.topic, resourceName)
   }
 
   #find({ resourceType, resourceName }: Asked): ConfigOwner | Refusal {

@@ -15,6 +15,8 @@ import type {
   ListGroupsResponse,
 } from '#kafka/groups/group-api.ts'
 import { offsetCommitErrorResponse } from '#kafka/groups/offset-commit.ts'
+import { ShareGroup } from '#kafka/groups/share/share-group.ts'
+import { topicsWithState } from '#kafka/groups/share/state-partitions.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { authorizedOperations } from '#foundation/security/acls/authorized-operations.ts'
 import { allowsOnCluster, withoutDenialLogging } from '#foundation/security/acls/authorizer.ts'
@@ -76,12 +78,15 @@ const COMMIT_NOTES =
   'Offsets and retention times are limited to ±(2^53 - 1). The coordinator logs a warning when it limits an offset.'
 
 async function listGroups(
-  { authorizer, groups }: GroupServices,
+  services: GroupServices,
   request: ListGroupsRequest,
   context: RequestContext,
   asCoordinator: GroupRequestContext,
 ): Promise<ListGroupsResponse> {
-  const answer = await groups.listGroups(request, asCoordinator)
+  const { authorizer, groups } = services
+  const listed = await groups.listGroups(request, asCoordinator)
+  const answer =
+    request.readersOf === '' ? listed : { ...listed, hiddenReaders: hiddenReadersOf(services, request, context) }
   const { describe } = AclOperation
   // Describe on the cluster allows listing all groups.
   if (allowsOnCluster(withoutDenialLogging(authorizer), context, describe)) return answer
@@ -89,6 +94,31 @@ async function listGroups(
     withoutDenialLogging(authorizer).allows(context, describe, AclResource.group, groupId),
   )
   return { ...answer, groups: known }
+}
+
+/**
+ * Tells whoever may read or delete a topic's records whether groups that it may not describe read them, but not which.
+ * The exception needs an ACL on that group, or it could confirm a guessed name.
+ */
+function hiddenReadersOf(
+  { authorizer, groups, controller }: GroupServices,
+  { readersOf: topic, exceptGroup }: ListGroupsRequest,
+  context: RequestContext,
+): number {
+  const quiet = withoutDenialLogging(authorizer)
+  const { read, delete: deletion, describe, describeConfigs } = AclOperation
+  if (![read, deletion].some((operation) => quiet.allows(context, operation, AclResource.topic, topic))) return -1
+  const id = controller.image.topics.get(topic)?.id
+  for (const { group, offsets } of groups.coordinatedGroups()) {
+    const { groupId } = group
+    const reads =
+      group instanceof ShareGroup
+        ? topicsWithState(group.statePartitions).some(({ topicId }) => topicId === id)
+        : [...offsets.topicsOf(groupId)].includes(topic)
+    if (!reads || quiet.allows(context, describe, AclResource.group, groupId)) continue
+    if (groupId !== exceptGroup || !quiet.allows(context, describeConfigs, AclResource.group, groupId)) return 1
+  }
+  return 0
 }
 
 async function describeGroups(
