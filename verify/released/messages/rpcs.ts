@@ -182,6 +182,12 @@ function framesOf(which: number, name: MethodName): WireMessageSample {
 }
 
 const build = { min: 1, max: 2, version: '0.2.0', knownForMs: 500, lastCall: 24 }
+/** Release 0.8.0 may add a tagged field, which today's build skips. */
+const buildWithCoveredCopies: WireMessageSample = async () => {
+  const response = Buffer.from('00010001000206302e322e3000000000000001f40200020018030101', 'hex')
+  assert.partialDeepStrictEqual(BUILD_INFO_RPC.response.decode(response, null), build)
+  return [new Uint8Array(0), response]
+}
 const log = asLogId('t-0')
 const topicId = 'AAAAAAAAAAAAAAAAAAAAAQ'
 const producer = { producerId: 7, producerEpoch: 3 }
@@ -219,6 +225,7 @@ export const rpcSamples: readonly (readonly [name: string, WireMessageSample])[]
   exchange(CONTROLLER_RPC, Uint8Array.of(1), Uint8Array.of(2)),
   exchange(BUILD_INFO_RPC, null, { ...build, replicasMax: 0, founders: 0 }),
   ['rpc BUILD with a replica limit', exchange(BUILD_INFO_RPC, null, { ...build, replicasMax: 87_381, founders: 0 })[1]],
+  ['rpc BUILD after 0.6.0', buildWithCoveredCopies],
   ['rpc BUILD of a founder', exchange(BUILD_INFO_RPC, null, { ...build, replicasMax: 0, founders: 3 })[1]],
   exchange(HEALTH_REPORT_RPC, null, healthReport),
   [
