@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
+import { HANG_MS } from '#foundation/env/node/testing/event-loop.ts'
 import { Failure } from '#foundation/base/failure.ts'
 import { FakeMachines } from '#node/admin/testing/fake-machines.ts'
 import { parseEventCursor } from '#node/admin/watch/feed.ts'
@@ -25,7 +26,9 @@ async function machines(t: TestContext) {
     }
     const [name, ...rest] = line.split(' ')
     await (name === 'top' ? topCommand(() => context) : clusterCommand(() => context))
-      .parseAsync([...rest, '--http', `127.0.0.1:${listener.address.port}`], { from: 'user' })
+      .parseAsync([...rest, '--timeout', `${HANG_MS / 1000}`, '--http', `127.0.0.1:${listener.address.port}`], {
+        from: 'user',
+      })
       .catch((error: unknown) => context.say(error instanceof Failure ? error.message : assert.fail(error as Error)))
     return text
   }
@@ -56,7 +59,7 @@ test('the status has a row for each machine, and one finding for each that is in
   const shards = await run('cluster status --shards')
   assert.match(shards, /^7 +23 +down +0 +3 +a +m7.invalid:9093 /m)
   assert.equal(shards.match(/^\d+ +\d+ +(up|down|demoted) /gm)?.length, 256)
-  assert.match(await run('cluster wait --wait-seconds 0.01 --timeout 60'), /^down: machine 3 and node 23;/)
+  assert.match(await run('cluster wait --wait-seconds 0.01'), /^down: machine 3 and node 23;/)
 })
 
 test('what-if names whole machines, and single shards beside them', async (t) => {
