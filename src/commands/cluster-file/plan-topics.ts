@@ -22,6 +22,8 @@ import type { EndangeredTopic } from '#clients/client/admin/deletion-preview.ts'
 import { describeMachines } from '#clients/client/admin/machines.ts'
 import { listReassignments, targetReplicasOf } from '#clients/client/admin/reassignments.ts'
 import { listTopics, type NewTopic } from '#clients/client/admin/topics.ts'
+import { tableGapProblem } from '#clients/client/admin/deletion-harms.ts'
+import { ICEBERG_MODE_CONFIG } from '#foundation/base/config/topic/iceberg-configs.ts'
 import { KafkaError } from '#clients/client/client-error.ts'
 import type { Cluster, TopicInfo } from '#clients/client/cluster.ts'
 import { retryKafkaRequest } from '#clients/client/retrying.ts'
@@ -110,6 +112,11 @@ export class DeclaredTopicPlanner {
     for (const { name } of this.deleted) {
       const kept = companions.protectionOf(name)
       if (kept !== undefined) plan.problems.push(`--prune would delete a topic, but ${kept}`)
+      const entries = configs.get(name)
+      const hasTable =
+        Array.isArray(entries) && entries.some((entry) => entry.name === ICEBERG_MODE_CONFIG && entry.value !== 'off')
+      const gap = hasTable ? await tableGapProblem(cluster, name) : undefined
+      if (gap !== undefined) plan.problems.push(gap)
       plan.add('delete', 'topic', name)
       plan.needs('topic-deletion', `topic ${name} is deleted with ${companions.contentsOf(name)}`)
     }

@@ -162,6 +162,16 @@ test('a file neither deletes nor shortens a protected topic, and a prune leaves 
   await applies('topics: {}', `--prune topics ${consents}`)
 })
 
+test('a prune keeps a topic whose records its Iceberg table lacks', async () => {
+  const { applies, refuses, write } = await start({ 'chronik.iceberg.warehouse': '/lake' })
+  const prune = '--prune topics --allow topic-deletion'
+  await applies('topics: { a: { config: { chronik.iceberg.mode: raw } } }')
+  await write('a')
+  await refuses('topics: {}', /table of a lacks the records of 1 offset;/, prune)
+  await applies('topics: { a: { config: { chronik.iceberg.mode: "off" } } }', '--allow shorter-retention')
+  await applies('topics: {}', prune)
+})
+
 test('a prune keeps a queue and its companions together, and a declared dead-letter topic keeps its records', async () => {
   const { applies, refuses, exported, write } = await start()
   const queue = 'topics:\n  jobs: { config: { chronik.queue.enable: true } }\n'

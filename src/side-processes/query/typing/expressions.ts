@@ -138,7 +138,8 @@ export class ExpressionTyper {
     const refusal = (problem: string) =>
       new QueryError('invalid-query', `${fieldText(array)} is JSON, ${problem}. ${advice}`)
     if (array.form !== 'json') {
-      if (index === 0 && array.fields[0]!.type?.kind === 'LIST') warn('is a list, which counts from 1, so [0] is NULL.')
+      if (index !== 0 || array.fields[0]!.type?.kind !== 'LIST') return key
+      throw new QueryError('invalid-query', `${fieldText(array)} is a list, whose first element is [1], not [0].`)
     } else if (index < 0) this.#unproven.indexed(array, false)
     else if (Number.isNaN(index)) {
       const isArray = this.#conversions.choose(array, (seen) => hasAny(seen, Seen.array) && !hasAny(seen, Seen.object))

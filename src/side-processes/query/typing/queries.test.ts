@@ -165,6 +165,12 @@ test('what cannot be typed is reported', async () => {
   }
 })
 
+test('the index 0 of a list fails instead of giving NULL', async () => {
+  const t = topicOfValues([{ tags: ['a', 'b'] }])
+  await assert.rejects(askEngine({ t }, 'SELECT tags[0] FROM t'), /"tags" of t is a list, whose first element is \[1\]/)
+  await assertAnswers(t, { 'SELECT tags[1] FROM t': 'a' })
+})
+
 test('equal instants are ordered by the next key', () =>
   assertAnswers(
     topicOfValues(['2026-03-02T10:00:00+02:00', '2026-03-02T08:00:00Z', 'b', 'a'].map((ts, n) => ({ n, ts }))),
