@@ -38,6 +38,8 @@ export interface ConnectOptions {
    * seems to have none.
    */
   readonly sharedKey?: Uint8Array
+  /** With `sharedKey`, the attempt keeps the process alive only if this is true, so that a silent peer delays no shutdown. */
+  readonly keepsProcess?: boolean
 }
 
 /** The `NetError` code for a peer with a different pre-shared key. */

@@ -2,6 +2,7 @@
 // level.
 
 import { Command } from 'commander'
+import { OLDEST_RUNNING_LEVEL } from '#foundation/base/format-level.ts'
 import type { FeatureUpgradeResult } from '#node/admin/cluster-admin.ts'
 import {
   type AdminConnectionOptions,
@@ -37,6 +38,9 @@ export function clusterUpgradeCommand(getContext: () => AdminCliContext): Comman
 }
 
 function textOf({ before, level }: FeatureUpgradeResult, dryRun: boolean): string {
+  if (level < OLDEST_RUNNING_LEVEL && level === before) {
+    return `the nodes run a version that ends at feature level ${level}; see docs/operations/upgrade.md#upgrading-an-older-cluster`
+  }
   if (level === before) return `nothing to do: feature level ${level} is the latest`
   if (dryRun) return `every node supports feature level ${level}; the active level is ${before}`
   return `feature level ${level} is active; versions of Chronik that do not support it refuse this data`

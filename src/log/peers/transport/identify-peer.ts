@@ -36,7 +36,8 @@ async function greet(
 ): Promise<NodeIdentity> {
   const name = `node ${to.nodeId}`
   const key = encryptedConnectionOptions(transportEncryption('accepted', secret), encrypts)
-  const connection = await env.network.connect(to, { timeoutMs: ANSWER_MS_MAX, ...key })
+  // The node listens on no port yet, so nothing else keeps its process alive.
+  const connection = await env.network.connect(to, { timeoutMs: ANSWER_MS_MAX, keepsProcess: true, ...key })
   const nonce = withClusterMark(env.random.bytes(NONCE_BYTES), clusterId)
   const handshake = new DiallerHandshake({ self, to: to.nodeId, lane: 'control', secret, nonce })
   const { promise, resolve, reject } = Promise.withResolvers<NodeIdentity>()

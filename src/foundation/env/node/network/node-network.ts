@@ -39,12 +39,12 @@ export class NodeNetwork implements Network {
 
   async connect(
     address: NetAddress,
-    { tls, sharedKey, signal, timeoutMs = CONNECT_TIMEOUT_MS }: ConnectOptions = {},
+    { tls, sharedKey, signal, keepsProcess = false, timeoutMs = CONNECT_TIMEOUT_MS }: ConnectOptions = {},
   ): Promise<Connection> {
     const to = await this.#names.destination(address, timeoutMs)
     if (sharedKey !== undefined) {
       const { connectWithKey } = await import('../tls/node-shared-key.ts')
-      return connectWithKey(to, { key: sharedKey, timeoutMs })
+      return connectWithKey(to, { key: sharedKey, timeoutMs, keepsProcess })
     }
     if (tls !== undefined) {
       const { connectEncrypted } = await import('../tls/node-tls.ts')

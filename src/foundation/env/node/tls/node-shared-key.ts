@@ -99,7 +99,11 @@ function peekFirstChunk(socket: net.Socket, withinMs: number, then: (beginning: 
 /** Connects with TLS and the pre-shared key. Fails with `NetError`. */
 export function connectWithKey(
   address: Destination,
-  { key, timeoutMs }: { readonly key: Uint8Array; readonly timeoutMs: number },
+  {
+    key,
+    timeoutMs,
+    keepsProcess = false,
+  }: { readonly key: Uint8Array; readonly timeoutMs: number; readonly keepsProcess?: boolean },
 ): Promise<Connection> {
   const socket = tls.connect({
     ...SOCKET_OPTIONS,
@@ -114,8 +118,7 @@ export function connectWithKey(
     address,
     timeoutMs,
     handshakeMs: HANDSHAKE_MS_MAX,
-    // Do not let the connection attempt keep the process alive, so that an unresponsive peer cannot delay shutdown.
-    keepsProcess: false,
+    keepsProcess,
     event: 'secureConnect',
     make: (standing) => new NodeConnection(standing, { hasSharedKey: true }),
   }).catch((error: unknown) => {
