@@ -17,14 +17,14 @@ export const listGroups = defineApi({
     field('statesFilter', array(string), { since: 4 }),
     field('typesFilter', array(string), { since: 5 }),
     // Chronik's own: asks whether groups that the caller may not describe read this topic, apart from `exceptGroup`.
-    field('readersOf', string, { tag: 10_000, default: '' }),
-    field('exceptGroup', string, { tag: 10_001, default: '' }),
+    field('readersOf', string, { since: 3, tag: 10_000, default: '' }),
+    field('exceptGroup', string, { since: 3, tag: 10_001, default: '' }),
   ]),
   response: struct([
     field('throttleTimeMs', int32, { since: 1, ignorable: true }),
     field('errorCode', int16),
     field('groups', array(listedGroup)),
     // 1 if there are such groups, 0 if there are none, and -1 if the node does not say.
-    field('hiddenReaders', int8, { tag: 10_000, default: -1 }),
+    field('hiddenReaders', int8, { since: 3, tag: 10_000, default: -1 }),
   ]),
 })
