@@ -72,7 +72,11 @@ async function read({ today }: Builds): Promise<string[]> {
 /** Writes through whichever nodes serve. */
 async function write({ today }: Builds, value: string): Promise<void> {
   await today.settle(
-    new Producer(today.client()).send({ topic: 'orders', key: null, value: Buffer.from(value) }),
+    new Producer(today.client(undefined, { acceptsOlderCluster: true })).send({
+      topic: 'orders',
+      key: null,
+      value: Buffer.from(value),
+    }),
     120_000,
   )
   today.simulation.host('program').kill()

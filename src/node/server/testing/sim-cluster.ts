@@ -248,7 +248,11 @@ export class SimCluster {
   /** A regular client that bootstraps from all nodes. */
   client(
     env: Env = this.simulation.host('program').boot(),
-    options: { readonly requestTimeoutMs?: number; readonly clientId?: string } = {},
+    options: {
+      readonly requestTimeoutMs?: number
+      readonly clientId?: string
+      readonly acceptsOlderCluster?: boolean
+    } = {},
   ): Cluster {
     const bootstrap = [...new Set([...this.ids, ...this.#joined.keys()])].map((id) => ({
       host: this.#nameOf(id),
