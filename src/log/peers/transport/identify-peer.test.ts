@@ -26,7 +26,8 @@ test('a process that does nothing else lives until it has identified a peer that
     import { nodeEnv } from '${import.meta.resolve('#foundation/env/node/node-env.ts')}'
     import { identifyPeer } from '${import.meta.resolve('./identify-peer.ts')}'
     const caller = { env: nodeEnv(), self: { nodeId: 2, directoryId: 'second', bootId: 'boot-2' }, secret: Buffer.from('${SECRET}') }
-    for (let i = 0; i < 5; i++) console.log((await identifyPeer(caller, { nodeId: 1, host: '127.0.0.1', port: ${peer.address.port} })).bootId)`
+    const to = { nodeId: 1, host: '127.0.0.1', port: ${peer.address.port} }
+    for (let i = 0; i < 5; i++) console.log((await identifyPeer(caller, to)).bootId)`
   const { stdout } = await promisify(execFile)(process.execPath, ['--input-type=module', '-e', script])
   assert.equal(stdout, 'boot-1\n'.repeat(5))
 })
