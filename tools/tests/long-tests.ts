@@ -6,6 +6,7 @@ export const GATE_ONLY =
 
 /** CI's sample leaves these out too. They are among the slowest, and CI's simulations or other tests cover their features. */
 export const SLOWEST_TESTS: readonly string[] = [
+  'test/integration/cluster/quiet-peers.test.ts',
   'src/node/server/coordinators/coordinator-upkeep.test.ts',
   'test/integration/backup/backup.test.ts',
   'test/integration/cluster/health.test.ts',
@@ -222,6 +223,7 @@ export const LONG_TESTS: readonly string[] = [
   'verify/chaos/bugs/planted.test.ts',
   'verify/moves/moves.test.ts',
   'verify/released/migration/running-peers.test.ts',
+  'verify/released/rolling-upgrade.test.ts',
   'verify/released/levels/acl-reach.test.ts',
   'verify/released/formats.test.ts',
   'verify/runner/parts.test.ts',
