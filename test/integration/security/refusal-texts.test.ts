@@ -39,6 +39,8 @@ before(async () => {
       'allow.everyone.if.no.acl.found': 'true',
       'chronik.iceberg.warehouse': warehouse,
       'chronik.sql.enable': 'true',
+      // A query's process has a low priority, so beside other tests it may need longer than the default to start.
+      'chronik.sql.timeout.ms': '240000',
     },
   })
   run = createCommandRunner(node.bootstrap)
