@@ -53,6 +53,8 @@ export const FeatureLevel = {
    * topic's id (decision 0237), and an inherited reach of ACLs becomes strict (decision 0190).
    */
   SAFE_DEFAULTS: 37,
+  /** Topics may have a key index, and queues store more of a job's life cycle. */
+  KEYS_AND_JOBS: 38,
 } as const
 
 /**
@@ -63,7 +65,7 @@ export const OLDEST_RUNNING_LEVEL = FeatureLevel.QUIET_PEERS
 
 export const SUPPORTED_FEATURE_LEVELS: FeatureLevelRange = {
   min: OLDEST_RUNNING_LEVEL,
-  max: FeatureLevel.SAFE_DEFAULTS,
+  max: FeatureLevel.KEYS_AND_JOBS,
 }
 
 /** The feature name under which Kafka clients and tools see Chronik's feature level. */

@@ -130,8 +130,8 @@ describe('upgrade', () => {
     assert.deepEqual(JSON.parse(done.out), { before: 1, level: 2 })
     assert.match((await run('upgrade')).said, /a version that ends at feature level 2; see docs/)
     assert.deepEqual(one.asked, ['could it upgrade', 'upgrade', 'upgrade'])
-    one.level = { ...one.level, inForce: 37, known: 37 }
-    assert.match((await run('upgrade')).said, /nothing to do: feature level 37 is the latest/)
+    one.level = { ...one.level, inForce: 38, known: 38 }
+    assert.match((await run('upgrade')).said, /nothing to do: feature level 38 is the latest/)
     one.failure = { code: 'UPGRADE_BLOCKED', message: 'node 3 is missing' }
     const { code, said } = await run('upgrade')
     assert.deepEqual([code, said], [1, 'chronik: node 3 is missing\n'])
