@@ -105,6 +105,7 @@ export class RecordReader {
   readonly #declaredCount: number
   readonly #lastOffsetDelta: number
   #count = 0
+  #recordAt = -1
 
   constructor(bytes: Uint8Array, at: number, maxBytes = UNCOMPRESSED_BYTES_MAX, partsMax = Infinity) {
     const cursor = openRecordCursor(bytes, at, maxBytes)
@@ -132,10 +133,40 @@ export class RecordReader {
     return this.#cursor.headerCount
   }
 
+  /** The current record's key, value and headers, as positions in the payload. Do not move it. */
+  get cursor(): RecordCursor {
+    return this.#cursor
+  }
+
+  get timestampMs(): number {
+    return this.#appendTimeMs ?? recordTimestamp(this.#cursor, this.#baseTimestampMs, this.#bytes, this.#at)
+  }
+
+  /** The current record's index in the batch. */
+  get index(): number {
+    return this.#count - 1
+  }
+
+  /** The current record's position in the payload. */
+  get recordAt(): number {
+    return this.#recordAt
+  }
+
+  /** Moves to a record that was current before. */
+  revisit(record: Pick<RecordReader, 'offset' | 'index' | 'recordAt'>): void {
+    if (record.recordAt === this.#recordAt) return
+    this.offset = record.offset
+    this.#count = record.index + 1
+    this.#cursor.at = this.#recordAt = record.recordAt
+    this.#cursor.fault = undefined
+    this.#cursor.next()
+  }
+
   /** Moves to the next record. Returns false at the end of the batch. */
   next(): boolean {
     const cursor = this.#cursor
     const baseOffset = this.#baseOffset
+    this.#recordAt = cursor.at
     if (cursor.next()) {
       const previous = this.#count === 0 ? -1 : this.offset - baseOffset
       const following = this.#declaredCount - ++this.#count
@@ -163,7 +194,7 @@ export class RecordReader {
     const cursor = this.#cursor
     const record = {
       offset: asOffset(this.offset),
-      timestampMs: this.#appendTimeMs ?? recordTimestamp(cursor, this.#baseTimestampMs, this.#bytes, this.#at),
+      timestampMs: this.timestampMs,
       key: partAt(cursor.bytes, cursor.keyAt, cursor.keyBytes),
       value: partAt(cursor.bytes, cursor.valueAt, cursor.valueBytes),
       headers: withHeaders && cursor.headerCount > 0 ? cursor.headers() : NO_HEADERS,
