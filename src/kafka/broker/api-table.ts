@@ -78,7 +78,7 @@ const changedConfigs: PerResourcePermissions = {
   group: [alterConfigs, read],
 }
 
-export function servedApis(services: Services): readonly ServedApi[] {
+export function servedApis(services: Services, produce = new ProduceHandler(services)): readonly ServedApi[] {
   const versions = new ApiVersionsHandler(services, () => advertised(table))
   const table: ApiTable = {
     ApiVersions: defineServedApi(APIS.ApiVersions, 'keep-repeats', versions, 'nothing'),
@@ -89,7 +89,7 @@ export function servedApis(services: Services): readonly ServedApi[] {
       new SaslAuthenticateHandler(services),
       'nothing',
     ),
-    ...recordApis(services),
+    ...recordApis(services, produce),
     ...groupApis(services),
     ...topicApis(services),
     ...clusterApis(services),
@@ -104,12 +104,12 @@ export function servedApis(services: Services): readonly ServedApi[] {
   return byKey(table)
 }
 
-function recordApis(services: Services) {
+function recordApis(services: Services, produce: ProduceHandler) {
   return {
     Produce: defineServedApi(
       APIS.Produce,
       'keep-repeats',
-      new ProduceHandler(services),
+      produce,
       { each: { topic: [write], transactionalId: [write] } },
       { minVersion: PRODUCE_VERSION_MIN },
     ),

@@ -44,6 +44,7 @@ import { RequestDeadlineTimer } from './deadlines.ts'
 import { Dispatcher, type ServedApi } from './dispatcher.ts'
 import { FetchSessions } from './fetch/fetch-sessions.ts'
 import { BrokerLoggers } from './handlers/broker-loggers.ts'
+import { ProduceHandler } from './handlers/produce.ts'
 import { Housekeeping } from './housekeeping.ts'
 import type { ListenerEncryption } from './listener-encryption.ts'
 import { LeaderBalancer } from './leader-balancer.ts'
@@ -59,6 +60,7 @@ import { PasswordVerifier } from './login/password-verifier.ts'
 import { RevokedSessionCloser } from './login/revocations.ts'
 import { completesTopicRestore, openTransactionCoordinator } from './open-transactions.ts'
 import { type RemoteLogFactory, Partitions } from './partitions.ts'
+import { type LocalProduceParts, LocalProduceSession } from './produce/local-produce.ts'
 import { UnconfirmedWrites } from './produce/unconfirmed-writes.ts'
 import { ProducerIds } from './producer-ids.ts'
 import type { ClientQuotas } from './quotas/client-quotas.ts'
@@ -139,6 +141,7 @@ export class Broker {
   readonly #listeners: readonly ClientListener[]
   /** Accepts connections from the nodes themselves, which act as Kafka clients on behalf of their own callers. */
   readonly #internalListener: ClientListener
+  readonly #localProduce: LocalProduceParts
   /** Runs the periodic tasks, such as retention and compaction. */
   readonly #housekeeping: Housekeeping
   #stopListening: (() => void) | undefined
@@ -170,8 +173,11 @@ export class Broker {
       activity,
       throttledClients: () => this.quotas.throttledConsumers(),
     })
-    const apis = allApis(this.#services, options, this.lag)
+    const produce = new ProduceHandler(this.#services)
+    const apis = allApis(this.#services, options, { lag: this.lag, produce })
     const counting = options.metrics && new RequestMetrics(options.metrics, { clock: env.clock, apis })
+    const firstListener = options.listeners[0]?.name ?? ''
+    this.#localProduce = { services: this.#services, handler: produce, metrics: counting, listener: firstListener }
     const dispatcher = new Dispatcher({
       apis,
       authorizer,
@@ -225,7 +231,7 @@ export class Broker {
     this.#revocations = new RevokedSessionCloser(env, this.#listeners, this.#services.longPolls)
     this.#internalListener = new ClientListener({
       ...shared,
-      name: options.listeners[0]?.name ?? '',
+      name: firstListener,
       // Separate counters and no limits, because the client connection limits do not apply to connections from nodes.
       counts: { total: 0, byHost: new Map<string, number>() },
       connectionLimits: () => ({ connectionsMax: Infinity, connectionsPerHostMax: Infinity }),
@@ -294,6 +300,11 @@ export class Broker {
     this.#internalListener.accept(connection, nodePrincipal(nodeId), { caller })
   }
 
+  /** For one producer of this node's HTTP API. */
+  openLocalProduce(clientId: string): LocalProduceSession {
+    return new LocalProduceSession(this.#localProduce, clientId)
+  }
+
   get traffic(): TrafficMeter {
     return this.#services.traffic
   }
@@ -359,9 +370,13 @@ const connectionLimitsOf = (config: BrokerConfigs): ConnectionLimits => ({
   coalesceMsMax: config['chronik.produce.coalesce.ms'],
 })
 
-function allApis(services: Services, options: BrokerOptions, lag: LagMonitor): ServedApi[] {
+function allApis(
+  services: Services,
+  options: BrokerOptions,
+  { lag, produce }: { readonly lag: LagMonitor; readonly produce: ProduceHandler },
+): ServedApi[] {
   return [
-    ...servedApis(services),
+    ...servedApis(services, produce),
     ...linkApis(services),
     ...scheduleApis(services),
     ...jobApis(services),

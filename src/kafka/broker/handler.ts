@@ -76,3 +76,7 @@ export interface RequestContext extends Requester {
   /** Calls `callback` once if the connection closes. Returns a function that unregisters it. */
   onConnectionClosed(callback: () => void): () => void
 }
+
+/** What the Produce handler needs of a request's context. A request of the node's own HTTP API has no connection. */
+export type ProduceContext = Requester &
+  Pick<RequestContext, 'version' | 'clientId' | 'charge' | 'onKeyedProduce' | 'summaries'>

@@ -11,7 +11,7 @@ import { isTransient, RequestError } from '../client-error.ts'
 import { watchLeaders } from '../leader-watch.ts'
 import type { ProduceBatch } from './produce-batch.ts'
 import { classifyProduceError, type ProduceErrorClass } from './produce-verdict.ts'
-import type { ProducerOptions, ProducerTransactionHooks } from './producer-options.ts'
+import type { ProducerOptions, ProducerTransactionHooks, ProduceTopicData } from './producer-options.ts'
 
 /**
  * `sequence` means that the broker rejected the batch's sequence number. `uncertain` is true if the batch may have been
@@ -36,6 +36,15 @@ export type SendOutcome =
 
 type Settle = (batch: ProduceBatch, outcome: SendOutcome) => void
 type PartitionAnswer = ResponseOf<typeof produce>['responses'][number]['partitionResponses'][number]
+
+interface AnsweredRequest {
+  readonly node: NodeInfo
+  readonly batches: readonly ProduceBatch[]
+  /** The topic ids that the request had, by name. */
+  readonly ids: ReadonlyMap<string, string>
+  readonly answer: ResponseOf<typeof produce>
+  readonly isChronik: boolean
+}
 
 /**
  * The first Produce version that uses topic ids (KIP-516), so that a node with stale metadata rejects writes to a
@@ -137,6 +146,12 @@ export class ProduceSender {
   async #request(node: NodeInfo, batches: readonly ProduceBatch[], settle: Settle): Promise<void> {
     // Take the ids first: while the connection opens, a name may pass to a topic for which the batches were not made.
     const ids = this.#topicIds(batches)
+    const { localBroker, requestTimeoutMs } = this.#options
+    if (localBroker?.nodeId === node.id) {
+      const request = { timeoutMs: requestTimeoutMs, topicData: topicData(batches, ids) }
+      const answer = await localBroker.produce(request, requestTimeoutMs + ANSWER_GRACE_MS)
+      return this.#settleAll({ node, batches, ids, answer, isChronik: true }, settle)
+    }
     // So may the producer to another requester, once the batches have been sent elsewhere.
     const onBehalfOf = this.#options.onBehalfOf?.()
     const connection = await this.#cluster.connectionTo(node)
@@ -160,6 +175,10 @@ export class ProduceSender {
       return
     }
     const answer = await connection.request(produce, body, limits)
+    this.#settleAll({ node, batches, ids, answer, isChronik: connection.isChronik }, settle)
+  }
+
+  #settleAll({ node, batches, ids, answer, isChronik }: AnsweredRequest, settle: Settle): void {
     const names = new Map([...ids].map(([name, id]) => [id, name]))
     const answers = new Map<string, PartitionAnswer>()
     for (const topic of answer.responses) {
@@ -171,7 +190,7 @@ export class ProduceSender {
     }
     for (const batch of batches) {
       const answered = answers.get(`${batch.topic} ${batch.partition}`)
-      const outcome = outcomeOf(batch, answered, connection.isChronik)
+      const outcome = outcomeOf(batch, answered, isChronik)
       const leaderId = this.#cluster.leaderOf(batch.topic, batch.partition)?.node.id ?? node.id
       const isRedirected = leaderId !== node.id && leaderId === answered?.currentLeader.leaderId
       settle(batch, outcome.kind === 'retry' ? { ...outcome, isRedirected } : outcome)
@@ -211,13 +230,7 @@ export class ProduceSender {
   }
 }
 
-interface TopicData {
-  readonly name: string
-  readonly topicId: string
-  readonly partitionData: { readonly index: number; readonly records: Uint8Array }[]
-}
-
-function topicData(batches: readonly ProduceBatch[], ids: ReadonlyMap<string, string>): TopicData[] {
+function topicData(batches: readonly ProduceBatch[], ids: ReadonlyMap<string, string>): ProduceTopicData[] {
   const topics = new Map<string, { index: number; records: Uint8Array }[]>()
   for (const batch of batches) {
     const partition = { index: batch.partition, records: batch.sealedBytes }

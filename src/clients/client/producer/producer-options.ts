@@ -1,6 +1,8 @@
 // Producer options. Their names follow Kafka's configs, with units, and so do their defaults unless noted.
 
 import type { Random } from '#foundation/env/env.ts'
+import type { ResponseOf } from '#foundation/protocol/message.ts'
+import type { produce } from '#foundation/protocol/messages/produce.ts'
 import type { Codec } from '#foundation/records/codecs.ts'
 import type { TopicPartition } from '../partition-offsets.ts'
 import { narrowJitter, type BackoffPolicy } from '#foundation/env/retry.ts'
@@ -42,8 +44,25 @@ export interface ProducerOptions {
   readonly partitionCountOf?: (topic: string) => number
   /** For a producer inside a node: the requester of the buffered records. It may change only while there are none. */
   readonly onBehalfOf?: () => string
+  /** For a producer inside a node: that node's broker, which gets its requests without a connection. */
+  readonly localBroker?: LocalBroker
   /** A further limit, on the bytes that several producers buffer together. */
   readonly sharedBuffer?: ProducerBuffer
+}
+
+export interface LocalBroker {
+  readonly nodeId: number
+  /** Writes with `acks=all`, outside a transaction, in the order of the calls. Resolves within `waitMsMax`. */
+  produce(
+    request: { readonly timeoutMs: number; readonly topicData: readonly ProduceTopicData[] },
+    waitMsMax: number,
+  ): Promise<ResponseOf<typeof produce>>
+}
+
+export interface ProduceTopicData {
+  readonly name: string
+  readonly topicId: string
+  readonly partitionData: { readonly index: number; readonly records: Uint8Array }[]
 }
 
 /**

@@ -12,7 +12,7 @@ export class LeaderHints {
   readonly #listener: string
   readonly #endpoints = new Map<number, NodeAddress>()
 
-  constructor(cluster: ClusterView, context: RequestContext) {
+  constructor(cluster: ClusterView, context: Pick<RequestContext, 'listener'>) {
     this.#cluster = cluster
     this.#listener = context.listener
   }

@@ -15,7 +15,7 @@ import {
   CLOSE_CONNECTION,
   type SyncOrAsyncHandlerOutcome,
   type HandlerOutcome,
-  type RequestContext,
+  type ProduceContext,
 } from '../handler.ts'
 import { LoadWaits } from '../load-waits.ts'
 import { DuplicateChecks } from '../produce/duplicate-checks.ts'
@@ -77,7 +77,7 @@ export class ProduceHandler implements ApiHandler<Request, Response> {
     }
   }
 
-  handle(context: RequestContext, request: Request): SyncOrAsyncHandlerOutcome<Response> {
+  handle(context: ProduceContext, request: Request): SyncOrAsyncHandlerOutcome<Response> {
     const { acks, transactionalId } = request
     if (acks !== -1 && acks !== 0 && acks !== 1) {
       return this.failed(request, ErrorCode.INVALID_REQUIRED_ACKS)
@@ -111,7 +111,7 @@ export class ProduceHandler implements ApiHandler<Request, Response> {
     }
   }
 
-  #mayUse(context: RequestContext, transactionalId: string | null): boolean {
+  #mayUse(context: ProduceContext, transactionalId: string | null): boolean {
     if (transactionalId === null) return false
     const { authorizer } = this.#shared.services
     const { write } = AclOperation

@@ -11,7 +11,7 @@ import type { produce } from '#foundation/protocol/messages/produce.ts'
 import { allowsOnCluster } from '#foundation/security/acls/authorizer.ts'
 import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
 import type { KnownLeader } from '../cluster-view.ts'
-import type { RequestContext } from '../handler.ts'
+import type { ProduceContext } from '../handler.ts'
 import { PartitionFinder } from '../handlers/find-partition.ts'
 import type { Services } from '../services.ts'
 
@@ -97,7 +97,7 @@ export function produceTopicOf(topic: TopicData): ProduceTopic {
 /** Looks up and authorizes each topic once. To be repeated after any wait, because the metadata may have changed. */
 export function resolveProducePartitions(
   services: Services,
-  context: RequestContext,
+  context: ProduceContext,
   topics: readonly ProduceTopic[],
 ): void {
   const finder = new PartitionFinder(services, context, AclOperation.write, {

@@ -20,7 +20,7 @@ import {
 } from '#foundation/security/acls/authorizer.ts'
 import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
 import type { PendingDeadline } from '../deadlines.ts'
-import { CLOSE_CONNECTION, NO_REPLY, type HandlerOutcome, type RequestContext } from '../handler.ts'
+import { CLOSE_CONNECTION, NO_REPLY, type HandlerOutcome, type ProduceContext } from '../handler.ts'
 import { LeaderHints } from '../handlers/leader-hints.ts'
 import { localCommitTimeoutMs } from '../handlers/with-timeout.ts'
 import type { LoadWaits } from '../load-waits.ts'
@@ -75,7 +75,7 @@ const NOT_OPEN_ERRORS: ReadonlySet<ErrorCode> = new Set([
 ])
 
 export class ProduceOperation {
-  readonly context: RequestContext
+  readonly context: ProduceContext
   readonly acks: number
   readonly timeoutMs: number
   /** The batches of all topics, in request order. */
@@ -96,7 +96,7 @@ export class ProduceOperation {
   #leaders: LeaderHints | undefined
   #firstRejected: ProduceEntry | undefined
 
-  constructor(shared: ProduceServices, context: RequestContext, request: RequestOf<typeof produce>) {
+  constructor(shared: ProduceServices, context: ProduceContext, request: RequestOf<typeof produce>) {
     const topics = request.topicData.map(produceTopicOf)
     this.context = context
     this.acks = request.acks

@@ -4,7 +4,11 @@ import { Cluster } from '#clients/client/cluster.ts'
 import { FakeBroker } from '#clients/client/testing/fake-broker.ts'
 import { Simulation } from '#foundation/env/sim/simulation.ts'
 import { API_KEYS } from '#foundation/protocol/api-keys.ts'
+import { ANONYMOUS } from '#foundation/security/identity/principal.ts'
+import type { LocalProduceSession } from '#kafka/broker/produce/local-produce.ts'
 import { CallerProducers, PRODUCING_CALLERS_MAX } from './caller-producers.ts'
+
+const NODE_WITHOUT_PARTITIONS = 99
 
 async function start(bufferBytes = 1 << 20) {
   const simulation = new Simulation(1)
@@ -12,13 +16,19 @@ async function start(bufferBytes = 1 << 20) {
   const broker = new FakeBroker(simulation.host('broker').boot(), { ...address, topics: { events: 1 } })
   await simulation.settle(broker.start())
   const cluster = new Cluster(simulation.host('client').boot(), { bootstrap: [address] })
-  const producers = new CallerProducers(cluster, { lingerMs: 0, bufferBytes })
+  const ownBroker = { openLocalProduce: () => ({}) as LocalProduceSession }
+  const producers = new CallerProducers(
+    cluster,
+    { lingerMs: 0, bufferBytes },
+    { nodeId: NODE_WITHOUT_PARTITIONS, broker: ownBroker },
+  )
+  const requester = { principal: ANONYMOUS, clientHost: '', listener: 'HTTP' }
   return {
     /** Each caller sends one record at the same time. Returns the messages of the failures. */
     async send(callers: readonly string[], bytes = 1): Promise<string[]> {
       const record = { topic: 'events', key: null, value: new Uint8Array(bytes) }
       const results = await simulation.settle(
-        Promise.allSettled(callers.map((caller) => producers.send(caller, record))),
+        Promise.allSettled(callers.map((encoded) => producers.send({ requester, encoded }, record))),
       )
       return results.flatMap((result) => (result.status === 'rejected' ? (result.reason as Error).message : []))
     },

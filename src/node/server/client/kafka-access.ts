@@ -14,7 +14,7 @@ import type { SqlService } from '#node/admin/sql/sql-service.ts'
 import { Tails, type TailsOptions } from '#node/admin/tail/tails.ts'
 import type { NodeMonitoring } from '#node/admin/watch/node-monitoring.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
-import { CallerProducers } from '#node/admin/api/caller-producers.ts'
+import { CallerProducers, type OwnBroker } from '#node/admin/api/caller-producers.ts'
 import { clusterOnBehalfOf } from '#node/admin/api/caller-cluster.ts'
 import type { MetadataView } from '#kafka/controller/metadata/metadata-view.ts'
 import { Limiter } from '#foundation/env/limiter.ts'
@@ -26,7 +26,7 @@ import { encodeRequester } from '#foundation/security/acls/relayed-requester.ts'
 /** The limit on concurrent record scans, each of which may hold tens of megabytes. */
 const SCANS_MAX = 2
 
-export interface LazyAdminKafkaClientOptions extends NodeClientOptions {
+export interface LazyAdminKafkaClientOptions extends NodeClientOptions, OwnBroker {
   readonly admin: NodeClusterAdmin
   readonly controller: MetadataView
   readonly watching: NodeMonitoring
@@ -65,15 +65,19 @@ export class LazyAdminKafkaClient {
     this.#options = options
     this.#client = new NodeClient(options)
     this.#readOnly = this.#client.open('chronik-api')
-    this.#producers = new CallerProducers(this.#readOnly, {
-      lingerMs: 0,
-      deliveryTimeoutMs: NODE_CLIENT_TIMEOUT_MS,
-      requestTimeoutMs: NODE_CLIENT_TIMEOUT_MS,
-      autoCreateTopics: false,
-      // A caller's requests share batches, so a refused record must not fail the others in its batch.
-      isolatesRefusals: true,
-      partitionCountOf: (topic) => options.admin.partitionCount(topic),
-    })
+    this.#producers = new CallerProducers(
+      this.#readOnly,
+      {
+        lingerMs: 0,
+        deliveryTimeoutMs: NODE_CLIENT_TIMEOUT_MS,
+        requestTimeoutMs: NODE_CLIENT_TIMEOUT_MS,
+        autoCreateTopics: false,
+        // A caller's requests share batches, so a refused record must not fail the others in its batch.
+        isolatesRefusals: true,
+        partitionCountOf: (topic) => options.admin.partitionCount(topic),
+      },
+      options,
+    )
     this.#iceberg = new IcebergTables(options.controller, options.env.clock)
   }
 
@@ -118,8 +122,8 @@ export class LazyAdminKafkaClient {
     const encoded = encodeRequester(requester)
     const home = caller && this.#client.withCommandsOf(caller, this.#readOnly)
     const kafka = this.#clientOf(clusterOnBehalfOf(home?.cluster ?? this.#readOnly, encoded), {
-      send: (record) => this.#producers.send(encoded, record),
-      sendAll: (records) => this.#producers.sendAll(encoded, records),
+      send: (record) => this.#producers.send({ requester, encoded }, record),
+      sendAll: (records) => this.#producers.sendAll({ requester, encoded }, records),
     })
     const close = (): void => home?.close()
     if (caller === undefined) return { context: { ...shared, kafka }, close }
