@@ -5,7 +5,7 @@ import { FakeBroker } from '#clients/client/testing/fake-broker.ts'
 import { Simulation } from '#foundation/env/sim/simulation.ts'
 import { API_KEYS } from '#foundation/protocol/api-keys.ts'
 import { ANONYMOUS } from '#foundation/security/identity/principal.ts'
-import type { LocalProduceSession } from '#kafka/broker/produce/local-produce.ts'
+import type { LocalProduceSession } from '#kafka/broker/connection/local-produce.ts'
 import { CallerProducers, PRODUCING_CALLERS_MAX } from './caller-producers.ts'
 
 const NODE_WITHOUT_PARTITIONS = 99
