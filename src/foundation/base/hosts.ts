@@ -5,8 +5,7 @@
  * 6761).
  */
 export function isLoopback(host: string): boolean {
-  const plain = host.toLowerCase().replace(/^::ffff:/, '')
-  return plain === 'localhost' || plain === '::1' || /^127(\.\d{1,3}){3}$/.test(plain)
+  return /^(?:::ffff:)?(?:127(?:\.\d{1,3}){3}|localhost|::1)$/i.test(host)
 }
 
 /** True for the wildcard addresses, which are valid to listen on but not to connect to. */

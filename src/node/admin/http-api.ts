@@ -99,31 +99,35 @@ export interface HttpApiOptions {
   readonly log: Logger
 }
 
+type RouteGuards = Readonly<Record<'events' | 'tail', RequestGuardOptions>>
+
 export function createHttpApiHandler(api: HttpApiOptions): AnswerHttp {
   let router: Promise<Router> | undefined
   // Load schemas and handlers lazily, to save memory on nodes whose API is never called.
   const load = () => (router ??= loadRouter(api))
-  const answerApi = async (request: HttpRequest): Promise<HttpResponse> => {
-    try {
-      return await answer(request, api, load)
-    } catch (error) {
-      return errorResponse(asApiError(error, request, api))
-    }
+  const guards: RouteGuards = {
+    events: { ...api.guard, mediaTypes: ANY_MEDIA_TYPE },
+    tail: { ...api.guard, otherSiteAdvice: "add the page's origin to http.tail.origins" },
   }
-  return async (request) => {
+  const answerApi = (request: HttpRequest): Promise<HttpResponse> =>
+    answer(request, api, guards, load).catch((error: unknown) => errorResponse(asApiError(error, request, api)))
+  return (request) => {
     if (isTailRequest(request)) return answerTailRequest(request, api.tailOrigins ?? [], answerApi)
     if (isRegistryPath(request.path)) {
       const path = request.path.slice(REGISTRY_PATH.length)
       return answerRegistry({ ...request, path }, api, api.guard)
     }
-    if (request.path.startsWith(`${ICEBERG_CATALOG_PATH}/v1/`)) {
+    if (request.path.startsWith(CATALOG_PREFIX)) {
       return answerCatalog({ ...request, path: request.path.slice(ICEBERG_CATALOG_PATH.length) }, api)
     }
     return answerApi(request)
   }
 }
 
-const isRegistryPath = (path: string): boolean => path === REGISTRY_PATH || path.startsWith(`${REGISTRY_PATH}/`)
+const API_PREFIX = `${API_PATH}/`
+const REGISTRY_PREFIX = `${REGISTRY_PATH}/`
+const CATALOG_PREFIX = `${ICEBERG_CATALOG_PATH}/v1/`
+const isRegistryPath = (path: string): boolean => path === REGISTRY_PATH || path.startsWith(REGISTRY_PREFIX)
 const PRODUCE_PATH = new RegExp(`^${API_PATH}/topics/[^/]+/(records|records/batch|schedules)$`)
 const EVENTS_PATH = new RegExp(`^${API_PATH}${EVENTS_ROUTE.replace('{name}', '[^/]+')}$`)
 /** A browser posts forms and text to another site without asking it, but names its origin, which the guard checks. */
@@ -191,7 +195,12 @@ function asApiError(error: unknown, { method, path }: HttpRequest, { log }: Http
   return new ApiError('INTERNAL', "internal error; see the node's log")
 }
 
-async function answer(request: HttpRequest, api: HttpApiOptions, router: () => Promise<Router>): Promise<HttpResponse> {
+async function answer(
+  request: HttpRequest,
+  api: HttpApiOptions,
+  guards: RouteGuards,
+  router: () => Promise<Router>,
+): Promise<HttpResponse> {
   const health = serveHealthCheck(request, api.readiness)
   if (health !== undefined) return health
   if (request.crowded) throw tooManyConnections()
@@ -203,14 +212,10 @@ async function answer(request: HttpRequest, api: HttpApiOptions, router: () => P
   if (needsHttps(request, api, needsNoLogin)) return redirectToHttps(request, api)
   if (path === METRICS_PATH) return answerMetrics(request, api)
   if (path === OIDC_CALLBACK_PATH && request.method === 'GET') return answerOidcCallback(request, api)
-  if (path !== IDENTITY_PATH && !path.startsWith(`${API_PATH}/`)) {
+  if (path !== IDENTITY_PATH && !path.startsWith(API_PREFIX)) {
     return (api.files && serveConsoleFile(request, await api.files(), api.nodes?.())) ?? notFound
   }
-  const guard = {
-    ...api.guard,
-    ...(postsEvents && { mediaTypes: ANY_MEDIA_TYPE }),
-    ...(isTailRequest(request) && { otherSiteAdvice: "add the page's origin to http.tail.origins" }),
-  }
+  const guard = postsEvents ? guards.events : isTailRequest(request) ? guards.tail : api.guard
   const refusal = scheme === undefined ? checkRequestGuard(request, guard) : checkCallerAddress(request, guard)
   if (refusal !== undefined) return jsonErrorResponse(refusal.status, refusal.code, refusal.message)
   if (path === IDENTITY_PATH) return identityResponse(request, api)
@@ -232,7 +237,7 @@ async function answer(request: HttpRequest, api: HttpApiOptions, router: () => P
   // Await both together. If one rejected while the other was awaited, the unhandled rejection would end the process.
   const [route, where] = await Promise.all([router(), context])
   const visit = new RequestIdentity(api.callers, request, caller)
-  return route(request, where, {
+  return await route(request, where, {
     requester: requesterOf(request, caller),
     authorizer: api.authorizer,
     visit,

@@ -50,11 +50,11 @@ export function checkRequestGuard(request: HttpRequest, guard: RequestGuardOptio
     )
   }
   // A plain HTTP request may have an HTTPS origin if a proxy terminates TLS, but the reverse is not valid.
-  const isOwn = origin === `https://${host}` || (!encrypted && origin === `http://${host}`)
+  const isOwn = origin === undefined || origin === `https://${host}` || (!encrypted && origin === `http://${host}`)
   const site = headers['sec-fetch-site']
   const otherSite = guard.otherSiteAdvice === undefined ? OTHER_SITE : `${OTHER_SITE}; ${guard.otherSiteAdvice}`
   if (site !== undefined && site !== 'same-origin' && site !== 'none') return forbidden(otherSite)
-  if (origin !== undefined && !isOwn && origin !== guard.publicUrl?.origin) {
+  if (!isOwn && origin !== guard.publicUrl?.origin) {
     // A proxy may change the Host header, or drop its port. So trust a browser that declares the request same-origin,
     // unless the name is open to DNS rebinding.
     const originName = hostName(URL.parse(origin)?.host ?? '')
@@ -98,9 +98,11 @@ export function checkCallbackGuard(request: HttpRequest, guard: RequestGuardOpti
 export function isFromLocalProxy({ remoteHost, headers }: HttpRequest, publicUrl: URL | undefined): boolean {
   if (!isLoopback(remoteHost)) return false
   if (headers['forwarded'] !== undefined || (publicUrl && !isLoopback(hostName(publicUrl.host) ?? ''))) return true
-  const callers = [headers['x-forwarded-for'], headers['x-real-ip']].flatMap((list) => list?.split(',') ?? [])
-  return callers.some((address) => !isLoopback(address.trim()))
+  return namesOtherMachine(headers['x-forwarded-for']) || namesOtherMachine(headers['x-real-ip'])
 }
+
+const namesOtherMachine = (addresses: string | undefined): boolean =>
+  addresses?.split(',').some((address) => !isLoopback(address.trim())) === true
 
 const OTHER_SITE = 'cross-site requests are not allowed'
 

@@ -8,7 +8,7 @@ import { BODY_VALUES_MAX } from './record-limits.ts'
 import { jsonSchemaOf, describeAcceptedValues } from './accepted-values.ts'
 
 /** Throws ApiError `BAD_REQUEST`. */
-export function parseRequestQuery(schema: FieldsSchema | undefined, { query }: HttpRequest): unknown {
+export function parseRequestQuery(schema: FieldsSchema | undefined, { query }: Pick<HttpRequest, 'query'>): unknown {
   const params = new URLSearchParams(query)
   const shape = new Map<string, z.core.$ZodType>(Object.entries(schema?.def.shape ?? {}))
   const values: Record<string, unknown> = Object.create(null) as Record<string, unknown>
@@ -45,6 +45,7 @@ export function rawRequestBody({
 
 /** Counts the commas and opening brackets outside strings, without building any value. */
 function hasTooManyValues(text: string): boolean {
+  if (text.length <= BODY_VALUES_MAX) return false
   const token = /[",[{]/g
   const endOfString = /["\\]/g
   for (let count = 0, found; (found = token.exec(text)) !== null;) {
@@ -60,9 +61,13 @@ function hasTooManyValues(text: string): boolean {
   return false
 }
 
+/** Matches the name, and an escape of any of its characters. Other text needs no reviver, which is slow. */
+const MAY_NAME_PROTO = /__proto__|\\u00[5-7]/
+
 function parsed(text: string): unknown {
   if (hasTooManyValues(text)) throw bad(`the body has more than ${BODY_VALUES_MAX} JSON values; split the request`)
   try {
+    if (!MAY_NAME_PROTO.test(text)) return JSON.parse(text)
     return JSON.parse(text, (name, value: unknown) => {
       // Reject `__proto__` here, because schema validation would silently ignore that key.
       if (name === '__proto__') throw bad('there is no field __proto__')

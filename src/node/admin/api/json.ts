@@ -16,7 +16,16 @@ export async function chunkedJsonResponse(status: number, value: unknown, turns:
   return { status, contentType: CONTENT_TYPE, body: joined([first.value ?? '', second.value], written) }
 }
 
-async function* joined(begun: readonly string[], rest: AsyncIterable<string>): AsyncGenerator<string, void, undefined> {
+/** For a value that takes about a millisecond at most. A long text is still streamed, so that it is never refused. */
+export function jsonResponseInOneStep(status: number, value: unknown): HttpResponse {
+  const text = `${JSON.stringify(value)}\n`
+  return { status, contentType: CONTENT_TYPE, body: text.length < WRITE_CHARACTERS ? text : joined([text]) }
+}
+
+async function* joined(
+  begun: readonly string[],
+  rest: AsyncIterable<string> | [] = [],
+): AsyncGenerator<string, void, undefined> {
   yield* begun
   yield* rest
 }

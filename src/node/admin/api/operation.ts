@@ -66,6 +66,8 @@ interface OperationFacts {
   readonly rawBody?: true
   /** The schema of the JSON response. If absent, the response is `text` or empty (204). */
   readonly answer?: z.ZodMiniType
+  /** The response of a success is at most a few hundred kilobytes, so it is serialized in one step. */
+  readonly hasBoundedAnswer?: true
   /** The content type of a response that is text instead of JSON. */
   readonly text?: string
   /** With `text`: the handler returns a stream of bytes, which several responses may share, and charges them itself. */

@@ -13,23 +13,27 @@ export interface PathParams {
 
 /** `pattern` is the operation's path split into segments, and must match `segments`. Throws ApiError `BAD_REQUEST`. */
 export function pathParams(pattern: readonly string[], segments: readonly string[], query: string): PathParams {
-  const rest = new URLSearchParams(query)
+  let rest: URLSearchParams | undefined
   const params: Record<string, string> = {}
-  for (const [i, part] of pattern.entries()) {
+  for (let i = 0; i < pattern.length; i++) {
+    const part = pattern[i]!
     if (!part.startsWith('{')) continue
     const name = part.slice(1, -1)
     const segment = decoded(segments[i] ?? '')
-    const values = segment === NAME_IN_QUERY_PLACEHOLDER ? rest.getAll(name) : []
-    if (values.length > 1) throw new ApiError('BAD_REQUEST', `${name} is given twice`)
-    if (values.length === 1) rest.delete(name)
-    params[name] = values[0] ?? segment
+    params[name] = segment
+    if (segment !== NAME_IN_QUERY_PLACEHOLDER) continue
+    rest ??= new URLSearchParams(query)
+    const [value = segment, repeated] = rest.getAll(name)
+    if (repeated !== undefined) throw new ApiError('BAD_REQUEST', `${name} is given twice`)
+    rest.delete(name)
+    params[name] = value
   }
-  return { params, query: rest.toString() }
+  return { params, query: rest?.toString() ?? query }
 }
 
 function decoded(segment: string): string {
   try {
-    return decodeURIComponent(segment)
+    return segment.includes('%') ? decodeURIComponent(segment) : segment
   } catch {
     throw new ApiError('BAD_REQUEST', 'the path is malformed: a % must be followed by two hex digits')
   }

@@ -11,7 +11,6 @@ import { RegistryError } from '#kafka/schema-registry/errors.ts'
 import type { LoadedRegistry } from '#kafka/schema-registry/load.ts'
 import { hasSchemaIdFraming, isSchemaIdHeader, type RecordPart } from '#foundation/schemas/records/decoder.ts'
 import { frameWithSchemaId } from '#foundation/schemas/records/framing.ts'
-import { RECORD_PARTS } from '#foundation/schemas/records/primitives.ts'
 import type { SchemaWithReferences } from '#foundation/schemas/schema.ts'
 import type { Requester } from '#foundation/security/acls/authorizer.ts'
 import { ApiError } from '../errors.ts'
@@ -40,6 +39,18 @@ export interface RequestRecord {
   readonly headers?: readonly RequestRecordHeader[] | undefined
 }
 
+/** How the keys or the values of a request are encoded, and what the registry has said about them. */
+interface PartEncoding {
+  readonly part: RecordPart
+  readonly format: Encoding['valueFormat']
+  readonly subject: string | undefined
+  readonly version: number | undefined
+  readonly message: string | undefined
+  schema?: Promise<SubjectSchema>
+  /** For a part without a schema: whether the topic has a subject for it. */
+  expectsSchema?: boolean
+}
+
 type SubjectSchema = Awaited<ReturnType<typeof schemaOfSubject>>
 
 /** The timeout for checking whether the topic has a subject. */
@@ -52,43 +63,48 @@ export class RecordEncoder {
   readonly #context: ApiContext
   readonly #requester: Requester | undefined
   readonly #topic: string
-  readonly #encoding: Encoding
-  readonly #schemas = new Map<RecordPart, Promise<SubjectSchema>>()
-  /** The parts that came without a schema, and whether the topic has a subject for them. */
-  readonly #expectsSchema = new Map<RecordPart, boolean>()
+  readonly #base64: boolean
+  readonly #parts: readonly PartEncoding[]
 
   /** Throws ApiError. */
   constructor(context: ApiContext, requester: Requester | undefined, topic: string, encoding: Encoding) {
     this.#context = context
     this.#requester = requester
     this.#topic = topic
-    this.#encoding = encoding
-    for (const part of RECORD_PARTS) {
-      const [format, subject] = [encoding[`${part}Format`], encoding[`${part}Schema`]]
-      if ([encoding.base64, format, subject].filter(Boolean).length > 1) {
+    this.#base64 = encoding.base64 ?? false
+    const { keyFormat, keySchema, keyVersion, keyMessage, valueFormat, valueSchema, valueVersion, valueMessage } =
+      encoding
+    this.#parts = [
+      { part: 'key', format: keyFormat, subject: keySchema, version: keyVersion, message: keyMessage },
+      { part: 'value', format: valueFormat, subject: valueSchema, version: valueVersion, message: valueMessage },
+    ]
+    for (const { part, format, subject, version, message } of this.#parts) {
+      if (Number(this.#base64) + Number(format !== undefined) + Number(subject !== undefined) > 1) {
         throw bad(`give only one of base64, ${part}Format and ${part}Schema`)
       }
-      for (const field of [`${part}Version`, `${part}Message`] as const) {
-        if (subject === undefined && encoding[field] !== undefined) throw bad(`${field} needs ${part}Schema`)
-      }
+      if (subject === undefined && version !== undefined) throw bad(`${part}Version needs ${part}Schema`)
+      if (subject === undefined && message !== undefined) throw bad(`${part}Message needs ${part}Schema`)
     }
   }
 
   /** Throws ApiError. */
-  async encode({ partition, headers = [], ...parts }: RequestRecord): Promise<ProducerRecord> {
+  async encode({ partition, key, value, headers = [] }: RequestRecord): Promise<ProducerRecord> {
     const topic = this.#topic
-    const { base64 = false } = this.#encoding
+    const base64 = this.#base64
     if (partition !== undefined) requirePartitionsExist(this.#context, topic, [partition])
     const record = {
-      key: decodeRequestBytes(parts.key, { base64, field: 'key' }),
-      value: decodeRequestBytes(parts.value, { base64, field: 'value' }),
+      topic,
+      partition,
+      key: decodeRequestBytes(key, { base64, field: 'key' }),
+      value: decodeRequestBytes(value, { base64, field: 'value' }),
       headers: decodeRequestRecordHeaders(headers, base64),
     }
-    for (const part of RECORD_PARTS) {
-      const [bytes, format, subject] = [record[part], this.#encoding[`${part}Format`], this.#encoding[`${part}Schema`]]
+    for (const encoding of this.#parts) {
+      const { part, format, subject } = encoding
+      const bytes = record[part]
       if (bytes === null) continue
       if (subject !== undefined) {
-        record[part] = await this.#withSchema(part, subject, textOf(bytes, part))
+        record[part] = await this.#withSchema(encoding, subject, textOf(bytes, part))
         // Remove any schema id header, because deserializers would use it instead of the id just written into the
         // payload.
         record.headers = record.headers.filter(({ key }) => !isSchemaIdHeader(key, part))
@@ -97,8 +113,8 @@ export class RecordEncoder {
         if (typeof encoded === 'string') throw bad(`the ${part} ${encoded}`)
         record[part] = encoded
       } else if (format === undefined && !base64 && !hasSchemaIdFraming(record, part)) {
-        const expectsSchema = this.#expectsSchema.get(part) ?? (await this.#findWhetherExpectsSchema(part))
-        if (expectsSchema && plainTextOf(bytes) !== undefined) {
+        encoding.expectsSchema ??= await this.#findWhetherExpectsSchema(part)
+        if (encoding.expectsSchema && plainTextOf(bytes) !== undefined) {
           throw bad(
             `the ${part} is plain text, but the subject ${topic}-${part} exists, so consumers may fail on it; ` +
               `give ${part}Schema to encode it, or "${part}Format": "string" to write it as it is`,
@@ -106,28 +122,23 @@ export class RecordEncoder {
         }
       }
     }
-    return { topic, ...(partition === undefined ? {} : { partition }), ...record }
+    return record
   }
 
-  async #findWhetherExpectsSchema(part: RecordPart): Promise<boolean> {
+  #findWhetherExpectsSchema(part: RecordPart): Promise<boolean> | false {
     const isPlain = part === 'value' && takesPlainJson(this.#context, this.#topic)
-    const expects = !isPlain && (await hasSubject(this.#context, this.#requester, `${this.#topic}-${part}`))
-    this.#expectsSchema.set(part, expects)
-    return expects
+    return !isPlain && hasSubject(this.#context, this.#requester, `${this.#topic}-${part}`)
   }
 
-  async #withSchema(part: RecordPart, subject: string, text: string): Promise<Uint8Array> {
+  async #withSchema(encoding: PartEncoding, subject: string, text: string): Promise<Uint8Array> {
     const { registry } = this.#context
     const requester = this.#requester
-    const message = this.#encoding[`${part}Message`]
+    const { part, version, message } = encoding
     if (registry === undefined || requester === undefined) {
       throw new ApiError('NOT_READY', 'the schema registry is not available')
     }
     const loaded = await registry.load()
-    const version = this.#encoding[`${part}Version`]
-    const schema = await this.#schemas.getOrInsertComputed(part, () =>
-      schemaOfSubject(loaded, requester, subject, version),
-    )
+    const schema = await (encoding.schema ??= schemaOfSubject(loaded, requester, subject, version))
     if (message !== undefined && schema.type !== 'PROTOBUF') {
       throw bad(`${part}Message is for Protobuf, but the type of ${subject} is ${schema.type}`)
     }

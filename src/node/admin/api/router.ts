@@ -1,5 +1,6 @@
 // Routes a request to its operation, authorizes and validates it, and turns the handler's result into a response.
 
+import * as z from 'zod/mini'
 import type { Logger } from '#foundation/env/env.ts'
 import type { HttpRequest, HttpResponse } from '#foundation/env/http.ts'
 import { ALLOWS_ALL } from '#foundation/security/acls/authorizer.ts'
@@ -19,9 +20,9 @@ import { auditHttpRequest } from './audit.ts'
 import { apiErrorOfClientError } from './client-errors.ts'
 import { handlers } from './handlers.ts'
 import type { ApiContext } from './context.ts'
-import { chunkedJsonResponse } from './json.ts'
+import { chunkedJsonResponse, jsonResponseInOneStep } from './json.ts'
 import { parseRequestBody, parseRequestQuery, rawRequestBody } from './input.ts'
-import type { IsAuthorized, Method, Operation, CallerIdentity } from './operation.ts'
+import type { FieldsSchema, IsAuthorized, Method, Operation, CallerIdentity } from './operation.ts'
 import { type OperationName, operations } from './operations.ts'
 import { partialFailures } from './partial-failures.ts'
 import { pathParams } from './path-params.ts'
@@ -31,6 +32,9 @@ interface Route {
   readonly segments: readonly string[]
   readonly byMethod: ReadonlyMap<Method, Served>
 }
+
+/** By their first segment, which is never a parameter. */
+type Routes = ReadonlyMap<string | undefined, readonly Route[]>
 
 interface Served {
   readonly operation: Operation
@@ -43,6 +47,10 @@ interface Served {
     meter: QuotaMeter,
     requester: Caller['requester'],
   ) => unknown
+  /** Throws ApiError. */
+  readonly parseQuery: (query: string) => unknown
+  /** Throws ApiError. */
+  readonly parseBody: (request: HttpRequest) => unknown
   readonly failureOf: ((result: never, input: never) => ApiError | undefined) | undefined
 }
 
@@ -78,58 +86,79 @@ function hint({ status, code, message }: ApiError, { visit, requester }: Caller)
     .join('')
 }
 
-function routesOf(): readonly Route[] {
+/** A sender of records repeats its URL, so the last result is kept. */
+function queryParserOf({ query: schema, quota }: Operation): Served['parseQuery'] {
+  if (quota !== 'produce') return (query) => parseRequestQuery(schema, { query })
+  let last: { readonly query: string; readonly parsed: unknown } | undefined
+  return (query) => {
+    if (last?.query !== query) last = { query, parsed: Object.freeze(parseRequestQuery(schema, { query })) }
+    return last.parsed
+  }
+}
+
+/** The schemas of the frequent operations are compiled at their first use. */
+function bodyParserOf({ body: schema, rawBody, quota }: Operation): Served['parseBody'] {
+  if (rawBody) return rawRequestBody
+  if (quota !== 'produce' || schema === undefined) return (request) => parseRequestBody(schema, request)
+  let compiled: FieldsSchema | undefined
+  return (request) => parseRequestBody((compiled ??= z.compile(schema)), request)
+}
+
+function routesOf(): Routes {
   const paths = new Map<string, Map<Method, Served>>()
   for (const name of Object.keys(operations) as OperationName[]) {
     const operation: Operation = operations[name]
     const byMethod = paths.getOrInsertComputed(operation.path, () => new Map<Method, Served>())
-    byMethod.set(operation.method, { operation, handle: handlers[name], failureOf: partialFailures[name] })
+    byMethod.set(operation.method, {
+      operation,
+      handle: handlers[name],
+      parseQuery: queryParserOf(operation),
+      parseBody: bodyParserOf(operation),
+      failureOf: partialFailures[name],
+    })
   }
-  return [...paths].map(([path, byMethod]) => ({ segments: path.split('/'), byMethod }))
+  const routes = [...paths].map(([path, byMethod]) => ({ segments: path.split('/'), byMethod }))
+  return Map.groupBy(routes, ({ segments }) => segments[1])
 }
 
 async function answer(
   request: HttpRequest,
   context: ApiContext,
-  parts: { readonly routes: readonly Route[]; readonly caller: Caller; readonly log: Logger },
+  parts: { readonly routes: Routes; readonly caller: Caller; readonly log: Logger },
 ): Promise<HttpResponse> {
   const { routes, caller, log } = parts
   const segments = request.path.slice(API_PATH.length).split('/')
-  const route = routes.find((route) => matches(route.segments, segments))
+  const route = routes.get(segments[1])?.find((route) => matches(route.segments, segments))
   if (route === undefined) {
     throw new ApiError('NOT_FOUND', `there is no ${request.path}; ${API_PATH}/openapi.json lists all routes`)
   }
   const method = request.method === 'HEAD' ? 'GET' : request.method
   const served = route.byMethod.get(method as Method)
   if (served === undefined) return methodNotAllowed(route)
-  const { operation, handle, failureOf } = served
+  const { operation, handle, parseQuery, parseBody, failureOf } = served
   const { params, query } = pathParams(route.segments, segments, request.query)
   const meter = new QuotaMeter(caller.quotas, caller.requester.principal, operation.quota)
   // Charge the quota before authorizing, as for Kafka requests, because denied requests also cost time.
   await meter.admit(request.bytes ?? request.body)
   requireLogin(caller.visit)
   authorizeOperation(operation, params, caller)
-  const input = {
-    params,
-    query: parseRequestQuery(operation.query, { ...request, query }),
-    body: operation.rawBody ? rawRequestBody(request) : parseRequestBody(operation.body, request),
-  }
+  const input = { request, params, query: parseQuery(query), body: parseBody(request) }
   const audit = (outcome: AuditOutcome, answer?: unknown): void =>
-    auditHttpRequest(log, caller.requester, { operation, ...input, outcome, answer })
+    auditHttpRequest(log, caller.requester, {
+      operation,
+      params,
+      query: input.query,
+      body: input.body,
+      outcome,
+      answer,
+    })
   const asked = new HandlerAuthorizer(caller)
   const { principal } = caller.requester
   const commandCaller = mayChangeMetadata(operation) ? { principal, holds: () => caller.visit.holds } : undefined
   const own = context.onBehalfOf?.(relayedRequesterOf(operation, caller), commandCaller)
   let value: unknown
   try {
-    value = await handle(
-      { ...input, request } as never,
-      own?.context ?? context,
-      asked.may,
-      caller.visit,
-      meter,
-      caller.requester,
-    )
+    value = await handle(input as never, own?.context ?? context, asked.may, caller.visit, meter, caller.requester)
   } catch (error) {
     const refusal = refusalOf(error)
     const isRejected = refusal !== undefined && (refusal.status < 500 || refusal.code === 'NOT_READY')
@@ -152,6 +181,7 @@ async function answer(
   }
   const status = operation.status ?? 200
   if (status === 204) return { status, contentType: 'application/json', body: '' }
+  if (operation.hasBoundedAnswer) return meter.charged(jsonResponseInOneStep(status, value))
   if (operation.text === undefined) {
     return meter.charged(await chunkedJsonResponse(status, value, new Turns(context.timers)))
   }

@@ -107,6 +107,7 @@ export class HttpAuthenticator {
   readonly #options: HttpAuthenticatorOptions
   /** Parsing a certificate takes longer than a small request, and a connection's requests share their certificate. */
   readonly #certificateEnds = new WeakMap<Uint8Array, number>()
+  readonly #tokenDigest: Uint8Array | undefined
   readonly #sessions: Sessions
   readonly #failedLogins: FailedLoginLog
   /** The cookie name is random, because browsers send cookies to all ports of a host, which may run several nodes. */
@@ -115,6 +116,7 @@ export class HttpAuthenticator {
   constructor(options: HttpAuthenticatorOptions) {
     const { env } = options
     this.#options = options
+    this.#tokenDigest = options.token === undefined ? undefined : digest(options.token)
     this.#sessions = new Sessions(env)
     this.#failedLogins = new FailedLoginLog(env)
     this.#cookie = `chronik-${Buffer.from(env.random.bytes(NAME_BYTES)).toString('hex')}`
@@ -174,8 +176,9 @@ export class HttpAuthenticator {
   async identify(request: HttpRequest, shown?: BasicCredentials): Promise<IdentifiedCaller> {
     const { token, sso, principalOf } = this.#options
     const presented = bearerTokenOf(request)
-    if (token !== undefined && presented !== undefined) {
-      if (isSame(presented, token)) return { principal: HTTP_TOKEN_PRINCIPAL, by: 'token', holds: always }
+    if (this.#tokenDigest !== undefined && presented !== undefined) {
+      if (equalMacs(digest(presented), this.#tokenDigest))
+        return { principal: HTTP_TOKEN_PRINCIPAL, by: 'token', holds: always }
       if (sso === undefined) {
         this.#audit(request, { mechanism: 'Bearer', reason: 'the token is wrong' })
         throw new ApiError('UNAUTHORIZED', 'authentication failed: the bearer token is wrong')
@@ -366,11 +369,7 @@ export class HttpAuthenticator {
   }
 }
 
-function isSame(presented: string, token: string): boolean {
-  // Compare fixed-length digests, so that the timing reveals nothing about the token.
-  return equalMacs(digest(presented), digest(token))
-}
+const DIGEST_KEY = Buffer.from('token')
 
-function digest(text: string): Uint8Array {
-  return hmacSha256(new TextEncoder().encode('token'), [new TextEncoder().encode(text)])
-}
+/** Tokens are compared by digests of one length, so that the timing reveals nothing about them. */
+const digest = (text: string): Uint8Array => hmacSha256(DIGEST_KEY, [Buffer.from(text)])

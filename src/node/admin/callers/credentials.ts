@@ -31,6 +31,6 @@ export function basicCredentialsOf({ headers }: Pick<HttpRequest, 'headers'>): B
 }
 
 export function readRequestCookie({ headers }: Pick<HttpRequest, 'headers'>, name: string): string | undefined {
-  const pairs = (headers['cookie'] ?? '').split(';').map((pair) => pair.trim())
-  return pairs.find((pair) => pair.startsWith(`${name}=`))?.slice(name.length + 1)
+  const pairs = headers['cookie']?.split(';').map((pair) => pair.trim())
+  return pairs?.find((pair) => pair.startsWith(`${name}=`))?.slice(name.length + 1)
 }

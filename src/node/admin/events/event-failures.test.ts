@@ -6,7 +6,7 @@ import { failureOfEvents } from './event-failures.ts'
 const statusOf = (...reasons: ProduceError[]): number => failureOf(...reasons).status
 
 function failureOf(...reasons: ProduceError[]) {
-  const events = reasons.map((_, i) => ({ line: i + 1, key: null, value: new Uint8Array(), headers: [] }))
+  const events = reasons.map((_, i) => ({ line: i + 1 }))
   return failureOfEvents(events, reasons)
 }
 

@@ -11,7 +11,10 @@ import type { PostedEvent } from './posted-events.ts'
 const MESSAGES_MAX = 100
 
 /** `results` are the producer's, one for each event. At least one is an error. */
-export function failureOfEvents(events: readonly PostedEvent[], results: readonly ProduceOutcome[]): ApiError {
+export function failureOfEvents(
+  events: readonly Pick<PostedEvent, 'line'>[],
+  results: readonly ProduceOutcome[],
+): ApiError {
   // The records of a batch share one error.
   const errors = new Map<ProduceError, ApiError>()
   const failures = results.flatMap((result, i) =>

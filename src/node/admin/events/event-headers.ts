@@ -13,6 +13,7 @@ type Headers = HttpRequest['headers']
 /** The record header with the sender's id of a delivery, whatever the scheme. A sender's retry has the same id. */
 export const DELIVERY_ID_HEADER = 'webhook-id'
 const DELIVERY_ID_KEY = Buffer.from(DELIVERY_ID_HEADER)
+const CONTENT_TYPE_KEY = Buffer.from('content-type')
 
 const HEADER_NAME = /^[!#$%&'*+.^_`|~0-9a-z-]+$/
 const CREDENTIAL = /auth(?!or(?!i[sz]))|cookie|token|secret|signature|hmac|passw|credential|assertion|jwt|oidc/
@@ -50,13 +51,18 @@ export const cloudEventKeyOf = (headers: Headers): Uint8Array | null =>
     : null
 
 /** `chosen` are storable names, and `body` is decompressed. Throws ApiError. */
-export function recordHeadersOf(headers: Headers, chosen: readonly string[], body: Uint8Array): RecordHeader[] {
+export function recordHeadersOf(
+  headers: Headers,
+  contentType: string | undefined,
+  chosen: readonly string[],
+  body: Uint8Array,
+): RecordHeader[] {
   const values = new Map<string, Uint8Array | null>()
   const scheme = webhookSchemeOf(headers)
+  values.set('content-type', contentType === undefined ? null : Buffer.from(contentType, 'latin1'))
+  for (const name of chosen) if (!values.has(name)) values.set(name, headerBytes(headers, name))
   // GitHub's body does not say what has happened.
-  for (const name of ['content-type', ...chosen, ...(scheme === 'github' ? ['x-github-event'] : [])]) {
-    values.set(name, headerBytes(headers, name))
-  }
+  if (scheme === 'github') values.set('x-github-event', headerBytes(headers, 'x-github-event'))
   if (scheme === 'github') values.set(DELIVERY_ID_HEADER, headerBytes(headers, 'x-github-delivery'))
   if (scheme === 'standard')
     values.set(DELIVERY_ID_HEADER, Buffer.from(standardWebhookHeader(headers, 'id')!, 'latin1'))
@@ -73,7 +79,11 @@ export function recordHeadersOf(headers: Headers, chosen: readonly string[], bod
       values.set(`ce_${name.slice(CLOUD_EVENT_PREFIX.length)}`, cloudEventAttribute(headers, name))
     }
   }
-  return [...values].flatMap(([name, value]) => (value === null ? [] : [{ key: Buffer.from(name), value }]))
+  const stored: RecordHeader[] = []
+  for (const [name, value] of values) {
+    if (value !== null) stored.push({ key: name === 'content-type' ? CONTENT_TYPE_KEY : Buffer.from(name), value })
+  }
+  return stored
 }
 
 /**

@@ -28,11 +28,16 @@ export interface EventOptions {
   readonly keyOptional: boolean
   /** Comma-separated. */
   readonly headers?: string | undefined
+}
+
+export interface PostTarget {
+  readonly topic: string
+  readonly topicId: string
   /** The topic's `max.message.bytes`. */
   readonly recordBytesMax: number
 }
 
-export interface PostedEvent {
+export interface PostedEvent extends Pick<PostTarget, 'topic' | 'topicId'> {
   /** Counted from 1, with blank lines. Undefined unless the body is NDJSON. */
   readonly line: number | undefined
   readonly key: Uint8Array | null
@@ -49,24 +54,37 @@ const RECORD_OVERHEAD_BYTES = 256
 /** Each line repeats the key and the headers, so the records may be far larger than the body. */
 const RECORDS_BYTES_MAX = PRODUCE_BODY_BYTES_MAX + 4 * 1024 * 1024
 
+export interface PostedEvents {
+  readonly events: readonly PostedEvent[]
+  /** The sum of their `contentBytes`. */
+  readonly bytes: number
+}
+
 /** Throws ApiError. */
-export async function postedEventsOf(body: PostedBody, options: EventOptions, turns: Turns): Promise<PostedEvent[]> {
+export async function postedEventsOf(
+  body: PostedBody,
+  options: EventOptions,
+  { topic, topicId, recordBytesMax }: PostTarget,
+  turns: Turns,
+): Promise<PostedEvents> {
   const chosen = options.headers?.split(',').map(storableHeaderName) ?? []
   const keyOf = keyFinder(options, body.headers)
-  const isNdjson = NDJSON.test(body.headers['content-type'] ?? '') && !isBinaryCloudEvent(body.headers)
-  const bytes = decodedBody(body, Math.min(PRODUCE_BODY_BYTES_MAX, isNdjson ? Infinity : options.recordBytesMax))
+  const contentType = body.headers['content-type']
+  const isNdjson = NDJSON.test(contentType ?? '') && !isBinaryCloudEvent(body.headers)
+  const bytes = decodedBody(body, Math.min(PRODUCE_BODY_BYTES_MAX, isNdjson ? Infinity : recordBytesMax))
   if (isNdjson) requireUtf8Text(bytes)
-  const isSigned = webhookSchemeOf(body.headers) !== undefined
-  if (isNdjson && isSigned) requireJsonInFirstLine(bytes)
-  const sent = isNdjson ? { ...body.headers, 'content-type': 'application/json' } : body.headers
-  const headers = recordHeadersOf(sent, chosen, bytes)
+  const isSignedNdjson = isNdjson && webhookSchemeOf(body.headers) !== undefined
+  if (isSignedNdjson) requireJsonInFirstLine(bytes)
+  const headers = recordHeadersOf(body.headers, isNdjson ? 'application/json' : contentType, chosen, bytes)
+  const lines = isNdjson ? new NdjsonLines(bytes) : undefined
   const events: PostedEvent[] = []
   let recordsBytes = 0
-  for (const { line, value } of isNdjson ? linesOf(bytes) : [{ line: undefined, value: bytes }]) {
+  for (let value = lines ? lines.next() : bytes; value !== undefined; value = lines?.next()) {
     if (events.length === EVENT_LINES_MAX) throw tooLarge(`the body has more than ${EVENT_LINES_MAX} events`)
     if (turns.spend(value.length / STEP_BYTES)) await turns.take(0)
-    const isLaterLine = isSigned && events.length > 0
-    const event = { line, key: keyOf(value, line), value, headers: isLaterLine ? withLineId(headers, line!) : headers }
+    const line = lines?.line
+    const ownHeaders = isSignedNdjson && events.length > 0 ? withLineId(headers, line!) : headers
+    const event = { topic, topicId, line, key: keyOf(value, line), value, headers: ownHeaders }
     events.push(event)
     recordsBytes += contentBytes(event)
     if (recordsBytes > RECORDS_BYTES_MAX) {
@@ -74,7 +92,7 @@ export async function postedEventsOf(body: PostedBody, options: EventOptions, tu
     }
   }
   hold(body, recordsBytes + events.length * RECORD_OVERHEAD_BYTES)
-  return events
+  return { events, bytes: recordsBytes }
 }
 
 /** The caller is authorized by now, so no unverified body is ever decompressed. */
@@ -116,28 +134,47 @@ function requireUtf8Text(bytes: Uint8Array): void {
 
 /** No signature covers the content type, so a replay could otherwise have each line of an indented document stored. */
 function requireJsonInFirstLine(bytes: Uint8Array): void {
-  const [first] = linesOf(bytes)
-  if (first !== undefined && jsonAtPointer(first.value, []).kind === 'malformed') {
-    throw bad(`line ${first.line} is not JSON, so the signed body is not NDJSON, and nothing was stored`)
+  const lines = new NdjsonLines(bytes)
+  const first = lines.next()
+  if (first !== undefined && jsonAtPointer(first, []).kind === 'malformed') {
+    throw bad(`line ${lines.line} is not JSON, so the signed body is not NDJSON, and nothing was stored`)
   }
 }
 
 /** Leaves out line ends, blank lines and byte order marks, which concatenated files have before later lines too. */
-function* linesOf(bytes: Uint8Array): Generator<{ readonly line: number; readonly value: Uint8Array }, void, void> {
-  for (let from = 0, at = 0, line = 1; at < bytes.length; at++) {
-    if (at === from && startsWithBom(bytes, at)) {
-      from += BOM_BYTES
-      at = from - 1
-      continue
+class NdjsonLines {
+  /** The number of the line that `next` has returned, counted from 1. */
+  line = 0
+  readonly #bytes: Uint8Array
+  readonly #buffer: ArrayBufferLike
+  #at = 0
+
+  constructor(bytes: Uint8Array) {
+    this.#bytes = bytes
+    this.#buffer = bytes.buffer
+  }
+
+  next(): Uint8Array | undefined {
+    const bytes = this.#bytes
+    while (this.#at < bytes.length) {
+      let from = this.#at
+      while (startsWithBom(bytes, from)) from += BOM_BYTES
+      let at = from
+      while (bytes[at] !== LINE_FEED && isJsonSpace(bytes[at])) at++
+      const isBlank = at === bytes.length || bytes[at] === LINE_FEED
+      const found = isBlank ? at : bytes.indexOf(LINE_FEED, at)
+      const end = found < 0 ? bytes.length : found
+      this.#at = end + 1
+      this.line++
+      if (isBlank) continue
+      // A Buffer's `subarray` takes several times as long.
+      return new Uint8Array(
+        this.#buffer,
+        bytes.byteOffset + from,
+        end - from - (bytes[end - 1] === CARRIAGE_RETURN ? 1 : 0),
+      )
     }
-    if (!isJsonSpace(bytes[at])) {
-      const found = bytes.indexOf(LINE_FEED, at)
-      at = found < 0 ? bytes.length : found
-      yield { line, value: bytes.subarray(from, bytes[at - 1] === CARRIAGE_RETURN ? at - 1 : at) }
-    }
-    if (bytes[at] !== LINE_FEED) continue
-    from = at + 1
-    line++
+    return undefined
   }
 }
 
@@ -147,7 +184,7 @@ function keyFinder(
   { key, keyHeader, keyPointer, keyOptional }: EventOptions,
   headers: HttpRequest['headers'],
 ): KeyFinder {
-  if ([key, keyHeader, keyPointer].filter((source) => source !== undefined).length > 1) {
+  if (Number(key !== undefined) + Number(keyHeader !== undefined) + Number(keyPointer !== undefined) > 1) {
     throw bad('give only one of key, keyHeader and keyPointer')
   }
   const missing = (problem: string): null => {

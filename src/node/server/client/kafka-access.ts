@@ -14,7 +14,7 @@ import type { SqlService } from '#node/admin/sql/sql-service.ts'
 import { Tails, type TailsOptions } from '#node/admin/tail/tails.ts'
 import type { NodeMonitoring } from '#node/admin/watch/node-monitoring.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
-import { CallerProducers, type OwnBroker } from '#node/admin/api/caller-producers.ts'
+import { CallerProducers, type OwnBroker, type RelayedCaller } from '#node/admin/api/caller-producers.ts'
 import { clusterOnBehalfOf } from '#node/admin/api/caller-cluster.ts'
 import type { MetadataView } from '#kafka/controller/metadata/metadata-view.ts'
 import { Limiter } from '#foundation/env/limiter.ts'
@@ -25,6 +25,7 @@ import { encodeRequester } from '#foundation/security/acls/relayed-requester.ts'
 
 /** The limit on concurrent record scans, each of which may hold tens of megabytes. */
 const SCANS_MAX = 2
+const CALLER_CONTEXTS_MAX = 64
 
 export interface LazyAdminKafkaClientOptions extends NodeClientOptions, OwnBroker {
   readonly admin: NodeClusterAdmin
@@ -46,6 +47,8 @@ export interface LazyAdminKafkaClientOptions extends NodeClientOptions, OwnBroke
   readonly cleaner?: ApiContext['cleaner']
 }
 
+type CallerContext = ReturnType<NonNullable<ApiContext['onBehalfOf']>>
+
 const refuseToProduce = (): never => {
   throw new Error('only a caller can produce')
 }
@@ -57,6 +60,9 @@ export class LazyAdminKafkaClient {
   readonly #scans = new Limiter(SCANS_MAX)
   readonly #readOnly: Cluster
   readonly #producers: CallerProducers
+  /** By encoded requester, the contexts of the latest callers, for their requests that change no metadata. */
+  readonly #callerContexts = new Map<string, CallerContext>()
+  #context: ApiContext | undefined
   #sql: SqlService | undefined
   #tails: Tails | undefined
   #isClosed = false
@@ -82,6 +88,10 @@ export class LazyAdminKafkaClient {
   }
 
   get context(): ApiContext {
+    return (this.#context ??= this.#createContext())
+  }
+
+  #createContext(): ApiContext {
     const { env, admin, controller, losses, scrub, cleaner, watching, reports, registry } = this.#options
     const { timers } = env
     // `watch` collects all nodes' statistics and events, and `feed` streams them as server-sent events.
@@ -114,21 +124,30 @@ export class LazyAdminKafkaClient {
     return context
   }
 
-  #onBehalfOf(
-    requester: Requester,
-    caller: CommandCaller | undefined,
-    shared: ApiContext,
-  ): { readonly context: ApiContext; close(): void } {
+  #onBehalfOf(requester: Requester, caller: CommandCaller | undefined, shared: ApiContext): CallerContext {
     const encoded = encodeRequester(requester)
-    const home = caller && this.#client.withCommandsOf(caller, this.#readOnly)
-    const kafka = this.#clientOf(clusterOnBehalfOf(home?.cluster ?? this.#readOnly, encoded), {
-      send: (record) => this.#producers.send({ requester, encoded }, record),
-      sendAll: (records) => this.#producers.sendAll({ requester, encoded }, records),
-    })
-    const close = (): void => home?.close()
-    if (caller === undefined) return { context: { ...shared, kafka }, close }
+    if (caller === undefined) {
+      return this.#callerContexts.get(encoded) ?? this.#keepContextOf({ requester, encoded }, shared)
+    }
+    const home = this.#client.withCommandsOf(caller, this.#readOnly)
+    const kafka = this.#clientFor({ requester, encoded }, home.cluster)
     const controller = shared.controller.onBehalfOf(caller)
-    return { context: { ...shared, controller, admin: this.#options.admin.withController(controller), kafka }, close }
+    const admin = this.#options.admin.withController(controller)
+    return { context: { ...shared, controller, admin, kafka }, close: () => home.close() }
+  }
+
+  #keepContextOf(caller: RelayedCaller, shared: ApiContext): CallerContext {
+    const contexts = this.#callerContexts
+    const kept = { context: { ...shared, kafka: this.#clientFor(caller, this.#readOnly) }, close: () => {} }
+    if (contexts.set(caller.encoded, kept).size > CALLER_CONTEXTS_MAX) contexts.delete(contexts.keys().next().value!)
+    return kept
+  }
+
+  #clientFor(caller: RelayedCaller, cluster: Cluster): LocalKafkaClient {
+    return this.#clientOf(clusterOnBehalfOf(cluster, caller.encoded), {
+      send: (record) => this.#producers.send(caller, record),
+      sendAll: (records) => this.#producers.sendAll(caller, records),
+    })
   }
 
   #clientOf(cluster: Cluster, producer: LocalKafkaClient['producer']): LocalKafkaClient {

@@ -42,7 +42,10 @@ export class RequestBodies {
 
   /** The size limit and the error format of a path. */
   rulesOf(path: string): Required<BodyRules> {
-    return { ...DEFAULT_RULES, ...this.#rules?.(path) }
+    const rules = this.#rules?.(path)
+    if (rules === undefined) return DEFAULT_RULES
+    const { bytesMax, requiresUtf8 = false, isBinary = false, refusal = DEFAULT_RULES.refusal } = rules
+    return { bytesMax, requiresUtf8, isBinary, refusal }
   }
 
   /**
@@ -55,12 +58,12 @@ export class RequestBodies {
       // The listeners live until the response is sent, which a client can put off, and must not keep the body alive.
       const pending = [resolvePromise]
       const resolve: typeof resolvePromise = (result) => pending.pop()?.(result)
-      const chunks: Uint8Array[] = []
+      const chunks: Buffer[] = []
       // Of many large bodies at once, this refuses most while they are small. Reserving the size would cost a client nothing.
       const declaredBytes = isBinary ? Math.min(bytesMax, Number(request.headers['content-length'] ?? 0)) : 0
       let joinedChunks = 0
       let bytes = 0
-      const keep = (chunk: Uint8Array): void => {
+      const keep = (chunk: Buffer): void => {
         if (chunks.push(chunk) - joinedChunks < LOOSE_CHUNKS_MAX) return
         joinedChunks = chunks.push(Buffer.concat(chunks.splice(joinedChunks)))
       }
@@ -70,7 +73,7 @@ export class RequestBodies {
         // The rest of the body is discarded, so close the connection.
         resolve({ ...refusal(status, message), headers: { connection: 'close' } })
       }
-      const onData = (chunk: Uint8Array): void => {
+      const onData = (chunk: Buffer): void => {
         bytes += chunk.length
         if (bytes > bytesMax) refuse(413, `the request body exceeds the limit of ${bytesMax} bytes`)
         else if (this.#hold(request, bytes - HTTP_BODY_BYTES_MAX, bytesMax, declaredBytes - bytes)) keep(chunk)
@@ -78,14 +81,14 @@ export class RequestBodies {
       }
       request.on('data', onData)
       request.on('end', () => {
-        const body = Buffer.concat(chunks.splice(0))
+        const body = chunks.length === 1 ? chunks.pop()! : Buffer.concat(chunks.splice(0))
         if (isBinary) resolve({ text: '', bytes: body })
         else if (requiresUtf8 && !isUtf8(body))
           resolve(refusal(400, 'the body is not UTF-8; send other bytes as base64'))
         else resolve({ text: body.toString('utf8') })
       })
-      request.on('close', () => resolve('gone'))
-      request.on('error', () => resolve('gone'))
+      const onGone = (): void => resolve('gone')
+      request.on('close', onGone).on('error', onGone)
     })
   }
 
@@ -97,6 +100,7 @@ export class RequestBodies {
   }
 
   release(request: IncomingMessage): void {
+    if (this.#held.size === 0) return
     this.#heldBytes -= this.#held.get(request) ?? 0
     this.#held.delete(request)
   }

@@ -3,7 +3,7 @@
 // At its connection limit, the server still accepts a few overflow connections (the `crowd`), so that health probes
 // work. A request on one is marked `crowded`, and the connection closes after the response.
 
-import type { IncomingMessage, Server, ServerResponse } from 'node:http'
+import type { IncomingMessage, OutgoingHttpHeaders, Server, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import type { TLSSocket } from 'node:tls'
 import {
@@ -42,7 +42,21 @@ const OVERFLOW_IDLE_TIMEOUT_MS = 2_000
 /** The idle timeout of other connections, which catches clients that have stopped reading. */
 const IDLE_TIMEOUT_MS = 60_000
 
-type TlsFacts = Pick<HttpRequest, 'encrypted' | 'certificate'>
+/** What all requests of a connection share. It is kept, because Node decodes a certificate whenever it is read. */
+interface ConnectionFacts {
+  readonly remoteHost: string
+  readonly encrypted: boolean
+  readonly certificate: Uint8Array | undefined
+  readonly crowded: boolean
+}
+
+interface ListenerParts {
+  readonly answer: AnswerHttp
+  readonly bodies: RequestBodies
+  readonly unsent: UnsentBodies | undefined
+  /** Takes a connection out of the listener's count. */
+  readonly uncount: (socket: Socket) => void
+}
 
 export class NodeHttp implements Http {
   async listen(
@@ -56,22 +70,15 @@ export class NodeHttp implements Http {
     const unsent = memory && new UnsentBodies(memory)
     const pipelined = new PipelinedRequests()
     memory?.track(() => bodies.bytes + pipelined.bytes + (unsent?.bytes ?? 0))
-    // Kept for each connection, because Node decodes all fields of a certificate whenever it is read.
-    const tlsFacts = new WeakMap<Socket, TlsFacts>()
+    // Pipelined requests would wait for ever behind a stream, so its connection is closed if it has or gets one.
+    const uncount = (socket: Socket): void => (pipelined.refuseFurther(socket) ? exempt(socket) : void socket.destroy())
+    const parts = { answer, bodies, unsent, uncount }
+    const connections = new WeakMap<Socket, ConnectionFacts>()
+    const factsOf = (socket: Socket): ConnectionFacts => connectionFactsOf(socket, crowd)
     const server = createServer(LIMITS, (request, response) => {
       const { socket } = request
       if (!pipelined.admit(request, response)) return void socket.destroy()
-      const crowded = crowd.has(otherSideOf(request.socket))
-      // Pipelined requests would wait for ever behind a stream, so its connection is closed if it has or gets one.
-      const uncount = (): void => {
-        if (pipelined.refuseFurther(socket)) exempt(socket)
-        else socket.destroy()
-      }
-      const overTls = tlsFacts.get(socket) ?? tlsFactsOf(socket)
-      tlsFacts.set(socket, overTls)
-      void serve(request, response, { answer, crowded, overTls, bodies, unsent, uncount }).finally(() =>
-        bodies.release(request),
-      )
+      void serve(request, response, connections.getOrInsertComputed(socket, factsOf), parts)
     })
     server.setTimeout(IDLE_TIMEOUT_MS)
     const { crowd, exempt } = boundConnections(server)
@@ -123,44 +130,55 @@ function shortenIdleTimeout(socket: Socket, crowd: ReadonlySet<string>): void {
 async function serve(
   request: IncomingMessage,
   response: ServerResponse,
-  {
-    answer,
-    crowded,
-    overTls,
-    bodies,
-    unsent,
-    uncount,
-  }: {
-    readonly answer: AnswerHttp
-    readonly crowded: boolean
-    readonly overTls: TlsFacts
-    readonly bodies: RequestBodies
-    readonly unsent: UnsentBodies | undefined
-    readonly uncount: () => void
-  },
+  { remoteHost, encrypted, certificate, crowded }: ConnectionFacts,
+  { answer, bodies, unsent, uncount }: ListenerParts,
 ): Promise<void> {
-  const { method = 'GET', url = '/' } = request
+  const { method = 'GET', url = '/', socket } = request
   if (crowded) response.shouldKeepAlive = false
-  const [path = '/', ...query] = url.split('?')
-  const body = await bodies.read(request, path)
-  if (body === 'gone') return
-  if ('status' in body) return await send(response, method, body)
-  const remoteHost = clientHostOf(request.socket)
-  const headers = Object.fromEntries(Object.entries(request.headers).map(([name, value]) => [name, String(value)]))
-  const asked = { method, path, query: query.join('?'), headers, body: body.text, bytes: body.bytes, remoteHost }
-  const hold = (bytes: number): boolean => bodies.hold(request, path, bytes)
-  const watch = new ExchangeWatch(request.socket, response)
-  const detach = (): HttpStream => {
-    response.shouldKeepAlive = false
-    uncount()
-    return { over: watch.start(), close: () => request.socket.destroy() }
+  const queryAt = url.indexOf('?')
+  const path = queryAt < 0 ? url : url.slice(0, queryAt)
+  try {
+    const body = await bodies.read(request, path)
+    if (body === 'gone') return
+    if ('status' in body) return await send(response, method, body)
+    const watch = new ExchangeWatch(socket, response)
+    const answered = await answer({
+      method,
+      path,
+      query: queryAt < 0 ? '' : url.slice(queryAt + 1),
+      headers: headersOf(request),
+      body: body.text,
+      bytes: body.bytes,
+      remoteHost,
+      encrypted,
+      certificate,
+      crowded,
+      hold: (bytes) => bodies.hold(request, path, bytes),
+      watchExchange: () => watch.start(),
+      detach: (): HttpStream => {
+        response.shouldKeepAlive = false
+        uncount(socket)
+        return { over: watch.start(), close: () => socket.destroy() }
+      },
+    })
+    watch.restoreIdleTimeout()
+    const { body: sent } = answered
+    const bytes = typeof sent === 'string' || sent instanceof Uint8Array ? sent.length : 0
+    if (unsent?.admit(socket, response, bytes) !== false) return await send(response, method, answered)
+    await send(
+      response,
+      method,
+      bodies.rulesOf(path).refusal(503, 'too many large responses are being sent; try again'),
+    )
+  } finally {
+    bodies.release(request)
   }
-  const answered = await answer({ ...asked, detach, ...overTls, crowded, hold, watchExchange: () => watch.start() })
-  watch.restoreIdleTimeout()
-  const { body: sent } = answered
-  const bytes = typeof sent === 'string' || sent instanceof Uint8Array ? sent.length : 0
-  if (unsent?.admit(request.socket, response, bytes) !== false) return await send(response, method, answered)
-  await send(response, method, bodies.rulesOf(path).refusal(503, 'too many large responses are being sent; try again'))
+}
+
+/** Node joins the values of every repeated header but this one. */
+function headersOf({ headers }: IncomingMessage): HttpRequest['headers'] {
+  const cookies = headers['set-cookie']
+  return (cookies === undefined ? headers : { ...headers, 'set-cookie': String(cookies) }) as HttpRequest['headers']
 }
 
 /** Implements `HttpRequest.watchExchange`. It does nothing until it is started. */
@@ -193,26 +211,31 @@ class ExchangeWatch {
   }
 }
 
-function tlsFactsOf(socket: Socket): TlsFacts {
-  if (!('encrypted' in socket)) return {}
-  return { encrypted: true, certificate: peerCertificateOf(socket as TLSSocket) }
+function connectionFactsOf(socket: Socket, crowd: ReadonlySet<string>): ConnectionFacts {
+  const encrypted = 'encrypted' in socket
+  const certificate = encrypted ? peerCertificateOf(socket as TLSSocket) : undefined
+  return { remoteHost: clientHostOf(socket), encrypted, certificate, crowded: crowd.has(otherSideOf(socket)) }
 }
 
-async function send(response: ServerResponse, method: string, answer: HttpResponse): Promise<void> {
+/** Returns a promise only for a streamed body. */
+function send(response: ServerResponse, method: string, answer: HttpResponse): Promise<void> | undefined {
   const { status, contentType, body, headers, cookies } = answer
   const whole = typeof body === 'string' || body instanceof Uint8Array
-  response.writeHead(status, {
+  const head: OutgoingHttpHeaders = {
     'content-type': contentType,
-    // By default, nginx holds back a streamed body until it has filled a buffer.
-    ...(whole ? { 'content-length': Buffer.byteLength(body) } : { 'x-accel-buffering': 'no' }),
     'cache-control': 'no-store',
     'x-content-type-options': 'nosniff',
-    ...headers,
-    ...(cookies && { 'set-cookie': [...cookies] }),
-  })
+  }
+  if (whole) head['content-length'] = Buffer.byteLength(body)
+  // By default, nginx holds back a streamed body until it has filled a buffer.
+  else head['x-accel-buffering'] = 'no'
+  if (headers !== undefined) Object.assign(head, headers)
+  if (cookies !== undefined) head['set-cookie'] = [...cookies]
+  response.writeHead(status, head)
   if (method === 'HEAD') response.end()
   else if (whole) response.end(body)
-  else await sendPieces(response, body)
+  else return sendPieces(response, body)
+  return undefined
 }
 
 async function sendPieces(response: ServerResponse, pieces: AsyncIterable<string | Uint8Array>): Promise<void> {

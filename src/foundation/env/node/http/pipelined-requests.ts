@@ -31,7 +31,7 @@ export class PipelinedRequests {
     unanswered.requests++
     unanswered.bytes += bytes
     this.#bytes += bytes
-    response.once('close', () => {
+    response.on('close', () => {
       unanswered.requests--
       this.#release(unanswered, Math.min(bytes, unanswered.bytes))
     })

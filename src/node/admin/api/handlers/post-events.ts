@@ -1,6 +1,7 @@
 // Handlers that store posted events, and manage the webhook secrets with which senders sign them.
 
 import { type ProducedRecordMetadata, ProduceError } from '#clients/client/producer/produce-batch.ts'
+import type { ProduceOutcome } from '#clients/client/producer/submission.ts'
 import { SIGNATURE_REQUIRED_CONFIG, WEBHOOK_PARAMETERS_CONFIG } from '#foundation/base/config/topic/webhook-configs.ts'
 import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
@@ -39,35 +40,29 @@ export const postEventHandlers: Handlers<typeof postEventOperations> = {
     const topicId = image.id
     const configs = context.controller.topicConfigs(image)
     // Where anonymous callers may write, a forger could otherwise just leave the signature out.
-    if (visit.who.by === 'nothing' && (webhooks.has(topicId) || configs['chronik.webhook.signature.required'])) {
+    if ((webhooks.has(topicId) || configs[SIGNATURE_REQUIRED_CONFIG]) && visit.who.by === 'nothing') {
       throw new ApiError('UNAUTHORIZED', webhooks.has(topicId) ? SIGN : SET_SECRET)
     }
-    const recordBytesMax = configs['max.message.bytes']
+    const target = { topic, topicId, recordBytesMax: configs['max.message.bytes'] }
     const isSigned = requester !== undefined && isWebhookPrincipal(requester.principal)
     const parameters = isSigned
       ? await pinnedParameters(context, image, { ...query, cloudEvents: isBinaryCloudEvent(body.headers) })
       : query
-    const events = await postedEventsOf(body, { ...parameters, recordBytesMax }, new Turns(context.timers))
-    meter.expanded(events.reduce((bytes, event) => bytes + contentBytes(event), 0) - body.bytes.length)
-    const { cluster, producer } = context.kafka
+    const { events, bytes } = await postedEventsOf(body, parameters, target, new Turns(context.timers))
+    meter.expanded(bytes - body.bytes.length)
+    const { readOnly } = context.kafka
     // The producer refuses a record for any topic id but the one that it knows.
-    if ((cluster.topic(topic)?.topicId ?? topicId) !== topicId) await cluster.refresh([topic])
+    if ((readOnly.topic(topic)?.topicId ?? topicId) !== topicId) await readOnly.refresh([topic])
     requireLogin(visit)
-    // The broker would refuse a large event too, but only after the producer has copied it twice.
-    const fits = ({ value }: PostedEvent): boolean => value.length <= recordBytesMax
-    const sent = await producer.sendAll(
-      events.filter(fits).map(({ key, value, headers }) => ({ topic, topicId, key, value, headers })),
-    )
-    let next = 0
-    const results = events.map((event) => (fits(event) ? sent[next++]! : tooLarge(recordBytesMax)))
+    const results = await sendEvents(context, events, target.recordBytesMax)
     const records: Pick<ProducedRecordMetadata, 'partition' | 'offset'>[] = []
-    let bytes = 0
-    results.forEach((result, i) => {
-      if (result instanceof ProduceError) return
-      records.push({ partition: result.partition, offset: result.offset })
-      bytes += contentBytes(events[i]!)
-    })
-    context.traffic.ofCaller(requester).produced(topic, { bytes, records: records.length })
+    let storedBytes = bytes
+    for (let i = 0; i < results.length; i++) {
+      const result = results[i]!
+      if (result instanceof ProduceError) storedBytes -= contentBytes(events[i]!)
+      else records.push({ partition: result.partition, offset: result.offset })
+    }
+    context.traffic.ofCaller(requester).produced(topic, { bytes: storedBytes, records: records.length })
     if (records.length < events.length) throw failureOfEvents(events, results)
     return { stored: records.length, records }
   },
@@ -124,6 +119,20 @@ async function pinnedParameters(
   }
   // Another post may have been first.
   return signedParametersOf(pinned, asked)
+}
+
+/** The broker would refuse a large event too, but only after the producer has copied it twice. */
+function sendEvents(
+  { kafka: { producer } }: ApiContext,
+  events: readonly PostedEvent[],
+  recordBytesMax: number,
+): Promise<readonly ProduceOutcome[]> {
+  const fits = ({ value }: PostedEvent): boolean => value.length <= recordBytesMax
+  if (events.every(fits)) return producer.sendAll(events)
+  return producer.sendAll(events.filter(fits)).then((sent) => {
+    let next = 0
+    return events.map((event) => (fits(event) ? sent[next++]! : tooLarge(recordBytesMax)))
+  })
 }
 
 function tooLarge(bytesMax: number): ProduceError {

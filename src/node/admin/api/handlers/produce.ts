@@ -30,7 +30,9 @@ export const produceHandlers: Handlers<typeof produceOperations> = {
     checkProduceTopic(context, may, topic)
     const encoder = new RecordEncoder(context, requester, topic, body)
     const encoded: (ProducerRecord | Result)[] = []
-    for await (const record of new Turns(context.timers).each(body.records)) {
+    const turns = new Turns(context.timers)
+    for (const record of body.records) {
+      if (turns.spend(1)) await turns.take(0)
       encoded.push(await encoder.encode(record).catch(resultOfError))
     }
     // Send all records in one event loop turn, so that they share batches.

@@ -69,6 +69,7 @@ export const postEventOperations = {
         z.array(z.strictObject({ partition: nodeIdOrPartitionField(), offset: z.int() })),
       ),
     }),
+    hasBoundedAnswer: true,
     status: 201,
     errors: ['UNKNOWN_TOPIC_OR_PARTITION', 'INVALID_RECORD', 'MESSAGE_TOO_LARGE', 'TIMED_OUT'],
   },

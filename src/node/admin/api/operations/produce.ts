@@ -82,6 +82,7 @@ export const produceOperations = {
     }),
     answer: z.strictObject({ partition: nodeIdOrPartitionField(), offset: integerField(), timestampMs: z.int() }),
     status: 201,
+    hasBoundedAnswer: true,
     errors: ['UNKNOWN_TOPIC_OR_PARTITION', 'INVALID_RECORD', 'MESSAGE_TOO_LARGE', 'TIMED_OUT'],
   },
   produceBatch: {
@@ -122,6 +123,7 @@ export const produceOperations = {
         ),
       ),
     }),
+    hasBoundedAnswer: true,
     errors: ['UNKNOWN_TOPIC_OR_PARTITION', 'INVALID_RECORD', 'MESSAGE_TOO_LARGE', 'TIMED_OUT'],
   },
 } as const satisfies Readonly<Record<string, Operation>>
