@@ -24,6 +24,10 @@ const HEADER_NAMES = { key: Buffer.from(SCHEMA_ID_HEADERS.key), value: Buffer.fr
 export const isSchemaIdHeader = (name: Uint8Array, part: RecordPart): boolean =>
   name.length === HEADER_NAMES[part].length && HEADER_NAMES[part].equals(name)
 
+/** Whether the header name of `length` bytes at `at` begins like that of a schema id header, and is as long. */
+export const mayBeSchemaIdHeader = (bytes: Uint8Array, at: number, length: number, part: RecordPart): boolean =>
+  length === (part === 'key' ? HEADER_NAMES.key : HEADER_NAMES.value).length && bytes[at] === HEADER_NAMES.key[0]
+
 export const schemaIdText = (schemaId: FramedSchemaId): string =>
   'id' in schemaId ? `id ${schemaId.id}` : `GUID ${schemaId.guid}`
 
@@ -33,11 +37,15 @@ export const schemaIdText = (schemaId: FramedSchemaId): string =>
  */
 export function readSchemaId(bytes: Uint8Array, header?: Uint8Array | null): FramedSchemaId | undefined {
   const frame = header ?? bytes
-  if (frame[0] === MAGIC_ID && frame.length >= ID_FRAME_BYTES) {
-    return { id: (frame[1]! << 24) | (frame[2]! << 16) | (frame[3]! << 8) | frame[4]! }
+  return schemaIdAt(frame, 0, frame.length)
+}
+
+function schemaIdAt(bytes: Uint8Array, at: number, end: number): FramedSchemaId | undefined {
+  if (end - at >= ID_FRAME_BYTES && bytes[at] === MAGIC_ID) {
+    return { id: (bytes[at + 1]! << 24) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 8) | bytes[at + 4]! }
   }
-  if (frame[0] !== MAGIC_GUID || frame.length < GUID_FRAME_BYTES) return undefined
-  const hex = Buffer.from(frame.subarray(1, GUID_FRAME_BYTES)).toString('hex')
+  if (end - at < GUID_FRAME_BYTES || bytes[at] !== MAGIC_GUID) return undefined
+  const hex = Buffer.from(bytes.subarray(at + 1, at + GUID_FRAME_BYTES)).toString('hex')
   return { guid: hex.replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-') }
 }
 
@@ -52,20 +60,30 @@ export function payloadAfterSchemaId(bytes: Uint8Array, header?: Uint8Array | nu
   return rest.length === 0 ? bytes : Buffer.concat([rest, bytes])
 }
 
+export interface SchemaFrame {
+  readonly schemaId: FramedSchemaId
+  readonly payload: Uint8Array
+}
+
+/** An id must be positive. Otherwise a small big-endian long, which starts with zero bytes, would look like id 0. */
+const isPlausible = (schemaId: FramedSchemaId | undefined): schemaId is FramedSchemaId =>
+  schemaId !== undefined && !('id' in schemaId && schemaId.id <= 0)
+
 /** Returns the schema id and payload of a record's key or value, if it appears to have an id. */
-export function frameOf(
-  record: UndecodedRecord,
-  part: RecordPart,
-): { readonly schemaId: FramedSchemaId; readonly payload: Uint8Array } | undefined {
+export function frameOf(record: UndecodedRecord, part: RecordPart): SchemaFrame | undefined {
   const bytes = part === 'key' ? record.key : record.value
   if (bytes === null) return undefined
   const { headers } = record
   const header = headers.length === 0 ? undefined : headers.findLast(({ key }) => isSchemaIdHeader(key, part))?.value
   const schemaId = readSchemaId(bytes, header)
-  // Require a positive id. Otherwise a small big-endian long, which starts with zero bytes, would look like schema
-  // id 0.
-  if (schemaId === undefined || ('id' in schemaId && schemaId.id <= 0)) return undefined
-  return { schemaId, payload: payloadAfterSchemaId(bytes, header) }
+  return isPlausible(schemaId) ? { schemaId, payload: payloadAfterSchemaId(bytes, header) } : undefined
+}
+
+/** Like `frameOf`, for the key or value in `bytes[at, end)` of a record that has no schema id header. */
+export function frameAt(bytes: Uint8Array, at: number, end: number): SchemaFrame | undefined {
+  const schemaId = schemaIdAt(bytes, at, end)
+  if (!isPlausible(schemaId)) return undefined
+  return { schemaId, payload: bytes.subarray(at + ('id' in schemaId ? ID_FRAME_BYTES : GUID_FRAME_BYTES), end) }
 }
 
 export function frameWithSchemaId(id: number, payload: Uint8Array): Uint8Array {

@@ -4,6 +4,7 @@
 import { isUtf8 } from 'node:buffer'
 import { assert } from '#foundation/base/assert.ts'
 import { COLUMN_LIMITS, type ColumnType } from './types.ts'
+import { wordsOf } from './words.ts'
 
 export interface ScanState {
   /** The approximate size of the chunk's strings and list elements. */
@@ -63,6 +64,8 @@ export class MisfitError extends Error {
 /** DuckDB stores a string of up to this many bytes in the vector itself. */
 export const INLINE_STRING_BYTES_MAX = 12
 const ROWS_INITIAL = 64
+/** Up to this length, a loop copies faster than a native call, which needs a view of the bytes. */
+const LOOPED_COPY_BYTES_MAX = 256
 const HEAP_BYTES_INITIAL = 1024
 const HEAP_BYTES_SPARE = 64 * 1024
 const TWO_TO_32 = 2 ** 32
@@ -113,6 +116,7 @@ export class ColumnBuffer {
   readonly #max: number
   /** The bytes that one row takes here and in a struct's fields. */
   readonly #rowBytes: number
+  #heapWords = new DataView(this.heap.buffer)
   #heapBytes = 0
   #mayHaveInvalidText = false
   /** The indexes of the entries of the map that is being written. */
@@ -259,8 +263,14 @@ export class ColumnBuffer {
     }
     const at = this.#allocate(length)
     const { heap } = this
-    if (length <= 64) for (let i = 0; i < length; i++) heap[at + i] = bytes[start + i]!
-    else heap.set(length === bytes.length ? bytes : bytes.subarray(start, end), at)
+    if (length === bytes.length) heap.set(bytes, at)
+    else if (length > LOOPED_COPY_BYTES_MAX) heap.set(bytes.subarray(start, end), at)
+    else {
+      const source = wordsOf(bytes)
+      const target = this.#heapWords
+      for (let i = 0; i < length - 4; i += 4) target.setInt32(at + i, source.getInt32(start + i, true), true)
+      target.setInt32(at + length - 4, source.getInt32(end - 4, true), true)
+    }
     view.setUint32(slot + 8, at, true)
   }
 
@@ -269,45 +279,75 @@ export class ColumnBuffer {
     this.setBytes(row, bytes, 0, bytes.length)
   }
 
-  /** Returns a view of a string's bytes. */
-  bytesAt(row: number): Uint8Array {
-    const length = this.view.getUint32(row * 16, true)
-    if (length <= INLINE_STRING_BYTES_MAX) return new Uint8Array(this.data.buffer, row * 16 + 4, length)
-    return new Uint8Array(this.heap.buffer, this.heap.byteOffset + this.view.getUint32(row * 16 + 8, true), length)
+  /** A string's length in bytes. */
+  lengthAt(row: number): number {
+    return this.view.getUint32(row * 16, true)
   }
 
-  /** Replaces invalid UTF-8 in the first `rows` strings with U+FFFD, because DuckDB relies on valid text. */
+  /** Returns the array in which a string begins at `startAt`. */
+  storageAt(row: number): Uint8Array {
+    return this.lengthAt(row) <= INLINE_STRING_BYTES_MAX ? this.data : this.heap
+  }
+
+  startAt(row: number): number {
+    return this.lengthAt(row) <= INLINE_STRING_BYTES_MAX ? row * 16 + 4 : this.view.getUint32(row * 16 + 8, true)
+  }
+
+  /** Returns a view of a string's bytes. */
+  bytesAt(row: number): Uint8Array {
+    const { buffer, byteOffset } = this.storageAt(row)
+    return new Uint8Array(buffer, byteOffset + this.startAt(row), this.lengthAt(row))
+  }
+
+  /** The part of `heap` that holds strings. */
+  usedHeap(): Uint8Array {
+    return this.heap.subarray(0, this.#heapBytes)
+  }
+
+  /**
+   * Replaces invalid UTF-8 in the first `rows` strings with U+FFFD, because DuckDB relies on valid text. Afterwards the
+   * heap is valid as a whole.
+   */
   repairText(rows: number): void {
     // A zero byte follows each string in the heap, so the heap is valid only if each of its strings is.
-    const isHeapValid = isUtf8(this.heap.subarray(0, this.#heapBytes))
+    const isHeapValid = isUtf8(this.usedHeap())
     if (isHeapValid && !this.#mayHaveInvalidText) return
+    const { heap } = this
+    if (!isHeapValid) this.#replaceHeap(this.#heapBytes, 0)
     for (let row = 0; row < rows; row++) {
-      if (this.valid[row] === 0 || (isHeapValid && !this.#isInlineBeyondAscii(row))) continue
-      const bytes = this.bytesAt(row)
-      if (isUtf8(bytes)) continue
-      this.setText(row, Buffer.from(bytes).toString())
-      this.reportAltered('text')
+      const length = this.lengthAt(row)
+      const isInline = length <= INLINE_STRING_BYTES_MAX
+      if (this.valid[row] === 0 || (isInline ? !this.#isInlineBeyondAscii(row) : isHeapValid)) continue
+      const start = this.startAt(row)
+      const bytes = (isInline ? this.data : heap).subarray(start, start + length)
+      if (!isUtf8(bytes)) {
+        this.setText(row, Buffer.from(bytes).toString())
+        this.reportAltered('text')
+      } else if (!isInline) this.setBytes(row, bytes, 0, length)
     }
   }
 
   #isInlineBeyondAscii(row: number): boolean {
     const { view } = this
     const slot = row * 16
-    if (view.getUint32(slot, true) > INLINE_STRING_BYTES_MAX) return false
     return ((view.getInt32(slot + 4) | view.getInt32(slot + 8) | view.getInt32(slot + 12)) & 0x80808080) !== 0
   }
 
   #allocate(length: number): number {
     const at = this.#heapBytes
-    this.#heapBytes += length + 1
+    const end = at + length + 1
+    if (end > this.heap.length) this.#replaceHeap(Math.max(HEAP_BYTES_INITIAL, end, 2 * this.heap.length), at)
+    this.#heapBytes = end
     this.#state.bytes += length
-    if (this.#heapBytes > this.heap.length) {
-      const { heap } = this
-      this.heap = Buffer.alloc(Math.max(HEAP_BYTES_INITIAL, this.#heapBytes, 2 * heap.length))
-      heap.copy(this.heap, 0, 0, at)
-    }
     this.heap[at + length] = 0
     return at
+  }
+
+  #replaceHeap(capacity: number, keptBytes: number): void {
+    const { heap } = this
+    this.heap = Buffer.alloc(capacity)
+    this.#heapWords = new DataView(this.heap.buffer)
+    this.#heapBytes = heap.copy(this.heap, 0, 0, keptBytes)
   }
 
   /** Makes the row an empty list or map. Its elements must be added before those of another row. */
@@ -358,7 +398,7 @@ export class ColumnBuffer {
     this.data.fill(0, 0, rows * this.width)
     for (const child of this.children) child.reset(this.type.kind === 'STRUCT' ? rows : this.elementCount)
     // Otherwise each column would keep the size of its largest chunk.
-    if (this.heap.length > 4 * this.#heapBytes + HEAP_BYTES_SPARE) this.heap = Buffer.alloc(0)
+    if (this.heap.length > 4 * this.#heapBytes + HEAP_BYTES_SPARE) this.#replaceHeap(0, 0)
     this.elementCount = 0
     this.#heapBytes = 0
     this.#mayHaveInvalidText = false

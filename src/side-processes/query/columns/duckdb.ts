@@ -7,6 +7,7 @@ import { assert } from '#foundation/base/assert.ts'
 import { type ColumnBuffer, INLINE_STRING_BYTES_MAX, widthOf } from './buffer.ts'
 import type { TopicScan } from './topic-scan.ts'
 import type { Column, ColumnType } from './types.ts'
+import { wordsOf } from './words.ts'
 
 export function duckDbTypeOf(type: ColumnType): api.DuckDBType {
   if (type.kind === 'DECIMAL') return api.DECIMAL(type.precision, type.scale)
@@ -68,13 +69,9 @@ function writeVector(vector: duckdb.Vector, type: ColumnType, buffer: ColumnBuff
   writeValidity(vector, buffer.valid, rows)
   if (type.kind === 'STRUCT') return writeFields(vector, type.fields, buffer, rows)
   if (kind === 'VARCHAR' || kind === 'JSON') buffer.repairText(rows)
+  if (kind === 'VARCHAR' || kind === 'JSON' || kind === 'BLOB') return writeStrings(vector, buffer, rows)
   duckdb.copy_data_to_vector(vector, 0, buffer.data.buffer, 0, rows * buffer.width)
-  if (kind === 'VARCHAR' || kind === 'JSON' || kind === 'BLOB') {
-    for (let row = 0; row < rows; row++) {
-      if (buffer.view.getUint32(row * 16, true) <= INLINE_STRING_BYTES_MAX) continue
-      duckdb.vector_assign_string_element_len(vector, row, buffer.bytesAt(row))
-    }
-  } else if ('element' in type) {
+  if ('element' in type) {
     duckdb.list_vector_reserve(vector, buffer.elementCount)
     duckdb.list_vector_set_size(vector, buffer.elementCount)
     // The copies below are unchecked, and the bindings do not report a failed allocation.
@@ -85,6 +82,32 @@ function writeVector(vector: duckdb.Vector, type: ColumnType, buffer: ColumnBuff
     writeVector(duckdb.struct_vector_get_child(elements, 0), children[0]!.type, children[0], elementCount)
     writeVector(duckdb.struct_vector_get_child(elements, 1), type.element, children[1], elementCount)
   }
+}
+
+/**
+ * A native call for each string would cost more than decoding it. So the vector takes the buffer's whole heap as one
+ * string, and each long string then points into that copy, which lives as long as the vector's others would.
+ */
+function writeStrings(vector: duckdb.Vector, buffer: ColumnBuffer, rows: number): void {
+  const heap = buffer.usedHeap()
+  if (heap.length === 0) return duckdb.copy_data_to_vector(vector, 0, buffer.data.buffer, 0, rows * 16)
+  duckdb.vector_assign_string_element_len(vector, 0, heap)
+  const copy = wordsOf(duckdb.vector_get_data(vector, 16).slice())
+  assert(copy.getUint32(0, true) === heap.length, 'DuckDB has copied the heap')
+  const [addressLow, addressHigh] = [copy.getUint32(8, true), copy.getUint32(12, true)]
+  const slots = new DataView(buffer.data.buffer.slice(0, rows * 16))
+  const words = wordsOf(heap)
+  for (let slot = 0; slot < rows * 16; slot += 16) {
+    const length = slots.getUint32(slot, true)
+    if (length <= INLINE_STRING_BYTES_MAX) continue
+    const at = slots.getUint32(slot + 8, true)
+    assert(at + length <= heap.length, 'a string lies in the heap')
+    // DuckDB keeps the first four bytes of a long string beside its address.
+    slots.setInt32(slot + 4, words.getInt32(at, true), true)
+    slots.setUint32(slot + 8, addressLow + at, true)
+    slots.setUint32(slot + 12, addressHigh + (addressLow + at > 0xffff_ffff ? 1 : 0), true)
+  }
+  duckdb.copy_data_to_vector(vector, 0, slots.buffer, 0, rows * 16)
 }
 
 function writeFields(

@@ -5,8 +5,9 @@ import { decodePrimitive, formatsWithByteLength } from '#foundation/base/text/pr
 import type { RecordFormats } from '../query.ts'
 import type { ColumnBuffer } from './buffer.ts'
 import { isJson } from './json/cursor.ts'
-import { isBinary, setEscapedText, setSearchableText } from './json/text.ts'
+import { setEscapedText, setSearchableText, textKindOf } from './json/text.ts'
 import { type RecordPosition, recordPositionText } from './messages.ts'
+import type { ScannedRecord } from './scanned-record.ts'
 
 export type FormattedPart = keyof RecordFormats
 
@@ -41,25 +42,33 @@ export class RawText {
     return this.#binary.has(part)
   }
 
-  /** Sets the row, and returns true if the bytes were counted as binary. */
+  /** Sets the row to a part of the record, at `start` in its batch. Returns true if that was counted as binary. */
   set(
     part: FormattedPart,
     buffer: ColumnBuffer,
     row: number,
-    bytes: Uint8Array,
-    position: () => RecordPosition,
+    record: ScannedRecord,
+    start: number,
+    end: number,
   ): boolean {
-    const format = this.formats[part]
-    const isText = !isBinary(bytes)
+    const format = part === 'value' ? this.formats.value : part === 'key' ? this.formats.key : this.formats.header
+    const kind = textKindOf(record.cursor.bytes, start, end)
+    const isText = kind !== 'binary'
     if (part === 'key') this.#keys++
     const hasFormat = format !== undefined && format !== 'string' && !(isText && part === 'header')
+    if (isText && !hasFormat) {
+      if (kind === 'plain') buffer.setBytes(row, record.cursor.bytes, start, end)
+      else setSearchableText(buffer, row, record.cursor.bytes, start, end)
+      return false
+    }
+    const bytes = record.cursor.bytes.subarray(start, end)
     const decoded = hasFormat ? decodePrimitive(bytes, format).text : undefined
     if (decoded !== undefined) buffer.setText(row, decoded)
     // `\xNN` would make JSON invalid.
     else if (isText || (part === 'value' && isJson(bytes))) setSearchableText(buffer, row, bytes)
     else setEscapedText(buffer, row, bytes)
     if (decoded !== undefined || isText || format === 'string' || !this.#examined.has(part)) return false
-    const parts = this.#binary.get(part) ?? { count: 0, first: position(), bytes: bytes.length }
+    const parts = this.#binary.get(part) ?? { count: 0, first: record.position(), bytes: bytes.length }
     this.#binary.set(part, parts)
     parts.count++
     if (parts.bytes !== bytes.length) parts.bytes = undefined

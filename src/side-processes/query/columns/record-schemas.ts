@@ -7,9 +7,10 @@ import { InvalidSchemaError, SchemaTooComplexError } from '#foundation/schemas/e
 import {
   type FramedSchemaId,
   frameOf,
+  frameAt,
+  mayBeSchemaIdHeader,
   type RecordPart,
   schemaIdText,
-  type UndecodedRecord,
 } from '#foundation/schemas/records/framing.ts'
 import { type RecordSchema, versionsAfter } from '#foundation/schemas/records/record-schema.ts'
 import type { SchemaType, SchemaWithReferences } from '#foundation/schemas/schema.ts'
@@ -21,6 +22,7 @@ import { ConnectEnvelopes } from './connect/envelope.ts'
 import { jsonSchemaColumns } from './json/format.ts'
 import { ProtoVersions } from './protobuf/field-names.ts'
 import { protobufColumns } from './protobuf/format.ts'
+import type { ScannedRecord } from './scanned-record.ts'
 import { COLUMN_LIMITS } from './types.ts'
 import type { ValueFormatOptions, ValueFormat } from './value-format.ts'
 
@@ -100,15 +102,28 @@ export class RecordSchemas {
   }
 
   /** Returns undefined if the record's key or value is null or has no schema. */
-  of(record: UndecodedRecord): SchemaPayload | undefined {
-    const payload = this.#part === 'key' ? record.key : record.value
-    if (payload === null) return undefined
-    const frame = frameOf(record, this.#part)
+  of(record: ScannedRecord): SchemaPayload | undefined {
+    const { cursor } = record
+    const { bytes } = cursor
+    const at = this.#part === 'key' ? cursor.keyAt : cursor.valueAt
+    const length = this.#part === 'key' ? cursor.keyBytes : cursor.valueBytes
+    if (length < 0) return undefined
+    const mayHaveHeader = cursor.headerCount > 0 && this.#mayHaveIdHeader(record)
+    const frame = mayHaveHeader ? frameOf(record, this.#part) : frameAt(bytes, at, at + length)
     if (frame !== undefined)
       return { format: this.#get(frame.schemaId), payload: frame.payload, schemaId: frame.schemaId }
-    if (this.#unframed !== undefined) return { format: this.#unframed, payload }
-    const format = this.#envelopes.of(payload)
-    return format && { format, payload, isEnvelope: true }
+    if (this.#unframed !== undefined) return { format: this.#unframed, payload: bytes.subarray(at, at + length) }
+    const format = this.#envelopes.of(bytes, at, at + length)
+    return format && { format, payload: bytes.subarray(at, at + length), isEnvelope: true }
+  }
+
+  #mayHaveIdHeader(record: ScannedRecord): boolean {
+    const { bytes, headerCount } = record.cursor
+    const parts = record.headerParts()
+    for (let i = 0; i < 4 * headerCount; i += 4) {
+      if (mayBeSchemaIdHeader(bytes, parts[i]!, parts[i + 1]!, this.#part)) return true
+    }
+    return false
   }
 
   #get(schemaId: FramedSchemaId): ValueFormat | string {

@@ -3,7 +3,6 @@
 
 import { assert } from '#foundation/base/assert.ts'
 import { decodePrimitive } from '#foundation/base/text/primitive-formats.ts'
-import type { LogRecord } from '#foundation/records/read.ts'
 import { InvalidRecordError } from '#foundation/schemas/records/codec.ts'
 import { QueryError } from '../result.ts'
 import { type Alteration, ColumnBuffer, type FieldBuffers, MisfitError, type ScanState } from './buffer.ts'
@@ -26,6 +25,7 @@ import {
 import type { OverrideUsage } from './override-usage.ts'
 import { RawText, type FormattedPart } from './raw-text.ts'
 import type { RecordSchemas, SchemaPayload } from './record-schemas.ts'
+import type { ScannedRecord } from './scanned-record.ts'
 import type { Column } from './types.ts'
 import { NO_FIELDS, type RowReader, type ValueFormat } from './value-format.ts'
 
@@ -65,6 +65,10 @@ const CHUNK_BYTES_MAX = 8 * 1024 * 1024
 const NO_TIMESTAMP = -1
 const UNCOUNTED = new RawText({})
 
+function setTimestamp(buffer: ColumnBuffer, row: number, timestampMs: number | bigint): void {
+  if (timestampMs !== NO_TIMESTAMP && !buffer.trySetScaled(row, timestampMs, 1000)) buffer.reportAltered('timestamp')
+}
+
 export class TopicScan {
   /** In the order of the projection. */
   readonly buffers: readonly (ColumnBuffer | undefined)[]
@@ -86,13 +90,8 @@ export class TopicScan {
   readonly #readJsonObject: (cursor: JsonCursor, row: number) => void
   readonly #warnOfRecord = (reason: string): void =>
     this.#options.warn(reason, () => `The record in ${recordPositionText(this.#position())} was ${reason}.`)
-  readonly #position = (): RecordPosition => ({
-    topic: this.#options.topic,
-    partition: this.#partition,
-    offset: this.#offset,
-  })
-  #partition = 0
-  #offset = 0
+  /** The record that is being appended. */
+  #record: ScannedRecord | undefined
 
   constructor(options: TopicScanOptions) {
     const { fields, projection, needs } = options
@@ -145,19 +144,18 @@ export class TopicScan {
   }
 
   /**
-   * Adds a row, and returns its `_kafka_error` if the value is undecodable. Nothing of the record is retained. Throws
-   * MisfitQueryError if a value does not fit its column.
+   * Adds a row, and returns its `_kafka_error` if the value is undecodable. Throws MisfitQueryError if a value does
+   * not fit its column.
    */
-  append(partition: number, record: LogRecord): string | undefined {
+  append(record: ScannedRecord): string | undefined {
     assert(this.rowCount < CHUNK_ROWS_MAX, 'a full chunk is written before the next record')
     const row = this.rowCount++
     const kafka = this.#kafka
-    this.#partition = partition
-    this.#offset = record.offset
+    this.#record = record
     this.hasBinary = false
     this.#state.bytesBeforeRow = this.#state.bytes
     try {
-      const error = record.value === null ? undefined : this.#setValue(row, record, record.value)
+      const error = record.cursor.valueBytes < 0 ? undefined : this.#setValue(row, record)
       if (error !== undefined) kafka._kafka_error?.setText(row, error)
       this.#setMetadata(row, record)
       return error
@@ -175,70 +173,75 @@ export class TopicScan {
     this.#state.bytes = 0
   }
 
-  #setMetadata(row: number, record: LogRecord): void {
+  #position(): RecordPosition {
+    return this.#record!.position()
+  }
+
+  #setMetadata(row: number, record: ScannedRecord): void {
     const kafka = this.#kafka
-    const { key, value, timestampMs } = record
-    kafka._kafka_partition?.trySetInteger(row, this.#partition)
+    const { bytes, keyAt, keyBytes, valueAt, valueBytes } = record.cursor
+    kafka._kafka_partition?.trySetInteger(row, record.partition)
     kafka._kafka_offset?.trySetInteger(row, record.offset)
-    if (timestampMs !== NO_TIMESTAMP) {
-      const fits = kafka._kafka_timestamp?.trySetScaled(row, record.exactTimestamp ?? timestampMs, 1000)
-      if (fits === false) kafka._kafka_timestamp!.reportAltered('timestamp')
-    }
-    if (value !== null) kafka._kafka_value_bytes?.setBytes(row, value, 0, value.length)
-    if (key !== null) kafka._kafka_key_bytes?.setBytes(row, key, 0, key.length)
-    if (key !== null && kafka._kafka_key !== undefined) this.#setKey(kafka._kafka_key, row, record, key)
+    if (kafka._kafka_timestamp !== undefined) setTimestamp(kafka._kafka_timestamp, row, record.timestamp)
+    if (valueBytes >= 0) kafka._kafka_value_bytes?.setBytes(row, bytes, valueAt, valueAt + valueBytes)
+    if (keyBytes >= 0) kafka._kafka_key_bytes?.setBytes(row, bytes, keyAt, keyAt + keyBytes)
+    if (keyBytes >= 0 && kafka._kafka_key !== undefined) this.#setKey(kafka._kafka_key, row, record)
     if (this.#keyFields !== undefined) this.#setKeyFields(this.#keyFields, row, record)
-    if (kafka._kafka_headers !== undefined) this.#setHeaders(kafka._kafka_headers, row, record.headers)
+    if (kafka._kafka_headers !== undefined) this.#setHeaders(kafka._kafka_headers, row, record)
   }
 
   /**
    * A binary key, such as a big-endian long, can look like a schema id. So a key that does not decode is shown as it
    * is.
    */
-  #setKey(buffer: ColumnBuffer, row: number, record: LogRecord, key: Uint8Array): void {
+  #setKey(buffer: ColumnBuffer, row: number, record: ScannedRecord): void {
     const { rawText, keySchemas } = this.#options
-    const { format, payload, isEnvelope } =
-      (rawText.formats.key === undefined ? keySchemas.of(record) : undefined) ?? {}
+    const found = rawText.formats.key === undefined ? keySchemas.of(record) : undefined
     try {
-      if (typeof format === 'object' && isEnvelope !== true) {
-        format.setText(buffer, row, payload!)
-        this.#warnOfEncodedField('key', format, payload!)
+      if (typeof found?.format === 'object' && found.isEnvelope !== true) {
+        const { format, payload } = found
+        format.setText(buffer, row, payload)
+        this.#warnOfEncodedField('key', format, payload)
         return format.warning === undefined ? undefined : this.#warnOfRecord(format.warning)
       }
     } catch (error) {
       if (!(error instanceof InvalidRecordError)) throw error
     }
-    this.#setRawText('key', buffer, row, key)
+    this.#setRawText('key', buffer, row, record.cursor.keyAt, record.cursor.keyBytes)
   }
 
-  #setKeyFields(writer: KeyFieldsWriter, row: number, record: LogRecord): void {
+  #setKeyFields(writer: KeyFieldsWriter, row: number, record: ScannedRecord): void {
     const { format, payload } = this.#options.keySchemas.of(record) ?? {}
     if (givesKeyFields(format)) writer.write(row, format, payload!)
-    else if (record.key !== null) writer.skip(row)
+    else if (record.cursor.keyBytes >= 0) writer.skip(row)
   }
 
-  #setRawText(part: FormattedPart, buffer: ColumnBuffer, row: number, bytes: Uint8Array): void {
-    if (this.#options.rawText.set(part, buffer, row, bytes, this.#position)) this.hasBinary = true
+  #setRawText(part: FormattedPart, buffer: ColumnBuffer, row: number, at: number, length: number): void {
+    if (this.#options.rawText.set(part, buffer, row, this.#record!, at, at + length)) this.hasBinary = true
   }
 
-  #setHeaders(list: ColumnBuffer, row: number, headers: LogRecord['headers']): void {
-    const struct = list.children[0]!
+  #setHeaders(list: ColumnBuffer, row: number, record: ScannedRecord): void {
+    const { bytes, headerCount } = record.cursor
     list.open(row)
-    for (const { key, value } of headers) {
+    if (headerCount === 0) return
+    const struct = list.children[0]!
+    const parts = record.headerParts()
+    for (let i = 0; i < 4 * headerCount; i += 4) {
       const index = list.addElement(row)
       struct.valid[index] = 1
-      struct.children[0]!.setBytes(index, key, 0, key.length)
-      if (value !== null) this.#setRawText('header', struct.children[1]!, index, value)
+      struct.children[0]!.setBytes(index, bytes, parts[i]!, parts[i]! + parts[i + 1]!)
+      if (parts[i + 3]! >= 0) this.#setRawText('header', struct.children[1]!, index, parts[i + 2]!, parts[i + 3]!)
     }
   }
 
   /** Sets the fields and `_kafka_value`. Returns the reason if the value is undecodable. */
-  #setValue(row: number, record: LogRecord, value: Uint8Array): string | undefined {
+  #setValue(row: number, record: ScannedRecord): string | undefined {
+    const { bytes, valueAt, valueBytes } = record.cursor
     const text = this.#kafka._kafka_value
     const chosenFormat = this.#options.rawText.formats.value
     if (chosenFormat !== undefined && chosenFormat !== 'string') {
-      if (text !== undefined) this.#setRawText('value', text, row, value)
-      return decodePrimitive(value, chosenFormat).error
+      if (text !== undefined) this.#setRawText('value', text, row, valueAt, valueBytes)
+      return decodePrimitive(record.value!, chosenFormat).error
     }
     const found = chosenFormat === undefined ? this.#options.valueSchemas.of(record) : undefined
     // A query that uses only the `_kafka_` columns, such as a text search, has no field columns. So it reads Kafka
@@ -249,13 +252,13 @@ export class TopicScan {
     try {
       if (text !== undefined && typeof found?.format === 'object')
         this.#warnOfEncodedField('value', found.format, found.payload)
-      if (format === undefined) reason = this.#readPlain(row, value)
+      if (format === undefined) reason = this.#readPlain(row, bytes, valueAt, valueAt + valueBytes)
       else if (typeof format === 'object') {
         const { payload, isEnvelope } = found!
         this.#readFramed(row, format, payload)
         this.#setSchema(row, format, found!)
         if (text !== undefined && (isEnvelope === true || !this.#trySetDecodedText(text, row, format, payload)))
-          this.#setRawText('value', text, row, value)
+          this.#setRawText('value', text, row, valueAt, valueBytes)
         return undefined
       }
     } catch (error) {
@@ -263,9 +266,9 @@ export class TopicScan {
       for (const buffer of this.#fields.byName.values()) buffer?.setNull(row)
       reason = error.message
     }
-    if (text !== undefined && reason === undefined) this.#setRawText('value', text, row, value)
+    if (text !== undefined && reason === undefined) this.#setRawText('value', text, row, valueAt, valueBytes)
     // The record is reported as undecodable, and not as binary too.
-    else if (text !== undefined) UNCOUNTED.set('value', text, row, value, this.#position)
+    else if (text !== undefined) UNCOUNTED.set('value', text, row, record, valueAt, valueAt + valueBytes)
     return reason
   }
 
@@ -295,11 +298,12 @@ export class TopicScan {
     }
   }
 
-  #readPlain(row: number, value: Uint8Array): string | undefined {
-    const cursor = this.#cursor.start(value)
+  #readPlain(row: number, bytes: Uint8Array, start: number, end: number): string | undefined {
+    const cursor = this.#cursor.start(bytes, start, end)
     if (this.#options.fields.length === 0) {
       // Any text is valid in such a topic. An object is read only to report its fields.
-      if (this.#seeksFields && cursor.peek() === OPEN_BRACE && isJson(value)) this.#readJsonObject(cursor, row)
+      if (this.#seeksFields && cursor.peek() === OPEN_BRACE && isJson(bytes, start, end))
+        this.#readJsonObject(cursor, row)
       return undefined
     }
     if (cursor.peek() !== OPEN_BRACE) return 'the value is not a JSON object, and names no schema'
@@ -308,7 +312,7 @@ export class TopicScan {
     } catch (error) {
       // A corrupt record is undecodable, even if one of its values has already failed to fit.
       if (!(error instanceof MisfitError)) throw error
-      cursor.start(value).skipValue()
+      cursor.start(bytes, start, end).skipValue()
       cursor.finish()
       throw error
     }

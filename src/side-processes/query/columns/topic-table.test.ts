@@ -165,25 +165,25 @@ test('the number of columns, the width of structs and the depth are limited', ()
   }
   const huge = new TestTable([frameWithSchemaId(1, bytes(''))], { schemas: [testSchema('AVRO', type)] })
   assert.ok(JSON.stringify(huge.types()).split(' ').length < 2 * COLUMN_LIMITS.nestedTypesMax)
-  assert.match(huge.table.scan([]).append(0, huge.records[0]!)!, /expands to more than/)
+  assert.match(huge.table.scan([]).append(huge.record(0))!, /expands to more than/)
   const deep = new TestTable(['{"a":1}', `{"b":${'['.repeat(100_000)}`])
-  assert.match(deep.table.scan([]).append(0, deep.records[1]!)!, /nested more than 1000 levels/)
+  assert.match(deep.table.scan([]).append(deep.record(1))!, /nested more than 1000 levels/)
 })
 
 test('a chunk and a row are limited in size', () => {
   const large = new TestTable(['x'.repeat(3 * 2 ** 20)])
   const scan = large.table.scan([4])
-  while (!scan.isFull) scan.append(0, large.records[0]!)
+  while (!scan.isFull) scan.append(large.record(0))
   assert.equal(scan.rowCount, 3)
   const sparse = new TestTable([JSON.stringify({ l: [objectWith(200, '')] }), `{"l":[${'{},'.repeat(30_000)}{}]}`])
-  assert.throws(() => sparse.table.scan([0]).append(0, sparse.records[1]!), /more than 64 MiB.* --column l=JSON$/)
+  assert.throws(() => sparse.table.scan([0]).append(sparse.record(1)), /more than 64 MiB.* --column l=JSON$/)
 })
 
 test('schema look-ups are cached and limited, and a registry failure fails the query', () => {
   const records = Array.from({ length: 1500 }, (_, i) => frameWithSchemaId(i + 1, bytes('{}')))
   const unknown = new TestTable([...records, ...records])
   assert.equal(unknown.lookUps, COLUMN_LIMITS.unknownSchemasMax)
-  assert.match(unknown.table.scan([]).append(0, unknown.records[1400]!)!, /id 1401 was not looked up/)
+  assert.match(unknown.table.scan([]).append(unknown.record(1400))!, /id 1401 was not looked up/)
   const schemas = records.map(() => testSchema('JSON', {}))
   assert.throws(() => new TestTable(records, { schemas, versions: 0 }), /more than 1000 schemas/)
   const failure = new Error('the registry is down')
@@ -197,7 +197,7 @@ test('schema look-ups are cached and limited, and a registry failure fails the q
     overrides: [],
     schemaById,
   })
-  assert.throws(() => table.scan([]).append(0, unknown.records[0]!), failure)
+  assert.throws(() => table.scan([]).append(unknown.record(0)), failure)
   assert.match(table.warnings()[0]!, /^A version of t-value adds no columns, because the schema cannot be used/)
 })
 

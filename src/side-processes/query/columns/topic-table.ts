@@ -2,7 +2,6 @@
 // (`--column NAME=TYPE`). A tree of shapes collects the types that each field has had. If a scan meets a field or type
 // that the sample lacked, the table can learn from more records, and adopt new columns before the query runs again.
 
-import type { LogRecord } from '#foundation/records/read.ts'
 import type { SchemaWithReferences } from '#foundation/schemas/schema.ts'
 import type { ColumnOverride, RecordFormats } from '../query.ts'
 import { JsonCursor, OPEN_BRACE } from './json/cursor.ts'
@@ -14,6 +13,7 @@ import { OverrideUsage } from './override-usage.ts'
 import { type DeclaredColumn, parseOverrides, withOverride, withUnknownAsJson } from './overrides.ts'
 import { RawText } from './raw-text.ts'
 import { formatOf, RecordSchemas, type SchemaLookUps, type SchemaPayload } from './record-schemas.ts'
+import type { ScannedRecord } from './scanned-record.ts'
 import { SchemaSample } from './schema-sample.ts'
 import { Shape } from './shape.ts'
 import { type ScanNeeds, TopicScan } from './topic-scan.ts'
@@ -26,7 +26,7 @@ export interface TopicTableOptions extends SchemaLookUps {
   /** The versions of the subject `<topic>-value`, oldest first. */
   readonly versions: readonly SchemaWithReferences[]
   /** Iterated once. No record is retained. */
-  readonly sample: Iterable<LogRecord>
+  readonly sample: Iterable<ScannedRecord>
   /** Those for other topics are ignored. */
   readonly overrides: readonly ColumnOverride[]
   readonly formats?: RecordFormats
@@ -102,12 +102,13 @@ export class TopicTable {
    * Adds the record to the sample. `isWanted` selects the top-level fields of JSON. The columns change only in
    * `adoptColumns`.
    */
-  learn(record: LogRecord, isWanted?: (name: string) => boolean): void {
+  learn(record: ScannedRecord, isWanted?: (name: string) => boolean): void {
     this.#sampledRecords++
     if (this.#formats.key === undefined) this.#keySample.add(record)
     const found = this.#formats.value === undefined ? this.#valueSchemas.of(record) : undefined
     if (found === undefined) {
-      if (record.value !== null) this.#inferFromJson(record.value, isWanted)
+      const { value } = record
+      if (value !== null) this.#inferFromJson(value, isWanted)
       return
     }
     const { format, payload } = found
@@ -164,7 +165,7 @@ export class TopicTable {
     return { message: `${which} add no columns, because they ${firstReason}.`, isCertain }
   }
 
-  keySchemaOf(record: LogRecord): SchemaPayload | undefined {
+  keySchemaOf(record: ScannedRecord): SchemaPayload | undefined {
     return this.#keySchemas.of(record)
   }
 

@@ -1,7 +1,6 @@
 // Finds what the rows of `latest(topic)`, the last record of each key, would lack. It warns of records without a key,
 // and fails the query if a last record has Debezium's placeholder instead of a large unchanged value.
 
-import type { LogRecord } from '#foundation/records/read.ts'
 import { quoteExcerpt } from '#foundation/schemas/errors.ts'
 import type { ColumnBuffer } from '../columns/buffer.ts'
 import {
@@ -11,6 +10,7 @@ import {
   UNAVAILABLE_TEXT,
 } from '../columns/connect/unavailable-value.ts'
 import { OPEN_BRACE, OPEN_BRACKET } from '../columns/json/cursor.ts'
+import type { ScannedRecord } from '../columns/scanned-record.ts'
 import type { TopicScan } from '../columns/topic-scan.ts'
 import { QueryError } from '../result.ts'
 import type { TopicUse } from '../typing/field.ts'
@@ -50,12 +50,13 @@ export class LatestGaps {
   }
 
   /** The record is the scan's last row. */
-  add(partition: number, { key }: LogRecord, { buffers, rowCount }: TopicScan): void {
-    if (key === null) this.#keyless++
-    if (key === null || this.#untrackedPath !== undefined) return
+  add(record: ScannedRecord, { buffers, rowCount }: TopicScan): void {
+    const isKeyless = record.cursor.keyBytes < 0
+    if (isKeyless) this.#keyless++
+    if (isKeyless || this.#untrackedPath !== undefined) return
     const path = this.#find(buffers, rowCount - 1)
     if (path === undefined && this.#paths.size === 0) return
-    const id = `${partition} ${viewOf(key).toString('latin1')}`
+    const id = `${record.partition} ${viewOf(record.key!).toString('latin1')}`
     if (this.#paths.delete(id)) this.#keyBytes -= id.length + ENTRY_BYTES
     if (path === undefined) return
     this.#paths.set(id, path)

@@ -5,9 +5,13 @@ import type { ParentPipe } from '#foundation/env/confined-process.ts'
 import { crc32c } from '#foundation/base/crc32c.ts'
 import * as header from '#foundation/records/batch-header.ts'
 import { STORED_UNCOMPRESSED_BYTES_MAX } from '#foundation/records/codecs.ts'
-import { BadBatchError, type LogRecord, recordsOf } from '#foundation/records/read.ts'
+import { BadBatchError, RecordReader } from '#foundation/records/read.ts'
+import { ScannedRecord } from '../columns/scanned-record.ts'
 import type { BatchRun, EngineCall, EngineCalls, EngineCounts, FromEngine, ToEngine } from '../engine-messages.ts'
 import { QueryError } from '../result.ts'
+
+const UNDECODABLE_EXAMPLES_MAX = 5
+const ERROR_CHARACTERS_MAX = 1_000
 
 const noCounts = (): EngineCounts => ({ scannedRecords: 0, undecodableRecords: 0, binaryRecords: 0, undecodable: [] })
 
@@ -22,6 +26,15 @@ export class RunnerLink {
   restart(): void {
     this.call({ kind: 'restart' })
     this.counts = noCounts()
+  }
+
+  /** Counts a scanned record. `error` says why it is undecodable. */
+  count(record: ScannedRecord, hasBinary: boolean, error: string | undefined): void {
+    const { counts } = this
+    counts.scannedRecords++
+    if (hasBinary) counts.binaryRecords++
+    if (error === undefined || ++counts.undecodableRecords > UNDECODABLE_EXAMPLES_MAX) return
+    counts.undecodable.push({ ...record.position(), error: error.slice(0, ERROR_CHARACTERS_MAX) })
   }
 
   /** If the call fails, the runner ends this process instead of replying. */
@@ -44,7 +57,14 @@ export class RecordFeed {
   readonly #sample: boolean
   #scan: number | undefined
   #isComplete = false
-  #records: Iterator<LogRecord, void> | undefined
+  #batches: Iterator<RecordReader, void> | undefined
+  #reader: RecordReader | undefined
+  #record: ScannedRecord | undefined
+  /** The current batch's base offset, the offsets of its run, and how many more records that may yield. */
+  #baseOffset = 0
+  #from = 0
+  #to = 0
+  #recordsLeft = 0
 
   constructor(link: RunnerLink, topic: string, { sample }: { readonly sample: boolean }) {
     this.#link = link
@@ -52,9 +72,23 @@ export class RecordFeed {
     this.#sample = sample
   }
 
-  /** Returns undefined when the fetched records are used up. */
-  next(): LogRecord | undefined {
-    return this.#records?.next().value ?? undefined
+  /** Returns undefined when the fetched records are used up. The record is valid until the next call. */
+  next(): ScannedRecord | undefined {
+    try {
+      do {
+        const reader = this.#reader
+        if (reader === undefined) continue
+        while (reader.next()) {
+          const { offset } = reader
+          if (offset >= this.#from && offset < this.#to && this.#recordsLeft-- > 0) return this.#record
+        }
+      } while ((this.#reader = this.#batches?.next().value ?? undefined) !== undefined)
+      return undefined
+    } catch (error) {
+      if (!(error instanceof BadBatchError)) throw error
+      const where = `offset ${this.#baseOffset} of partition ${this.partition} of ${this.#topic}`
+      throw new QueryError('query-failed', `The batch at ${where} is unreadable: ${error.message}`)
+    }
   }
 
   /** Waits for more records. Returns false at the end of the scan. */
@@ -63,34 +97,31 @@ export class RecordFeed {
     const link = this.#link
     this.#scan ??= link.call({ kind: 'open', topic: this.#topic, sample: this.#sample }).body
     const { body: runs, bytes } = link.call({ kind: 'next', scan: this.#scan, counts: link.counts })
-    this.#records = this.#recordsOf(runs, bytes)
+    this.#batches = this.#batchesOf(runs, bytes)
     this.#isComplete = runs.length === 0
     return !this.#isComplete
   }
 
-  *[Symbol.iterator](): Generator<LogRecord, void, void> {
+  *[Symbol.iterator](): Generator<ScannedRecord, void, void> {
     do {
       for (let record = this.next(); record !== undefined; record = this.next()) yield record
     } while (this.fetch())
   }
 
-  *#recordsOf(runs: readonly BatchRun[], bytes: Uint8Array): Generator<LogRecord, void, void> {
+  *#batchesOf(runs: readonly BatchRun[], bytes: Uint8Array): Generator<RecordReader, void, void> {
     let at = 0
     for (const { partition, from, to, bytes: length, recordsMax = Infinity } of runs) {
       this.partition = partition
-      let left = recordsMax
+      this.#from = from
+      this.#to = to
+      this.#recordsLeft = recordsMax
       for (const end = at + length; at < end; at += header.batchBytesAt(bytes, at)) {
-        try {
-          const covered = bytes.subarray(at + header.ATTRIBUTES_FIELD_POS, at + header.batchBytesAt(bytes, at))
-          if (crc32c(covered) !== header.crcAt(bytes, at)) throw new BadBatchError('its CRC is wrong')
-          for (const record of recordsOf(bytes, at, STORED_UNCOMPRESSED_BYTES_MAX)) {
-            if (record.offset >= from && record.offset < to && left-- > 0) yield record
-          }
-        } catch (error) {
-          if (!(error instanceof BadBatchError)) throw error
-          const where = `offset ${header.baseOffsetAt(bytes, at)} of partition ${partition} of ${this.#topic}`
-          throw new QueryError('query-failed', `The batch at ${where} is unreadable: ${error.message}`)
-        }
+        this.#baseOffset = header.baseOffsetAt(bytes, at)
+        const covered = bytes.subarray(at + header.ATTRIBUTES_FIELD_POS, at + header.batchBytesAt(bytes, at))
+        if (crc32c(covered) !== header.crcAt(bytes, at)) throw new BadBatchError('its CRC is wrong')
+        const reader = new RecordReader(bytes, at, STORED_UNCOMPRESSED_BYTES_MAX)
+        this.#record = new ScannedRecord(this.#topic, partition, reader)
+        yield reader
       }
     }
   }

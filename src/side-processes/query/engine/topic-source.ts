@@ -7,7 +7,6 @@
 // `job.fields` is false if the query needs only the `_kafka_` columns. `use.isWhole` means that the result depends on
 // all top-level fields, as with `SELECT *`. `gaps` finds what the rows of `latest` would lack.
 
-import type { LogRecord } from '#foundation/records/read.ts'
 import { KEY_FIELDS_COLUMN } from '../columns/key-fields.ts'
 import {
   keySchemasMessage,
@@ -17,6 +16,7 @@ import {
   unknownFieldMessage,
 } from '../columns/messages.ts'
 import { RawText, type FormattedPart } from '../columns/raw-text.ts'
+import type { ScannedRecord } from '../columns/scanned-record.ts'
 import { MisfitQueryError, type TopicScan } from '../columns/topic-scan.ts'
 import { TopicTable } from '../columns/topic-table.ts'
 import type { EngineJob } from '../engine-messages.ts'
@@ -30,8 +30,6 @@ import { LatestKeys } from './latest-keys.ts'
 import { RecordFeed, type RunnerLink } from './runner-link.ts'
 import { foldName } from './syntax-tree.ts'
 
-const UNDECODABLE_EXAMPLES_MAX = 5
-const ERROR_CHARACTERS_MAX = 1_000
 const OMITTED_PATHS_MAX = 10_000
 const NUMBER_FORMAT = /^(int\d+|float|double)$/
 const TEXT_COLUMNS: ReadonlyMap<string, FormattedPart> = new Map([
@@ -166,7 +164,7 @@ export class TopicSource {
     for (const record of feed) {
       if (learnsColumns && this.#job.fields) table.learn(record, use.isWhole ? undefined : this.#isNamed)
       try {
-        scan?.append(feed.partition, record)
+        scan?.append(record)
       } catch (error) {
         // The run of the query reports it, unless the columns change by then.
         if (!(error instanceof MisfitQueryError)) throw error
@@ -211,21 +209,16 @@ export class TopicSource {
    */
   fill(state: SourceScan, mayReplan: boolean): void {
     const { scan, feed } = state
-    const { counts } = this.#link
     while (!scan.isFull) {
       const record = feed.next()
       if (record === undefined) {
         if (scan.rowCount > 0 || !feed.fetch()) break
         continue
       }
-      counts.scannedRecords++
-      if (state.gaps !== undefined) this.#checkKey(record, feed, mayReplan)
+      if (state.gaps !== undefined) this.#checkKey(record, mayReplan)
       const error = this.#append(state, record, mayReplan)
-      state.gaps?.add(feed.partition, record, scan)
-      if (scan.hasBinary) counts.binaryRecords++
-      if (error === undefined || ++counts.undecodableRecords > UNDECODABLE_EXAMPLES_MAX) continue
-      const place = { topic: this.topic, partition: feed.partition, offset: record.offset }
-      counts.undecodable.push({ ...place, error: error.slice(0, ERROR_CHARACTERS_MAX) })
+      state.gaps?.add(record, scan)
+      this.#link.count(record, scan.hasBinary, error)
     }
     if (scan.rowCount === 0) {
       // `latest` returns no row before the end of its scan.
@@ -236,20 +229,20 @@ export class TopicSource {
     weighStrings(this.use.columns)
   }
 
-  #checkKey(record: LogRecord, { partition }: RecordFeed, mayReplan: boolean): void {
-    const { keys, table, topic } = this
+  #checkKey(record: ScannedRecord, mayReplan: boolean): void {
+    const { keys, table } = this
     if (table.columns.at(-1)!.name !== KEY_FIELDS_COLUMN) return
     const planned = keys.comparison
     keys.add(table.keySchemaOf(record))
     if (keys.comparison === planned) return
     if (keys.comparison === 'fields' && mayReplan) throw new StalePlan(this)
-    throw new QueryError('query-failed', keySchemasMessage({ topic, partition, offset: record.offset }))
+    throw new QueryError('query-failed', keySchemasMessage(record.position()))
   }
 
-  #append(state: SourceScan, record: LogRecord, mayReplan: boolean): string | undefined {
+  #append(state: SourceScan, record: ScannedRecord, mayReplan: boolean): string | undefined {
     let reason: string | undefined
     try {
-      reason = state.scan.append(state.feed.partition, record)
+      reason = state.scan.append(record)
     } catch (error) {
       if (error instanceof MisfitQueryError && mayReplan && this.#learnsFrom(record))
         throw new StalePlan(this, state.feed)
@@ -262,14 +255,13 @@ export class TopicSource {
     // In these two modes of delivering rows, a result that shows all fields must fail rather than lack one.
     const isExport = this.#job.delivery === 'export' || this.#job.delivery === 'whole'
     if (!mayReplan && (unknown.isNamed || isExport)) {
-      const position = { topic: this.topic, partition: feed.partition, offset: record.offset }
-      throw new QueryError('query-failed', unknownFieldMessage(unknown.path, position))
+      throw new QueryError('query-failed', unknownFieldMessage(unknown.path, record.position()))
     }
     if (this.#omitted.size < OMITTED_PATHS_MAX) this.#omitted.add(unknown.path)
     return undefined
   }
 
-  #learnsFrom(record: LogRecord): boolean {
+  #learnsFrom(record: ScannedRecord): boolean {
     if (!this.#job.fields) return false
     this.table.learn(record)
     return this.table.hasLearned()

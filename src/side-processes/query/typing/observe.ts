@@ -40,15 +40,17 @@ function observeCells(field: TopicField, buffer: ColumnBuffer, rows: number): vo
   const hasPaths = [field.element, ...field.children.values()].some((inner) => inner?.isObserved === true)
   for (let row = 0; row < rows; row++) {
     if (buffer.valid[row] === 0) continue
-    const bytes = buffer.bytesAt(row)
+    const bytes = buffer.storageAt(row)
+    const start = buffer.startAt(row)
+    const end = start + buffer.lengthAt(row)
     if (buffer.type.kind === 'JSON') {
-      observeJson(field, field.seen, cursor.start(bytes))
+      observeJson(field, field.seen, cursor.start(bytes, start, end))
       continue
     }
-    if (field.seen?.needsText(bytes[0]) === true) {
-      field.seen.addString(utf8Text(bytes, 0, Math.min(bytes.length, TEXT_BYTES_MAX)))
+    if (field.seen?.needsText(start < end ? bytes[start] : undefined) === true) {
+      field.seen.addString(utf8Text(bytes, start, Math.min(end, start + TEXT_BYTES_MAX)))
     } else field.seen?.addOtherString()
-    if (hasPaths && isJson(bytes)) observeJson(field, undefined, cursor.start(bytes))
+    if (hasPaths && isJson(bytes, start, end)) observeJson(field, undefined, cursor.start(bytes, start, end))
   }
 }
 

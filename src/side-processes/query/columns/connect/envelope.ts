@@ -4,10 +4,10 @@
 import { tryParseJson } from '#foundation/base/try-parse.ts'
 import { InvalidRecordError } from '#foundation/schemas/records/codec.ts'
 import type { SchemaWithReferences } from '#foundation/schemas/schema.ts'
-import { CLOSE_BRACE, JsonCursor, OPEN_BRACE, utf8Text } from '../json/cursor.ts'
+import { CLOSE_BRACE, JsonCursor, JsonKey, OPEN_BRACE, utf8Text } from '../json/cursor.ts'
 
-const SCHEMA_KEY = Buffer.from('"schema"')
-const PAYLOAD_KEY = Buffer.from('"payload"')
+const SCHEMA_KEY = new JsonKey('schema')
+const PAYLOAD_KEY = new JsonKey('payload')
 const CACHED_SCHEMAS_MAX = 1000
 const CACHED_BYTES_MAX = 8 * 1024 * 1024
 
@@ -37,8 +37,8 @@ export class ConnectEnvelopes<Loaded> {
   }
 
   /** Returns undefined unless the bytes begin like an envelope. The rest of them is not checked. */
-  of(bytes: Uint8Array): Loaded | undefined {
-    const cursor = this.#cursor.start(bytes)
+  of(bytes: Uint8Array, start = 0, end = bytes.length): Loaded | undefined {
+    const cursor = this.#cursor.start(bytes, start, end)
     if (cursor.peek() !== OPEN_BRACE) return undefined
     try {
       if (!cursor.enter(CLOSE_BRACE)) return undefined
@@ -60,10 +60,7 @@ export class ConnectEnvelopes<Loaded> {
     const cursor = this.#cursor
     const { bytes, at: start } = cursor
     const last = this.#last
-    if (
-      last !== undefined &&
-      last.bytes.compare(bytes, start, Math.min(bytes.length, start + last.bytes.length)) === 0
-    ) {
+    if (last !== undefined && last.bytes.compare(bytes, start, Math.min(cursor.end, start + last.bytes.length)) === 0) {
       cursor.at += last.bytes.length
       return last.loaded
     }

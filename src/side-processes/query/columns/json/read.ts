@@ -8,6 +8,7 @@ import {
   CLOSE_BRACE,
   CLOSE_BRACKET,
   JsonCursor,
+  JsonKey,
   LETTER_F,
   LETTER_N,
   LETTER_T,
@@ -30,7 +31,10 @@ export interface LogicalFields {
 }
 
 interface Member {
-  readonly quotedName: Uint8Array
+  readonly name: string
+  readonly key: JsonKey
+  /** False if the columns lack the field. */
+  readonly isKnown: boolean
   readonly buffer: ColumnBuffer | null
   readonly read: JsonRead | undefined
   /**
@@ -41,48 +45,77 @@ interface Member {
 
 const POWERS_OF_TEN: readonly number[] = Array.from({ length: 16 }, (_, i) => Number(`1e${i}`))
 
+/** An object whose keys are data has ever new ones. So only this many unknown ones are kept, and only short ones. */
+const UNKNOWN_MEMBERS_MAX = 256
+const UNKNOWN_NAME_CHARACTERS_MAX = 128
+
+const memberOf = (name: string, isKnown: boolean, buffer: ColumnBuffer | null = null, read?: JsonRead): Member => ({
+  name,
+  key: new JsonKey(name),
+  isKnown,
+  buffer,
+  read,
+  next: undefined,
+})
+
 export function jsonObjectReader(fields: FieldBuffers, isFromSchema = false, logical?: LogicalFields): JsonRead {
-  const members = new Map<string, Member>()
+  const byName = new Map<string, Member>()
+  const byHash = new Map<number, Member>()
+  const add = (member: Member): Member => {
+    byName.set(member.name, member)
+    byHash.set(member.key.hash, member)
+    return member
+  }
   for (const [name, buffer] of fields.byName) {
     const read = buffer === null ? undefined : readerOf(buffer, isFromSchema, logical?.fields?.get(name))
-    members.set(name, { quotedName: Buffer.from(JSON.stringify(name)), buffer, read, next: undefined })
+    add(memberOf(name, true, buffer, read))
   }
-  const start: Member = { quotedName: Buffer.alloc(0), buffer: null, read: undefined, next: undefined }
+  const membersMax = byName.size + UNKNOWN_MEMBERS_MAX
+  const [start, unkept] = [memberOf('', true), memberOf('', true)]
+
+  /** Consumes a key that is not the one that followed `previous` last time. */
+  const findMember = (cursor: JsonCursor, previous: Member): Member => {
+    const likely = byHash.get(cursor.keyHash())
+    if (likely !== undefined && cursor.acceptKey(likely.key)) return (previous.next = likely)
+    const name = cursor.key()
+    const mayKeep = byName.size < membersMax && name.length <= UNKNOWN_NAME_CHARACTERS_MAX
+    const member = byName.get(name) ?? (mayKeep ? add(memberOf(name, false)) : undefined)
+    if (member === undefined) fields.onUnknown(name)
+    return member ?? unkept
+  }
+
   return (cursor, row) => {
-    let previous = start
+    let member = start
     for (let more = cursor.enter(CLOSE_BRACE); more; more = cursor.next(CLOSE_BRACE)) {
-      let member = previous.next
-      if (member === undefined || !cursor.acceptKey(member.quotedName)) {
-        const name = cursor.key()
-        member = members.get(name)
-        if (member === undefined) fields.onUnknown(name)
-        else previous.next = member
-      }
-      if (member?.read === undefined) cursor.skipValue()
-      else {
-        // The last value of a repeated key wins.
-        member.buffer!.setNull(row)
-        const { at, depth } = cursor
-        try {
-          member.read(cursor, row)
-        } catch (error) {
-          if (!(error instanceof MisfitError)) throw error
-          Object.assign(cursor, { at, depth }).skipValue()
-          if (!hasLaterMember(cursor, member)) throw error
-        }
-      }
-      previous = member ?? previous
+      const { next } = member
+      member = next !== undefined && cursor.acceptKey(next.key) ? next : findMember(cursor, member)
+      if (!member.isKnown) fields.onUnknown(member.name)
+      if (member.read === undefined) cursor.skipValue()
+      else readMember(cursor, member, row)
     }
   }
 }
 
-/** Tells whether the rest of the object at the cursor has the member again. Leaves the cursor where it is. */
-function hasLaterMember({ bytes, at }: JsonCursor, { quotedName }: Member): boolean {
-  const rest = Object.assign(new JsonCursor(), { bytes, at })
-  for (; rest.next(CLOSE_BRACE); rest.skipValue()) {
-    if (Buffer.from(JSON.stringify(rest.key())).equals(quotedName)) return true
+/** The last value of a repeated key wins, even if an earlier one does not fit. */
+function readMember(cursor: JsonCursor, member: Member, row: number): void {
+  member.buffer!.setNull(row)
+  const { at, depth } = cursor
+  try {
+    member.read!(cursor, row)
+  } catch (error) {
+    if (!(error instanceof MisfitError)) throw error
+    Object.assign(cursor, { at, depth }).skipValue()
+    if (!hasLaterMember(cursor, member)) throw error
   }
-  return false
+}
+
+/** Tells whether the rest of the object at the cursor has the member again. Leaves the cursor where it is. */
+function hasLaterMember(cursor: JsonCursor, { name }: Member): boolean {
+  const { at, depth } = cursor
+  let isFound = false
+  for (; !isFound && cursor.next(CLOSE_BRACE); cursor.skipValue()) isFound = cursor.key() === name
+  Object.assign(cursor, { at, depth })
+  return isFound
 }
 
 /**
@@ -170,7 +203,7 @@ function readOther(cursor: JsonCursor, buffer: ColumnBuffer, row: number, isFrom
     buffer.reportScalarAsJson(first === QUOTE ? 'string' : 'number')
   }
   if (type.kind === 'JSON' || (type.kind === 'VARCHAR' && place.isDeclared)) {
-    return setSearchableText(buffer, row, cursor.bytes.subarray(start, cursor.at))
+    return setSearchableText(buffer, row, cursor.bytes, start, cursor.at)
   }
   const json = cursor.textFrom(start)
   if (startsNumber(first) && trySetNumber(buffer, row, json)) return

@@ -3,23 +3,48 @@
 
 import { isUtf8 } from 'node:buffer'
 import type { ColumnBuffer } from '../buffer.ts'
-import { BACKSLASH, isJson, JsonCursor, OPEN_BRACE, OPEN_BRACKET, QUOTE, utf8Text } from './cursor.ts'
+import { backslashBits, controlBits, HIGH_BITS, wordsOf } from '../words.ts'
+import { BACKSLASH, codeUnitAt, firstJsonByte, isJson, LETTER_U, OPEN_BRACE, OPEN_BRACKET, QUOTE } from './cursor.ts'
 
-const ESCAPE = /\\(?:u[dD][89abAB]..\\u[dD][c-fC-F]..|u....|.)/g
+const SLASH = 0x2f
 const HEX_DIGITS = Buffer.from('0123456789ABCDEF')
 /** Binary formats have a control character in their first bytes, or are no UTF-8. */
 const CONTROL_BYTES_CHECKED = 32
+const RESPELLED = Buffer.allocUnsafeSlow(64 * 1024)
 
-export function isBinary(bytes: Uint8Array): boolean {
+/** `plain` text is searchable as it is. `escaped` text has a backslash. */
+export type TextKind = 'plain' | 'escaped' | 'binary'
+
+export function textKindOf(bytes: Uint8Array, start: number, end: number): TextKind {
+  const words = wordsOf(bytes)
   let bits = 0
-  for (let at = Math.min(bytes.length, CONTROL_BYTES_CHECKED) - 1; at >= 0; at--) {
+  let backslashes = 0
+  let controls = 0
+  let at = start
+  for (; at + 4 <= end; at += 4) {
+    const word = words.getInt32(at, true)
+    bits |= word
+    backslashes |= backslashBits(word)
+    controls |= controlBits(word)
+  }
+  for (; at < end; at++) {
+    const word = bytes[at]! | 0x20202000
+    bits |= word
+    backslashes |= backslashBits(word)
+    controls |= controlBits(word)
+  }
+  if ((controls & HIGH_BITS) !== 0 && beginsWithControls(bytes, start, end)) return 'binary'
+  if ((bits & HIGH_BITS) !== 0 && !isUtf8(bytes.subarray(start, end))) return 'binary'
+  return (backslashes & HIGH_BITS) === 0 ? 'plain' : 'escaped'
+}
+
+function beginsWithControls(bytes: Uint8Array, start: number, end: number): boolean {
+  for (let at = Math.min(end, start + CONTROL_BYTES_CHECKED) - 1; at >= start; at--) {
     const byte = bytes[at]!
-    bits |= byte
     // Text may have tabs, line breaks and the escape sequences of colours.
     if (byte < 0x20 && byte !== 0x09 && byte !== 0x0a && byte !== 0x0d && byte !== 0x1b) return true
   }
-  // Most keys are short ASCII, for which the native call would cost more than the rest.
-  return (bits >= 0x80 || bytes.length > CONTROL_BYTES_CHECKED) && !isUtf8(bytes)
+  return false
 }
 
 /**
@@ -48,22 +73,70 @@ export function setEscapedText(buffer: ColumnBuffer, row: number, bytes: Uint8Ar
 /**
  * Sets the row to the bytes as text. If they are JSON, its strings are spelled as `JSON.stringify` would spell them.
  */
-export function setSearchableText(buffer: ColumnBuffer, row: number, bytes: Uint8Array): void {
-  if (!hasUnicodeOrSlashEscape(bytes) || !mayHoldJsonString(bytes) || !isJson(bytes)) {
-    return buffer.setBytes(row, bytes, 0, bytes.length)
-  }
-  const respell = (escape: string): string => JSON.stringify(JSON.parse(`"${escape}"`)).slice(1, -1)
-  buffer.setText(row, utf8Text(bytes).replace(ESCAPE, respell))
+export function setSearchableText(
+  buffer: ColumnBuffer,
+  row: number,
+  bytes: Uint8Array,
+  start = 0,
+  end = bytes.length,
+): void {
+  if (
+    !hasUnicodeOrSlashEscape(bytes, start, end) ||
+    !mayHoldJsonString(bytes, start, end) ||
+    !isJson(bytes, start, end)
+  )
+    return buffer.setBytes(row, bytes, start, end)
+  // No escape gets longer.
+  const text = end - start <= RESPELLED.length ? RESPELLED : Buffer.allocUnsafe(end - start)
+  buffer.setBytes(row, text, 0, respell(bytes, start, end, text))
 }
 
-function hasUnicodeOrSlashEscape(bytes: Uint8Array): boolean {
-  for (let at = bytes.indexOf(BACKSLASH); at >= 0; at = bytes.indexOf(BACKSLASH, at + 2)) {
-    if (bytes[at + 1] === 0x75 || bytes[at + 1] === 0x2f) return true
+/** Copies valid JSON to `text`, and returns its length there. */
+function respell(bytes: Uint8Array, start: number, end: number, text: Buffer): number {
+  let length = 0
+  for (let at = start; at < end;) {
+    const byte = bytes[at++]!
+    if (byte !== BACKSLASH) {
+      text[length++] = byte
+      continue
+    }
+    const letter = bytes[at++]!
+    if (letter !== LETTER_U) {
+      if (letter !== SLASH) text[length++] = BACKSLASH
+      text[length++] = letter
+      continue
+    }
+    let point = codeUnitAt(bytes, at)
+    at += 4
+    const low =
+      point >> 10 === 0x36 && bytes[at] === BACKSLASH && bytes[at + 1] === LETTER_U && codeUnitAt(bytes, at + 2)
+    if (low !== false && low >> 10 === 0x37) {
+      point = 0x10000 + ((point & 0x3ff) << 10) + (low & 0x3ff)
+      at += 6
+    }
+    length = writeCodePoint(text, length, point)
+  }
+  return length
+}
+
+/** Returns the position after it. */
+function writeCodePoint(text: Buffer, at: number, point: number): number {
+  if (point < 0x20 || point === QUOTE || point === BACKSLASH || point >> 11 === 0x1b)
+    return at + text.write(JSON.stringify(String.fromCharCode(point)).slice(1, -1), at)
+  const following = point < 0x80 ? 0 : point < 0x800 ? 1 : point < 0x10000 ? 2 : 3
+  text[at++] = following === 0 ? point : (0xff80 >> following) | (point >> (6 * following))
+  for (let shift = 6 * following - 6; shift >= 0; shift -= 6) text[at++] = 0x80 | ((point >> shift) & 0x3f)
+  return at
+}
+
+function hasUnicodeOrSlashEscape(bytes: Uint8Array, start: number, end: number): boolean {
+  for (let at = start; at < end - 1; at++) {
+    if (bytes[at] === BACKSLASH && (bytes[++at] === LETTER_U || bytes[at] === SLASH)) return true
   }
   return false
 }
 
-function mayHoldJsonString(bytes: Uint8Array): boolean {
-  const first = new JsonCursor().start(bytes).peek()
+function mayHoldJsonString(bytes: Uint8Array, start: number, end: number): boolean {
+  const first = firstJsonByte(bytes, start, end)
   return first === OPEN_BRACE || first === OPEN_BRACKET || first === QUOTE
 }

@@ -1,17 +1,26 @@
 // Runs SQL over records in this process, through a real DuckDB table function, for tests of the columns.
 
 import { DuckDBInstance, type DuckDBResultReader, DuckDBTableFunction } from '@duckdb/node-api'
-import type { Offset } from '#foundation/base/brand.ts'
-import type { LogRecord } from '#foundation/records/read.ts'
+import { BASE_TIMESTAMP_FIELD_POS } from '#foundation/records/batch-header.ts'
+import { buildBatch, type RecordToAppend } from '#foundation/records/build.ts'
+import { RecordReader } from '#foundation/records/read.ts'
 import type { ReferencedSchema, SchemaType, SchemaWithReferences } from '#foundation/schemas/schema.ts'
 import { duckDbTypeOf, writeChunk } from '../duckdb.ts'
+import { ScannedRecord } from '../scanned-record.ts'
 import { type TopicScan, TopicTable } from '../topic-table.ts'
 import { typeText } from '../types.ts'
 
 /** Shared, because creating a database takes longer than most tests. It is in memory and has no threads of its own. */
 const DATABASE = await DuckDBInstance.create(':memory:', { threads: '1', autoinstall_known_extensions: 'false' })
 
-export type TestRecord = string | Uint8Array | null | Partial<LogRecord>
+const BATCH_RECORDS_MAX = 1000
+
+interface WholeRecord extends RecordToAppend {
+  /** Replaces `timestampMs`, for a timestamp beyond the safe integers. */
+  readonly exactTimestamp?: bigint
+}
+
+export type TestRecord = string | Uint8Array | null | Partial<WholeRecord>
 
 export interface TestTableOptions {
   /** The subject's versions. The first has the id 1. */
@@ -34,24 +43,36 @@ export function testSchema(
 /** The records as the table `t`. */
 export class TestTable {
   readonly table: TopicTable
-  readonly records: readonly LogRecord[]
+  readonly #batches: readonly Uint8Array[]
   lookUps = 0
   /** The number of undecodable records in the last query. */
   undecodable = 0
 
   constructor(records: readonly TestRecord[], options: TestTableOptions = {}) {
     const { schemas = [], columns = {} } = options
-    this.records = records.map(logRecordOf)
+    this.#batches = batchesOf(records.map(wholeRecordOf))
     this.table = new TopicTable({
       topic: 't',
       versions: schemas.slice(0, options.versions),
-      sample: this.records.slice(0, options.sample),
+      sample: this.records().take(options.sample ?? Infinity),
       overrides: Object.entries(columns).map(([name, type]) => ({ name, type })),
       schemaById: (schemaId) => {
         this.lookUps++
         return ('id' in schemaId ? schemas[schemaId.id - 1] : undefined) ?? 'no such schema'
       },
     })
+  }
+
+  *records(): Generator<ScannedRecord, void, void> {
+    for (const batch of this.#batches) {
+      const reader = new RecordReader(batch, 0)
+      const record = new ScannedRecord('t', 3, reader)
+      while (reader.next()) yield record
+    }
+  }
+
+  record(offset: number): ScannedRecord {
+    return this.records().find((record) => record.offset === offset)!
   }
 
   /** The types of the value's fields, by column name. */
@@ -101,12 +122,15 @@ export class TestTable {
       bindFunction: (info) => {
         for (const { name, type } of this.table.columns) info.addResultColumn(name, duckDbTypeOf(type))
       },
-      initFunction: (info) => info.setInitData({ scan: this.table.scan(info.getColumnIndexes()), next: 0 }),
+      initFunction: (info) =>
+        info.setInitData({ scan: this.table.scan(info.getColumnIndexes()), records: this.records() }),
       mainFunction: (info, chunk) => {
-        const state = info.initData as { scan: TopicScan; next: number }
+        const state = info.initData as { scan: TopicScan; records: Iterator<ScannedRecord, void> }
         try {
-          while (!state.scan.isFull && state.next < this.records.length) {
-            if (state.scan.append(3, this.records[state.next++]!) !== undefined) this.undecodable++
+          while (!state.scan.isFull) {
+            const record = state.records.next().value
+            if (record === undefined) break
+            if (state.scan.append(record) !== undefined) this.undecodable++
           }
           writeChunk(state.scan, chunk)
         } catch (error) {
@@ -118,8 +142,20 @@ export class TestTable {
   }
 }
 
-function logRecordOf(record: TestRecord, offset: number): LogRecord {
-  const base = { offset: offset as Offset, timestampMs: 0, key: null, value: null, headers: [] }
+function batchesOf(records: readonly WholeRecord[]): Uint8Array[] {
+  const size = records.some(({ exactTimestamp }) => exactTimestamp !== undefined) ? 1 : BATCH_RECORDS_MAX
+  return Array.from({ length: Math.ceil(records.length / size) }, (_, i) => {
+    const batch = buildBatch(records.slice(i * size, (i + 1) * size))
+    const header = new DataView(batch.buffer, batch.byteOffset)
+    const { exactTimestamp } = records[i * size]!
+    header.setBigInt64(0, BigInt(i * size))
+    if (exactTimestamp !== undefined) header.setBigInt64(BASE_TIMESTAMP_FIELD_POS, exactTimestamp)
+    return batch
+  })
+}
+
+function wholeRecordOf(record: TestRecord): WholeRecord {
+  const base = { timestampMs: 0, key: null, value: null, headers: [] }
   if (typeof record === 'string') return { ...base, value: Buffer.from(record) }
   return record instanceof Uint8Array ? { ...base, value: record } : { ...base, ...record }
 }
