@@ -58,6 +58,11 @@ export class BlockedRecords {
     return this.#offsets[i] === offset ? this.#statuses[i]! : ABSENT
   }
 
+  /** The key's next blocked offset after this one, or `NO_OFFSET`. */
+  nextAfter(offset: number): number {
+    return this.#nextOffsets[this.#indexOf(offset)]!
+  }
+
   setStatus(offset: number, status: number): void {
     this.#setStatusAt(this.#indexOf(offset), status)
   }

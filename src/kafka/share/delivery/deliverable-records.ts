@@ -16,6 +16,7 @@ import { type JobSpan, jobSpansOf } from './job-spans.ts'
 import { KeyScanner } from './key-scanner.ts'
 import type { ShareReadCache } from './read-cache.ts'
 import { ShareReader } from './share-reader.ts'
+import { UpcomingRecords } from './upcoming-records.ts'
 
 export interface DeliverableRecordsContext {
   readonly env: Pick<Env, 'clock' | 'timers'>
@@ -53,8 +54,9 @@ export class DeliverableRecords {
   readonly #reader: ShareReader
   /** A retry may be days old and in tiered storage. Its read must not hold up that of new records. */
   readonly #retryReader: ShareReader
-  /** Undefined unless the topic is ordered by key. */
+  /** Both are undefined unless the topic is ordered by key. */
   readonly #scanner: KeyScanner | undefined
+  readonly #upcoming: UpcomingRecords | undefined
 
   constructor(options: DeliverableRecordsOptions) {
     this.#options = options
@@ -66,6 +68,7 @@ export class DeliverableRecords {
     })
     this.#reader = reader
     this.#scanner = order && new KeyScanner({ ...options, order, reader })
+    this.#upcoming = order && new UpcomingRecords(order, options.cache)
     this.#retryReader = new ShareReader({
       ...options,
       timers: options.env.timers,
@@ -112,6 +115,7 @@ export class DeliverableRecords {
   close(): void {
     this.#reader.close()
     this.#retryReader.close()
+    this.#upcoming?.discardBelow(Infinity)
   }
 
   /** The first offset of the log that may be acquired. In an ordered topic, its key may still have to be read. */
@@ -143,7 +147,7 @@ export class DeliverableRecords {
    */
   isLastAttemptNext(worker: RetryOptions): boolean {
     const offset = this.#firstKnown()
-    const batch = offset === undefined ? undefined : this.#readerFor(offset).batchAt(offset)
+    const batch = offset === undefined ? undefined : this.#batchAt(offset)
     if (offset === undefined || batch === undefined) return false
     return this.#options.window.isLastAttemptAt(offset, () =>
       combineRetryOptions(this.#spansOf(batch).find(({ lastOffset }) => lastOffset >= offset)?.retry, worker),
@@ -163,6 +167,7 @@ export class DeliverableRecords {
   bytes(): number {
     const offset = this.#firstKnown()
     if (offset === undefined) return 0
+    if (this.#upcoming?.excerptWith(offset) !== undefined) return Infinity
     const reader = this.#readerFor(offset)
     // The bytes of the new records behind a slow retry are unknown. Don't make the fetch wait for `minBytes`.
     return reader === this.#retryReader && reader.isSlow ? Infinity : reader.bytesFrom(offset)
@@ -180,7 +185,8 @@ export class DeliverableRecords {
     const nowMs = env.clock.monotonicMs()
     for (let skips = 0; offset < endOffset && !acquisition.isFull;) {
       const reader = this.#readerFor(offset)
-      const batch = reader.batchAt(offset)
+      const excerpt: CachedBatch | undefined = this.#upcoming?.excerptWith(offset)
+      const batch: CachedBatch | undefined = excerpt ?? reader.batchAt(offset)
       if (batch === undefined && reader === this.#retryReader && reader.isSlow) {
         offset = window.nextNew(window.order === undefined ? offset : offset + 1)
         continue
@@ -190,7 +196,9 @@ export class DeliverableRecords {
         onYielded()
         break
       }
-      skipOffsetsWithoutRecords(window, batch)
+      // The scanner has decoded it before, so the cache is too small for the batches of all heads.
+      const isDecodedAgain = this.#scanner !== undefined && excerpt === undefined && !batch.read.indexes.has(batch)
+      if (excerpt === undefined) skipOffsetsWithoutRecords(window, batch)
       let isRefused = false
       const spans =
         window.order === undefined ? this.#spansOf(batch) : below(this.#spansOf(batch), window.order.knownEnd)
@@ -201,6 +209,8 @@ export class DeliverableRecords {
         onYielded()
         break
       }
+      const index = isTaken && isDecodedAgain ? this.#scanner.indexOf(batch) : undefined
+      if (index !== undefined) this.#upcoming!.keep(batch, index)
       if (!acquisition.isFull && this.#scanner?.isPending === false)
         this.#scanner.readAhead(endOffset, batch.lastOffset + 1)
       offset = window.nextAvailable(batch.lastOffset + 1)
@@ -211,9 +221,10 @@ export class DeliverableRecords {
     if (wanted < Infinity && window.waiting.retryAtMsMin > nowMs) {
       this.#reader.discardBelow(wanted)
       this.#retryReader.discardBelow(wanted)
+      this.#upcoming?.discardBelow(wanted)
     }
     // Read ahead for the next consumer.
-    if (next < endOffset) this.#readerFor(next).batchAt(next)
+    if (next < endOffset) this.#batchAt(next)
     // If all admitted retries were skipped, nothing else would offer the next ones to the waiting fetch.
     if (acquisition.count === 0 && next >= endOffset && this.#firstKnown() !== undefined) onYielded()
     onChanged()
@@ -247,6 +258,10 @@ export class DeliverableRecords {
     const keyAt = this.#scanner!.keysOf(batch)
     for (const offset of offsets) window.order.assertHead(offset, keyAt(offset))
     delivered.addPart(batch, this.#scanner!.indexOf(batch)?.excerpt(offsets, batch.bytes))
+  }
+
+  #batchAt(offset: number): CachedBatch | undefined {
+    return this.#upcoming?.excerptWith(offset) ?? this.#readerFor(offset).batchAt(offset)
   }
 
   /** The offset must be available. */

@@ -277,3 +277,39 @@ test('in random histories, no record passes an earlier one that is unfinished in
     assert.equal(rig.window.order!.bytes, 0, `seed ${seed}`)
   }
 })
+
+for (const keysPerBatch of [1, 4]) {
+  test(`a backlog that was written key by key is not decoded for each job, with ${keysPerBatch} in a batch`, (t) => {
+    const [batches, length, rounds] = [24, 400, 40]
+    const rig = new OrderedRig()
+    const value = Buffer.alloc(1000)
+    for (let batch = 0; batch < batches; batch++) {
+      const keys = keysOf(length, (i) => `${batch} ${Math.floor((i * keysPerBatch) / length)}`)
+      const records = keys.map((key) => ({ key: Buffer.from(key), value, timestampMs: 1 }))
+      rig.appendBatch(buildBatch(records, { codec: 'lz4' }))
+    }
+    const takeAll = (): number[] => {
+      const offsets: number[] = []
+      for (let some = rig.take(); some.length > 0; some = rig.take()) {
+        const sent = rig.sent.flatMap((batch) => Array.from(dataRecordsIn(batch), ({ offset }) => offset))
+        assert.ok(new Set(some).isSubsetOf(new Set(sent)))
+        offsets.push(...some)
+      }
+      return offsets.sort((a, b) => a - b)
+    }
+    let heads = takeAll()
+    assert.equal(heads.length, batches * keysPerBatch)
+    const decodes = t.mock.method(BatchIndex, 'of')
+    for (let round = 0; round < rounds; round++) {
+      rig.acknowledge(heads)
+      rig.write()
+      const expected = heads.map((offset) => offset + 1)
+      assert.deepEqual((heads = takeAll()), expected)
+      assert.ok(rig.cache.bytes <= 4 << 20)
+    }
+    const large = decodes.mock.calls.filter(({ result }) => result!.batch.length > length * value.length)
+    assert.ok(large.length < (batches * rounds) / 4, `${large.length} batches were decoded`)
+    rig.records.close()
+    assert.equal(rig.cache.bytes, 0)
+  })
+}

@@ -92,6 +92,21 @@ export class KeyOrder {
     return longest
   }
 
+  /**
+   * The ascending offsets of up to `countMax` blocked records in the span that are next in line: an equal number for
+   * each key whose head is in the span too.
+   */
+  upcomingIn({ firstOffset, lastOffset }: OffsetSpan, countMax: number): number[] {
+    const isInSpan = (offset: number): boolean => offset >= firstOffset && offset <= lastOffset
+    const offsets: number[] = []
+    let round = [...this.#queues.values().filter(({ head }) => isInSpan(head))].map(({ first }) => first)
+    while ((round = round.filter(isInSpan)).length > 0 && offsets.length + round.length <= countMax) {
+      for (const offset of round) offsets.push(offset)
+      round = round.map((offset) => this.#blocked.nextAfter(offset))
+    }
+    return offsets.sort((a, b) => a - b)
+  }
+
   /** Law R9.23 in docs/laws.md, for a record that has just been acquired. */
   assertHead(offset: number, key: string | null): void {
     assert(offset < this.#knownEnd, 'a record is acquired while an earlier one has an unknown key (law R9.23)')
