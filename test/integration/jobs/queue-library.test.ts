@@ -142,7 +142,8 @@ test('configs that the operator has chosen stay, and those that hold up jobs cau
 
 test('a scheduled job runs when it is due, unless it is replaced or removed', async () => {
   const queue = app.queue('later')
-  const startMs = app.cluster.simulation.nowMs
+  // A delay counts from the wall clock, which has whole milliseconds.
+  const startMs = Math.floor(app.cluster.simulation.nowMs)
   const runs: unknown[] = []
   const handler: JobHandler = ({ id, data, key }) =>
     runs.push([id, data, key, Math.floor((app.cluster.simulation.nowMs - startMs) / 1000)])

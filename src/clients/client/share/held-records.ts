@@ -104,6 +104,8 @@ export class HeldRecords {
   /** As the latest delivery has reported them. */
   #lockMs = Infinity
   #keepsLocks = false
+  /** The held records that are locked or lost. */
+  readonly #unacknowledged = new Set<HeldRecord>()
   #check: Timer | undefined
   #renewedMs = 0
   /** Shared by all records, so that their retries share a request. */
@@ -113,6 +115,10 @@ export class HeldRecords {
     this.#env = env
     this.#options = options
     this.#leaders = leaders
+  }
+
+  get areAllAcknowledged(): boolean {
+    return this.#unacknowledged.size === 0
   }
 
   /**
@@ -139,8 +145,9 @@ export class HeldRecords {
         return false
       }
       this.#lose(earlier, 'the record was delivered again')
+      this.#unacknowledged.delete(earlier)
     }
-    this.#held.set(place, {
+    const held: HeldRecord = {
       place,
       record,
       partition,
@@ -150,7 +157,9 @@ export class HeldRecords {
       silentChecks: 0,
       certainUntilMs,
       isRecovering: false,
-    })
+    }
+    this.#held.set(place, held)
+    this.#unacknowledged.add(held)
     return true
   }
 
@@ -164,7 +173,10 @@ export class HeldRecords {
     if (held?.record !== record || held.state === 'accepting' || held.state === 'returning') {
       return Promise.resolve({ kind: 'refused', message: 'this consumer does not hold the record' })
     }
-    if (action !== 'renew') held.state = action === 'accept' ? 'accepting' : 'returning'
+    if (action !== 'renew') {
+      held.state = action === 'accept' ? 'accepting' : 'returning'
+      this.#unacknowledged.delete(held)
+    }
     if (action === 'hand-back') return this.#send(held, TYPES[action], { isUnattempted: true })
     return this.#send(held, TYPES[action], error === undefined ? undefined : { error })
   }
@@ -191,6 +203,7 @@ export class HeldRecords {
   clear(): void {
     this.#check?.cancel()
     this.#held.clear()
+    this.#unacknowledged.clear()
   }
 
   get #intervalMs(): number {

@@ -235,7 +235,8 @@ export class ShareConsumer {
     const sentMs = this.#cluster.env.clock.monotonicMs()
     this.#fetching.add(node.id)
     try {
-      const fetched = await session.fetch(partitions, { waitMs, bytesMax, recordsMax, exact, mayDefer })
+      const isIdle = mayDefer === true && this.#held.areAllAcknowledged
+      const fetched = await session.fetch(partitions, { waitMs, bytesMax, recordsMax, exact, mayDefer, isIdle })
       for (const partition of fetched) this.#take(node, session, partition, sentMs)
     } catch (error) {
       this.#backOff(node)

@@ -24,6 +24,7 @@ import {
   acknowledgeOutcomeOf,
   PendingAcknowledgements,
 } from './acknowledgements.ts'
+import { IdleDeferral } from './idle-deferral.ts'
 
 export interface ShareFetchLimits {
   readonly waitMs: number
@@ -36,6 +37,8 @@ export interface ShareFetchLimits {
    * a later request, so that consecutive fetches share one fsync.
    */
   readonly mayDefer?: boolean | undefined
+  /** True if the consumer has no unacknowledged record, so that no acknowledgement can come up during the fetch. */
+  readonly isIdle?: boolean
 }
 
 type PartitionResponse = ResponseOf<typeof shareFetch>['responses'][number]['partitions'][number]
@@ -71,7 +74,10 @@ type SessionRequest<T> = (connection: BrokerConnection, epoch: number) => Promis
 const RESPONSE_GRACE_MS = 10_000
 const EPOCH_MAX = 0x7fff_ffff
 const RENEW_SINCE = 2
-/** How long deferred acknowledgements collect. It bounds the finished work that is repeated if the leader fails. */
+/**
+ * How long deferred acknowledgements collect, and how long a fetch that carries some waits for records. Both bound the
+ * finished work that is repeated if the leader fails.
+ */
 const DEFERRAL_MS = 20
 const ENDED = { kind: 'refused', message: 'the share session has ended' } as const
 
@@ -99,6 +105,7 @@ export class ClientShareSession {
   #deferred = new Map<string, PendingAcknowledgements>()
   #deferralTimer: Timer | undefined
   #isConfirmationDue = false
+  readonly #idleDeferral = new IdleDeferral()
   /**
    * While a fetch may defer acknowledgements, a confirmation would cover some that this side does not know as deferred
    * yet.
@@ -178,11 +185,13 @@ export class ClientShareSession {
     if ([...this.#deferred.keys()].some((id) => !wanted.has(id))) this.#confirmDeferred()
     const carried = this.#takePending()
     this.#isDeferring = limits.mayDefer === true && carried.size > 0
-    // A long poll would delay the outcome of the acknowledgements that it carries.
-    const waitMs = carried.size > 0 ? 0 : limits.waitMs
+    // A long poll delays the outcome of the acknowledgements that it carries.
+    const mayWait = this.#isDeferring && limits.isIdle === true && limits.waitMs > 0 && this.#connected?.isChronik
+    const deferralMs = mayWait === true && this.#idleDeferral.shouldWait() ? DEFERRAL_MS : 0
+    const waitMs = carried.size > 0 ? Math.min(deferralMs, limits.waitMs) : limits.waitMs
     const request: SessionRequest<ShareSessionFetchResult[]> = (connection, epoch) =>
       this.#fetch(connection, epoch, wanted, carried, { ...limits, waitMs })
-    return this.#send(carried, request, waitMs > 0)
+    return this.#send(carried, request, waitMs > 0 && carried.size === 0)
   }
 
   /** Sends the queued acknowledgements without waiting for the event loop. */
@@ -257,7 +266,10 @@ export class ClientShareSession {
     const { timers } = this.#cluster.env
     const flush = (): void => {
       this.#isFlushScheduled = false
-      if (this.#shortRequests === 0) this.#sendInBackground(this.#takePending())
+      if (this.#shortRequests > 0 || this.#pending.size === 0) return
+      // The earlier acknowledgements share the write of these, and get their outcome first.
+      this.#confirmDeferred()
+      this.flush()
     }
     // Two turns, because a worker waits one turn for more handlers to finish before it fetches.
     timers.soon(() => timers.soon(flush))
@@ -370,8 +382,9 @@ export class ClientShareSession {
     }
     this.#isDeferring = false
     // Without new records, no further acknowledgement will join the deferred ones soon.
-    const isIdle = results.every((result) => result.response.acquiredRecords.length === 0)
-    if (this.#isConfirmationDue || isIdle) this.#confirmDeferred()
+    const hasRecords = results.some((result) => result.response.acquiredRecords.length > 0)
+    if (pending.size > 0 && limits.waitMs > 0) this.#idleDeferral.onWaited(hasRecords)
+    if (this.#isConfirmationDue || !hasRecords) this.#confirmDeferred()
     return results
   }
 
