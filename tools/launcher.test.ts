@@ -43,6 +43,9 @@ test('a checkout silently runs its sources if they are newer than the build', ()
   assert.deepEqual(started(), { status: 0, stdout: 'sources\n', stderr: '' })
   const later = Date.now() / 1000 + 60
   utimesSync(join(checkout, 'dist/.stamp'), later, later)
+  // The build ignores tests, so it would never catch up with one.
+  writeFileSync(join(checkout, 'src/a.test.ts'), '')
+  utimesSync(join(checkout, 'src/a.test.ts'), later + 1, later + 1)
   assert.deepEqual(started(), { status: 0, stdout: 'built\n', stderr: '' })
 })
 

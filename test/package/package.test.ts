@@ -26,7 +26,7 @@ import { ROOT } from '../../harness/paths.ts'
 import { freePorts } from '#foundation/env/node/testing/free-ports.ts'
 import { installPackedPackage, run } from './packed.ts'
 
-const UNPACKED_BYTES_MAX = 16 * 1024 * 1024
+const UNPACKED_BYTES_MAX = 18 * 1024 * 1024
 
 const folder = mkdtempSync(join(tmpdir(), 'chronik-package-'))
 const app = join(folder, 'app')
@@ -169,6 +169,51 @@ describe('the package', () => {
     const packages = files.flatMap((file) => /node_modules\/(?!chronik\/)(@[^/]+\/)?[^/]+/.exec(file)?.[0] ?? [])
     const used = new Set(packages.map((name) => name.replace(/^node_modules\//, '')))
     used.forEach((name) => assert.match(name, /^@node-rs\/crc32(-.*)?$/))
+  })
+
+  test('`topic list` evaluates few modules, and its code cache is small', async () => {
+    const main = join(installed, 'dist', 'cli', 'main.js')
+    const kafka = `127.0.0.1:${await freePorts(1)}`
+    const options = ['--kafka', kafka, '--http', 'off', '--data-dir', join(folder, 'listed')]
+    const node = await new Program(process.execPath, [main, 'start', ...options], { cwd: app }).ready()
+    const env = { NODE_COMPILE_CACHE: join(folder, 'compiled') }
+    const topic = (...args: string[]) =>
+      execFileSync(process.execPath, [main, 'topic', ...args, '-b', kafka], { env, stdio: 'pipe' })
+    topic('create', 'orders')
+    assert.match(String(topic('list')), /^orders /m)
+    await node.stop()
+    const caches = globSync(join(env.NODE_COMPILE_CACHE, '*', '*'))
+    // Node's own cache has a file for each imported module, which must be only the entry point.
+    assert.equal(caches.filter((file) => !/-topic-(create|list)$/.test(file)).length, 1)
+    const cache = readFileSync(
+      caches.find((file) => file.endsWith('-topic-list'))!,
+      'latin1',
+    )
+    const modules = cache.slice(0, cache.indexOf('\n')).trim().split(' ')
+    assert.ok(modules.includes('src/clients/client/admin/topics.ts'))
+    assert.deepEqual(
+      modules.filter((name) =>
+        /\/(records|schemas|security|config|consumer|producer)\/|crypto|zlib|tls|child_process|zod/.test(name),
+      ),
+      [],
+    )
+    assert.ok(modules.length < 120 && cache.length < 700_000, `${modules.length} modules in ${cache.length} bytes`)
+  })
+
+  test('every module of the lazy bundle can be evaluated', () => {
+    const script = readFileSync(join(installed, 'dist', 'cli', 'lazy-bundle.js'), 'latin1')
+    const handles = Array.from(script.matchAll(/^const (\$\d+)=/gm), ([, handle]) => handle)
+    const copy = join(installed, 'dist', 'cli', 'every-module.js')
+    writeFileSync(
+      copy,
+      script.replace(/return \$0\}\)\n$/, () => `return [${handles.join()}].map($evaluate)})`),
+    )
+    const loader = join(ROOT, 'src/foundation/env/node/host/lazy-bundle.ts')
+    const count = `require(${JSON.stringify(loader)}).loadLazyBundle(${JSON.stringify(copy)}, 'all').entry.length`
+    const printed = run(app, process.execPath, '--print', count)
+    rmSync(copy)
+    assert.ok(handles.length > 500)
+    assert.equal(printed, `${handles.length}\n`)
   })
 
   test('a stack trace names our functions, and our source files if source maps are enabled', () => {

@@ -5,7 +5,8 @@
 
 import { copyFileSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
+import { writeLazyBundle } from './lazy-bundle.mjs'
 import { bundleLibraries } from './libraries.mjs'
 import { withLinesOnly } from './line-maps.mjs'
 import { planSharedChunk, sharedChunkPlugin } from './shared-chunk.mjs'
@@ -21,28 +22,24 @@ const TAKEN_IN = ['zod']
 const CLIENTS = 'src/commands/testbed/clients'
 
 const LAUNCHER = 'src/commands/cli/main.ts'
+const PROGRAM = 'src/commands/cli/program.ts'
 const SERVER = 'src/node/server/chronik.ts'
 
 /** What `chronik start` imports dynamically, and how many files that may take. test/package/package.test.ts counts the real ones. */
 const STARTUP = {
-  launcher: LAUNCHER,
-  startup: [
-    'src/commands/cli/program.ts',
-    'src/commands/cli/commands/start.ts',
-    'src/foundation/env/node/node-env.ts',
-    SERVER,
-  ],
+  startup: [PROGRAM, 'src/commands/cli/commands/start.ts', 'src/foundation/env/node/node-env.ts', SERVER],
   filesMax: 40,
 }
 
 /** Writes the bundle into `outDir`, keeping existing files. Returns false if bundling fails, after printing the errors. */
 export async function bundle(outDir) {
   // Load esbuild lazily, because run.mjs starts before any dependency is installed.
-  const { build } = createRequire(import.meta.url)('esbuild')
+  const esbuild = createRequire(import.meta.url)('esbuild')
+  const { build } = esbuild
   const { dependencies, optionalDependencies } = JSON.parse(readFileSync('package.json', 'utf8'))
   const options = {
     entryPoints: [
-      { in: LAUNCHER, out: 'cli/main' },
+      { in: PROGRAM, out: 'cli/program' },
       { in: 'src/commands/kafka-tools/main.ts', out: 'cli/kafka-tools' },
       { in: SERVER, out: 'server/chronik' },
       { in: 'src/commands/cli/test-node.ts', out: 'cli/test-node' },
@@ -63,14 +60,24 @@ export async function bundle(outDir) {
     external: Object.keys({ ...dependencies, ...optionalDependencies }).filter((name) => !TAKEN_IN.includes(name)),
   }
   try {
-    const { metafile } = await build({ ...options, write: false, metafile: true, logLevel: 'error' })
-    const plugins = [sharedChunkPlugin(planSharedChunk(metafile, STARTUP))]
-    await build({ ...options, plugins, sourcemap: 'linked', sourcesContent: false, logLevel: 'warning' })
+    const plan = await build({ ...options, write: false, metafile: true, logLevel: 'error' })
+    const plugins = [sharedChunkPlugin(planSharedChunk(plan.metafile, STARTUP))]
+    const writing = { ...options, sourcemap: 'linked', sourcesContent: false, logLevel: 'warning' }
+    const { metafile } = await build({ ...writing, plugins, metafile: true })
+    // The launcher shares no chunk, because it runs on old versions of Node, and before the compile cache is enabled.
+    await build({ ...writing, entryPoints: [{ in: LAUNCHER, out: 'cli/main' }], plugins: [programApart] })
     for (const folder of ['cli', 'server', 'load', 'parts']) {
       requireBuiltins(join(outDir, folder))
       removeDocComments(join(outDir, folder))
       shrinkSourceMaps(join(outDir, folder))
     }
+    await writeLazyBundle(esbuild, {
+      file: join(outDir, 'cli', 'lazy-bundle.js'),
+      entry: PROGRAM,
+      metafile,
+      staysOutside: await outsideLazyBundle(metafile),
+      packages: TAKEN_IN,
+    })
     await bundleLibraries(build, outDir, options.external)
     removeDocComments(join(outDir, 'lib'))
     // The Python and Java clients are copied unchanged.
@@ -82,6 +89,20 @@ export async function bundle(outDir) {
     if (error.errors === undefined) throw error
     return false // esbuild has already printed the errors, see `logLevel`
   }
+}
+
+/** Leaves the launcher's import of the program as an import of the built file. */
+const programApart = {
+  name: 'program-apart',
+  setup: (build) => build.onResolve({ filter: /^\.\/program\.ts$/ }, () => ({ path: './program.js', external: true })),
+}
+
+/** Tells which dynamic imports the lazy bundle leaves to the split one: the other commands, and libraries. */
+async function outsideLazyBundle({ inputs }) {
+  const { CLIENT_COMMANDS } = await import('../../src/commands/cli/client-commands.ts')
+  const commands = inputs['src/commands/cli/commands.ts'].imports.map(({ path }) => path)
+  return (source) =>
+    commands.includes(source) ? !CLIENT_COMMANDS.includes(basename(source, '.ts')) : !source.startsWith('src/')
 }
 
 /** Removes the doc comments that esbuild leaves on class members. Their line breaks are kept, so that the source maps stay valid. */
@@ -111,7 +132,7 @@ function requireBuiltins(folder) {
   for (const name of readdirSync(folder).filter((file) => file.endsWith('.js'))) {
     const file = join(folder, name)
     let prelude =
-      'import nodeModule from "node:module"; const requireBuiltin = nodeModule.createRequire(import.meta.url); '
+      'import builtinModule from "node:module"; const requireBuiltin = builtinModule.createRequire(import.meta.url); '
     const code = readFileSync(file, 'utf8').replace(
       /^import (?:\* as )?(\w+|\{[^}]*\}) from ("node:[^"]+");$/gm,
       (_, binding, module) => {

@@ -12,10 +12,9 @@ const SHARED = 'shared-chunk'
  * Chooses the modules to merge, and the entry points that must import all of them so that they end up in one chunk.
  *
  * Every command that needs one of these modules loads all of them, so the chunks that add the fewest bytes are taken first, and only
- * until the entry points in `startup` load at most `filesMax` files. What `launcher` imports stays apart: it runs on old versions of
- * Node, and before the compile cache is enabled.
+ * until the entry points in `startup` load at most `filesMax` files.
  */
-export function planSharedChunk({ outputs }, { launcher, startup, filesMax }) {
+export function planSharedChunk({ outputs }, { startup, filesMax }) {
   const entries = Object.keys(outputs).filter((chunk) => outputs[chunk].entryPoint !== undefined)
   const chunkOf = (source) => {
     const found = entries.find((chunk) => outputs[chunk].entryPoint === source)
@@ -31,12 +30,9 @@ export function planSharedChunk({ outputs }, { launcher, startup, filesMax }) {
     }
     return [...loaded]
   }
-  const apart = new Set(loadedBy([chunkOf(launcher)]))
-  const atStartup = loadedBy([launcher, ...startup].map(chunkOf))
+  const atStartup = loadedBy(startup.map(chunkOf))
   // A chunk can only be merged together with the chunks that it imports.
-  const candidates = atStartup
-    .filter((chunk) => !apart.has(chunk) && !entries.includes(chunk))
-    .map((chunk) => loadedBy([chunk]).filter((one) => !apart.has(one)))
+  const candidates = atStartup.filter((chunk) => !entries.includes(chunk)).map((chunk) => loadedBy([chunk]))
 
   const merged = new Set()
   while (atStartup.length - merged.size + 1 > filesMax) {

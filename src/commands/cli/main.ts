@@ -2,11 +2,14 @@
 // The CLI's entry point. It checks the Node.js version before importing anything that an older one cannot load, and
 // enables the compile cache before importing anything large.
 
+import { loadLazyBundle } from '#foundation/env/node/host/lazy-bundle.ts'
 import { olderNodeMessage } from '#foundation/env/node/host/node-version.ts'
 import { useCompileCache } from '#foundation/env/node/host/runtime.ts'
 import { prepareLookUps } from '#foundation/env/node/network/look-ups.ts'
 import { endAsOthers, outliveTerminal } from '#foundation/env/node/processes/signals.ts'
 import { prepareThreads } from '#foundation/env/node/host/threads.ts'
+import { clientCommandOf } from './client-commands.ts'
+import type * as program from './program.ts'
 
 if (process.platform === 'win32') {
   process.stderr.write('warning: chronik supports only Linux and macOS; on Windows, run it in WSL (`wsl --install`)\n')
@@ -26,13 +29,19 @@ useCompileCache()
 endAsOthers()
 outliveTerminal()
 reportOutputErrors()
-const { runProgram } = await import('./program.ts')
-process.exitCode = await runProgram(args, undefined, async () => {
-  // A profile is a named cluster in the user's own file. It expands to environment variables that the commands read.
-  if (!('CHRONIK_PROFILE' in process.env) && !args.some((arg) => arg.startsWith('--profile'))) return
-  const { applyProfile } = await import('./connect/real-profile.ts')
-  await applyProfile(args)
-})
+process.exitCode = await runCommand()
+
+/** A built program runs a client command from the lazy bundle, unless stack traces are wanted with source maps, which that lacks. */
+async function runCommand(): Promise<number> {
+  const clientCommand = clientCommandOf(args)
+  if (clientCommand === undefined || import.meta.filename.endsWith('.ts') || process.sourceMapsEnabled) {
+    return (await import('./program.ts')).runCommandLine(args)
+  }
+  const bundle = loadLazyBundle<typeof program>(`${import.meta.dirname}/lazy-bundle.js`, clientCommand)
+  const exitCode = await bundle.entry.runCommandLine(args)
+  if (exitCode === 0) bundle.saveCodeCache()
+  return exitCode
+}
 
 /**
  * Lets the command end as it does after a closed pipe, so that it cleans up, but with a message and the exit code 1.

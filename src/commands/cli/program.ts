@@ -17,6 +17,16 @@ const about = `An event log that speaks the Kafka protocol and does not lose ack
 
 Exit codes: 0 success, 1 failure, 2 usage error.`
 
+/** Runs this process's command line. */
+export function runCommandLine(args: readonly string[]): Promise<0 | 1 | 2> {
+  return runProgram(args, commands, async () => {
+    // A profile is a named cluster in the user's own file. It expands to environment variables that the commands read.
+    if (!('CHRONIK_PROFILE' in process.env) && !args.some((arg) => arg.startsWith('--profile'))) return
+    const { applyProfile } = await import('./connect/real-profile.ts')
+    await applyProfile(args)
+  })
+}
+
 /**
  * Runs one command line, given without the program name, and returns the exit code. `prepare` runs first, and its
  * errors are reported like a command's.

@@ -2,6 +2,7 @@
 
 import {
   isStandardInputPiped,
+  isStandardInputTerminal,
   isStandardOutputPiped,
   RepeatableInput,
 } from '#foundation/env/node/files/repeatable-input.ts'
@@ -40,7 +41,7 @@ export function realCliContext(): CliContext {
     input,
     inputFile: RepeatableInput.ofStandardInput(),
     stopInput: () => input.stop(),
-    inputIsTerminal: process.stdin.isTTY,
+    inputIsTerminal: isStandardInputTerminal(),
     isInputPiped: isStandardInputPiped,
     output: new StreamOutput(process.stdout),
     isOutputPiped: isStandardOutputPiped,

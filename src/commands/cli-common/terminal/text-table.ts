@@ -3,6 +3,8 @@
 import displayWidth from 'fast-string-width'
 import { escapeControlCharacters } from '#foundation/base/text/visible-text.ts'
 
+const PRINTABLE_ASCII = /^[ -~]*$/
+
 export type TextTableCell = string | number
 
 export function textTable(head: readonly string[], rows: readonly (readonly TextTableCell[])[]): string {
@@ -17,7 +19,9 @@ export function alignTableRows(
   rows: readonly (readonly string[])[],
   isRightAligned = (column: number): boolean => column > 0,
 ): string[] {
-  const cellWidths = rows.map((row) => row.map((cell) => displayWidth(cell)))
+  const cellWidths = rows.map((row) =>
+    row.map((cell) => (PRINTABLE_ASCII.test(cell) ? cell.length : displayWidth(cell))),
+  )
   const widths = (rows[0] ?? []).map((_, column) => cellWidths.reduce((max, row) => Math.max(max, row[column] ?? 0), 0))
   return rows.map((row, i) =>
     row

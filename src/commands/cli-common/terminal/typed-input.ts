@@ -5,7 +5,9 @@ export interface PromptStreams {
   readonly stderr: { readonly isTTY?: boolean; write(text: string): unknown }
 }
 
-export const isTerminal = ({ stdin, stderr }: PromptStreams): boolean => stdin.isTTY === true && stderr.isTTY === true
+/** Asks standard error first, because Node creates the stream of standard input only when it is read. */
+export const isTerminal = (streams: PromptStreams): boolean =>
+  streams.stderr.isTTY === true && streams.stdin.isTTY === true
 
 /**
  * Passes the input to `take` until that returns a result. Returns undefined if the input ends or `signal` aborts first.

@@ -1,6 +1,7 @@
 // Reads and writes small owner-only files, such as those that hold a running program's contact details.
 
-import { mkdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
+import { readFileSync } from 'node:fs'
+import { mkdir, rename, rm, writeFile } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { toDiskError } from '../disk/disk-error.ts'
 
@@ -33,10 +34,13 @@ export async function makePrivateDirectoryFor(path: string): Promise<void> {
   })
 }
 
-/** Returns undefined if the file does not exist. Fails with `DiskError`. */
+/**
+ * Returns undefined if the file does not exist. Fails with `DiskError`. Every command reads such a file, and a synchronous read saves it
+ * the start of libuv's threads.
+ */
 export async function readPrivateFile(path: string): Promise<string | undefined> {
   try {
-    return await readFile(path, 'utf8')
+    return readFileSync(path, 'utf8')
   } catch (error) {
     const failure = toDiskError(error, 'read', path)
     if (failure.code === 'ENOENT' || failure.code === 'ENOTDIR') return undefined

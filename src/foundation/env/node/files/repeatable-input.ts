@@ -2,6 +2,7 @@
 // name.
 
 import { fstatSync, openSync, read, statSync } from 'node:fs'
+import { isatty } from 'node:tty'
 import { promisify } from 'node:util'
 import { toDiskError } from '../disk/disk-error.ts'
 
@@ -102,3 +103,6 @@ export function isStandardOutputPiped(): boolean {
   const stats = fstatSync(1)
   return stats.isFIFO() || stats.isSocket()
 }
+
+/** Unlike `process.stdin.isTTY`, this does not create the stream. */
+export const isStandardInputTerminal = (): boolean => isatty(0)
