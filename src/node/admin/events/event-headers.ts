@@ -68,7 +68,7 @@ export function recordHeadersOf(
     values.set(DELIVERY_ID_HEADER, Buffer.from(standardWebhookHeader(headers, 'id')!, 'latin1'))
   if (scheme === 'stripe') {
     const id = jsonAtPointer(body, ['id'])
-    values.set(DELIVERY_ID_HEADER, id.kind === 'scalar' ? Buffer.from(id.text) : null)
+    values.set(DELIVERY_ID_HEADER, id.kind === 'scalar' ? id.bytes : null)
   }
   if (isBinaryCloudEvent(headers)) {
     const missing = CLOUD_EVENT_ATTRIBUTES.find((name) => (headers[name] ?? '') === '')

@@ -5,7 +5,7 @@ import { jsonAtPointer, stepsOfJsonPointer } from './json-pointer.ts'
 
 function at(document: string | Uint8Array, pointer: string): string {
   const found = jsonAtPointer(Buffer.from(document), stepsOfJsonPointer(pointer)!)
-  return found.kind === 'scalar' ? `=${found.text}` : found.kind
+  return found.kind === 'scalar' ? `=${Buffer.from(found.bytes).toString()}` : found.kind
 }
 
 test('the examples of RFC 6901', () => {
@@ -36,6 +36,7 @@ test('text that is not JSON is reported, and depth costs no stack', () => {
     '{"id":1}x',
     '{"id":01}',
     '{"id":"\\x"}',
+    '{"id":"a\nb"}',
     '{id:1}',
     '{"id":}',
   ]) {

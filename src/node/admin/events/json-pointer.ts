@@ -2,8 +2,8 @@
 // costs no memory, and a number keeps all of its digits. It follows the document's structure, but does not validate it.
 
 export type JsonAtPointer =
-  /** `text` is a string's content, or a number or boolean as it is written. */
-  | { readonly kind: 'scalar'; readonly text: string }
+  /** `bytes` is a string's content in UTF-8, or a number or boolean as it is written. It may be a view of the document. */
+  | { readonly kind: 'scalar'; readonly bytes: Uint8Array }
   /** Null counts as missing. */
   | { readonly kind: 'missing' | 'container' | 'malformed' }
 
@@ -33,6 +33,7 @@ export const isJsonSpace = (byte: number | undefined): boolean =>
 
 const [QUOTE, COMMA, COLON, BACKSLASH] = [0x22, 0x2c, 0x3a, 0x5c]
 const [OPEN_ARRAY, CLOSE_ARRAY, OPEN_OBJECT, CLOSE_OBJECT] = [0x5b, 0x5d, 0x7b, 0x7d]
+const END = -1
 const MISSING: JsonAtPointer = { kind: 'missing' }
 const LITERAL = /^(?:true|false|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?)$/
 const UTF8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
@@ -52,16 +53,29 @@ class Scanner {
   document(): JsonAtPointer {
     const opening = this.#peek()
     const found = this.#find(0)
-    if (this.#peek() !== undefined) throw new SyntaxError('text after the value')
+    if (this.#peek() !== END) throw new SyntaxError('text after the value')
     // One word, such as a form's fields, is no document.
     if (opening !== OPEN_OBJECT && opening !== OPEN_ARRAY) JSON.parse(this.#text(0, this.#at).trim())
     if (found === undefined) return MISSING
     const first = this.#bytes[found.from]
     if (first === OPEN_OBJECT || first === OPEN_ARRAY) return { kind: 'container' }
+    if (first === QUOTE) return { kind: 'scalar', bytes: this.#contentOfString(found.from, found.to) }
     const text = this.#text(found.from, found.to)
-    if (first === QUOTE) return { kind: 'scalar', text: JSON.parse(text) as string }
     if (text === 'null') return MISSING
-    return LITERAL.test(text) ? { kind: 'scalar', text } : { kind: 'malformed' }
+    return LITERAL.test(text)
+      ? { kind: 'scalar', bytes: this.#bytes.subarray(found.from, found.to) }
+      : { kind: 'malformed' }
+  }
+
+  /** The range includes the quotes. */
+  #contentOfString(from: number, to: number): Uint8Array {
+    const bytes = this.#bytes
+    for (let at = from + 1; at < to - 1; at++) {
+      const byte = bytes[at]!
+      if (byte === BACKSLASH || byte < 0x20 || byte >= 0x80)
+        return Buffer.from(JSON.parse(this.#text(from, to)) as string)
+    }
+    return bytes.subarray(from + 1, to - 1)
   }
 
   /** Consumes one value, and returns where in it the steps from `depth` on lead. */
@@ -76,7 +90,7 @@ class Scanner {
     this.#at++
     const close = first === OPEN_OBJECT ? CLOSE_OBJECT : CLOSE_ARRAY
     if (this.#accept(close)) return undefined
-    const wantedIndex = /^(?:0|[1-9]\d*)$/.test(step) ? Number(step) : -1
+    const wantedIndex = first === OPEN_ARRAY && /^(?:0|[1-9]\d*)$/.test(step) ? Number(step) : -1
     let found
     let index = 0
     do {
@@ -110,8 +124,10 @@ class Scanner {
     if (first === QUOTE) return this.#skipString()
     if (first !== OPEN_OBJECT && first !== OPEN_ARRAY) {
       const from = this.#at
-      while (!endsLiteral(bytes[this.#at])) this.#at++
-      if (this.#at === from) throw new SyntaxError('a missing value')
+      let at = from
+      while (at < bytes.length && !endsLiteral(bytes[at]!)) at++
+      if (at === from) throw new SyntaxError('a missing value')
+      this.#at = at
       return
     }
     let depth = 0
@@ -128,9 +144,12 @@ class Scanner {
   #skipString(): void {
     const bytes = this.#bytes
     let at = this.#at + 1
-    while (at < bytes.length && bytes[at] !== QUOTE) at += bytes[at] === BACKSLASH ? 2 : 1
-    if (at >= bytes.length) throw new SyntaxError('an unclosed string')
-    this.#at = at + 1
+    for (const end = bytes.length; at < end; at++) {
+      const byte = bytes[at]
+      if (byte === BACKSLASH) at++
+      else if (byte === QUOTE) return void (this.#at = at + 1)
+    }
+    throw new SyntaxError('an unclosed string')
   }
 
   #text(from: number, to: number): string {
@@ -147,11 +166,16 @@ class Scanner {
     return true
   }
 
-  #peek(): number | undefined {
-    while (isJsonSpace(this.#bytes[this.#at])) this.#at++
-    return this.#bytes[this.#at]
+  /** Skips white space. It reads nothing beyond the end, which would slow down every read here. */
+  #peek(): number {
+    const bytes = this.#bytes
+    for (; this.#at < bytes.length; this.#at++) {
+      const byte = bytes[this.#at]!
+      if (byte > 0x20 || !isJsonSpace(byte)) return byte
+    }
+    return END
   }
 }
 
-const endsLiteral = (byte: number | undefined): boolean =>
-  byte === undefined || byte === COMMA || byte === CLOSE_OBJECT || byte === CLOSE_ARRAY || isJsonSpace(byte)
+const endsLiteral = (byte: number): boolean =>
+  byte === COMMA || byte === CLOSE_OBJECT || byte === CLOSE_ARRAY || isJsonSpace(byte)

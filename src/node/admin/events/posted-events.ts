@@ -205,7 +205,7 @@ function keyFinder(
   if (steps === undefined) throw bad('keyPointer: give a JSON pointer, such as /customer/id')
   return (value, line) => {
     const found = jsonAtPointer(value, steps)
-    if (found.kind === 'scalar') return Buffer.from(found.text)
+    if (found.kind === 'scalar') return found.bytes
     const where = line === undefined ? 'the body' : `line ${line}`
     if (found.kind === 'missing') return missing(`${where} has no value at ${keyPointer}`)
     if (found.kind === 'container')
