@@ -10,6 +10,7 @@ import type { Caller } from '#node/admin/api/access.ts'
 import { apiRouter } from '#node/admin/api/router.ts'
 import { HTTP_LISTENER } from '#node/admin/callers/credentials.ts'
 import type { EventPostReply } from '#node/admin/testing/post-events.ts'
+import { smallTailOptions } from '#node/admin/testing/direct-calls.ts'
 import { AdminHttp } from '#node/server/admin/admin-http.ts'
 import { LazyAdminKafkaClient, type LazyAdminKafkaClientOptions } from '#node/server/client/kafka-access.ts'
 import { SimCluster, type SimClusterOptions } from '#node/server/testing/sim-cluster.ts'
@@ -33,7 +34,11 @@ export async function startPostingCluster(t: TestContext, options: SimClusterOpt
   t.mock.method(AdminHttp.prototype, 'serve', (parts: Parameters<AdminHttp['serve']>[0]) => {
     const { env, broker } = parts
     // Posts use none of the parts that are missing here.
-    const { context } = new LazyAdminKafkaClient({ ...parts, watching: {} } as unknown as LazyAdminKafkaClientOptions)
+    const { context } = new LazyAdminKafkaClient({
+      ...parts,
+      watching: {},
+      tails: smallTailOptions(),
+    } as unknown as LazyAdminKafkaClientOptions)
     const route = apiRouter(env.log)
     nodes.set(
       parts.nodeId,

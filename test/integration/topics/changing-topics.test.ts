@@ -18,6 +18,7 @@ import type { OperationResponse } from '#node/admin/api/operation.ts'
 import { type Operations, operations } from '#node/admin/api/operations.ts'
 import { QuotaMeter } from '#node/admin/api/quota-meter.ts'
 import { offsetsText, parseOffsets } from '#node/admin/api/record-pages.ts'
+import { plainResultOf, smallTailOptions } from '#node/admin/testing/direct-calls.ts'
 import { AdminHttp } from '#node/server/admin/admin-http.ts'
 import { ANONYMOUS } from '#foundation/security/identity/principal.ts'
 import { HTTP_LISTENER } from '#node/admin/callers/credentials.ts'
@@ -36,7 +37,7 @@ async function site(t: TestContext, nodes = 1, partitions = 1) {
   const apis = new Map<number, LazyAdminKafkaClient>()
   // Simulated nodes have no HTTP port, and the operations on records use none of the parts that are missing here.
   t.mock.method(AdminHttp.prototype, 'serve', (parts: Parameters<AdminHttp['serve']>[0]) => {
-    const options = { ...parts, watching: {} } as unknown as LazyAdminKafkaClientOptions
+    const options = { ...parts, watching: {}, tails: smallTailOptions() } as unknown as LazyAdminKafkaClientOptions
     apis.set(options.nodeId, new LazyAdminKafkaClient(options))
   })
   const config = {
@@ -59,7 +60,7 @@ async function site(t: TestContext, nodes = 1, partitions = 1) {
     const requester = { principal: ANONYMOUS, clientHost: '', listener: HTTP_LISTENER }
     const { context } = apis.get(node)!.context.onBehalfOf!(requester, undefined)
     const response = handle({ params: { name: topic }, ...input }, context, () => true, undefined, meter)
-    return operations[name].answer.parse(await settle(response)) as OperationResponse<Operations[Name]>
+    return operations[name].answer.parse(plainResultOf(await settle(response))) as OperationResponse<Operations[Name]>
   }
   let turn = 0
   return {

@@ -23,6 +23,8 @@ import type { Requester } from '#foundation/security/acls/authorizer.ts'
 import type { ClusterMonitor } from '../watch/cluster-monitor.ts'
 import type { ClusterEventStream } from '../watch/feed.ts'
 import type { OperationResponse, IsAuthorized, Operation, OperationInput, CallerIdentity } from './operation.ts'
+import type { EncodedJson } from './json.ts'
+import type { PageCache } from './page-cache.ts'
 import type { QuotaMeter } from './quota-meter.ts'
 import type { CommandCaller } from '#kafka/controller/command-caller.ts'
 
@@ -61,6 +63,8 @@ export interface ApiContext {
    * Limits concurrent requests that scan records or list transactional ids, because each may hold tens of megabytes.
    */
   readonly scans: Limiter
+  /** The batches that pages of records have left for their next pages. */
+  readonly pageCache: Pick<PageCache, 'take' | 'put'>
   /** Lets HTTP callers consume from share groups. Loads its code on first use. */
   readonly queues: () => Promise<Pick<HttpQueues, 'receive' | 'acknowledge' | 'share'>>
   /** The streams of topics' records. */
@@ -117,8 +121,12 @@ export type Handlers<Table extends Readonly<Record<string, Operation>>> = {
     meter: QuotaMeter,
     /** Absent only in tests. */
     requester?: Requester,
-  ) => OperationResponse<Table[Name]> | Promise<OperationResponse<Table[Name]>>
+  ) => OperationResponse<Table[Name]> | Promise<HandlerResult<Table[Name]>>
 }
+
+type HandlerResult<O extends Operation> =
+  | OperationResponse<O>
+  | (O extends { quota: 'fetch' } ? EncodedJson<OperationResponse<O>> : never)
 
 /**
  * The context of a node that is still starting. Using anything but `losses` and `timers` throws `NOT_READY` with the
@@ -172,6 +180,9 @@ export function startupApiContext(there: Pick<ApiContext, 'losses' | 'timers'>, 
       return refuse()
     },
     get scans() {
+      return refuse()
+    },
+    get pageCache() {
       return refuse()
     },
   }

@@ -3,7 +3,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { LogHistory } from '#clients/client/consumer/log-history.ts'
-import { type CursorStamp, cursorText, parseCursor } from './cursor-stamp.ts'
+import { JsonWriter } from '#foundation/base/text/json-writer.ts'
+import { CursorFormat, type CursorStamp, cursorText, CursorWriter, parseCursor } from './cursor-stamp.ts'
 import { partitionOffsetsField } from './operations/records.ts'
 import { offsetsText, parseOffsets } from './record-pages.ts'
 
@@ -39,6 +40,17 @@ test('the first format of a stamp stays readable', () => {
   const { offsets, stamp } = cursorOf([LogHistory.INTACT, afterLoss(10_100_005, 20)])
   const text = '0:1000000,1:1000001,0:274955829772287,0:562812514468080,0:352668528830580,0:325802075947008,0:1000000'
   assert.deepEqual(parseCursor('orders', text), { offsets, stamp, isAltered: false })
+})
+
+test('a cursor that moves in place has the text of one that is written anew, also when its offsets get longer', () => {
+  const { offsets, stamp } = cursorOf([LogHistory.INTACT, afterLoss(10_100_005, 20), LogHistory.INTACT])
+  const [writer, out] = [new CursorWriter(new CursorFormat('orders', offsets.keys(), stamp), offsets), new JsonWriter()]
+  for (const [i, offset] of [1_000_005, 9_999_999, 9_999_999, 10_000_000, 2 ** 49, 0, 10_000_001].entries()) {
+    offsets.set(i % 3, offset)
+    writer.move(i % 3, offset)
+    writer.write(out)
+    assert.equal(out.take().toString(), cursorText('orders', offsets, stamp))
+  }
 })
 
 test('a plain or edited cursor has no stamp', () => {

@@ -4,8 +4,9 @@
 
 import { type HistoryEra, HISTORY_ERAS_MAX, LogHistory } from '#clients/client/consumer/log-history.ts'
 import { asLeaderEpoch } from '#foundation/base/brand.ts'
-import { crc32c } from '#foundation/base/crc32c.ts'
+import { crc32c, crc32cCombine } from '#foundation/base/crc32c.ts'
 import { epochEraOf } from '#foundation/base/era.ts'
+import { digitCountOf, type JsonWriter, putDigits } from '#foundation/base/text/json-writer.ts'
 import { offsetsText, parseOffsets } from './record-pages.ts'
 
 /**
@@ -48,25 +49,23 @@ const STAMP_NUMBER_MIN = 2 ** 40
 export const fingerprintOf = (text: string): number => crc32c(Buffer.from(text)) >>> 0
 
 export function cursorText(topic: string, offsets: ReadonlyMap<number, number>, stamp: CursorStamp): string {
-  return new CursorWriter(topic, offsets, stamp).text()
+  return new CursorFormat(topic, offsets.keys(), stamp).text(offsets)
 }
 
-/** Writes the cursors of a reader that moves record by record. It does only once what does not depend on the offsets. */
-export class CursorWriter {
-  readonly #topic: string
-  readonly #indexes = new Map<number, number>()
-  readonly #pairs: string[] = []
-  readonly #body: string
-  /** The body's bits in the pair that begins with the checksum, and the text of the pairs after that. */
+/** The part of a cursor that does not depend on its offsets. */
+export class CursorFormat {
+  /** Of what the checksum covers before and after the offsets. */
+  readonly #prefixCrc: number
+  readonly #suffix: { readonly crc: number; readonly length: number }
+  /** The body's bits in the pair that begins with the checksum. */
   readonly #head: number
-  readonly #rest: string
-  readonly #first: number
+  /** The text before and after the number of that pair, up to the offset of the last pair. */
+  readonly beforeStamp: Buffer
+  readonly afterStamp: Buffer
 
-  constructor(topic: string, offsets: ReadonlyMap<number, number>, stamp: CursorStamp) {
-    this.#topic = topic
-    for (const [partition, offset] of offsets)
-      this.#indexes.set(partition, this.#pairs.push(`${partition}:${offset}`) - 1)
-    const histories = Array.from(offsets.keys(), (partition) => stamp.histories.get(partition)!)
+  constructor(topic: string, partitions: Iterable<number>, stamp: CursorStamp) {
+    const indexes = [...partitions]
+    const histories = indexes.map((partition) => stamp.histories.get(partition)!)
     const detailed = historyBits(histories)
     const body =
       bitsOf(VERSION, 2) +
@@ -77,26 +76,76 @@ export class CursorWriter {
       (detailed.length <= DETAILED_BITS_MAX ? detailed : historyBits(currentErasOf(histories))) +
       referenceBits(stamp.referenceEpoch)
     const pairs = Math.ceil((CHECKSUM_BITS + body.length) / BITS_PER_PAIR)
-    this.#body = body.padEnd(pairs * BITS_PER_PAIR - CHECKSUM_BITS, '0')
-    this.#first = offsets.keys().next().value!
+    const padded = body.padEnd(pairs * BITS_PER_PAIR - CHECKSUM_BITS, '0')
     const numberAt = (pair: number): number =>
       parseInt(
-        this.#body.slice(Math.max(0, pair * BITS_PER_PAIR - CHECKSUM_BITS), (pair + 1) * BITS_PER_PAIR - CHECKSUM_BITS),
+        padded.slice(Math.max(0, pair * BITS_PER_PAIR - CHECKSUM_BITS), (pair + 1) * BITS_PER_PAIR - CHECKSUM_BITS),
         2,
       )
+    const pairStart = `,${indexes[0]}:`
+    this.#prefixCrc = fingerprintOf(`${topic} `)
+    this.#suffix = { crc: fingerprintOf(` ${padded}`), length: 1 + padded.length }
     this.#head = numberAt(0)
-    this.#rest = Array.from({ length: pairs - 1 }, (_, i) => `,${this.#first}:${numberAt(i + 1)}`).join('')
+    this.beforeStamp = Buffer.from(pairStart)
+    this.afterStamp = Buffer.from(
+      Array.from({ length: pairs - 1 }, (_, i) => pairStart + numberAt(i + 1)).join('') + pairStart,
+    )
+  }
+
+  /** `offsets` must have the format's partitions, in its order. */
+  text(offsets: ReadonlyMap<number, number>): string {
+    const plain = offsetsText(offsets)
+    const [first] = offsets.values()
+    return `${plain}${this.beforeStamp.toString()}${this.stampNumber(Buffer.from(plain))}${this.afterStamp.toString()}${first}`
+  }
+
+  /** The first number of the stamp, which begins with `checksumOf` these pairs. */
+  stampNumber(plain: Uint8Array): number {
+    const crc = crc32cCombine(crc32c(plain, this.#prefixCrc), this.#suffix.crc, this.#suffix.length)
+    return (crc % 2 ** CHECKSUM_BITS) * 2 ** (BITS_PER_PAIR - CHECKSUM_BITS) + this.#head
+  }
+}
+
+/** Writes the cursors of a reader that moves record by record. It changes the digits of an offset in place. */
+export class CursorWriter {
+  readonly #format: CursorFormat
+  readonly #pairs = new Map<number, { offset: number; digitsAt: number; digits: number }>()
+  readonly #first: { readonly offset: number }
+  #plain: Buffer
+
+  constructor(format: CursorFormat, offsets: ReadonlyMap<number, number>) {
+    this.#format = format
+    for (const [partition, offset] of offsets) this.#pairs.set(partition, { offset, digitsAt: 0, digits: 0 })
+    this.#first = this.#pairs.values().next().value!
+    this.#plain = this.#layOut()
   }
 
   /** The cursor must have the partition. */
   move(partition: number, offset: number): void {
-    this.#pairs[this.#indexes.get(partition)!] = `${partition}:${offset}`
+    const pair = this.#pairs.get(partition)!
+    pair.offset = offset
+    if (digitCountOf(offset) === pair.digits) putDigits(this.#plain, pair.digitsAt, pair.digits, offset)
+    else this.#plain = this.#layOut()
   }
 
-  text(): string {
-    const plain = this.#pairs.join(',')
-    const checked = checksumOf(this.#topic, plain, this.#body) * 2 ** (BITS_PER_PAIR - CHECKSUM_BITS) + this.#head
-    return `${plain},${this.#first}:${checked}${this.#rest},${this.#pairs[0]}`
+  write(out: JsonWriter): void {
+    const format = this.#format
+    out.raw(this.#plain)
+    out.raw(format.beforeStamp)
+    out.integer(format.stampNumber(this.#plain))
+    out.raw(format.afterStamp)
+    out.integer(this.#first.offset)
+  }
+
+  #layOut(): Buffer {
+    let text = ''
+    for (const [partition, pair] of this.#pairs) {
+      text += `${text === '' ? '' : ','}${partition}:`
+      pair.digitsAt = text.length
+      pair.digits = digitCountOf(pair.offset)
+      text += pair.offset
+    }
+    return Buffer.from(text)
   }
 }
 

@@ -8,7 +8,23 @@ const CONTENT_TYPE = 'application/json'
 /** The chunk size. A shorter response is sent in one piece, with a Content-Length. */
 const WRITE_CHARACTERS = 64 * 1024
 
+/** A response of type `T` that its handler encodes itself. The chunks are produced while they are sent. */
+export class EncodedJson<T> {
+  declare readonly type?: T
+  readonly chunks: Iterator<Uint8Array, Uint8Array>
+
+  /** `chunks` returns its last chunk. */
+  constructor(chunks: Iterator<Uint8Array, Uint8Array>) {
+    this.chunks = chunks
+  }
+}
+
 export async function chunkedJsonResponse(status: number, value: unknown, turns: Turns): Promise<HttpResponse> {
+  if (value instanceof EncodedJson) {
+    const first = value.chunks.next()
+    const isShort = first.done === true && first.value.length < WRITE_CHARACTERS
+    return { status, contentType: CONTENT_TYPE, body: isShort ? first.value : inTurns(first, value.chunks, turns) }
+  }
   const written = writes(value, turns)
   const first = await written.next()
   const second = await written.next()
@@ -20,6 +36,19 @@ export async function chunkedJsonResponse(status: number, value: unknown, turns:
 export function jsonResponseInOneStep(status: number, value: unknown): HttpResponse {
   const text = `${JSON.stringify(value)}\n`
   return { status, contentType: CONTENT_TYPE, body: text.length < WRITE_CHARACTERS ? text : joined([text]) }
+}
+
+async function* inTurns(
+  first: IteratorResult<Uint8Array, Uint8Array>,
+  rest: Iterator<Uint8Array, Uint8Array>,
+  turns: Turns,
+): AsyncGenerator<Uint8Array, void, undefined> {
+  for (let chunk = first; ; chunk = rest.next()) {
+    yield chunk.value
+    if (chunk.done === true) return
+    turns.spend(chunk.value.length / STEP_BYTES)
+    await turns.take(0)
+  }
 }
 
 async function* joined(

@@ -4,7 +4,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { findNewestRecords } from './newest-records.ts'
 import { backwardPageCursor, type RecordPageRange } from './record-pages.ts'
-import type { MatchedRecord, ScanResult } from './record-scan.ts'
+import type { RecordRef } from './record-ref.ts'
+import type { ScanResult } from './record-scan.ts'
 
 const COUNT = 5
 /** The timestamps of a quiet, a busy and a middling partition. */
@@ -19,7 +20,7 @@ function scanWithin(budget: number): (ranges: readonly RecordPageRange[]) => Pro
       LOGS[partition]!.slice(from, to).map((timestampMs, i) => ({ partition, offset: from + i, timestampMs })),
     )
     const matches = read.filter(({ timestampMs }) => isMatch(timestampMs))
-    const records = matches.toSorted((a, b) => a.timestampMs - b.timestampMs).slice(-COUNT) as MatchedRecord[]
+    const records = matches.toSorted((a, b) => a.timestampMs - b.timestampMs).slice(-COUNT) as RecordRef[]
     const byPartition = (of: (range: RecordPageRange) => number) =>
       new Map(ranges.map((one) => [one.partition, of(one)]))
     const done = spent === 0 || spent + read.length <= budget
@@ -32,6 +33,7 @@ function scanWithin(budget: number): (ranges: readonly RecordPageRange[]) => Pro
       next: byPartition(({ to }) => to),
       done,
       scanned: read.length,
+      unread: new Map(),
     }
   }
 }

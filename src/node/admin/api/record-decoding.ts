@@ -27,7 +27,7 @@ import type { RecordJson } from './record-json.ts'
 import type { ScannedRecord } from './record-scan.ts'
 import { requestedUnframedSchema, type UnframedRequest } from './unframed-fields.ts'
 
-type DecodedFields = Pick<RecordJson, 'keyDecoded' | 'valueDecoded'>
+export type DecodedFields = Pick<RecordJson, 'keyDecoded' | 'valueDecoded'>
 
 /** The timeout of a schema lookup, so that records can still be read undecoded while the registry has no leader. */
 const LOOKUP_MS_MAX = 2000

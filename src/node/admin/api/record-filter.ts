@@ -49,6 +49,10 @@ export class RecordFilter {
     this.#field = field
   }
 
+  get acceptsAll(): boolean {
+    return this.#filters.length === 0
+  }
+
   matches(record: FilterableRecord): boolean {
     return this.#filters.every((filter) => filter(record))
   }

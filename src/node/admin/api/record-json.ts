@@ -1,15 +1,19 @@
 // Records as JSON: text where the bytes are text, else base64.
 
 import { tryDecodeUtf8 } from '#foundation/base/try-parse.ts'
+import type { Codec } from '#foundation/records/codecs.ts'
+import type { LogRecord } from '#foundation/records/read.ts'
 import type { RecordHeader } from '#foundation/records/record-cursor.ts'
 import { ApiError } from '../errors.ts'
 import type { OperationResponse } from './operation.ts'
 import type { recordOperations } from './operations/records.ts'
-import type { MatchedRecord } from './record-scan.ts'
 
 export type RecordJson = OperationResponse<(typeof recordOperations)['records']>['records'][number]
 
-export function recordJson(record: MatchedRecord): RecordJson {
+/** `writeRecordJson` writes the same form from a batch. */
+export function recordJson(
+  record: LogRecord & { readonly partition: number; readonly compression: Codec },
+): RecordJson {
   const { partition, offset, timestampMs, key, value, headers, compression } = record
   return {
     partition,
@@ -25,7 +29,7 @@ export function recordJson(record: MatchedRecord): RecordJson {
   }
 }
 
-function headerKeyJson(bytes: Uint8Array): { readonly key: string; readonly keyBase64?: string } {
+export function headerKeyJson(bytes: Uint8Array): { readonly key: string; readonly keyBase64?: string } {
   const key = tryDecodeUtf8(bytes)
   if (key !== undefined) return { key }
   const buffer = Buffer.from(bytes)

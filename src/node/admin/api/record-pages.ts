@@ -1,5 +1,6 @@
 // The cursors of the record browser: offsets by partition, from which the next request continues forwards or backwards.
 
+import type { RecordRef } from './record-ref.ts'
 import type { ScanRange, ScanResult } from './record-scan.ts'
 
 export interface RecordPageRange extends ScanRange {
@@ -24,7 +25,11 @@ export function parseOffsets(text: string): Offsets {
  */
 export function backwardPageCursor(
   ranges: readonly RecordPageRange[],
-  { records, next, matched }: Pick<ScanResult, 'records' | 'next' | 'matched'>,
+  {
+    records,
+    next,
+    matched,
+  }: Pick<ScanResult, 'next' | 'matched'> & { readonly records: readonly Pick<RecordRef, 'partition' | 'offset'>[] },
 ): Offsets {
   const byPartition = Map.groupBy(records, ({ partition }) => partition)
   const older = new Map<number, number>()

@@ -7,35 +7,20 @@ import type { Isolation } from '#clients/client/consumer/consumer-options.ts'
 import { clientPartitionKey } from '#clients/client/partition-offsets.ts'
 import { fetchBatches, type FetchedBatches } from '#clients/client/consumer/fetch-request.ts'
 import { dataBatchesOf } from '#clients/client/consumer/fetched-batch.ts'
+import type { LogHistory } from '#clients/client/consumer/log-history.ts'
 import { RequestError } from '#clients/client/client-error.ts'
 import { Heap } from '#foundation/base/collections/heap.ts'
 import { sleepFor } from '#foundation/env/retry.ts'
 import { STEP_BYTES, Turns } from '#foundation/env/turns.ts'
-import {
-  BATCH_RECORDS_AND_HEADERS_MAX,
-  codecIdAt,
-  maxTimestampAt,
-  nextOffsetAt,
-} from '#foundation/records/batch-header.ts'
-import { type Codec, codecOf } from '#foundation/records/codecs.ts'
+import { BATCH_RECORDS_AND_HEADERS_MAX, maxTimestampAt, nextOffsetAt } from '#foundation/records/batch-header.ts'
 import { contentBytes } from '#foundation/records/content-bytes.ts'
-import { type LogRecord, RecordReader } from '#foundation/records/read.ts'
+import { countDataRecords } from '#foundation/records/count-records.ts'
+import type { LogRecord } from '#foundation/records/read.ts'
 import type { ApiContext } from './context.ts'
 import { RECORDS_RESPONSE_BYTES_MAX, SCAN_BYTES_MAX, SCAN_MS_MAX } from './operations/records.ts'
+import type { UnreadBatches, UnreadByPartition } from './page-cache.ts'
 import type { FilterableRecord } from './record-filter.ts'
-import { countDataRecords } from '#foundation/records/count-records.ts'
-
-export interface MatchedRecord extends LogRecord {
-  readonly partition: number
-  readonly compression: Codec
-}
-
-export function matchedRecordOf(record: LogRecord, partition: number, compression: Codec): MatchedRecord {
-  const { offset, timestampMs, exactTimestamp, key, value, headers } = record
-  // Spreading `record` would take several times as long.
-  const matched = { partition, offset, timestampMs, key, value, headers, compression }
-  return exactTimestamp === undefined ? matched : { ...matched, exactTimestamp }
-}
+import { RecordRef } from './record-ref.ts'
 
 export type ScannedRecord = LogRecord & FilterableRecord
 
@@ -55,6 +40,10 @@ export interface ScanRequest {
   /** Keeps the scan out of a topic that replaces this one meanwhile. */
   readonly topicId: string | undefined
   readonly partitions: readonly ScanRange[]
+  /** By partition, the log in which the range was determined. */
+  readonly logs: ReadonlyMap<number, ScannedLog>
+  /** What the previous page has left, from the start of each range on. */
+  readonly unread?: UnreadByPartition | undefined
   readonly isolation: Isolation
   readonly limit: number
   /** If true, returns the last matching records instead of the first. */
@@ -64,9 +53,15 @@ export interface ScanRequest {
    * raw records.
    */
   readonly decode?: ((records: readonly LogRecord[], untilMs: number) => Promise<readonly ScannedRecord[]>) | undefined
-  readonly matches: (record: ScannedRecord) => boolean
+  /** Undefined if every record matches. */
+  readonly matches: ((record: ScannedRecord) => boolean) | undefined
   /** Called with the size of each fetched chunk. Returning false (quota exhausted) ends the scan after that chunk. */
   readonly onRead: (bytes: number, records: number) => boolean
+}
+
+export interface ScannedLog {
+  readonly leaderEpoch: number
+  readonly history: LogHistory
 }
 
 export interface ScanRange {
@@ -78,7 +73,7 @@ export interface ScanRange {
 
 export interface ScanResult {
   /** Merged by timestamp. Records of the same partition stay in offset order. */
-  readonly records: readonly MatchedRecord[]
+  readonly records: readonly RecordRef[]
   /** In a scan for the newest records: for each one, the highest timestamp in its range up to it. */
   readonly sortedByMs: readonly number[]
   /** By partition, the timestamp at which its range begins. Absent if nothing was read. */
@@ -89,6 +84,8 @@ export interface ScanResult {
   /** True if all ranges have been consumed. */
   readonly done: boolean
   readonly scanned: number
+  /** What was fetched from `next` on. */
+  readonly unread: UnreadByPartition
 }
 
 const FETCH_BYTES_MAX = 512 * 1024
@@ -98,24 +95,31 @@ const PARTITIONS_PER_FETCH = 100
 const PAUSE_MS = 100
 /** The records of a partition that are tested in one go. More with schemas, because each call of a codec is costly. */
 const TESTED_AT_ONCE = { raw: 32, decoded: 1000 }
+/** The cost of passing a record without a test. */
+const UNTESTED_STEPS = 1 / 32
 
 interface Progress {
   readonly partition: number
   readonly to: number
   /** The next offset to read. */
   position: number
-  /** What was fetched and not read yet. `reader` is in the first batch. */
-  unread: { readonly batches: Uint8Array[]; readonly next: number; reader?: RecordReader | undefined } | undefined
+  unread: UnreadBatches | undefined
   /** The highest timestamp so far. Sorting by it keeps a partition's records in offset order. */
   latestMs: number
+  matched: number
   /**
    * Matches not yet moved to the result, oldest first. Unused in a scan for the newest records, which share one list.
    */
-  readonly found: MatchedRecord[]
+  readonly found: RecordRef[]
+}
+
+interface LedProgress {
+  readonly progress: Progress
+  readonly leaderEpoch: number
 }
 
 interface Placed {
-  readonly record: MatchedRecord
+  readonly record: RecordRef
   readonly latestMs: number
 }
 
@@ -130,15 +134,14 @@ class Scan {
   readonly #turns: Turns
   readonly #partitions: readonly Progress[]
   /** Partitions that must be fetched before the merge can continue. */
-  readonly #needsFetch: Set<Progress>
+  readonly #needsFetch = new Set<Progress>()
   /** Partitions with buffered matches, ordered by the timestamp of their first match. */
   readonly #heads = new Heap<Progress>((a, b) => headMs(a) < headMs(b))
   #newest: Placed[] = []
-  readonly #records: MatchedRecord[] = []
+  readonly #records: RecordRef[] = []
   #responseBytes = 0
   readonly #sortedByMs: number[] = []
   readonly #firstMs = new Map<number, number>()
-  readonly #matched = new Map<number, number>()
   readonly #budget: ScanBudget
   #scanned = 0
   #headersFound = 0
@@ -148,18 +151,18 @@ class Scan {
     this.#request = request
     this.#budget = request.budget
     this.#turns = new Turns(context.timers)
-    this.#partitions = request.partitions.map(({ partition, from, to }) => ({
-      partition,
-      to,
-      position: from,
-      unread: undefined,
-      latestMs: -Infinity,
-      found: [],
-    }))
-    this.#needsFetch = new Set(this.#partitions.filter(({ position, to }) => position < to))
+    this.#partitions = request.partitions.map(({ partition, from, to }) => {
+      const kept = request.unread?.get(partition)
+      const unread = kept?.leaderEpoch === request.logs.get(partition)!.leaderEpoch ? kept : undefined
+      return { partition, to, position: from, unread, latestMs: -Infinity, matched: 0, found: [] }
+    })
   }
 
   async run(): Promise<ScanResult> {
+    for (const progress of this.#partitions) {
+      if (progress.unread !== undefined) await this.#read(progress)
+      this.#requeue(progress)
+    }
     for (;;) {
       if (this.#needsFetch.size > 0 && this.#mayFetch()) {
         await this.#fetch()
@@ -176,12 +179,13 @@ class Scan {
       records: this.#records,
       sortedByMs: this.#sortedByMs,
       firstMs: this.#firstMs,
-      matched: this.#matched,
+      matched: new Map(this.#partitions.map(({ partition, matched }) => [partition, matched])),
       next: new Map(
         this.#partitions.map(({ partition, found, position }) => [partition, found[0]?.offset ?? position]),
       ),
       done: this.#partitions.every(({ found, position, to }) => found.length === 0 && position >= to),
       scanned: this.#scanned,
+      unread: unreadOf(this.#partitions),
     }
   }
 
@@ -196,7 +200,7 @@ class Scan {
     const oldest = this.#heads.pop()
     const record = oldest?.found[0]
     if (oldest === undefined || record === undefined) return undefined
-    const bytes = contentBytes(record)
+    const bytes = record.contentBytes
     const full =
       this.#records.length >= this.#request.limit ||
       (this.#records.length > 0 && this.#responseBytes + bytes > RECORDS_RESPONSE_BYTES_MAX)
@@ -216,7 +220,7 @@ class Scan {
   #takeNewest(): void {
     this.#keepNewest()
     for (const { record, latestMs } of this.#newest.toReversed()) {
-      this.#responseBytes += contentBytes(record)
+      this.#responseBytes += record.contentBytes
       if (this.#records.length > 0 && this.#responseBytes > RECORDS_RESPONSE_BYTES_MAX) break
       this.#records.push(record)
       this.#sortedByMs.push(latestMs)
@@ -243,28 +247,33 @@ class Scan {
       asked.push(progress)
       if (asked.length === PARTITIONS_PER_FETCH) break
     }
-    const byLeader = Map.groupBy(asked, ({ partition }) => {
-      const [view] = admin.eachPartition(topic, partition)
-      return view?.leader ?? -1
-    })
+    const byLeader = new Map<number, LedProgress[]>()
+    for (const progress of asked) {
+      const [view] = admin.eachPartition(topic, progress.partition)
+      const log = this.#request.logs.get(progress.partition)!
+      const leaderEpoch = Math.max(log.leaderEpoch, view?.leaderEpoch ?? -1)
+      // The new leader may lack records before the position. The page ends, and the next one checks its cursor.
+      if (leaderEpoch > log.leaderEpoch && !log.history.covers(leaderEpoch)) this.#budget.bytesLeft = 0
+      else byLeader.getOrInsertComputed(view?.leader ?? -1, () => []).push({ progress, leaderEpoch })
+    }
     const results = await Promise.all([...byLeader].map(([leader, led]) => this.#fetchFrom(leader, led)))
     for (const progress of asked) this.#requeue(progress)
-    if (results.includes(true)) return
+    if (results.includes(true) || this.#budget.bytesLeft <= 0) return
     const { timers } = kafka.cluster.env
     await sleepFor(timers, PAUSE_MS)
   }
 
   /** Returns whether any partition made progress. */
-  async #fetchFrom(leader: number, partitions: readonly Progress[]): Promise<boolean> {
+  async #fetchFrom(leader: number, partitions: readonly LedProgress[]): Promise<boolean> {
     const { kafka } = this.#context
     const { topic } = this.#request
     const node = kafka.addressOf(leader)
     if (node === undefined) return false
-    const wanted = partitions.map(({ partition, position }) => ({
+    const wanted = partitions.map(({ progress: { partition, position }, leaderEpoch }) => ({
       topic,
       partition,
       offset: position,
-      leaderEpoch: -1,
+      leaderEpoch,
     }))
     const options = {
       isolation: this.#request.isolation,
@@ -277,9 +286,9 @@ class Scan {
     try {
       const answers = await fetchBatches(kafka.cluster, { node, lane: 'main' }, wanted, options)
       let came = false
-      for (const progress of partitions) {
+      for (const { progress, leaderEpoch } of partitions) {
         const answer = answers.get(clientPartitionKey({ topic, partition: progress.partition }))
-        if (answer?.errorCode !== 0 || !this.#accept(progress, answer)) continue
+        if (answer?.errorCode !== 0 || !this.#accept(progress, leaderEpoch, answer)) continue
         came = true
         await this.#read(progress)
       }
@@ -291,12 +300,12 @@ class Scan {
   }
 
   /** Returns false if the response has no whole batch. */
-  #accept(progress: Progress, { bytes, aborted }: FetchedBatches): boolean {
+  #accept(progress: Progress, leaderEpoch: number, { bytes, aborted }: FetchedBatches): boolean {
     this.#budget.bytesLeft -= bytes.length
     if (bytes.length > 0 && !this.#request.onRead(bytes.length, countDataRecords(bytes))) this.#budget.bytesLeft = 0
     const { batches, next } = dataBatchesOf(bytes, progress.position, new AbortedBatchFilter(aborted))
     if (next === undefined) return false
-    progress.unread = { batches, next }
+    progress.unread = { leaderEpoch, head: undefined, batches, next }
     // Markers and aborted batches have no records, but tell the time too.
     if (batches[0]?.byteOffset !== bytes.byteOffset) this.#beginAt(progress, maxTimestampAt(bytes, 0))
     return true
@@ -312,36 +321,29 @@ class Scan {
   async #read(progress: Progress): Promise<void> {
     const { unread, found, to } = progress
     while (unread !== undefined && found.length === 0 && progress.position < to) {
-      const [batch] = unread.batches
-      if (batch === undefined) {
+      if (unread.head === undefined && unread.batches.length === 0) {
         progress.position = Math.min(unread.next, to)
         return
       }
       if (this.#headersFound >= BATCH_RECORDS_AND_HEADERS_MAX || this.#isOutOfDecodingTime()) return
-      if (unread.reader === undefined) await this.#turns.take(batch.length / STEP_BYTES)
-      const reader = (unread.reader ??= new RecordReader(batch, 0, undefined, BATCH_RECORDS_AND_HEADERS_MAX))
-      const records = this.#nextRecords(reader, progress)
-      this.#beginAt(progress, records[0]?.timestampMs ?? maxTimestampAt(batch, 0))
-      const untested = await this.#filterRecords(progress, records, codecOf(codecIdAt(batch, 0)) ?? 'none')
-      if (untested !== undefined) {
-        progress.position = untested.offset
-        progress.unread = undefined
-        return
+      const batch = unread.head?.batch.bytes ?? unread.batches.shift()!
+      if (unread.head === undefined) {
+        await this.#turns.take(batch.length / STEP_BYTES)
+        unread.head = RecordRef.firstIn(batch, progress.partition, progress.position)
       }
-      const next = reader.offset < 0 ? Math.max(nextOffsetAt(batch, 0), progress.position) : reader.offset
-      progress.position = Math.min(next, to)
-      if (reader.offset >= 0) continue
-      unread.batches.shift()
-      unread.reader = undefined
+      const records = this.#nextRecords(unread, to)
+      this.#beginAt(progress, records[0]?.timestampMs ?? maxTimestampAt(batch, 0))
+      unread.head = (await this.#filterRecords(progress, records)) ?? unread.head
+      progress.position = Math.min(unread.head?.offset ?? Math.max(nextOffsetAt(batch, 0), progress.position), to)
     }
   }
 
-  #nextRecords(reader: RecordReader, { position, to }: Progress): LogRecord[] {
+  #nextRecords(unread: UnreadBatches, to: number): RecordRef[] {
     const count = TESTED_AT_ONCE[this.#request.decode === undefined ? 'raw' : 'decoded']
-    const records: LogRecord[] = []
-    for (let has = reader.seek(position); has && reader.offset < to && records.length < count; has = reader.next()) {
-      records.push(reader.record())
-    }
+    const records: RecordRef[] = []
+    let { head } = unread
+    for (; head !== undefined && head.offset < to && records.length < count; head = head.next()) records.push(head)
+    unread.head = head
     return records
   }
 
@@ -351,37 +353,38 @@ class Scan {
   }
 
   /** Decodes and filters the records. If decoding runs out of time, returns the first unprocessed record. */
-  async #filterRecords(
-    progress: Progress,
-    records: readonly LogRecord[],
-    compression: Codec,
-  ): Promise<LogRecord | undefined> {
-    const { decode } = this.#request
+  async #filterRecords(progress: Progress, records: readonly RecordRef[]): Promise<RecordRef | undefined> {
+    const { decode, matches } = this.#request
+    if (matches === undefined) {
+      if (this.#turns.spend(records.length * UNTESTED_STEPS)) await this.#turns.take(0)
+      for (const record of records) this.#count(progress, record, true)
+      return undefined
+    }
+    const contents = records.map((record) => record.decode())
     for (let at = 0; at < records.length;) {
       if (this.#isOutOfDecodingTime()) return records[at]
-      for (const content of (await decode?.(records.slice(at), this.#budget.untilMs)) ?? records) {
+      for (const content of (await decode?.(contents.slice(at), this.#budget.untilMs)) ?? contents) {
         if (this.#turns.spend(1 + contentBytes(content) / STEP_BYTES)) await this.#turns.take(0)
-        this.#testRecord(progress, records[at++]!, content, compression)
+        this.#count(progress, records[at++]!, matches(content))
       }
     }
     return undefined
   }
 
-  #testRecord(progress: Progress, record: LogRecord, content: LogRecord, compression: Codec): void {
-    const { newest, limit, matches } = this.#request
+  #count(progress: Progress, record: RecordRef, isMatch: boolean): void {
+    const { newest, limit } = this.#request
     this.#scanned++
     progress.latestMs = Math.max(progress.latestMs, record.timestampMs)
-    if (!matches(content)) return
-    this.#matched.set(progress.partition, (this.#matched.get(progress.partition) ?? 0) + 1)
+    if (!isMatch) return
+    progress.matched++
     // Limit the number of headers too, because empty headers use memory without counting towards the byte limits.
-    this.#headersFound += record.headers.length
+    this.#headersFound += record.headerCount
     if (this.#headersFound >= BATCH_RECORDS_AND_HEADERS_MAX) this.#budget.bytesLeft = 0
-    const found = matchedRecordOf(record, progress.partition, compression)
     if (!newest) {
-      progress.found.push(found)
+      progress.found.push(record)
       return
     }
-    this.#newest.push({ record: found, latestMs: progress.latestMs })
+    this.#newest.push({ record, latestMs: progress.latestMs })
     if (this.#newest.length >= 2 * limit + KEPT_MORE) this.#keepNewest()
   }
 }
@@ -389,6 +392,17 @@ class Scan {
 /** Extra matches to buffer, so that a small limit does not cause constant sorting. */
 const KEPT_MORE = 200
 
-function headMs({ found: [head] }: Progress): number {
-  return head?.timestampMs ?? Infinity
+function headMs({ found }: Progress): number {
+  return found[0]!.timestampMs
+}
+
+/** A partition's buffered matches are all in its open batch, so the first of them becomes the head again. */
+function unreadOf(partitions: readonly Progress[]): UnreadByPartition {
+  const all = new Map<number, UnreadBatches>()
+  for (const { partition, unread, found } of partitions) {
+    if (unread === undefined) continue
+    const head = found[0] ?? unread.head
+    if (head !== undefined || unread.batches.length > 0) all.set(partition, { ...unread, head })
+  }
+  return all
 }

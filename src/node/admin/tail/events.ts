@@ -15,6 +15,13 @@ export function eventText(
   return `${type === undefined ? '' : `event: ${type}\n`}${id === undefined ? '' : `id: ${id}\n`}data: ${JSON.stringify(data)}\n\n`
 }
 
+/** The parts of a `message` event that is written as bytes: before its id, before its data, and its end. */
+export const MESSAGE_PARTS = {
+  id: Buffer.from('id: '),
+  data: Buffer.from('\ndata: '),
+  end: Buffer.from('\n\n'),
+} as const
+
 /** Moves the client's position without an event. */
 export const idText = (id: string): string => `id: ${id}\n\n`
 

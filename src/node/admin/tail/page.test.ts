@@ -3,10 +3,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { LogHistory } from '#clients/client/consumer/log-history.ts'
+import { JsonWriter } from '#foundation/base/text/json-writer.ts'
 import { Condition } from '#foundation/env/condition.ts'
 import { Simulation } from '#foundation/env/sim/simulation.ts'
 import { Turns } from '#foundation/env/turns.ts'
 import { buildBatch } from '#foundation/records/build.ts'
+import { CursorFormat } from '../api/cursor-stamp.ts'
 import { PageDraft, type TailView } from './page.ts'
 import { PartitionFeed, SliceCache } from './partition-feed.ts'
 import type { TailPosition } from './position.ts'
@@ -48,11 +50,12 @@ function feedWithBatch(cacheBytes: number) {
       id: '',
       offsets: new Map([[0, offset]]),
       stamp,
+      format: new CursorFormat('t', [0], stamp),
       topicId: 'id',
       epochs: new Map(),
       layout: '',
     }
-    const draft = new PageDraft(VIEW, from, limit, new Turns(timers), cache)
+    const draft = new PageDraft(VIEW, from, limit, { turns: new Turns(timers), cache, out: new JsonWriter() })
     const page = await simulation.settle(draft.read(feed).then(() => draft.finish(0)))
     const data = /^data: (.*)$/m.exec(Buffer.from(page?.bytes ?? []).toString())?.[1] ?? '{"records": []}'
     const texts = (JSON.parse(data) as { records: { value: { text: string } }[] }).records.map(

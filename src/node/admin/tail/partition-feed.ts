@@ -3,7 +3,7 @@
 import type { Isolation } from '#clients/client/consumer/consumer-options.ts'
 import type { Clock } from '#foundation/env/env.ts'
 import type { Condition } from '#foundation/env/condition.ts'
-import type { RecordReader } from '#foundation/records/read.ts'
+import type { RecordRef } from '../api/record-ref.ts'
 import type { FetchPlace, Slice } from './fetch-slices.ts'
 
 export interface CachedSlice extends Slice {
@@ -11,7 +11,7 @@ export interface CachedSlice extends Slice {
   readonly cachedMs: number
   isRead: boolean
   /** Where the last page has ended within a batch, so that the next one need not decompress and walk that batch again. */
-  paused: RecordReader | undefined
+  paused: RecordRef | undefined
 }
 
 /** Tails that are behind, and wait for the records at an offset. */
@@ -55,7 +55,7 @@ const SLICE_MS_MAX = 1_000
 const SLICE_OVERHEAD_BYTES = 400
 
 const sizeOf = ({ bytes, paused }: CachedSlice): number =>
-  bytes.length + (paused?.decompressedBytes ?? 0) + SLICE_OVERHEAD_BYTES
+  bytes.length + (paused?.batch.reader.decompressedBytes ?? 0) + SLICE_OVERHEAD_BYTES
 
 export class SliceCache {
   readonly #clock: Clock
@@ -82,20 +82,12 @@ export class SliceCache {
     this.#bytes += sizeOf(cached)
   }
 
-  /** Takes the slice's paused reader, if that stands at `offset`. */
-  resume(slice: CachedSlice, offset: number): RecordReader | undefined {
-    const { paused } = slice
-    if (paused?.offset !== offset) return undefined
-    this.pause(slice, undefined)
-    return paused
-  }
-
-  /** Keeps the reader with its slice, if the memory of tails that catch up has room for it. */
-  pause(slice: CachedSlice, reader: RecordReader | undefined): void {
+  /** Keeps the record's open batch with its slice, if the memory of tails that catch up has room for it. */
+  pause(slice: CachedSlice, record: RecordRef | undefined): void {
     if (!this.#slices.has(slice)) return
     this.#bytes -= sizeOf(slice)
-    const fits = this.#bytes + slice.bytes.length + (reader?.decompressedBytes ?? 0) < this.#bytesMax / 2
-    slice.paused = fits ? reader : undefined
+    const fits = this.#bytes + slice.bytes.length + (record?.batch.reader.decompressedBytes ?? 0) < this.#bytesMax / 2
+    slice.paused = fits ? record : undefined
     this.#bytes += sizeOf(slice)
   }
 

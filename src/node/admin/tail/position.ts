@@ -5,7 +5,7 @@ import type { Isolation } from '#clients/client/consumer/consumer-options.ts'
 import { clientPartitionKey } from '#clients/client/partition-offsets.ts'
 import type { ApiContext } from '../api/context.ts'
 import { CursorCheck } from '../api/cursor-check.ts'
-import { type CursorStamp, cursorText, type PageCursor } from '../api/cursor-stamp.ts'
+import { CursorFormat, type CursorStamp, type PageCursor } from '../api/cursor-stamp.ts'
 import { fetchHighWatermarks, fetchOffsetsAtTime, fetchPartitionOffsetBounds } from '../api/leaders.ts'
 import { recordGap, type RecordGap } from '../api/record-gaps.ts'
 import { ApiError } from '../errors.ts'
@@ -16,6 +16,7 @@ export interface TailPosition {
   readonly id: string
   readonly offsets: ReadonlyMap<number, number>
   readonly stamp: CursorStamp
+  readonly format: CursorFormat
   readonly topicId: string
   /** By partition, the leader epoch under which its offset is valid. The other partitions are not read until the next check. */
   readonly epochs: ReadonlyMap<number, number>
@@ -118,9 +119,10 @@ export async function locate(
   }
 }
 
-function positionOf(topic: string, parts: Omit<TailPosition, 'id'>): TailPosition {
-  const id = cursorText(topic, parts.offsets, parts.stamp)
-  if (id.length <= TAIL_ID_LENGTH_MAX) return { ...parts, id }
+function positionOf(topic: string, parts: Omit<TailPosition, 'id' | 'format'>): TailPosition {
+  const format = new CursorFormat(topic, parts.offsets.keys(), parts.stamp)
+  const id = format.text(parts.offsets)
+  if (id.length <= TAIL_ID_LENGTH_MAX) return { ...parts, id, format }
   throw new ApiError(
     'BAD_REQUEST',
     `the event ids of ${parts.offsets.size} partitions would exceed ${TAIL_ID_LENGTH_MAX} characters; ` +

@@ -3,12 +3,11 @@
 
 import type { Env } from '#foundation/env/env.ts'
 import { backoffMs, sleepFor } from '#foundation/env/retry.ts'
-import type { Turns } from '#foundation/env/turns.ts'
 import type { ApiContext } from '../api/context.ts'
 import { noLeaderError } from '../api/leaders.ts'
 import { eventText, idText, problemText } from './events.ts'
 import type { Feeds, TopicFeeds } from './feeds.ts'
-import { type Page, PageDraft, type PageLimit, type TailView, textPage } from './page.ts'
+import { type Page, PageDraft, type PageLimit, type PageTools, type TailView, textPage } from './page.ts'
 import type { PartitionFeed } from './partition-feed.ts'
 import { layoutOf, locate, type Located, type TailPosition } from './position.ts'
 
@@ -16,8 +15,9 @@ export interface TailGroupParts {
   readonly context: ApiContext
   readonly env: Pick<Env, 'clock' | 'timers'>
   readonly feeds: Feeds
+  readonly tools: PageTools
   /** Runs `build` when it is the tail group's turn. */
-  readonly inTurn: <T>(group: TailGroup, build: (limit: PageLimit, turns: Turns) => Promise<T>) => Promise<T>
+  readonly inTurn: <T>(group: TailGroup, build: (limit: PageLimit) => Promise<T>) => Promise<T>
 }
 
 /** What a tail group hands on to the next one, apart from its position. */
@@ -81,7 +81,7 @@ export class TailGroup {
       const topic = feeds.of(this.view, topicId)
       const failures = this.#failed.size
       if (this.#request(topic)) {
-        const page = await inTurn(this, (limit, turns) => this.#read(limit, turns))
+        const page = await inTurn(this, (limit) => this.#read(limit))
         if (page !== undefined) return page
         await sleepFor(env.timers, NO_MEMORY_PAUSE_MS)
       } else if (this.#failed.size === failures) {
@@ -109,9 +109,9 @@ export class TailGroup {
       if (!this.#failed.has(partition)) yield topic.feedOf(partition, epoch)
   }
 
-  async #read(limit: PageLimit, turns: Turns): Promise<Page | undefined> {
-    const { env, feeds } = this.#parts
-    const draft = new PageDraft(this.view, this.#position, limit, turns, feeds.cache)
+  async #read(limit: PageLimit): Promise<Page | undefined> {
+    const { env, feeds, tools } = this.#parts
+    const draft = new PageDraft(this.view, this.#position, limit, tools)
     const all = [...this.#feedsIn(feeds.of(this.view, this.#position.topicId))]
     const first = Math.max(
       0,

@@ -100,11 +100,16 @@ export class Tail implements AsyncIterator<Uint8Array, undefined> {
   #goOnAfter(page: Page): void {
     this.#owner.release(page)
     this.#page = undefined
-    const { next: position } = page
+    const { next: position, awaitStart } = page
+    if (awaitStart !== undefined) return void awaitStart(this.#ended.signal).then((first) => this.#start(first))
     if (position === undefined) return this.end()
     const throttled = this.caller.charge(page, this.#ended.signal)
     if (throttled === undefined) this.#join(position)
     else void throttled.then(() => this.#join(position))
+  }
+
+  #start(first: Page): void {
+    if (!this.#ended.signal.aborted) this.take(first, FIRST_STATE)
   }
 
   #join(position: TailPosition): void {

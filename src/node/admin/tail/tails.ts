@@ -3,11 +3,12 @@
 
 import { stackOfError } from '#foundation/base/error-text.ts'
 import type { MemoryBudget } from '#foundation/base/memory-budget.ts'
+import { JsonWriter } from '#foundation/base/text/json-writer.ts'
 import type { Env, Timer } from '#foundation/env/env.ts'
 import type { HttpRequest } from '#foundation/env/http.ts'
 import { Limiter } from '#foundation/env/limiter.ts'
 import { sleepFor } from '#foundation/env/retry.ts'
-import { Turns } from '#foundation/env/turns.ts'
+import { nextTurn, Turns } from '#foundation/env/turns.ts'
 import { BadBatchError } from '#foundation/records/read.ts'
 import { apiErrorOfClientError } from '../api/client-errors.ts'
 import { type ApiContext, refuseIfClosing } from '../api/context.ts'
@@ -28,11 +29,12 @@ import {
   BUDGET_BYTES_PER_TAIL,
   PARTITIONS_PER_TAIL,
   REQUEST_LENGTH_PER_TAIL,
+  TAIL_HEARTBEAT_MS,
   TAIL_STALL_MS_MAX,
   TAIL_SWEEP_MS,
 } from './limits.ts'
 import { type Page, type PageLimit, type TailView, textPage } from './page.ts'
-import { locate, type TailPosition, type TailStart } from './position.ts'
+import { locate, type Located, type TailPosition, type TailStart } from './position.ts'
 import { Tail, type TailCaller, type TailOwner } from './tail.ts'
 import type { TailMetrics } from './tail-metrics.ts'
 
@@ -60,6 +62,12 @@ const BUILDS_MAX = 2
 /** Clients reconnect at different times within this range. */
 const RETRY_MS = { min: 500, spread: 1_000 }
 
+type LocatedStart = Located & { readonly position: TailPosition }
+
+/** The gaps come first, because an id that has passed them must not arrive without them. */
+const firstPage = (located: LocatedStart, fields = ''): Page =>
+  textPage(fields + gapsText(located) + readyText(located.position), located.position)
+
 export class Tails implements TailOwner {
   readonly clock: Env['clock']
   readonly #options: TailsOptions
@@ -77,7 +85,6 @@ export class Tails implements TailOwner {
   readonly #pageBytesMax: number
   /** Decoding waits for the registry, which must not delay the other tails. */
   readonly #builds = { plain: new Limiter(BUILDS_MAX), decoding: new Limiter(BUILDS_MAX) }
-  readonly #turns: Turns
   #round: Promise<void> | undefined
   #roundMs = -Infinity
   #servedInRound = 0
@@ -88,21 +95,21 @@ export class Tails implements TailOwner {
     const { env, context, memory } = options
     this.#options = options
     this.clock = env.clock
-    this.#turns = new Turns(env.timers)
     this.#pageBytesMax = memory.bytesOf('http') / 2
     const feeds = new Feeds(context, memory.bytesOf('http') / 2, (work) => this.#watch(work))
     memory.track('http', () => this.#pageBytes + feeds.cache.bytes)
-    this.#parts = { context, env, feeds, inTurn: (group, build) => this.#inTurn(group, build) }
+    const tools = { turns: new Turns(env.timers), cache: feeds.cache, out: new JsonWriter() }
+    this.#parts = { context, env, feeds, tools, inTurn: (group, build) => this.#inTurn(group, build) }
   }
 
-  /** The stream's first bytes hold its position. Throws ApiError and the errors of the Kafka client. */
+  /** The stream's first bytes hold its position, unless its time is yet to come. Throws ApiError and the errors of the Kafka client. */
   async open({ view, start, caller, request }: TailRequest): Promise<AsyncIterable<Uint8Array>> {
-    const { context, env, metrics } = this.#options
+    const { env, metrics } = this.#options
     this.#requireRoom(caller, 1)
-    const located = await locate(context, view, start)
-    const { position, silent } = located
-    refuseIfClosing(context)
-    if (position === undefined) throw noLeaderError({ topic: view.topic, partition: silent[0]! })
+    const isEarly = (start.timeMs ?? 0) > env.clock.nowMs()
+    // An early tail is located too, so that a bad request is refused before its stream begins.
+    const located = await this.#locate(view, start)
+    const { position } = located
     const requestLength = JSON.stringify([request?.query, request?.headers]).length
     const count =
       1 + Math.floor(position.offsets.size / PARTITIONS_PER_TAIL) + Math.floor(requestLength / REQUEST_LENGTH_PER_TAIL)
@@ -114,11 +121,31 @@ export class Tails implements TailOwner {
     metrics.open++
     this.#sweeper ??= env.timers.after(TAIL_SWEEP_MS, () => this.#sweep())
     const retry = retryField(RETRY_MS.min + Math.floor(env.random.float() * RETRY_MS.spread))
-    // The gaps come first, because an id that has passed them must not arrive without them.
-    tail.take(textPage(retry + gapsText(located) + readyText(position), position), FIRST_STATE)
+    const awaitStart = (signal: AbortSignal): Promise<Page> => this.#awaitStart(view, start, signal)
+    tail.take(isEarly ? { ...textPage(`${retry}\n`), awaitStart } : firstPage(located, retry), FIRST_STATE)
     if (stream?.over.aborted === true) tail.end()
     stream?.over.addEventListener('abort', () => tail.end())
     return { [Symbol.asyncIterator]: () => tail }
+  }
+
+  /** Throws ApiError and the errors of the Kafka client. */
+  async #locate(view: TailView, start: TailStart): Promise<LocatedStart> {
+    const { context } = this.#options
+    const { position, ...rest } = await locate(context, view, start)
+    refuseIfClosing(context)
+    if (position === undefined) throw noLeaderError({ topic: view.topic, partition: rest.silent[0]! })
+    return { position, ...rest }
+  }
+
+  /** Before its time, a tail would start at the log end, and show earlier records. Until then it has no id. */
+  async #awaitStart(view: TailView, start: TailStart, signal: AbortSignal): Promise<Page> {
+    const { clock, timers } = this.#options.env
+    // The wall clock may be set meanwhile, so no wait is long.
+    for (let waitMs; !signal.aborted && (waitMs = start.timeMs! - clock.nowMs()) > 0;) {
+      await sleepFor(timers, Math.min(waitMs, TAIL_HEARTBEAT_MS), signal)
+    }
+    if (signal.aborted) return textPage('')
+    return this.#locate(view, start).then(firstPage, (error: unknown) => textPage(problemText(this.#problemOf(error))))
   }
 
   /** Ends all tails without waiting for their clients. */
@@ -190,11 +217,11 @@ export class Tails implements TailOwner {
     return new ApiError('INTERNAL', "internal error; see the node's log")
   }
 
-  async #inTurn<T>(group: TailGroup, build: (limit: PageLimit, turns: Turns) => Promise<T>): Promise<T> {
+  async #inTurn<T>(group: TailGroup, build: (limit: PageLimit) => Promise<T>): Promise<T> {
     await (this.#round ??= this.#nextRound())
     this.#servedInRound += group.members.size
     const builds = this.#builds[group.view.newDecoder === undefined ? 'plain' : 'decoding']
-    const result = await builds.within(() => build(this.#pageLimit(), this.#turns))
+    const result = await builds.within(() => build(this.#pageLimit()))
     if (group.refusedBytes === undefined) this.#refused.delete(group)
     else this.#refused.set(group, this.clock.monotonicMs())
     return result
@@ -215,7 +242,10 @@ export class Tails implements TailOwner {
   /** Tail groups build their pages together, so that those at different positions reach the same one. */
   async #nextRound(): Promise<void> {
     const dueMs = this.#roundMs + Math.min(PACE.msMax, this.#servedInRound * PACE.msPerTail)
-    await sleepFor(this.#options.env.timers, Math.max(0, dueMs - this.clock.monotonicMs()))
+    const { timers } = this.#options.env
+    const waitMs = dueMs - this.clock.monotonicMs()
+    // A timer takes at least a millisecond, which is longer than a page.
+    await (waitMs < 1 ? nextTurn(timers) : sleepFor(timers, waitMs))
     this.#round = undefined
     this.#roundMs = this.clock.monotonicMs()
     this.#servedInRound = 0

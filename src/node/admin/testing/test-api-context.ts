@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import { Limiter } from '#foundation/env/limiter.ts'
 import { NodeTimers } from '#foundation/env/node/node-clock.ts'
 import type { ApiContext, LocalKafkaClient } from '../api/context.ts'
+import { PageCache } from '../api/page-cache.ts'
 import type { ChaosReports } from '../chaos-reports.ts'
 import type { ClusterAdmin } from '../cluster-admin.ts'
 import type { DataLossAdmin } from '../loss-admin.ts'
@@ -48,6 +49,7 @@ export function testApiContext(
     },
     links: { names: () => [], status: () => undefined, problems: () => [], hasReport: () => false },
     scans: new Limiter(1),
+    pageCache: new PageCache(new NodeTimers(), 0),
     queues: () => assert.fail('the test asks for something that takes a Kafka client'),
     tails: () => assert.fail('the test asks for something that takes a Kafka client'),
     sql: () => assert.fail('the test asks for a query'),

@@ -15,6 +15,7 @@ import { Tails, type TailsOptions } from '#node/admin/tail/tails.ts'
 import type { NodeMonitoring } from '#node/admin/watch/node-monitoring.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
 import { CallerProducers, type OwnBroker, type RelayedCaller } from '#node/admin/api/caller-producers.ts'
+import { PageCache } from '#node/admin/api/page-cache.ts'
 import { clusterOnBehalfOf } from '#node/admin/api/caller-cluster.ts'
 import type { MetadataView } from '#kafka/controller/metadata/metadata-view.ts'
 import { Limiter } from '#foundation/env/limiter.ts'
@@ -58,6 +59,7 @@ export class LazyAdminKafkaClient {
   readonly #client: NodeClient
   readonly #iceberg: IcebergTables
   readonly #scans = new Limiter(SCANS_MAX)
+  readonly #pageCache: PageCache
   readonly #readOnly: Cluster
   readonly #producers: CallerProducers
   /** By encoded requester, the contexts of the latest callers, for their requests that change no metadata. */
@@ -84,6 +86,9 @@ export class LazyAdminKafkaClient {
       },
       options,
     )
+    const { memory } = options.tails
+    this.#pageCache = new PageCache(options.env.timers, memory.bytesOf('http') / 2)
+    memory.track('http', () => this.#pageCache.bytes)
     this.#iceberg = new IcebergTables(options.controller, options.env.clock)
   }
 
@@ -118,6 +123,7 @@ export class LazyAdminKafkaClient {
       feed,
       reports,
       scans,
+      pageCache: this.#pageCache,
       registry,
       onBehalfOf: (requester, caller) => this.#onBehalfOf(requester, caller, context),
     }
@@ -159,6 +165,7 @@ export class LazyAdminKafkaClient {
   async close(): Promise<void> {
     this.#isClosed = true
     this.#tails?.close()
+    this.#pageCache.close()
     this.#producers.abort()
     this.#readOnly.close()
     await this.#sql?.close()

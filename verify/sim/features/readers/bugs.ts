@@ -108,15 +108,7 @@ export const READER_BUGS: readonly Bug[] = [
     name: 'tail-id-lags',
     what: "a tail's event has the id of its page's start, so a connection that breaks within a page repeats records",
     needs: { readers: { row: httpTail, life: 'stopped', events: ['restart', 'leader moved'] } },
-    plant() {
-      const first = new WeakMap<CursorWriter, string>()
-      const written = new WeakMap<CursorWriter, number>()
-      return replaceMethod(CursorWriter.prototype, 'text', (self, original) => {
-        written.set(self, (written.get(self) ?? 0) + 1)
-        if (!first.has(self)) first.set(self, original())
-        return written.get(self) === 2 ? first.get(self)! : original()
-      })
-    },
+    plant: () => replaceMethod(CursorWriter.prototype, 'move', () => undefined),
   },
   {
     name: 'tail-ignores-epochs',

@@ -87,3 +87,22 @@ test('a tail reads from tiered storage into the local log, and on from there', a
   await cluster.write(2)
   assert.equal(summaryOf(events), ['ready', ...Array.from({ length: 12 }, (_, offset) => `0:${offset}`)].join(' '))
 })
+
+test('a tail that starts at a future time waits for it, and shows no earlier record', async (t) => {
+  const cluster = SimCluster.off({ nodes: 1 })
+  const tail = tailsOf(t, cluster)
+  await cluster.boot(...cluster.ids)
+  await cluster.create(TOPIC, { assignments: [[1]] })
+  const write = writerOf(cluster)
+  const events = await tail(1, {
+    time: String(Math.ceil(cluster.simulation.host('clock').boot().clock.nowMs()) + 3 * TAIL_HEARTBEAT_MS),
+  })
+  await write(0)
+  await cluster.pass(2.5 * TAIL_HEARTBEAT_MS)
+  await write(0)
+  assert.deepEqual(events, Array(3).fill({ type: 'none', id: undefined, data: undefined }))
+  await cluster.pass(TAIL_HEARTBEAT_MS)
+  await write(0)
+  await cluster.pass(1_000)
+  assert.equal(summaryOf(events), 'ready 0:2')
+})

@@ -1,11 +1,14 @@
 // Handlers for the message browser: reading and filtering records.
 
 import { clientPartitionKey, type TopicPartition } from '#clients/client/partition-offsets.ts'
+import { JsonWriter } from '#foundation/base/text/json-writer.ts'
 import { Turns } from '#foundation/env/turns.ts'
+import { encodeRequester } from '#foundation/security/acls/relayed-requester.ts'
 import { ApiError } from '../../errors.ts'
 import { type Handlers, type ApiContext, withScanConcurrencyLimit } from '../context.ts'
 import { CursorCheck } from '../cursor-check.ts'
 import { parseCursor } from '../cursor-stamp.ts'
+import { EncodedJson } from '../json.ts'
 import { findLastNRecordRanges } from '../latest-ranges.ts'
 import {
   type PartitionOffsetBounds,
@@ -15,16 +18,21 @@ import {
   retryUntilAllLeadersRespond,
 } from '../leaders.ts'
 import { findNewestRecords } from '../newest-records.ts'
-import type { OperationInput } from '../operation.ts'
+import type { OperationInput, OperationResponse } from '../operation.ts'
 import { RECORDS_PER_PAGE_DEFAULT, type recordOperations } from '../operations/records.ts'
-import { recordJson } from '../record-json.ts'
-import { decoderFactoryOf } from '../record-decoding.ts'
+import { type DecodedFields, decoderFactoryOf } from '../record-decoding.ts'
 import { RecordFilter } from '../record-filter.ts'
 import { backwardPageCursor, type RecordPageRange } from '../record-pages.ts'
-import { newScanBudget, scanRecords } from '../record-scan.ts'
+import type { RecordRef } from '../record-ref.ts'
+import { newScanBudget, type ScannedLog, scanRecords } from '../record-scan.ts'
 import { parseRequestTimestamp } from '../times.ts'
+import { writeRecordJson } from '../write-record.ts'
 
 type Query = OperationInput<(typeof recordOperations)['records']>['query']
+type RecordsPage = OperationResponse<(typeof recordOperations)['records']>
+
+const CHUNK_BYTES = 256 * 1024
+const COMMA = 0x2c
 
 export const recordHandlers: Handlers<typeof recordOperations> = {
   records: async ({ params: { name: topic }, query }, context, _may, _visit, meter, requester) => {
@@ -40,9 +48,18 @@ export const recordHandlers: Handlers<typeof recordOperations> = {
     let filter = new RecordFilter(query)
     const decoding = decoderFactoryOf(context, { topic, query, requester })?.()
     const filtersContent = (query.key ?? query.contains ?? query.jsonPath) !== undefined
-    const { ranges, result, decoded, positions, isAhead } = await withScanConcurrencyLimit(context, async () => {
+    const reader = `${requester && encodeRequester(requester)} ${check.topicId} ${query.isolation}`
+    const { ranges, result, decoded, positions, textOf } = await withScanConcurrencyLimit(context, async () => {
       meter.beginFetch()
-      const { ranges: found, ...checked } = await rangesOf(context, partitions, { query, start, check })
+      const { ranges: found, logs, positions, isAhead } = await rangesOf(context, partitions, { query, start, check })
+      const textOf = check.writer(positions, isAhead)
+      // The cursor is written anew, so that it differs from the last page's `next` if the check has found any change.
+      const unread =
+        start.kind === 'from'
+          ? context.pageCache.take(
+              `${reader} ${textOf(new Map(found.map(({ partition, from }) => [partition, from])))}`,
+            )
+          : undefined
       const first = start.kind === 'latest' ? await findLastNRecordRanges(context, topic, found, start.count) : found
       const budget = newScanBudget(context)
       const scan = async (partitions: readonly RecordPageRange[]) => {
@@ -51,11 +68,13 @@ export const recordHandlers: Handlers<typeof recordOperations> = {
           topic,
           topicId: check.topicId,
           partitions,
+          logs,
+          unread,
           isolation: query.isolation,
           limit: start.kind === 'latest' ? start.count : (query.limit ?? RECORDS_PER_PAGE_DEFAULT),
           newest: start.kind === 'latest',
           decode: filtersContent ? decoding?.forFilters.bind(decoding) : undefined,
-          matches: (record) => filter.matches(record),
+          matches: filter.acceptsAll ? undefined : (record) => filter.matches(record),
           onRead: (bytes, records) => {
             context.traffic.ofCaller(requester).fetched(topic, { bytes, records })
             return meter.fetched(bytes)
@@ -70,21 +89,39 @@ export const recordHandlers: Handlers<typeof recordOperations> = {
       }
       const { ranges, result } =
         start.kind === 'latest' ? await findNewestRecords(first, scan) : { ranges: first, result: await scan(first) }
-      return { ...checked, ranges, result, decoded: await decoding?.forResponse(result.records) }
+      const decoded = await decoding?.forResponse(result.records.map((record) => record.decode()))
+      return { ranges, result, decoded, positions, textOf }
     })
     const older = start.kind === 'latest' ? backwardPageCursor(ranges, result) : new Map()
-    const textOf = check.writer(positions, isAhead)
+    const next = textOf(result.next)
+    if (start.kind !== 'latest') context.pageCache.put(`${reader} ${next}`, result.unread)
     const gaps = [...[...positions.values()].flatMap(({ gaps }) => gaps), ...check.gapsOutside(partitions)]
-    return {
-      records: result.records.map((record, i) => Object.assign(recordJson(record), decoded?.[i])),
-      next: textOf(result.next),
+    const rest = {
+      next,
       older: older.size === 0 ? null : textOf(older),
       atEnd: result.done,
       scanned: result.scanned,
       ...result.report,
       ...(gaps.length > 0 && { gaps: gaps.toSorted((a, b) => a.partition - b.partition) }),
     }
+    return new EncodedJson<RecordsPage>(pageChunks(result.records, decoded, rest))
   },
+}
+
+function* pageChunks(
+  records: readonly RecordRef[],
+  decoded: readonly DecodedFields[] | undefined,
+  rest: Omit<RecordsPage, 'records'>,
+): Generator<Uint8Array, Uint8Array> {
+  const out = new JsonWriter()
+  out.rawText('{"records":[')
+  for (let i = 0; i < records.length; i++) {
+    if (out.length >= CHUNK_BYTES) yield out.take()
+    if (i > 0) out.byte(COMMA)
+    writeRecordJson(out, records[i]!, decoded?.[i])
+  }
+  out.rawText(`],${JSON.stringify(rest).slice(1)}\n`)
+  return out.take()
 }
 
 type Start =
@@ -131,6 +168,7 @@ async function rangesOf(
     return [...found, await check.positions(partitions, found[0])] as const
   })
   const ranges: RecordPageRange[] = []
+  const logs = new Map<number, ScannedLog>()
   let isAhead = false
   for await (const at of new Turns(context.timers).each(partitions)) {
     const key = clientPartitionKey(at)
@@ -144,8 +182,9 @@ async function rangesOf(
     const from = beginOf(start, { extent, begin, to })
     isAhead ||= from > extent.end
     ranges.push({ partition: at.partition, from, to, logStart: extent.logStart })
+    logs.set(at.partition, { leaderEpoch: extent.leaderEpoch, history: positions.get(key)!.history })
   }
-  return { ranges, positions, isAhead }
+  return { ranges, logs, positions, isAhead }
 }
 
 /** `begin` is the offset of the time or of the cursor. */

@@ -1,13 +1,12 @@
 // The handler that opens a tail. It checks the request, and ties the stream to the caller's ACLs and quotas.
 
-import { sleepFor } from '#foundation/env/retry.ts'
 import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
 import { ANONYMOUS, principalText } from '#foundation/security/identity/principal.ts'
 import { ApiError } from '../../errors.ts'
 import type { TailView } from '../../tail/page.ts'
 import type { TailStart } from '../../tail/position.ts'
 import type { TailCaller } from '../../tail/tail.ts'
-import { type ApiContext, catchUpMetadata, type Handlers } from '../context.ts'
+import { catchUpMetadata, type Handlers } from '../context.ts'
 import { parseCursor } from '../cursor-stamp.ts'
 import type { OperationInput } from '../operation.ts'
 import { partitionOffsetsField } from '../operations/records.ts'
@@ -19,8 +18,6 @@ import { parseRequestTimestamp } from '../times.ts'
 type Query = OperationInput<(typeof tailOperations)['tail']>['query']
 
 const EVENT_ID = partitionOffsetsField()
-/** A client that means "now" may have a clock that is a little ahead. */
-const START_WAIT_MS_MAX = 5_000
 
 export const tailHandlers: Handlers<typeof tailOperations> = {
   tail: async ({ params: { name: topic }, query, request }, context, may, visit, meter, requester) => {
@@ -39,7 +36,6 @@ export const tailHandlers: Handlers<typeof tailOperations> = {
       const headers = lastEventId === undefined ? {} : { 'retry-after': '2' }
       throw new ApiError('UNKNOWN_TOPIC_OR_PARTITION', `there is no topic ${topic}`, { headers })
     }
-    if (start.timeMs !== undefined) await waitForStartTime(context, start.timeMs)
     const newDecoder = decoderFactoryOf(context, { topic, query, requester })
     const view: TailView = {
       topic,
@@ -61,17 +57,6 @@ export const tailHandlers: Handlers<typeof tailOperations> = {
     }
     return context.tails().open({ view, start, caller, request })
   },
-}
-
-/** Before its time, a tail would start at the log end, and show earlier records. Throws ApiError. */
-async function waitForStartTime({ kafka, timers }: ApiContext, timeMs: number): Promise<void> {
-  const waitMs = timeMs - kafka.cluster.env.clock.nowMs()
-  if (waitMs <= 0) return
-  if (waitMs <= START_WAIT_MS_MAX) return sleepFor(timers, waitMs + 1)
-  const seconds = Math.ceil(waitMs / 1000)
-  throw new ApiError('NOT_READY', `time is ${seconds} s ahead of the node's clock; open the tail again by then`, {
-    headers: { 'retry-after': String(seconds) },
-  })
 }
 
 function startOf(topic: string, { partition, offset, time, from }: Query, lastEventId: string | undefined): TailStart {

@@ -1,7 +1,5 @@
 // The HTTP API of the simulated nodes. They have no HTTP port, so this gives each node's handlers the context that the port would.
 
-import { MEMORY_BUDGET_BYTES_MIN, MemoryBudget } from '#foundation/base/memory-budget.ts'
-import { Metrics } from '#foundation/base/metrics/registry.ts'
 import type { SimHost } from '#foundation/env/sim/sim-host.ts'
 import { ANONYMOUS } from '#foundation/security/identity/principal.ts'
 import { HTTP_LISTENER } from '#node/admin/callers/credentials.ts'
@@ -13,7 +11,7 @@ import { QuotaMeter } from '#node/admin/api/quota-meter.ts'
 import { ApiError } from '#node/admin/errors.ts'
 import { parseRequestBody, parseRequestQuery } from '#node/admin/api/input.ts'
 import type { Operation } from '#node/admin/api/operation.ts'
-import { TailMetrics } from '#node/admin/tail/tail-metrics.ts'
+import { plainResultOf, smallTailOptions } from '#node/admin/testing/direct-calls.ts'
 import { AdminHttp } from '#node/server/admin/admin-http.ts'
 import { LazyAdminKafkaClient, type LazyAdminKafkaClientOptions } from '#node/server/client/kafka-access.ts'
 import { replaceMethod } from '../../../world/replace.ts'
@@ -40,8 +38,7 @@ export class NodeApis {
     world.instrument(
       replaceMethod(AdminHttp.prototype, 'serve', (_self, original, args) => {
         // The operations on records use none of the parts that are missing.
-        const tails = { metrics: new TailMetrics(new Metrics()), memory: new MemoryBudget(MEMORY_BUDGET_BYTES_MIN) }
-        const options = { ...args[0], watching: {}, registry: args[0].broker.registry, tails }
+        const options = { ...args[0], watching: {}, registry: args[0].broker.registry, tails: smallTailOptions() }
         this.#clients.set(
           options.listeners[0]!.host,
           new LazyAdminKafkaClient(options as unknown as LazyAdminKafkaClientOptions),
@@ -85,7 +82,8 @@ export class NodeApis {
     const requester = { principal: ANONYMOUS, clientHost: '', listener: HTTP_LISTENER }
     const { context } = this.#clients.get(host.name)!.context.onBehalfOf!(requester, undefined)
     try {
-      return await Promise.race([handle(input, context, () => true, { holds: true }, meter), silence])
+      const result = await Promise.race([handle(input, context, () => true, { holds: true }, meter), silence])
+      return plainResultOf(result) as typeof result
     } catch (error) {
       const refusal = error instanceof ApiError ? error : apiErrorOfClientError(error)
       if (refusal === undefined) throw error
