@@ -84,7 +84,9 @@ const sharedWithBrowsers: readonly string[] = [
   'src/foundation/base/two-replicas.ts',
   'src/foundation/base/features/rollback-terms.ts',
   'src/node/admin/api-path.ts',
-  'src/side-processes/query/search.ts',
+  'src/side-processes/query/search/pattern.ts',
+  'src/side-processes/query/search/sql.ts',
+  'src/side-processes/query/search/terms.ts',
   'src/side-processes/query/sql-text.ts',
 ]
 /** The HTTP API's definitions. The console may import only their types, so that no server code is bundled. */

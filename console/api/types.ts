@@ -64,6 +64,7 @@ export type Acl = Answer<'acls'>['acls'][number]
 export type QuotaRow = Answer<'quotas'>['quotas'][number]
 
 export type SqlRequest = BodyOf<Operations['sql']>
+export type SearchRequest = BodyOf<Operations['searchTopic']>
 /** Every cell is text or null, so 64-bit integers and decimals are exact. */
 export type SqlResult = Answer<'sql'>
 export type SqlTable = Pick<SqlResult, 'columns' | 'rows'>

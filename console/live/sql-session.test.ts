@@ -6,7 +6,12 @@ import { type SqlOutcome, SqlSession } from './sql-session.ts'
 
 function fixture() {
   const sent: { query: string; signal: AbortSignal; resolve: (outcome: SqlOutcome) => void }[] = []
-  const session = new SqlSession(({ query }, signal) => new Promise((resolve) => sent.push({ query, signal, resolve })))
+  const session = new SqlSession(
+    (request, signal) =>
+      new Promise((resolve) =>
+        sent.push({ query: 'query' in request ? request.query : request.words, signal, resolve }),
+      ),
+  )
   const answer = async (index: number, outcome: SqlOutcome): Promise<void> => {
     sent[index]?.resolve(outcome)
     await Promise.resolve()

@@ -3,13 +3,13 @@
 
 import { quoteIdentifier } from '#side-processes/query/sql-text.ts'
 import type { ApiError } from '../api/client.ts'
-import type { SqlRequest, SqlResult } from '../api/types.ts'
+import type { SearchRequest, SqlRequest, SqlResult } from '../api/types.ts'
 import { Observable } from './observable.ts'
 
 export type SqlOutcome = { readonly data: SqlResult } | { readonly error: ApiError }
 
 /** Never rejects. The node ends the query when the request is aborted. */
-export type SendSql = (request: SqlRequest, signal: AbortSignal) => Promise<SqlOutcome>
+export type SendSql = (request: SqlRequest | SearchRequest, signal: AbortSignal) => Promise<SqlOutcome>
 
 export type SqlRun =
   | { readonly status: 'idle' | 'running' | 'cancelled' }
@@ -38,7 +38,7 @@ export class SqlSession {
   }
 
   /** Replaces the request in flight. An interrupted DESCRIBE is repeated afterwards. */
-  start(request: SqlRequest): void {
+  start(request: SqlRequest | SearchRequest): void {
     this.run.set({ status: 'running' })
     void this.#request(request, (outcome) =>
       this.run.set('data' in outcome ? { status: 'done', result: outcome.data } : { status: 'failed', ...outcome }),
@@ -101,7 +101,7 @@ export class SqlSession {
     })
   }
 
-  async #request(request: SqlRequest, use: (outcome: SqlOutcome) => void): Promise<void> {
+  async #request(request: SqlRequest | SearchRequest, use: (outcome: SqlOutcome) => void): Promise<void> {
     this.stop()
     const mine = new AbortController()
     this.#inFlight = mine

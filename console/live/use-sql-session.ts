@@ -13,7 +13,11 @@ export function useSqlSession(): SqlSession {
   const session = useMemo(
     () =>
       new SqlSession((request, signal) =>
-        settled(api.send('POST', '/sql', { limit: ANY_ROW_LIMIT, ...request }, signal)),
+        settled(
+          'query' in request
+            ? api.send('POST', '/sql', { limit: ANY_ROW_LIMIT, ...request }, signal)
+            : api.send('POST', '/search', request, signal),
+        ),
       ),
     [api],
   )

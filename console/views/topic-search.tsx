@@ -1,13 +1,13 @@
-// The search of a whole topic. It runs the SQL of `chronik search` on the node.
+// The search of a whole topic. The node runs it as `chronik search` would.
 
 import { useLayoutEffect, useState } from 'preact/hooks'
+import { searchSql } from '#side-processes/query/search/sql.ts'
 import {
   literalTermWarning,
   SEARCH_COLUMNS,
-  searchSql,
   searchTermsOf,
   searchTermsProblem,
-} from '#side-processes/query/search.ts'
+} from '#side-processes/query/search/terms.ts'
 import { invalidInputError } from '../api/client.ts'
 import { changeQuery, href } from '../live/route.ts'
 import { useObservable } from '../live/use-observable.ts'
@@ -71,15 +71,16 @@ export function TopicSearch({ topic, query }: { readonly topic: string; readonly
   )
 }
 
-function sqlOf({ topic, words, since, partition }: SearchProps): string {
+function scopeOf({ topic, since, partition }: SearchProps) {
   const ms = periods.find((period) => period.since === since)?.ms
-  return searchSql({
+  return {
     topic,
-    terms: searchTermsOf(words),
-    sinceMs: ms === undefined ? undefined : Date.now() - ms,
-    partitions: partition === '' ? undefined : [Number(partition)],
-  })
+    ...(ms !== undefined && { sinceMs: Date.now() - ms }),
+    ...(partition !== '' && { partitions: [Number(partition)] }),
+  }
 }
+
+const sqlOf = (search: SearchProps): string => searchSql({ ...scopeOf(search), terms: searchTermsOf(search.words) })
 
 /** Searches for what the URL holds. Typing changes the URL only on Enter, because each search scans the topic. */
 function Searcher(search: SearchProps) {
@@ -91,7 +92,7 @@ function Searcher(search: SearchProps) {
     const problem = searchTermsProblem(searchTermsOf(words))
     if (words === '') session.reset()
     else if (problem !== undefined) session.refuse(invalidInputError(problem))
-    else session.start({ query: sqlOf(search), limit: HITS_MAX, ...formats })
+    else session.start({ ...scopeOf(search), words, limit: HITS_MAX, ...formats })
   }
   useLayoutEffect(() => setTyped(words), [words])
   useLayoutEffect(start, [words, since, partition, JSON.stringify(formats)])

@@ -35,6 +35,15 @@ test('a query reads a topic through an engine process', { skip: await skipWithou
   assert.deepEqual(answer.ranges, [{ topic: 'orders', partition: 1, start: 1, end: 5 }])
   assert.deepEqual([answer.truncated, answer.scannedRecords, answer.undecodableRecords], [true, 4, 1])
 
+  const hits = await queryAnswer(
+    { cluster },
+    { search: { topic: 'orders', terms: ['"ID":'], partitions: [1], limit: 3 } },
+  )
+  assert.deepEqual(
+    hits.rows.map((row) => row[4]),
+    values.slice(0, 3),
+  )
+
   // Every committed record counts, also behind an open transaction, and also if the scan begins there.
   const record = (id: number) => ({ topic: 'orders', partition: 0, key: null, value: Buffer.from(`{"id":${id}}`) })
   const [open, other] = ['open', 'other'].map((id) => new TransactionalProducer(cluster, { transactionalId: id }))

@@ -156,7 +156,7 @@ async function disturbedScan(subject: QuerySubject, topic: string, fault: Fault,
   await create(topic, 0)
   const scan: Scan = { topic, random: new Prng(`query ${seed}`), mayRead: true }
   const cluster = connect(fault.outcomes.includes('complete') ? 30_000 : 5_000)
-  // A scan with fields reads a sample first, so that the fault may also strike during the sample.
+  // A scan with fields reads a sample first, so that the fault may also strike during the sample. Values with a format have none.
   const fields = seed % 3 === 0
   const faultAt = 1 + scan.random.below(5)
   let fetches = 0
@@ -165,10 +165,11 @@ async function disturbedScan(subject: QuerySubject, topic: string, fault: Fault,
     if (++fetches === faultAt) injection = fault.inject(scan)
     await injection
   }
-  const id = fields ? 'id' : "(_kafka_value ->> 'id')::BIGINT"
+  const formats = fields ? {} : ({ value: 'hex' } as const)
+  const id = fields ? 'id' : "(decode(_kafka_value_bytes) ->> 'id')::BIGINT"
   const sql = `SELECT count(*), count(DISTINCT ${id}), min(${id}), max(${id}) FROM ${topic}`
   try {
-    const { rows } = await subject.ask({ cluster, onFetched, mayRead: () => scan.mayRead }, { sql, fields })
+    const { rows } = await subject.ask({ cluster, onFetched, mayRead: () => scan.mayRead }, { sql, formats })
     if (fetches < faultAt) return 'an undisturbed scan'
     return rows.join() === [RECORDS, RECORDS, 0, RECORDS - 1].join() ? 'complete' : `the wrong answer ${rows.join()}`
   } catch (error) {

@@ -114,6 +114,23 @@ describe('on a secured node', () => {
     assert.match((await as('admin').refused('sql', asking('FROM salariez'))).message, /salaries/)
   })
 
+  test('a search has the ACLs of a query, and refuses what would look like no hits', async () => {
+    const searching = (topic: string, words: string, more = {}) => ({ body: { topic, words, ...more } })
+    const { rows } = await as('alice').call('searchTopic', searching('orders', '"ID":9007 993'))
+    assert.deepEqual(
+      rows.map((row) => row[4]),
+      ['{"id":9007199254740993}'],
+    )
+    assert.equal((await as('alice').refused('searchTopic', searching('salaries', 'bonus'))).status, 403)
+    const hidden = await as('alice').call('searchTopic', searching('payments', 'cents'))
+    assert.deepEqual([hidden.rows, hidden.undecodableRecords], [[], 1])
+    assert.equal((await as('admin').call('searchTopic', searching('payments', '"cents":21'))).rows.length, 1)
+    assert.equal((await as('admin').call('searchTopic', searching('bulk', 'xx', { limit: 1 }))).truncated, true)
+    for (const more of [{ words: '""' }, { partitions: [1] }, { sinceMs: 2, untilMs: 2 }]) {
+      assert.equal((await as('alice').refused('searchTopic', searching('orders', 'id', more))).status, 400)
+    }
+  })
+
   test("a schema's fields need Read on its subject", async () => {
     const described = await as('alice').call('sql', asking('DESCRIBE payments'))
     assert.doesNotMatch(JSON.stringify(described), /cents|iban/)

@@ -1,4 +1,4 @@
-// The messages between the two processes of an SQL query. The runner sends the job, and from then on only replies to
+// The messages between the two processes of an SQL query or a search. The runner sends the job, and from then on only replies to
 // the engine's blocking calls. Before it scans a topic, the engine reads a sample of records to infer the columns.
 
 import type { FramedSchemaId, RecordPart } from '#foundation/schemas/records/framing.ts'
@@ -13,13 +13,12 @@ import type {
   RowDelivery,
   UndecodableRecord,
 } from './query.ts'
+import type { TextSearch } from './search/terms.ts'
 
 export interface EngineJob {
   readonly sql: string
   /** The column types that the user has chosen. */
   readonly overrides: readonly ColumnOverride[]
-  /** False if the query needs only the `_kafka_` columns, and no columns for the values' fields. */
-  readonly fields: boolean
   readonly formats: RecordFormats
   /** How long rows are held back. A query can be planned again with other columns until its first row is sent. */
   readonly delivery: RowDelivery
@@ -33,6 +32,10 @@ export interface EngineJob {
   readonly rowBytes: number | undefined
   readonly scratchDirectory: string | undefined
   readonly parquetFile: string | undefined
+}
+
+export interface SearchJob extends Pick<EngineJob, 'formats' | 'rowBytes'> {
+  readonly search: TextSearch
 }
 
 /** Conditions that all rows of interest meet. Every limit is inclusive, and an absent one does not apply. */
@@ -71,8 +74,8 @@ export interface EngineCalls {
   /** Authorizes and looks up the statement's topics. The other calls accept only these. */
   topics: { args: { readonly names: readonly string[] }; reply: UnknownTopic | null }
   'list-topics': { args: object; reply: readonly string[] }
-  /** Fixes the topic's offset ranges. */
-  plan: { args: { readonly topic: string; readonly bounds: ScanBounds }; reply: null }
+  /** Fixes the topic's offset ranges, and returns the number of its partitions. */
+  plan: { args: { readonly topic: string; readonly bounds: ScanBounds }; reply: number }
   /** The subject is `<topic>-value`, or one that a reply to `schema` has named. */
   versions: { args: { readonly topic: string; readonly subject?: string }; reply: readonly SchemaWithReferences[] }
   /** The schemas that the user gave for keys and values without a schema id. */
@@ -113,4 +116,4 @@ export type FromEngine =
   | { readonly kind: 'done'; readonly rowsInFile: number; readonly report: EngineReport }
   | { readonly kind: 'failed'; readonly code: QueryErrorCode; readonly message: string }
 
-export type ToEngine = EngineJob | EngineCalls[keyof EngineCalls]['reply']
+export type ToEngine = EngineJob | SearchJob | EngineCalls[keyof EngineCalls]['reply']

@@ -9,6 +9,7 @@ import type { FramedSchemaId } from '#foundation/schemas/records/framing.ts'
 import type { RecordSchema } from '#foundation/schemas/records/record-schema.ts'
 import type { SchemaWithReferences } from '#foundation/schemas/schema.ts'
 import type { Cell, CellKind } from './result.ts'
+import type { TextSearch } from './search/terms.ts'
 
 export { type Cell, type CellKind, QueryError, type QueryErrorCode } from './result.ts'
 
@@ -106,10 +107,6 @@ export type RowDelivery = 'immediate' | 'delayed' | 'export' | 'whole'
 export interface QueryRequest {
   readonly sql: string
   readonly columns?: readonly ColumnOverride[] | undefined
-  /**
-   * Set it to false if the query needs only the `_kafka_` columns. No sample is then read, and values need not be JSON.
-   */
-  readonly fields?: boolean | undefined
   readonly formats?: RecordFormats | undefined
   /** Default: `immediate`. */
   readonly delivery?: RowDelivery | undefined
@@ -124,6 +121,11 @@ export interface QueryRequest {
   readonly pushdown?: boolean | undefined
   readonly limits?: QueryLimits | undefined
   readonly signal?: AbortSignal | undefined
+}
+
+/** A text search. Its rows have the `SEARCH_COLUMNS`, and are passed on as they are found. It needs no DuckDB. */
+export interface SearchRequest extends Pick<QueryRequest, 'formats' | 'limits' | 'signal'> {
+  readonly search: TextSearch
 }
 
 export interface ResultColumn {

@@ -1,4 +1,4 @@
-// Runs one SQL query over topics. There is no index and no second copy: the query scans the logs through the Kafka
+// Runs one SQL query or text search over topics. There is no index and no second copy: the query scans the logs through the Kafka
 // protocol.
 //
 // The user's SQL is not trusted, so it runs in the engine, a child process with DuckDB and limited resources. This
@@ -6,9 +6,15 @@
 // ACLs and limits, and passes on the result. Parquet output goes to a draft file, which is kept only on success. See
 // src/side-processes/query/README.md.
 
-import type { ConfinedExit, ConfinedProcess } from '#foundation/env/confined-process.ts'
+import type {
+  ConfinedExit,
+  ConfinedProcess,
+  ConfinedProcesses,
+  ConfinedProgram,
+  Confinement,
+} from '#foundation/env/confined-process.ts'
 import type { EngineReport, FromEngine, ToEngine } from './engine-messages.ts'
-import type { QueryContext, QueryLimits, QueryListener, QueryRequest, QuerySummary } from './query.ts'
+import type { QueryContext, QueryLimits, QueryListener, QueryRequest, QuerySummary, SearchRequest } from './query.ts'
 import { QueryError } from './result.ts'
 import { QuerySession } from './runner/query-session.ts'
 import { ResultRelay } from './runner/result-relay.ts'
@@ -29,13 +35,13 @@ const MESSAGE_BYTES_MAX = 480 * MIB
  */
 export async function runQuery(
   context: QueryContext,
-  request: QueryRequest,
+  request: QueryRequest | SearchRequest,
   listener: QueryListener = {},
 ): Promise<QuerySummary> {
   const { clock, timers } = context.cluster.env
   const startMs = clock.monotonicMs()
   const { limits = {}, signal } = request
-  const engine = await startEngine(context, request)
+  const engine = await ('search' in request ? startSearch(context, request) : startSql(context, request))
 
   const interruption = Promise.withResolvers<never>()
   const cancel = (): void => interruption.reject(new QueryError('cancelled', 'The query was cancelled.'))
@@ -45,7 +51,7 @@ export async function runQuery(
   if (signal?.aborted === true) cancel()
 
   // With `pushdown`, the query's filters narrow the offset ranges that are read.
-  const session = new QuerySession(context, request.pushdown !== false, listener)
+  const session = new QuerySession(context, 'search' in request || request.pushdown !== false, listener)
   const result = new ResultRelay(limits, listener)
   try {
     const report = await Promise.race([interruption.promise, serve(engine, session, result, limits)])
@@ -60,45 +66,63 @@ export async function runQuery(
   }
 }
 
-async function startEngine({ processes }: QueryContext, request: QueryRequest): Promise<Engine> {
-  const { sql, limits = {}, explain = false } = request
-  const { timeMs, threads, processMemoryBytes, resultBytes } = limits
-  const rowBytes = resultBytes === undefined ? undefined : Math.max(ROW_BYTES_MIN, Math.floor(resultBytes / 4))
-  if (sql.length > SQL_CHARACTERS_MAX || sql.includes('\0')) {
-    throw new QueryError('invalid-query', `A query may have up to ${SQL_CHARACTERS_MAX} characters, and no NUL.`)
-  }
-  const program = await import('./engine/program.ts')
-  program.requireDuckDb()
+const rowBytesOf = ({ resultBytes }: QueryLimits): number | undefined =>
+  resultBytes === undefined ? undefined : Math.max(ROW_BYTES_MIN, Math.floor(resultBytes / 4))
+
+function startEngine(
+  processes: ConfinedProcesses,
+  program: ConfinedProgram<ToEngine, FromEngine>,
+  limits: QueryLimits,
+  files: Pick<Confinement, 'scratch' | 'outputFile'>,
+): Engine {
+  const { timeMs, threads, processMemoryBytes } = limits
   if (processMemoryBytes !== undefined && processes.availableMemoryBytes() < processMemoryBytes) {
     const [needed, available] = [processMemoryBytes, processes.availableMemoryBytes()].map(inMebibytes)
     throw new QueryError('no-memory', `A query needs ${needed} of memory, but only ${available} is available.`)
   }
-  const engine = processes.start<ToEngine, FromEngine>(program, {
+  return processes.start(program, {
+    ...files,
     memoryBytes: processMemoryBytes,
     // The runner enforces the time limit. This CPU limit ends an engine whose runner has died, and allows for the
     // thread that decodes.
     cpuSeconds: timeMs === undefined ? undefined : Math.ceil((timeMs / 1000) * ((threads ?? 64) + 1)) + 1,
     background: processMemoryBytes !== undefined,
+    // A message has some smaller rows before its last one.
+    messageBytesMax: Math.min((rowBytesOf(limits) ?? Infinity) + 4 * MIB, MESSAGE_BYTES_MAX),
+  })
+}
+
+async function startSearch({ processes }: QueryContext, request: SearchRequest): Promise<Engine> {
+  const { search, formats = {}, limits = {} } = request
+  const engine = startEngine(processes, await import('./engine/program.ts'), limits, { scratch: false })
+  engine.send({ search, formats, rowBytes: rowBytesOf(limits) })
+  return engine
+}
+
+async function startSql({ processes }: QueryContext, request: QueryRequest): Promise<Engine> {
+  const { sql, limits = {}, explain = false } = request
+  if (sql.length > SQL_CHARACTERS_MAX || sql.includes('\0')) {
+    throw new QueryError('invalid-query', `A query may have up to ${SQL_CHARACTERS_MAX} characters, and no NUL.`)
+  }
+  const program = await import('./engine/program.ts')
+  program.requireDuckDb()
+  const engine = startEngine(processes, program, limits, {
     scratch: limits.spill === true,
     outputFile: explain ? undefined : request.parquetFile,
-    // A message has some smaller rows before its last one.
-    messageBytesMax: Math.min((rowBytes ?? Infinity) + 4 * MIB, MESSAGE_BYTES_MAX),
   })
   engine.send({
     sql,
     overrides: request.columns ?? [],
-    // False if the query needs only the `_kafka_` columns, so that no columns are inferred from the records' values.
-    fields: request.fields !== false,
     formats: request.formats ?? {},
     // How long the engine holds rows back, so that it can still plan the query again if it meets a new field. With
     // `immediate` it holds none back, and with `whole` all of them until the end.
     delivery: request.parquetFile === undefined ? (request.delivery ?? 'immediate') : 'whole',
     rowsMax: limits.rows,
-    resultBytes,
+    resultBytes: limits.resultBytes,
     explain,
     memoryBytes: limits.memoryBytes ?? MEMORY_BYTES_DEFAULT,
-    threads,
-    rowBytes,
+    threads: limits.threads,
+    rowBytes: rowBytesOf(limits),
     scratchDirectory: engine.scratchDirectory,
     parquetFile: engine.draftFile,
   })

@@ -3,17 +3,16 @@
 import { Command } from 'commander'
 import { usageError } from '#foundation/base/failure.ts'
 import { parseWholeNumber } from '#foundation/base/parse-options.ts'
-import { describeTopics } from '#clients/client/admin/topics.ts'
 import { formatLocalTime } from '#foundation/env/node/dates.ts'
 import type { Row } from '#side-processes/query/query.ts'
+import { searchSql } from '#side-processes/query/search/sql.ts'
 import {
   literalTermWarning,
-  searchSql,
   searchTermsOf,
   searchTermsProblem,
   type TextSearch,
-} from '#side-processes/query/search.ts'
-import { collectRepeatedOption, parseTimeOptionMs, withCluster } from '#commands/cli-common/connect/cluster-access.ts'
+} from '#side-processes/query/search/terms.ts'
+import { collectRepeatedOption, parseTimeOptionMs } from '#commands/cli-common/connect/cluster-access.ts'
 import { executeQuery } from '../sql/execute.ts'
 import { realSqlCliContext } from '../sql/real-sql-context.ts'
 import { formatOfOptions, type ResultFormat } from '../sql/result-formats.ts'
@@ -64,13 +63,10 @@ export function command(getContext: () => SqlCliContext = realSqlCliContext): Co
       const context = getContext()
       const search = searchOf(context, topic, words.join(' '), options)
       const format = formatOfOptions(options, context.outputColumns() !== undefined) ?? hitLinesFormat
-      const sql = searchSql(search)
-      if (options.printSql === true) return context.output.write(`${sql}\n`)
-      await checkPartitions(context, options, search)
+      if (options.printSql === true) return context.output.write(`${searchSql(search)}\n`)
       if (options.quiet !== true) sayTimeRange(context, search)
       await executeQuery(context, options, {
-        // With `fields: false`, the query has only the `_kafka_` columns, so the values need not be JSON.
-        request: { sql, fields: false },
+        request: { search },
         format,
         noun: 'hit',
         warningIfEmpty: literalTermWarning(search.terms),
@@ -98,15 +94,6 @@ function searchOf(context: SqlCliContext, topic: string, text: string, options: 
 
 /** Matches `2h`, `1h 30m` and `3 days`. */
 const isAge = (text: string): boolean => /^(\d+(\.\d+)? ?[a-z]+ ?)+$/i.test(text) && !/^\d{8}T/i.test(text)
-
-/** A partition that does not exist would look like one without hits. */
-async function checkPartitions(context: SqlCliContext, options: SearchOptions, search: TextSearch): Promise<void> {
-  if (search.partitions === undefined) return
-  const [topic] = await withCluster(context, options, (cluster) => describeTopics(cluster, [search.topic]))
-  const count = topic!.partitions.length
-  if (search.partitions.every((partition) => partition < count)) return
-  throw usageError(`--partition: ${search.topic} has only partitions 0 to ${count - 1}`)
-}
 
 function sayTimeRange(context: SqlCliContext, { sinceMs, untilMs }: TextSearch): void {
   const since = sinceMs === undefined ? '' : ` since ${formatLocalTime(sinceMs)}`

@@ -1,8 +1,14 @@
-// Runs one SQL query for a command: prints its result, reports what the result lacks, and turns errors into failures.
+// Runs one SQL query or search for a command: prints its result, reports what the result lacks, and turns errors into failures.
 
 import { Failure } from '#foundation/base/failure.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
-import { QueryError, type QueryErrorCode, type QueryRequest, type QuerySummary } from '#side-processes/query/query.ts'
+import {
+  QueryError,
+  type QueryErrorCode,
+  type QueryRequest,
+  type QuerySummary,
+  type SearchRequest,
+} from '#side-processes/query/query.ts'
 import { runQuery } from '#side-processes/query/run-query.ts'
 import { withCluster } from '#commands/cli-common/connect/cluster-access.ts'
 import { expectedRegistryClusterId } from '../schema/cluster-registry.ts'
@@ -14,7 +20,7 @@ import { openSchemaSource } from './schema-source.ts'
 import type { QueryCommandOptions, SqlCliContext } from './sql-context.ts'
 
 export interface QueryJob {
-  readonly request: Omit<QueryRequest, 'signal'>
+  readonly request: Omit<QueryRequest, 'signal'> | Omit<SearchRequest, 'signal'>
   readonly format: ResultFormat
   /** What the messages call a row of the result. */
   readonly noun: 'row' | 'hit'
@@ -42,6 +48,7 @@ export async function executeQuery(context: SqlCliContext, options: QueryCommand
   const { format, noun } = job
   const formats = { key: options.keyFormat, value: options.valueFormat, header: options.headerFormat }
   const request = { ...job.request, formats, limits: { ...job.request.limits, threads: ENGINE_THREADS } }
+  const { explain, parquetFile } = sqlOptionsOf(job)
   const stop = new AbortController()
   const signal = AbortSignal.any([stop.signal, ...(job.signal === undefined ? [] : [job.signal])])
   let denial: string | undefined
@@ -54,7 +61,7 @@ export async function executeQuery(context: SqlCliContext, options: QueryCommand
     async (registry) => expectedRegistryClusterId(await connected.promise, registry),
   )
   const display = new QueryDisplay(context, {
-    format: request.explain === true || request.parquetFile !== undefined ? undefined : format,
+    format: explain === true || parquetFile !== undefined ? undefined : format,
     showsProgress: options.quiet !== true,
     onClosed: () => stop.abort(),
   })
@@ -84,10 +91,13 @@ export async function executeQuery(context: SqlCliContext, options: QueryCommand
     stop.abort()
     await display.end(summary !== undefined)
   }
-  if (request.explain === true) await printRanges(context, format, summary)
+  if (explain === true) await printRanges(context, format, summary)
   if (!context.output.isClosed)
     report(context, options, job, { ...summary, warnings: [...summary.warnings, ...display.warnings()] })
 }
+
+const sqlOptionsOf = ({ request }: QueryJob): Pick<QueryRequest, 'explain' | 'parquetFile'> =>
+  'search' in request ? {} : request
 
 /** `denial` says why a schema could not be read, which may be why the query found no such column. */
 function failureOfQuery(
@@ -130,7 +140,8 @@ function report(context: SqlCliContext, options: QueryCommandOptions, job: Query
   throw new Failure(`${plural(undecodableRecords, 'record')} could not be decoded; ${consequence}`)
 }
 
-function summaryText({ request, noun }: QueryJob, summary: QuerySummary): string {
+function summaryText(job: QueryJob, summary: QuerySummary): string {
+  const request = sqlOptionsOf(job)
   const { rowCount, ranges, scannedRecords, fetchedBytes, elapsedMs } = summary
   if (request.explain === true) {
     const offsets = ranges.reduce((sum, { start, end }) => sum + end - start, 0)
@@ -141,5 +152,5 @@ function summaryText({ request, noun }: QueryJob, summary: QuerySummary): string
   const binary =
     summary.binaryRecords === 0 ? '' : `; ${plural(summary.binaryRecords, 'record')} could not be read as text`
   const open = summary.heldBack.length === 0 ? '' : '; records in open transactions do not count'
-  return `${plural(rowCount, noun)}${written}${scanned} in ${(elapsedMs / 1000).toFixed(1)} s${binary}${open}`
+  return `${plural(rowCount, job.noun)}${written}${scanned} in ${(elapsedMs / 1000).toFixed(1)} s${binary}${open}`
 }

@@ -1,4 +1,4 @@
-// Runs one SQL query on behalf of an HTTP caller. Its Kafka client has the caller's ACLs, and the caller's quotas are
+// Runs one SQL query or search on behalf of an HTTP caller. Its Kafka client has the caller's ACLs, and the caller's quotas are
 // applied here.
 
 import type { BrokerConfigs } from '#foundation/base/config/broker/broker-configs.ts'
@@ -13,8 +13,10 @@ import type {
   QueryRequest,
   QuerySummary,
   Row,
+  SearchRequest,
 } from '#side-processes/query/query.ts'
 import { QueryError } from '#side-processes/query/result.ts'
+import { searchTermsOf, searchTermsProblem, type TextSearch } from '#side-processes/query/search/terms.ts'
 import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
 import type { Requester } from '#foundation/security/acls/authorizer.ts'
 import { apiErrorOfClientError } from '../api/client-errors.ts'
@@ -28,7 +30,8 @@ import { apiErrorOfQueryError, rowLimitError, undecodableError, withHttpAdvice }
 import type { SqlMetrics } from './sql-metrics.ts'
 import type { CallerTraffic } from '../traffic/cluster-traffic.ts'
 
-export type SqlRequest = OperationInput<(typeof sqlOperations)['sql']>['body']
+export type SqlRequest = OperationInput<(typeof sqlOperations)['sql']>['body'] | SearchBody
+type SearchBody = OperationInput<(typeof sqlOperations)['searchTopic']>['body']
 export type SqlResult = OperationResponse<(typeof sqlOperations)['sql']>
 
 export interface SqlCaller {
@@ -50,7 +53,11 @@ export interface SqlServiceParts {
   readonly processes: ConfinedProcesses
   /** Each query has its own client, so that it shares neither cached metadata nor a connection with other requests. */
   readonly openClient: (requester: Requester) => Cluster
-  readonly runQuery: (context: QueryContext, request: QueryRequest, listener: QueryListener) => Promise<QuerySummary>
+  readonly runQuery: (
+    context: QueryContext,
+    request: QueryRequest | SearchRequest,
+    listener: QueryListener,
+  ) => Promise<QuerySummary>
 }
 
 export class CallerQuery {
@@ -73,16 +80,14 @@ export class CallerQuery {
   }
 
   /** Rejects with ApiError, unless there is a bug. The query's process has ended when the promise settles. */
-  async run({ query: sql, columns, explain, limit, ...otherFields }: SqlRequest): Promise<SqlResult> {
+  async run(body: SqlRequest): Promise<SqlResult> {
     const { config, openClient, runQuery } = this.#parts
-    const formats = { key: otherFields.keyFormat, value: otherFields.valueFormat, header: otherFields.headerFormat }
-    const request: QueryRequest = {
-      sql,
-      columns,
-      formats,
-      explain,
-      delivery: 'whole',
-      limits: limitsOf(config, limit),
+    const request: QueryRequest | SearchRequest = {
+      ...('query' in body
+        ? { sql: body.query, columns: body.columns, explain: body.explain, delivery: 'whole' }
+        : { search: searchOf(body) }),
+      formats: { key: body.keyFormat, value: body.valueFormat, header: body.headerFormat },
+      limits: limitsOf(config, body.limit),
       signal: this.#ended.signal,
     }
     const rows: Row[] = []
@@ -91,11 +96,12 @@ export class CallerQuery {
     }
     const cluster = openClient(this.#caller.requester)
     try {
-      const summary = await runQuery(this.#context(cluster, otherFields), request, { onRows })
+      const summary = await runQuery(this.#context(cluster, body), request, { onRows })
       // The query may have computed for a long time since its last fetch.
       this.#checkCaller()
-      if (limit === undefined && summary.truncated) throw rowLimitError(summary.rowCount)
-      if (summary.undecodableRecords > 0 && !revealsErrors(sql, summary)) throw undecodableError(summary, this.#schemas)
+      if (body.limit === undefined && summary.truncated) throw rowLimitError(summary.rowCount)
+      if (summary.undecodableRecords > 0 && 'query' in body && !revealsErrors(body.query, summary))
+        throw undecodableError(summary, this.#schemas)
       const { rowCount: _, elapsedMs, ...rest } = summary
       return { ...rest, rows, warnings: rest.warnings.map(withHttpAdvice), elapsedMs: Math.round(elapsedMs) }
     } catch (error) {
@@ -145,6 +151,14 @@ export class CallerQuery {
     }
     this.#schemas.checkStillAuthorized()
   }
+}
+
+function searchOf({ topic, words, sinceMs, untilMs, partitions }: SearchBody): TextSearch {
+  const terms = searchTermsOf(words)
+  const problem = searchTermsProblem(terms)
+  if (problem !== undefined) throw new ApiError('BAD_REQUEST', `words: ${problem}`)
+  if ((sinceMs ?? 0) >= (untilMs ?? Infinity)) throw new ApiError('BAD_REQUEST', 'sinceMs must be less than untilMs')
+  return { topic, terms, sinceMs, untilMs, partitions }
 }
 
 /** Whether the caller has dealt with undecodable records, or sees them. A filter on a field drops them unseen. */

@@ -33,7 +33,7 @@ const SUMMARY: QuerySummary = {
 
 interface StartedQuery extends PromiseWithResolvers<QuerySummary> {
   readonly context: QueryContext
-  readonly request: QueryRequest
+  readonly request: Pick<QueryRequest, 'limits' | 'signal'>
 }
 
 const registryWith = (text: string): SqlRegistry => ({

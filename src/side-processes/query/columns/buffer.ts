@@ -117,6 +117,8 @@ export class ColumnBuffer {
   /** The bytes that one row takes here and in a struct's fields. */
   readonly #rowBytes: number
   #heapWords = new DataView(this.heap.buffer)
+  /** Where the last string came from. The records of a batch share it. */
+  #source: { readonly bytes: Uint8Array; readonly words: DataView } = { bytes: this.heap, words: this.#heapWords }
   #heapBytes = 0
   #mayHaveInvalidText = false
   /** The indexes of the entries of the map that is being written. */
@@ -266,7 +268,8 @@ export class ColumnBuffer {
     if (length === bytes.length) heap.set(bytes, at)
     else if (length > LOOPED_COPY_BYTES_MAX) heap.set(bytes.subarray(start, end), at)
     else {
-      const source = wordsOf(bytes)
+      if (bytes !== this.#source.bytes) this.#source = { bytes, words: wordsOf(bytes) }
+      const source = this.#source.words
       const target = this.#heapWords
       for (let i = 0; i < length - 4; i += 4) target.setInt32(at + i, source.getInt32(start + i, true), true)
       target.setInt32(at + length - 4, source.getInt32(end - 4, true), true)
@@ -350,6 +353,15 @@ export class ColumnBuffer {
     this.#heapBytes = heap.copy(this.heap, 0, 0, keptBytes)
   }
 
+  /** The row in the children of a list's or map's first element. */
+  firstElementAt(row: number): number {
+    return this.view.getUint32(row * 16, true)
+  }
+
+  elementCountAt(row: number): number {
+    return this.view.getUint32(row * 16 + 8, true)
+  }
+
   /** Makes the row an empty list or map. Its elements must be added before those of another row. */
   open(row: number): void {
     this.view.setUint32(row * 16, this.elementCount, true)
@@ -368,7 +380,7 @@ export class ColumnBuffer {
     if (state.bytes - state.bytesBeforeRow > COLUMN_LIMITS.rowBytesMax) {
       throw new MisfitError(this, `(more than ${COLUMN_LIMITS.rowBytesMax / 2 ** 20} MiB as columns)`, 'JSON')
     }
-    this.view.setUint32(row * 16 + 8, this.view.getUint32(row * 16 + 8, true) + 1, true)
+    this.view.setUint32(row * 16 + 8, this.elementCountAt(row) + 1, true)
     return this.elementCount++
   }
 

@@ -4,7 +4,7 @@
 import { InvalidRecordError } from '#foundation/schemas/records/codec.ts'
 import type { ColumnBuffer } from './buffer.ts'
 import type { RecordSchemas } from './record-schemas.ts'
-import type { ScannedRecord } from './scanned-record.ts'
+import type { CurrentRecord } from './current-record.ts'
 import { SchemaSample } from './schema-sample.ts'
 import { Shape } from './shape.ts'
 import type { Column } from './types.ts'
@@ -40,7 +40,7 @@ export class KeySample {
     this.#schemas = schemas
   }
 
-  add(record: ScannedRecord): void {
+  add(record: CurrentRecord): void {
     if (this.#schemas.unknownIds >= UNKNOWN_KEY_IDS_MAX) return
     const { format, payload } = this.#schemas.of(record) ?? {}
     if (!givesKeyFields(format)) return

@@ -7,7 +7,7 @@ import type { ColumnBuffer } from './buffer.ts'
 import { isJson } from './json/cursor.ts'
 import { setEscapedText, setSearchableText, textKindOf } from './json/text.ts'
 import { type RecordPosition, recordPositionText } from './messages.ts'
-import type { ScannedRecord } from './scanned-record.ts'
+import type { CurrentRecord } from './current-record.ts'
 
 export type FormattedPart = keyof RecordFormats
 
@@ -47,12 +47,12 @@ export class RawText {
     part: FormattedPart,
     buffer: ColumnBuffer,
     row: number,
-    record: ScannedRecord,
+    record: CurrentRecord,
     start: number,
     end: number,
   ): boolean {
     const format = part === 'value' ? this.formats.value : part === 'key' ? this.formats.key : this.formats.header
-    const kind = textKindOf(record.cursor.bytes, start, end)
+    const kind = textKindOf(record.cursor.bytes, record.words, start, end)
     const isText = kind !== 'binary'
     if (part === 'key') this.#keys++
     const hasFormat = format !== undefined && format !== 'string' && !(isText && part === 'header')

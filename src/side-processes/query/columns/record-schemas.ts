@@ -22,7 +22,7 @@ import { ConnectEnvelopes } from './connect/envelope.ts'
 import { jsonSchemaColumns } from './json/format.ts'
 import { ProtoVersions } from './protobuf/field-names.ts'
 import { protobufColumns } from './protobuf/format.ts'
-import type { ScannedRecord } from './scanned-record.ts'
+import type { CurrentRecord } from './current-record.ts'
 import { COLUMN_LIMITS } from './types.ts'
 import type { ValueFormatOptions, ValueFormat } from './value-format.ts'
 
@@ -102,7 +102,7 @@ export class RecordSchemas {
   }
 
   /** Returns undefined if the record's key or value is null or has no schema. */
-  of(record: ScannedRecord): SchemaPayload | undefined {
+  of(record: CurrentRecord): SchemaPayload | undefined {
     const { cursor } = record
     const { bytes } = cursor
     const at = this.#part === 'key' ? cursor.keyAt : cursor.valueAt
@@ -117,7 +117,7 @@ export class RecordSchemas {
     return format && { format, payload: bytes.subarray(at, at + length), isEnvelope: true }
   }
 
-  #mayHaveIdHeader(record: ScannedRecord): boolean {
+  #mayHaveIdHeader(record: CurrentRecord): boolean {
     const { bytes, headerCount } = record.cursor
     const parts = record.headerParts()
     for (let i = 0; i < 4 * headerCount; i += 4) {

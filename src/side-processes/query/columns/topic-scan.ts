@@ -25,7 +25,7 @@ import {
 import type { OverrideUsage } from './override-usage.ts'
 import { RawText, type FormattedPart } from './raw-text.ts'
 import type { RecordSchemas, SchemaPayload } from './record-schemas.ts'
-import type { ScannedRecord } from './scanned-record.ts'
+import type { CurrentRecord } from './current-record.ts'
 import type { Column } from './types.ts'
 import { NO_FIELDS, type RowReader, type ValueFormat } from './value-format.ts'
 
@@ -91,7 +91,7 @@ export class TopicScan {
   readonly #warnOfRecord = (reason: string): void =>
     this.#options.warn(reason, () => `The record in ${recordPositionText(this.#position())} was ${reason}.`)
   /** The record that is being appended. */
-  #record: ScannedRecord | undefined
+  #record: CurrentRecord | undefined
 
   constructor(options: TopicScanOptions) {
     const { fields, projection, needs } = options
@@ -147,7 +147,7 @@ export class TopicScan {
    * Adds a row, and returns its `_kafka_error` if the value is undecodable. Throws MisfitQueryError if a value does
    * not fit its column.
    */
-  append(record: ScannedRecord): string | undefined {
+  append(record: CurrentRecord): string | undefined {
     assert(this.rowCount < CHUNK_ROWS_MAX, 'a full chunk is written before the next record')
     const row = this.rowCount++
     const kafka = this.#kafka
@@ -177,7 +177,7 @@ export class TopicScan {
     return this.#record!.position()
   }
 
-  #setMetadata(row: number, record: ScannedRecord): void {
+  #setMetadata(row: number, record: CurrentRecord): void {
     const kafka = this.#kafka
     const { bytes, keyAt, keyBytes, valueAt, valueBytes } = record.cursor
     kafka._kafka_partition?.trySetInteger(row, record.partition)
@@ -194,7 +194,7 @@ export class TopicScan {
    * A binary key, such as a big-endian long, can look like a schema id. So a key that does not decode is shown as it
    * is.
    */
-  #setKey(buffer: ColumnBuffer, row: number, record: ScannedRecord): void {
+  #setKey(buffer: ColumnBuffer, row: number, record: CurrentRecord): void {
     const { rawText, keySchemas } = this.#options
     const found = rawText.formats.key === undefined ? keySchemas.of(record) : undefined
     try {
@@ -210,7 +210,7 @@ export class TopicScan {
     this.#setRawText('key', buffer, row, record.cursor.keyAt, record.cursor.keyBytes)
   }
 
-  #setKeyFields(writer: KeyFieldsWriter, row: number, record: ScannedRecord): void {
+  #setKeyFields(writer: KeyFieldsWriter, row: number, record: CurrentRecord): void {
     const { format, payload } = this.#options.keySchemas.of(record) ?? {}
     if (givesKeyFields(format)) writer.write(row, format, payload!)
     else if (record.cursor.keyBytes >= 0) writer.skip(row)
@@ -220,7 +220,7 @@ export class TopicScan {
     if (this.#options.rawText.set(part, buffer, row, this.#record!, at, at + length)) this.hasBinary = true
   }
 
-  #setHeaders(list: ColumnBuffer, row: number, record: ScannedRecord): void {
+  #setHeaders(list: ColumnBuffer, row: number, record: CurrentRecord): void {
     const { bytes, headerCount } = record.cursor
     list.open(row)
     if (headerCount === 0) return
@@ -235,7 +235,7 @@ export class TopicScan {
   }
 
   /** Sets the fields and `_kafka_value`. Returns the reason if the value is undecodable. */
-  #setValue(row: number, record: ScannedRecord): string | undefined {
+  #setValue(row: number, record: CurrentRecord): string | undefined {
     const { bytes, valueAt, valueBytes } = record.cursor
     const text = this.#kafka._kafka_value
     const chosenFormat = this.#options.rawText.formats.value
@@ -244,8 +244,7 @@ export class TopicScan {
       return decodePrimitive(record.value!, chosenFormat).error
     }
     const found = chosenFormat === undefined ? this.#options.valueSchemas.of(record) : undefined
-    // A query that uses only the `_kafka_` columns, such as a text search, has no field columns. So it reads Kafka
-    // Connect's envelope (`schema` and `payload`) as plain text.
+    // A text search has no field columns. So it reads Kafka Connect's envelope (`schema` and `payload`) as plain text.
     const isText = found?.isEnvelope === true && this.#options.fields.length === 0 && !this.#kafka._kafka_schema
     const format = isText ? undefined : found?.format
     let reason = typeof format === 'string' ? format : undefined

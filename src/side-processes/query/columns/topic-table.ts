@@ -13,7 +13,7 @@ import { OverrideUsage } from './override-usage.ts'
 import { type DeclaredColumn, parseOverrides, withOverride, withUnknownAsJson } from './overrides.ts'
 import { RawText } from './raw-text.ts'
 import { formatOf, RecordSchemas, type SchemaLookUps, type SchemaPayload } from './record-schemas.ts'
-import type { ScannedRecord } from './scanned-record.ts'
+import type { CurrentRecord } from './current-record.ts'
 import { SchemaSample } from './schema-sample.ts'
 import { Shape } from './shape.ts'
 import { type ScanNeeds, TopicScan } from './topic-scan.ts'
@@ -26,7 +26,7 @@ export interface TopicTableOptions extends SchemaLookUps {
   /** The versions of the subject `<topic>-value`, oldest first. */
   readonly versions: readonly SchemaWithReferences[]
   /** Iterated once. No record is retained. */
-  readonly sample: Iterable<ScannedRecord>
+  readonly sample: Iterable<CurrentRecord>
   /** Those for other topics are ignored. */
   readonly overrides: readonly ColumnOverride[]
   readonly formats?: RecordFormats
@@ -102,7 +102,7 @@ export class TopicTable {
    * Adds the record to the sample. `isWanted` selects the top-level fields of JSON. The columns change only in
    * `adoptColumns`.
    */
-  learn(record: ScannedRecord, isWanted?: (name: string) => boolean): void {
+  learn(record: CurrentRecord, isWanted?: (name: string) => boolean): void {
     this.#sampledRecords++
     if (this.#formats.key === undefined) this.#keySample.add(record)
     const found = this.#formats.value === undefined ? this.#valueSchemas.of(record) : undefined
@@ -165,7 +165,7 @@ export class TopicTable {
     return { message: `${which} add no columns, because they ${firstReason}.`, isCertain }
   }
 
-  keySchemaOf(record: ScannedRecord): SchemaPayload | undefined {
+  keySchemaOf(record: CurrentRecord): SchemaPayload | undefined {
     return this.#keySchemas.of(record)
   }
 

@@ -3,17 +3,7 @@
 /** The highest bit of each byte of a word. */
 export const HIGH_BITS = 0x80808080 | 0
 
-let lastBytes: Uint8Array | undefined
-let lastWords: DataView
-
-/** The records of a batch share their bytes, so the last view is kept. */
-export function wordsOf(bytes: Uint8Array): DataView {
-  if (bytes !== lastBytes) {
-    lastBytes = bytes
-    lastWords = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
-  }
-  return lastWords
-}
+export const wordsOf = (bytes: Uint8Array): DataView => new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
 
 /** Has a bit of `HIGH_BITS` for the word's first backslash, and none for the bytes before it. */
 export const backslashBits = (word: number): number => ((word ^ 0x5c5c5c5c) - 0x01010101) & ~word

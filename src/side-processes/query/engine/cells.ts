@@ -4,6 +4,7 @@ import * as duckdb from '@duckdb/node-api'
 import { DuckDBTypeId as Id, type DuckDBType, type DuckDBValue } from '@duckdb/node-api'
 import type { Cell, CellKind } from '../result.ts'
 import { cellAsJson, quoteIdentifier } from '../sql-text.ts'
+import { timestampText } from './timestamp-text.ts'
 
 const TYPES_OF_KIND: Readonly<Record<Exclude<CellKind, 'text'>, readonly Id[]>> = {
   boolean: [Id.BOOLEAN],
@@ -98,24 +99,13 @@ function dateText(date: duckdb.DuckDBDateValue): string {
 }
 
 const NANOS_PER_UNIT = { micros: 1000n, nanos: 1n, millis: 1_000_000n, seconds: 1_000_000_000n } as const
-const NANOS_PER_DAY = 86_400n * NANOS_PER_UNIT.seconds
 const INFINITE = 2n ** 63n - 1n
 
-const padded = (value: number, digits = 2): string => String(Math.floor(value)).padStart(digits, '0')
-
-/** The fraction has 3 digits, or 6 or 9 if the value needs them. */
 function isoTimestamp(value: DuckDBValue): string {
   // Each of the library's timestamp classes has one field, which is named after its unit.
   const [unit, count] = Object.entries(value as object)[0] as [keyof typeof NANOS_PER_UNIT, bigint]
   if (count === INFINITE || count === -INFINITE) return count > 0n ? 'infinity' : '-infinity'
-  const nanos = count * NANOS_PER_UNIT[unit]
-  const ofDay = ((nanos % NANOS_PER_DAY) + NANOS_PER_DAY) % NANOS_PER_DAY
-  const { year, month, day } = new duckdb.DuckDBDateValue(Number((nanos - ofDay) / NANOS_PER_DAY)).toParts()
-  const yearText = year < 0 ? `-${padded(-year, 6)}` : year > 9999 ? `+${padded(year, 6)}` : padded(year, 4)
-  const seconds = Number(ofDay / NANOS_PER_UNIT.seconds)
-  const time = `${padded(seconds / 3600)}:${padded((seconds / 60) % 60)}:${padded(seconds % 60)}`
-  const fraction = padded(Number(ofDay % NANOS_PER_UNIT.seconds), 9).replace(/(?:000){1,2}$/, '')
-  return `${yearText}-${padded(month)}-${padded(day)}T${time}.${fraction}Z`
+  return timestampText(count * NANOS_PER_UNIT[unit])
 }
 
 const LOOSE_JSON_TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|-?(?:nan|inf(?:inity)?)|,(?=\s*[\]}])|\s+/gi

@@ -42,8 +42,7 @@ export function withColumnAdvice(message: string, job: EngineJob, tables: readon
     return keyword === undefined ? message : `${missing}.${positionIn(message)}`
   }
   const nearest = nearestName(name, columns) ?? columns.find((column) => column === `_kafka_${name.toLowerCase()}`)
-  // `job.fields` is false if the query needs only the `_kafka_` columns. No sample is read then.
-  const problems = job.fields ? tables.flatMap((table) => table.sampleProblem() ?? []) : []
+  const problems = tables.flatMap((table) => table.sampleProblem() ?? [])
   const beforeQuoted = job.sql.split(quoteIdentifier(name)).slice(0, -1)
   const advice = beforeQuoted.some((text) => BEFORE_VALUE.test(text.slice(-20)))
     ? [`Text needs single quotes: ${quoteString(name)}.`]

@@ -1,11 +1,9 @@
 // Turns what DuckDB throws into the query's errors.
 
-import { nearestName } from '#foundation/base/text/nearest.ts'
 import { OUT_OF_MEMORY } from '#foundation/env/confined-process.ts'
 import type { TopicTable } from '../columns/topic-table.ts'
-import type { EngineJob, UnknownTopic } from '../engine-messages.ts'
+import type { EngineJob } from '../engine-messages.ts'
 import { QueryError } from '../result.ts'
-import { quoteIdentifier } from '../sql-text.ts'
 import { templateFailureIn } from '../typing/templates.ts'
 import { withColumnAdvice, withJsonAdvice } from './column-advice.ts'
 
@@ -31,10 +29,4 @@ export function explainEngineError(error: unknown, job: EngineJob, tables: reado
     return new QueryError('query-failed', withJsonAdvice(message, job.sql, tables))
   }
   return new QueryError('invalid-query', withColumnAdvice(message, job, tables))
-}
-
-export function unknownTopicError({ name, readable }: UnknownTopic): QueryError {
-  const nearest = nearestName(name, readable)
-  const advice = nearest === undefined ? 'SHOW TABLES lists the topics.' : `Did you mean ${quoteIdentifier(nearest)}?`
-  return new QueryError('unknown-topic', `There is no topic ${quoteIdentifier(name)}. ${advice}`)
 }

@@ -2,8 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { DuckDBPreparedStatement } from '@duckdb/node-api'
 import { COLUMN_LIMITS } from '../columns/types.ts'
-import { searchSql } from '../search.ts'
-import { askEngine, type MemoryRecord, topicOfValues } from '../testing/engine-in-process.ts'
+import { askEngine, searchInProcess, type MemoryRecord, topicOfValues } from '../testing/engine-in-process.ts'
 
 const TOPICS = {
   orders: topicOfValues([1, 2, 3].map((id) => ({ id, amount: 10 }))),
@@ -119,19 +118,19 @@ test('a search counts the binary records that it cannot read, and reads them in 
     { key: Buffer.from('app'), value: Buffer.from('checkout') },
   ]
   const t = { records: [9, 4711].map((n) => ({ key: long(n), value: long(n + 1), headers: headers(n + 200) })) }
-  const search = (...terms: string[]) => searchSql({ topic: 't', terms })
-  const blind = await askEngine({ t }, search('4711'), { fields: false })
+  const search = (...terms: string[]) => ({ topic: 't', terms })
+  const blind = await searchInProcess(t, search('4711'))
   assert.deepEqual([blind.rows, blind.counts.binaryRecords], [[], 2])
   assert.deepEqual(
     blind.warnings.map((warning) => /^2 (\w+)s are binary.*--\1-format int64 or double$/.exec(warning)?.[1]),
     ['value', 'key', 'header'],
   )
   const formats = { key: 'int64', value: 'int64', header: 'int64' } as const
-  const found = await askEngine({ t }, search('4711', '4712', 'from=4911', 'checkout'), { formats })
+  const found = await searchInProcess(t, search('4711', '4712', 'from=4911', 'checkout'), formats)
   assert.deepEqual([found.rows.length, found.counts.binaryRecords, found.warnings], [1, 0, []])
   assert.deepEqual((await askEngine({ t }, 'SELECT max(_kafka_key) FROM t', { formats })).rows, [['4711']])
   await assert.rejects(askEngine({ t }, "FROM t WHERE _kafka_key = '4711'"), /binary.*--key-format int64/)
-  const misread = await askEngine({ t }, search('4711'), { formats: { ...formats, key: 'int32', value: 'int16' } })
+  const misread = await searchInProcess(t, search('4711'), { ...formats, key: 'int32', value: 'int16' })
   assert.deepEqual([misread.counts.binaryRecords, misread.counts.undecodableRecords], [2, 2])
   const shown = await askEngine({ t }, 'SELECT _kafka_key, _kafka_headers FROM t')
   assert.deepEqual([shown.warnings, shown.rows[0]![1]!.includes(String.raw`\\xD1`)], [[], true])

@@ -10,7 +10,7 @@ import { QueryError } from '../result.ts'
 import { quoteString } from '../sql-text.ts'
 import { hasTemplates, printWithTemplates } from '../typing/templates.ts'
 import { openLockedDatabase } from './database.ts'
-import { explainEngineError, unknownTopicError } from './errors.ts'
+import { explainEngineError } from './errors.ts'
 import { ResultSender } from './result-sender.ts'
 import { resultColumnsOf, streamRows, writeResultAsParquet } from './results.ts'
 import { RunnerLink } from './runner-link.ts'
@@ -27,15 +27,13 @@ const SURVEY_RECORDS_MIN = 20_000
 /** An unknown name is usually mistyped, so the search for such a field is limited to about a second. */
 const SEARCHED_RECORDS_MAX = 200_000
 
-export async function executeJob(pipe: ParentPipe<FromEngine, ToEngine>): Promise<void> {
-  const job = pipe.receive().body as EngineJob
+export async function executeJob(pipe: ParentPipe<FromEngine, ToEngine>, job: EngineJob): Promise<void> {
   const link = new RunnerLink(pipe)
   const views = new TopicViews(link, job)
   try {
     const connection = await openLockedDatabase(job)
     let statement = await parseStatement(connection, job.sql)
-    const unknown = link.call({ kind: 'topics', names: statement.topics }).body
-    if (unknown !== null) throw unknownTopicError(unknown)
+    link.openTopics(statement.topics)
     if (statement.listsTopics) {
       const names = link.call({ kind: 'list-topics' }).body.map(quoteString)
       statement = await parseStatement(connection, `SELECT unnest([${names.join()}]::VARCHAR[]) AS name`)
@@ -171,9 +169,7 @@ class Execution {
 
   /** A name that does not bind may be a field that the sample lacked, or that had only nulls in it. */
   #searchForFields(): void {
-    const { views, job } = this.#parts
-    // With `fields: false`, the query has only the `_kafka_` columns, and none for the values' fields.
-    if (!job.fields) return
+    const { views } = this.#parts
     const doubtful = views.sources.filter(({ use }) => use.missingNames.size > 0 || use.hasUnknownType)
     for (const source of doubtful) source.survey(source.feed(), { recordsMax: SEARCHED_RECORDS_MAX })
     if (doubtful.length > 0 && views.hasLearned()) throw new StalePlan(doubtful[0]!)

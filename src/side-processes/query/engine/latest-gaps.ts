@@ -10,7 +10,7 @@ import {
   UNAVAILABLE_TEXT,
 } from '../columns/connect/unavailable-value.ts'
 import { OPEN_BRACE, OPEN_BRACKET } from '../columns/json/cursor.ts'
-import type { ScannedRecord } from '../columns/scanned-record.ts'
+import type { CurrentRecord } from '../columns/current-record.ts'
 import type { TopicScan } from '../columns/topic-scan.ts'
 import { QueryError } from '../result.ts'
 import type { TopicUse } from '../typing/field.ts'
@@ -50,7 +50,7 @@ export class LatestGaps {
   }
 
   /** The record is the scan's last row. */
-  add(record: ScannedRecord, { buffers, rowCount }: TopicScan): void {
+  add(record: CurrentRecord, { buffers, rowCount }: TopicScan): void {
     const isKeyless = record.cursor.keyBytes < 0
     if (isKeyless) this.#keyless++
     if (isKeyless || this.#untrackedPath !== undefined) return
@@ -92,12 +92,12 @@ export class LatestGaps {
   }
 
   #findIn(buffer: ColumnBuffer, row: number): string | undefined {
-    const { type, place, children, view } = buffer
+    const { type, place, children } = buffer
     if (type.kind === 'STRUCT') return this.#find(children, row)
     let isFound = false
     if ('element' in type) {
-      if (view.getUint32(row * 16 + 8, true) === 0) return undefined
-      if (!isUnavailableArray(buffer, row)) return this.#find(children, view.getUint32(row * 16, true))
+      if (buffer.elementCountAt(row) === 0) return undefined
+      if (!isUnavailableArray(buffer, row)) return this.#find(children, buffer.firstElementAt(row))
       isFound = true
     } else if (type.kind === 'VARCHAR' || type.kind === 'JSON' || type.kind === 'BLOB') {
       const bytes = viewOf(buffer.bytesAt(row))

@@ -2,7 +2,7 @@
 // and the code that uses it are imported dynamically.
 
 import type { ParentPipe } from '#foundation/env/confined-process.ts'
-import type { FromEngine, ToEngine } from '../engine-messages.ts'
+import type { EngineJob, FromEngine, SearchJob, ToEngine } from '../engine-messages.ts'
 import { QueryError } from '../result.ts'
 
 export const programModuleUrl: string = import.meta.url
@@ -17,6 +17,8 @@ export function requireDuckDb(): void {
 }
 
 export async function runConfined(pipe: ParentPipe<FromEngine, ToEngine>): Promise<void> {
+  const job = pipe.receive().body as EngineJob | SearchJob
+  if ('search' in job) return (await import('../search/search-topic.ts')).executeSearch(pipe, job)
   try {
     await import('@duckdb/node-api')
   } catch (error) {
@@ -24,7 +26,7 @@ export async function runConfined(pipe: ParentPipe<FromEngine, ToEngine>): Promi
     return pipe.send({ kind: 'failed', code, message })
   }
   const { executeJob } = await import('./execute.ts')
-  await executeJob(pipe)
+  await executeJob(pipe, job)
 }
 
 function asMissingEngine(error: unknown): QueryError {

@@ -7,18 +7,12 @@ import type { ResultColumn, Row } from '../query.ts'
 import { QueryError } from '../result.ts'
 import { distinctNames, quoteIdentifier, quoteString } from '../sql-text.ts'
 import { cellKindOf, cellWriterOf, sqlTypeName } from './cells.ts'
-import { jsonBytesOf } from './row-bytes.ts'
+import { sendInMessages, type SendRows } from './row-messages.ts'
 
 // The library decodes all text with this one decoder, which would drop a leading byte order mark. It has no option for
 // that.
 const exactDecoder = new TextDecoder('utf-8', { ignoreBOM: true })
 textDecoder.decode = exactDecoder.decode.bind(exactDecoder)
-
-/**
- * A message to the parent process ends with the row that reaches this size, so that parsing it does not stall that
- * event loop.
- */
-const MESSAGE_CHARACTERS = 256 * 1024
 
 /** DuckDB would store 128-bit integers, such as sums of BIGINT, as DOUBLE, and cut intervals to milliseconds. */
 const EXACT_PARQUET_TYPES: ReadonlyMap<string, string> = new Map([
@@ -26,9 +20,6 @@ const EXACT_PARQUET_TYPES: ReadonlyMap<string, string> = new Map([
   ['UHUGEINT', 'DECIMAL(38,0)'],
   ['INTERVAL', 'VARCHAR'],
 ])
-
-/** `characters` is the rows' approximate size. */
-type SendRows = (rows: readonly Row[], characters: number) => void
 
 export function resultColumnsOf(prepared: DuckDBPreparedStatement): ResultColumn[] {
   return Array.from({ length: prepared.columnCount }, (_, i) => {
@@ -55,23 +46,8 @@ async function readRows(result: DuckDBResult, rowBytes: number | undefined, send
   const writers = result.columnTypes().map(cellWriterOf)
   for await (const chunk of result) {
     const vectors = writers.map((_, i) => chunk.getColumnVector(i))
-    const { rowCount } = chunk
-    let rows: Row[] = []
-    for (let at = 0, characters = 0; at < rowCount; at++) {
-      const row = vectors.map((vector, i) => writers[i]!(vector.getItem(at)))
-      if (rowBytes !== undefined && jsonBytesOf(row) > rowBytes) {
-        throw new QueryError(
-          'result-limit',
-          `A row of the result exceeds ${rowBytes} bytes. Select fewer or shorter columns.`,
-        )
-      }
-      rows.push(row)
-      for (const cell of row) characters += (cell?.length ?? 0) + 4
-      if (characters < MESSAGE_CHARACTERS && at < rowCount - 1) continue
-      send(rows, characters)
-      rows = []
-      characters = 0
-    }
+    const rowAt = (at: number): Row => vectors.map((vector, i) => writers[i]!(vector.getItem(at)))
+    sendInMessages({ count: chunk.rowCount, rowAt, rowBytes }, send)
     // The garbage collector does not see the chunk's native memory, and would free it late.
     chunk.reset()
   }

@@ -3,12 +3,16 @@
 
 import type { ParentPipe } from '#foundation/env/confined-process.ts'
 import { crc32c } from '#foundation/base/crc32c.ts'
+import { nearestName } from '#foundation/base/text/nearest.ts'
 import * as header from '#foundation/records/batch-header.ts'
 import { STORED_UNCOMPRESSED_BYTES_MAX } from '#foundation/records/codecs.ts'
 import { BadBatchError, RecordReader } from '#foundation/records/read.ts'
-import { ScannedRecord } from '../columns/scanned-record.ts'
+import type { SchemaLookUps } from '../columns/record-schemas.ts'
+import { CurrentRecord } from '../columns/current-record.ts'
+import type { TopicScan } from '../columns/topic-scan.ts'
 import type { BatchRun, EngineCall, EngineCalls, EngineCounts, FromEngine, ToEngine } from '../engine-messages.ts'
 import { QueryError } from '../result.ts'
+import { quoteIdentifier } from '../sql-text.ts'
 
 const UNDECODABLE_EXAMPLES_MAX = 5
 const ERROR_CHARACTERS_MAX = 1_000
@@ -23,13 +27,29 @@ export class RunnerLink {
     this.pipe = pipe
   }
 
+  /** Throws QueryError if one of the topics does not exist. */
+  openTopics(names: readonly string[]): void {
+    const unknown = this.call({ kind: 'topics', names }).body
+    if (unknown === null) return
+    const nearest = nearestName(unknown.name, unknown.readable)
+    const advice = nearest === undefined ? 'SHOW TABLES lists the topics.' : `Did you mean ${quoteIdentifier(nearest)}?`
+    throw new QueryError('unknown-topic', `There is no topic ${quoteIdentifier(unknown.name)}. ${advice}`)
+  }
+
+  schemaLookUps(topic: string): SchemaLookUps {
+    return {
+      schemaById: (id, subject) => this.call({ kind: 'schema', topic, id, subject }).body,
+      unframed: this.call({ kind: 'unframed', topic }).body,
+    }
+  }
+
   restart(): void {
     this.call({ kind: 'restart' })
     this.counts = noCounts()
   }
 
   /** Counts a scanned record. `error` says why it is undecodable. */
-  count(record: ScannedRecord, hasBinary: boolean, error: string | undefined): void {
+  count(record: CurrentRecord, hasBinary: boolean, error: string | undefined): void {
     const { counts } = this
     counts.scannedRecords++
     if (hasBinary) counts.binaryRecords++
@@ -50,7 +70,7 @@ export class RunnerLink {
  * inferred.
  */
 export class RecordFeed {
-  /** The partition of the record that `next` returned last. */
+  /** The partition of the last record. */
   partition = -1
   readonly #link: RunnerLink
   readonly #topic: string
@@ -59,7 +79,7 @@ export class RecordFeed {
   #isComplete = false
   #batches: Iterator<RecordReader, void> | undefined
   #reader: RecordReader | undefined
-  #record: ScannedRecord | undefined
+  #record: CurrentRecord | undefined
   /** The current batch's base offset, the offsets of its run, and how many more records that may yield. */
   #baseOffset = 0
   #from = 0
@@ -72,8 +92,20 @@ export class RecordFeed {
     this.#sample = sample
   }
 
+  /**
+   * Returns the next record for the scan's chunk, or undefined once that is complete. It waits for a fetch only while
+   * the chunk has no rows, so that the rows of a slow scan are not held back. The last chunk is empty.
+   */
+  nextFor(scan: TopicScan): CurrentRecord | undefined {
+    while (!scan.isFull) {
+      const record = this.#next()
+      if (record !== undefined || scan.rowCount > 0 || !this.#fetch()) return record
+    }
+    return undefined
+  }
+
   /** Returns undefined when the fetched records are used up. The record is valid until the next call. */
-  next(): ScannedRecord | undefined {
+  #next(): CurrentRecord | undefined {
     try {
       do {
         const reader = this.#reader
@@ -92,7 +124,7 @@ export class RecordFeed {
   }
 
   /** Waits for more records. Returns false at the end of the scan. */
-  fetch(): boolean {
+  #fetch(): boolean {
     if (this.#isComplete) return false
     const link = this.#link
     this.#scan ??= link.call({ kind: 'open', topic: this.#topic, sample: this.#sample }).body
@@ -102,10 +134,10 @@ export class RecordFeed {
     return !this.#isComplete
   }
 
-  *[Symbol.iterator](): Generator<ScannedRecord, void, void> {
+  *[Symbol.iterator](): Generator<CurrentRecord, void, void> {
     do {
-      for (let record = this.next(); record !== undefined; record = this.next()) yield record
-    } while (this.fetch())
+      for (let record = this.#next(); record !== undefined; record = this.#next()) yield record
+    } while (this.#fetch())
   }
 
   *#batchesOf(runs: readonly BatchRun[], bytes: Uint8Array): Generator<RecordReader, void, void> {
@@ -120,7 +152,7 @@ export class RecordFeed {
         const covered = bytes.subarray(at + header.ATTRIBUTES_FIELD_POS, at + header.batchBytesAt(bytes, at))
         if (crc32c(covered) !== header.crcAt(bytes, at)) throw new BadBatchError('its CRC is wrong')
         const reader = new RecordReader(bytes, at, STORED_UNCOMPRESSED_BYTES_MAX)
-        this.#record = new ScannedRecord(this.#topic, partition, reader)
+        this.#record = new CurrentRecord(this.#topic, partition, reader)
         yield reader
       }
     }

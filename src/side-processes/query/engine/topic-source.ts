@@ -4,8 +4,8 @@
 // `use` says what the plan needs from this topic. A new field or a misfit makes the plan stale, and the query starts
 // again.
 //
-// `job.fields` is false if the query needs only the `_kafka_` columns. `use.isWhole` means that the result depends on
-// all top-level fields, as with `SELECT *`. `gaps` finds what the rows of `latest` would lack.
+// `use.isWhole` means that the result depends on all top-level fields, as with `SELECT *`. `gaps` finds what the rows
+// of `latest` would lack.
 
 import { KEY_FIELDS_COLUMN } from '../columns/key-fields.ts'
 import {
@@ -16,7 +16,7 @@ import {
   unknownFieldMessage,
 } from '../columns/messages.ts'
 import { RawText, type FormattedPart } from '../columns/raw-text.ts'
-import type { ScannedRecord } from '../columns/scanned-record.ts'
+import type { CurrentRecord } from '../columns/current-record.ts'
 import { MisfitQueryError, type TopicScan } from '../columns/topic-scan.ts'
 import { TopicTable } from '../columns/topic-table.ts'
 import type { EngineJob } from '../engine-messages.ts'
@@ -82,7 +82,7 @@ export class TopicSource {
 
   /** `names` are those of the statement, in lower case. */
   constructor(link: RunnerLink, topic: string, job: EngineJob, names: ReadonlySet<string>) {
-    const hasFields = job.fields && (job.formats.value ?? 'string') === 'string'
+    const hasFields = (job.formats.value ?? 'string') === 'string'
     this.topic = topic
     this.#link = link
     this.#job = job
@@ -93,10 +93,8 @@ export class TopicSource {
       versions: hasFields ? link.call({ kind: 'versions', topic }).body : [],
       sample: hasFields ? this.feed({ sample: true }) : [],
       overrides: job.overrides,
-      schemaById: (id, subject) => link.call({ kind: 'schema', topic, id, subject }).body,
+      ...link.schemaLookUps(topic),
       versionsOf: (subject) => (hasFields ? link.call({ kind: 'versions', topic, subject }).body : []),
-      // The schemas that the user gave for keys and values without a schema id.
-      unframed: link.call({ kind: 'unframed', topic }).body,
       formats: job.formats,
       isNamed: this.#isNamed,
     })
@@ -162,7 +160,7 @@ export class TopicSource {
     }
     let count = 0
     for (const record of feed) {
-      if (learnsColumns && this.#job.fields) table.learn(record, use.isWhole ? undefined : this.#isNamed)
+      if (learnsColumns) table.learn(record, use.isWhole ? undefined : this.#isNamed)
       try {
         scan?.append(record)
       } catch (error) {
@@ -178,7 +176,7 @@ export class TopicSource {
 
   startScan(projection: readonly number[]): SourceScan {
     const { use, table } = this
-    const showsAll = use.isWhole && this.#job.fields
+    const showsAll = use.isWhole
     const onUnknownField = (path: string, name: string): boolean => {
       const isNamed = use.missingNames.size > 0 && use.missingNames.has(foldName(name))
       // A table is closed if `SELECT *` should get no further columns, as when it has reached their limit.
@@ -203,18 +201,10 @@ export class TopicSource {
     return state
   }
 
-  /**
-   * Decodes the next chunk, which is empty at the end of the scan. It waits for a fetch only while it has no rows, so
-   * that the rows of a slow scan are not held back. Throws StalePlan only if `mayReplan`.
-   */
+  /** Decodes the next chunk, which is empty at the end of the scan. Throws StalePlan only if `mayReplan`. */
   fill(state: SourceScan, mayReplan: boolean): void {
     const { scan, feed } = state
-    while (!scan.isFull) {
-      const record = feed.next()
-      if (record === undefined) {
-        if (scan.rowCount > 0 || !feed.fetch()) break
-        continue
-      }
+    for (let record = feed.nextFor(scan); record !== undefined; record = feed.nextFor(scan)) {
       if (state.gaps !== undefined) this.#checkKey(record, mayReplan)
       const error = this.#append(state, record, mayReplan)
       state.gaps?.add(record, scan)
@@ -229,7 +219,7 @@ export class TopicSource {
     weighStrings(this.use.columns)
   }
 
-  #checkKey(record: ScannedRecord, mayReplan: boolean): void {
+  #checkKey(record: CurrentRecord, mayReplan: boolean): void {
     const { keys, table } = this
     if (table.columns.at(-1)!.name !== KEY_FIELDS_COLUMN) return
     const planned = keys.comparison
@@ -239,7 +229,7 @@ export class TopicSource {
     throw new QueryError('query-failed', keySchemasMessage(record.position()))
   }
 
-  #append(state: SourceScan, record: ScannedRecord, mayReplan: boolean): string | undefined {
+  #append(state: SourceScan, record: CurrentRecord, mayReplan: boolean): string | undefined {
     let reason: string | undefined
     try {
       reason = state.scan.append(record)
@@ -261,8 +251,7 @@ export class TopicSource {
     return undefined
   }
 
-  #learnsFrom(record: ScannedRecord): boolean {
-    if (!this.#job.fields) return false
+  #learnsFrom(record: CurrentRecord): boolean {
     this.table.learn(record)
     return this.table.hasLearned()
   }

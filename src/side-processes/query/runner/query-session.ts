@@ -58,7 +58,7 @@ export class QuerySession {
         return { reply: await this.#topics.readable() }
       case 'plan':
         this.#plans.set(call.topic, await planTopic(this.#topics, call.topic, call.bounds, this.#pushdown))
-        return { reply: null }
+        return { reply: this.#topics.authorized(call.topic).partitions.length }
       case 'versions':
         this.#topics.authorized(call.topic)
         assert(call.subject === undefined || this.#subjects.has(call.subject), 'a record has named the subject')

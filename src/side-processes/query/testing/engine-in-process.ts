@@ -1,11 +1,14 @@
 // Test support: runs the engine in this process, over records in memory and with a sample of a chosen size.
 
+import type { ParentPipe } from '#foundation/env/confined-process.ts'
 import { buildBatch, type RecordToAppend } from '#foundation/records/build.ts'
 import type { SchemaWithReferences } from '#foundation/schemas/schema.ts'
 import type { EngineJob, EngineReport, FromEngine, ToEngine } from '../engine-messages.ts'
 import { executeJob } from '../engine/execute.ts'
-import type { Row } from '../query.ts'
+import type { RecordFormats, Row } from '../query.ts'
 import { QueryError } from '../result.ts'
+import { executeSearch } from '../search/search-topic.ts'
+import type { TextSearch } from '../search/terms.ts'
 
 /** An object is sent as JSON. */
 export type MemoryValue = string | Uint8Array | object | null
@@ -36,9 +39,10 @@ export const topicOfValues = (values: readonly MemoryValue[], sample?: number): 
   ...(sample !== undefined && { sample }),
 })
 
+const PARTITIONS = 4
+
 const JOB = {
   overrides: [],
-  fields: true,
   formats: {},
   delivery: 'whole',
   explain: false,
@@ -52,23 +56,46 @@ const JOB = {
 } as const
 
 /** Each fetch returns one record. Rejects with the engine's QueryError. */
-export async function askEngine(
+export function askEngine(
   topics: Readonly<Record<string, MemoryTopic>>,
   sql: string,
   options: Partial<EngineJob> = {},
 ): Promise<EngineAnswer> {
-  const scans: ArrayIterator<[number, MemoryRecord]>[] = []
+  return runJob(topics, (pipe) => executeJob(pipe, { ...JOB, sql, ...options }))
+}
+
+export function searchInProcess(
+  topic: MemoryTopic,
+  search: TextSearch,
+  formats: RecordFormats = {},
+): Promise<EngineAnswer> {
+  return runJob({ [search.topic]: topic }, (pipe) => executeSearch(pipe, { search, formats, rowBytes: undefined }))
+}
+
+async function runJob(
+  topics: Readonly<Record<string, MemoryTopic>>,
+  execute: (pipe: ParentPipe<FromEngine, ToEngine>) => void | Promise<void>,
+): Promise<EngineAnswer> {
+  const scans: Iterator<[number, MemoryRecord], undefined>[] = []
+  const planned = new Map<string, readonly number[] | undefined>()
   const messages: FromEngine[] = []
-  const replyTo = (call: FromEngine | undefined): { body: ToEngine; bytes?: Uint8Array } => {
-    if (call === undefined) return { body: { ...JOB, sql, ...options } }
+  const replyTo = (call: FromEngine): { body: ToEngine; bytes?: Uint8Array } => {
     if (call.kind === 'list-topics') return { body: Object.keys(topics) }
     if (call.kind === 'versions') return { body: topics[call.topic]!.schemas ?? [] }
+    if (call.kind === 'plan') {
+      planned.set(call.topic, call.bounds.partitions)
+      return { body: PARTITIONS }
+    }
     if (call.kind === 'unframed') return { body: {} }
     if (call.kind === 'schema')
       return { body: ('id' in call.id && topics[call.topic]!.schemas?.[call.id.id - 1]) || 'no such schema' }
     if (call.kind === 'open') {
       const { records, sample } = topics[call.topic]!
-      return { body: scans.push(records.slice(0, call.sample ? sample : undefined).entries()) - 1 }
+      const entries = records.slice(0, call.sample ? sample : undefined).entries()
+      const partitions = call.sample ? undefined : planned.get(call.topic)
+      return {
+        body: scans.push(entries.filter(([, { partition = 0 }]) => partitions?.includes(partition) !== false)) - 1,
+      }
     }
     if (call.kind !== 'next') return { body: null }
     const next = scans[call.scan]!.next().value
@@ -79,9 +106,9 @@ export async function askEngine(
     new DataView(bytes.buffer, bytes.byteOffset).setBigInt64(0, BigInt(offset))
     return { body: [{ partition, from: offset, to: offset + 1, bytes: bytes.length }], bytes }
   }
-  await executeJob({
+  await execute({
     send: (message) => void messages.push(message),
-    receive: () => ({ bytes: new Uint8Array(0), ...replyTo(messages.at(-1)) }),
+    receive: () => ({ bytes: new Uint8Array(0), ...replyTo(messages.at(-1)!) }),
   })
   const last = messages.at(-1)!
   if (last.kind !== 'done') throw last.kind === 'failed' ? new QueryError(last.code, last.message) : new Error('no end')

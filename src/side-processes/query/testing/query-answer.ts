@@ -1,7 +1,7 @@
 // Test support: runs a query in a real engine process and collects its rows.
 
 import { nodeConfinedProcesses } from '#foundation/env/node/processes/confined-processes.ts'
-import type { QueryContext, QueryListener, QueryRequest, QuerySummary, Row } from '../query.ts'
+import type { QueryContext, QueryListener, QueryRequest, QuerySummary, Row, SearchRequest } from '../query.ts'
 import { runQuery } from '../run-query.ts'
 
 export type TestQueryContext = Omit<QueryContext, 'processes'> & Partial<Pick<QueryContext, 'processes'>>
@@ -12,7 +12,7 @@ export interface QueryAnswer extends QuerySummary {
 
 export async function queryAnswer(
   context: TestQueryContext,
-  request: string | QueryRequest,
+  request: string | QueryRequest | SearchRequest,
   listener: QueryListener = {},
 ): Promise<QueryAnswer> {
   const rows: Row[] = []

@@ -5,7 +5,29 @@ import { ApiError } from '../../errors.ts'
 import type { Handlers } from '../context.ts'
 import type { sqlOperations } from '../operations/sql.ts'
 
-export const sqlHandlers: Handlers<typeof sqlOperations> = {
+type SqlHandlers = Handlers<typeof sqlOperations>
+
+const runOnNode: SqlHandlers['sql'] & SqlHandlers['searchTopic'] = async (
+  { body },
+  context,
+  may,
+  visit,
+  meter,
+  requester,
+) => {
+  if (!context.controller.brokerConfigs()['chronik.sql.enable']) {
+    throw new ApiError(
+      'SQL_DISABLED',
+      'SQL is disabled on this node; start it with chronik.sql.enable=true, or run chronik sql or chronik search on your machine',
+    )
+  }
+  assert(requester !== undefined, 'the router names the caller')
+  const service = await context.sql()
+  // The query runs under the caller's ACLs (`may`) and quotas (`meter`), and ends with the caller's login (`visit`).
+  return service.run(body, { requester, may, visit, meter, traffic: context.traffic.ofCaller(requester) })
+}
+
+export const sqlHandlers: SqlHandlers = {
   sqlSettings: (_input, { controller }) => {
     const config = controller.brokerConfigs()
     return {
@@ -18,16 +40,6 @@ export const sqlHandlers: Handlers<typeof sqlOperations> = {
     }
   },
 
-  sql: async ({ body }, context, may, visit, meter, requester) => {
-    if (!context.controller.brokerConfigs()['chronik.sql.enable']) {
-      throw new ApiError(
-        'SQL_DISABLED',
-        'SQL is disabled on this node; start it with chronik.sql.enable=true, or run the query on your machine with chronik sql',
-      )
-    }
-    assert(requester !== undefined, 'the router names the caller')
-    const service = await context.sql()
-    // The query runs under the caller's ACLs (`may`) and quotas (`meter`), and ends with the caller's login (`visit`).
-    return service.run(body, { requester, may, visit, meter, traffic: context.traffic.ofCaller(requester) })
-  },
+  sql: runOnNode,
+  searchTopic: runOnNode,
 }

@@ -1,4 +1,4 @@
-// Operations that run SQL queries over topics.
+// Operations that run SQL queries and text searches over topics.
 
 import * as z from 'zod/mini'
 import { PRIMITIVE_FORMATS } from '#foundation/base/text/primitive-formats.ts'
@@ -11,6 +11,22 @@ import { unframedFields } from '../unframed-fields.ts'
 const COLUMN_OVERRIDES_MAX = 100
 
 const format = (description: string) => withDescription(description, z.optional(z.enum(PRIMITIVE_FORMATS)))
+
+const decodingFields = () => ({
+  keyFormat: format(
+    "Reads `_kafka_key` as one of Kafka's standard serializers wrote it, instead of using the registry.",
+  ),
+  valueFormat: format('The same for `_kafka_value`.'),
+  headerFormat: format('The same for the headers that are not text.'),
+  // The fields that name the schema of Protobuf records without a schema id.
+  ...unframedFields(),
+})
+
+const limitField = () =>
+  withDescription(
+    'Truncates the result to this many rows, or to `chronik.sql.result.rows.max` if that is lower. Without it, more rows are an error.',
+    z.optional(integerField(1)),
+  )
 
 const request = z.strictObject({
   query: withDescription('One query, in which topics are tables.', textField(HTTP_BODY_BYTES_MAX)),
@@ -28,18 +44,19 @@ const request = z.strictObject({
         .check(z.maxLength(COLUMN_OVERRIDES_MAX)),
     ),
   ),
-  keyFormat: format(
-    "Reads `_kafka_key` as one of Kafka's standard serializers wrote it, instead of using the registry.",
-  ),
-  valueFormat: format('The same for `_kafka_value`.'),
-  headerFormat: format('The same for the headers that are not text.'),
-  // The fields that name the schema of Protobuf records without a schema id.
-  ...unframedFields(),
+  ...decodingFields(),
   explain: withDescription('Returns the columns and the offset ranges, but no rows.', z.optional(z.boolean())),
-  limit: withDescription(
-    'Truncates the result to this many rows, or to `chronik.sql.result.rows.max` if that is lower. Without it, more rows are an error.',
-    z.optional(integerField(1)),
-  ),
+  limit: limitField(),
+})
+
+const searchRequest = z.strictObject({
+  topic: textField(),
+  words: withDescription('Up to 32 words and "quoted phrases".', textField(HTTP_BODY_BYTES_MAX)),
+  sinceMs: withDescription('The lowest timestamp of a hit, in Unix milliseconds.', z.optional(integerField())),
+  untilMs: withDescription('Hits have a timestamp below this.', z.optional(integerField())),
+  partitions: withDescription('Default: all.', z.optional(z.array(nodeIdOrPartitionField()).check(z.minLength(1)))),
+  ...decodingFields(),
+  limit: limitField(),
 })
 
 const column = z.strictObject({
@@ -88,6 +105,18 @@ const result = z.strictObject({
   elapsedMs: integerField(),
 })
 
+const SCAN_ERRORS = [
+  'INVALID_QUERY',
+  'QUERY_FAILED',
+  'QUERY_LIMIT_EXCEEDED',
+  'SQL_DISABLED',
+  'UNKNOWN_TOPIC_OR_PARTITION',
+  'QUERY_DATA_CHANGED',
+  'TOO_MANY_QUERIES',
+  'SQL_ENGINE_FAILED',
+  'QUERY_UNAVAILABLE',
+] as const
+
 export const sqlOperations = {
   sqlSettings: {
     method: 'GET',
@@ -117,17 +146,21 @@ export const sqlOperations = {
       '`QUERY_LIMIT_EXCEEDED` has the field `limit`: `time`, `memory`, `rows` or `result`.',
     body: request,
     answer: result,
-    errors: [
-      'INVALID_QUERY',
-      'QUERY_FAILED',
-      'QUERY_LIMIT_EXCEEDED',
-      'SQL_DISABLED',
-      'UNKNOWN_TOPIC_OR_PARTITION',
-      'QUERY_DATA_CHANGED',
-      'TOO_MANY_QUERIES',
-      'SQL_ENGINE_FAILED',
-      'SQL_ENGINE_MISSING',
-      'QUERY_UNAVAILABLE',
-    ],
+    errors: [...SCAN_ERRORS, 'SQL_ENGINE_MISSING'],
+  },
+  searchTopic: {
+    method: 'POST',
+    path: '/search',
+    quota: 'fetch',
+    audit: 'handler',
+    needs: { each: { topic: [AclOperation.read] } },
+    subject: 'SQL',
+    summary: 'Finds the records of a topic that contain some words',
+    details:
+      'It matches as `chronik search` does, and has its columns. It needs no DuckDB, and an undecodable record is no error. ' +
+      'In all else, it is a query: it needs `chronik.sql.enable=true`, and has the same ACLs, quotas and limits.',
+    body: searchRequest,
+    answer: result,
+    errors: SCAN_ERRORS,
   },
 } as const satisfies Readonly<Record<string, Operation>>

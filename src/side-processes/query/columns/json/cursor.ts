@@ -1,7 +1,7 @@
 // Reads JSON from its UTF-8 bytes without building values, so that a field that the query does not use is only checked.
 
 import { InvalidRecordError, RECORD_DEPTH_MAX } from '#foundation/schemas/records/codec.ts'
-import { HIGH_BITS } from '../words.ts'
+import { HIGH_BITS, wordsOf } from '../words.ts'
 
 export const QUOTE = 0x22
 export const OPEN_BRACE = 0x7b
@@ -83,7 +83,7 @@ export class JsonCursor {
   start(bytes: Uint8Array, start = 0, end = bytes.length): this {
     if (bytes !== this.bytes) {
       this.bytes = bytes
-      this.#words = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
+      this.#words = wordsOf(bytes)
     }
     const hasMark = end - start >= 3 && bytes[start] === 0xef && bytes[start + 1] === 0xbb && bytes[start + 2] === 0xbf
     this.#start = start

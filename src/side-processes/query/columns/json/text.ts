@@ -3,7 +3,7 @@
 
 import { isUtf8 } from 'node:buffer'
 import type { ColumnBuffer } from '../buffer.ts'
-import { backslashBits, controlBits, HIGH_BITS, wordsOf } from '../words.ts'
+import { backslashBits, controlBits, HIGH_BITS } from '../words.ts'
 import { BACKSLASH, codeUnitAt, firstJsonByte, isJson, LETTER_U, OPEN_BRACE, OPEN_BRACKET, QUOTE } from './cursor.ts'
 
 const SLASH = 0x2f
@@ -15,8 +15,8 @@ const RESPELLED = Buffer.allocUnsafeSlow(64 * 1024)
 /** `plain` text is searchable as it is. `escaped` text has a backslash. */
 export type TextKind = 'plain' | 'escaped' | 'binary'
 
-export function textKindOf(bytes: Uint8Array, start: number, end: number): TextKind {
-  const words = wordsOf(bytes)
+/** `words` is a view of `bytes`. */
+export function textKindOf(bytes: Uint8Array, words: DataView, start: number, end: number): TextKind {
   let bits = 0
   let backslashes = 0
   let controls = 0

@@ -6,7 +6,7 @@ import { buildBatch, type RecordToAppend } from '#foundation/records/build.ts'
 import { RecordReader } from '#foundation/records/read.ts'
 import type { ReferencedSchema, SchemaType, SchemaWithReferences } from '#foundation/schemas/schema.ts'
 import { duckDbTypeOf, writeChunk } from '../duckdb.ts'
-import { ScannedRecord } from '../scanned-record.ts'
+import { CurrentRecord } from '../current-record.ts'
 import { type TopicScan, TopicTable } from '../topic-table.ts'
 import { typeText } from '../types.ts'
 
@@ -63,15 +63,15 @@ export class TestTable {
     })
   }
 
-  *records(): Generator<ScannedRecord, void, void> {
+  *records(): Generator<CurrentRecord, void, void> {
     for (const batch of this.#batches) {
       const reader = new RecordReader(batch, 0)
-      const record = new ScannedRecord('t', 3, reader)
+      const record = new CurrentRecord('t', 3, reader)
       while (reader.next()) yield record
     }
   }
 
-  record(offset: number): ScannedRecord {
+  record(offset: number): CurrentRecord {
     return this.records().find((record) => record.offset === offset)!
   }
 
@@ -125,7 +125,7 @@ export class TestTable {
       initFunction: (info) =>
         info.setInitData({ scan: this.table.scan(info.getColumnIndexes()), records: this.records() }),
       mainFunction: (info, chunk) => {
-        const state = info.initData as { scan: TopicScan; records: Iterator<ScannedRecord, void> }
+        const state = info.initData as { scan: TopicScan; records: Iterator<CurrentRecord, void> }
         try {
           while (!state.scan.isFull) {
             const record = state.records.next().value

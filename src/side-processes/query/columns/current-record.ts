@@ -5,13 +5,16 @@ import { partAt, type RecordReader } from '#foundation/records/read.ts'
 import type { RecordCursor, RecordHeader } from '#foundation/records/record-cursor.ts'
 import type { UndecodedRecord } from '#foundation/schemas/records/framing.ts'
 import type { RecordPosition } from './messages.ts'
+import { wordsOf } from './words.ts'
 
 const NO_HEADERS: readonly RecordHeader[] = []
 
-export class ScannedRecord implements UndecodedRecord {
+export class CurrentRecord implements UndecodedRecord {
   readonly topic: string
   readonly partition: number
   readonly cursor: RecordCursor
+  /** A view of the cursor's bytes. */
+  readonly words: DataView
   readonly #reader: RecordReader
   /** For each header, the position and length of its key and then of its value. */
   readonly #headerParts: number[] = []
@@ -28,6 +31,7 @@ export class ScannedRecord implements UndecodedRecord {
     this.topic = topic
     this.partition = partition
     this.cursor = reader.cursor
+    this.words = wordsOf(reader.cursor.bytes)
     this.#reader = reader
   }
 
