@@ -16,6 +16,7 @@ import { placePrivateFile } from '#foundation/env/node/files/private-file.ts'
 import { readSmallFile } from '#foundation/env/small-file.ts'
 import { readSecretFile } from '#foundation/env/node/files/secret-file.ts'
 import { createYesNoPrompt } from '#commands/cli-common/terminal/ask.ts'
+import { StatusLine } from '#commands/cli-common/terminal/status-line.ts'
 import { createPasswordPrompt } from '#commands/cli-common/terminal/ask-secret.ts'
 import type { CliContext, CliOutputStream } from '#commands/cli-common/cli-context.ts'
 import { usageError } from '#foundation/base/failure.ts'
@@ -24,6 +25,7 @@ import { withSanitizedOutput } from '#commands/cli-common/terminal/terminal-text
 
 export function realCliContext(): CliContext {
   const input = new StandardInput()
+  const status = new StatusLine(process.stderr)
   const absolute = (path: string): string => absolutePath(path, { workingDirectory: process.cwd() })
   return withSanitizedOutput<CliContext>({
     environment: process.env,
@@ -43,16 +45,13 @@ export function realCliContext(): CliContext {
     stopInput: () => input.stop(),
     inputIsTerminal: isStandardInputTerminal(),
     isInputPiped: isStandardInputPiped,
-    output: new StreamOutput(process.stdout),
+    output: new StreamOutput(process.stdout, status),
     isOutputPiped: isStandardOutputPiped,
     say: (text) => {
+      status.erase()
       process.stderr.write(`${text}\n`)
     },
-    progress: process.stderr.isTTY
-      ? (text) => {
-          process.stderr.write(`\r\u001b[K${text}`)
-        }
-      : undefined,
+    progress: process.stderr.isTTY ? (text) => status.show(text) : undefined,
     ask: createYesNoPrompt(),
     askSecret: createPasswordPrompt(),
     readSecret: readSecretFile,
@@ -81,9 +80,11 @@ class StandardInput {
 
 class StreamOutput implements CliOutputStream {
   readonly #stream: NodeJS.WriteStream
+  readonly #status: StatusLine
   #closed = false
 
-  constructor(stream: NodeJS.WriteStream) {
+  constructor(stream: NodeJS.WriteStream, status: StatusLine) {
+    this.#status = status
     this.#stream = stream
     // The entry point reports the error and sets the exit code.
     stream.on('error', () => {
@@ -97,6 +98,7 @@ class StreamOutput implements CliOutputStream {
 
   write(text: string | Uint8Array): Promise<void> {
     if (this.#closed) return Promise.resolve()
+    if (this.#stream.isTTY) this.#status.erase()
     return new Promise((resolve) => {
       this.#stream.write(text, (error) => {
         // Mark the output closed now, because the `error` event comes too late to stop a consumer from committing

@@ -104,6 +104,11 @@ export class BackupRun {
     return Math.max(-1, ...this.#bases.map(({ upToMs }) => upToMs))
   }
 
+  /** The bytes of record batches that this run has stored. */
+  get recordBytes(): number {
+    return this.#baseOptions.counts.recordBytes.value
+  }
+
   /** The current problems of the copy that a restore would use. */
   get problems(): readonly BackupProblem[] {
     return this.#bases[0]?.problems ?? []

@@ -16,6 +16,7 @@ import { RestoreRefused } from '#side-processes/restore/restore-plan.ts'
 import { RestoreEnded, RestoreIncomplete, RestoreRun } from '#side-processes/restore/restore-run.ts'
 import { Chronik } from '#node/server/chronik.ts'
 import { bytesText } from '#commands/cli-common/terminal/amounts.ts'
+import { ProgressLine } from '#commands/cli-common/terminal/progress-line.ts'
 import type { BackupCliContext } from './backup-options.ts'
 import { type CutSummary, summarizeCut } from './cut-report.ts'
 import { planWarningLines } from './restore-report.ts'
@@ -89,10 +90,11 @@ export async function runDrill(context: BackupCliContext, options: DrillOptions)
 }
 
 async function restoreAndCheck(
-  { storeEnv: env }: BackupCliContext,
+  context: BackupCliContext,
   { store, backup, topics: chosen, transactions }: DrillOptions,
   { cluster, dataDir, signal }: { readonly cluster: Cluster; readonly dataDir: string; readonly signal: AbortSignal },
 ): Promise<DrillResult> {
+  const env = context.storeEnv
   const throwIfEnded = (): void => {
     if (signal.aborted) throw new RestoreEnded('the drill was interrupted')
   }
@@ -118,6 +120,7 @@ async function restoreAndCheck(
     skipsSchemaCheck: true,
   })
   signal.addEventListener('abort', () => restore.end())
+  using _progress = new ProgressLine(context, () => ({ text: `${bytesText(restore.progress.bytes)} restored` }))
   throwIfEnded()
   const plan = await restore.plan()
   const neededBytes = plan.space.neededBytes + SPARE_BYTES

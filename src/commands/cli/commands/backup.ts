@@ -18,6 +18,8 @@ import {
   NoNodeAvailable,
   addHttpOptions,
 } from '#commands/cli-common/connect/admin-client.ts'
+import { ProgressLine } from '#commands/cli-common/terminal/progress-line.ts'
+import { bytesText } from '#commands/cli-common/terminal/amounts.ts'
 import { formatTimeToSecond } from '../backup/backup-copy.ts'
 import {
   type NamedBackupOptions,
@@ -193,15 +195,19 @@ async function retryDuringElection<T>(
   }
 }
 
-/** Prints the backup's status periodically until the returned function is called. */
+/** Prints the backup's status periodically, and its progress on a terminal, until the returned function is called. */
 function startStatusReports(context: BackupCliContext, backup: BackupRun): () => void {
+  const line = new ProgressLine(context, () => ({ text: `${bytesText(backup.recordBytes)} backed up` }))
   const { timers } = context.env
   const say = (): void => {
     sayStatus(context, backup)
     timer = timers.after(STATUS_INTERVAL_MS, say)
   }
   let timer = timers.after(STATUS_INTERVAL_MS, say)
-  return () => timer.cancel()
+  return () => {
+    timer.cancel()
+    line.end()
+  }
 }
 
 function sayStatus(context: BackupCliContext, { upToMs, problems }: BackupRun): void {

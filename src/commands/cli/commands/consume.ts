@@ -9,6 +9,7 @@ import { TopicFollower } from '#clients/client/consumer/topic-follower.ts'
 import { GroupConsumer } from '#clients/client/consumer/group-consumer.ts'
 import { clientPartitionKey, type TopicPartition } from '#clients/client/partition-offsets.ts'
 import { addHttpOptions } from '#commands/cli-common/connect/admin-client.ts'
+import { ProgressLine } from '#commands/cli-common/terminal/progress-line.ts'
 import {
   collectRepeatedOption,
   addKafkaConnectionOptions,
@@ -24,7 +25,7 @@ import {
 } from '../consume/consume-plan.ts'
 import { type PositionNotes, positionNotes } from '../notes/position-notes.ts'
 import { withDenyingAcl } from '../consume/denied-topics.ts'
-import { endOffsetsOf } from '../consume/end-offsets.ts'
+import { endOffsetsOf, shareOfEnd } from '../consume/end-offsets.ts'
 import { WhereFilterWarnings } from '../consume/filter-notes.ts'
 import { failIfReaderHasGone, printForGroup } from '../consume/group-output.ts'
 import { OutputLines } from '../consume/output-lines.ts'
@@ -272,6 +273,12 @@ async function print(
   const notes = new WhereFilterWarnings(context, plan)
   let count = 0
   let ended = false
+  const printed = () => ({
+    text: plural(count, 'record'),
+    share: shareOfEnd(plan, endOf, unfinishedPartitions(source, endOf), count),
+  })
+  // The program that reads a pipe may write to the terminal too.
+  using _progress = new ProgressLine(context, plan.quiet || context.isOutputPiped?.() === true ? undefined : printed)
   // In a group, stop at a record that --where cannot test without decoding, so that no offset past a possible match is
   // committed.
   const mustStop = (): boolean => plan.group !== undefined && plan.where.needsDecoding
@@ -311,9 +318,7 @@ async function print(
     if (ended) break
     patience.check(source)
     if (!plan.untilEnd) notes.whileFollowing()
-    if (!plan.quiet) context.progress?.(plural(count, 'record'))
   }
-  if (!plan.quiet) context.progress?.('')
   notes.atEnd()
   if (mustStop()) plan.where.failIfUndecoded()
   // Fail if --until-end was interrupted, so that a calling script does not mistake partial output for complete output.

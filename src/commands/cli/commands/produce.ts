@@ -404,8 +404,8 @@ async function produceLines(context: CliContext, cluster: Cluster, options: Flag
   } finally {
     await producer.close()
     off()
+    sender.finish()
   }
-  sender.finish()
   if (tally.first !== undefined) reasons.push(tally.first.message)
   // Ctrl-C is a normal way to end terminal input. For a pipe or file it means that the input was cut short, so fail.
   else if (sender.isStopped && !sender.hasEnded && !context.inputIsTerminal)

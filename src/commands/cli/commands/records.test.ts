@@ -93,7 +93,7 @@ test("a spreadsheet's table becomes JSON with keys", async () => {
 test('progress is shown as a percentage if the input size is known', async () => {
   const file = Buffer.from('{"value":"x"}\n'.repeat(1000))
   const { progress, said } = await run('produce far --json', { file })
-  assert.match(progress.join(), /^checking \d+%,.*,\d+%, \d+ records, /)
+  assert.match(progress.join(), /^\d+%, checking; about .*,\d+%, \d+ records, /)
   assert.match(said, /^created topic far .*\n1000 records, 1.0 kB written to far$/)
 })
 

@@ -15,6 +15,7 @@ import { type RestorePlan, RestoreRefused } from '#side-processes/restore/restor
 import type { RestoreOptions, RestoreProgress } from '#side-processes/restore/restore-run.ts'
 import { WrongKey } from '#foundation/security/crypto/sealed.ts'
 import { bytesText, plural } from '#commands/cli-common/terminal/amounts.ts'
+import { ProgressLine } from '#commands/cli-common/terminal/progress-line.ts'
 import { suggestedCommand } from '#commands/cli-common/terminal/suggestion.ts'
 import { deletedTopicHints, reusedNameRefusals } from '../backup/ambiguous-choice.ts'
 import {
@@ -197,7 +198,12 @@ async function restoreWith(context: BackupCliContext, options: RestoreOptions, f
       failures = await restore.expectedFailures(plan)
       if (isJson) await context.output.write(restoreJson(undefined, plan, { leftOut: users, failures }))
     } else {
-      const quiet = startProgressReports(context, () => progressLines(restore.progress))
+      const totalBytes = bytesToRestore(plan)
+      const quiet = startProgressReports(
+        context,
+        () => progressLines(restore.progress),
+        () => restore.progress.bytes / totalBytes,
+      )
       const restored = await restore
         .run(plan)
         .catch((error: unknown) => {
@@ -245,13 +251,25 @@ const progressLines = ({ topics, topicsDone, bytes, delay }: RestoreProgress): s
   ...(delay === undefined ? [] : [`retrying: ${delay}`]),
 ]
 
-/** Prints the restore's progress periodically until the returned function is called. */
-function startProgressReports(context: BackupCliContext, lines: () => readonly string[]): () => void {
+/** At most: a resumed restore and one that leaves out superseded records write less. */
+const bytesToRestore = ({ missing, begun, bytes }: RestorePlan): number =>
+  [...missing, ...begun].reduce((sum, { formerId }) => sum + (bytes.byTopic.get(formerId) ?? 0), 0)
+
+/** Shows the restore's progress until the returned function is called. On a terminal, the first line is overwritten in place. */
+function startProgressReports(
+  context: BackupCliContext,
+  lines: () => readonly string[],
+  share?: () => number,
+): () => void {
+  const progress = new ProgressLine(context, () => ({ text: lines()[0] ?? 'planning', share: share?.() }))
   const { timers } = context.env
   const say = (): void => {
-    for (const line of lines()) context.say(line)
+    for (const line of lines().slice(context.progress === undefined ? 0 : 1)) context.say(line)
     timer = timers.after(PROGRESS_INTERVAL_MS, say)
   }
   let timer = timers.after(PROGRESS_INTERVAL_MS, say)
-  return () => timer.cancel()
+  return () => {
+    timer.cancel()
+    progress.end()
+  }
 }

@@ -48,3 +48,15 @@ export async function endOffsetsOf(
   if (!plan.quiet) say('stopping at', stopping)
   return ends
 }
+
+/** The fraction of an --until-end run that is done after `count` records. Undefined if it is not known. */
+export function shareOfEnd(
+  plan: ConsumePlan,
+  endOf: ReadonlyMap<string, number>,
+  unfinished: readonly (TopicPartition & { readonly position: number | undefined })[] | undefined,
+  count: number,
+): number | undefined {
+  if (!plan.untilEnd || !plan.where.isEmpty || unfinished === undefined) return undefined
+  const left = unfinished.reduce((sum, at) => sum + (endOf.get(clientPartitionKey(at)) ?? 0) - (at.position ?? 0), 0)
+  return count / Math.min(count + left, plan.max)
+}

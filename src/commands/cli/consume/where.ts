@@ -37,6 +37,10 @@ export class WhereFilter {
     ]
   }
 
+  get isEmpty(): boolean {
+    return this.#conditions.length === 0
+  }
+
   /**
    * Whether the record meets all conditions. An undecodable key or value counts as a match. All conditions are
    * evaluated, without short-circuiting, to keep their statistics complete.

@@ -9,6 +9,7 @@ import type { ProduceOutcome } from '#clients/client/producer/submission.ts'
 import { ProduceError } from '#clients/client/producer/produce-batch.ts'
 import type { ProducerRecord } from '#clients/client/producer/record-partitioner.ts'
 import { bytesText, plural } from '#commands/cli-common/terminal/amounts.ts'
+import { ProgressLine } from '#commands/cli-common/terminal/progress-line.ts'
 import type { CliContext } from '#commands/cli-common/cli-context.ts'
 import { type InputFormat, readInputRecords, takesAnyLine } from './record-input.ts'
 import type { InputNoticePrinter } from './table-records.ts'
@@ -28,14 +29,13 @@ export class InputSender {
   readonly #format: InputFormat
   readonly #quiet: boolean
   readonly #reading: InputReader
-  readonly #progress: Progress
+  #progress: ProgressLine | undefined
 
   constructor(context: CliContext, format: InputFormat, quiet: boolean) {
     this.#context = context
     this.#format = format
     this.#quiet = quiet
     this.#reading = new InputReader(context)
-    this.#progress = new Progress(context, quiet)
   }
 
   /** True if the input ended normally and all its records were passed to the producer. */
@@ -61,7 +61,9 @@ export class InputSender {
       else if (!this.#quiet) context.say(text)
     }
     const schedule = this.#format.scheduler?.converter()
-    const parts = (): string[] => [reading.share, tally.summary].filter((part) => part !== '')
+    const sent = () => ({ text: tally.summary, share: reading.share })
+    // The line would overwrite what the user types.
+    this.#progress = new ProgressLine(context, this.#quiet || context.inputIsTerminal ? undefined : sent)
     for await (const records of readInputRecords(reading.chunks(), this.#format, {
       isCut: () => reading.stopped,
       remark,
@@ -75,7 +77,6 @@ export class InputSender {
           if (tally.written > 0) this.#format.onWritten?.()
         })
       }
-      this.#progress.show(() => parts().join(', '))
     }
     reading.ended = !reading.stopped
   }
@@ -86,7 +87,7 @@ export class InputSender {
   }
 
   finish(): void {
-    this.#progress.end()
+    this.#progress?.end()
   }
 }
 
@@ -115,7 +116,7 @@ const PLAIN_LINES_CHECKED = 10_000
 /** Validates the input file, so that an invalid line fails the command before anything is written. */
 export async function checkInputFile(context: CliContext, format: InputFormat, quiet: boolean): Promise<void> {
   const reading = new InputReader(context)
-  const progress = new Progress(context, quiet)
+  using _progress = new ProgressLine(context, quiet ? undefined : () => ({ text: 'checking', share: reading.share }))
   const schedule = format.scheduler?.converter()
   let isDocument = false
   let count = 0
@@ -130,13 +131,10 @@ export async function checkInputFile(context: CliContext, format: InputFormat, q
     for await (const records of readInputRecords(chunks(), format, events)) {
       count += records.length
       if (schedule !== undefined) records.forEach(schedule)
-      progress.show(() => `checking ${reading.share}`)
     }
   } catch (error) {
     if (error instanceof Failure) error.message += '\nnothing was written'
     throw error
-  } finally {
-    progress.end()
   }
 }
 
@@ -166,37 +164,9 @@ class InputReader {
     }
   }
 
-  /** The fraction read so far, such as `40%`. Empty if the size is unknown. */
-  get share(): string {
-    const size = this.#context.inputFile?.bytes ?? 0
-    return size === 0 ? '' : `${Math.min(100, Math.floor((100 * this.#bytes) / size))}%`
-  }
-}
-
-const PROGRESS_MS = 500
-
-/** Prints a progress line periodically. */
-class Progress {
-  readonly #context: CliContext
-  readonly #quiet: boolean
-  #nextMs: number
-
-  constructor(context: CliContext, quiet: boolean) {
-    this.#context = context
-    this.#quiet = quiet || context.progress === undefined
-    this.#nextMs = context.env.clock.monotonicMs() + PROGRESS_MS
-  }
-
-  show(text: () => string): void {
-    if (this.#quiet) return
-    const nowMs = this.#context.env.clock.monotonicMs()
-    if (nowMs < this.#nextMs) return
-    this.#nextMs = nowMs + PROGRESS_MS
-    this.#context.progress?.(text())
-  }
-
-  end(): void {
-    if (!this.#quiet) this.#context.progress?.('')
+  /** The fraction read so far. Undefined if the size is unknown. */
+  get share(): number | undefined {
+    return this.#context.inputFile && this.#bytes / this.#context.inputFile.bytes
   }
 }
 

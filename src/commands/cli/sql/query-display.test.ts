@@ -26,11 +26,11 @@ function start() {
 test('a slow scan shows its progress, and the rows that it has found so far', async () => {
   const { time, shown, display } = start()
   display.onProgress({ scannedRecords: 100, fetchedBytes: 30_000, offsetsDone: 100, offsetsTotal: 400 })
-  await time.advance(900)
+  await time.advance(400)
   assert.deepEqual(shown, [])
   await display.onRows([['7']])
   await time.advance(260)
-  assert.deepEqual(shown.splice(0), ['<25%, scanned 100 records (30.0 kB); about 3 s left>', '<>', 'id\n 7\n'])
+  assert.deepEqual(shown.splice(0), ['<25%, scanned 100 records (30.0 kB); about 2 s left>', 'id\n 7\n'])
   await time.advance(50)
   await display.end(true)
   await time.advance(1000)

@@ -4,14 +4,12 @@ import { assert } from '#foundation/base/assert.ts'
 import type { Timer } from '#foundation/env/env.ts'
 import type { QueryListener, QueryProgress, ResultColumn, Row } from '#side-processes/query/query.ts'
 import type { CliContext } from '#commands/cli-common/cli-context.ts'
-import { bytesText, plural, timeLeftText } from '#commands/cli-common/terminal/amounts.ts'
+import { ProgressLine, type WorkDone } from '#commands/cli-common/terminal/progress-line.ts'
+import { bytesText, plural } from '#commands/cli-common/terminal/amounts.ts'
 import type { ResultFormat, ResultFormatter } from './result-formats.ts'
 
 /** A formatter holds a row back for this long at most, so that a slow scan shows what it has found. */
 const HOLD_MS = 250
-/** A shorter query shows no progress. */
-const PROGRESS_AFTER_MS = 1000
-const PROGRESS_EVERY_MS = 200
 
 export interface QueryDisplayOptions {
   /** Undefined if the result is not printed. */
@@ -24,12 +22,10 @@ export interface QueryDisplayOptions {
 export class QueryDisplay implements QueryListener {
   readonly #context: CliContext
   readonly #options: QueryDisplayOptions
-  readonly #startMs: number
+  readonly #progressLine: ProgressLine
   #formatter: ResultFormatter | undefined
   #flushTimer: Timer | undefined
-  #progressTimer: Timer | undefined
   #progress: QueryProgress | undefined
-  #isProgressShown = false
   /** Resolves when everything so far has been written. */
   #written: Promise<void> = Promise.resolve()
   #rowCount = 0
@@ -37,8 +33,10 @@ export class QueryDisplay implements QueryListener {
   constructor(context: CliContext, options: QueryDisplayOptions) {
     this.#context = context
     this.#options = options
-    this.#startMs = context.env.clock.monotonicMs()
-    if (options.showsProgress && context.progress !== undefined) this.#showProgressAfter(PROGRESS_AFTER_MS)
+    this.#progressLine = new ProgressLine(
+      context,
+      options.showsProgress ? () => scanProgressOf(this.#progress) : undefined,
+    )
   }
 
   get rowCount(): number {
@@ -75,8 +73,7 @@ export class QueryDisplay implements QueryListener {
    */
   async end(isComplete: boolean): Promise<void> {
     this.#flushTimer?.cancel()
-    this.#progressTimer?.cancel()
-    this.#clearProgress()
+    this.#progressLine.end()
     if (isComplete || this.#rowCount > 0) await this.#write(this.#formatter?.flush() ?? '')
   }
 
@@ -84,35 +81,19 @@ export class QueryDisplay implements QueryListener {
     if (text === '') return this.#written
     const { output } = this.#context
     this.#written = this.#written.then(async () => {
-      this.#clearProgress()
       // The formatter has escaped the text, and the output does not escape bytes again.
       await output.write(Buffer.from(text))
       if (output.isClosed) this.#options.onClosed()
     })
     return this.#written
   }
-
-  #showProgressAfter(delayMs: number): void {
-    const { timers, clock } = this.#context.env
-    this.#progressTimer = timers.after(delayMs, () => {
-      this.#context.progress?.(scanProgressText(this.#progress, clock.monotonicMs() - this.#startMs))
-      this.#isProgressShown = true
-      this.#showProgressAfter(PROGRESS_EVERY_MS)
-    })
-  }
-
-  #clearProgress(): void {
-    if (this.#isProgressShown) this.#context.progress?.('')
-    this.#isProgressShown = false
-  }
 }
 
-function scanProgressText(progress: QueryProgress | undefined, elapsedMs: number): string {
-  const elapsed = `running for ${timeLeftText(Math.floor(elapsedMs / 1000))}`
-  if (progress === undefined || progress.offsetsDone === 0) return elapsed
+function scanProgressOf(progress: QueryProgress | undefined): WorkDone {
+  if (progress === undefined) return { text: 'starting' }
   const { scannedRecords, fetchedBytes, offsetsDone, offsetsTotal } = progress
-  const scanned = `scanned ${plural(scannedRecords, 'record')} (${bytesText(fetchedBytes)})`
-  if (offsetsDone >= offsetsTotal) return `${scanned}; ${elapsed}`
-  const share = offsetsDone / offsetsTotal
-  return `${Math.floor(100 * share)}%, ${scanned}; about ${timeLeftText((elapsedMs / 1000) * (1 / share - 1))} left`
+  return {
+    text: `scanned ${plural(scannedRecords, 'record')} (${bytesText(fetchedBytes)})`,
+    share: offsetsDone / offsetsTotal,
+  }
 }
