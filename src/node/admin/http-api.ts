@@ -64,7 +64,7 @@ import { answerTailRequest, isTailRequest } from './tail/tail-http.ts'
 export interface HttpApiOptions {
   readonly readiness: (when?: ReadinessCriteria) => Readiness
   /** Returns undefined until the node has loaded the cluster metadata. */
-  readonly context: () => Promise<ApiContext> | undefined
+  readonly context: () => ApiContext | Promise<ApiContext> | undefined
   readonly isServing?: () => boolean
   /** Says why this node's metadata is too old to authorize requests, if it is. */
   readonly staleness?: () => Staleness | undefined
@@ -102,9 +102,9 @@ export interface HttpApiOptions {
 type RouteGuards = Readonly<Record<'events' | 'tail', RequestGuardOptions>>
 
 export function createHttpApiHandler(api: HttpApiOptions): AnswerHttp {
-  let router: Promise<Router> | undefined
+  let router: Router | Promise<Router> | undefined
   // Load schemas and handlers lazily, to save memory on nodes whose API is never called.
-  const load = () => (router ??= loadRouter(api))
+  const load = () => (router ??= loadRouter(api).then((loaded) => (router = loaded)))
   const guards: RouteGuards = {
     events: { ...api.guard, mediaTypes: ANY_MEDIA_TYPE },
     tail: { ...api.guard, otherSiteAdvice: "add the page's origin to http.tail.origins" },
@@ -199,7 +199,7 @@ async function answer(
   request: HttpRequest,
   api: HttpApiOptions,
   guards: RouteGuards,
-  router: () => Promise<Router>,
+  router: () => Router | Promise<Router>,
 ): Promise<HttpResponse> {
   const health = serveHealthCheck(request, api.readiness)
   if (health !== undefined) return health
@@ -235,7 +235,9 @@ async function answer(
     return jsonErrorResponse(503, 'NOT_READY', `the node does not know its cluster yet${why}`)
   }
   // Await both together. If one rejected while the other was awaited, the unhandled rejection would end the process.
-  const [route, where] = await Promise.all([router(), context])
+  const loaded = router()
+  const isLoading = loaded instanceof Promise || context instanceof Promise
+  const [route, where] = isLoading ? await Promise.all([loaded, context]) : [loaded, context]
   const visit = new RequestIdentity(api.callers, request, caller)
   return await route(request, where, {
     requester: requesterOf(request, caller),

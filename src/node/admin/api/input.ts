@@ -9,6 +9,7 @@ import { jsonSchemaOf, describeAcceptedValues } from './accepted-values.ts'
 
 /** Throws ApiError `BAD_REQUEST`. */
 export function parseRequestQuery(schema: FieldsSchema | undefined, { query }: Pick<HttpRequest, 'query'>): unknown {
+  if (schema === undefined && query === '') return undefined
   const params = new URLSearchParams(query)
   const shape = new Map<string, z.core.$ZodType>(Object.entries(schema?.def.shape ?? {}))
   const values: Record<string, unknown> = Object.create(null) as Record<string, unknown>

@@ -25,7 +25,7 @@ import { parseRequestBody, parseRequestQuery, rawRequestBody } from './input.ts'
 import type { FieldsSchema, IsAuthorized, Method, Operation, CallerIdentity } from './operation.ts'
 import { type OperationName, operations } from './operations.ts'
 import { partialFailures } from './partial-failures.ts'
-import { pathParams } from './path-params.ts'
+import { type PathParams, pathParams } from './path-params.ts'
 import { QuotaMeter } from './quota-meter.ts'
 
 interface Route {
@@ -33,8 +33,17 @@ interface Route {
   readonly byMethod: ReadonlyMap<Method, Served>
 }
 
-/** By their first segment, which is never a parameter. */
-type Routes = ReadonlyMap<string | undefined, readonly Route[]>
+/** What a method and a URL ask for. Senders of records repeat their URLs, so the router keeps their targets. */
+interface Target {
+  readonly served: Served
+  readonly sentQuery: string
+  readonly params: PathParams['params']
+  /** Throws ApiError. */
+  readonly parseQuery: () => unknown
+}
+
+const KNOWN_PATHS_MAX = 256
+const KNOWN_URL_LENGTH_MAX = 1_000
 
 interface Served {
   readonly operation: Operation
@@ -48,8 +57,6 @@ interface Served {
     requester: Caller['requester'],
   ) => unknown
   /** Throws ApiError. */
-  readonly parseQuery: (query: string) => unknown
-  /** Throws ApiError. */
   readonly parseBody: (request: HttpRequest) => unknown
   readonly failureOf: ((result: never, input: never) => ApiError | undefined) | undefined
 }
@@ -59,9 +66,24 @@ export type Router = (request: HttpRequest, context: ApiContext, caller: Caller)
 /** `log` receives the audit records. */
 export function apiRouter(log: Logger): Router {
   const routes = routesOf()
+  const known = new Map<string, Target>()
+  const targetOf = (request: HttpRequest): Target | HttpResponse => {
+    const { method, path, query } = request
+    const kept = known.get(path)
+    if (kept?.served.operation.method === method && kept.sentQuery === query) return kept
+    const target = findTarget(routes, request)
+    const isKept =
+      'served' in target &&
+      target.served.operation.quota === 'produce' &&
+      path.length + query.length <= KNOWN_URL_LENGTH_MAX
+    if (isKept && known.set(path, target).size > KNOWN_PATHS_MAX) known.delete(known.keys().next().value!)
+    return target
+  }
   return async (request, context, caller) => {
     try {
-      const answered = await answer(request, context, { routes, caller, log })
+      const target = targetOf(request)
+      if (!('served' in target)) return target
+      const answered = await answer(request, context, { target, caller, log })
       const { cookies } = caller.visit
       return cookies === undefined ? answered : { ...answered, cookies }
     } catch (error) {
@@ -86,16 +108,6 @@ function hint({ status, code, message }: ApiError, { visit, requester }: Caller)
     .join('')
 }
 
-/** A sender of records repeats its URL, so the last result is kept. */
-function queryParserOf({ query: schema, quota }: Operation): Served['parseQuery'] {
-  if (quota !== 'produce') return (query) => parseRequestQuery(schema, { query })
-  let last: { readonly query: string; readonly parsed: unknown } | undefined
-  return (query) => {
-    if (last?.query !== query) last = { query, parsed: Object.freeze(parseRequestQuery(schema, { query })) }
-    return last.parsed
-  }
-}
-
 /** The schemas of the frequent operations are compiled at their first use. */
 function bodyParserOf({ body: schema, rawBody, quota }: Operation): Served['parseBody'] {
   if (rawBody) return rawRequestBody
@@ -104,7 +116,7 @@ function bodyParserOf({ body: schema, rawBody, quota }: Operation): Served['pars
   return (request) => parseRequestBody((compiled ??= z.compile(schema)), request)
 }
 
-function routesOf(): Routes {
+function routesOf(): readonly Route[] {
   const paths = new Map<string, Map<Method, Served>>()
   for (const name of Object.keys(operations) as OperationName[]) {
     const operation: Operation = operations[name]
@@ -112,37 +124,41 @@ function routesOf(): Routes {
     byMethod.set(operation.method, {
       operation,
       handle: handlers[name],
-      parseQuery: queryParserOf(operation),
       parseBody: bodyParserOf(operation),
       failureOf: partialFailures[name],
     })
   }
-  const routes = [...paths].map(([path, byMethod]) => ({ segments: path.split('/'), byMethod }))
-  return Map.groupBy(routes, ({ segments }) => segments[1])
+  return [...paths].map(([path, byMethod]) => ({ segments: path.split('/'), byMethod }))
+}
+
+/** Returns a response if the path has no such method. Throws ApiError. */
+function findTarget(routes: readonly Route[], { method, path, query: sentQuery }: HttpRequest): Target | HttpResponse {
+  const segments = path.slice(API_PATH.length).split('/')
+  const route = routes.find((route) => matches(route.segments, segments))
+  if (route === undefined) {
+    throw new ApiError('NOT_FOUND', `there is no ${path}; ${API_PATH}/openapi.json lists all routes`)
+  }
+  const served = route.byMethod.get((method === 'HEAD' ? 'GET' : method) as Method)
+  if (served === undefined) return methodNotAllowed(route)
+  const { params, query } = pathParams(route.segments, segments, sentQuery)
+  let parsed: unknown
+  const parseQuery = (): unknown => (parsed ??= Object.freeze(parseRequestQuery(served.operation.query, { query })))
+  return { served, sentQuery, params: Object.freeze(params), parseQuery }
 }
 
 async function answer(
   request: HttpRequest,
   context: ApiContext,
-  parts: { readonly routes: Routes; readonly caller: Caller; readonly log: Logger },
+  { target, caller, log }: { readonly target: Target; readonly caller: Caller; readonly log: Logger },
 ): Promise<HttpResponse> {
-  const { routes, caller, log } = parts
-  const segments = request.path.slice(API_PATH.length).split('/')
-  const route = routes.get(segments[1])?.find((route) => matches(route.segments, segments))
-  if (route === undefined) {
-    throw new ApiError('NOT_FOUND', `there is no ${request.path}; ${API_PATH}/openapi.json lists all routes`)
-  }
-  const method = request.method === 'HEAD' ? 'GET' : request.method
-  const served = route.byMethod.get(method as Method)
-  if (served === undefined) return methodNotAllowed(route)
-  const { operation, handle, parseQuery, parseBody, failureOf } = served
-  const { params, query } = pathParams(route.segments, segments, request.query)
+  const { params } = target
+  const { operation, handle, parseBody, failureOf } = target.served
   const meter = new QuotaMeter(caller.quotas, caller.requester.principal, operation.quota)
   // Charge the quota before authorizing, as for Kafka requests, because denied requests also cost time.
   await meter.admit(request.bytes ?? request.body)
   requireLogin(caller.visit)
   authorizeOperation(operation, params, caller)
-  const input = { request, params, query: parseQuery(query), body: parseBody(request) }
+  const input = { request, params, query: target.parseQuery(), body: parseBody(request) }
   const audit = (outcome: AuditOutcome, answer?: unknown): void =>
     auditHttpRequest(log, caller.requester, {
       operation,

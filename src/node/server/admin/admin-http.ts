@@ -236,7 +236,8 @@ export class AdminHttp {
     const watching = new NodeMonitoring(options)
     const reports = new ChaosReports(options.env.disk, this.#state.reportsDirectory)
     let loading: Promise<LazyAdminKafkaClient> | undefined
-    this.#state.context = async () => {
+    let loaded: ApiContext | undefined
+    const load = async (): Promise<ApiContext> => {
       // Load the Kafka client lazily, on the first API request.
       loading ??= import('../client/kafka-access.ts').then(
         (module) =>
@@ -250,9 +251,9 @@ export class AdminHttp {
             tails,
           }),
       )
-      const kafka = await loading
-      return kafka.context
+      return (loaded = (await loading).context)
     }
+    this.#state.context = () => loaded ?? load()
     this.#leave = async () => {
       watching.close()
       // Ignore a failed import here: the API request that triggered it has already reported the error.
@@ -309,7 +310,7 @@ interface State {
   readonly memory: MemoryBudget
   readonly reportsDirectory: string | undefined
   readiness: (when?: ReadinessCriteria) => Readiness
-  context?: (() => Promise<ApiContext>) | undefined
+  context?: (() => ApiContext | Promise<ApiContext>) | undefined
   registry?: Broker['registry'] | undefined
   catalog?: ServeCatalog | undefined
   /** A hash by which a client recognizes this node before it sends credentials. */
