@@ -35,14 +35,21 @@ export interface ProducerHeaderFields {
 }
 
 const FIRST_CAPACITY_BYTES = 1024
+/** A buffer that is at least this full becomes the batch, unused end included. */
+const KEPT_FILL_MIN = 0.9
 const NO_HEADERS: readonly RecordHeader[] = []
 
 export class BatchBuilder {
-  #bytes = new Uint8Array(FIRST_CAPACITY_BYTES)
+  #bytes: Uint8Array
   #end = header.BATCH_HEADER_BYTES
   #count = 0
   #baseTimestampMs = 0
   #maxTimestampMs = header.NO_TIMESTAMP
+
+  /** `expectedBytes` saves growing the buffer. */
+  constructor(expectedBytes = 0) {
+    this.#bytes = allocate(Math.max(FIRST_CAPACITY_BYTES, expectedBytes))
+  }
 
   get count(): number {
     return this.#count
@@ -86,10 +93,7 @@ export class BatchBuilder {
     return true
   }
 
-  /**
-   * Returns the finished batch in a new buffer. At least one record must have been appended, and the builder must not
-   * be reused.
-   */
+  /** Returns the finished batch. At least one record must have been appended, and the builder must not be reused. */
   build(options: BatchOptions = {}): Uint8Array {
     assert(this.#count > 0, 'a batch without records')
     const codec = options.codec ?? 'none'
@@ -106,6 +110,8 @@ export class BatchBuilder {
     header.putInt16(head, header.PRODUCER_EPOCH_FIELD_POS, producer?.producerEpoch ?? header.NO_PRODUCER_EPOCH)
     header.putInt32(head, header.BASE_SEQUENCE_FIELD_POS, producer?.baseSequence ?? header.NO_SEQUENCE)
     header.putInt32(head, header.RECORD_COUNT_FIELD_POS, this.#count)
+    const isWorthCopying = this.#end < this.#bytes.length * KEPT_FILL_MIN
+    if (codec === 'none' && !isWorthCopying) return withLengthAndCrc(this.#bytes.subarray(0, this.#end))
     const payload = this.#bytes.subarray(header.BATCH_HEADER_BYTES, this.#end)
     return assembleBatchWithCrc(head, compress(codec, payload, options.level))
   }
@@ -120,7 +126,7 @@ export class BatchBuilder {
   }
 
   #grow(capacity: number): void {
-    const grown = new Uint8Array(capacity)
+    const grown = allocate(capacity)
     grown.set(this.#bytes.subarray(0, this.#end))
     this.#bytes = grown
   }
@@ -137,6 +143,13 @@ export function assembleBatchWithCrc(head: Uint8Array, payload: Uint8Array): Uin
   const batch = new Uint8Array(header.BATCH_HEADER_BYTES + payload.length)
   batch.set(head)
   batch.set(payload, header.BATCH_HEADER_BYTES)
+  return withLengthAndCrc(batch)
+}
+
+/** The bytes are not zeroed, because a batch shows only those that were written. */
+const allocate = (bytes: number): Uint8Array => new Uint8Array(Buffer.allocUnsafeSlow(bytes).buffer)
+
+function withLengthAndCrc(batch: Uint8Array): Uint8Array {
   header.putInt32(batch, header.BATCH_LENGTH_FIELD_POS, batch.length - header.BATCH_LENGTH_OVERHEAD)
   header.putInt32(batch, header.CRC_FIELD_POS, crc32c(batch.subarray(header.ATTRIBUTES_FIELD_POS)))
   return batch

@@ -9,6 +9,7 @@ export function contentBytes(record: {
   readonly headers?: readonly RecordHeader[]
 }): number {
   let bytes = (record.key?.length ?? 0) + (record.value?.length ?? 0)
-  for (const { key, value } of record.headers ?? []) bytes += key.length + (value?.length ?? 0)
+  if (record.headers === undefined || record.headers.length === 0) return bytes
+  for (const { key, value } of record.headers) bytes += key.length + (value?.length ?? 0)
   return bytes
 }

@@ -20,6 +20,7 @@ export function putVarint(bytes: Uint8Array, at: number, value: number): number 
 
 /** The encoded length in bytes of a safe integer. */
 export function varlongBytes(value: number): number {
+  if ((value | 0) === value) return varintBytes(value)
   // The sign is the lowest bit, so the first byte carries six bits of the magnitude.
   let magnitude = Math.floor((value < 0 ? -(value + 1) : value) / 64)
   let length = 1
@@ -29,6 +30,7 @@ export function varlongBytes(value: number): number {
 
 /** Writes a safe integer as a 64-bit varlong; returns where it ends. */
 export function putVarlong(bytes: Uint8Array, at: number, value: number): number {
+  if ((value | 0) === value) return putVarint(bytes, at, value)
   const magnitude = value < 0 ? -(value + 1) : value
   const first = (magnitude % 64) * 2 + (value < 0 ? 1 : 0)
   let rest = Math.floor(magnitude / 64)

@@ -3,6 +3,7 @@
 import type { ErrorName } from '#foundation/protocol/error-codes.ts'
 import { NO_SEQUENCE } from '#foundation/records/batch-header.ts'
 import { BatchBuilder, type BatchOptions } from '#foundation/records/build.ts'
+import { RecordReader } from '#foundation/records/read.ts'
 import { setProducer } from '#foundation/records/rewrite.ts'
 import type { Submission, SubmissionRange } from './submission.ts'
 
@@ -63,7 +64,8 @@ export class ProduceBatch {
   identity: ProducerIdentity | undefined
   /** -1 until a sequence number is assigned. */
   baseSequence = NO_SEQUENCE
-  #builder: BatchBuilder | undefined = new BatchBuilder()
+  #builder: BatchBuilder | undefined
+  #uncompressedBytes = 0
   #bytes: Uint8Array | undefined
   /** For each record, its submission and its index there. */
   readonly #submissions: Submission[] = []
@@ -76,7 +78,9 @@ export class ProduceBatch {
     readonly ordinal: number
     readonly createdMs: number
     readonly deadlineMs: number
+    readonly expectedBytes?: number
   }) {
+    this.#builder = new BatchBuilder(options.expectedBytes)
     this.topic = options.topic
     this.partition = options.partition
     this.ordinal = options.ordinal
@@ -88,9 +92,21 @@ export class ProduceBatch {
     return this.#indexes.length
   }
 
-  /** The batch's records, one range each. */
-  get ranges(): SubmissionRange[] {
-    return this.#indexes.map((from, i) => ({ submission: this.#submissions[i]!, from, to: from + 1 }))
+  /** For each record, its submission. */
+  get submissions(): readonly Submission[] {
+    return this.#submissions
+  }
+
+  /** Gives the records back to their submissions, so that other batches can take them. Returns one range for each. */
+  unpack(): SubmissionRange[] {
+    this.seal({})
+    const reader = new RecordReader(this.sealedBytes, 0, this.#uncompressedBytes)
+    return this.#indexes.map((from, i) => {
+      const submission = this.#submissions[i]!
+      reader.next()
+      submission.restore(from, reader.record())
+      return { submission, from, to: from + 1 }
+    })
   }
 
   /** The batch's size as sent, or its uncompressed size while it is still open. */
@@ -100,9 +116,10 @@ export class ProduceBatch {
 
   /** Appends a submission's record, unless the batch has others and would grow beyond `bytesMax`. */
   append(submission: Submission, index: number, bytesMax = Infinity): boolean {
-    const { key, value, headers } = submission.records[index]!
+    const { key, value, headers } = submission.recordAt(index)
     const record = { key, value, headers, timestampMs: submission.timestampOf(index) }
     if (!this.#builder!.append(record, bytesMax)) return false
+    submission.release(index)
     this.#submissions.push(submission)
     this.#indexes.push(index)
     return true
@@ -111,6 +128,7 @@ export class ProduceBatch {
   /** Closes the batch and compresses it. Idempotent. */
   seal(options: Pick<BatchOptions, 'codec' | 'level' | 'transactional'>): void {
     if (this.#builder === undefined) return
+    this.#uncompressedBytes = this.#builder.bytes
     this.#bytes = this.#builder.build(options)
     this.#builder = undefined
   }
@@ -135,7 +153,7 @@ export class ProduceBatch {
       part.attempts = this.attempts
       return part
     })
-    for (const [i, { submission, from }] of this.ranges.entries()) parts[i < half ? 0 : 1]!.append(submission, from)
+    for (const [i, { submission, from }] of this.unpack().entries()) parts[i < half ? 0 : 1]!.append(submission, from)
     return parts
   }
 
@@ -149,8 +167,8 @@ export class ProduceBatch {
   ): ProduceBatch {
     const rest = new ProduceBatch(this)
     rest.attempts = this.attempts
-    for (const [i, { submission, from }] of this.ranges.entries()) {
-      const problem = problemOf(i, submission.records[from]!.value === null)
+    for (const [i, { submission, from }] of this.unpack().entries()) {
+      const problem = problemOf(i, submission.recordAt(from).value === null)
       if (problem === undefined) rest.append(submission, from)
       else submission.fail(new ProduceError('refused', problem, error), from)
     }
@@ -180,6 +198,6 @@ export class ProduceBatch {
     if (this.#settled) return
     this.#settled = true
     const failure = new ProduceError(this.uncertain ? 'unknown' : 'refused', message, error)
-    for (const { submission, from } of this.ranges) submission.fail(failure, from)
+    this.#indexes.forEach((index, i) => this.#submissions[i]!.fail(failure, index))
   }
 }

@@ -21,6 +21,8 @@ export class ProduceQueue {
   retryAtMs = 0
   /** The batch size limit, lowered after the broker rejects a batch as too large. */
   batchBytesMax = Infinity
+  /** Whether the last batch was closed for its size, which makes another such batch likely. */
+  wasLastFull = false
   /** The closed batches that wait to be sent, in ascending order of ordinal. */
   #ready: ProduceBatch[] = []
   #inFlight: ProduceBatch[] = []

@@ -4,7 +4,6 @@
 // One function, `#pump`, decides what to send. It runs whenever something may have changed: a batch is due, a response,
 // metadata or a producer id has arrived, or a timer has fired.
 
-import { assert } from '#foundation/base/assert.ts'
 import { messageOfError } from '#foundation/base/error-text.ts'
 import type { Timer } from '#foundation/env/env.ts'
 import type { ErrorName } from '#foundation/protocol/error-codes.ts'
@@ -94,10 +93,7 @@ export class Producer {
 
   #accept(records: readonly ProducerRecord[], onSettled: (outcomes: readonly ProduceOutcome[]) => void): void {
     let bytes = 0
-    for (const record of records) {
-      assert(record.topic === records[0]!.topic, 'a submission has one topic')
-      bytes += RECORD_OVERHEAD_BYTES + contentBytes(record)
-    }
+    for (const record of records) bytes += RECORD_OVERHEAD_BYTES + contentBytes(record)
     const isTaken = !this.#closed && this.#buffer.take(bytes)
     const submission = new Submission(records, {
       ordinal: this.#nextSubmissionOrdinal++,
@@ -156,30 +152,32 @@ export class Producer {
     return this.#cluster.env.clock.monotonicMs()
   }
 
-  #isForOtherTopic({ topic, topicId }: ProducerRecord): boolean {
+  #isForOtherTopic({ topic, topicId }: Submission): boolean {
     return topicId !== undefined && topicId !== this.#cluster.topic(topic)?.topicId
   }
 
   #append(queue: ProduceQueue, submission: Submission, index: number): void {
-    if (this.#isForOtherTopic(submission.records[index]!))
+    if (this.#isForOtherTopic(submission))
       return submission.fail(new ProduceError('refused', RECREATED, 'UNKNOWN_TOPIC_ID'), index)
     const batchBytes = Math.min(this.#options.batchBytes, queue.batchBytesMax)
     if (queue.open?.append(submission, index, batchBytes) !== true) {
-      if (queue.open !== undefined) this.#closeOpen(queue)
+      if (queue.open !== undefined) this.#closeOpen(queue, true)
       queue.open = new ProduceBatch({
         topic: queue.topic,
         partition: queue.partition,
         ordinal: this.#nextOrdinal++,
         createdMs: this.#nowMs(),
         deadlineMs: submission.deadlineMs,
+        expectedBytes: queue.wasLastFull && submission.count > 1 ? batchBytes : 0,
       })
       queue.open.append(submission, index)
     }
-    if (queue.open!.bytes >= batchBytes) this.#closeOpen(queue)
+    if (queue.open!.bytes >= batchBytes) this.#closeOpen(queue, true)
     this.#pumpLater()
   }
 
-  #closeOpen(queue: ProduceQueue): void {
+  #closeOpen(queue: ProduceQueue, isFull: boolean): void {
+    queue.wasLastFull = isFull
     queue.closeOpen()
     this.#placement.leave(queue.topic, queue.partition)
   }
@@ -218,7 +216,7 @@ export class Producer {
         // A batch that has lingered long enough `goes` if it can be sent, and otherwise `waits` and stays open. `leave`
         // makes the sticky partitioner choose again.
         const due = queue.dueOpen(nowMs, lingerMs)
-        if (due === 'goes') this.#closeOpen(queue)
+        if (due === 'goes') this.#closeOpen(queue, false)
         else if (due === 'waits') this.#placement.leave(queue.topic, queue.partition)
         const batch = this.#sendable(queue, nowMs)
         if (batch === undefined) break
@@ -246,16 +244,13 @@ export class Producer {
     this.#topicIds.set(topic, this.#cluster.topic(topic)?.topicId)
     const ranges = queues.flatMap((queue) =>
       queue.all().flatMap((batch) => {
-        if (
-          batch.uncertain &&
-          batch.ranges.some(({ submission, from }) => this.#isForOtherTopic(submission.records[from]!))
-        ) {
+        if (batch.uncertain && batch.submissions.some((submission) => this.#isForOtherTopic(submission))) {
           queue.remove(batch)
           batch.fail(RECREATED, 'UNKNOWN_TOPIC_ID')
         }
         if (batch.uncertain || (this.#transaction !== undefined && batch.identity !== undefined)) return []
         queue.remove(batch)
-        return batch.ranges
+        return batch.unpack()
       }),
     )
     // A new leader would wait 30 s for the sequence numbers that the old topic got (law R12.8 in docs/laws.md).

@@ -48,6 +48,8 @@ export class RecordPartitioner {
   readonly #refreshing = new Set<string>()
   /** Why the last metadata request did not find the topic. */
   readonly #causes = new Map<string, string>()
+  /** The sticky partition of the range that is being placed. The metadata does not change meanwhile. */
+  #chosen: number | undefined
 
   constructor(cluster: Cluster, options: ProducerOptions, events: RecordPartitionerCallbacks) {
     this.#cluster = cluster
@@ -58,11 +60,11 @@ export class RecordPartitioner {
 
   /** Calls `placed` for each record now or once the topic is known, preserving their order, or fails the record. */
   place(submission: Submission): void {
-    const { topic, records } = submission
-    const range = { submission, from: 0, to: records.length }
+    const { topic } = submission
+    const range = { submission, from: 0, to: submission.count }
     const before = this.#waiting.get(topic)
     if (before !== undefined) before.push(range)
-    else if (records.some(({ partition }) => partition === undefined) && this.mustRefreshFirst(topic)) {
+    else if (submission.needsPartitioner && this.mustRefreshFirst(topic)) {
       this.#placeAfterRefresh(range)
     } else this.#place(range, false)
   }
@@ -99,11 +101,12 @@ export class RecordPartitioner {
 
   /** `asked` is true if the topic's metadata was just refreshed. */
   #place({ submission, from, to }: SubmissionRange, asked: boolean): void {
-    const { topic, records } = submission
+    const { topic } = submission
     const partitions = this.partitionCountOf(topic)
     const isKnown = partitions > 0 && this.#cluster.topic(topic) !== undefined
+    this.#chosen = undefined
     for (let index = from; index < to; index++) {
-      const { partition, key } = records[index]!
+      const { partition, key } = submission.recordAt(index)
       const isMissing = partition !== undefined && partition >= partitions
       if (partitions > 0 && isMissing && asked) {
         submission.fail(new ProduceError('refused', `${topic} has only partitions 0 to ${partitions - 1}`), index)
@@ -123,6 +126,7 @@ export class RecordPartitioner {
   /** Makes the sticky partitioner choose again for records without a key. */
   leave(topic: string, partition: number): void {
     this.#sticky.leave(topic, partition)
+    this.#chosen = undefined
   }
 
   /** Refreshes the topic's metadata, and allows the next refresh only after a backoff. */
@@ -165,6 +169,10 @@ export class RecordPartitioner {
 
   #choose(topic: string, key: Uint8Array | null, partitions: number): number {
     if (key !== null) return partitionOfKey(key, partitions)
+    return (this.#chosen ??= this.#chooseSticky(topic, partitions))
+  }
+
+  #chooseSticky(topic: string, partitions: number): number {
     return this.#sticky.choose(topic, partitions, (partition) => this.#cluster.leaderOf(topic, partition) !== undefined)
   }
 

@@ -14,15 +14,17 @@ export async function* linesOf(
   input: AsyncIterable<Uint8Array>,
   isCut: () => boolean = () => false,
 ): AsyncGenerator<readonly Uint8Array[]> {
-  let parts: Uint8Array[] = []
+  const parts: Uint8Array[] = []
   let bytes = 0
   for await (const chunk of input) {
     const lines: Uint8Array[] = []
+    const { buffer, byteOffset } = chunk
+    // A Buffer searches faster than a Uint8Array, but its views cost twice as much.
+    const searched = Buffer.from(buffer, byteOffset, chunk.length)
     let from = 0
-    for (let at = chunk.indexOf(LINE_FEED); at >= 0; at = chunk.indexOf(LINE_FEED, from)) {
-      const end = chunk.subarray(from, at)
-      lines.push(parts.length === 0 ? end : Buffer.concat([...parts, end]))
-      parts = []
+    for (let at = searched.indexOf(LINE_FEED); at >= 0; at = searched.indexOf(LINE_FEED, from)) {
+      const end = new Uint8Array(buffer, byteOffset + from, at - from)
+      lines.push(parts.length === 0 ? end : Buffer.concat([...parts.splice(0), end]))
       bytes = 0
       from = at + 1
     }
