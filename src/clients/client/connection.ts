@@ -63,6 +63,11 @@ const UPLOAD_BYTES_PER_MS_MIN = 32
 const GRACE_MS_MAX = 1000
 const FETCH_API_NAMES: readonly string[] = ['Fetch', 'ShareFetch']
 
+/** A response of a usual size gets its whole buffer at once, so that the socket can read into it. */
+const WHOLE_FRAME_BYTES_MAX = 32 * 1024 * 1024
+const wholeFrameBuffer = (_: number, size: number): Uint8Array | undefined =>
+  size <= WHOLE_FRAME_BYTES_MAX ? Buffer.allocUnsafeSlow(size) : undefined
+
 export class BrokerConnection {
   readonly address: NetAddress
   readonly #env: ClientEnv
@@ -104,9 +109,10 @@ export class BrokerConnection {
     this.#env = env
     this.#options = options
     this.#connection = connection
-    this.#frames = new FrameSplitter({ frameBytesMax: options.responseBytesMax })
+    this.#frames = new FrameSplitter({ frameBytesMax: options.responseBytesMax, bufferFor: wholeFrameBuffer })
     connection.start({
       onData: (chunk) => this.#receive(chunk),
+      room: (bytesMin) => this.#frames.lendFrameBuffer(bytesMin),
       // A broker that closes a connection with unread requests resets it.
       onClose: (error) =>
         this.#end(error === undefined || error.code === 'ECONNRESET' ? CLOSED_BY_BROKER : error.message),

@@ -51,7 +51,7 @@ export interface InputFile {
 }
 
 export interface CliOutputStream {
-  /** Resolves when the operating system has taken the bytes, or when `isClosed` has become true. */
+  /** Resolves when the operating system has taken the bytes, or when `isClosed` has become true. They may be reused then. */
   write(text: string | Uint8Array): Promise<void>
   /** True once the reader has closed the pipe (`| head`). The command should then stop, but only a group's reader has failed. */
   readonly isClosed: boolean

@@ -13,7 +13,8 @@ import { Failure } from '#foundation/base/failure.ts'
 import type { DecodedKeyAndValue, RecordPart } from '#foundation/schemas/records/decoder.ts'
 import type { KeyValueFormats, DecodedPrimitiveKeyAndValue } from '#foundation/schemas/records/primitives.ts'
 import { decodeValidUtf8 } from '#commands/cli-common/text-encoding.ts'
-import type { OutputLines } from './consume/output-lines.ts'
+import { rangeOfPart } from './consume/batch-record.ts'
+import { OutputLines } from './consume/output-lines.ts'
 
 /** What the command line gives every record. */
 export interface RecordDefaults {
@@ -70,12 +71,16 @@ function inFormat(
 export interface OutputFormat {
   readonly json: boolean
   /** The text between key and value. If undefined, the key is not printed. */
-  readonly keySeparator: string | undefined
+  readonly keySeparator: Uint8Array | undefined
 }
 
 const encoder = new TextEncoder()
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true })
-const LINE_FEED = Uint8Array.of(10)
+const [LINE_FEED, CLOSING_BRACE] = [0x0a, 0x7d]
+const TIMESTAMP_NAME = encoder.encode(',"timestamp":')
+const KEY_NAME = encoder.encode(',"key":')
+const VALUE_NAME = encoder.encode(',"value":')
+const NULL = encoder.encode('null')
 
 const FIELDS: ReadonlySet<string> = new Set([
   'topic',
@@ -299,33 +304,72 @@ function headersFrom(value: unknown, wrong: (what: string) => Failure): RecordHe
 
 /** Writes what `consume` prints for a record, with its line feed. */
 export function printRecordLine(output: OutputLines, record: PrintedRecord, format: OutputFormat): void {
-  if (format.json) return output.add(`${jsonFromRecord(record)}\n`)
-  if (format.keySeparator !== undefined) {
-    output.add(record.key)
-    output.add(format.keySeparator)
+  if (format.json) printRecordJson(output, record)
+  else {
+    if (format.keySeparator !== undefined) {
+      printRecordPart(output, record, 'key')
+      output.raw(format.keySeparator)
+    }
+    printRecordPart(output, record, 'value')
   }
-  output.add(record.value)
-  output.add(LINE_FEED)
+  output.byte(LINE_FEED)
 }
 
-/** A record as a JSON object in one line, without a line feed. */
-export function jsonFromRecord(record: PrintedRecord): string {
-  const { topic, partition, offset, timestampMs, exactTimestamp, headers } = record
-  return (
-    `{"topic":${JSON.stringify(topic)},"partition":${partition},"offset":${offset},"timestamp":${timestampMs},` +
-    (exactTimestamp === undefined ? '' : `"exactTimestamp":"${exactTimestamp}",`) +
-    `${decodedMembers(record, 'key')},${decodedMembers(record, 'value')}` +
-    (headers.length === 0 ? '}' : `,${membersOf(headersTo(headers))}}`)
-  )
+export function printRecordPart(output: OutputLines, record: ConsumedRecord, part: RecordPart): void {
+  const range = rangeOfPart(record, part)
+  if (range !== null) output.rawRange(range.bytes, range.from, range.to)
 }
+
+/** The JSON before the offset, for the partition of the last record. */
+let opening = { topic: '', partition: -1, bytes: new Uint8Array(0) }
+
+/** Writes a record as a JSON object in one line, without a line feed. */
+export function printRecordJson(output: OutputLines, record: PrintedRecord): void {
+  const { topic, partition, offset, timestampMs, exactTimestamp, headers } = record
+  if (opening.topic !== topic || opening.partition !== partition) {
+    const bytes = encoder.encode(`{"topic":${JSON.stringify(topic)},"partition":${partition},"offset":`)
+    opening = { topic, partition, bytes }
+  }
+  output.raw(opening.bytes)
+  output.integer(offset)
+  output.raw(TIMESTAMP_NAME)
+  output.integer(timestampMs)
+  if (exactTimestamp !== undefined) output.rawText(`,"exactTimestamp":"${exactTimestamp}"`)
+  printMembers(output, record, 'key')
+  printMembers(output, record, 'value')
+  if (headers.length > 0) output.rawText(`,${membersOf(headersTo(headers))}`)
+  output.byte(CLOSING_BRACE)
+}
+
+const scratch = new OutputLines()
+
+export const jsonFromRecord = (record: PrintedRecord): string =>
+  scratch.print(printRecordJson, record).take().toString()
 
 const membersOf = (object: object): string => JSON.stringify(object).slice(1, -1)
 
+/** Writes the JSON members for a key or value, each after a comma. */
+function printMembers(output: OutputLines, record: PrintedRecord, name: RecordPart): void {
+  const decoded = (record.primitives ?? record.decoded) && decodedMembers(record, name)
+  if (decoded !== undefined) return output.rawText(`,${decoded}`)
+  const range = rangeOfPart(record, name)
+  const start = output.length
+  output.raw(name === 'key' ? KEY_NAME : VALUE_NAME)
+  if (range === null) return output.raw(NULL)
+  if (output.tryString(range.bytes, range.from, range.to)) return
+  // Valid UTF-8 is text here even with control characters.
+  const text = decodeValidUtf8(record[name]!)
+  if (text !== undefined) return output.rawText(JSON.stringify(text))
+  output.length = start
+  output.rawText(`,"${name}Base64":`)
+  output.base64(range.bytes, range.from, range.to)
+}
+
 /**
- * Formats the JSON members for a key or value. Decoded JSON is spliced in as text, so that large numbers are not
- * rounded.
+ * Formats the JSON members for a key or value, if it was decoded. Its JSON is spliced in as text, so that large numbers
+ * are not rounded.
  */
-function decodedMembers(record: PrintedRecord, name: RecordPart): string {
+function decodedMembers(record: PrintedRecord, name: RecordPart): string | undefined {
   const primitive = record.primitives?.[name]
   if (primitive?.json !== undefined) {
     return `"${name}":${primitive.json},"${name}Format":"${primitive.format}"`
@@ -335,17 +379,11 @@ function decodedMembers(record: PrintedRecord, name: RecordPart): string {
     return membersOf({ [`${name}Base64`]: base64, [`${name}Error`]: primitive.error })
   }
   const part = record.decoded?.[name]
-  if (part === undefined) return contentMember(name, record[name])
+  if (part === undefined) return undefined
   const { schemaId, schema, message, json, error } = part
   const about = membersOf({ [`${name}Schema`]: { ...schemaId, type: schema?.type, message }, [`${name}Error`]: error })
   if (json !== undefined) return `"${name}":${json},${about}`
   return `"${name}Base64":"${Buffer.from(record[name] ?? []).toString('base64')}",${about}`
-}
-
-function contentMember(name: RecordPart, bytes: Uint8Array | null): string {
-  const text = bytes && decodeValidUtf8(bytes)
-  if (text !== undefined) return `"${name}":${JSON.stringify(text)}`
-  return `"${name}Base64":"${bytes!.toBase64()}"`
 }
 
 /**

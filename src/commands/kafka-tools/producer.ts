@@ -8,7 +8,7 @@ import { CODECS } from '#foundation/records/codecs.ts'
 import type { CliContext } from '#commands/cli-common/cli-context.ts'
 import { collectRepeatedOption } from '#commands/cli-common/connect/cluster-access.ts'
 import { optionAlias } from '#commands/cli-common/kafka-option-aliases.ts'
-import { REST_NOT_SENT, Tally } from '#commands/cli/produce/input-sender.ts'
+import { REST_NOT_SENT, talliedBytesOf, Tally } from '#commands/cli/produce/input-sender.ts'
 import { readClientProperties, readProperties } from './client-properties.ts'
 import {
   addToolConnectionOptions,
@@ -137,7 +137,7 @@ async function sendLines(
         const record = { topic, ...reader.read(line) }
         await producer.whenRoom()
         const sent = producer.sendAll([record]).then((outcomes) => {
-          tally.add([record], outcomes)
+          tally.add([talliedBytesOf(record)], outcomes)
           if (tally.first !== undefined) context.stopInput()
         })
         if (sync) await Promise.all([sent, producer.flush()])

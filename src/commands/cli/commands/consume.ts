@@ -4,7 +4,7 @@ import { Command, Option, type ParseOptionsResult } from 'commander'
 import { KafkaError } from '#clients/client/client-error.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
 import { Consumer } from '#clients/client/consumer/consumer.ts'
-import { type ConsumedBatch, recordsOfBatch } from '#clients/client/consumer/fetched-batch.ts'
+import type { ConsumedBatch } from '#clients/client/consumer/fetched-batch.ts'
 import { TopicFollower } from '#clients/client/consumer/topic-follower.ts'
 import { GroupConsumer } from '#clients/client/consumer/group-consumer.ts'
 import { clientPartitionKey, type TopicPartition } from '#clients/client/partition-offsets.ts'
@@ -28,6 +28,7 @@ import { withDenyingAcl } from '../consume/denied-topics.ts'
 import { endOffsetsOf, shareOfEnd } from '../consume/end-offsets.ts'
 import { WhereFilterWarnings } from '../consume/filter-notes.ts'
 import { failIfReaderHasGone, printForGroup } from '../consume/group-output.ts'
+import { visitBatchRecords } from '../consume/batch-record.ts'
 import { OutputLines } from '../consume/output-lines.ts'
 import { PendingOffsetsMonitor } from '../consume/pending-offsets.ts'
 import { REJECT_EXIT_CODE, ShareWorker } from '../consume/share-worker.ts'
@@ -271,6 +272,7 @@ async function print(
 ): Promise<number> {
   const patience = new StallDetector(context, plan, endOf)
   const notes = new WhereFilterWarnings(context, plan)
+  const lines = new OutputLines()
   let count = 0
   let ended = false
   const printed = () => ({
@@ -284,25 +286,26 @@ async function print(
   const mustStop = (): boolean => plan.group !== undefined && plan.where.needsDecoding
   while (count < plan.max && !stopped() && !mustStop()) {
     const next = new Map<string, TopicPartition & { offset: number }>()
-    const lines = new OutputLines()
     const batches = await source.poll(POLL_MS)
-    const printedOf = await (plan.decoding?.decodeBatches(batches) ?? recordsOfBatch)
+    const visitRecords = await (plan.decoding?.decodeBatches(batches) ?? visitBatchRecords)
+    lines.length = 0
     for (const batch of batches) {
       const key = clientPartitionKey(batch)
       const end = endOf.get(key) ?? Infinity
       let offset = 0
-      for (const decoded of printedOf(batch)) {
-        if (count >= plan.max || decoded.offset >= end) break
+      visitRecords(batch, (decoded) => {
+        if (count >= plan.max || decoded.offset >= end) return false
         const record = plan.formats.decode(decoded)
         const matches = plan.where.matches(record)
-        if (mustStop()) break
+        if (mustStop()) return false
         offset = record.offset + 1
-        if (!matches) continue
+        if (!matches) return true
         plan.decoding?.report(record)
         plan.formats.report(record)
         lines.print(plan.print, record)
         count++
-      }
+        return true
+      })
       if (offset > 0) next.set(key, { topic: batch.topic, partition: batch.partition, offset })
       if (count >= plan.max || mustStop()) break
     }

@@ -167,8 +167,9 @@ function shareOf(options: ConsumeOptions, context: CliContext): ShareConsumeSett
   if (program === '') throw usageError('--exec needs a program')
   const isFormatted = (options.json ?? options.printKeys ?? options.keySeparator ?? options.format) !== undefined
   const print = printerOf(options)
+  const lines = new OutputLines()
   const input = (record: ConsumedRecord): Uint8Array =>
-    isFormatted ? new OutputLines().print(print, record).bytes : (record.value ?? new Uint8Array(0))
+    isFormatted ? lines.print(print, record).take() : (record.value ?? new Uint8Array(0))
   return { groupId, command: { program, args, input } }
 }
 
@@ -183,7 +184,7 @@ function printerOf(options: ConsumeOptions): ConsumePlan['print'] {
     const template = parseTemplate(format)
     return (output, record) => printRecordTemplate(output, record, template)
   }
-  const line = { json, keySeparator: withKeys ? (unescapeSeparator(keySeparator) ?? '\t') : undefined }
+  const line = { json, keySeparator: withKeys ? Buffer.from(unescapeSeparator(keySeparator) ?? '\t') : undefined }
   return (output, record) => printRecordLine(output, record, line)
 }
 

@@ -75,13 +75,15 @@ export class ConsumeSchemaDecoder {
     return printed
   }
 
-  /** Like `decode`, for all batches in one call of the codecs. Returns the function that finds a batch's records. */
-  async decodeBatches(batches: readonly ConsumedBatch[]): Promise<(batch: ConsumedBatch) => Iterable<PrintedRecord>> {
+  /** Like `decode`, for all batches in one call of the codecs. Returns what takes the place of `visitBatchRecords`. */
+  async decodeBatches(
+    batches: readonly ConsumedBatch[],
+  ): Promise<(batch: ConsumedBatch, visit: (record: PrintedRecord) => boolean) => void> {
     const records = batches.map((batch) => [...recordsOfBatch(batch)])
     const decoded = await this.decode(records.flat())
     let end = 0
     const byBatch = new Map(batches.map((batch, i) => [batch, decoded.slice(end, (end += records[i]!.length))]))
-    return (batch) => byBatch.get(batch)!
+    return (batch, visit) => void byBatch.get(batch)!.every(visit)
   }
 
   /** Prints the record's decoding warnings and errors. Call it for each record that is printed. */

@@ -4,29 +4,32 @@
 import type { ConsumedRecord } from '#clients/client/consumer/consumer.ts'
 import { formatLocalTime } from '#foundation/env/node/dates.ts'
 import { usageError } from '#foundation/base/failure.ts'
-import { jsonFromRecord } from '../record-text.ts'
-import type { OutputLines } from './output-lines.ts'
+import { printRecordJson, printRecordPart } from '../record-text.ts'
+import type { OutputLines, RecordPrinter } from './output-lines.ts'
 
-/** A parsed template. Each element is literal bytes or a function that extracts bytes from a record. */
-export type RecordTemplate = readonly (Uint8Array | ((record: ConsumedRecord) => Uint8Array | string | null))[]
+type TemplatePart = RecordPrinter<ConsumedRecord>
 
-const lengthOf = (bytes: Uint8Array | null): string => String(bytes?.length ?? -1)
+/** A parsed template. Each element is literal bytes, or prints something of a record. */
+export type RecordTemplate = readonly (Uint8Array | TemplatePart)[]
 
-const PARTS: Readonly<Record<string, (record: ConsumedRecord) => Uint8Array | string | null>> = {
-  v: ({ value }) => value,
-  s: ({ value }) => value,
-  k: ({ key }) => key,
-  V: ({ value }) => lengthOf(value),
-  S: ({ value }) => lengthOf(value),
-  K: ({ key }) => lengthOf(key),
-  t: ({ topic }) => topic,
-  p: ({ partition }) => String(partition),
-  o: ({ offset }) => String(offset),
-  T: ({ timestampMs, exactTimestamp }) => String(exactTimestamp ?? timestampMs),
-  d: dateOf,
-  h: headersOf,
-  j: jsonFromRecord,
-  '%': () => '%',
+const printValue: TemplatePart = (output, record) => printRecordPart(output, record, 'value')
+const printValueLength: TemplatePart = (output, { value }) => output.integer(value?.length ?? -1)
+
+const PARTS: Readonly<Record<string, TemplatePart>> = {
+  v: printValue,
+  s: printValue,
+  k: (output, record) => printRecordPart(output, record, 'key'),
+  V: printValueLength,
+  S: printValueLength,
+  K: (output, { key }) => output.integer(key?.length ?? -1),
+  t: (output, { topic }) => output.rawText(topic),
+  p: (output, { partition }) => output.integer(partition),
+  o: (output, { offset }) => output.integer(offset),
+  T: (output, { timestampMs, exactTimestamp }) => output.rawText(String(exactTimestamp ?? timestampMs)),
+  d: (output, record) => output.rawText(dateOf(record)),
+  h: (output, record) => output.raw(headersOf(record)),
+  j: printRecordJson,
+  '%': (output) => output.rawText('%'),
 }
 
 const ESCAPES: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t', 0: '\0', '\\': '\\' }
@@ -72,5 +75,8 @@ export function parseTemplate(text: string): RecordTemplate {
 }
 
 export function printRecordTemplate(output: OutputLines, record: ConsumedRecord, template: RecordTemplate): void {
-  for (const part of template) output.add(typeof part === 'function' ? part(record) : part)
+  for (const part of template) {
+    if (typeof part === 'function') part(output, record)
+    else output.raw(part)
+  }
 }

@@ -72,8 +72,9 @@ export class InputSender {
       for (const part of partsOf(records, schedule)) {
         await producer.whenRoom()
         if (tally.first !== undefined) return
-        void producer.sendAll(part.sent).then((outcomes) => {
-          tally.add(part.read, outcomes)
+        const { sizes } = part
+        void producer.sendAll(part.records).then((outcomes) => {
+          tally.add(sizes, outcomes)
           if (tally.written > 0) this.#format.onWritten?.()
         })
       }
@@ -91,21 +92,25 @@ export class InputSender {
   }
 }
 
-/** Yields the records as they were read and as they are sent. If `convert` throws, it yields the earlier ones first. */
+/** The bytes of a record's key and value, which the summary counts. */
+export const talliedBytesOf = ({ key, value }: ProducerRecord): number => (key?.length ?? 0) + (value?.length ?? 0)
+
+/** Yields the records to send, with their sizes as they were read. If `convert` throws, it yields the earlier ones first. */
 function* partsOf(
-  records: readonly ProducerRecord[],
+  input: readonly ProducerRecord[],
   convert: ((record: ProducerRecord) => ProducerRecord) | undefined,
-): Generator<{ readonly read: readonly ProducerRecord[]; readonly sent: readonly ProducerRecord[] }> {
-  for (let next = 0; next < records.length;) {
-    const [from, sent] = [next, [] as ProducerRecord[]]
+): Generator<{ readonly records: readonly ProducerRecord[]; readonly sizes: readonly number[] }> {
+  for (let next = 0; next < input.length;) {
+    const [records, sizes]: [ProducerRecord[], number[]] = [[], []]
     try {
-      for (let bytes = 0; next < records.length && bytes < PART_BYTES && sent.length < PART_RECORDS_MAX; next++) {
-        const record = convert?.(records[next]!) ?? records[next]!
+      for (let bytes = 0; next < input.length && bytes < PART_BYTES && records.length < PART_RECORDS_MAX; next++) {
+        const record = convert?.(input[next]!) ?? input[next]!
         bytes += contentBytes(record)
-        sent.push(record)
+        records.push(record)
+        sizes.push(talliedBytesOf(input[next]!))
       }
     } finally {
-      if (sent.length > 0) yield { read: records.slice(from, next), sent }
+      if (records.length > 0) yield { records, sizes }
     }
   }
 }
@@ -123,8 +128,10 @@ export async function checkInputFile(context: CliContext, format: InputFormat, q
   const isKnownValid = (): boolean => takesAnyLine(format) && !isDocument && count >= PLAIN_LINES_CHECKED
   let isSkipping = false
   async function* chunks(): AsyncGenerator<Uint8Array> {
-    // A file can be read again only after it was read to its end.
-    for await (const chunk of reading.chunks()) if (!(isSkipping ||= isKnownValid())) yield chunk
+    for await (const chunk of reading.chunks()) {
+      if ((isSkipping = isKnownValid())) return
+      yield chunk
+    }
   }
   try {
     const events = { isCut: () => isSkipping, onDocument: () => (isDocument = true) }
@@ -181,16 +188,15 @@ export class Tally {
   unknown = 0
   first: ProduceError | undefined
 
-  add(records: readonly ProducerRecord[], outcomes: readonly ProduceOutcome[]): void {
+  add(sizes: readonly number[], outcomes: readonly ProduceOutcome[]): void {
     outcomes.forEach((outcome, index) => {
       if (outcome instanceof ProduceError) {
         this.first ??= outcome
         this[outcome.outcome]++
         return
       }
-      const { key, value } = records[index]!
       this.written++
-      this.bytes += (key?.length ?? 0) + (value?.length ?? 0)
+      this.bytes += sizes[index]!
     })
   }
 

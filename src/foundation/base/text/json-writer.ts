@@ -26,6 +26,11 @@ export class JsonWriter {
     this.length += bytes.length
   }
 
+  /** Like `raw`, for `source[from, to)`. */
+  rawRange(source: Uint8Array, from: number, to: number): void {
+    this.length += Buffer.prototype.copy.call(source, this.#reserve(to - from), this.length, from, to) as number
+  }
+
   /** Like `raw`, for a string. */
   rawText(text: string): void {
     this.length += this.#reserve(3 * text.length).write(text, this.length)
@@ -77,6 +82,11 @@ export class JsonWriter {
     this.byte(QUOTE)
     this.length += this.#reserve(text.length).write(text, this.length, 'latin1')
     this.byte(QUOTE)
+  }
+
+  /** A view of what was written, which is valid until `length` is lowered. */
+  get bytes(): Uint8Array {
+    return this.#bytes.subarray(0, this.length)
   }
 
   /** Returns a copy of what was written, and starts again. */

@@ -32,6 +32,18 @@ test('a file is read twice from its initial position, without data that was appe
   closeSync(fd)
 })
 
+test('after an abandoned first read, the input is read whole from its initial position', async () => {
+  const text = 'abcdefg'.repeat(300_000)
+  writeFileSync(path, `head\n${text}`)
+  const fd = openSync(path, 'r')
+  readSync(fd, Buffer.alloc(5))
+  const [inherited, named] = [RepeatableInput.of(fd)!, RepeatableInput.open(path)!]
+  for (const input of [inherited, named]) await input.read().next()
+  assert.equal(await textOf(inherited), text)
+  assert.equal(await textOf(named), `head\n${text}`)
+  closeSync(fd)
+})
+
 test('input that is not a file or has no size can be read only once', () => {
   writeFileSync(path, '')
   for (const name of [path, '/dev/null']) {

@@ -6,18 +6,22 @@ import { isatty } from 'node:tty'
 import { promisify } from 'node:util'
 import { toDiskError } from '../disk/disk-error.ts'
 
-const CHUNK_BYTES = 256 * 1024
+const CHUNK_BYTES = 512 * 1024
 const readInto = promisify(read)
 
 export class RepeatableInput {
   readonly #fd: number
-  /**
-   * The byte range of the first read. It may not start at 0 if another process had already read from the descriptor.
-   */
-  #range: { readonly from: number; readonly to: number } | undefined
+  /** Where the input begins. Another process may already have read from an inherited descriptor. */
+  #from: number | undefined
+  /** Where the input ends. The first read fixes it, or the start of the second. */
+  #to = Infinity
+  /** The bytes that were read at the descriptor's own position. */
+  #passedBytes = 0
+  #reads = 0
 
-  private constructor(fd: number) {
+  private constructor(fd: number, from?: number) {
     this.#fd = fd
+    this.#from = from
   }
 
   /** Returns undefined for pipes, terminals, devices and generated files that report no size. */
@@ -40,7 +44,7 @@ export class RepeatableInput {
   static open(path: string): RepeatableInput | undefined {
     try {
       // Check the type before opening, because opening a named pipe blocks until it has a writer.
-      return statSync(path).isFile() ? new RepeatableInput(openSync(path, 'r')) : undefined
+      return statSync(path).isFile() ? new RepeatableInput(openSync(path, 'r'), 0) : undefined
     } catch (error) {
       throw toDiskError(error, 'read', path)
     }
@@ -50,31 +54,35 @@ export class RepeatableInput {
     return fstatSync(this.#fd).size
   }
 
-  /**
-   * Yields the input. The first read must reach the end before another starts, and later reads yield the same byte
-   * range.
-   */
+  /** Yields the input. The first read may be abandoned. All reads that reach the end yield the same byte range. */
   async *read(): AsyncGenerator<Uint8Array> {
-    if (this.#range === undefined) return yield* this.#readFirst()
-    let { from } = this.#range
-    while (from < this.#range.to) {
-      const chunk = await this.#chunk(from, Math.min(CHUNK_BYTES, this.#range.to - from))
-      // The file has been truncated since the first read.
-      if (chunk.length === 0) return
-      from += chunk.length
-      yield chunk
+    const isFirst = this.#reads++ === 0
+    if (isFirst && this.#from === undefined) return yield* this.#readOn(() => newChunk(CHUNK_BYTES))
+    if (this.#from === undefined) {
+      const scratch = newChunk(CHUNK_BYTES)
+      await Array.fromAsync(
+        this.#readOn(() => scratch),
+        () => undefined,
+      )
+    }
+    if (!isFirst && this.#to === Infinity) this.#to = this.bytes
+    for (let at = this.#from!; at < this.#to;) {
+      const chunk = await this.#fill(newChunk(Math.min(CHUNK_BYTES, this.#to - at)), at)
+      // This is the end, or the file has been truncated.
+      if (chunk.length === 0) this.#to = at
+      else yield chunk
+      at += chunk.length
     }
   }
 
   /**
-   * Reads the file for the first time and records the byte range. Node cannot query a descriptor's position, so the
+   * Reads from the descriptor's position to the end, and records the byte range. Node cannot query that position, so the
    * start is computed as the final file size minus the number of bytes read.
    */
-  async *#readFirst(): AsyncGenerator<Uint8Array> {
-    let length = 0
+  async *#readOn(nextBuffer: () => Buffer): AsyncGenerator<Uint8Array> {
     for (let endSeen = -1; ;) {
-      const chunk = await this.#chunk(null, CHUNK_BYTES)
-      length += chunk.length
+      const chunk = await this.#fill(nextBuffer(), null)
+      this.#passedBytes += chunk.length
       if (chunk.length > 0) {
         endSeen = -1
         yield chunk
@@ -82,19 +90,21 @@ export class RepeatableInput {
       }
       const end = this.bytes
       if (end === endSeen) {
-        this.#range = { from: Math.max(0, end - length), to: end }
+        this.#from = Math.max(0, end - this.#passedBytes)
+        this.#to = end
         return
       }
       endSeen = end
     }
   }
 
-  async #chunk(position: number | null, length: number): Promise<Uint8Array> {
-    const buffer = Buffer.allocUnsafeSlow(length)
-    const { bytesRead } = await readInto(this.#fd, buffer, 0, length, position)
+  async #fill(buffer: Buffer, position: number | null): Promise<Uint8Array> {
+    const { bytesRead } = await readInto(this.#fd, buffer, 0, buffer.length, position)
     return buffer.subarray(0, bytesRead)
   }
 }
+
+const newChunk = (bytes: number): Buffer => Buffer.allocUnsafeSlow(bytes)
 
 export const isStandardInputPiped = (): boolean => fstatSync(0).isFIFO()
 
