@@ -67,9 +67,9 @@ export class ProduceBatch {
   #builder: BatchBuilder | undefined
   #uncompressedBytes = 0
   #bytes: Uint8Array | undefined
-  /** For each record, its submission and its index there. */
-  readonly #submissions: Submission[] = []
-  readonly #indexes: number[] = []
+  /** The batch's records in order, by their indexes in their submissions. */
+  readonly #runs: { readonly submission: Submission; readonly indexes: number[] }[] = []
+  #count = 0
   #settled = false
 
   constructor(options: {
@@ -89,24 +89,24 @@ export class ProduceBatch {
   }
 
   get count(): number {
-    return this.#indexes.length
+    return this.#count
   }
 
-  /** For each record, its submission. */
-  get submissions(): readonly Submission[] {
-    return this.#submissions
+  get submissions(): Submission[] {
+    return this.#runs.map(({ submission }) => submission)
   }
 
   /** Gives the records back to their submissions, so that other batches can take them. Returns one range for each. */
   unpack(): SubmissionRange[] {
     this.seal({})
     const reader = new RecordReader(this.sealedBytes, 0, this.#uncompressedBytes)
-    return this.#indexes.map((from, i) => {
-      const submission = this.#submissions[i]!
-      reader.next()
-      submission.restore(from, reader.record())
-      return { submission, from, to: from + 1 }
-    })
+    return this.#runs.flatMap(({ submission, indexes }) =>
+      indexes.map((from) => {
+        reader.next()
+        submission.restore(from, reader.record())
+        return { submission, from, to: from + 1 }
+      }),
+    )
   }
 
   /** The batch's size as sent, or its uncompressed size while it is still open. */
@@ -120,8 +120,10 @@ export class ProduceBatch {
     const record = { key, value, headers, timestampMs: submission.timestampOf(index) }
     if (!this.#builder!.append(record, bytesMax)) return false
     submission.release(index)
-    this.#submissions.push(submission)
-    this.#indexes.push(index)
+    const last = this.#runs.at(-1)
+    if (last?.submission === submission) last.indexes.push(index)
+    else this.#runs.push({ submission, indexes: [index] })
+    this.#count++
     return true
   }
 
@@ -178,16 +180,11 @@ export class ProduceBatch {
   succeed(baseOffset: number, logAppendTimeMs: number): void {
     if (this.#settled) return
     this.#settled = true
-    const { topic, partition } = this
-    this.#indexes.forEach((index, i) => {
-      const submission = this.#submissions[i]!
-      submission.succeed(index, {
-        topic,
-        partition,
-        offset: baseOffset < 0 ? -1 : baseOffset + i,
-        timestampMs: logAppendTimeMs < 0 ? submission.timestampOf(index) : logAppendTimeMs,
-      })
-    })
+    let firstOffset = Math.max(-1, baseOffset)
+    for (const { submission, indexes } of this.#runs) {
+      submission.succeed(indexes, { partition: this.partition, firstOffset, logAppendTimeMs })
+      if (baseOffset >= 0) firstOffset += indexes.length
+    }
   }
 
   /**
@@ -198,6 +195,6 @@ export class ProduceBatch {
     if (this.#settled) return
     this.#settled = true
     const failure = new ProduceError(this.uncertain ? 'unknown' : 'refused', message, error)
-    this.#indexes.forEach((index, i) => this.#submissions[i]!.fail(failure, index))
+    for (const { submission, indexes } of this.#runs) submission.failAll(failure, indexes)
   }
 }

@@ -26,6 +26,15 @@ export interface SubmissionRange {
   readonly to: number
 }
 
+/** Where a batch has stored some records of a submission. */
+export interface StoredRun {
+  readonly partition: number
+  /** The offset of the first of the records, or -1 if the broker does not report it. */
+  readonly firstOffset: number
+  /** -1 unless the broker has set the timestamps. */
+  readonly logAppendTimeMs: number
+}
+
 export class Submission {
   readonly count: number
   readonly topic: string
@@ -40,7 +49,8 @@ export class Submission {
   /** Absent if no record has one. */
   readonly #partitions: readonly (number | undefined)[] | undefined
   readonly #timestampsMs: readonly (number | undefined)[] | undefined
-  readonly #outcomes: ProduceOutcome[] = []
+  /** The outcomes become objects only at the end, when they are short-lived. */
+  readonly #settled: { readonly indexes: readonly number[]; readonly result: StoredRun | ProduceError }[] = []
   #unsettled: number
 
   /** There is at least one record, and all are for the same topic. */
@@ -52,7 +62,7 @@ export class Submission {
       if (record.partition !== undefined) withPartition++
       if (record.timestampMs !== undefined) withTimestamp++
     }
-    this.count = this.#unsettled = this.#outcomes.length = records.length
+    this.count = this.#unsettled = records.length
     this.topic = topic
     this.topicId = topicId
     this.ordinal = options.ordinal
@@ -85,17 +95,45 @@ export class Submission {
     return this.#timestampsMs?.[index] ?? this.#options.timestampMs
   }
 
-  succeed(index: number, produced: ProducedRecordMetadata): void {
-    this.#settle(index, produced)
+  /** `indexes` are in the order of their offsets. */
+  succeed(indexes: readonly number[], stored: StoredRun): void {
+    this.#settle(indexes, stored)
   }
 
   fail(error: ProduceError, from: number, to = from + 1): void {
-    this.#options.onError?.(error)
-    for (let index = from; index < to; index++) this.#settle(index, error)
+    this.failAll(
+      error,
+      Array.from({ length: to - from }, (_, i) => from + i),
+    )
   }
 
-  #settle(index: number, outcome: ProduceOutcome): void {
-    this.#outcomes[index] = outcome
-    if (--this.#unsettled === 0) this.#options.onSettled(this.#outcomes)
+  failAll(error: ProduceError, indexes: readonly number[]): void {
+    this.#options.onError?.(error)
+    this.#settle(indexes, error)
+  }
+
+  #settle(indexes: readonly number[], result: StoredRun | ProduceError): void {
+    this.#settled.push({ indexes, result })
+    this.#unsettled -= indexes.length
+    if (this.#unsettled === 0) this.#options.onSettled(this.#outcomes())
+  }
+
+  #outcomes(): ProduceOutcome[] {
+    const { topic } = this
+    // oxlint-disable-next-line no-new-array -- the elements are set in any order
+    const outcomes = new Array<ProduceOutcome>(this.count)
+    for (const { indexes, result } of this.#settled) {
+      if (result instanceof Error) {
+        for (const index of indexes) outcomes[index] = result
+        continue
+      }
+      const { partition, firstOffset, logAppendTimeMs } = result
+      for (let i = 0; i < indexes.length; i++) {
+        const index = indexes[i]!
+        const timestampMs = logAppendTimeMs < 0 ? this.timestampOf(index) : logAppendTimeMs
+        outcomes[index] = { topic, partition, offset: firstOffset < 0 ? -1 : firstOffset + i, timestampMs }
+      }
+    }
+    return outcomes
   }
 }
