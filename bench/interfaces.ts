@@ -7,13 +7,25 @@ import { parseProgramArguments, choiceOf, exitOnUsageError } from '../harness/co
 import { install } from '../harness/install/provide.ts'
 import { median } from './figures.ts'
 import { commandRows } from './interfaces/command-rows.ts'
+import { consoleRow } from './interfaces/console-row.ts'
+import { copyRows } from './interfaces/copy-rows.ts'
+import { inputRows } from './interfaces/input-rows.ts'
 import { postRows } from './interfaces/post-rows.ts'
+import { queueRows } from './interfaces/queue-rows.ts'
 import { readingRows } from './interfaces/reading-rows.ts'
 import { InterfaceRig } from './interfaces/rig.ts'
 import type { InterfaceRow, RoundCost } from './interfaces/row.ts'
 import { formatMachineStatus } from './machine.ts'
 
-const ROWS: readonly InterfaceRow[] = [...commandRows, ...postRows, ...readingRows]
+const ROWS: readonly InterfaceRow[] = [
+  ...commandRows,
+  ...postRows,
+  ...readingRows,
+  ...inputRows,
+  ...queueRows,
+  ...copyRows,
+  consoleRow,
+]
 const SMALL_RECORDS = 100
 /** Short rounds vary more, and cost little. */
 const SHORT_ROUND_SECONDS = 0.5

@@ -25,9 +25,11 @@ export class InterfaceRig implements AsyncDisposable {
   /** Where a measured command may write its output. */
   readonly outputFile = path.join(this.directory, 'output')
   readonly #filledTopics = new Set<string>()
+  readonly #profileDirectory: string | undefined
   #scratchTopics = 0
 
-  private constructor(port: number, profileDirectory: string | undefined) {
+  private constructor(port: number, profileDirectory: string | undefined, settings: readonly string[]) {
+    this.#profileDirectory = profileDirectory
     const profiling = [
       '--max-semi-space-size=8',
       '--cpu-prof',
@@ -36,13 +38,18 @@ export class InterfaceRig implements AsyncDisposable {
     const program: [string, ...string[]] =
       profileDirectory === undefined ? [CHRONIK] : [process.execPath, ...profiling, path.join(ROOT, 'dist/cli/main.js')]
     this.chronik = program.map((word) => `'${word}'`).join(' ')
-    this.server = new ChronikServer({ directory: this.directory, port, program, sharesProcessGroup: true })
+    this.server = new ChronikServer({ directory: this.directory, port, program, settings, sharesProcessGroup: true })
   }
 
-  static async start(profileDirectory: string | undefined): Promise<InterfaceRig> {
-    const rig = new InterfaceRig(await freePorts(2), profileDirectory)
+  static async start(profileDirectory: string | undefined, settings: readonly string[] = []): Promise<InterfaceRig> {
+    const rig = new InterfaceRig(await freePorts(2), profileDirectory, settings)
     await rig.server.start()
     return rig
+  }
+
+  /** Starts a rig with another node, which gets these flags. The caller disposes of it. */
+  startAnother(settings: readonly string[] = []): Promise<InterfaceRig> {
+    return InterfaceRig.start(this.#profileDirectory, settings)
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
