@@ -10,6 +10,7 @@ import { ClientSuppliedName } from '../parts/name.tsx'
 import { Page, Panel } from '../parts/page.tsx'
 import { DeadJobs, useDeadJobs } from '../parts/queue/dead-jobs.tsx'
 import { JobWarnings } from '../parts/queue/job-cells.tsx'
+import { PauseButton } from '../parts/queue/queue-controls.tsx'
 import { ScheduledJobs, useScheduledJobs } from '../parts/queue/scheduled-jobs.tsx'
 import { StartedJobs } from '../parts/queue/started-jobs.tsx'
 import { Search } from '../parts/search.tsx'
@@ -75,6 +76,7 @@ const COLUMNS: readonly Column<Row>[] = [
   figure('Active', ({ group }) => group?.active ?? null),
   figure('Retrying', ({ group }) => group?.retrying ?? null),
   figure('Dead-lettered', ({ group }) => group?.deadLettered ?? null),
+  { title: 'Delivery', value: ({ queue }) => (queue.paused ? 'paused' : 'running') },
   {
     title: 'Group status',
     value: ({ summary }) => severityOf(summary?.status ?? 'unknown'),
@@ -117,7 +119,7 @@ export function Queues({ path: [topic], query }: ViewProps) {
               ) : topic === undefined ? (
                 <SortedTable label="Queues" columns={COLUMNS} rows={rows} keyOf={keyOf} />
               ) : (
-                <Queue queue={found[0]!} rows={rows} groupId={group} />
+                <Queue queue={found[0]!} rows={rows} groupId={group} onChanged={list.again} />
               )}
             </>
           )
@@ -131,6 +133,7 @@ function Queue(props: {
   readonly queue: QueueRow
   readonly rows: readonly Row[]
   readonly groupId: string | undefined
+  readonly onChanged: () => void
 }) {
   const { queue, rows, groupId } = props
   const { topic, groups } = queue
@@ -142,6 +145,10 @@ function Queue(props: {
   )
   return (
     <>
+      <div class="tools">
+        <PauseButton queue={queue} onDone={props.onChanged} />
+      </div>
+      <JobWarnings warnings={queue.paused ? ['This queue is paused, so its workers get no jobs.'] : []} />
       <Panel title="Groups" note={note}>
         <SortedTable label="Groups" columns={COLUMNS} rows={rows} keyOf={keyOf} />
       </Panel>

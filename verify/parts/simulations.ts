@@ -107,6 +107,14 @@ const PROFILES: readonly Profile[] = [
     fixed: [slot(20, sim('--mode key-order --bugs --recorded'))],
   },
   {
+    name: 'job-controls-simulation',
+    what: 'priorities, pauses and cancellations under faults in the simulation',
+    mode: 'job-controls',
+    seeds: 10,
+    budgetSeconds: 10,
+    fixed: [slot(10, sim('--mode job-controls --bugs --recorded'))],
+  },
+  {
     name: 'limits-simulation',
     what: "a queue's rate and concurrency limits under faults in the simulation",
     mode: 'limits',

@@ -8,6 +8,7 @@ import { consumers } from './features/consumers/feature.ts'
 import { distance } from './features/distance/feature.ts'
 import { expiry } from './features/expiry/feature.ts'
 import { iceberg, icebergTakeover } from './features/iceberg/feature.ts'
+import { jobControls } from './features/job-controls/feature.ts'
 import { jobs } from './features/jobs/feature.ts'
 import { keyOrder } from './features/key-order/feature.ts'
 import { limits } from './features/limits/feature.ts'
@@ -52,6 +53,7 @@ export const FEATURES: readonly Feature[] = [
   jobs,
   uniqueJobs,
   keyOrder,
+  jobControls,
   limits,
   schedules,
   registry,
@@ -154,6 +156,11 @@ export const PROFILES = {
     unreached: ['trims', 'delayed requests', 'tiered segments'],
   },
   'key-order': { faults: 'aimed', features: [keyOrder] },
+  'job-controls': {
+    faults: 'aimed',
+    features: [jobControls],
+    unreached: ['trims', 'installs', 'delayed requests', 'tiered segments'],
+  },
   limits: {
     faults: 'aimed',
     features: [limits],

@@ -95,6 +95,14 @@ export const EXPECTED_BUG_FINDINGS: Partial<Record<ProfileName, Readonly<Record<
     'late-acknowledgement-confirmed': from(10, 'stale-receipt'),
     'link-drops-order': from(1, 'key-overtaken'),
   },
+  'job-controls': {
+    'priority-before-reading': from(1, 'priority-overtaken'),
+    'start-passes-priorities': from(1, 'priority-overtaken', 'record-dropped'),
+    'pause-needs-reload': from(1, 'delivered-in-pause'),
+    'cancel-spares-priorities': from(1, 'redelivered'),
+    'cancel-spares-retries': from(1, 'redelivered'),
+    'cancellation-forgotten': from(1, 'wrong-job-state'),
+  },
   payloads: {
     'cached-versions-reject': from(1, 'valid-payload-refused'),
     'unchecked-payload-appended': from(1, 'invalid-payload-stored'),

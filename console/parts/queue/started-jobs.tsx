@@ -1,13 +1,16 @@
 // The jobs of a share group that are running, and those that wait for a retry.
 
+import { useState } from 'preact/hooks'
 import type { ListedJob } from '../../api/types.ts'
 import { href } from '../../live/route.ts'
 import { useApiQuery } from '../../live/use-api-query.ts'
 import { count, formatDateTime } from '../../words/format.ts'
 import { Panel } from '../page.tsx'
+import { actionsColumn } from '../row-actions.tsx'
 import { type Column, SortedTable } from '../sorting.tsx'
 import { EmptyPlaceholder, QueryResultView } from '../state.tsx'
 import { bytesColumn, excerptOf, JobWarnings } from './job-cells.tsx'
+import { CancelJobDialog } from './queue-controls.tsx'
 
 type Job = ListedJob & { readonly topic: string }
 
@@ -63,7 +66,9 @@ export function StartedJobs(props: Props) {
 }
 
 function JobList({ id, topics, state }: Props & { readonly state: keyof typeof LISTS }) {
-  const { title, columns } = LISTS[state]
+  const { title } = LISTS[state]
+  const [cancelled, setCancelled] = useState<Job>()
+  const columns = [...LISTS[state].columns, actionsColumn<Job>(placeOf, { Cancel: setCancelled })]
   const lists = useApiQuery(
     JSON.stringify([id, topics, state]),
     (api, signal) =>
@@ -93,6 +98,15 @@ function JobList({ id, topics, state }: Props & { readonly state: keyof typeof L
           </>
         )}
       </QueryResultView>
+      {cancelled && (
+        <CancelJobDialog
+          id={id}
+          job={cancelled}
+          label={placeOf(cancelled)}
+          onDone={lists.again}
+          onClose={() => setCancelled(undefined)}
+        />
+      )}
     </Panel>
   )
 }

@@ -99,6 +99,8 @@ export class BrokerConnection {
   #reauthenticateAtMs = Infinity
   /** The highest feature level that the node's build supports. 0 for other brokers. */
   #levelMax = 0
+  /** The cluster's feature level when this connection was made, which may have risen since. 0 for Kafka. */
+  levelAtHandshake = 0
   /** While true, only SASL requests are sent. */
   #isAuthenticating = false
   #closed: RequestError | undefined
@@ -268,6 +270,7 @@ export class BrokerConnection {
     if (level !== undefined && level < OLDEST_RUNNING_LEVEL && this.#options.acceptsOlderCluster !== true)
       throw new OlderClusterError(formatBrokerAddress(this.address), level)
     const levels = body.supportedFeatures.find(({ name }) => name === CHRONIK_FEATURE_NAME)
+    this.levelAtHandshake = level ?? 0
     this.#levelMax = levels?.maxVersion ?? 0
     this.#versions = new Map<number, { min: number; max: number }>([
       ...body.apiKeys.map((api) => [api.apiKey, { min: api.minVersion, max: api.maxVersion }] as const),

@@ -30,6 +30,8 @@ export type QueueErrorCode =
   | 'unknown-outcome'
   /** The job's lock is gone, so it may run again. */
   | 'lock-lost'
+  /** `Queue.cancel`, or an operator, has cancelled the job. It does not run again. */
+  | 'cancelled'
   /** The job ran longer than its timeout. */
   | 'timed-out'
   | 'buffer-full'

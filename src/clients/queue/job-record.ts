@@ -11,6 +11,7 @@ import {
   ATTEMPTS_HEADER,
   BACKOFF_HEADER,
   formatBackoff,
+  PRIORITY_HEADER,
   retryHeaderProblem,
   TIMEOUT_HEADER,
 } from '#foundation/base/features/queue-terms.ts'
@@ -40,7 +41,7 @@ import { ATTEMPT_OPTIONS, type AttemptSettings, attemptSettingsOf, optionsArgume
 import type { Job } from './types.ts'
 
 /** What the sender must know about a job. With `uniqueId`, the job holds an id until its group has finished it. */
-type JobFeature = 'retries' | 'repeat' | 'uniqueId'
+type JobFeature = 'retries' | 'priority' | 'repeat' | 'uniqueId'
 
 export interface JobRecord {
   readonly key: Uint8Array | null
@@ -73,6 +74,12 @@ export function jobRecordBytes({
 export const jobIdAt = (at: { readonly partition: number; readonly offset: number }): string =>
   `${at.partition}:${at.offset}`
 
+/** Undefined unless the id has the form `partition:offset`. */
+export function jobPlaceOfId(id: string): JobPlace | undefined {
+  const [, partition, offset] = (/^(\d{1,9}):(\d{1,15})$/.exec(id) ?? []).map(Number)
+  return partition === undefined ? undefined : { partition, offset: offset! }
+}
+
 export const jobIdOfSchedule = (scheduleId: string): string =>
   scheduleId.startsWith(JOB_ID_PREFIX)
     ? scheduleId.slice(JOB_ID_PREFIX.length)
@@ -102,11 +109,16 @@ export function jobRecordOf(
     attempts = defaults.attempts,
     backoff = defaults.backoff,
     timeoutMs = defaults.timeoutMs,
+    priority = defaults.priority ?? 0,
   } = attemptSettingsOf(fields)
   if (attempts !== undefined) headers.push(headerOf(ATTEMPTS_HEADER, String(attempts)))
   if (backoff !== undefined) headers.push(headerOf(BACKOFF_HEADER, formatBackoff(backoff)))
   if (timeoutMs !== undefined) headers.push(headerOf(TIMEOUT_HEADER, String(timeoutMs)))
   const features: JobFeature[] = (attempts ?? backoff) === undefined ? [] : ['retries']
+  if (priority > 0) {
+    headers.push(headerOf(PRIORITY_HEADER, String(priority)))
+    features.push('priority')
+  }
   const requested = jobTimingOf(env.clock, fields)
   const timing = requested && bullMq ? bullMqTimingOf(requested, { ...bullMq, fields }) : requested
   if (timing === undefined) {
@@ -221,6 +233,7 @@ export function jobOfRecord<Data>(record: ShareConsumerRecord, data: Data, signa
     queueName: record.topic,
     key: record.key === null ? undefined : utf8TextOf(record.key),
     headers,
+    priority: Number(headers[PRIORITY_HEADER]) || 0,
     attemptsMade: record.deliveryCount - 1,
     timestamp: record.timestampMs,
     partition: record.partition,

@@ -4,6 +4,7 @@
 // but is still going, the new one waits for it. If the earlier run succeeded but its acknowledgement was not confirmed,
 // its result is used, and the handler does not run again.
 
+import { JOB_CANCELLED_MESSAGE } from '#foundation/base/features/queue-terms.ts'
 import type { ShareConsumerRecord } from '#clients/client/share/share-consumer.ts'
 import type { Timer } from '#foundation/env/env.ts'
 import { idempotencyKeyOf } from '#foundation/records/idempotency-key.ts'
@@ -97,7 +98,8 @@ export class JobRunner<Data, Result> {
     this.#end(record)
     const reason = signal.reason as QueueError | undefined
     if (reason?.code === 'closed') return { kind: 'abandoned', job }
-    if (reason?.code === 'lock-lost') return { kind: 'interrupted', job, error: error ?? reason }
+    if (reason?.code === 'lock-lost' || reason?.code === 'cancelled')
+      return { kind: 'interrupted', job, error: error ?? reason }
     error = reason ?? error
     return error === undefined ? { kind: 'returned', job, result: result as Result } : { kind: 'failed', job, error }
   }
@@ -105,6 +107,7 @@ export class JobRunner<Data, Result> {
   onLockLost(record: ShareConsumerRecord, reason: string): void {
     const running = this.#running.get(record)
     if (running === undefined) return
+    if (reason === JOB_CANCELLED_MESSAGE) return running.abort(new QueueError('cancelled', 'the job was cancelled'))
     const identity = identityOf(record)
     if (!this.#interrupted.has(identity)) this.#interrupted.set(identity, { record, ended: Promise.withResolvers() })
     running.abort(new QueueError('lock-lost', `the job's lock is lost: ${reason}`))

@@ -9,7 +9,7 @@ import { readStoredBatches } from '#clients/client/consumer/stored-batches.ts'
 import { findOffsets, type TopicPartition } from '#clients/client/partition-offsets.ts'
 import { isTransactionalAt } from '#foundation/records/batch-header.ts'
 import { dataRecordsIn, type LogRecord } from '#foundation/records/read.ts'
-import { jobIdOfRecord } from './job-record.ts'
+import { jobIdOfRecord, jobPlaceOfId } from './job-record.ts'
 
 export interface StoredJob extends LogRecord {
   readonly partition: number
@@ -39,7 +39,7 @@ export class JobSearch {
 
   /** If the id has the form `partition:offset`, reads that record. Finding the job there ends the search. */
   async readNamedOffset(): Promise<void> {
-    const [, partition = -1, offset = -1] = (/^(\d{1,9}):(\d{1,15})$/.exec(this.#id) ?? []).map(Number)
+    const { partition = -1, offset = -1 } = jobPlaceOfId(this.#id) ?? {}
     const range = this.#unread.get(partition)
     if (range === undefined || offset < range.from || offset >= range.to) return
     this.newest = await this.#lastIn({ ...range, from: offset, to: offset + 1 })

@@ -92,7 +92,7 @@ function hasReusableId(headers: readonly RecordHeader[]): boolean {
   return SCHEDULE_ID_HEADER in texts && !(REPEAT_COUNT_HEADER in texts)
 }
 
-async function findInSchedules(of: QueueOfGroup, id: string, key: Uint8Array): Promise<ScheduledJobs> {
+export async function findInSchedules(of: QueueOfGroup, id: string, key: Uint8Array): Promise<ScheduledJobs> {
   const { cluster, group: groupId } = of
   const topic = await findScheduleTopic(cluster, of.topic)
   if (topic === undefined) return {}

@@ -1,7 +1,13 @@
 // Decodes the record of a scheduler. The result is the name and the template (the data and options that each of its
 // jobs gets), in the form that `upsertJobScheduler` takes.
 
-import { ATTEMPTS_HEADER, BACKOFF_HEADER, parseBackoff, TIMEOUT_HEADER } from '#foundation/base/features/queue-terms.ts'
+import {
+  ATTEMPTS_HEADER,
+  BACKOFF_HEADER,
+  parseBackoff,
+  PRIORITY_HEADER,
+  TIMEOUT_HEADER,
+} from '#foundation/base/features/queue-terms.ts'
 import { TARGET_KEY_HEADER } from '#foundation/base/features/schedule-terms.ts'
 import { NAME_HEADER } from '#foundation/base/features/scheduler-form.ts'
 import type { LogRecord } from '#foundation/records/read.ts'
@@ -30,6 +36,7 @@ export async function templateOfRecord<Data>(
       ...(backoff.jitter > 0 && { jitter: backoff.jitter }),
     },
     timeout: numberOf(TIMEOUT_HEADER),
+    priority: numberOf(PRIORITY_HEADER),
     key: all[TARGET_KEY_HEADER],
     headers: withoutUndefined(
       Object.fromEntries(

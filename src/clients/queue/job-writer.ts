@@ -18,11 +18,12 @@ import {
   ensureScheduledJobTopic,
   type QueueSetupContext,
   topicExists,
+  jobPriorityProblem,
   jobRetriesProblem,
 } from './topic-setup.ts'
 
 /** What a waiting job counts against `bufferBytes` beyond its record, for the objects that track it. */
-const JOB_OVERHEAD_BYTES = 512
+export const JOB_OVERHEAD_BYTES = 512
 /** Kafka sends a worker the whole batch for each job that it takes from it. Chronik sends only the job. */
 const KAFKA_BATCH_BYTES = 16 * 1024
 
@@ -112,7 +113,8 @@ export class JobWriter {
     const barrier = removal === undefined ? this.#barrier : undefined
     try {
       const ready = await setup
-      const problem = features.includes('retries') ? jobRetriesProblem(this.#name, ready) : undefined
+      let problem = features.includes('retries') ? jobRetriesProblem(this.#name, ready) : undefined
+      if (features.includes('priority')) problem ??= ready.priorityProblem
       if (problem !== undefined) {
         // The next call sees a changed config.
         this.#forgetSetup(kind, setup)
@@ -140,6 +142,7 @@ export class JobWriter {
         if (kind === 'schedules') await this.#confirmScheduleTopic()
       }
       if (features.includes('uniqueId')) this.#onUniqueId()
+      if (removal !== undefined) await removal.afterwards()
       return stored
     } catch (cause) {
       const error = toQueueError(
@@ -229,6 +232,6 @@ export class JobWriter {
       isolatesRefusals: true,
       ...(isChronik ? {} : { batchBytes: KAFKA_BATCH_BYTES }),
     }))
-    return { ...jobTopic, producer }
+    return { ...jobTopic, producer, priorityProblem: await jobPriorityProblem(cluster, jobTopic) }
   }
 }

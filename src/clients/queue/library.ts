@@ -27,10 +27,12 @@ class NodeJobWorker<Data = any, Result = unknown> extends JobWorker<Data, Result
 }
 
 export { NodeJobQueue as Queue, NodeJobWorker as Worker }
+export { AddBulkError } from './add-bulk.ts'
 export { QueueError, type QueueErrorCode, UnrecoverableError } from './errors.ts'
 export type {
   AddedJob,
   BackoffOptions,
+  BulkJob,
   DeduplicationOptions,
   DefaultJobOptions,
   Job,

@@ -1,4 +1,4 @@
-// A queue's rate and concurrency limits, which are configs of its topic, and a worker's `limiter`. The brokers enforce
+// A queue's pause and its rate and concurrency limits, which are configs of its topic, and a worker's `limiter`. The brokers enforce
 // them.
 
 import { integerArgument, objectArgument } from '#foundation/base/arguments.ts'
@@ -11,10 +11,13 @@ import {
   RATE_LIMIT_CONFIG,
   type RateLimit,
 } from '#foundation/base/features/queue-limits.ts'
+import { QUEUE_PAUSED_CONFIG } from '#foundation/base/features/queue-terms.ts'
 import { alterConfig, describeConfig } from '#clients/client/admin/configs.ts'
+import { setQueuePaused } from '#clients/client/admin/jobs.ts'
 import { KafkaError } from '#clients/client/client-error.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
 import { retryKafkaRequest } from '#clients/client/retrying.ts'
+import { Limiter } from '#foundation/env/limiter.ts'
 import { isMissingAcl, needingAcls, QueueError } from './errors.ts'
 import type { RateLimitOptions } from './types.ts'
 
@@ -42,11 +45,23 @@ export class QueueLimits {
   readonly #cluster: Cluster
   readonly #topic: string
   readonly #ensureTopic: () => Promise<void>
+  /** Keeps calls of `pause` and `resume` in order. */
+  readonly #pausing = new Limiter(1)
 
   constructor(cluster: Cluster, topic: string, ensureTopic: () => Promise<void>) {
     this.#cluster = cluster
     this.#topic = topic
     this.#ensureTopic = ensureTopic
+  }
+
+  setPaused(isPaused: boolean): Promise<void> {
+    return this.#pausing.within(() =>
+      this.#onTopic('AlterConfigs', () => setQueuePaused(this.#cluster, this.#topic, isPaused)),
+    )
+  }
+
+  async isPaused(): Promise<boolean> {
+    return (await this.#get(QUEUE_PAUSED_CONFIG)) === 'true'
   }
 
   async setConcurrency(concurrency: unknown): Promise<void> {

@@ -12,7 +12,7 @@ type Table = readonly (readonly [names: string, advice: string])[]
 
 const NO_REDIS = 'it belongs to the way BullMQ uses Redis'
 const NO_FLOWS = 'there are no flows'
-const NO_PRIORITIES = 'jobs have no priorities'
+const NO_PRIORITIES = 'jobs with a priority count as waiting'
 const NO_PROGRESS = 'progress and logs are not stored'
 const USE_OPTIONS = 'keep the options that you pass'
 const USE_LIMITS = 'use the limiter option, or setGlobalRateLimit'
@@ -32,8 +32,6 @@ const QUEUE: Table = [
   ...COMMON,
   ['token metaValues getMeta getVersion getQueueEvents trimEvents removeOrphanedJobs', NO_REDIS],
   ['jobsOpts defaultJobOptions', USE_OPTIONS],
-  ['addBulk', 'use Promise.all with several calls of add'],
-  ['pause resume isPaused', 'pause the workers'],
   ['count getJobCountByTypes getWaitingCount getActiveCount getDelayedCount getFailedCount', 'use getJobCounts'],
   ['getCompletedCount getMetrics recordJobCountsMetric exportPrometheusMetrics', "use the nodes' metrics"],
   [
@@ -53,7 +51,6 @@ const QUEUE: Table = [
 
 const QUEUE_EVENTS: Table = [
   ['waiting removed cleaned', 'await the call of add, remove or clean'],
-  ['paused resumed', 'a Worker has this event'],
   ['progress', NO_PROGRESS],
   ['ioredis:close', NO_REDIS],
 ]
@@ -63,7 +60,7 @@ const WORKER: Table = [
   ['id', 'name a worker with the option clientId'],
   ['minimumBlockTimeout delay', NO_REDIS],
   ['run getNextJob processJob', 'a Worker runs its handler from the start; use pause and resume'],
-  ['cancelJob cancelAllJobs', "use a job's timeout, or an AbortController of your own"],
+  ['cancelJob cancelAllJobs', "use the Queue's cancel"],
   ['extendJobLocks startStalledCheckTimer', LOCKS],
 ]
 
@@ -77,7 +74,6 @@ const JOB_PROPERTIES: Table = [
   ['opts delay debounceId deduplicationId', "a job's options are in job.headers, and the failed event has willRetry"],
   ['queueQualifiedName prefix token nextRepeatableJobId', NO_REDIS],
   ['progress', NO_PROGRESS],
-  ['priority', NO_PRIORITIES],
   ['parent parentKey deferredFailure', NO_FLOWS],
   ['returnvalue', 'the completed event has the result'],
   ['failedReason stacktrace', 'the failed event has the error'],
@@ -98,7 +94,7 @@ const JOB: Table = [
   ...PRODUCER_METHODS,
   ['asJSON asJSONSandbox addJob', NO_REDIS],
   ['updateProgress log clearLogs', NO_PROGRESS],
-  ['changePriority', NO_PRIORITIES],
+  ['changePriority', 'remove the job, and add it again'],
   ['moveToCompleted moveToFailed discard', 'return from the handler, throw, or throw UnrecoverableError'],
   ['extendLock', LOCKS],
   [
@@ -112,7 +108,7 @@ const JOB: Table = [
 const ADDED_JOB: Table = [
   ...JOB_PROPERTIES,
   ...PRODUCER_METHODS,
-  ['name queueName timestamp attemptsMade repeatJobKey', 'the result of add has only id and data'],
+  ['name queueName timestamp priority attemptsMade repeatJobKey', 'the result of add has only id and data'],
 ]
 
 /** A handler has no use for these, so the error can't fail a job that has had its effect. */

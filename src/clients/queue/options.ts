@@ -15,6 +15,7 @@ import type { RateLimit } from '#foundation/base/features/queue-limits.ts'
 import {
   JOB_ATTEMPTS_MAX,
   JOB_BACKOFF_MS_MAX,
+  JOB_PRIORITY_MAX,
   JOB_TIMEOUT_MS_MAX,
   type JobBackoff,
 } from '#foundation/base/features/queue-terms.ts'
@@ -53,6 +54,7 @@ export interface AttemptSettings {
   readonly attempts?: number | undefined
   readonly backoff?: JobBackoff | undefined
   readonly timeoutMs?: number | undefined
+  readonly priority?: number | undefined
 }
 
 /** An undefined field was not given, so that the group keeps its own value. */
@@ -89,7 +91,7 @@ const REPLACEMENTS: ReadonlyMap<string, string> = new Map([
   ['removeOnComplete', "the retention.ms of the queue's topic deletes finished jobs"],
   ['removeOnFail', 'failed jobs are in the dead-letter topic, which has its own retention.ms'],
   ['lockDuration', "set the group's share.record.lock.duration.ms"],
-  ['priority', 'jobs have no priorities; use a queue for each'],
+  ['priority', 'it is an option of add and of defaultJobOptions'],
   ['limiter', 'it is an option of Worker; a Queue has setGlobalRateLimit'],
   ['cron', 'use pattern'],
   ['schema', 'give a serializer, such as one of @confluentinc/schemaregistry'],
@@ -99,7 +101,7 @@ const ENCODINGS: readonly JobEncoding[] = ['json', 'text', 'bytes']
 const TIMEOUT_MS = 30_000
 const BUFFER_BYTES = 128 * 1024 * 1024
 const DAY_MS = 24 * 60 * 60 * 1000
-export const ATTEMPT_OPTIONS = ['attempts', 'backoff', 'timeout']
+export const ATTEMPT_OPTIONS = ['attempts', 'backoff', 'timeout', 'priority']
 
 export function queueSettingsOf(name: unknown, options: unknown): QueueSettings {
   const fields = optionsArgument('the options of Queue', options, [
@@ -121,11 +123,12 @@ export function queueSettingsOf(name: unknown, options: unknown): QueueSettings 
   }
 }
 
-export function attemptSettingsOf({ attempts, backoff, timeout }: Record<string, unknown>): AttemptSettings {
+export function attemptSettingsOf({ attempts, backoff, timeout, priority }: Record<string, unknown>): AttemptSettings {
   return {
     attempts: optionalIntegerArgument('attempts', attempts, 1, JOB_ATTEMPTS_MAX),
     backoff: backoffOf(backoff),
     timeoutMs: optionalIntegerArgument('timeout', timeout, 1, JOB_TIMEOUT_MS_MAX),
+    priority: optionalIntegerArgument('priority', priority, 0, JOB_PRIORITY_MAX),
   }
 }
 

@@ -11,6 +11,7 @@ import { type CancelResult, prepareCancellation } from '#clients/client/admin/sc
 import { Cluster } from '#clients/client/cluster.ts'
 import type { ProducedRecordMetadata } from '#clients/client/producer/produce-batch.ts'
 import { Limiter } from '#foundation/env/limiter.ts'
+import { checkBulk, type CheckedJob, sendBulk } from './add-bulk.ts'
 import { checkAddCall } from './add-call.ts'
 import { JOB_ID_PREFIX } from './bullmq-meanings.ts'
 import { deleteFinishedJobs } from './clean.ts'
@@ -23,12 +24,14 @@ import {
   jobIdAt,
   jobIdOfSchedule,
   type JobRecord,
+  jobRecordBytes,
   jobRecordOf,
   deduplicationEndOf,
 } from './job-record.ts'
+import { type JobRemoval, removeDueJob } from './job-removal.ts'
 import { findJobSchedulers } from './job-schedulers.ts'
 import { findJobState } from './job-state.ts'
-import { JobWriter } from './job-writer.ts'
+import { JOB_OVERHEAD_BYTES, JobWriter } from './job-writer.ts'
 import { QueueLimits } from './limits.ts'
 import { MarkerWatch } from './marker-watch.ts'
 import { addedJobDescriptorsOf, declareMissingMembers, warnOfMissingMembers } from './missing-members.ts'
@@ -38,6 +41,7 @@ import { schedulerRevision } from './scheduler-revision.ts'
 import { SharedIds } from './shared-ids.ts'
 import type {
   AddedJob,
+  BulkJob,
   CountedState,
   JobDeserializer,
   JobOptions,
@@ -55,6 +59,8 @@ import type { Revision, Sending, Upsert } from './sending.ts'
 /** How many calls of `remove` look up their job at once, and how long that may delay a cancellation. */
 const LOOKUPS = { countMax: 64, waitMsMax: 5000 }
 
+type RemoveOptions = { readonly keepDeduplication?: boolean | undefined }
+
 export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
   static {
     declareMissingMembers('queue', this.prototype)
@@ -71,6 +77,7 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
   readonly #markers: MarkerWatch
   readonly #sharedIds: SharedIds
   readonly #warnings = new Set<string>()
+  readonly #bulks = new Set<Promise<unknown>>()
   readonly #retrying = new Limiter(1)
   readonly #lookingUp = new Limiter(LOOKUPS.countMax)
   readonly #missingOfAdded = addedJobDescriptorsOf((message) => this.#warn(message))
@@ -98,10 +105,25 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
    */
   async add(data: Data, options?: JobOptions, ...excess: never[]): Promise<AddedJob<Data>> {
     checkAddCall(this.#settings, data, options, excess)
-    return await this.#add(data, options)
+    const job = this.#check(data, options)
+    this.#refuseIfClosed()
+    return await job.send()
   }
 
-  async #add(data: Data, options: JobOptions | undefined, upsert?: Upsert): Promise<AddedJob<Data>> {
+  /**
+   * Adds the jobs in their order. If one is not valid, it rejects with TypeError and adds none. It is not atomic: after
+   * any other failure, the `results` of its AddBulkError say which jobs were added.
+   */
+  async addBulk(jobs: readonly BulkJob<Data>[]): Promise<AddedJob<Data>[]> {
+    const checked = checkBulk<Data>(jobs, (data, options) => this.#check(data, options))
+    this.#refuseIfClosed()
+    const sending = sendBulk(checked, this.#settings.bufferBytes / 2)
+    this.#bulks.add(sending)
+    return await sending.finally(() => this.#bulks.delete(sending))
+  }
+
+  /** Throws TypeError. */
+  #check(data: Data, options: JobOptions | undefined, upsert?: Upsert): CheckedJob<Data> {
     const isUpsert = upsert !== undefined
     const { encoding, defaults, isLikeBullMq } = this.#settings
     const value = this.#settings.serializer === undefined ? encodeJobData(data, encoding) : null
@@ -119,11 +141,15 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
       const source = { cluster: this.#cluster, queue: this.name, schedulerOf: (id: string) => this.#schedulerOf(id) }
       revise = schedulerRevision(source, record, options!, upsert)
     }
-    if (!isLikeBullMq) revise = this.#sharedIds.guard(record, revise)
-    this.#refuseIfClosed()
+    return { bytes: JOB_OVERHEAD_BYTES + jobRecordBytes(record), send: () => this.#add(data, record, revise) }
+  }
+
+  async #add(data: Data, record: JobRecord, revision: Revision | undefined): Promise<AddedJob<Data>> {
+    const { isLikeBullMq } = this.#settings
+    const revise = isLikeBullMq ? revision : this.#sharedIds.guard(record, revision)
     const admission =
       record.features.includes('uniqueId') && !this.#settings.isGroupGiven ? this.#watch.admitUniqueId() : undefined
-    const stored = await this.#send(record, { revise, admission, job: { data } })
+    const stored = await this.#writer.send(record, { revise, admission, job: { data } })
     const added = { id: record.scheduleId === undefined ? jobIdAt(stored) : jobIdOfSchedule(record.scheduleId), data }
     return isLikeBullMq ? Object.defineProperties(added, this.#missingOfAdded) : added
   }
@@ -144,7 +170,9 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
     const options = optionsArgument("the template's opts", opts, [...ATTEMPT_OPTIONS, 'key', 'headers'])
     const jobId = textArgument("the scheduler's id", id)
     const job = { ...options, name: (name ?? jobId) as string, jobId, repeat: objectArgument('repeat', repeat) }
-    return this.#add(data as Data, job, { hasDefaultName: name === undefined })
+    const checked = this.#check(data as Data, job, { hasDefaultName: name === undefined })
+    this.#refuseIfClosed()
+    return checked.send()
   }
 
   /** Resolves with whether the scheduler existed. The jobs that it has added stay. */
@@ -176,32 +204,76 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
   }
 
   /**
-   * Cancels the delayed job with this id. Resolves with true if that job will never run. With false, no such job was
-   * delayed, so one in the queue still runs. Undefined means that the job was just due, or could not be looked up, as
-   * without the Read ACL; it is cancelled unless it has reached the queue.
-   * Its deduplication id stays taken, unless `keepDeduplication` is false,
+   * Removes the job with this id if it is delayed, waiting, or waiting for a retry. Resolves with true if that job will
+   * not run again, and with false if it is running, has finished or does not exist. Undefined means that the job was
+   * just due, or could not be looked up, as without the Read ACL; it is removed unless it has reached the queue.
+   * A deduplication id with a `ttl` stays taken, unless the job is delayed and `keepDeduplication` is false,
    * which is the default with `compatibility: 'bullmq'`.
    */
-  async remove(
-    jobId: string,
-    options?: { readonly keepDeduplication?: boolean | undefined },
-  ): Promise<boolean | undefined> {
+  remove(jobId: string, options?: RemoveOptions): Promise<boolean | undefined> {
+    return this.#remove(jobId, options, false)
+  }
+
+  /** Like `remove`, but it also ends a running job. A `Worker` aborts that job's signal within 3 s. */
+  cancel(jobId: string, options?: RemoveOptions): Promise<boolean | undefined> {
+    return this.#remove(jobId, options, true)
+  }
+
+  async #remove(id: string, options: RemoveOptions | undefined, includesActive: boolean): Promise<boolean | undefined> {
     const { isLikeBullMq } = this.#settings
     // As a callback of `map`, it gets an index.
     const keeps: unknown = typeof options === 'object' ? options?.keepDeduplication : undefined
     if (keeps !== undefined && typeof keeps !== 'boolean') refuseArgument('keepDeduplication', keeps, 'true or false')
-    const cancellation = cancellationOf(jobId, isLikeBullMq ? JOB_ID_PREFIX : '')
-    if (isLikeBullMq && /^(\d+:\d+|repeat:.*:\d+)$/s.test(jobId))
-      throw new QueueError('unsupported', `job ${jobId} is in the queue already; remove cancels only delayed jobs`)
+    const cancellation = cancellationOf(id, isLikeBullMq ? JOB_ID_PREFIX : '')
     const place = { topic: scheduleTopicOf(this.name), id: cancellation.key! }
     let resultOf!: () => CancelResult
+    let result: boolean | undefined
     const revise: Revision = async () => {
       resultOf = await this.#lookingUp.within(() => prepareCancellation(this.#cluster, place, LOOKUPS.waitMsMax))
       return cancellation
     }
-    await this.#send(cancellation, { revise, removal: { releasesWindow: !(keeps ?? !isLikeBullMq) } })
-    const result = resultOf()
-    return result === 'unknown' || result === 'was-due' ? undefined : result === 'cancelled'
+    const afterwards = async (): Promise<void> => {
+      const scheduled = resultOf()
+      if (scheduled === 'cancelled') return void (result = true)
+      const removal = { id, scheduleKey: place.id, includesActive }
+      const isRemoved = await this.#lookingUp.within(() => this.#removeDue(removal, scheduled))
+      result = isRemoved === false && scheduled !== 'not-pending' ? undefined : isRemoved
+    }
+    await this.#send(cancellation, { revise, removal: { releasesWindow: !(keeps ?? !isLikeBullMq), afterwards } })
+    return result
+  }
+
+  /** `remove` also serves clients that may only cancel delayed jobs, so for it a refusal is a warning. */
+  async #removeDue(removal: JobRemoval, scheduled: CancelResult): Promise<boolean | undefined> {
+    if (scheduled === 'unknown' && !removal.includesActive) return undefined
+    const { topic, group } = this.#group
+    try {
+      return await removeDueJob(this.#group, removal)
+    } catch (thrown) {
+      const error = toQueueError(thrown, `Read on group ${group}, on topic ${topic} and on its schedule topic`)
+      if (error.code === 'unavailable') throw new QueueError('unknown-outcome', error.message, { cause: thrown })
+      if (removal.includesActive || error.code === 'closed') throw error
+      this.#warn(`remove can't remove waiting jobs: ${error.message}`)
+      return false
+    }
+  }
+
+  /**
+   * Stops the delivery of jobs to all workers of all groups, until `resume`. Running jobs go on, and jobs can be added.
+   * The pause is stored with the queue's topic.
+   */
+  async pause(): Promise<void> {
+    await this.#limits.setPaused(true)
+    this.emit('paused')
+  }
+
+  async resume(): Promise<void> {
+    await this.#limits.setPaused(false)
+    this.emit('resumed')
+  }
+
+  async isPaused(): Promise<boolean> {
+    return !(await this.#isMissing()) && this.#limits.isPaused()
   }
 
   /** The number of jobs in each of these states, or in all. Counting the failed ones reads the dead-letter topic. */
@@ -308,7 +380,7 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
     await this.#writer.setUp('jobs')
   }
 
-  /** Waits for the calls of `add` and `remove` in progress, and disconnects. */
+  /** Waits for the calls of `add`, `addBulk`, `remove` and `cancel` in progress, and disconnects. */
   close(): Promise<void> {
     return (this.#closing ??= this.#close())
   }
@@ -318,6 +390,7 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
   }
 
   async #close(): Promise<void> {
+    await Promise.allSettled(this.#bulks)
     await this.#writer.close()
     await this.#watch.finish()
     this.#cluster.close()

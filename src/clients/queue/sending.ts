@@ -20,6 +20,8 @@ export interface Sending {
   readonly removal?: {
     /** Whether it also ends the job's deduplication window. */
     readonly releasesWindow: boolean
+    /** Runs once the cancellation is stored, and before any later job with an id is sent, which it would remove too. */
+    readonly afterwards: () => Promise<void>
   }
   /** The record is sent only once this has resolved. Later calls wait for it too, which keeps their order. */
   readonly admission?: Promise<void> | undefined
@@ -27,4 +29,6 @@ export interface Sending {
 
 export interface Setup extends JobTopic {
   readonly producer: Producer
+  /** Why a job must have no priority. */
+  readonly priorityProblem: string | undefined
 }

@@ -8,6 +8,7 @@ import {
   defaultDeadLetterTopic,
   QUEUE_CONFIG,
 } from '#foundation/base/features/queue-terms.ts'
+import { untilLeadersAgree } from '#clients/client/admin/leader-configs.ts'
 import { alterConfig, type ConfigEntry, describeConfig } from '#clients/client/admin/configs.ts'
 import { alterListConfig } from '#clients/client/admin/list-configs.ts'
 import { KafkaError } from '#clients/client/client-error.ts'
@@ -15,7 +16,7 @@ import type { Cluster } from '#clients/client/cluster.ts'
 import { describeShareSource } from '#clients/client/redrive/dead-letter-topics.ts'
 import { findShareOffsets } from '#clients/client/share/admin-share-offsets.ts'
 import { isMissingAcl, needingAcls, QueueError, toQueueError } from './errors.ts'
-import { ensureDeadLetterTopic, type QueueSetupContext, untilLeadersAgree } from './topic-setup.ts'
+import { ensureDeadLetterTopic, type QueueSetupContext } from './topic-setup.ts'
 
 export const RESET = 'share.auto.offset.reset'
 export const BACKOFF = 'chronik.share.retry.backoff.ms'

@@ -6,22 +6,24 @@ import { PROTECTION_CONFIG } from '#foundation/base/config/topic/deletion-protec
 import { SHARE_ORDERING_CONFIG } from '#foundation/base/config/topic/ordering-configs.ts'
 import {
   defaultDeadLetterTopic,
+  NEEDS_JOBS_LEVEL,
+  priorityProblem,
   QUEUE_CONFIG,
   QUEUE_DEAD_LETTER_TOPIC_CONFIG,
   QUEUE_DEAD_LETTER_TOPIC_CONFIGS,
   TAKES_DEAD_LETTERS_CONFIG,
 } from '#foundation/base/features/queue-terms.ts'
 import { SCHEDULE_TARGET_CONFIG } from '#foundation/base/features/schedule-terms.ts'
-import { alterConfig, type ConfigEntry, describeConfig, describeConfigAt } from '#clients/client/admin/configs.ts'
+import { alterConfig, type ConfigEntry, describeConfig } from '#clients/client/admin/configs.ts'
+import { hasJobControls } from '#clients/client/admin/jobs.ts'
+import { untilLeadersAgree } from '#clients/client/admin/leader-configs.ts'
 import { noDeliveryWarning } from '#clients/client/admin/schedule-warnings.ts'
 import { describeScheduleTopic, ensureScheduleTopic } from '#clients/client/admin/schedules.ts'
 import { findTopicReaders } from '#clients/client/admin/topic-readers.ts'
 import { createTopic, describeTopics } from '#clients/client/admin/topics.ts'
-import { KafkaError, succeedsUnless } from '#clients/client/client-error.ts'
+import { succeedsUnless } from '#clients/client/client-error.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
-import { groupByLeader } from '#clients/client/partition-offsets.ts'
 import { retryKafkaRequest } from '#clients/client/retrying.ts'
-import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { isMissingAcl, needingAcls, QueueError } from './errors.ts'
 import { isRedriveTopic, refuseCompanionName, refuseCompanionTopic } from './name-collisions.ts'
 import type { CommonQueueSettings } from './options.ts'
@@ -197,26 +199,14 @@ export function jobRetriesProblem(topic: string, { isChronik, isQueue }: JobTopi
   return isQueue === false ? `${what} ${QUEUE_CONFIG}=true on topic ${topic}` : undefined
 }
 
-/**
- * Waits until the topic's leaders have a config change. A leader chooses a group's start offset by its own copy of the
- * configs, which may lag.
- */
-export async function untilLeadersAgree(
+/** Why the brokers would ignore a job's priority. Those that obey it refuse it in an ordered queue themselves. */
+export async function jobPriorityProblem(
   cluster: Cluster,
-  topic: string,
-  resource: { readonly type: 'topic' | 'group'; readonly name: string },
-  isStale: (entry: ConfigEntry) => boolean,
-): Promise<void> {
-  await retryKafkaRequest(cluster, { timeoutMs: cluster.requestTimeoutMs }, async () => {
-    await cluster.refresh([topic])
-    const partitions = cluster.topic(topic)?.partitions.map(({ partition }) => ({ topic, partition })) ?? []
-    for (const [node] of await groupByLeader(cluster, partitions)) {
-      const stale = (await describeConfigAt(await cluster.connectionTo(node), resource)).find(isStale)
-      if (stale === undefined) continue
-      const reason = `node ${node.id} has not applied ${stale.name} yet`
-      throw new KafkaError(ErrorCode.REQUEST_TIMED_OUT, `configs of ${resource.type} ${resource.name}`, reason)
-    }
-  })
+  { isChronik, isQueue }: JobTopic,
+): Promise<string | undefined> {
+  if (!isChronik) return 'priority needs Chronik'
+  if (isQueue === false) return `priority ${priorityProblem(false, false)}`
+  return (await hasJobControls(cluster)) ? undefined : `priority ${NEEDS_JOBS_LEVEL}`
 }
 
 /**

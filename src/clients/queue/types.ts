@@ -88,14 +88,14 @@ export interface QueueOptions extends CommonQueueOptions {
    */
   readonly bufferBytes?: number | undefined
   readonly defaultJobOptions?: DefaultJobOptions | undefined
-  /** The workers' group, for unique ids, `getJobState`, `getJobCounts` and `retryJobs`. Default: the queue's name. */
+  /** The workers' group, for unique ids, `remove`, `cancel`, `getJobState`, `getJobCounts` and `retryJobs`. Default: the queue's name. */
   readonly group?: string | undefined
 }
 
 /** A `delayed` job is not due yet, or awaits a retry. A `failed` one is a dead letter that has not been retried. */
 export type JobState = 'waiting' | 'active' | 'delayed' | 'failed'
 
-/** Adds three states of BullMQ that no job has in Chronik, so their counts are 0. */
+/** Adds three states of BullMQ whose counts are 0. Jobs with a priority, and those of a paused queue, are `waiting`. */
 export type CountedState = JobState | 'paused' | 'prioritized' | 'waiting-children'
 
 /** A job is `unknown` if the queue has none with its id, or no longer knows how it has ended. */
@@ -116,6 +116,8 @@ export interface DefaultJobOptions {
   readonly backoff?: number | BackoffOptions | undefined
   /** An attempt that runs longer fails, and its signal is aborted. */
   readonly timeout?: number | undefined
+  /** From 1, the most urgent, to 2,097,152. Jobs without a priority, or with 0, go before all that have one. Chronik only. */
+  readonly priority?: number | undefined
 }
 
 /** It needs either `every` or `pattern`. */
@@ -197,6 +199,12 @@ export interface JobOptions extends DefaultJobOptions {
   readonly deduplication?: DeduplicationOptions | undefined
 }
 
+export interface BulkJob<Data = unknown> {
+  readonly name?: string | undefined
+  readonly data: Data
+  readonly opts?: Omit<JobOptions, 'repeat'> | undefined
+}
+
 export interface AddedJob<Data = unknown> {
   /**
    * The `jobId`, which is random for a delayed job without one. Otherwise the deduplication id, or `partition:offset`.
@@ -223,6 +231,8 @@ export interface Job<Data = unknown> extends AddedJob<Data> {
     readonly key: Uint8Array | null
     readonly headers: readonly { readonly key: Uint8Array; readonly value: Uint8Array | null }[]
   }
+  /** 0 if it has none. */
+  readonly priority: number
   /** The earlier deliveries of this job: 0 at the first. */
   readonly attemptsMade: number
   /** When the job was added or, if it was scheduled, became due. */
@@ -230,7 +240,7 @@ export interface Job<Data = unknown> extends AddedJob<Data> {
   readonly partition: number
   readonly offset: number
   /**
-   * Aborted at the job's timeout, when its lock is lost, or when `close` gives up waiting. Another worker may then be
+   * Aborted at the job's timeout, when it is cancelled, when its lock is lost, or when `close` gives up waiting. Another worker may then be
    * running the job.
    */
   readonly signal: AbortSignal
@@ -280,6 +290,9 @@ export interface WorkerCloseOptions {
 export interface QueueEventMap {
   /** Jobs may be held up, a check lacks an ACL, or the program uses a member of BullMQ that the library lacks. */
   warning: [message: string]
+  /** After this object's `pause` and `resume`. */
+  paused: []
+  resumed: []
 }
 
 export interface WorkerEventMap<Data = unknown, Result = unknown> extends QueueEventMap {
@@ -289,14 +302,12 @@ export interface WorkerEventMap<Data = unknown, Result = unknown> extends QueueE
   active: [job: Job<Data>, previousState: 'waiting']
   /** The worker has a free slot, and no job is waiting. It is emitted again only after the worker has run a job. */
   drained: []
-  paused: []
-  resumed: []
   closing: [message: string]
   closed: []
   /** This worker has completed the job, and that is durable. */
   completed: [job: Job<Data>, result: Result]
   /**
-   * An attempt failed. `willRetry` is false if the job was rejected. The data of a record that can't be decoded is
+   * An attempt failed. `willRetry` is false if the job was rejected or cancelled. The data of a record that can't be decoded is
    * undefined. A worker that has lost the lock of a job which has since finished emits only the error `lock-lost`, with
    * the attempt's error as its cause.
    */

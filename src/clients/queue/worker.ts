@@ -8,10 +8,12 @@
 // oxlint-disable-next-line no-restricted-imports -- the public interface is an EventEmitter, which does no I/O
 import { EventEmitter } from 'node:events'
 import { integerArgument, objectArgument, optionalIntegerArgument, refuseArgument } from '#foundation/base/arguments.ts'
+import { JOB_CANCELLED_MESSAGE } from '#foundation/base/features/queue-terms.ts'
 import { scheduleTopicOf, SCHEDULING_HEADERS } from '#foundation/base/features/schedule-terms.ts'
 import { describeJob } from '#clients/client/admin/jobs.ts'
 import { isTransient } from '#clients/client/client-error.ts'
 import { Cluster } from '#clients/client/cluster.ts'
+import type { AcknowledgeOutcome } from '#clients/client/share/acknowledgements.ts'
 import type { ShareConsumerRecord } from '#clients/client/share/share-consumer.ts'
 import { type ShareTask, ShareWorkLoop } from '#clients/client/share/share-work-loop.ts'
 import { backoffMs, narrowJitter, raceTimeout, retry, type BackoffPolicy, sleepFor } from '#foundation/env/retry.ts'
@@ -290,9 +292,18 @@ export class JobWorker<Data = unknown, Result = unknown> extends EventEmitter<Wo
     // The handler may have frozen or changed the job, so nothing below relies on it.
     if (this.#settings.isLikeBullMq) Reflect.defineProperty(job, 'attemptsMade', { value: record.deliveryCount })
     if (header !== undefined) this.#warnOfIgnoredSchedule(header)
+    const reportCancellation = (): void => {
+      const error = new QueueError(
+        'cancelled',
+        'the job was cancelled',
+        run.kind === 'returned' ? {} : { cause: run.error },
+      )
+      this.#notify(() => this.emit('failed', job, error, false))
+    }
     let outcome
     if (run.kind === 'returned') {
       outcome = (await acknowledge('accept'))[0]!
+      if (isCancellation(outcome)) return reportCancellation()
       if (outcome.kind === 'confirmed') this.#notify(() => this.emit('completed', job, run.result))
       else this.#runner.keepUnconfirmed(record, job, run.result)
     } else {
@@ -302,6 +313,7 @@ export class JobWorker<Data = unknown, Result = unknown> extends EventEmitter<Wo
       // A hand-back is a release that does not count as an attempt.
       const verdict = run.kind === 'interrupted' ? 'hand-back' : isFinal ? 'reject' : 'release'
       outcome = (await acknowledge(verdict, storedErrorOf(error)))[0]!
+      if (isCancellation(outcome)) return reportCancellation()
       const willRetry = !isFinal || outcome.kind === 'refused'
       // If the job has finished elsewhere, it is neither retried nor rejected, so a `failed` event would be wrong.
       if (willRetry && outcome.kind !== 'confirmed' && (await this.#hasFinished(record))) {
@@ -377,6 +389,9 @@ export class JobWorker<Data = unknown, Result = unknown> extends EventEmitter<Wo
     this.#notify(() => this.emit('warning', message) || this.#env.warn(message))
   }
 }
+
+const isCancellation = (outcome: AcknowledgeOutcome): boolean =>
+  outcome.kind !== 'confirmed' && outcome.message === JOB_CANCELLED_MESSAGE
 
 function schedulingHeaderOf(record: ShareConsumerRecord): string | undefined {
   const headers = textHeadersOf(record.headers)

@@ -29,6 +29,7 @@ export const commands: readonly CommandEntry[] = [
   { name: 'export', summary: 'print the cluster as a file for apply', load: () => import('./commands/export.ts') },
   { name: 'produce', summary: 'send records to a topic', load: () => import('./commands/produce.ts') },
   { name: 'consume', summary: 'print the records of a topic', load: () => import('./commands/consume.ts') },
+  { name: 'queue', summary: 'pause queues and cancel their jobs', load: () => import('./commands/queue.ts') },
   { name: 'schedule', summary: 'list and cancel scheduled records', load: () => import('./commands/schedule.ts') },
   { name: 'sql', summary: 'query topics with SQL', load: () => import('./commands/sql.ts') },
   { name: 'search', summary: 'find the records that contain some words', load: () => import('./commands/search.ts') },

@@ -143,6 +143,7 @@ export const REVOCATION_API_KEYS = {
 export const JOB_API_KEYS = {
   FindScheduledJobs: { key: 25_015, flexibleSince: 0 },
   DescribeJob: { key: 25_016, flexibleSince: 0 },
+  CancelJob: { key: 25_020, flexibleSince: 0 },
 } as const satisfies Readonly<Record<string, ApiInfo>>
 
 /** Chronik's own API for the lag in time and the status of groups. */

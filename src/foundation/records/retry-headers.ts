@@ -1,9 +1,10 @@
 // Finds and validates the retry headers in a batch. With them, a job overrides its queue's number of delivery attempts
-// and its back-off.
+// and its back-off. Its priority is found with them.
 
 import {
   ATTEMPTS_HEADER,
   BACKOFF_HEADER,
+  PRIORITY_HEADER,
   retryHeaderProblem,
   TIMEOUT_HEADER,
 } from '#foundation/base/features/queue-terms.ts'
@@ -17,7 +18,7 @@ export interface RetryHeader {
   readonly text: string
 }
 
-const NAMES = [ATTEMPTS_HEADER, BACKOFF_HEADER].map((name) => ({ name, bytes: Buffer.from(name) }))
+const NAMES = [ATTEMPTS_HEADER, BACKOFF_HEADER, PRIORITY_HEADER].map((name) => ({ name, bytes: Buffer.from(name) }))
 const CHECKED_NAMES = [...NAMES, { name: TIMEOUT_HEADER, bytes: Buffer.from(TIMEOUT_HEADER) }]
 const PREFIX = Buffer.from('chronik-')
 /**
@@ -50,11 +51,13 @@ export function* retryHeadersIn(chunk: Uint8Array, at: number, names = NAMES): G
   }
 }
 
-/** The records of a producer's valid batch whose retry options are malformed. */
-export function retryHeaderErrors(batch: Uint8Array): RecordError[] {
+/** The records of a producer's valid batch whose options are malformed, or that have a priority in spite of its refusal. */
+export function retryHeaderErrors(batch: Uint8Array, priorityRefusal?: string): RecordError[] {
   const errors: RecordError[] = []
   for (const { offset, name, text } of retryHeadersIn(batch, 0, CHECKED_NAMES)) {
-    const [index, problem] = [offset - baseOffsetAt(batch, 0), retryHeaderProblem(name, text)]
+    const index = offset - baseOffsetAt(batch, 0)
+    const isRefused = priorityRefusal !== undefined && name === PRIORITY_HEADER && text !== '0'
+    const problem = retryHeaderProblem(name, text) ?? (isRefused ? `${name} ${priorityRefusal}` : undefined)
     if (problem === undefined || errors.at(-1)?.index === index) continue
     if (errors.push({ index, message: `header ${problem}` }) === RECORD_ERRORS_MAX) break
   }

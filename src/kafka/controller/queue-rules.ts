@@ -6,6 +6,7 @@ import {
   DEAD_LETTER_TOPICS_CONFIG,
   QUEUE_CONFIG,
   QUEUE_DEAD_LETTER_TOPIC_CONFIG,
+  QUEUE_PAUSED_CONFIG,
 } from '#foundation/base/features/queue-terms.ts'
 import { deadLetterNameProblem } from './group-config-rules.ts'
 import type { TopicImage } from './metadata/metadata-image.ts'
@@ -21,7 +22,9 @@ export function queueConfigProblem(
   if (set !== QUEUE_CONFIG) return `${set} has no effect without ${QUEUE_CONFIG}=true`
   const deadLetterTopic = after.get(QUEUE_DEAD_LETTER_TOPIC_CONFIG)?.trim() ?? ''
   if (deadLetterTopic === topic.name) return `${QUEUE_DEAD_LETTER_TOPIC_CONFIG} must name another topic`
-  if (after.get(QUEUE_CONFIG)?.trim().toLowerCase() !== 'true') return undefined
+  const isTrue = (name: string): boolean => after.get(name)?.trim().toLowerCase() === 'true'
+  if (!isTrue(QUEUE_CONFIG))
+    return isTrue(QUEUE_PAUSED_CONFIG) ? `${QUEUE_PAUSED_CONFIG} has no effect without ${QUEUE_CONFIG}=true` : undefined
   if (topic.isInternal) return `${QUEUE_CONFIG}: an internal topic can't be a queue`
   if (after.get('cleanup.policy')?.includes('compact') === true) {
     return 'A queue needs cleanup.policy=delete, because compaction would remove waiting jobs'

@@ -22,11 +22,13 @@ import {
   STORED_UNCOMPRESSED_BYTES_MAX,
   UNCOMPRESSED_BYTES_MAX,
 } from '#foundation/records/codecs.ts'
-import { retryHeaderErrors } from '#foundation/records/retry-headers.ts'
+import { retryHeaderErrors, retryHeadersIn } from '#foundation/records/retry-headers.ts'
 import { recompressBatch, setTimestamps } from '#foundation/records/rewrite.ts'
 import { validateOrRepairBatch } from '#foundation/records/repair.ts'
 import type { BatchSummaries, RecordError, ValidationRules, ValidBatch } from '#foundation/records/validate.ts'
 import { assert, unreachable } from '#foundation/base/assert.ts'
+import { PRIORITY_HEADER, priorityProblem } from '#foundation/base/features/queue-terms.ts'
+import { FeatureLevel } from '#foundation/base/format-level.ts'
 import type { CommitOutcome, ReplicatedLog, ReplicatedLogHost } from '#log/replicated-log/replicated-log.ts'
 import type { TxnVerification } from '#log/replicated-log/transactional-appends.ts'
 import { rejectionErrorCode } from './errors.ts'
@@ -67,6 +69,8 @@ export interface ProduceRequest {
    * one. If absent, the worst is assumed: that an unresponsive node still has the missing batch.
    */
   readonly host?: Pick<ReplicatedLogHost, 'peerCondition'>
+  /** The active feature level. Absent if the broker copies a record that was accepted before, whose priority stays. */
+  readonly level?: number
   /** For a schedule topic: which of the batch's deduplication ids are already in use. */
   readonly ids?: CheckedIds | undefined
   /** The result if the batch passes the checks of its format and sequence. So the retry of a stored batch still succeeds. */
@@ -202,16 +206,31 @@ function validateAndAppend(target: ProduceTarget, request: ProduceRequest, nowMs
   return (
     checkProducer(target, batch, request) ??
     request.refusal ??
-    checkJobs(target, records) ??
+    checkJobs(target, records, request) ??
     admitAndAppend(target, batch, request, nowMs)
   )
 }
 
-/** A queue refuses records whose retry headers are malformed. */
-function checkJobs({ config }: ProduceTarget, records: Uint8Array): ProduceRefused | undefined {
-  if (!config['chronik.queue.enable']) return undefined
-  const recordErrors = retryHeaderErrors(records)
+/** A queue refuses records whose retry headers are malformed, and priorities that its leaders would ignore. */
+function checkJobs(target: ProduceTarget, records: Uint8Array, { level }: ProduceRequest): ProduceRefused | undefined {
+  const { config, schedules } = target
+  const isEarlySchedule = schedules !== undefined && (level ?? Infinity) < FeatureLevel.KEYS_AND_JOBS
+  if (!config['chronik.queue.enable'] && !isEarlySchedule) {
+    // Any other topic may be an archive of a queue, so it only warns, and checks only the first batch of each partition.
+    if (schedules === undefined && target.log.logEnd.offset === 0) warnOfIgnoredPriority(target, records)
+    return undefined
+  }
+  const isOrdered = config['chronik.share.ordering'] === 'key'
+  const recordErrors = retryHeaderErrors(
+    records,
+    level === undefined ? undefined : priorityProblem(true, isOrdered, level),
+  )
   return recordErrors[0] && { ...refused(ErrorCode.INVALID_RECORD, recordErrors[0].message), recordErrors }
+}
+
+function warnOfIgnoredPriority({ logger }: ProduceTarget, records: Uint8Array): void {
+  if (retryHeadersIn(records, 0).some(({ name }) => name === PRIORITY_HEADER))
+    logger?.warn(`a record has the header ${PRIORITY_HEADER}, which ${priorityProblem(false, false)}`)
 }
 
 function admitAndAppend(target: ProduceTarget, batch: NewBatch, { ids }: ProduceRequest, nowMs: number): ProduceResult {

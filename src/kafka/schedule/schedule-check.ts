@@ -5,7 +5,7 @@
 // first occurrence. For a deduplication id, it is the end of the deduplication window, or a placeholder if this record
 // is a duplicate.
 
-import { retryHeaderProblem } from '#foundation/base/features/queue-terms.ts'
+import { PRIORITY_HEADER, priorityProblem, retryHeaderProblem } from '#foundation/base/features/queue-terms.ts'
 import {
   DEDUPLICATION_ID_HEADER,
   DELIVER_AT_HEADER,
@@ -213,7 +213,7 @@ function delayProblem(record: LogRecord, { replica, nowMs }: ScheduleRules): Rec
 function headersProblem(
   record: LogRecord,
   headers: ScheduleHeaders,
-  { replica, index }: ScheduleRules,
+  { replica, index, target }: ScheduleRules,
 ): RecordProblem | undefined {
   const replaces = headers.text(REDELIVERY_HEADER_NAME)
   if (replaces !== undefined && replaces !== String(index.newestOf(digestOfId(record.key!))?.offset ?? '')) {
@@ -222,6 +222,13 @@ function headersProblem(
   for (const name of headers.names) {
     const problem = retryHeaderProblem(name, headers.text(name)!)
     if (problem !== undefined) return invalid(problem)
+  }
+  if (replaces === undefined && target !== undefined && (headers.text(PRIORITY_HEADER) ?? '0') !== '0') {
+    const problem = priorityProblem(
+      target.config['chronik.queue.enable'],
+      target.config['chronik.share.ordering'] === 'key',
+    )
+    if (problem !== undefined) return invalid(`header ${PRIORITY_HEADER} ${problem}`)
   }
   if (!headers.has(REPEAT_HEADERS.everyMs) && !headers.has(REPEAT_HEADERS.pattern)) return undefined
   const bytesMax = batchBytesMaxOf(replica.config) - OCCURRENCE_BYTES_MAX

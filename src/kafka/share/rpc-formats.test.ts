@@ -33,6 +33,7 @@ const state = {
   },
   locks: [],
   shareState: NO_COPIED_STATE,
+  cancelled: null,
 }
 const noPermits = { permitRequest: null }
 
@@ -221,3 +222,21 @@ function checkFixture(
     assert.deepEqual(decode(Buffer.from(fixture[i]!, 'hex')), value)
   }
 }
+
+test('the field for cancelled jobs of feature level 38 is unchanged', () => {
+  const cancelled = { offsets: [11, 2 ** 40], forgottenBelow: 7 }
+  const counts = { deliveryCompleteCount: 7, archivingCount: 2, retryingCount: 0 }
+  const report = {
+    ...id,
+    ...state,
+    ...counts,
+    packedBatches: new Uint8Array(0),
+    checkedEra: 0,
+    ancestry: [],
+    cancelled,
+  }
+  checkFixture('share-cancelled', [
+    sample(SHARE_STATE_RPC.request, { commands: [newStateCommand(StateCommandKind.WRITE, id, { cancelled })] }),
+    sample(SHARE_STATE_RPC.response, { results: [{ errorCode: 0, states: [report], grant: null }] }),
+  ])
+})

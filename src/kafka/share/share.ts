@@ -11,6 +11,7 @@ import { raceTimeout } from '#foundation/env/retry.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import type { ShareTopicPartition } from '#foundation/protocol/share-state-port.ts'
 import type { QueuePartitionView } from './abandoned-jobs.ts'
+import { cancelJobInGroup, type CancelResponse, type JobCancellation } from './cancel-job.ts'
 import { DeadLetterTopics } from './dead-letters/dead-letter-topics.ts'
 import { ShareReadCache } from './delivery/read-cache.ts'
 import { openRetryLimit } from './delivery/retry-limit.ts'
@@ -157,6 +158,11 @@ export class ShareManager {
       own: readers.get(partition)?.find((reader) => reader.groupId === groupId),
       others: readers.get(partition)?.filter((reader) => reader.groupId !== groupId) ?? [],
     }))
+  }
+
+  /** This node must lead the partition. */
+  cancelJob(request: JobCancellation): Promise<CancelResponse> {
+    return cancelJobInGroup({ cluster: this.#cluster, partitions: this.#partitions, state: this.state }, request)
   }
 
   /** The group's effective configs in the topic. The group need not exist. */

@@ -124,4 +124,16 @@ async function queues(console: ConsolePage): Promise<void> {
   await shows('Retrying jobs', 0, 3, ['hooks-0@1 waits 1'])
   await shows('Repeating jobs', 1, 4, ['yearly hooks 0 9 29 2 * (Asia/Tokyo)'])
   await shows('Dead jobs', 3, 6, [`dies 1 ${MARKUP}`])
+  const { page } = console
+  for (const [action, state] of [
+    ['Pause', 'paused'],
+    ['Resume', 'running'],
+  ] as const) {
+    await page.getByRole('button', { name: action, exact: true }).click()
+    await page.getByRole('button', { name: `${action} the queue` }).click()
+    await shows('Groups', 6, 7, [state])
+  }
+  await page.getByRole('row', { name: 'hooks-0@0' }).getByRole('button', { name: 'Cancel' }).click()
+  await page.getByRole('button', { name: 'Cancel the job' }).click()
+  await page.getByText('No active jobs').waitFor()
 }

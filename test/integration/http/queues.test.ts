@@ -348,3 +348,31 @@ test('a receive gets only the heads of an ordered topic, and the group and the r
   )
   assert.match((await api.call('redrive', { params, body: {} })).warnings.join(), /ordered by key/)
 })
+
+test('priorities, the pause and cancellations bind HTTP workers', async () => {
+  const [name, topic] = ['steered', 'steered']
+  await api.call('createTopic', { body: { name, partitions: 1, configs: { 'chronik.queue.enable': 'true' } } })
+  const job = (priority: string) => ({ value: priority, headers: [{ key: 'chronik-priority', value: priority }] })
+  await assert.rejects(add(name, [job('high')]), /chronik-priority must be a whole number/)
+  await add(name, ['3', '2', '1', '4'].map(job))
+  const cancel = async (offset: number, includeActive?: boolean) =>
+    (await api.call('cancelJob', asGroup(topic, { topic, partition: 0, offset, includeActive }))).result
+  assert.deepEqual([await cancel(1), await cancel(4)], ['cancelled', 'not-found'])
+  await api.call('pauseQueue', { params: { name }, body: {} })
+  const { queues } = await api.call('listQueues', {})
+  assert.deepEqual([queues.find((queue) => queue.topic === name)?.paused, await receive(name)], [true, []])
+  await api.call('resumeQueue', { params: { name }, body: {} })
+  const received = [...(await receive(name, { waitMs: 10_000 })), ...(await receive(name))]
+  assert.deepEqual(
+    received.map(({ offset }) => offset),
+    [2, 0, 3],
+  )
+  assert.deepEqual([await cancel(2, false), await cancel(2)], ['active', 'cancelled'])
+  await assert.rejects(api.call('acknowledge', asGroup(name, { accept: [received[0]!.receipt] })), /cancelled/)
+  await api.call('acknowledge', asGroup(name, { accept: [received[1]!.receipt] }))
+  assert.equal(await cancel(0), 'finished')
+  denied = name
+  await assert.rejects(cancel(3), /authoriz|ACL/i)
+  await assert.rejects(api.call('pauseQueue', { params: { name }, body: {} }), /authoriz|ACL/i)
+  denied = ''
+})

@@ -59,6 +59,16 @@ export class App {
       .on('error', (error) => this.events.push(`error ${(error as QueueError).code} ${error.message}`))
   }
 
+  /** Runs a worker until `count` jobs have completed, and a while longer. Returns the data of all that ran. */
+  async runJobs(name: string, count: number, options: Partial<WorkerOptions> = {}): Promise<unknown[]> {
+    const ran: unknown[] = []
+    const worker = this.worker(name, ({ data }) => void ran.push(data), options)
+    await this.until(/^completed/, count)
+    await this.cluster.pass(1000)
+    await this.settle(worker.close())
+    return ran
+  }
+
   count(pattern: RegExp): number {
     return this.events.filter((event) => pattern.test(event)).length
   }

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { addAcls } from '#clients/client/admin/acls.ts'
-import { describeJob, findScheduledJobs } from '#clients/client/admin/jobs.ts'
+import { cancelJob, describeJob, findScheduledJobs } from '#clients/client/admin/jobs.ts'
 import { fetchSchedulerForm } from '#clients/client/admin/schedules.ts'
 import { Producer } from '#clients/client/producer/producer.ts'
 import { describeSchedulesApi } from '#foundation/protocol/messages/schedules.ts'
@@ -122,4 +122,25 @@ test('DescribeJob and FindScheduledJobs each need their ACLs on the group and on
   await assert.rejects(find(), { error: 'TOPIC_AUTHORIZATION_FAILED' })
   await allow('read', 'topic', 'q-scheduled')
   assert.equal((await find())[0]?.progress, 'waiting')
+})
+
+test("a cancellation needs a worker's ACLs, and a pause needs AlterConfigs", async () => {
+  const { app, allow } = await open('controls')
+  const job = { topic: 'controls', partition: 0, groupId: 'controls', offset: 0, includesActive: true }
+  const cancel = () => app.settle(cancelJob(app.admin, job))
+  await allow('write', 'topic', 'controls')
+  await allow('describe', 'group', 'controls')
+  await assert.rejects(cancel(), { error: 'GROUP_AUTHORIZATION_FAILED' })
+  await allow('read', 'group', 'controls')
+  await assert.rejects(cancel(), { error: 'TOPIC_AUTHORIZATION_FAILED' })
+  await allow('read', 'topic', 'controls')
+  await app.cluster.pass(1000)
+  assert.equal(await cancel(), 'cancelled')
+  const queue = app.queue('controls')
+  await assert.rejects(app.settle(queue.pause()), {
+    code: 'unauthorized',
+    message: /ACL AlterConfigs on topic controls$/,
+  })
+  await allow('alterConfigs', 'topic', 'controls')
+  await app.settle(queue.pause().then(() => queue.close()))
 })

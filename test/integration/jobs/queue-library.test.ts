@@ -170,7 +170,7 @@ test('a scheduled job runs when it is due, unless it is replaced or removed', as
   assert.deepEqual(runs, [['b', 'kept', 'k', 6]])
   await app.settle(worker.close())
   await app.settle(queue.add('waiting', { jobId: 'c' }))
-  assert.equal(await app.settle(queue.remove('c')), false)
+  assert.equal(await app.settle(queue.remove('c')), true)
   await app.settle(queue.close())
 })
 

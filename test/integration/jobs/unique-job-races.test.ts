@@ -39,13 +39,13 @@ async function open(name: string, options: Partial<QueueOptions> = {}) {
 }
 
 test('a job that is removed and added concurrently during its delivery runs once', async () => {
-  const { app, queue, stored } = await open('batched', { compatibility: 'bullmq', encoding: 'text' })
+  const { app, queue } = await open('batched', { compatibility: 'bullmq', encoding: 'text' })
   for (const waitMs of numbers(40).map((i) => 15 + i / 4)) {
     const jobId = `${waitMs}`
     const race = () => app.sleep(waitMs).then(() => Promise.all([queue.remove(jobId), queue.add(jobId, { jobId })]))
     await app.settle(Promise.all([queue.add(jobId, { jobId, delay: 20 }), race()]))
   }
-  const values = (await stored()).split(' ')
+  const values = await app.runJobs('batched', 40, { encoding: 'text' })
   assert.deepEqual([values.length, new Set(values).size], [40, 40])
   await app.settle(queue.close())
 })

@@ -97,9 +97,10 @@ test('a job that is removed during its delivery either never runs, or keeps its 
     }
     await app.settle(Promise.all([queue.add(`delivered:${jobId}`, { jobId, delay: 20 }), race()]))
   }
-  const jobs = (await stored()).split(' ').map((value) => value.split(':'))
-  assert.deepEqual([jobs.length, new Set(jobs.map(([, jobId]) => jobId)).size], [40, 40])
-  assert.deepEqual(new Set(jobs.map(([winner]) => winner)), new Set(['again', 'delivered']))
+  const delivered = (await stored()).split(' ').filter((value) => value.startsWith('delivered'))
+  assert.ok(delivered.length > 0 && delivered.length < 40, 'no removal met a delivery')
+  const jobIds = (await app.runJobs('raced', 40, { encoding: 'text' })).map((value) => String(value).split(':')[1])
+  assert.deepEqual([jobIds.length, new Set(jobIds).size], [40, 40])
   await app.settle(queue.close())
 })
 

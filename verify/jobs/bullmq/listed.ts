@@ -50,10 +50,18 @@ export const LISTED: readonly ListedDifference[] = [
     example: [START, after(0, add({ jobId: 'a', delay: 1000 })), after(2, add({ jobId: 'a', delay: 1000 }))],
   },
   {
-    inManual: '`remove` does not reach a job that is due',
-    applies: async (call, { queue, observer, nowMs }) =>
-      call.kind === 'remove' && isDue(await queue.getJob(observer.idOf(call.id)), nowMs),
-    example: [after(0, add({ jobId: 'a', delay: 1000 })), after(2, { kind: 'remove', id: 'a' }), START],
+    inManual: "It leaves a finished job's state, and a due job's deduplication id with a `ttl`",
+    applies: async (call, { queue, observer, nowMs }, before) => {
+      const job = call.kind === 'remove' ? await queue.getJob(observer.idOf(call.id)) : undefined
+      const hasWindows = before.some((earlier) => deduplicationOf(earlier)?.ttl !== undefined)
+      return job?.finishedOn !== undefined || (hasWindows && isDue(job, nowMs))
+    },
+    example: [
+      START,
+      after(0, add({ jobId: 'a' })),
+      after(2, { kind: 'remove', id: 'a' }),
+      after(0, { kind: 'getJobState', id: 'a' }),
+    ],
   },
   {
     inManual: "The `id` of a duplicate is not the original's",

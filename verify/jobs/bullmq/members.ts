@@ -84,6 +84,7 @@ export async function checkMembers(): Promise<string> {
     await new Promise<void>((resolve) => worker.once('drained', resolve))
     await worker.pause()
     worker.resume()
+    await queue.pause().then(() => queue.resume())
     await Promise.all([worker.close(), queue.close()])
     return added
   }

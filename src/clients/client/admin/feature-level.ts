@@ -5,16 +5,20 @@
 import { apiVersions } from '#foundation/protocol/messages/api-versions.ts'
 import { throwIfError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
+import type { BrokerConnection } from '../connection.ts'
 import { callController } from './topics.ts'
 
 /** Throws KafkaError, RequestError. */
 export function fetchClusterFeatures(cluster: Cluster): Promise<ReadonlyMap<string, number>> {
-  return callController(cluster, true, async (connection) => {
-    const { errorCode, finalizedFeatures } = await connection.request(apiVersions, () => ({
-      clientSoftwareName: 'chronik',
-      clientSoftwareVersion: 'feature-level',
-    }))
-    throwIfError(errorCode, 'feature level of the cluster')
-    return new Map(finalizedFeatures.map(({ name, maxVersionLevel }) => [name, maxVersionLevel]))
-  })
+  return callController(cluster, true, fetchFeaturesAt)
+}
+
+/** As far as that node knows. */
+export async function fetchFeaturesAt(connection: BrokerConnection): Promise<ReadonlyMap<string, number>> {
+  const { errorCode, finalizedFeatures } = await connection.request(apiVersions, () => ({
+    clientSoftwareName: 'chronik',
+    clientSoftwareVersion: 'feature-level',
+  }))
+  throwIfError(errorCode, 'feature level of the cluster')
+  return new Map(finalizedFeatures.map(({ name, maxVersionLevel }) => [name, maxVersionLevel]))
 }

@@ -1,14 +1,82 @@
-// Asks a partition's leader how far a share group has got with a job. Only Chronik serves this.
+// Asks a partition's leader how far a share group has got with a job, cancels jobs, and pauses queues. Only Chronik
+// serves this.
 // The functions retry transient failures, and throw KafkaError, RequestError or ClientError.
 
+import { type CancelOutcome, NEEDS_JOBS_LEVEL, QUEUE_PAUSED_CONFIG } from '#foundation/base/features/queue-terms.ts'
 import type { JobProgress } from '#foundation/base/features/unique-job-terms.ts'
+import { CHRONIK_FEATURE_NAME, FeatureLevel } from '#foundation/base/format-level.ts'
+import { poll } from '#foundation/env/retry.ts'
+import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import type { RequestOf } from '#foundation/protocol/message.ts'
-import { describeJobApi, findScheduledJobsApi } from '#foundation/protocol/messages/jobs.ts'
-import { throwIfError } from '../client-error.ts'
+import { cancelJobApi, describeJobApi, findScheduledJobsApi } from '#foundation/protocol/messages/jobs.ts'
+import { KafkaError, throwIfError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
 import type { BrokerConnection } from '../connection.ts'
+import { ServerAssignedMember } from '../consumer/server-assigned-member.ts'
 import { groupByLeader, type TopicPartition } from '../partition-offsets.ts'
 import { retryKafkaRequest } from '../retrying.ts'
+import { alterConfig } from './configs.ts'
+import { fetchFeaturesAt } from './feature-level.ts'
+import { untilLeadersAgree } from './leader-configs.ts'
+
+const JOIN_POLL_MS = 20
+
+/** Whether the cluster's feature level allows priorities, pausing a queue, and cancelling a job. */
+export async function hasJobControls(cluster: Cluster): Promise<boolean> {
+  const connection = await retryKafkaRequest(cluster, { timeoutMs: cluster.requestTimeoutMs }, () =>
+    cluster.anyConnection(),
+  )
+  if (!connection.isChronik || connection.levelAtHandshake >= FeatureLevel.KEYS_AND_JOBS) return connection.isChronik
+  const features = await retryKafkaRequest(cluster, { timeoutMs: cluster.requestTimeoutMs }, async () =>
+    fetchFeaturesAt(await cluster.anyConnection()),
+  )
+  return (features.get(CHRONIK_FEATURE_NAME) ?? 0) >= FeatureLevel.KEYS_AND_JOBS
+}
+
+async function requireJobControls(cluster: Cluster, what: string): Promise<void> {
+  if (!(await hasJobControls(cluster)))
+    throw new KafkaError(ErrorCode.UNSUPPORTED_VERSION, what, `it needs Chronik, and ${NEEDS_JOBS_LEVEL}`)
+}
+
+/** Resolves once the leader of each partition has applied the change. */
+export async function setQueuePaused(cluster: Cluster, topic: string, isPaused: boolean): Promise<void> {
+  await requireJobControls(cluster, `the pause of queue ${topic}`)
+  const resource = { type: 'topic', name: topic } as const
+  await alterConfig(cluster, resource, { [QUEUE_PAUSED_CONFIG]: isPaused ? 'true' : null })
+  await untilLeadersAgree(
+    cluster,
+    topic,
+    resource,
+    ({ name, value }) => name === QUEUE_PAUSED_CONFIG && value !== `${isPaused}`,
+  )
+}
+
+/** If no share group reads the queue yet, this creates the group, whose state holds the cancellation. */
+export async function cancelJob(cluster: Cluster, request: RequestOf<typeof cancelJobApi>): Promise<CancelOutcome> {
+  const { topic, groupId } = request
+  await requireJobControls(cluster, `cancelling a job of ${topic}`)
+  const ask = async (): Promise<string> =>
+    (await askLeader(cluster, request, (leader) => leader.request(cancelJobApi, () => request))).outcome
+  let outcome = await ask()
+  if (outcome !== 'unread') return outcome as CancelOutcome
+  const timeoutMs = cluster.requestTimeoutMs
+  const options = { kind: 'share', groupId, topics: [topic], rebalanceTimeoutMs: timeoutMs } as const
+  const member = new ServerAssignedMember(cluster, options, () => undefined)
+  try {
+    await member.join()
+    if (await poll(cluster.env, { delay: JOIN_POLL_MS, timeoutMs }, async () => (outcome = await ask()) !== 'unread'))
+      return outcome as CancelOutcome
+    throw new KafkaError(
+      ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
+      `share group ${groupId}`,
+      `it has no state for ${topic} yet`,
+    )
+  } finally {
+    // If that fails, the coordinator removes the member at its session timeout.
+    await Promise.allSettled([member.leave()])
+    member.stop()
+  }
+}
 
 /**
  * Finds jobs by their job id (`key`) or deduplication id. `request.topic` is the queue's schedule topic, in which such

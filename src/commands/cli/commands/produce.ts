@@ -23,6 +23,7 @@ import { Failure, usageError } from '#foundation/base/failure.ts'
 import { scheduleTopicOf } from '#foundation/base/features/schedule-terms.ts'
 import { REPEAT_MS } from '#foundation/env/node/processes/signals.ts'
 import { createRegistryOption } from '../schema/schema-options.ts'
+import { priorityHeadersOf, refuseIgnoredPriority } from '../produce/priority.ts'
 import { realCliContext } from '../real-cli-context.ts'
 import { addTopicOrGroupArgument, optionAlias } from '#commands/cli-common/kafka-option-aliases.ts'
 import { CreatedTopicNotes } from '../notes/creation-notes.ts'
@@ -66,6 +67,7 @@ interface Flags extends EncodingOptions, FormatOptions, SchedulingOptions {
   readonly encoding?: string
   readonly partition?: string
   readonly header?: readonly string[]
+  readonly priority?: string
   readonly codec: Codec
   readonly acks: '0' | '1' | 'all'
   readonly transaction?: boolean
@@ -181,6 +183,7 @@ export function command(getContext: () => CliContext = realCliContext): Command 
     .addOption(new Option('--every <duration>', 'deliver the records again at this interval').conflicts('cron'))
     .option('--cron <pattern>', 'deliver the records at the times of this cron pattern')
     .option('--tz <zone>', 'the time zone of --cron, such as Europe/Berlin (default: UTC)')
+    .option('--priority <number>', 'in a queue: 1 is the most urgent, after the jobs without a priority')
     .option('--deduplicate <duration>', 'drop further records with the same id for this long')
     .addOption(
       new Option('--id <id>', 'the id of one scheduled or deduplicated record (default: random)').conflicts('keyAsId'),
@@ -223,6 +226,7 @@ async function run(
       if (context.inputFile !== undefined) await checkInputFile(context, { ...format, fitter }, options.quiet === true)
       const placer = options.repartition === true ? fitter : new TombstonePlacer(context, cluster, topic, fitter)
       const fitted = { ...format, onWritten, fitter: placer }
+      if (options.priority !== undefined) await refuseIgnoredPriority(cluster, topic)
       await (scheduler?.open(cluster) ?? refuseIgnoredSchedule(cluster, topic, options.header))
       await (transaction === undefined
         ? produceLines(context, cluster, options, fitted)
@@ -374,7 +378,7 @@ function formatOf(topic: string, options: Flags): InputFormat {
     keySeparator,
     isShortOption,
     partition: index,
-    headers,
+    headers: [...headers, ...priorityHeadersOf(options.priority)],
   }
 }
 

@@ -10,6 +10,7 @@ import { command as clusterCommand } from '../commands/cluster.ts'
 import { command as consume } from '../commands/consume.ts'
 import { command as group } from '../commands/group.ts'
 import { command as produce } from '../commands/produce.ts'
+import { command as queue } from '../commands/queue.ts'
 import { command as schedule } from '../commands/schedule.ts'
 import { command as topic } from '../commands/topic.ts'
 import { command as transaction } from '../commands/transaction.ts'
@@ -62,7 +63,19 @@ export interface SimProcess {
 
 /** Only `cluster config`, because the other subcommands use HTTP (`sim-cluster-command.ts`). */
 const clusterConfig = (getContext: () => CliContext) => clusterCommand(() => assert.fail('no HTTP is used'), getContext)
-const COMMANDS = { acl, quota, cluster: clusterConfig, consume, group, produce, schedule, topic, transaction, user }
+const COMMANDS = {
+  acl,
+  quota,
+  cluster: clusterConfig,
+  consume,
+  group,
+  produce,
+  queue,
+  schedule,
+  topic,
+  transaction,
+  user,
+}
 
 export class SimulatedCliRunner {
   readonly #cluster: SimCluster

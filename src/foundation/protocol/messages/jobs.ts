@@ -1,11 +1,11 @@
-// Chronik's own APIs that tell a share group's progress with a single job. `base/features/unique-job-terms.ts`
+// Chronik's own APIs that tell a share group's progress with a single job, and cancel one. `base/features/unique-job-terms.ts`
 // describes how a job takes an id and reaches its queue.
 //
 // A job's `progress` is `delayed`, `waiting`, `active`, `failed` or `finished`, or else `gone` if it was cancelled,
 // deleted or skipped.
 
 import { defineApi } from '../message.ts'
-import { array, bytes, field, int16, int32, int64, nullable, string, struct } from '../schema.ts'
+import { array, bool, bytes, field, int16, int32, int64, nullable, string, struct } from '../schema.ts'
 
 const STATUS = [
   field('throttleTimeMs', int32, { default: 0 }),
@@ -28,6 +28,22 @@ export const findScheduledJobsApi = defineApi({
   ]),
   /** Each job with the key of its schedule. */
   response: struct([...STATUS, field('jobs', array(struct([field('key', bytes), field('progress', string)])))]),
+})
+
+/** To the leader of a queue's partition. It needs `FeatureLevel.KEYS_AND_JOBS`. */
+export const cancelJobApi = defineApi({
+  name: 'CancelJob',
+  versions: [0, 0],
+  request: struct([
+    field('topic', string),
+    field('partition', int32),
+    field('groupId', string),
+    field('offset', int64),
+    /** If false, a job that a worker holds is left alone. */
+    field('includesActive', bool),
+  ]),
+  /** A `CancelOutcome`, or `unread` if the group has to join the queue first, and no other group reads it. */
+  response: struct([...STATUS, field('outcome', string)]),
 })
 
 /** To any node. */

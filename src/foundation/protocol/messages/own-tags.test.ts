@@ -11,7 +11,7 @@ import { createAcls } from './create-acls.ts'
 import { describeCluster } from './describe-cluster.ts'
 import { describeConfigs } from './describe-configs.ts'
 import { describeShareGroupOffsets } from './describe-share-group-offsets.ts'
-import { describeJobApi, findScheduledJobsApi } from './jobs.ts'
+import { cancelJobApi, describeJobApi, findScheduledJobsApi } from './jobs.ts'
 import { listGroups } from './list-groups.ts'
 import { listRevocationsApi, reinstateUserApi, revokeUserApi } from './revocations.ts'
 import { describeSchedulesApi } from './schedules.ts'
@@ -209,6 +209,8 @@ pin(findScheduledJobsApi.request, 0, { ...ofJob, key: Uint8Array.of(1), deduplic
 pin(findScheduledJobsApi.response, 0, { ...jobStatus, jobs: [{ key: Uint8Array.of(1), progress: 'active' }] })
 pin(describeJobApi.request, 0, { ...ofJob, offset: 7 })
 pin(describeJobApi.response, 0, { ...jobStatus, progress: 'finished' })
+pin(cancelJobApi.request, 0, { ...ofJob, offset: 7, includesActive: true })
+pin(cancelJobApi.response, 0, { ...jobStatus, outcome: 'cancelled' })
 
 pin(describeGroupProgressApi.request, 0, { groupIds: ['g'], includeHistory: true })
 const partitionProgress = {

@@ -1,17 +1,20 @@
-// The handlers that tell a single job's progress in a share group.
+// The handlers that tell a single job's progress in a share group, and the one that cancels a job.
 
+import { NEEDS_JOBS_LEVEL, QUEUE_CONFIG } from '#foundation/base/features/queue-terms.ts'
 import { SCHEDULE_TARGET_CONFIG } from '#foundation/base/features/schedule-terms.ts'
+import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '#foundation/protocol/message.ts'
-import { describeJobApi, findScheduledJobsApi } from '#foundation/protocol/messages/jobs.ts'
+import { cancelJobApi, describeJobApi, findScheduledJobsApi } from '#foundation/protocol/messages/jobs.ts'
 import { ZERO_UUID } from '#foundation/protocol/schema.ts'
 import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
 import type { Requester } from '#foundation/security/acls/authorizer.ts'
+import { activeFeatureLevelOf } from '#kafka/controller/metadata/metadata-image.ts'
 import { type ApiHandler, defineServedApi, type ServedApi } from '../dispatcher.ts'
 import { findPartition } from '../handlers/find-partition.ts'
 import type { Services } from '../services.ts'
 
-type HandlerOf<Api extends typeof describeJobApi | typeof findScheduledJobsApi> = ApiHandler<
+type HandlerOf<Api extends typeof cancelJobApi | typeof describeJobApi | typeof findScheduledJobsApi> = ApiHandler<
   RequestOf<Api>,
   ResponseInputOf<Api>
 >
@@ -28,6 +31,9 @@ export function jobApis(services: Services): readonly ServedApi[] {
     }),
     defineServedApi(describeJobApi, 'keep-repeats', describeJobHandler(services), {
       each: { topic: [describe], group: [describe] },
+    }),
+    defineServedApi(cancelJobApi, 'keep-repeats', cancelJobHandler(services), {
+      each: { topic: [read], group: [read] },
     }),
   ]
 }
@@ -88,6 +94,36 @@ function describeJobHandler(services: Services): HandlerOf<typeof describeJobApi
       const asked = { topicId: topic.id, partition, groupId, orAnyGroup: false, jobs }
       const progress = (await services.share.jobProgress.ask(asked))?.[0]
       return progress === undefined ? failed(...UNKNOWN) : { errorCode: ErrorCode.NONE, errorMessage: null, progress }
+    },
+  }
+}
+
+function cancelJobHandler(services: Services): HandlerOf<typeof cancelJobApi> {
+  const { authorizer, controller } = services
+  const failed = (...[errorCode, errorMessage]: Refusal) => ({
+    errorCode,
+    errorMessage: errorMessage ?? null,
+    outcome: '',
+  })
+  return {
+    notes:
+      "Durably archives one job for a share group. It needs a worker's ACLs, with which the job could also be accepted.",
+    failed: (_request, errorCode) => failed(errorCode),
+    async handle(context, { topic, partition: index, groupId, offset, includesActive }) {
+      if (!authorizer.allows(context, AclOperation.read, AclResource.group, groupId))
+        return failed(ErrorCode.GROUP_AUTHORIZATION_FAILED)
+      const partition = findPartition(services, context, AclOperation.read, { topic, topicId: ZERO_UUID, index })
+      if (typeof partition === 'number') return failed(partition)
+      if (!partition.isLeader) return failed(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+      if (activeFeatureLevelOf(controller.image) < FeatureLevel.KEYS_AND_JOBS)
+        return failed(ErrorCode.UNSUPPORTED_VERSION, `cancelling a job ${NEEDS_JOBS_LEVEL}`)
+      if (!partition.config[QUEUE_CONFIG])
+        return failed(ErrorCode.INVALID_REQUEST, `cancelling a job needs a topic with ${QUEUE_CONFIG}=true`)
+      const id = { groupId, topicId: partition.topicId, partition: index }
+      const outcome = await services.share.cancelJob({ ...id, offset, includesActive })
+      return typeof outcome === 'string'
+        ? { errorCode: ErrorCode.NONE, errorMessage: null, outcome }
+        : { ...outcome, outcome: '' }
     },
   }
 }

@@ -2,6 +2,7 @@
 // them. The logs reference the operation until the commits resolve, possibly long after the response, so it keeps none
 // of the appended bytes.
 
+import { activeFeatureLevelOf } from '#kafka/controller/metadata/metadata-image.ts'
 import { effectiveMinIsr } from '#foundation/base/config/topic/topic-configs.ts'
 import type { CheckedIds } from '#foundation/base/features/unique-job-terms.ts'
 import { commitErrorCode } from '#kafka/partition/errors.ts'
@@ -197,6 +198,7 @@ export class ProduceOperation {
         summaries: charge?.countsTime === true ? undefined : summaries,
         throttle: this,
         host: services.host,
+        level: activeFeatureLevelOf(services.controller.image),
         ids: records === null ? undefined : this.#prepared?.ids?.get(records),
         refusal,
       })

@@ -67,6 +67,11 @@ export class Acquisition {
     return this.#count >= this.#maxRecords
   }
 
+  /** How many more records were asked for. */
+  get room(): number {
+    return this.#maxRecords - this.#count
+  }
+
   /** True if repeatedly failed records were acquired. The response must then carry no other records. */
   get isIsolated(): boolean {
     return this.#count > 0 && this.#isolatedCount !== undefined

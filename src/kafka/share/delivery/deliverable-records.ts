@@ -1,8 +1,9 @@
 // Finds and acquires the records that a share partition can deliver now. A record must be available in the delivery
 // window, and one of two log readers must have its batch in memory. One reader serves new records, and the other serves
 // retries. In a topic that is ordered by key, the first reads ahead for `KeyScanner`, and the second serves the heads
-// that it has left behind.
+// that it has left behind. Likewise, the second serves the jobs with a priority that the first has passed.
 
+import { binarySearchBoundary } from '#foundation/base/collections/binary-search.ts'
 import type { OrderBlock } from '#foundation/base/features/order-terms.ts'
 import type { Env } from '#foundation/env/env.ts'
 import type { QuietLog } from '#foundation/env/quiet-log.ts'
@@ -41,6 +42,8 @@ export interface DeliverableRecordsOptions extends DeliverableRecordsContext {
 
 /** How many batches without deliverable records one fetch skips before it yields to the event loop. */
 const SKIPS_PER_TURN = 5000
+/** Setting this many jobs with a priority aside counts as one such batch. */
+const JOBS_PER_SKIP = 4
 const POSTPONE_MS = 2_000
 /** The heads of keys are scattered over the log, so each reader keeps more reads. */
 const ORDERED_READS_MAX = { ahead: 4, behind: 32 }
@@ -48,6 +51,9 @@ const DELETED_WARNING =
   'a share group skips offsets that were deleted before it finished them; check the retention of the topic'
 const FULL_OF_RETRIES_WARNING =
   'a share group gets no new records, because too many wait for a retry; fix their failures, or add partitions or memory'
+const FULL_OF_PRIORITIES_WARNING =
+  'the priorities of newer jobs do not count yet, because too many jobs with different priorities wait; add workers or partitions'
+const ORDERED_PRIORITY_WARNING = 'the priority of a job does not count, because the queue has since been ordered by key'
 
 export class DeliverableRecords {
   readonly #options: DeliverableRecordsOptions
@@ -76,6 +82,7 @@ export class DeliverableRecords {
       readsMax: order && ORDERED_READS_MAX.behind,
       onSlow: options.onYielded,
       onFailed: (offset) => {
+        if (options.window.priorities.has(offset)) return
         this.#warn('a retry is postponed, because its record could not be read', { offset })
         options.window.postpone(offset, options.env.clock.monotonicMs() + POSTPONE_MS)
         options.onChanged()
@@ -89,7 +96,7 @@ export class DeliverableRecords {
 
   /** The error of the latest read for the next record, or NONE. */
   get errorCode(): ErrorCode {
-    const next = this.#options.window.nextAvailable()
+    const next = this.#next(this.#options.source.endOffset(this.readCommitted))
     if (next < Infinity) return this.#readerFor(next).errorCode
     return this.#scanner?.isPending === true ? this.#reader.errorCode : ErrorCode.NONE
   }
@@ -129,6 +136,11 @@ export class DeliverableRecords {
       source.onDeletedSkipped?.(offsets)
       onChanged()
     }
+    if (window.rules.isPaused) return undefined
+    if (window.priorities.runCount > 0) {
+      window.priorities.runsMax = waitingMax()
+      if (window.priorities.isFull) this.#warn(FULL_OF_PRIORITIES_WARNING, { waiting: window.priorities.jobCount })
+    }
     if (window.waiting.length > 0) {
       // New records get their turn between retries only if their keys are known.
       this.#scanner?.readAhead(endOffset)
@@ -137,7 +149,7 @@ export class DeliverableRecords {
       if (window.isFullOfRetries) this.#warn(FULL_OF_RETRIES_WARNING, { waiting: window.waiting.availableCount })
       onChanged()
     }
-    const offset = this.#scanner === undefined ? window.nextAvailable() : this.#firstInOrder(this.#scanner, endOffset)
+    const offset = this.#scanner === undefined ? this.#next(endOffset) : this.#firstInOrder(this.#scanner, endOffset)
     return offset < endOffset ? offset : undefined
   }
 
@@ -160,14 +172,15 @@ export class DeliverableRecords {
     if (offset === undefined) return 0
     const { source, window } = this.#options
     const endOffset = source.endOffset(this.readCommitted)
-    if (window.order === undefined) return endOffset - offset
+    if (window.order === undefined) return Math.max(0, endOffset - window.nextAvailable()) + window.priorities.jobCount
     return window.order.countAvailable() + (this.#scanner!.isStopped ? 0 : endOffset - window.order.knownEnd)
   }
 
   bytes(): number {
     const offset = this.#firstKnown()
     if (offset === undefined) return 0
-    if (this.#upcoming?.excerptWith(offset) !== undefined) return Infinity
+    if (this.#upcoming?.excerptWith(offset) !== undefined || this.#options.window.priorities.runCount > 0)
+      return Infinity
     const reader = this.#readerFor(offset)
     // The bytes of the new records behind a slow retry are unknown. Don't make the fetch wait for `minBytes`.
     return reader === this.#retryReader && reader.isSlow ? Infinity : reader.bytesFrom(offset)
@@ -178,12 +191,12 @@ export class DeliverableRecords {
    * `admit` rejects.
    */
   acquire(acquisition: Acquisition, delivered: DeliveredBatches, admit: (bytes: number) => boolean): void {
-    let offset = this.#firstKnown()
-    if (offset === undefined) return
+    if (this.#firstKnown() === undefined) return
     const { env, source, window, onYielded, onChanged } = this.#options
     const endOffset = source.endOffset(this.readCommitted)
     const nowMs = env.clock.monotonicMs()
-    for (let skips = 0; offset < endOffset && !acquisition.isFull;) {
+    let deliveredEnd = 0
+    for (let [offset, skips] = [window.nextAvailable(), 0]; offset < endOffset && !acquisition.isFull;) {
       const reader = this.#readerFor(offset)
       const excerpt: CachedBatch | undefined = this.#upcoming?.excerptWith(offset)
       const batch: CachedBatch | undefined = excerpt ?? reader.batchAt(offset)
@@ -200,12 +213,13 @@ export class DeliverableRecords {
       const isDecodedAgain = this.#scanner !== undefined && excerpt === undefined && !batch.read.indexes.has(batch)
       if (excerpt === undefined) skipOffsetsWithoutRecords(window, batch)
       let isRefused = false
-      const spans =
-        window.order === undefined ? this.#spansOf(batch) : below(this.#spansOf(batch), window.order.knownEnd)
+      const spans = this.#spansFrom(batch, offset)
+      const setAsideBefore = window.priorities.jobCount
       const isTaken = window.acquire(acquisition, spans, nowMs, () => !(isRefused = !admit(batch.bytes)))
+      if (isRefused) break
       if (isTaken) this.#deliver(batch, acquisition, delivered)
-      else if (isRefused) break
-      else if (++skips === SKIPS_PER_TURN) {
+      if (isTaken) deliveredEnd = batch.lastOffset + 1
+      else if ((skips += 1 + (window.priorities.jobCount - setAsideBefore) / JOBS_PER_SKIP) >= SKIPS_PER_TURN) {
         onYielded()
         break
       }
@@ -215,9 +229,66 @@ export class DeliverableRecords {
         this.#scanner.readAhead(endOffset, batch.lastOffset + 1)
       offset = window.nextAvailable(batch.lastOffset + 1)
     }
-    const next = window.nextAvailable()
+    // A response must ascend, so it ends where the next best job is an earlier one.
+    while (!acquisition.isFull && deliveredEnd <= this.#best(endOffset) && this.#best(endOffset) < Infinity)
+      deliveredEnd = this.#acquireBest(acquisition, delivered, admit, nowMs)
+    this.#prepareNext(acquisition, endOffset, nowMs)
+    onChanged()
+  }
+
+  /** Acquires the best jobs from one batch. Returns the offset after it, or Infinity if none was acquired. */
+  #acquireBest(
+    acquisition: Acquisition,
+    delivered: DeliveredBatches,
+    admit: (bytes: number) => boolean,
+    nowMs: number,
+  ): number {
+    const { window, onYielded } = this.#options
+    const { priorities } = window
+    const batch = this.#batchAt(priorities.bestOffset)
+    if (batch === undefined) return Infinity
+    const best = priorities.bringBackBest(this.#spansOf(batch), acquisition.room)
+    if (best.length === 0) {
+      // A compaction that began before the topic was a queue has removed the record.
+      priorities.dissolve()
+      onYielded()
+    }
+    const spans = best.map((span) => ({ ...span, priority: undefined }))
+    const isTaken = window.acquire(acquisition, spans, nowMs, () => admit(batch.bytes))
+    for (const span of best) priorities.setAside(span, span.priority!)
+    if (isTaken) delivered.add(batch, acquisition.spans)
+    return isTaken ? batch.lastOffset + 1 : Infinity
+  }
+
+  /** Law R9.24: a job with a priority is next only once every earlier batch is read, and no job without one waits. */
+  #best(endOffset: number): number {
+    const { window } = this.#options
+    const isNext = window.priorities.runCount > 0 && window.hasRoom && window.nextNew(0) >= endOffset
+    return isNext ? window.priorities.bestOffset : Infinity
+  }
+
+  /** The next offset to acquire or to read. It may be beyond `endOffset`. */
+  #next(endOffset: number): number {
+    const offset = this.#options.window.nextAvailable()
+    return offset < endOffset ? offset : Math.min(offset, this.#best(endOffset))
+  }
+
+  /** The spans that may be acquired. Nothing is available below `offset`. */
+  #spansFrom(batch: CachedBatch, offset: number): readonly JobSpan[] {
+    const all = this.#spansOf(batch)
+    const spans =
+      all.length === 1 ? all : all.slice(binarySearchBoundary(all.length, (i) => all[i]!.lastOffset < offset))
+    const { order } = this.#options.window
+    if (order === undefined) return spans
+    if (spans[0]?.priority !== undefined) this.#warn(ORDERED_PRIORITY_WARNING, { offset })
+    return below(spans, order.knownEnd)
+  }
+
+  #prepareNext(acquisition: Acquisition, endOffset: number, nowMs: number): void {
+    const { window, onYielded } = this.#options
+    const next = this.#next(endOffset)
     // The next retries are probably in the read that had the last ones, and so are the next heads.
-    const wanted = window.order === undefined ? next : window.startOffset
+    const wanted = window.order === undefined ? Math.min(next, window.priorities.firstOffset) : window.startOffset
     if (wanted < Infinity && window.waiting.retryAtMsMin > nowMs) {
       this.#reader.discardBelow(wanted)
       this.#retryReader.discardBelow(wanted)
@@ -227,7 +298,6 @@ export class DeliverableRecords {
     if (next < endOffset) this.#batchAt(next)
     // If all admitted retries were skipped, nothing else would offer the next ones to the waiting fetch.
     if (acquisition.count === 0 && next >= endOffset && this.#firstKnown() !== undefined) onYielded()
-    onChanged()
   }
 
   #firstInOrder(scanner: KeyScanner, endOffset: number): number {

@@ -22,6 +22,8 @@ export interface ShareDeliveryConfig {
   readonly backoffMs: number
   readonly backoffMaxMs: number
   readonly isQueue: boolean
+  /** No record is delivered meanwhile. */
+  readonly isPaused: boolean
   /** Whether each key's records are delivered in order (`key-order.ts`). */
   readonly isOrdered: boolean
 }
@@ -87,6 +89,7 @@ export function deliveryRulesOf(configs: ShareConfigs): ShareDeliveryConfig {
     backoffMs: configs['chronik.share.retry.backoff.ms'],
     backoffMaxMs: configs['chronik.share.retry.backoff.max.ms'],
     isQueue: configs.queue !== undefined,
+    isPaused: configs.queue?.isPaused === true,
     isOrdered: configs.isOrdered,
   }
 }
@@ -116,3 +119,6 @@ export function ownWaitMsOf(rules: ShareDeliveryConfig, own: OwnBackoff, deliver
   const fraction = (Math.imul(seed, 0x9e37_79b1) >>> 0) / 2 ** 32
   return Math.ceil(waitMs * (1 - jitter * fraction))
 }
+
+export const isReadCommittedGroup = (configs: ShareConfigs): boolean =>
+  configs['share.isolation.level'] === 'read_committed'

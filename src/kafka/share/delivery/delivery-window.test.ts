@@ -16,12 +16,14 @@ import { Acquisition } from './acquisition.ts'
 import { DeliveryRanges, UNDELIVERED } from './delivery-ranges.ts'
 import { NO_RETRY_OPTIONS, retryOptionsOf, type ShareDeliveryConfig } from './delivery-rules.ts'
 import { DeliveryWindow } from './delivery-window.ts'
+import { locksToHandOver } from './restore-delivery-window.ts'
 
 const { GAP, ACCEPT, RELEASE, REJECT, RENEW } = AcknowledgeType
 const RULES: ShareDeliveryConfig = {
   lockMs: 1000,
   attempts: 0,
   isQueue: false,
+  isPaused: false,
   isOrdered: false,
   deliveryLimit: 5,
   locksMax: 100,
@@ -281,7 +283,7 @@ test('a job with one attempt survives three crashes, and a hand-back costs none'
 test('inherited locks keep their holder, lose to a stored outcome, and cost no attempt unless claimed', () => {
   const old = windowOf()
   acquire(old, 4)
-  const locks = old.locks(1)
+  const locks = locksToHandOver(old.ranges, 1)
   acknowledge(old, [2, 2, ACCEPT])
   acknowledge(old, [3, 3, RELEASE])
   const window = new DeliveryWindow(packed(old.takeUpdate(), locks), RULES, at(0))

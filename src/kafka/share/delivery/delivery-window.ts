@@ -1,7 +1,8 @@
 // The state machine of a share partition's delivery window (KIP-932). It does no I/O: time is a parameter, and the
 // caller persists the changes that `takeUpdate` returns. No new record is delivered while `locksMax` are unfinished,
 // but one record batch may exceed that limit by `OVERSHOOT_MAX`. In a topic that is ordered by key, only the records
-// that its `KeyOrder` has left in the ranges below `knownEnd` are available.
+// that its `KeyOrder` has left in the ranges below `knownEnd` are available. In a queue, new jobs with a
+// priority wait in its `PriorityBacklog`.
 //
 //   AVAILABLE → ACQUIRED → ACKNOWLEDGED                 accepted
 //                        → AVAILABLE                    released, lock expired or session closed
@@ -10,15 +11,16 @@
 //                        → ARCHIVED                     rejected, or out of attempts
 //                        → ARCHIVING → ARCHIVED         the same with a dead-letter topic, once the dead letter is committed
 //   AVAILABLE → ARCHIVED                                the offset holds no record to deliver
+//   AVAILABLE, waiting, ACQUIRED → ARCHIVED             cancelled
 
 import { assert } from '#foundation/base/assert.ts'
 import type { FailureHistory } from '#foundation/base/features/failure-history.ts'
 import { AcknowledgeType } from '#foundation/protocol/messages/share-acknowledge.ts'
+import { type CancelledJobs, mergeCancelled } from '../state/cancelled-jobs.ts'
 import type { PackedBatches } from '../state/packed-batches.ts'
 import {
   type DeliveryProgress,
   DeliveryState,
-  type HandedOverLock,
   isDeliveryDone,
   type OffsetSpan,
   spanSize,
@@ -27,6 +29,7 @@ import {
 } from '../state/share-state.ts'
 import { type Acknowledgement, truncateJobError, defaultJobError } from './acknowledgements.ts'
 import { type Acquisition, isLastAttempt } from './acquisition.ts'
+import { backoffsOf } from './backoffs.ts'
 import {
   type RecordDelivery,
   type DeliveryRange,
@@ -39,16 +42,16 @@ import {
   combineRetryOptions,
   configuredWaitMs,
   deliveryLimitsOf,
-  ownWaitMsOf,
   type RetryOptions,
   type ShareDeliveryConfig,
 } from './delivery-rules.ts'
 import type { JobSpan } from './job-spans.ts'
 import { KeyOrder } from './key-order.ts'
+import { lockProblem } from './lock-check.ts'
 import { PendingChanges } from './pending-changes.ts'
+import { PriorityBacklog } from './priority-backlog.ts'
 import {
   dueAfter,
-  locksToHandOver,
   type MonotonicAndWallTime,
   restoreDeliveryWindow,
   type StoredDeliveryWindow,
@@ -65,6 +68,9 @@ export class DeliveryWindow {
   rules: ShareDeliveryConfig
   /** Waiting records beyond this number count against `locksMax`. */
   waitingMax = 0
+  cancelled: CancelledJobs | null | undefined
+  /** Empty unless the topic is a queue without an order. */
+  readonly priorities: PriorityBacklog
   readonly #ranges: DeliveryRanges
   /** The records in a back-off, whose `retryAtMs` is on the monotonic clock. */
   #waiting: PackedBatches
@@ -83,6 +89,8 @@ export class DeliveryWindow {
     this.rules = rules
     this.#ranges = ranges
     this.#waiting = waiting
+    this.cancelled = stored.cancelled
+    this.priorities = new PriorityBacklog(ranges)
     this.#archivingCount = this.countIn(ARCHIVING)
     this.#totals = countersFrom(stored.totals, ranges.all.at(-1)!.firstOffset)
     if (rules.isOrdered) this.#order = new KeyOrder(ranges, this.startOffset)
@@ -91,7 +99,8 @@ export class DeliveryWindow {
 
   get startOffset(): number {
     assert(this.#setAside.length === 0, 'the start offset could pass a record that waits for a retry')
-    return Math.min(this.#ranges.startOffset, this.#waiting.firstOffset, this.#order?.firstBlocked ?? Infinity)
+    const firstNew = this.#order?.firstBlocked ?? this.priorities.firstOffset
+    return Math.min(this.#ranges.startOffset, this.#waiting.firstOffset, firstNew)
   }
 
   /** Undefined unless the topic is ordered by key. */
@@ -143,19 +152,8 @@ export class DeliveryWindow {
     return this.#ranges.all.some(({ delivery }) => delivery.memberId === memberId)
   }
 
-  /** False for a record that waits for its first delivery, or was handed back before it counted. */
-  hasDelivered(offset: number): boolean {
-    if (this.#order?.blockedAt(offset) === 0) return false
-    const isUndelivered = ({ state, count }: RecordDelivery): boolean => state === AVAILABLE && count === 0
-    return offset < this.#ranges.startOffset || this.#ranges.find(offset, offset, isUndelivered) === undefined
-  }
-
   isHeldBy(memberId: string, offset: number): boolean {
     return this.#ranges.find(offset, offset, (of) => of.state === ACQUIRED && of.memberId === memberId) !== undefined
-  }
-
-  locks(leaderEpoch: number): HandedOverLock[] {
-    return locksToHandOver(this.ranges, leaderEpoch)
   }
 
   /** Makes some records available whose back-off has ended, if it is their turn. Delivery ends at `endOffset`. */
@@ -166,7 +164,8 @@ export class DeliveryWindow {
     }
     const room = Math.min(RETRIES_PER_TURN, this.rules.locksMax - this.#unfinishedCount)
     if (room <= 0 || this.#next(0, isRetry) < endOffset) return
-    if (this.#newRecordsOwed > 0 && this.nextAvailable() < endOffset) return
+    const hasPrioritized = this.hasRoom && this.priorities.runCount > 0
+    if (this.#newRecordsOwed > 0 && (hasPrioritized || this.nextAvailable() < endOffset)) return
     const { due, rest } = this.#waiting.takeDue(nowMs, room)
     this.#newRecordsOwed = this.#waiting.availableCount - rest.availableCount
     this.#waiting = rest
@@ -191,12 +190,12 @@ export class DeliveryWindow {
 
   /** The first acquirable offset at or after `from`, possibly beyond the log end. Infinity if there is none. */
   nextAvailable(from = 0): number {
-    return this.#next(from, this.hasRoom ? isReady : isRetry)
+    return this.#next(from, this.hasRoom && !this.priorities.isFull ? isReady : isRetry)
   }
 
   /** Like `nextAvailable`, for records that were never delivered. */
   nextNew(from: number): number {
-    return this.hasRoom ? this.#next(from, (of) => isReady(of) && of.count === 0) : Infinity
+    return this.hasRoom && !this.priorities.isFull ? this.#next(from, isNew) : Infinity
   }
 
   /** Whether the next delivery of the offset would be its last attempt. `options` is called only for a redelivery. */
@@ -212,7 +211,10 @@ export class DeliveryWindow {
     let count = span.firstOffset <= this.#waiting.firstOffset ? this.#skipWaitingBelow(span.lastOffset + 1) : 0
     const blocked = span.firstOffset <= this.startOffset ? (this.#order?.dropBelow(span.lastOffset + 1) ?? []) : []
     for (const offset of blocked) this.#record({ firstOffset: offset, lastOffset: offset }, SKIPPED)
-    count += blocked.length
+    const prioritized =
+      span.firstOffset <= this.priorities.firstOffset ? this.priorities.dropBelow(span.lastOffset + 1) : []
+    for (const part of prioritized) this.#record(part, SKIPPED)
+    count += prioritized.reduce((sum, part) => sum + spanSize(part), blocked.length)
     this.#ranges.update(span, (part) => {
       if (part.delivery.state !== AVAILABLE) return undefined
       count += part.lastOffset - part.firstOffset + 1
@@ -223,7 +225,7 @@ export class DeliveryWindow {
 
   /**
    * Acquires available records from one record batch, whose records are at `spans`. Calls `admit` once, before taking
-   * the first record. Returns whether any record was acquired.
+   * the first record. New jobs in a span with a priority are set aside instead. Returns whether any record was acquired.
    */
   acquire(acquisition: Acquisition, spans: readonly JobSpan[], nowMs: number, admit: () => boolean): boolean {
     const { lockMs, locksMax } = this.rules
@@ -232,6 +234,7 @@ export class DeliveryWindow {
     const { memberId } = acquisition
     let isBegun = false
     for (const span of spans) {
+      if (span.priority !== undefined && this.#order === undefined) this.priorities.setAside(span, span.priority)
       for (let at = span.firstOffset; at <= span.lastOffset;) {
         const range = ranges.find(at, span.lastOffset, isWanted)
         if (range === undefined) break
@@ -259,34 +262,33 @@ export class DeliveryWindow {
     return isBegun
   }
 
-  /**
-   * Applies all acknowledgements, or none and returns an error message. As in Kafka, offsets below the start offset are
-   * ignored, unless the acknowledgement has `needsLock` or the topic is ordered by key.
-   */
+  /** Applies all acknowledgements, or none and returns an error message. */
   acknowledge(
     memberId: string,
     acknowledgements: readonly Acknowledgement[],
     now: MonotonicAndWallTime,
   ): string | undefined {
-    for (const { firstOffset, lastOffset, type, needsLock } of acknowledgements) {
-      if (type === AcknowledgeType.RENEW && !this.rules.mayRenew) {
-        return 'The group does not allow renewing locks (share.renew.acknowledge.enable).'
-      }
-      const foreign = this.#ranges.find(
-        firstOffset,
-        lastOffset,
-        (of) => of.memberId !== memberId && !(type === AcknowledgeType.GAP && isDeliveryDone(of.state)),
-      )
-      const from = needsLock === true || this.rules.isOrdered ? firstOffset : Math.max(firstOffset, this.startOffset)
-      const isBelowRanges = from <= lastOffset && from < this.#ranges.startOffset && type !== AcknowledgeType.GAP
-      if (foreign === undefined && !isBelowRanges) continue
-      const offset = isBelowRanges ? from : Math.max(firstOffset, foreign!.firstOffset)
-      return `The member holds no lock on offset ${offset}. The lock may have expired, or the partition's leader may have changed.`
+    for (const acknowledgement of acknowledgements) {
+      const problem = lockProblem(this, this.#ranges, memberId, acknowledgement)
+      if (problem !== undefined) return problem
     }
     this.#update(acknowledgements, (part, acknowledgement) =>
       part.delivery.state === ACQUIRED ? this.#acknowledged(part, acknowledgement, now) : undefined,
     )
     return undefined
+  }
+
+  /** Archives an unfinished job without a dead letter. */
+  cancel(offset: number): void {
+    const span = { firstOffset: offset, lastOffset: offset }
+    const cancellation = { cancelled: { offsets: [offset], forgottenBelow: 0 } }
+    this.#waiting = this.#waiting.without(offset)
+    this.#order?.drop(offset)
+    this.priorities.drop(offset)
+    this.#ranges.update(span, ({ delivery }) => (isDeliveryDone(delivery.state) ? undefined : SKIPPED))
+    this.#record(span, SKIPPED)
+    this.#changes.addCancellation(cancellation)
+    this.cancelled = mergeCancelled(this, cancellation).cancelled
   }
 
   release(memberId: string, now: MonotonicAndWallTime): void {
@@ -331,13 +333,15 @@ export class DeliveryWindow {
     }
     const isOrderChanged = rules.isOrdered !== this.rules.isOrdered
     this.rules = rules
+    if (!rules.isQueue) this.priorities.dissolve()
     if (isOrderChanged) this.restartOrder()
     this.tick(now)
   }
 
-  /** Forgets all keys. If the topic is ordered, they are learnt again once the changes so far are durable. */
+  /** Forgets all keys and priorities. In an ordered topic, keys are learnt again once the changes so far are durable. */
   restartOrder(): void {
     this.#order?.dissolve()
+    this.priorities.dissolve()
     this.#order = this.rules.isOrdered ? new KeyOrder(this.#ranges, this.startOffset) : undefined
     this.#order?.pause()
   }
@@ -365,7 +369,7 @@ export class DeliveryWindow {
   /** What changed since the last call, for the share coordinator to merge. */
   takeUpdate(): DeliveryProgress {
     const { startOffset } = this
-    return { startOffset, stateBatches: this.#changes.take(startOffset), totals: { ...this.#totals } }
+    return { startOffset, ...this.#changes.take(startOffset), totals: { ...this.#totals } }
   }
 
   /** What counts against `locksMax`. An ordered topic has its own limit on records in a back-off. */
@@ -443,17 +447,9 @@ export class DeliveryWindow {
   }
 
   #retried(part: DeliveryRange, now: MonotonicAndWallTime, ownWaitMsMax = Infinity): RecordDelivery {
-    const { count, retry } = part.delivery
-    const own = retry.parsedBackoff
-    const waitMsAt = (offset: number): number =>
-      own === undefined
-        ? configuredWaitMs(this.rules, count)
-        : Math.min(ownWaitMsOf(this.rules, own, count, offset + now.wallMs), ownWaitMsMax)
-    if (waitMsAt(part.firstOffset) === 0) return this.#record(part, { ...UNDELIVERED, count })
-    const step = own !== undefined && own.jitter > 0 ? 1 : spanSize(part)
-    for (let firstOffset = part.firstOffset; firstOffset <= part.lastOffset; firstOffset += step) {
-      const [waitMs, span] = [waitMsAt(firstOffset), { firstOffset, lastOffset: firstOffset + step - 1 }]
-      const batch = { ...stateBatchOf(span, AVAILABLE, count), ownWaitMs: own === undefined ? 0 : waitMs }
+    const backoffs = backoffsOf(part, this.rules, now.wallMs, ownWaitMsMax)
+    if (backoffs.length === 0) return this.#record(part, { ...UNDELIVERED, count: part.delivery.count })
+    for (const { batch, waitMs } of backoffs) {
       this.#changes.add({ ...batch, retryAtMs: Math.ceil(now.wallMs + waitMs) })
       this.#setAside.push({ ...batch, retryAtMs: this.#trackDeadline(Math.ceil(now.monotonicMs + waitMs)) })
     }
@@ -495,4 +491,5 @@ export class DeliveryWindow {
 }
 
 const isReady = ({ state }: RecordDelivery): boolean => state === AVAILABLE
+const isNew = ({ state, count }: RecordDelivery): boolean => state === AVAILABLE && count === 0
 const isRetry = ({ state, count }: RecordDelivery): boolean => state === AVAILABLE && count > 0

@@ -11,7 +11,7 @@ import { CODECS } from '#foundation/records/codecs.ts'
 import { dataRecordsIn } from '#foundation/records/read.ts'
 import { buildUncheckedBatch } from '#foundation/records/testing/boundary-values.ts'
 import { isDeliveryDone } from '../state/share-state.ts'
-import { progressAt } from './listed-jobs.ts'
+import { hasDelivered, progressAt } from './listed-jobs.ts'
 import { OrderedRig } from './testing/ordered-rig.ts'
 
 const { ACCEPT, RELEASE, REJECT } = AcknowledgeType
@@ -58,7 +58,7 @@ test('blocked records count as waiting', () => {
   const rig = rigOf('aab')
   rig.take()
   rig.acknowledge([0, 2])
-  const states = [0, 1, 2].map((offset) => [progressAt(rig.window, offset), rig.window.hasDelivered(offset)])
+  const states = [0, 1, 2].map((offset) => [progressAt(rig.window, offset), hasDelivered(rig.window, offset)])
   assert.deepEqual(states.flat(), ['finished', true, 'waiting', false, 'finished', true])
 })
 

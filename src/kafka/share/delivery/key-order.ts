@@ -180,6 +180,11 @@ export class KeyOrder {
     return dropped
   }
 
+  /** Finishes the record if it is blocked and set aside. */
+  drop(offset: number): void {
+    if (this.blockedAt(offset) !== undefined) this.#blocked.setStatus(offset, FINISHED)
+  }
+
   /** Call it for all offsets that the delivery window finishes. It leaves the ranges alone. */
   onFinished({ firstOffset, lastOffset }: OffsetSpan): void {
     if (lastOffset >= this.#knownEnd) this.pause()

@@ -3,6 +3,7 @@
 
 import { binarySearchBoundary } from '#foundation/base/collections/binary-search.ts'
 import type { JobProgress } from '#foundation/base/features/unique-job-terms.ts'
+import { mayBeCancelled } from '../state/cancelled-jobs.ts'
 import { DeliveryState, isDeliveryDone, type OffsetSpan } from '../state/share-state.ts'
 import type { DeliveryWindow } from './delivery-window.ts'
 import type { MonotonicAndWallTime } from './restore-delivery-window.ts'
@@ -42,14 +43,24 @@ export function listJobs(
 }
 
 export function progressAt(
-  { ranges, waiting, order }: Pick<DeliveryWindow, 'ranges' | 'waiting' | 'order'>,
+  window: Pick<DeliveryWindow, 'ranges' | 'waiting' | 'order' | 'priorities' | 'cancelled'>,
   offset: number,
 ): JobProgress {
-  if (order?.blockedAt(offset) !== undefined) return 'waiting'
+  const { ranges, waiting, order, priorities } = window
+  if (order?.blockedAt(offset) !== undefined || priorities.has(offset)) return 'waiting'
   const range = ranges[binarySearchBoundary(ranges.length - 1, (i) => ranges[i]!.lastOffset < offset)]!
   const { state, count } = range.delivery
   // A record in a back-off looks finished in the ranges.
-  if (offset < range.firstOffset || isDeliveryDone(state)) return waiting.has(offset) ? 'delayed' : 'finished'
+  if (offset < range.firstOffset || isDeliveryDone(state)) {
+    if (waiting.has(offset)) return 'delayed'
+    return mayBeCancelled(window, offset) ? 'gone' : 'finished'
+  }
   if (state === DeliveryState.AVAILABLE) return count === 0 ? 'waiting' : 'delayed'
   return state === DeliveryState.ACQUIRED ? 'active' : 'failed'
+}
+
+/** False for a record that waits for its first delivery, or was handed back before it counted. */
+export function hasDelivered(window: DeliveryWindow, offset: number): boolean {
+  const blockedCount = window.order?.blockedAt(offset)
+  return blockedCount === undefined ? progressAt(window, offset) !== 'waiting' : blockedCount > 0
 }

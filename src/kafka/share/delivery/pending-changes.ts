@@ -1,11 +1,13 @@
 // The changes of a share partition's delivery window that no write has taken yet.
 
+import { mergeCancelled, type WithCancelledJobs } from '../state/cancelled-jobs.ts'
 import { normalizeStateBatches, type StateBatch } from '../state/share-state.ts'
 import { OVERSHOOT_MAX } from './delivery-window-limits.ts'
 
 export class PendingChanges {
   #changes: StateBatch[] = []
   #lengthMax = OVERSHOOT_MAX
+  #cancellations: WithCancelledJobs = {}
 
   get isEmpty(): boolean {
     return this.#changes.length === 0
@@ -19,10 +21,15 @@ export class PendingChanges {
     }
   }
 
-  /** Removes all changes, and returns those from `startOffset` on, ascending and disjoint. */
-  take(startOffset: number): StateBatch[] {
-    const batches = normalizeStateBatches(this.#changes, startOffset)
+  addCancellation(cancellation: WithCancelledJobs): void {
+    this.#cancellations = mergeCancelled(this.#cancellations, cancellation)
+  }
+
+  /** Removes all changes, and returns them. The batches are those from `startOffset` on, ascending and disjoint. */
+  take(startOffset: number): WithCancelledJobs & { readonly stateBatches: StateBatch[] } {
+    const taken = { ...this.#cancellations, stateBatches: normalizeStateBatches(this.#changes, startOffset) }
     this.#changes = []
-    return batches
+    this.#cancellations = {}
+    return taken
   }
 }

@@ -23,7 +23,10 @@ import {
 
 const { AVAILABLE, ACQUIRED, ARCHIVING } = DeliveryState
 
-export type StoredDeliveryWindow = Pick<ShareSnapshot, 'startOffset' | 'stateBatches' | 'totals' | 'locks'>
+export type StoredDeliveryWindow = Pick<
+  ShareSnapshot,
+  'startOffset' | 'stateBatches' | 'totals' | 'locks' | 'cancelled'
+>
 
 /**
  * The current time on both clocks. Deadlines use the monotonic clock. The wall clock is used only to persist a

@@ -25,12 +25,12 @@ import { DeliveryState, type HandedOverLock } from '../state/share-state.ts'
 import { newStateCommand, StateCommandKind } from '../state/state-commands.ts'
 import { type Acknowledgement, acknowledgementOutcome, NO_LOCKS_HELD } from './acknowledgements.ts'
 import { DeliverableRecords } from './deliverable-records.ts'
-import { deliveryRulesOf, type ShareDeliveryConfig } from './delivery-rules.ts'
+import { deliveryRulesOf, isReadCommittedGroup, type ShareDeliveryConfig } from './delivery-rules.ts'
 import { DeliveryWindow } from './delivery-window.ts'
 import type { KeyOrder } from './key-order.ts'
-import { type ListedJob, listJobs, progressAt } from './listed-jobs.ts'
+import { hasDelivered, type ListedJob, listJobs, progressAt } from './listed-jobs.ts'
 import { type LoadedShareState, loadShareState, MISSING_SHARE_STATE_ERROR } from './load-state.ts'
-import type { MonotonicAndWallTime } from './restore-delivery-window.ts'
+import { locksToHandOver, type MonotonicAndWallTime } from './restore-delivery-window.ts'
 import { ShareStateWriter } from './state-writer.ts'
 import type { SharePartitionContext, WaitingShareFetch, Loaded } from './share-partition-types.ts'
 
@@ -56,7 +56,7 @@ export class SharePartition {
   #gate: LimitGate | undefined
   /** The latest load attempt. It is cleared when the back-off after a failure has ended. */
   #loading: Promise<void> | undefined
-  #wasFetched = false
+  #mayChooseStartOffset = false
   /** What `close` stores for the next leader, and the outcome of that write. */
   #lastLocks: readonly HandedOverLock[] = []
   #lastWrite: Promise<ErrorCode> | undefined
@@ -114,9 +114,10 @@ export class SharePartition {
     return this.#loaded?.window.isFullOfRetries === true
   }
 
-  /** The memory of the records that wait for a retry, or for an earlier record with their key. */
+  /** The memory of the records that wait for a retry, an earlier record with their key, or a better priority. */
   get waitingBytes(): number {
-    return (this.#loaded?.window.waiting.bytes ?? 0) + (this.#loaded?.window.order?.bytes ?? 0)
+    const window = this.#loaded?.window
+    return window === undefined ? 0 : window.waiting.bytes + (window.order ?? window.priorities).bytes
   }
 
   /** Undefined unless the share partition is loaded and open. */
@@ -159,7 +160,7 @@ export class SharePartition {
 
   /** False also while the state is not loaded. */
   hasDelivered(offset: number): boolean {
-    return this.#loaded?.window.hasDelivered(offset) === true
+    return this.#loaded !== undefined && hasDelivered(this.#loaded.window, offset)
   }
 
   get deadLetterError(): string | null {
@@ -180,6 +181,11 @@ export class SharePartition {
    */
   startAtEarliestIfNew(): void {
     this.#startsAtEarliest = true
+  }
+
+  /** Lets the next load choose the group's start offset, if it has none here yet. */
+  allowStartOffset(): void {
+    this.#mayChooseStartOffset = true
   }
 
   /**
@@ -208,7 +214,7 @@ export class SharePartition {
 
   addWaiter(waiter: WaitingShareFetch): void {
     this.#waiters.add(waiter)
-    this.#wasFetched = true
+    this.allowStartOffset()
     const loaded = this.#loaded
     if (loaded === undefined) return this.load()
     const nowMs = this.#context.env.clock.monotonicMs()
@@ -273,8 +279,12 @@ export class SharePartition {
 
   /** Applies the acknowledgements immediately, so that other consumers can proceed. Resolves once they are durable. */
   async acknowledge(memberId: string, acknowledgements: readonly Acknowledgement[]): Promise<ShareErrorStatus> {
-    const refusal = this.#apply(memberId, acknowledgements)
-    if (refusal !== undefined) return refusal
+    return this.#apply(memberId, acknowledgements) ?? this.change(() => undefined)
+  }
+
+  /** Resolves once the change and all earlier ones are durable. The state must be loaded. */
+  async change(apply: (window: DeliveryWindow) => void): Promise<ShareErrorStatus> {
+    apply(this.#loaded!.window)
     const flushed = this.#loaded!.writer.flush()
     this.#afterChange()
     return acknowledgementOutcome(await flushed)
@@ -303,7 +313,7 @@ export class SharePartition {
     loaded.window.changeRules(this.#rules, this.#now())
     this.#limits = this.#configs.limits
     ;(this.#gate ?? this.gateFor())?.reportSoon()
-    const isIsolationChanged = loaded.records.readCommitted !== isReadCommitted(this.#configs)
+    const isIsolationChanged = loaded.records.readCommitted !== isReadCommittedGroup(this.#configs)
     if (isIsolationChanged) loaded.window.restartOrder()
     if (isIsolationChanged || loaded.window.order !== order) {
       loaded.records.close()
@@ -323,7 +333,7 @@ export class SharePartition {
       const { window, records, deadLetters, writer } = this.#loaded
       records.close()
       deadLetters.close()
-      this.#lastLocks = window.locks(this.leaderEpoch)
+      this.#lastLocks = locksToHandOver(window.ranges, this.leaderEpoch)
       if (this.#lastLocks.length > 0 || window.isChanged) writer.flushLater()
       this.#lastWrite = writer.stop()
     }
@@ -359,7 +369,7 @@ export class SharePartition {
     const { env, client, awaitHandOver } = this.#context
     const { id, leaderEpoch, source } = this
     const startConfigs = (): ShareConfigs | undefined =>
-      this.#wasFetched
+      this.#mayChooseStartOffset
         ? { ...this.#configs, ...(this.#startsAtEarliest && { 'share.auto.offset.reset': 'earliest' }) }
         : undefined
     const load = { id, leaderEpoch, source, client, startConfigs, awaitHandOver, nowMs: env.clock.nowMs() }
@@ -388,7 +398,7 @@ export class SharePartition {
       timers: env.timers,
       takeUpdate: () => window.takeUpdate(),
       write: async (update) => {
-        const fields = { ...epochs, ...update, locks: this.#lastLocks }
+        const fields = { ...epochs, ...update, cancelled: update.cancelled ?? null, locks: this.#lastLocks }
         return (await client.send(newStateCommand(StateCommandKind.WRITE, id, fields))).errorCode
       },
       onWriteBegun: () => window.order && this.#freeKeysLater(window.order),
@@ -422,7 +432,7 @@ export class SharePartition {
       id: this.id,
       source: this.source,
       window,
-      readCommitted: isReadCommitted(this.#configs),
+      readCommitted: isReadCommittedGroup(this.#configs),
       onReady: () => this.#wake(),
       onYielded: () => this.wakeSoon(),
       onChanged: () => this.#scheduleFlushAndTimer(),
@@ -485,8 +495,4 @@ export class SharePartition {
       waiter.wake()
     }
   }
-}
-
-function isReadCommitted(configs: ShareConfigs): boolean {
-  return configs['share.isolation.level'] === 'read_committed'
 }

@@ -54,7 +54,8 @@ const NOT_READY: ShareErrorStatus = {
 }
 const NOT_HELD: ShareErrorStatus = {
   errorCode: ErrorCode.INVALID_RECORD_STATE,
-  errorMessage: "The record was already acknowledged, its lock has expired, or the partition's leader has failed.",
+  errorMessage:
+    "The record was already acknowledged or cancelled, its lock has expired, or the partition's leader has failed.",
 }
 
 export class ReceiptLocks implements ReceiptLockService {

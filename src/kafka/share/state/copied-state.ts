@@ -13,17 +13,18 @@ import { ProtocolError } from '#foundation/protocol/errors.ts'
 import { decodeVersioned, defineVersionedRecord, encodeVersioned } from '#foundation/protocol/message.ts'
 import { bytes, field, int64 } from '#foundation/protocol/schema.ts'
 import { type CopiedShareState, NO_COPIED_STATE } from '#foundation/protocol/share-state-port.ts'
+import { cancelledBelow, cancelledJobsSchema, mergeCancelled } from './cancelled-jobs.ts'
 import { PackedBatches } from './packed-batches.ts'
 import { DeliveryState, NO_DELIVERY_TOTALS, totalsBelow } from './share-state.ts'
 import type { ShareStateReport } from './state-commands.ts'
 import type { ShareSnapshot } from './state-records.ts'
 
-type CopiedPart = Pick<ShareSnapshot, 'stateBatches' | 'totals'>
+type CopiedPart = Pick<ShareSnapshot, 'stateBatches' | 'totals' | 'cancelled'>
 
 /** Above the size of any valid state, and below the maximum size of a coordinator's record. */
 const COPIED_BYTES_MAX = 8 * 1024 * 1024
-/** More than the records that can be locked or ready in a share partition. */
-const RANGES_MAX = 50_000
+/** More than the gaps that locks, priorities, blocked keys and removed jobs can leave in a share partition. */
+const RANGES_MAX = 500_000
 
 const format = defineVersionedRecord({
   name: 'CopiedShareState',
@@ -35,16 +36,20 @@ const format = defineVersionedRecord({
     field('packedBatches', bytes),
     field('failedBelow', int64, { tag: 0 }),
     field('failureDigest', int64, { tag: 1 }),
+    field('cancelled', cancelledJobsSchema, { tag: 2, default: null }),
   ],
 })
 
-export function exportShareState({ stateBatches, totals }: CopiedPart): CopiedShareState {
+export function exportShareState({ stateBatches, totals, cancelled = null }: CopiedPart): CopiedShareState {
   const { skippedBelow, uncopiedBelow, failureDigest } = totals
   const endOffset = Math.max(stateBatches.endOffset, skippedBelow, uncopiedBelow)
-  if (endOffset === 0 && failureDigest === 0) return NO_COPIED_STATE
+  if (endOffset === 0 && failureDigest === 0 && cancelled === null) return NO_COPIED_STATE
   const history = failureDigest !== 0 && { failureDigest, failedBelow: totals.failedBelow }
   const packedBatches = withoutArchiving(stateBatches).toBytes()
-  return { endOffset, data: encodeVersioned(format, 0, { skippedBelow, uncopiedBelow, packedBatches, ...history }) }
+  return {
+    endOffset,
+    data: encodeVersioned(format, 0, { skippedBelow, uncopiedBelow, packedBatches, cancelled, ...history }),
+  }
 }
 
 /**
@@ -55,11 +60,16 @@ export function importShareState({ data, endOffset }: CopiedShareState, startOff
   if (data.length === 0) return { stateBatches: PackedBatches.EMPTY, totals: NO_DELIVERY_TOTALS }
   if (data.length > COPIED_BYTES_MAX || startOffset < 0 || endOffset < 0) return undefined
   try {
-    const { packedBatches, ...marks } = decodeVersioned(format, data).value
+    const { packedBatches, cancelled, ...marks } = decodeVersioned(format, data).value
     const stateBatches = PackedBatches.fromBytes(packedBatches).below(endOffset).merge([], startOffset)
     if (!isPlausible(stateBatches) || marks.failedBelow < 0 || marks.failureDigest < 0) return undefined
     const failedBelow = Math.min(marks.failedBelow, Math.max(startOffset, endOffset))
-    return { stateBatches, totals: { ...totalsBelow({ ...NO_DELIVERY_TOTALS, ...marks }, endOffset), failedBelow } }
+    const totals = { ...totalsBelow({ ...NO_DELIVERY_TOTALS, ...marks }, endOffset), failedBelow }
+    return {
+      stateBatches,
+      totals,
+      ...cancelledBelow(mergeCancelled({}, { cancelled }), Math.max(startOffset, endOffset)),
+    }
   } catch (error) {
     if (error instanceof ProtocolError) return undefined
     throw error

@@ -12,6 +12,7 @@ import { NO_COPIED_STATE, UNSET_START_OFFSET } from '#foundation/protocol/share-
 import { decodeLedger, EMPTY_LEDGER, encodeLedger } from '../limits/limit-formats.ts'
 import { LimitLedger } from '../limits/limit-ledger.ts'
 import type { SharePartitionId } from '../ports.ts'
+import { cancelledBelow } from './cancelled-jobs.ts'
 import { exportShareState, importShareState } from './copied-state.ts'
 import {
   type DeliveryProgress,
@@ -124,10 +125,12 @@ function initialize(
   assert(stateEpoch > (state?.stateEpoch ?? -1), 'state is replaced without a higher state epoch')
   const copied = importShareState(command.shareState, startOffset)
   if (copied === undefined) return refuse(ErrorCode.INVALID_REQUEST)
-  const totals = state && command.shareState.data.length === 0 ? totalsAfterReset(state, startOffset) : copied.totals
+  const isReset = state !== undefined && command.shareState.data.length === 0
+  const totals = isReset ? totalsAfterReset(state, startOffset) : copied.totals
   const checkedEra = checkedEraOf(id)
   const value: ShareSnapshot = {
     ...(checkedEra > 0 && { checkedEra }),
+    ...(isReset ? cancelledBelow(state, startOffset) : cancelledBelow(copied, Infinity)),
     snapshotEpoch: nextSnapshotEpoch(state),
     stateEpoch,
     leaderEpoch: -1,
@@ -165,11 +168,11 @@ function read(
   if (leaderEpoch < state.leaderEpoch) return refuse(ErrorCode.FENCED_LEADER_EPOCH)
   const mended = stateAfterLosses(state, eraStarts)
   const kept = mended === undefined ? state : { ...mended, leaderEpoch }
-  const details = { ...encodeBatches(kept.stateBatches), locks: kept.locks }
+  const details = { ...encodeBatches(kept.stateBatches), locks: kept.locks, cancelled: kept.cancelled ?? null }
   const result = { ...SUCCEEDED, states: [{ ...summaryOf({ ...stored, state: kept }), ...details }] }
   if (kept !== state) return { result, record: nextShareSnapshotRecord(stored.id, kept, context.nowMs) }
   if (leaderEpoch === state.leaderEpoch) return { result }
-  return { result, record: recordOf(stored, { ...state, stateBatches: [] }, leaderEpoch, context) }
+  return { result, record: recordOf(stored, emptyUpdateOf(state), leaderEpoch, context) }
 }
 
 /** Whether the state has yet to be checked against the log in this era (law R17 in docs/laws.md). */
@@ -199,6 +202,7 @@ function withoutLost(state: ShareSnapshot, lostFrom: number): ShareSnapshot {
   const stateBatches = state.stateBatches.below(lostFrom)
   return {
     ...state,
+    ...cancelledBelow(state, lostFrom),
     stateBatches,
     locks: [],
     startOffset: Math.min(state.startOffset, lostFrom),
@@ -221,6 +225,7 @@ function write(stored: StoredShareState, command: StateCommand, context: StateDe
     command.locks.length === 0 &&
     locks.length === state.locks.length &&
     command.stateBatches.length === 0 &&
+    command.cancelled === null &&
     command.startOffset <= state.startOffset &&
     command.totals.redelivered <= state.totals.redelivered &&
     command.totals.archived <= state.totals.archived
@@ -240,8 +245,10 @@ function grantPermits(
   const result = { ...SUCCEEDED, grant: limits.decide() }
   const ledger = encodeLedger(limits.stored)
   if (Buffer.compare(before, ledger) === 0) return { result }
-  return { result, record: recordOf(stored, { ...state, stateBatches: [] }, state.leaderEpoch, context, ledger) }
+  return { result, record: recordOf(stored, emptyUpdateOf(state), state.leaderEpoch, context, ledger) }
 }
+
+const emptyUpdateOf = (state: ShareSnapshot) => ({ ...state, stateBatches: [], cancelled: null })
 
 function recordOf(
   { id, state, updateCount }: StoredShareState,
@@ -258,7 +265,9 @@ function recordOf(
   const after = { ...merged, leaderEpoch, deliveryCompleteCount, locks: update.locks, ...(ledger && { ledger }) }
   const updatesMax = Math.max(updatesPerSnapshot, Math.floor(merged.stateBatches.length / BATCHES_PER_UPDATE))
   if (updateCount >= updatesMax) return nextShareSnapshotRecord(id, { ...state, ...after }, nowMs)
-  const value = { ...after, snapshotEpoch: state.snapshotEpoch, stateBatches: update.stateBatches }
+  const { cancelled: _all, ...rest } = after
+  const { stateBatches, cancelled } = update
+  const value = { ...rest, snapshotEpoch: state.snapshotEpoch, stateBatches, ...(cancelled && { cancelled }) }
   return { id, type: 'update', value }
 }
 
@@ -306,5 +315,6 @@ function summaryOf({ id, state }: StoredShareState): ShareStateReport {
     groupId: '',
     checkedEra: state.checkedEra ?? 0,
     ancestry: state.ancestry ?? [],
+    cancelled: null,
   }
 }

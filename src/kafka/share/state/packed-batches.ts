@@ -164,6 +164,21 @@ export class PackedBatches {
     return PackedBatches.#ofChunks(chunks)
   }
 
+  without(offset: number): PackedBatches {
+    const index = this.#chunks.findIndex(({ firstOffset, lastOffset }) => firstOffset <= offset && offset <= lastOffset)
+    if (index < 0) return this
+    const kept = decodeChunk(this.#chunks[index]!.data).flatMap((batch) => [
+      { ...batch, lastOffset: Math.min(batch.lastOffset, offset - 1) },
+      { ...batch, firstOffset: Math.max(batch.firstOffset, offset + 1) },
+    ])
+    const chunks = this.#chunks.slice(0, index)
+    appendChunks(
+      chunks,
+      kept.filter((batch) => spanSize(batch) > 0),
+    )
+    return PackedBatches.#ofChunks(chunks.concat(this.#chunks.slice(index + 1)))
+  }
+
   below(endOffset: number): PackedBatches {
     if (this.endOffset <= endOffset) return this
     return this.map((batch) =>

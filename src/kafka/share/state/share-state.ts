@@ -2,6 +2,7 @@
 // they may be repeated or arrive out of order: the result is the same.
 
 import { ProtocolError } from '#foundation/protocol/errors.ts'
+import { mergeCancelled, type WithCancelledJobs } from './cancelled-jobs.ts'
 
 /**
  * The values match Kafka's. `ACQUIRED` is never stored. `ARCHIVING` means that the record's dead letter is not
@@ -73,7 +74,7 @@ export const NO_DELIVERY_TOTALS: DeliveryTotals = {
   failureDigest: 0,
 }
 
-export interface DeliveryProgress {
+export interface DeliveryProgress extends WithCancelledJobs {
   /** All records below this offset are finished. -1 means not chosen yet or, in an update, unchanged. */
   readonly startOffset: number
   /** Ascending and disjoint. Offsets in no batch were never delivered. */
@@ -109,6 +110,7 @@ export function mergeDeliveryProgress(state: DeliveryProgress, update: DeliveryP
     startOffset,
     stateBatches: mergeStateBatches(state.stateBatches, update.stateBatches, startOffset),
     totals: mergeTotals(state.totals, update.totals),
+    ...mergeCancelled(state, update),
   }
 }
 

@@ -26,6 +26,7 @@ import {
 import { copiedShareState, NO_COPIED_STATE } from '#foundation/protocol/share-state-port.ts'
 import { type PermitGrant, permitGrantSchema, permitRequestSchema } from '../limits/limit-formats.ts'
 import type { SharePartitionId } from '../ports.ts'
+import { cancelledJobsSchema } from './cancelled-jobs.ts'
 import { NO_DELIVERY_TOTALS } from './share-state.ts'
 import { deliveryTotalsSchema, lockSchema, type ShareSnapshot, stateBatchSchema } from './state-records.ts'
 
@@ -76,6 +77,8 @@ const stateCommand = struct([
   field('locks', array(lockSchema), { tag: 0 }),
   field('shareState', copiedShareState, { tag: 1 }),
   field('permitRequest', nullable(permitRequestSchema), { tag: 4, default: null }),
+  /** Used by WRITE. */
+  field('cancelled', cancelledJobsSchema, { tag: 11, default: null }),
 ])
 
 const reportedState = struct([
@@ -99,6 +102,8 @@ const reportedState = struct([
   /** Identifies the latest data loss that the start offset already accounts for. See `StoredPosition`. */
   field('checkedEra', int32, { tag: 9 }),
   field('ancestry', ancestrySchema, { tag: 10 }),
+  /** Set by READ. */
+  field('cancelled', cancelledJobsSchema, { tag: 11, default: null }),
 ])
 
 const stateResult = struct([
@@ -144,6 +149,7 @@ export function newStateCommand(
     locks: [],
     shareState: NO_COPIED_STATE,
     permitRequest: null,
+    cancelled: null,
     ...fields,
   }
 }
@@ -156,11 +162,16 @@ const PLAIN_BATCH_BYTES = 32
 
 /** The size of a command, a report or a record, in state batches. It decides how many share a message. */
 export function stateWeightOf(
-  of: Partial<Pick<ShareStateReport, 'shareState' | 'packedBatches'> & Pick<ShareSnapshot, 'ledger'>> &
+  of: Partial<Pick<ShareStateReport, 'shareState' | 'packedBatches'> & Pick<ShareSnapshot, 'ledger' | 'cancelled'>> &
     Pick<ShareSnapshot | ShareStateReport, 'stateBatches' | 'locks'>,
 ): number {
-  const { stateBatches: batches, locks, shareState, packedBatches, ledger } = of
+  const { stateBatches: batches, locks, shareState, packedBatches, ledger, cancelled } = of
   const moreBytes = 'bytes' in batches ? batches.bytes : batches.reduce((sum, { error }) => sum + error.length, 0)
   const packedBytes = (shareState?.data.length ?? 0) + (packedBatches?.length ?? 0) + (ledger?.length ?? 0)
-  return batches.length + 2 * locks.length + (moreBytes + packedBytes) / PLAIN_BATCH_BYTES
+  return (
+    batches.length +
+    2 * locks.length +
+    (cancelled?.offsets.length ?? 0) / 4 +
+    (moreBytes + packedBytes) / PLAIN_BATCH_BYTES
+  )
 }

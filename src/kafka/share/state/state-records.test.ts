@@ -185,3 +185,16 @@ test('the ancestry of feature level 31 is unchanged', () => {
     { id, type: 'snapshot', value: { ...large, checkedEra: 10, ancestry, stateBatches: PackedBatches.EMPTY } },
   ])
 })
+
+test('the cancelled jobs of feature level 38 are unchanged, and are copied as far as the log', () => {
+  const cancelled = { offsets: [4, 20], forgottenBelow: 3 }
+  const snapshot = { ...large, cancelled, stateBatches: PackedBatches.of([batch(20, 20, 4)]) }
+  checkRecords('share-cancelled', [
+    { id, type: 'snapshot', value: snapshot },
+    { id, type: 'update', value: { ...update, cancelled } },
+  ])
+  const copied = exportShareState(snapshot)
+  checkFixture('share-cancelled-copy', hex(copied.data))
+  assert.deepEqual(importShareState(copied, 10)!.cancelled, cancelled)
+  assert.deepEqual(importShareState({ ...copied, endOffset: 15 }, 10)!.cancelled, { ...cancelled, offsets: [4] })
+})

@@ -8,6 +8,7 @@ import { ProtocolError } from '#foundation/protocol/errors.ts'
 import { decodeVersioned, encodeVersioned, peekVersion, defineVersionedRecord } from '#foundation/protocol/message.ts'
 import { array, bytes, field, int16, int32, int64, int8, string, struct, uuid } from '#foundation/protocol/schema.ts'
 import type { SharePartitionId } from '../ports.ts'
+import { cancelledJobsSchema, type WithCancelledJobs } from './cancelled-jobs.ts'
 import { PackedBatches } from './packed-batches.ts'
 import { checkStoredBatches, type DeliveryProgress, type HandedOverLock, type StateBatch } from './share-state.ts'
 
@@ -77,6 +78,7 @@ const snapshotFormat = defineVersionedRecord({
     field('ledger', bytes, { tag: FIRST_OWN_TAG + 3 }),
     field('checkedEra', int32, { tag: FIRST_OWN_TAG + 9 }),
     field('ancestry', ancestrySchema, { tag: FIRST_OWN_TAG + 10 }),
+    field('cancelled', cancelledJobsSchema, { tag: FIRST_OWN_TAG + 11, default: null }),
   ],
 })
 
@@ -93,6 +95,8 @@ const updateFormat = defineVersionedRecord({
     field('totals', deliveryTotalsSchema, { tag: FIRST_OWN_TAG }),
     field('locks', array(lockSchema), { tag: FIRST_OWN_TAG + 1 }),
     field('ledger', bytes, { tag: FIRST_OWN_TAG + 3 }),
+    /** Only those that the update adds. */
+    field('cancelled', cancelledJobsSchema, { tag: FIRST_OWN_TAG + 11, default: null }),
   ],
 })
 
@@ -173,19 +177,20 @@ export function decodeShareStateRecord({ key, value }: KeyAndValue): ShareStateR
   const { version: type, value: id } = decodeVersioned(keyFormat, key)
   if (value === null) return type === SNAPSHOT ? { id, type: 'tombstone' } : undefined
   if (type === SNAPSHOT) {
-    const { packedBatches, stateBatches, checkedEra, ancestry, ...rest } = withLedger(
+    const { packedBatches, stateBatches, checkedEra, ancestry, ...rest } = withoutAbsent(
       decodeVersioned(snapshotFormat, value).value,
     )
     const batches = decodeBatches({ packedBatches, stateBatches })
     const afterLoss = { ...(checkedEra > 0 && { checkedEra }), ...(ancestry.length > 0 && { ancestry }) }
     return { id, type: 'snapshot', value: { ...rest, ...afterLoss, stateBatches: batches } }
   }
-  const update = withLedger(decodeVersioned(updateFormat, value).value)
+  const update = withoutAbsent(decodeVersioned(updateFormat, value).value)
   checkStoredBatches(update.stateBatches)
   return { id, type: 'update', value: update }
 }
 
-/** Copies the ledger, so that the state does not keep the whole batch in memory. */
-function withLedger<Value extends { readonly ledger: Uint8Array }>({ ledger, ...rest }: Value) {
-  return ledger.length === 0 ? rest : { ...rest, ledger: new Uint8Array(ledger) }
+/** Leaves out absent fields. Copies the ledger, so that the state does not keep the whole batch in memory. */
+function withoutAbsent<Value extends WithCancelledJobs & { readonly ledger: Uint8Array }>(value: Value) {
+  const { ledger, cancelled, ...rest } = value
+  return { ...rest, ...(ledger.length > 0 && { ledger: new Uint8Array(ledger) }), ...(cancelled && { cancelled }) }
 }

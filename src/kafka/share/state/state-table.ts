@@ -1,6 +1,7 @@
 // The share partition states in one partition of `__share_group_state`, built by replaying its records.
 
 import { type SharePartitionId, topicPartitionKey } from '../ports.ts'
+import { mergeCancelled } from './cancelled-jobs.ts'
 import { type DeliveryProgress, mergeTotals } from './share-state.ts'
 import type { ShareSnapshot, ShareStateRecord } from './state-records.ts'
 
@@ -36,7 +37,12 @@ export function progressAfter(
 ): Pick<ShareSnapshot, keyof DeliveryProgress> {
   const startOffset = Math.max(state.startOffset, update.startOffset)
   const stateBatches = state.stateBatches.merge(update.stateBatches, startOffset)
-  return { startOffset, stateBatches, totals: mergeTotals(state.totals, update.totals) }
+  return {
+    startOffset,
+    stateBatches,
+    totals: mergeTotals(state.totals, update.totals),
+    ...mergeCancelled(state, update),
+  }
 }
 
 export class ShareStateTable {
@@ -44,7 +50,7 @@ export class ShareStateTable {
   #size = 0
   #batchBytes = 0
 
-  /** The memory of all state batches, and of the ledgers. */
+  /** The memory of all state batches, of the ledgers, and of the lists of cancelled jobs. */
   get batchBytes(): number {
     return this.#batchBytes
   }
@@ -85,5 +91,7 @@ export class ShareStateTable {
 }
 
 function bytesOf(stored: StoredShareState | undefined): number {
-  return stored === undefined ? 0 : stored.state.stateBatches.bytes + (stored.state.ledger?.length ?? 0)
+  if (stored === undefined) return 0
+  const { stateBatches, ledger, cancelled } = stored.state
+  return stateBatches.bytes + (ledger?.length ?? 0) + 8 * (cancelled?.offsets.length ?? 0)
 }

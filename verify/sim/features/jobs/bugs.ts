@@ -5,6 +5,7 @@ import { DeliveryWindow } from '#kafka/share/delivery/delivery-window.ts'
 import { QueueRpc } from '#kafka/share/queue-rpc.ts'
 import { ShareManager } from '#kafka/share/share.ts'
 import { ShareStateAdmin } from '#kafka/share/state/state-admin.ts'
+import { ShareStateClient } from '#kafka/share/state/state-client.ts'
 import type { Bug } from '../../world/bug.ts'
 import { replaceMethod } from '../../world/replace.ts'
 import { joinDuringOutage, keepEpochOfFirstJoin } from './interrupted-join.ts'
@@ -82,7 +83,10 @@ export const JOB_BUGS: readonly Bug[] = [
   {
     name: 'locks-not-stored',
     what: 'a deposed or stopping leader drops its locks',
-    plant: () => replaceMethod(DeliveryWindow.prototype, 'locks', () => []),
+    plant: () =>
+      replaceMethod(ShareStateClient.prototype, 'send', (_self, original, [command, ...rest]) =>
+        original({ ...command, locks: [] }, ...rest),
+      ),
   },
   {
     name: 'hand-over-not-awaited',

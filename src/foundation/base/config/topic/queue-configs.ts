@@ -21,6 +21,11 @@ export const queueTopicConfigs = {
       'records that every share group has finished. Setting it needs the Read ACL on an existing topic, and Write on ' +
       'an existing dead-letter topic.',
   }),
+  'chronik.queue.paused': booleanConfig({
+    default: false,
+    documentation:
+      'While this is true, no share group gets a job of this queue. Running jobs go on, and jobs can be added.',
+  }),
   'chronik.queue.attempts': intConfig({
     default: 5,
     min: 1,
@@ -50,6 +55,7 @@ export const queueTopicConfigs = {
 }
 
 export interface QueueTopicSettings {
+  readonly isPaused: boolean
   readonly attempts: number
   readonly backoffMs: number
   readonly backoffMaxMs: number
@@ -80,6 +86,7 @@ export function queueTopicSettingsOf(
 ): QueueTopicSettings | undefined {
   if (!config['chronik.queue.enable']) return undefined
   return {
+    isPaused: config['chronik.queue.paused'],
     attempts: config['chronik.queue.attempts'],
     backoffMs: config['chronik.queue.backoff.ms'],
     backoffMaxMs: Math.max(config['chronik.queue.backoff.ms'], config['chronik.queue.backoff.max.ms']),

@@ -199,6 +199,8 @@ export const topicPolicies = {
     ...QUEUE,
     deletion: whenSetTo('false', 'expired', 'lets retention delete unfinished jobs'),
   },
+  // A paused queue stays paused after a failover or a restore, and a cluster file neither pauses nor resumes it.
+  'chronik.queue.paused': { ...PLAIN, level: FeatureLevel.KEYS_AND_JOBS, file: 'transient' },
   'chronik.queue.attempts': QUEUE,
   'chronik.queue.backoff.ms': QUEUE,
   'chronik.queue.backoff.max.ms': QUEUE,

@@ -10,19 +10,26 @@ import * as header from '#foundation/records/batch-header.ts'
 import { type BatchOptions, buildBatch } from '#foundation/records/build.ts'
 import type { ShareReadResult, ShareSourceReplica } from '../../ports.ts'
 import { PackedBatches } from '../../state/packed-batches.ts'
-import { type DeliveryProgress, mergeDeliveryProgress, NO_DELIVERY_TOTALS } from '../../state/share-state.ts'
+import {
+  type DeliveryProgress,
+  type HandedOverLock,
+  mergeDeliveryProgress,
+  NO_DELIVERY_TOTALS,
+} from '../../state/share-state.ts'
 import { Acquisition } from '../acquisition.ts'
 import { DeliveredBatches } from '../cached-read.ts'
 import { DeliverableRecords } from '../deliverable-records.ts'
 import type { ShareDeliveryConfig } from '../delivery-rules.ts'
 import { DeliveryWindow } from '../delivery-window.ts'
 import { ShareReadCache } from '../read-cache.ts'
+import { locksToHandOver } from '../restore-delivery-window.ts'
 import { WAITING_RETRIES_MAX } from '../retry-limit.ts'
 
 const RULES: ShareDeliveryConfig = {
   lockMs: 30_000,
   attempts: 0,
   isQueue: true,
+  isPaused: false,
   isOrdered: true,
   deliveryLimit: 100,
   locksMax: 2000,
@@ -129,11 +136,14 @@ export class OrderedRig {
   /** A new leader loads what is stored. */
   changeLeader({ keepsLocks = false, ...rules }: Partial<ShareDeliveryConfig> & { keepsLocks?: boolean } = {}): void {
     this.records.close()
-    this.window = this.#load({ ...this.window.rules, ...rules }, keepsLocks ? this.window.locks(1) : [])
+    this.window = this.#load(
+      { ...this.window.rules, ...rules },
+      keepsLocks ? locksToHandOver(this.window.ranges, 1) : [],
+    )
     this.records = this.#open()
   }
 
-  #load(rules: ShareDeliveryConfig, locks: ReturnType<DeliveryWindow['locks']>): DeliveryWindow {
+  #load(rules: ShareDeliveryConfig, locks: HandedOverLock[]): DeliveryWindow {
     const stateBatches = PackedBatches.of(this.stored.stateBatches)
     return new DeliveryWindow({ ...this.stored, stateBatches, locks }, rules, this.now)
   }

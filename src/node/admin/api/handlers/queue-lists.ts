@@ -1,8 +1,9 @@
-// Handlers that list queues and jobs.
+// Handlers that list and pause queues, and list and cancel jobs.
 
 import { describeOrderBlock } from '#foundation/base/features/order-terms.ts'
 import { queueTopicSettingsOf } from '#foundation/base/config/topic/queue-configs.ts'
 import { scheduleTargetOf } from '#foundation/base/config/topic/schedule-configs.ts'
+import { cancelJob, setQueuePaused } from '#clients/client/admin/jobs.ts'
 import { throwIfError } from '#clients/client/client-error.ts'
 import { clientPartitionKey } from '#clients/client/partition-offsets.ts'
 import { ErrorCode, errorMessage } from '#foundation/protocol/error-codes.ts'
@@ -45,11 +46,12 @@ export const queueListHandlers: Handlers<Operations> = {
     }
     const visible = stats.partitions.filter(({ groupId }) => may(AclOperation.describe, AclResource.group, groupId))
     const byTopic = Map.groupBy(visible, ({ topic }) => topic)
-    const queues = found.map(({ topic, deadLetterTopic, partitions }) => {
+    const queues = found.map(({ topic, isPaused, deadLetterTopic, partitions }) => {
       const rows = (byTopic.get(topic) ?? []).toSorted((a, b) => (a.groupId < b.groupId ? -1 : 1))
       const groups = [...Map.groupBy(rows, ({ groupId }) => groupId).values()]
       return {
         topic,
+        paused: isPaused,
         deadLetterTopic,
         scheduleTopic: scheduleTopics.get(topic) ?? null,
         records: sumIfAllKnown(partitions.map(clientPartitionKey).map(sizeOf)),
@@ -60,6 +62,22 @@ export const queueListHandlers: Handlers<Operations> = {
     const warnings =
       stats.errorCode === ErrorCode.NONE ? [] : [`The groups are missing: ${errorMessage(stats.errorCode)}`]
     return { queues: queues.sort((a, b) => (a.topic < b.topic ? -1 : 1)), warnings }
+  },
+
+  pauseQueue: async ({ params: { name } }, context) => {
+    requirePartitionsExist(context, name, [])
+    await setQueuePaused(context.kafka.cluster, name, true)
+  },
+
+  resumeQueue: async ({ params: { name } }, context) => {
+    requirePartitionsExist(context, name, [])
+    await setQueuePaused(context.kafka.cluster, name, false)
+  },
+
+  cancelJob: async ({ params: { id: groupId }, body: { includeActive, ...job } }, context, may) => {
+    requirePermission(may, AclOperation.read, AclResource.topic, job.topic)
+    requirePartitionsExist(context, job.topic, [job.partition])
+    return { result: await cancelJob(context.kafka.cluster, { ...job, groupId, includesActive: includeActive }) }
   },
 
   listJobs: async ({ params: { id: groupId }, query: { topic, state, limit } }, context, may) => {

@@ -1,4 +1,4 @@
-// Operations that list queues, and a group's active and retrying jobs. A schedule topic holds a queue's delayed jobs
+// Operations that list and pause queues, and list and cancel a group's jobs. A schedule topic holds a queue's delayed jobs
 // until they are due.
 
 import * as z from 'zod/mini'
@@ -21,6 +21,7 @@ const queueGroup = z.strictObject({
 
 const queue = z.strictObject({
   topic: z.string(),
+  paused: z.boolean(),
   deadLetterTopic: withDescription('It is created at the first dead letter.', z.string()),
   scheduleTopic: withDescription('A schedule topic that has this queue as its target.', z.nullable(z.string())),
   records: count('The offsets in the topic, finished or not.'),
@@ -38,6 +39,15 @@ const job = z.strictObject({
   dueAtMs: withDescription('When the lock expires, or the retry is due.', integerField()),
 })
 
+const PAUSING = {
+  method: 'POST',
+  quota: 'request',
+  needs: { named: { topic: AclOperation.alterConfigs } },
+  subject: 'Queues',
+  status: 204,
+  errors: ['UNKNOWN_TOPIC_OR_PARTITION'],
+} as const
+
 export const queueListOperations = {
   listQueues: {
     method: 'GET',
@@ -51,6 +61,47 @@ export const queueListOperations = {
       queues: z.array(namedSchema('Queue', queue)),
       warnings: warnings('Why the groups are missing, if they are.'),
     }),
+  },
+  pauseQueue: {
+    ...PAUSING,
+    path: '/queues/{name}/pause',
+    audit: { action: 'queue.pause' },
+    summary: 'Stops the delivery of jobs to all workers',
+    details:
+      'Running jobs go on, and jobs can be added. It responds once the leaders have applied `chronik.queue.paused`.',
+  },
+  resumeQueue: {
+    ...PAUSING,
+    path: '/queues/{name}/resume',
+    audit: { action: 'queue.resume' },
+    summary: 'Ends the pause of a queue',
+  },
+  cancelJob: {
+    method: 'POST',
+    path: '/groups/{id}/jobs/cancel',
+    quota: 'request',
+    audit: { action: 'job.cancel', input: ['topic', 'partition', 'offset'] },
+    needs: { named: { group: AclOperation.read }, each: { topic: [AclOperation.read] } },
+    subject: 'Queues',
+    summary: 'Cancels a waiting, retrying or active job for a share group',
+    details:
+      'The job gets no dead letter, and its receipt becomes stale. If no group reads the queue yet, this one is created.',
+    body: z.strictObject({
+      topic: textField(),
+      partition: integerField(0, 2 ** 31 - 1),
+      offset: integerField(),
+      includeActive: withDescription(
+        'With false, a job that a worker holds goes on. Default: true.',
+        z._default(z.boolean(), true),
+      ),
+    }),
+    answer: z.strictObject({
+      result: withDescription(
+        '`cancelled`: now or earlier, and durably. `active`: it was left running. `finished`: it had completed or failed.',
+        z.enum(['cancelled', 'active', 'finished', 'not-found']),
+      ),
+    }),
+    errors: ['UNKNOWN_TOPIC_OR_PARTITION', 'GROUP_ID_NOT_FOUND'],
   },
   listJobs: {
     method: 'GET',

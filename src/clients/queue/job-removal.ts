@@ -1,0 +1,43 @@
+// Cancels the newest job with an id once it is due, for one share group (decision 0245). It finds the job's offset, and
+// has the partition's leader archive it. Throws QueueError, or an error of the client.
+
+import { isJobUnfinished } from '#foundation/base/features/unique-job-terms.ts'
+import { cancelJob, describeJob } from '#clients/client/admin/jobs.ts'
+import { poll } from '#foundation/env/retry.ts'
+import { groupProgressOf, type QueueOfGroup } from './job-counts.ts'
+import { JobSearch, storedRangesOf } from './job-search.ts'
+import { findInSchedules } from './job-state.ts'
+
+export interface JobRemoval {
+  readonly id: string
+  /** The key that a delayed job with this id has in the schedule topic. */
+  readonly scheduleKey: Uint8Array
+  readonly includesActive: boolean
+}
+
+/** A job with a unique id passes through the schedule topic, usually within milliseconds of its `add`. */
+const ARRIVAL = { delay: { firstMs: 5, maxMs: 500 }, timeoutMs: 5000 }
+
+/** Whether it has cancelled a job. Undefined if one is still on its way from the schedule topic. */
+export async function removeDueJob(of: QueueOfGroup, removal: JobRemoval): Promise<boolean | undefined> {
+  let result: boolean | undefined
+  await poll(of.cluster.env, ARRIVAL, async () => (result = await tryRemoval(of, removal)) !== undefined)
+  return result
+}
+
+async function tryRemoval(
+  of: QueueOfGroup,
+  { id, scheduleKey, includesActive }: JobRemoval,
+): Promise<boolean | undefined> {
+  const { cluster, topic, group: groupId } = of
+  // In the order in which a job moves, so that it is not missed.
+  const { state, dueKey } = await findInSchedules(of, id, scheduleKey)
+  const group = await groupProgressOf(of)
+  const search = new JobSearch(cluster, id, await storedRangesOf(cluster, topic))
+  await search.readNamedOffset()
+  await search.readBackTo((partition) => group.find((own) => own.partitionIndex === partition)?.startOffset ?? 0)
+  const job = search.newest && { topic, groupId, partition: search.newest.partition, offset: search.newest.offset }
+  if (job !== undefined && isJobUnfinished(await describeJob(cluster, job)))
+    return (await cancelJob(cluster, { ...job, includesActive })) === 'cancelled'
+  return state === 'waiting' || dueKey !== undefined ? undefined : false
+}

@@ -1,0 +1,85 @@
+// `chronik queue`: pauses and resumes a job queue, and removes or cancels its jobs.
+
+import { Command } from 'commander'
+import { Failure } from '#foundation/base/failure.ts'
+import type { CancelOutcome } from '#foundation/base/features/queue-terms.ts'
+import { escapeControlCharacters } from '#foundation/base/text/visible-text.ts'
+import { cancelJob, setQueuePaused } from '#clients/client/admin/jobs.ts'
+import { QueueError } from '#clients/queue/errors.ts'
+import type { QueueOfGroup } from '#clients/queue/job-counts.ts'
+import { removeDueJob } from '#clients/queue/job-removal.ts'
+import { jobPlaceOfId } from '#clients/queue/job-record.ts'
+import type { CliContext } from '#commands/cli-common/cli-context.ts'
+import {
+  addKafkaConnectionOptions,
+  type KafkaConnectionOptions,
+  withCluster,
+} from '#commands/cli-common/connect/cluster-access.ts'
+import { plural } from '#commands/cli-common/terminal/amounts.ts'
+import { realCliContext } from '../real-cli-context.ts'
+
+const OUTCOMES: Readonly<Record<CancelOutcome | 'not-stopped', string>> = {
+  cancelled: 'is cancelled',
+  active: 'is running; "chronik queue cancel" stops it',
+  finished: 'has already finished',
+  'not-found': 'is not in the queue',
+  'not-stopped': 'was not stopped; if it is delayed, use "chronik schedule cancel"',
+}
+
+const cancelHelp = (name: string): string => `
+A job is named by its partition and offset, or by its id. It is cancelled only for the one group, and gets no dead letter. Exits with 1
+if a job was not stopped.
+
+Example:
+  chronik queue ${name} emails 0:17 welcome-1`
+
+export function command(getContext: () => CliContext = realCliContext): Command {
+  return new Command('queue')
+    .description('Pauses and resumes job queues, and removes or cancels their jobs.')
+    .addCommand(pause(getContext, true).description('Stops the delivery of jobs to all workers. Running jobs go on.'))
+    .addCommand(pause(getContext, false).description('Ends a pause.'))
+    .addCommand(cancel(getContext, false).description('Removes jobs that wait for a worker or for a retry.'))
+    .addCommand(cancel(getContext, true).description('Like remove, but also cancels running jobs.'))
+}
+
+function pause(getContext: () => CliContext, isPaused: boolean): Command {
+  return addKafkaConnectionOptions(new Command(isPaused ? 'pause' : 'resume'))
+    .argument('<queue>', "the queue's topic")
+    .action(async (topic: string, options: KafkaConnectionOptions) => {
+      const context = getContext()
+      await withCluster(context, options, (cluster) => setQueuePaused(cluster, topic, isPaused))
+      context.say(`queue ${topic} is ${isPaused ? 'paused' : 'not paused'}`)
+    })
+}
+
+function cancel(getContext: () => CliContext, includesActive: boolean): Command {
+  const name = includesActive ? 'cancel' : 'remove'
+  return addKafkaConnectionOptions(new Command(name))
+    .argument('<queue>', "the queue's topic")
+    .argument('<jobs...>', 'PARTITION:OFFSET, or the id of a job')
+    .option('-g, --group <id>', "the workers' share group (default: the queue's name)")
+    .addHelpText('after', cancelHelp(name))
+    .action(async (topic: string, ids: readonly string[], options: KafkaConnectionOptions & { group?: string }) => {
+      const context = getContext()
+      let missed = 0
+      await withCluster(context, options, async (cluster) => {
+        for (const id of ids) {
+          const outcome = await cancelOne({ cluster, topic, group: options.group ?? topic }, id, includesActive)
+          if (outcome !== 'cancelled') missed++
+          context.say(`job ${escapeControlCharacters(id)} ${OUTCOMES[outcome]}`)
+        }
+      })
+      if (missed > 0) throw new Failure(`${missed} of ${plural(ids.length, 'job')} could not be stopped`)
+    })
+}
+
+async function cancelOne(of: QueueOfGroup, id: string, includesActive: boolean): Promise<keyof typeof OUTCOMES> {
+  const place = jobPlaceOfId(id)
+  if (place !== undefined)
+    return cancelJob(of.cluster, { ...place, topic: of.topic, groupId: of.group, includesActive })
+  try {
+    return (await removeDueJob(of, { id, scheduleKey: Buffer.from(id), includesActive })) ? 'cancelled' : 'not-stopped'
+  } catch (error) {
+    throw error instanceof QueueError ? new Failure(error.message) : error
+  }
+}
