@@ -19,7 +19,7 @@ export function PauseButton({ queue, onDone }: { readonly queue: QueueRow; reado
   const [action, setAction] = useState<'Pause' | 'Resume'>()
   const offered = queue.paused ? 'Resume' : 'Pause'
   const act = async (): Promise<void> => {
-    await api.send('POST', action === 'Pause' ? '/queues/{name}/pause' : '/queues/{name}/resume', { name })
+    await api.request('POST', `/queues/${name}/${action === 'Pause' ? 'pause' : 'resume'}`, {})
     done.say(`Queue ${name} is ${action === 'Pause' ? 'paused' : 'resumed'}.`)
     onDone()
   }

@@ -44,6 +44,7 @@ const PAUSING = {
   quota: 'request',
   needs: { named: { topic: AclOperation.alterConfigs } },
   subject: 'Queues',
+  body: z.strictObject({}),
   status: 204,
   errors: ['UNKNOWN_TOPIC_OR_PARTITION'],
 } as const
