@@ -1,5 +1,6 @@
 // Measures the time from a post to its arrival at the tails of one node with a budget of 512 MiB.
 //   npm run build; node bench/tails.ts [--topics 1000,100,10,1] [--tails 1000] [--rate 2000] [--seconds 20] [--batch] [--port P]
+//     [--cpu-prof DIR]
 // Tails and posts are spread evenly over the topics, which have one partition each. A latency runs from when a post was due, so
 // it includes any wait for a connection. The exit code is 1 if a tail misses an event, or the node exceeds its budget.
 
@@ -12,6 +13,7 @@ import path from 'node:path'
 import { ClusterProcesses } from '#commands/testbed/processes/nodes.ts'
 import { sleep } from '#commands/testbed/processes/process.ts'
 import { parseProgramArguments } from '../harness/command-line.ts'
+import { ROOT } from '../harness/paths.ts'
 import { sampleProcess } from '../harness/process-sample.ts'
 import { waitFor } from '../harness/wait.ts'
 import { formatMachineStatus } from './machine.ts'
@@ -24,6 +26,7 @@ const { values: options } = parseProgramArguments(import.meta.filename, {
     seconds: { type: 'string', default: '10' },
     warmup: { type: 'string', default: '15' },
     batch: { type: 'boolean', default: false },
+    'cpu-prof': { type: 'string' },
     port: { type: 'string', default: '19800' },
   },
 })
@@ -42,7 +45,8 @@ const readBuffer = Buffer.alloc(256 * 1024)
 class Run {
   /** The number of deliveries, by their latency in whole milliseconds. */
   readonly latencies = new Float64Array(LATENCY_MS_MAX + 1)
-  readonly agent = new Agent({ keepAlive: true, maxSockets: 200 })
+  /** It drops an idle connection before the node does, because a post would be lost in that race. */
+  readonly agent = new Agent({ keepAlive: true, maxSockets: 200, timeout: 2000 })
   readonly port: number
   startMs = 0
 
@@ -172,13 +176,22 @@ async function measure(cluster: ClusterProcesses, topics: number): Promise<strin
   }
 }
 
+const profiling = ['--max-semi-space-size=8', '--cpu-prof', `--cpu-prof-dir=${path.resolve(options['cpu-prof'] ?? '')}`]
+const program = [process.execPath, ...profiling, path.join(ROOT, 'dist/cli/main.js')] as const
+
 console.log(formatMachineStatus())
 console.log("| topics | tails of each | deliveries a second | p50 | p99 | node's CPU, in cores | peak memory |")
 console.log(`|${'---:|'.repeat(7)}`)
 for (const topics of options.topics.split(',').map(Number)) {
   const directory = mkdtempSync(path.join(tmpdir(), 'chronik-tails-'))
   const settings = ['--set', `chronik.memory.bytes=${BUDGET_BYTES}`]
-  const cluster = new ClusterProcesses({ directory, nodes: 1, portBase: Number(options.port), settings })
+  const cluster = new ClusterProcesses({
+    directory,
+    nodes: 1,
+    portBase: Number(options.port),
+    settings,
+    ...(options['cpu-prof'] !== undefined && { program }),
+  })
   try {
     await cluster.open()
     console.log(await measure(cluster, topics))

@@ -111,8 +111,8 @@ export class FetchSession {
     try {
       return await this.#fetch(places, limits)
     } catch (error) {
-      const hadSession = this.#id !== 0
-      this.#forget()
+      const hadSession = this.#epoch !== 0
+      this.restart()
       // The broker evicted the session or restarted, so retry with a full fetch.
       const isOver = hadSession && error instanceof KafkaError && SESSION_LOST_CODES.includes(error.code)
       if (!isOver) throw error
@@ -132,6 +132,7 @@ export class FetchSession {
     if (version < DIVERGENCE_SINCE || (isByName && all.some(({ topic }) => topic === undefined))) {
       throw new RequestError('unsupported', 'the node is too old: it does not support topic ids')
     }
+    if (limits.isSessionless === true) this.restart()
     const changed = [...places].filter(([key, place]) => !isSameFetchPosition(this.#sessionPositions.get(key), place))
     const gone = [...this.#sessionPositions].filter(([key]) => !places.has(key))
     // It is safe to update before sending, because the session is discarded if the request fails.
@@ -147,7 +148,7 @@ export class FetchSession {
       this.#sessionPositions,
     )
     this.#id = answer.sessionId
-    if (this.#id === 0) this.#forget()
+    if (this.#id === 0) this.restart()
     else this.#epoch = this.#epoch === EPOCH_MAX ? 1 : this.#epoch + 1
     return { partitions, isThrottled: answer.throttleTimeMs > 0 }
   }
@@ -184,8 +185,8 @@ export class FetchSession {
     }
   }
 
-  #forget(): void {
-    this.#id = 0
+  /** The next request is a full one. It keeps the id, so that the broker drops the old session. */
+  restart(): void {
     this.#epoch = 0
     this.#sessionPositions = new Map()
   }

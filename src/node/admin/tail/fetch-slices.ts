@@ -1,14 +1,15 @@
 // One Fetch request for the partitions of many tails, which may belong to different topics.
 
 import { isRequestFailure } from '#clients/client/client-error.ts'
-import type { ConnectionPoolKey } from '#clients/client/cluster.ts'
 import type { Isolation } from '#clients/client/consumer/consumer-options.ts'
-import { fetchBatches } from '#clients/client/consumer/fetch-request.ts'
-import { clientPartitionKey } from '#clients/client/partition-offsets.ts'
-import type { NetAddress } from '#foundation/env/network.ts'
+import {
+  fetchPositionKey,
+  type FetchSession,
+  type SessionFetchPosition,
+  type SessionFetchResult,
+} from '#clients/client/consumer/fetch-session.ts'
 import type { AbortedTransactionStart } from '#foundation/records/aborted-batch-filter.ts'
 import { completeBatchSizeAt, nextOffsetAt } from '#foundation/records/batch-header.ts'
-import type { LocalKafkaClient } from '../api/context.ts'
 
 export interface FetchPlace {
   readonly topic: string
@@ -29,8 +30,8 @@ export interface Slice {
 }
 
 export interface FetchRoute {
-  readonly node: NetAddress
-  readonly lane: ConnectionPoolKey
+  readonly session: FetchSession
+  readonly isSessionless: boolean
   readonly isolation: Isolation
   readonly waitMs: number
 }
@@ -63,35 +64,41 @@ export class FetchPlan {
   }
 }
 
-/** Returns a slice for each place, or undefined where the fetch has failed. The places must fit a `FetchPlan`. */
+export const fetchPositionOf = (
+  { topicId, partition, leaderEpoch }: Omit<FetchPlace, 'offset'>,
+  offset: number,
+): SessionFetchPosition => ({ topicId, partition, leaderEpoch, offset, lastEpoch: -1 })
+
+/**
+ * `positions` must fit a `FetchPlan`. They and the result are keyed by `fetchPositionKey`. A slice is undefined where the
+ * fetch has failed. It is absent if the leader has no records ready, for example while it reads them from tiered storage.
+ */
 export async function fetchSlices(
-  { cluster }: LocalKafkaClient,
-  route: FetchRoute,
-  places: readonly FetchPlace[],
-): Promise<(Slice | undefined)[]> {
-  const { isolation, waitMs } = route
+  { session, isSessionless, isolation, waitMs }: FetchRoute,
+  positions: ReadonlyMap<string, SessionFetchPosition>,
+): Promise<ReadonlyMap<string, Slice | undefined>> {
   const limits = { fetchBytesMax: FETCH_BYTES_MAX, partitionBytesMax: PARTITION_BYTES_MAX }
-  const options = { ...limits, isolation, fetchWaitMs: waitMs, fetchBytesMin: waitMs > 0 ? 1 : 0 }
-  const responses = await fetchBatches(cluster, route, places, options).catch((error: unknown) => {
-    if (isRequestFailure(error)) return undefined
+  const options = { ...limits, isolation, isSessionless, fetchWaitMs: waitMs, fetchBytesMin: waitMs > 0 ? 1 : 0 }
+  try {
+    const { partitions } = await session.fetch(positions, options)
+    return new Map(partitions.map((fetched) => [fetchPositionKey(fetched.place), sliceOf(fetched, isolation)]))
+  } catch (error) {
+    if (isRequestFailure(error)) return new Map(positions.keys().map((key) => [key, undefined]))
     throw error
-  })
-  return places.map((place) => {
-    if (responses === undefined) return undefined
-    const { offset: from } = place
-    const response = responses.get(clientPartitionKey(place))
-    // The leader has no records ready, for example because it is reading them from tiered storage.
-    if (response === undefined) return { from, to: from, bytes: NO_BYTES, aborted: [], isLast: false }
-    const { errorCode, bytes, aborted, highWatermark, lastStableOffset } = response
-    if (errorCode !== 0) return undefined
-    let [at, to] = [0, from]
-    for (let length; (length = completeBatchSizeAt(bytes, at)) !== undefined; at += length) {
-      to = Math.max(to, nextOffsetAt(bytes, at))
-    }
-    const isLast = to >= (isolation === 'read_committed' ? lastStableOffset : highWatermark)
-    // A copy, because a view would keep the whole response in memory.
-    return { from, to, bytes: to === from ? NO_BYTES : new Uint8Array(bytes.subarray(0, at)), aborted, isLast }
-  })
+  }
+}
+
+function sliceOf(fetched: SessionFetchResult, isolation: Isolation): Slice | undefined {
+  const { place, errorCode, bytes, aborted = [], highWatermark, lastStableOffset = -1 } = fetched
+  if (errorCode !== 0) return undefined
+  const from = place.offset
+  let [at, to] = [0, from]
+  for (let length; (length = completeBatchSizeAt(bytes, at)) !== undefined; at += length) {
+    to = Math.max(to, nextOffsetAt(bytes, at))
+  }
+  const isLast = to >= (isolation === 'read_committed' ? lastStableOffset : highWatermark)
+  // A copy, because a view would keep the whole response in memory.
+  return { from, to, bytes: to === from ? NO_BYTES : new Uint8Array(bytes.subarray(0, at)), aborted, isLast }
 }
 
 const NO_BYTES = new Uint8Array(0)

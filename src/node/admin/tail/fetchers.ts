@@ -3,11 +3,12 @@
 
 import type { ConnectionPoolKey } from '#clients/client/cluster.ts'
 import type { Isolation } from '#clients/client/consumer/consumer-options.ts'
+import { fetchPositionKey, FetchSession, type SessionFetchPosition } from '#clients/client/consumer/fetch-session.ts'
 import type { Timer } from '#foundation/env/env.ts'
 import type { NetAddress } from '#foundation/env/network.ts'
 import { sleepFor } from '#foundation/env/retry.ts'
 import type { LocalKafkaClient } from '../api/context.ts'
-import { FetchPlan, fetchSlices } from './fetch-slices.ts'
+import { FetchPlan, fetchPositionOf, fetchSlices } from './fetch-slices.ts'
 import type { Demand, PartitionFeed, SliceCache } from './partition-feed.ts'
 
 export interface FetcherParts {
@@ -22,7 +23,9 @@ const POLL_WAIT_MS = 2_000
 /** A waiting request lacks the partitions that were added since, so it is given up after this time. */
 const RESTART_MS = 25
 /** A request costs time for each partition, so more partitions are asked for less often. */
-const PAUSE = { msPerPartition: 0.1, msMin: 2, msMax: 40 }
+const PAUSE = { msPerPartition: 0.1, msMin: 2, msMax: 15 }
+/** A fetch session spares the leader the quiet partitions. It takes a slot from the consumers, so only a wide and lasting poll has one. */
+const SESSION = { partitionsMin: 16, pollsMin: 20 }
 const NOT_READY_PAUSE_MS = 20
 /** A partition is no longer followed when its fastest tail is this far behind. */
 const UNREAD_BYTES_MAX = 1024 * 1024
@@ -31,20 +34,26 @@ export class LiveFetcher {
   readonly #parts: FetcherParts
   readonly #lane: ConnectionPoolKey
   readonly #plan = new FetchPlan()
-  /** A partition that got records moves to the back, because a response is filled in this order. */
-  readonly #feeds = new Set<PartitionFeed>()
+  readonly #session: FetchSession
+  /** Both by `fetchPositionKey`. A partition that got records moves to the back, because a response is filled in this order. */
+  readonly #feeds = new Map<string, PartitionFeed>()
+  readonly #positions = new Map<string, SessionFetchPosition>()
+  #polls = 0
   #request: { isAbandoned: boolean; restart?: Timer } | undefined
 
   constructor(parts: FetcherParts) {
     this.#parts = parts
     this.#lane = parts.kafka.cluster.openLane()
+    this.#session = new FetchSession(parts.kafka.cluster, { node: parts.node, lane: this.#lane })
   }
 
   /** Returns false if the feed needs another poll. */
   add(feed: PartitionFeed, offset: number): boolean {
     if (!this.#plan.add(feed.place)) return false
-    this.#feeds.add(feed)
-    feed.live = { offset, unreadBytes: 0, leader: this.#parts.leader, stop: () => this.#remove(feed) }
+    const key = fetchPositionKey(feed.place)
+    this.#feeds.set(key, feed)
+    this.#positions.set(key, fetchPositionOf(feed.place, offset))
+    feed.live = { offset, unreadBytes: 0, leader: this.#parts.leader, stop: () => this.#remove(key, feed) }
     const request = this.#request
     if (request !== undefined)
       request.restart ??= this.#parts.kafka.cluster.env.timers.after(RESTART_MS, () => this.#abandon())
@@ -67,34 +76,38 @@ export class LiveFetcher {
   }
 
   async #fetch(): Promise<void> {
-    const { kafka, cache, node, isolation } = this.#parts
-    const asked = Array.from(this.#feeds, (feed) => ({ feed, live: feed.live! }))
-    const places = asked.map(({ feed, live }) => ({ ...feed.place, offset: live.offset }))
+    const { cache, isolation } = this.#parts
+    const asked = new Map(this.#positions)
+    const isSessionless = asked.size < SESSION.partitionsMin || this.#polls < SESSION.pollsMin
     const request: { isAbandoned: boolean; restart?: Timer } = (this.#request = { isAbandoned: false })
-    const slices = await fetchSlices(kafka, { node, isolation, lane: this.#lane, waitMs: POLL_WAIT_MS }, places)
+    const slices = await fetchSlices({ session: this.#session, isSessionless, isolation, waitMs: POLL_WAIT_MS }, asked)
     request.restart?.cancel()
     this.#request = undefined
-    if (request.isAbandoned) return
-    for (const [i, { feed, live }] of asked.entries()) {
-      const slice = slices[i]
-      if (feed.live !== live || slice?.to === live.offset) continue
+    if (request.isAbandoned) return this.#session.restart()
+    this.#polls++
+    for (const [key, slice] of slices) {
+      if (this.#positions.get(key) !== asked.get(key)) continue
+      const feed = this.#feeds.get(key)!
+      const live = feed.live!
+      if (slice?.to === live.offset) continue
       // The tails then fetch for themselves, and so learn of the error.
       if (slice === undefined) {
-        this.#remove(feed)
+        this.#remove(key, feed)
         continue
       }
       cache.add(feed, slice)
       live.offset = slice.to
       live.unreadBytes += slice.bytes.length
-      this.#feeds.delete(feed)
-      this.#feeds.add(feed)
-      if (live.unreadBytes > UNREAD_BYTES_MAX) this.#remove(feed)
+      this.#positions.delete(key)
+      this.#positions.set(key, fetchPositionOf(feed.place, slice.to))
+      if (live.unreadBytes > UNREAD_BYTES_MAX) this.#remove(key, feed)
       feed.changed.wake()
     }
   }
 
-  #remove(feed: PartitionFeed): void {
-    this.#feeds.delete(feed)
+  #remove(key: string, feed: PartitionFeed): void {
+    this.#feeds.delete(key)
+    this.#positions.delete(key)
     this.#plan.delete(feed.place)
     feed.live = undefined
     feed.changed.wake()
@@ -151,12 +164,16 @@ export class BacklogFetcher {
     }
     const asked = [...this.demands].filter(({ feed }) => plan.add(feed.place))
     if (asked.length === 0) return true
-    const places = asked.map(({ feed, offset }) => ({ ...feed.place, offset }))
-    const slices = await fetchSlices(kafka, { node, isolation, lane: this.#lane, waitMs: 0 }, places)
+    const positions = new Map(
+      asked.map(({ feed, offset }) => [fetchPositionKey(feed.place), fetchPositionOf(feed.place, offset)]),
+    )
+    const session = new FetchSession(kafka.cluster, { node, lane: this.#lane })
+    const slices = await fetchSlices({ session, isSessionless: true, isolation, waitMs: 0 }, positions)
     let hasProgressed = false
-    for (const [i, demand] of asked.entries()) {
-      const slice = slices[i]
-      if (slice?.to === demand.offset && !slice.isLast) continue
+    for (const demand of asked) {
+      const key = fetchPositionKey(demand.feed.place)
+      const slice = slices.get(key)
+      if (!slices.has(key) || (slice?.to === demand.offset && !slice.isLast)) continue
       hasProgressed = true
       if (slice === undefined) for (const failed of demand.failures) failed.add(demand.feed.place.partition)
       else if (slice.to > slice.from) cache.add(demand.feed, slice)

@@ -14,7 +14,7 @@ import { realTime } from '../real-time.ts'
 let listener: NetListener | undefined
 afterEach(() => listener?.close())
 
-async function serve(body: () => AsyncIterable<string>): Promise<string> {
+async function serve(body: () => AsyncIterable<string | Uint8Array>): Promise<string> {
   listener = await new NodeHttp().listen({ host: '127.0.0.1', port: 0 }, () => ({
     status: 200,
     contentType: 'text/plain',
@@ -58,6 +58,19 @@ test('streaming waits for a client that is not reading, and stops when it discon
   await fetch(url, { signal: abort.signal })
   abort.abort()
   assert.ok((await ended.promise) < 100)
+})
+
+test('small pieces of bytes wait for a client that is not reading, and keep their place among others', async () => {
+  const sizes = [1, 4000, 15, 0, 16, 3999, 4001, 256, 3000, 3001, 3002, 3003]
+  const pieceOf = (i: number): string => String(i % 10).repeat(sizes[i % sizes.length]!)
+  const count = 20_000
+  let produced = 0
+  const url = await serve(async function* () {
+    for (; produced < count; produced++) yield produced % 50 === 49 ? pieceOf(produced) : Buffer.from(pieceOf(produced))
+  })
+  const response = await fetch(url)
+  assert.ok(produced < count)
+  assert.ok((await response.text()) === Array.from({ length: count }, (_, i) => pieceOf(i)).join(''))
 })
 
 test('a body iterator that throws closes the connection', async () => {

@@ -41,6 +41,9 @@ const OVERFLOW_CONNECTIONS_MAX = 32
 const OVERFLOW_IDLE_TIMEOUT_MS = 2_000
 /** The idle timeout of other connections, which catches clients that have stopped reading. */
 const IDLE_TIMEOUT_MS = 60_000
+/** Up to this size, copying a piece of a stream costs less than writing its framing apart. */
+const FRAMED_BYTES_MAX = 4_000
+const CRLF = 0x0d0a
 
 /** What all requests of a connection share. It is kept, because Node decodes a certificate whenever it is read. */
 interface ConnectionFacts {
@@ -242,11 +245,21 @@ async function sendPieces(response: ServerResponse, pieces: AsyncIterable<string
   let onWritten = (): void => {}
   response.once('close', () => onWritten())
   try {
+    // The socket, while the response has passed all that was written on to it.
+    let flushed: Socket | null = null
     for await (const piece of pieces) {
       if (response.destroyed) return
-      if (typeof piece !== 'string')
+      if (typeof piece === 'string') {
+        flushed = null
+        if (!response.write(piece)) await takenOrGone(response)
+      } else if (flushed?.writable === true && piece.length > 0 && piece.length <= FRAMED_BYTES_MAX) {
+        flushed.write(chunkOf(piece))
+        if (flushed.writableLength > 0)
+          await new Promise<void>((resolve) => flushed!.write('', (onWritten = () => resolve())))
+      } else {
         await new Promise<void>((resolve) => response.write(piece, (onWritten = () => resolve())))
-      else if (!response.write(piece)) await takenOrGone(response)
+        flushed = response.chunkedEncoding ? response.socket : null
+      }
       if (response.destroyed) return
     }
     response.end()
@@ -255,6 +268,17 @@ async function sendPieces(response: ServerResponse, pieces: AsyncIterable<string
     // error.
     abort(response)
   }
+}
+
+/** Frames a small piece for one write. `ServerResponse` would queue four, which for a busy tail costs as much as the system call. */
+function chunkOf(piece: Uint8Array): Buffer {
+  const size = piece.length.toString(16)
+  const chunk = Buffer.allocUnsafe(size.length + piece.length + 4)
+  for (let i = 0; i < size.length; i++) chunk[i] = size.charCodeAt(i)
+  chunk.writeUInt16BE(CRLF, size.length)
+  chunk.set(piece, size.length + 2)
+  chunk.writeUInt16BE(CRLF, chunk.length - 2)
+  return chunk
 }
 
 /**
