@@ -150,3 +150,20 @@ test('only committed records are returned, unless the request asks for all', asy
   assert.deepEqual(await read({}), [[2], true])
   assert.deepEqual(await read({ isolation: 'read_uncommitted' }), [[0, 2, 4], true])
 })
+
+test('a search goes back to an old match, and never reports nothing about records that it has not read', async () => {
+  const params = { name: 'deep' }
+  await api.call('createTopic', { body: { ...params, partitions: 1 } })
+  const records = Array.from({ length: 900 }, (_, i) => ({ key: `k${i}`, value: 'v' }))
+  await api.call('produceBatch', { params, body: { records } })
+  const search = async (query: Readonly<Record<string, string | number>>) => {
+    const { records: found, unsearched, warning } = await api.call('records', { params, query })
+    return [found.map(({ offset }) => offset), unsearched, warning?.replace(/.*; /, '')]
+  }
+  assert.deepEqual(await search({ key: 'k3' }), [[3], undefined, undefined])
+  assert.deepEqual(await search({ key: 'absent' }), [[], undefined, undefined])
+  assert.deepEqual(await search({ key: 'k800' }), [[800], 700, undefined])
+  assert.deepEqual(await search({ key: 'k3', latest: 50 }), [[], 850, 'to go on, pass "older" as "before"'])
+  assert.deepEqual(await search({ contains: 'k3', offset: 0, limit: 1 }), [[3], 870, undefined])
+  assert.deepEqual(await search({ latest: 1 }), [[899], undefined, undefined])
+})

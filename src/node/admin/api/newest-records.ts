@@ -17,16 +17,18 @@ export interface NewestRecords<T> {
 
 /**
  * Widens the ranges until no unsearched record is newer than a match. All calls of `scan` must share one budget. If
- * that runs out, the matches that may be out of order are left for a later page.
+ * that runs out, the matches that may be out of order are left for a later page. With `untilMatch`, ranges without any
+ * match are widened too.
  */
 export async function findNewestRecords<T extends ScanResult>(
   first: readonly RecordPageRange[],
   scan: (ranges: readonly RecordPageRange[]) => Promise<T>,
+  { untilMatch = false } = {},
 ): Promise<NewestRecords<T>> {
   let [ranges, result] = [first, await scan(first)]
   if (!result.done) return { ranges, result }
   for (;;) {
-    const [oldestMs = Infinity] = result.sortedByMs
+    const [oldestMs = untilMatch ? -Infinity : Infinity] = result.sortedByMs
     const isShort = (range: RecordPageRange): boolean => searchedBackToMs(range, result) > oldestMs
     if (!ranges.some(isShort)) return { ranges, result }
     const wider = ranges.map((range) => (isShort(range) ? widened(range) : range))

@@ -42,3 +42,24 @@ export function backwardPageCursor(
   }
   return older
 }
+
+/** What a search says about the offsets that it has left out. `older` is its backward cursor, and `next` is where it stopped. */
+export function unsearchedReport(
+  ranges: readonly RecordPageRange[],
+  { records, next }: Pick<ScanResult, 'records' | 'next'>,
+  older: Offsets | undefined,
+): { readonly unsearched?: number; readonly warning?: string } {
+  let unsearched = 0
+  for (const { partition, from, to, logStart } of ranges)
+    unsearched += Math.max(
+      0,
+      older === undefined ? to - (next.get(partition) ?? from) : (older.get(partition) ?? 0) - logStart,
+    )
+  if (unsearched === 0) return {}
+  if (records.length > 0) return { unsearched }
+  const goOn = older === undefined ? '"next" as "from"' : '"older" as "before"'
+  return {
+    unsearched,
+    warning: `no match so far, but ${unsearched} offsets are not searched yet; to go on, pass ${goOn}`,
+  }
+}

@@ -22,7 +22,7 @@ import type { OperationInput, OperationResponse } from '../operation.ts'
 import { RECORDS_PER_PAGE_DEFAULT, type recordOperations } from '../operations/records.ts'
 import { type DecodedFields, decoderFactoryOf } from '../record-decoding.ts'
 import { RecordFilter } from '../record-filter.ts'
-import { backwardPageCursor, type RecordPageRange } from '../record-pages.ts'
+import { backwardPageCursor, type RecordPageRange, unsearchedReport } from '../record-pages.ts'
 import type { RecordRef } from '../record-ref.ts'
 import { newScanBudget, type ScannedLog, scanRecords } from '../record-scan.ts'
 import { parseRequestTimestamp } from '../times.ts'
@@ -46,6 +46,7 @@ export const recordHandlers: Handlers<typeof recordOperations> = {
     })
     const partitions = check.partitions()
     let filter = new RecordFilter(query)
+    const isSearch = !filter.acceptsAll
     const decoding = decoderFactoryOf(context, { topic, query, requester })?.()
     const filtersContent = (query.key ?? query.contains ?? query.jsonPath) !== undefined
     const reader = `${requester && encodeRequester(requester)} ${check.topicId} ${query.isolation}`
@@ -88,7 +89,9 @@ export const recordHandlers: Handlers<typeof recordOperations> = {
         return { ...result, report }
       }
       const { ranges, result } =
-        start.kind === 'latest' ? await findNewestRecords(first, scan) : { ranges: first, result: await scan(first) }
+        start.kind === 'latest'
+          ? await findNewestRecords(first, scan, { untilMatch: isSearch && query.latest === undefined })
+          : { ranges: first, result: await scan(first) }
       const decoded = await decoding?.forResponse(result.records.map((record) => record.decode()))
       return { ranges, result, decoded, positions, textOf }
     })
@@ -101,6 +104,7 @@ export const recordHandlers: Handlers<typeof recordOperations> = {
       older: older.size === 0 ? null : textOf(older),
       atEnd: result.done,
       scanned: result.scanned,
+      ...(isSearch && unsearchedReport(ranges, result, start.kind === 'latest' ? older : undefined)),
       ...result.report,
       ...(gaps.length > 0 && { gaps: gaps.toSorted((a, b) => a.partition - b.partition) }),
     }

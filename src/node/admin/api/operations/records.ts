@@ -111,6 +111,7 @@ export const recordOperations = {
     details: [
       'Give one of the parameters `offset`, `time`, `from` and `latest` as the starting point; the default is ' +
         `\`latest=${RECORDS_PER_PAGE_DEFAULT}\`.`,
+      'With a filter and none of them, the search goes back until it has a match, or must stop scanning.',
       'Records read from several partitions are merged by timestamp. A record is returned if it passes every filter given.',
       '',
       `Records are never truncated. A response holds at most ${RECORDS_RESPONSE_BYTES_MAX / MIB} MiB of records, ` +
@@ -164,7 +165,10 @@ export const recordOperations = {
         `The maximum number of records; default ${RECORDS_PER_PAGE_DEFAULT}, or the value of \`latest\`.`,
         z.optional(integerField(1, RECORDS_PER_PAGE_MAX)),
       ),
-      key: withDescription('Only records with exactly this key.', z.optional(z.string())),
+      key: withDescription(
+        'Only records with exactly this key. `/keys/{key}` finds the latest one without a scan.',
+        z.optional(z.string()),
+      ),
       contains: withDescription(
         'Only records whose key or value contains this text, even if JSON escapes it; case-sensitive.',
         z.optional(textField(1000)),
@@ -219,6 +223,14 @@ export const recordOperations = {
         z.boolean(),
       ),
       scanned: withDescription('The number of records scanned.', integerField()),
+      unsearched: withDescription(
+        'With a filter: the offsets that are left for further pages. Only if it is absent are there no further matches.',
+        z.optional(integerField()),
+      ),
+      warning: withDescription(
+        'Present if no record has matched, but the search is not complete.',
+        z.optional(z.string()),
+      ),
       gaps: withDescription(
         'What has happened to the topic since the cursor in `from` or `before` was returned. Absent if there are no gaps.',
         z.optional(z.array(gap)),
