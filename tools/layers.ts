@@ -4,10 +4,10 @@
 export const areas: Readonly<Record<string, readonly (readonly string[])[]>> = {
   foundation: [['base'], ['env', 'protocol'], ['records', 'security', 'schemas'], ['objects']],
   log: [['raft'], ['storage'], ['peers'], ['replication', 'health'], ['replicated-log']],
-  clients: [['client'], ['queue']],
+  clients: [['client'], ['queue'], ['keys']],
   kafka: [
     ['partition', 'controller', 'groups', 'transactions', 'share', 'schedule', 'schema-registry', 'tiering'],
-    ['lag'],
+    ['lag', 'key-index'],
     ['broker'],
   ],
   'side-processes': [['cluster-reader', 'query'], ['backup', 'iceberg'], ['restore'], ['link']],

@@ -11,6 +11,7 @@ import { ChooseFieldsDialog } from '../parts/choose-fields.tsx'
 import { ExportRecords } from '../parts/export-records.tsx'
 import { SerializerFormatHint, parsePrimitiveFormat } from '../parts/formats.tsx'
 import { BlockedPartitionsNotice } from '../parts/held-back.tsx'
+import { LatestOfKey } from '../parts/latest-of-key.tsx'
 import { Page } from '../parts/page.tsx'
 import { ProduceDialog } from '../parts/produce.tsx'
 import { RecordTable } from '../parts/record-table.tsx'
@@ -84,6 +85,7 @@ export function Messages({ path, query }: ViewProps) {
           <bdi>{ignored.join(', ')}</bdi>
         </WarningBanner>
       )}
+      {key !== '' && <LatestOfKey search={search} fields={fields} onResend={setResending} />}
       <Found
         key={`${JSON.stringify(search)}${written}`}
         search={search}

@@ -10,6 +10,7 @@ export const LIBRARIES = [
   { name: 'chronik', source: 'src/node/server/embedded/library.ts', types: 'src/node/server/chronik.ts' },
   { name: 'testing', source: 'src/commands/test-cluster/start-cluster.ts' },
   { name: 'queue', source: 'src/clients/queue/library.ts' },
+  { name: 'keys', source: 'src/clients/keys/library.ts' },
 ]
 
 /** The helper process of Kerberos logins. It is no export, but `chronik/queue` starts it. */
@@ -50,7 +51,7 @@ export async function bundleLibraries(build, outDir, external) {
     },
     banner: { js: BANNER },
   })
-  makeBundleable(join(outDir, 'lib', 'queue.cjs'))
+  for (const name of ['queue', 'keys']) makeBundleable(join(outDir, 'lib', `${name}.cjs`))
   // esbuild lists the exports only of an ES module.
   const { metafile } = await build({ ...options, format: 'esm', write: false, metafile: true })
   for (const { name, source } of LIBRARIES) {

@@ -152,7 +152,7 @@ export async function commandLinePage(): Promise<string> {
     '# Command reference',
     '*Generated from the source code (`npm run docs`); do not edit.*',
     'Every command, with its options. `--help` adds examples, and the [guide](../guides/command-line.md) shows the everyday tasks. ' +
-      'A command exits with 0 on success, 1 on a failure, and 2 on a usage error.',
+      'A command exits with 0 on success, 1 on a failure, and 2 on a usage error. `chronik get` exits with 3 if the key has no record.',
     '## Shared options',
     'With `--json`, a command prints JSON. With `--yes`, it does not ask for confirmation. ' +
       'An option that is followed by … may be repeated. Most commands also take one of these sets of options.',

@@ -257,6 +257,13 @@ const JOBS: Part = {
   runsManual: true,
 }
 
+const KEYS: Part = {
+  name: 'keys',
+  what: 'lookups of keys on real nodes are linearizable, by Porcupine, under kills, compaction and damaged indexes',
+  gate: [slot(60, node('verify/keys/kills.ts --kills 8'), node('verify/keys/kills.ts --kills 1 --stale'))],
+  sample: [],
+}
+
 const SSO: Part = {
   name: 'sso',
   what: 'single sign-on against Keycloak and behind nginx, with a browser and real clients',
@@ -294,6 +301,7 @@ export const processParts = (seed: number): Part[] => [
   recoveryPart(seed),
   CLIENTS,
   JOBS,
+  KEYS,
   SSO,
   KERBEROS,
   applyPart(seed),

@@ -115,6 +115,14 @@ const PROFILES: readonly Profile[] = [
     fixed: [slot(10, sim('--mode job-controls --bugs --recorded'))],
   },
   {
+    name: 'keys-simulation',
+    what: 'lookups of keys under faults, and with damaged and deleted indexes, in the simulation',
+    mode: 'keys',
+    seeds: 15,
+    budgetSeconds: 25,
+    fixed: [slot(20, sim('--mode keys --bugs --recorded'))],
+  },
+  {
     name: 'limits-simulation',
     what: "a queue's rate and concurrency limits under faults in the simulation",
     mode: 'limits',

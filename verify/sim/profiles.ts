@@ -11,6 +11,7 @@ import { iceberg, icebergTakeover } from './features/iceberg/feature.ts'
 import { jobControls } from './features/job-controls/feature.ts'
 import { jobs } from './features/jobs/feature.ts'
 import { keyOrder } from './features/key-order/feature.ts'
+import { keys } from './features/keys/feature.ts'
 import { limits } from './features/limits/feature.ts'
 import { link } from './features/link/feature.ts'
 import { membership } from './features/membership/feature.ts'
@@ -54,6 +55,7 @@ export const FEATURES: readonly Feature[] = [
   uniqueJobs,
   keyOrder,
   jobControls,
+  keys,
   limits,
   schedules,
   registry,
@@ -161,6 +163,7 @@ export const PROFILES = {
     features: [jobControls],
     unreached: ['trims', 'installs', 'delayed requests', 'tiered segments'],
   },
+  keys: { faults: 'aimed', features: [keys] },
   limits: {
     faults: 'aimed',
     features: [limits],

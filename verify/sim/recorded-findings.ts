@@ -103,6 +103,16 @@ export const EXPECTED_BUG_FINDINGS: Partial<Record<ProfileName, Readonly<Record<
     'cancel-spares-retries': from(1, 'redelivered'),
     'cancellation-forgotten': from(1, 'wrong-job-state'),
   },
+  keys: {
+    'aborted-keys-indexed': from(1, 'uncommitted-key-read'),
+    'lookup-without-barrier': from(5, 'stale-key-read'),
+    'lookup-before-catch-up': from(1, 'stale-key-read'),
+    'lookup-passes-transaction': from(1, 'stale-key-read'),
+    'compacted-gap-ignored': from(3, 'stale-key-read'),
+    'run-crc-unchecked': from(1, 'stale-key-read'),
+    'missing-run-skipped': from(2, 'stale-key-read'),
+    'older-run-wins': from(1, 'stale-key-read'),
+  },
   payloads: {
     'cached-versions-reject': from(1, 'valid-payload-refused'),
     'unchecked-payload-appended': from(1, 'invalid-payload-stored'),

@@ -98,7 +98,7 @@ export class BrokerConnection {
   /** The monotonic time after which the SASL session must be renewed. */
   #reauthenticateAtMs = Infinity
   /** The highest feature level that the node's build supports. 0 for other brokers. */
-  #levelMax = 0
+  levelMax = 0
   /** The cluster's feature level when this connection was made, which may have risen since. 0 for Kafka. */
   levelAtHandshake = 0
   /** While true, only SASL requests are sent. */
@@ -169,7 +169,11 @@ export class BrokerConnection {
 
   /** False for Apache Kafka and other brokers. */
   get isChronik(): boolean {
-    return this.#levelMax > 0
+    return this.levelMax > 0
+  }
+
+  get pendingCount(): number {
+    return this.#inFlight.length + this.#waiting.length
   }
 
   get isClosed(): boolean {
@@ -271,7 +275,7 @@ export class BrokerConnection {
       throw new OlderClusterError(formatBrokerAddress(this.address), level)
     const levels = body.supportedFeatures.find(({ name }) => name === CHRONIK_FEATURE_NAME)
     this.levelAtHandshake = level ?? 0
-    this.#levelMax = levels?.maxVersion ?? 0
+    this.levelMax = levels?.maxVersion ?? 0
     this.#versions = new Map<number, { min: number; max: number }>([
       ...body.apiKeys.map((api) => [api.apiKey, { min: api.minVersion, max: api.maxVersion }] as const),
       ...(this.isChronik ? UNLISTED_APIS : []).map(({ key }) => [key, { min: 0, max: 0 }] as const),
@@ -319,7 +323,7 @@ export class BrokerConnection {
     const correlationId = this.#nextCorrelationId
     this.#nextCorrelationId = correlationId === 0x7fff_ffff ? 1 : correlationId + 1
     const onBehalfOf =
-      this.#levelMax >= FeatureLevel.SAFE_DEFAULTS ? (options.onBehalfOf ?? this.#options.onBehalfOf) : undefined
+      this.levelMax >= FeatureLevel.SAFE_DEFAULTS ? (options.onBehalfOf ?? this.#options.onBehalfOf) : undefined
     const header = { correlationId, clientId: this.#options.clientId, onBehalfOf }
     const chunks = encodeRequest(api, version, header, body)
     return new Promise((resolve, reject) => {

@@ -186,7 +186,11 @@ export function optionsArgument(name: string, value: unknown, known: readonly st
   throw new TypeError(`unknown property "${foreign}" in ${name}; ${REPLACEMENTS.get(foreign)}`)
 }
 
-function commonSettingsOf(name: unknown, fields: Record<string, unknown>): CommonQueueSettings {
+export function commonSettingsOf(
+  name: unknown,
+  fields: Record<string, unknown>,
+  noun = "the queue's name",
+): CommonQueueSettings {
   const { encoding = 'json', clientId = 'chronik-queue', compatibility, ordering } = fields
   if (ordering !== undefined && ordering !== 'key') refuseArgument('ordering', ordering, "'key'")
   const topicConfig = configArgument('topicConfig', fields['topicConfig'])
@@ -196,7 +200,7 @@ function commonSettingsOf(name: unknown, fields: Record<string, unknown>): Commo
     refuseArgument('compatibility', compatibility, "'bullmq'")
   return {
     isLikeBullMq: compatibility === 'bullmq',
-    topic: topicArgument("the queue's name", name),
+    topic: topicArgument(noun, name),
     connection: {
       bootstrap: bootstrapOf(fields['bootstrap']),
       clientId: textArgument('clientId', clientId),
@@ -214,7 +218,7 @@ function commonSettingsOf(name: unknown, fields: Record<string, unknown>): Commo
 }
 
 /** The message leaves the value out, because it may hold a registry's credentials. */
-function withMethod<T>(name: string, value: unknown, method: keyof T & string): T | undefined {
+export function withMethod<T>(name: string, value: unknown, method: keyof T & string): T | undefined {
   if (value === undefined || typeof (value as T | null)?.[method] === 'function') return value as T | undefined
   throw new TypeError(`${name} must be an object with the method ${method}(topic, value, headers)`)
 }

@@ -30,6 +30,7 @@ export const commands: readonly CommandEntry[] = [
   { name: 'produce', summary: 'send records to a topic', load: () => import('./commands/produce.ts') },
   { name: 'consume', summary: 'print the records of a topic', load: () => import('./commands/consume.ts') },
   { name: 'queue', summary: 'pause queues and cancel their jobs', load: () => import('./commands/queue.ts') },
+  { name: 'get', summary: 'print the latest record of a key', load: () => import('./commands/get.ts') },
   { name: 'schedule', summary: 'list and cancel scheduled records', load: () => import('./commands/schedule.ts') },
   { name: 'sql', summary: 'query topics with SQL', load: () => import('./commands/sql.ts') },
   { name: 'search', summary: 'find the records that contain some words', load: () => import('./commands/search.ts') },
@@ -78,7 +79,7 @@ export const commands: readonly CommandEntry[] = [
 /** The headings of `chronik --help`, with their commands. A command that is not listed comes last. */
 export const COMMANDS_BY_TASK: Readonly<Record<string, readonly string[]>> = {
   'Run and monitor a cluster:': ['start', 'dev', 'cluster', 'top'],
-  'Write and read records:': ['produce', 'consume', 'search', 'sql', 'schedule'],
+  'Write and read records:': ['produce', 'consume', 'get', 'search', 'sql', 'schedule'],
   'Manage topics, groups and schemas:': ['topic', 'group', 'transaction', 'schema', 'apply', 'export'],
   'Control access:': ['secure', 'user', 'acl', 'webhook', 'quota'],
   'Back up and copy data:': ['backup', 'restore', 'link', 'tier', 'iceberg'],

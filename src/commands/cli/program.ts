@@ -1,4 +1,5 @@
-// The top level of the CLI: command dispatch, help, version, and exit codes (0 success, 1 failure, 2 usage error).
+// The top level of the CLI: command dispatch, help, version, and exit codes (0 success, 1 failure, 2 usage error,
+// 3 key not found).
 
 import { Command, CommanderError } from 'commander'
 import { stackOfError } from '#foundation/base/error-text.ts'
@@ -15,10 +16,10 @@ const OTHER_COMMANDS = 'Other commands:'
 
 const about = `An event log that speaks the Kafka protocol and does not lose acknowledged messages.
 
-Exit codes: 0 success, 1 failure, 2 usage error.`
+Exit codes: 0 success, 1 failure, 2 usage error, 3 key not found.`
 
 /** Runs this process's command line. */
-export function runCommandLine(args: readonly string[]): Promise<0 | 1 | 2> {
+export function runCommandLine(args: readonly string[]): Promise<0 | Failure['exitCode']> {
   return runProgram(args, commands, async () => {
     // A profile is a named cluster in the user's own file. It expands to environment variables that the commands read.
     if (!('CHRONIK_PROFILE' in process.env) && !args.some((arg) => arg.startsWith('--profile'))) return
@@ -35,7 +36,7 @@ export async function runProgram(
   args: readonly string[],
   table: readonly CommandEntry[] = commands,
   prepare?: () => Promise<void>,
-): Promise<0 | 1 | 2> {
+): Promise<0 | Failure['exitCode']> {
   try {
     await prepare?.()
     const program = await buildCommandLineParser(args, table)
@@ -106,7 +107,7 @@ function descendants(command: Command): Command[] {
   return command.commands.flatMap((child) => [child, ...descendants(child)])
 }
 
-function report(error: unknown): 0 | 1 | 2 {
+function report(error: unknown): 0 | Failure['exitCode'] {
   if (error instanceof CommanderError) {
     // Commander has already printed the help, the version or the error. Explicitly requested help exits with 0.
     return error.exitCode === 0 ? 0 : 2

@@ -3,8 +3,8 @@
 
 import { withoutSecrets } from './text/redaction.ts'
 
-/** 1 if the operation failed, 2 for a usage error. */
-export type ExitCode = 1 | 2
+/** 1 if the operation failed, 2 for a usage error, 3 if a key was looked up and has no record. */
+export type ExitCode = 1 | 2 | 3
 
 export class Failure extends Error {
   override readonly name = 'Failure'

@@ -68,6 +68,14 @@ export const schedulesMaxOf = (bytes: number): number =>
   Math.floor((bytes * SCHEDULES_FRACTION_OF_BUDGET) / SCHEDULE_BYTES)
 
 /**
+ * The newest entries of a node's key indexes, and its cache of their filters. Like schedules they have no share, so that
+ * a cluster without them loses no memory.
+ */
+export function keyIndexMemoryOf(bytes: number): { readonly tableBytes: number; readonly summaryBytes: number } {
+  return { tableBytes: Math.floor(bytes / 64), summaryBytes: Math.floor(bytes / 16) }
+}
+
+/**
  * The history from which groups' lag in seconds is computed is part of the runtime's reserve, so that it lowers no
  * limit on clients.
  */

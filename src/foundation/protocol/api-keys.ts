@@ -156,6 +156,11 @@ export const PAYLOAD_API_KEYS = {
   DescribePayloadFindings: { key: 25_018, flexibleSince: 0 },
 } as const satisfies Readonly<Record<string, ApiInfo>>
 
+/** Chronik's own API for the latest record of a key. */
+export const KEY_LOOKUP_API_KEYS = { LookUpKey: { key: 25_019, flexibleSince: 0 } } as const satisfies Readonly<
+  Record<string, ApiInfo>
+>
+
 export const ALL_API_KEYS = {
   ...API_KEYS,
   ...LINK_API_KEYS,
@@ -166,6 +171,7 @@ export const ALL_API_KEYS = {
   ...JOB_API_KEYS,
   ...GROUP_PROGRESS_API_KEYS,
   ...PAYLOAD_API_KEYS,
+  ...KEY_LOOKUP_API_KEYS,
 }
 
 export type ApiName = keyof typeof ALL_API_KEYS

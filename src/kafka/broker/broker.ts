@@ -25,6 +25,9 @@ import type { TransactionCoordinator } from '#kafka/transactions/transaction-coo
 import type { ShareManager } from '#kafka/share/share.ts'
 import type { LagMonitor, LagMonitorOptions } from '#kafka/lag/lag-monitor.ts'
 import { PartitionActivity } from '#kafka/lag/partition-activity.ts'
+import { KeyIndexes } from '#kafka/key-index/key-indexes.ts'
+import { RECORD_KEY_INDEX } from '#kafka/key-index/ports.ts'
+import { keyLookupApi } from './api-tables/key-lookup.ts'
 import { groupProgressApi } from './api-tables/group-progress.ts'
 import { payloadFindingsApi } from './api-tables/payload-findings.ts'
 import { openLagMonitor } from './open-lag.ts'
@@ -88,6 +91,7 @@ export interface ListenerBinding {
 export interface BrokerOptions {
   readonly env: Env
   readonly nodeId: number
+  readonly dataDir: string
   readonly listeners: readonly ListenerBinding[]
   /** What begins a Kerberos login, for each listener that offers GSSAPI. */
   readonly kerberos?: ReadonlyMap<string, SaslExchangeFactory> | undefined
@@ -155,13 +159,12 @@ export class Broker {
     const { env, host, controller, authorizer } = options
     const config = controller.brokerConfigs()
     const nodeId: NodeId = asNodeId(options.nodeId)
-    const { producerMemory, producerIdThrottle } = openProducerMemory(options)
+    const { activity, producerMemory, ...replicas } = openReplicas(options)
     this.producerMemory = producerMemory
-    const activity = new PartitionActivity(env, host, lagBytesMaxOf(options.memory.bytes).appendTimes)
     this.#activity = activity
-    this.partitions = new Partitions({ ...options, activity, nodeId, metadata: controller, producerMemory })
+    this.partitions = replicas.partitions
     this.cluster = new ClusterView({ nodeId, metadata: controller, host, clock: env.clock, health: options.health })
-    this.#services = openServices(options, { partitions: this.partitions, cluster: this.cluster, producerIdThrottle })
+    this.#services = openServices(options, { ...replicas, cluster: this.cluster })
     this.transactions = this.#services.transactions
     this.share = this.#services.share
     this.registry = this.#services.registry
@@ -253,6 +256,7 @@ export class Broker {
   /** Opens the partitions that are assigned to this node, and follows metadata changes from now on. */
   async open(): Promise<void> {
     await this.partitions.start()
+    void this.#services.keyIndexes.removeOrphans()
     this.#housekeeping.start()
     this.transactions.start()
     this.#stopListening = this.#services.controller.onChange((change) => {
@@ -356,9 +360,10 @@ export class Broker {
     this.#services.fetchSessions.close()
     this.#services.unconfirmedWrites.close()
     this.transactions.close()
+    const indexesClosed = this.#services.keyIndexes.close()
     this.partitions.close()
     this.#activity.close()
-    await this.registry.close()
+    await Promise.all([this.registry.close(), indexesClosed])
   }
 }
 
@@ -385,14 +390,33 @@ function allApis(
     cutApi(services),
     groupProgressApi(services, lag),
     payloadFindingsApi(services),
+    keyLookupApi(services),
   ]
+}
+
+/** Creates the owner of this node's partitions, with what follows each of them. */
+function openReplicas(options: BrokerOptions) {
+  const { env, host, controller: metadata, memory } = options
+  const { producerMemory, producerIdThrottle } = openProducerMemory(options)
+  const activity = new PartitionActivity(env, host, lagBytesMaxOf(memory.bytes).appendTimes)
+  const keyIndexes = new KeyIndexes({ ...options, definitions: [RECORD_KEY_INDEX] })
+  const partitions = new Partitions({
+    ...options,
+    nodeId: asNodeId(options.nodeId),
+    metadata,
+    producerMemory,
+    activity,
+    onConfigured: (partition) => keyIndexes.configure(partition),
+  })
+  return { producerMemory, producerIdThrottle, activity, keyIndexes, partitions }
 }
 
 /** Creates the services that the request handlers use. */
 function openServices(
   options: BrokerOptions,
-  { partitions, cluster, producerIdThrottle }: Pick<Services, 'partitions' | 'cluster' | 'producerIdThrottle'>,
+  opened: Pick<Services, 'partitions' | 'keyIndexes' | 'cluster' | 'producerIdThrottle'>,
 ): Services {
+  const { partitions, keyIndexes, cluster, producerIdThrottle } = opened
   const { env, host, controller, groups, authorizer } = options
   const producerIds = new ProducerIds(controller, env)
   const waits = { deadlines: new RequestDeadlineTimer(env), longPolls: new RequestDeadlineTimer(env) }
@@ -411,6 +435,7 @@ function openServices(
     groups,
     transactions: openTransactionCoordinator({ ...options, partitions, producerIds }),
     partitions,
+    keyIndexes,
     cluster,
     loggers: new BrokerLoggers(env, options.nodeId),
     ...waits,

@@ -63,6 +63,8 @@ export interface PartitionsOptions {
   readonly groups: Pick<GroupCoordinatorControl, 'addPartition' | 'removePartition' | 'onTopicsDeleted'>
   /** Absent where this node has no object store. */
   readonly olderRecordsOf?: RemoteLogFactory | undefined
+  /** Called when a replica has opened, and whenever its configs may have changed. */
+  readonly onConfigured?: (partition: Partition) => void
 }
 
 export class Partitions {
@@ -72,6 +74,7 @@ export class Partitions {
   readonly #metadata: MetadataView
   readonly #groups: PartitionsOptions['groups']
   readonly #remoteLogOf: RemoteLogFactory | undefined
+  readonly #onConfigured: PartitionsOptions['onConfigured']
   readonly #rebuilds = new Limiter(REBUILDS_MAX)
   readonly #producerMemory: ProducerMemory
   readonly activity: PartitionOptions['activity']
@@ -104,6 +107,7 @@ export class Partitions {
     this.activity = options.activity
     this.#producerMemory = options.producerMemory
     this.#remoteLogOf = options.olderRecordsOf
+    this.#onConfigured = options.onConfigured
     this.host(OFFSETS_TOPIC, options.groups)
   }
 
@@ -263,6 +267,7 @@ export class Partitions {
       if (partition === undefined) continue
       partition.config = topic.config
       this.#host.configure(partition.log.id, topic.logConfig)
+      this.#onConfigured?.(partition)
     }
   }
 
@@ -425,6 +430,7 @@ export class Partitions {
     // Only a new topic can become a schedule topic, so a config change never has to do this.
     if (topic.config[SCHEDULE_TARGET_CONFIG] !== '') partition.schedules = this.#openSchedules?.(partition)
     topic.partitions[index] = partition
+    this.#onConfigured?.(partition)
     this.#ownerOf(topic.image)?.addPartition(index, log)
     this.#reconcileAgain(topic, index)
   }

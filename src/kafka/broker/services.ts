@@ -5,6 +5,7 @@ import type { MetadataView } from '#kafka/controller/metadata/metadata-view.ts'
 import type { Env } from '#foundation/env/env.ts'
 import type { GroupApi, GroupCoordinatorControl } from '#kafka/groups/group-api.ts'
 import type { GroupCoordinator } from '#kafka/groups/group-coordinator.ts'
+import type { KeyIndexes } from '#kafka/key-index/key-indexes.ts'
 import type { ScheduleService } from '#kafka/schedule/schedule-service.ts'
 import type { RegistryService } from '#kafka/schema-registry/registry-service.ts'
 import type { ReplicatedLogHost } from '#log/replicated-log/replicated-log.ts'
@@ -38,6 +39,7 @@ export interface Services {
   readonly cluster: ClusterView
   readonly loggers: BrokerLoggers
   readonly partitions: Partitions
+  readonly keyIndexes: KeyIndexes
   readonly deadlines: RequestDeadlineTimer
   /** The timeouts of fetches that wait for data, after which they return what they have. */
   readonly longPolls: RequestDeadlineTimer

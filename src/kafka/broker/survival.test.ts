@@ -47,6 +47,7 @@ async function startNode(env: Env): Promise<void> {
   const staticConfigs = new Map([['log.segment.bytes', '150000']])
   const controller = await Controller.open({ log, nodeId, env, staticConfigs })
   const broker = new Broker({
+    dataDir: '/nonexistent',
     memory: new MemoryBudget(4 * 2 ** 30),
     env,
     nodeId,

@@ -364,6 +364,7 @@ async function startParts(asked: ChronikOptions, basis: StartBasis, closing: Cle
   const runsOnCopy = openWarehouseCopyMark(env, { dataDir, controller, closing })
   const broker = newBroker(options, certificates.listeners, {
     ...shared,
+    dataDir,
     calls,
     // These RPCs use the peer connection for log entries, and not the one for heartbeats and votes.
     dataCalls: calls.onDataLane,

@@ -10,6 +10,7 @@ import type { ForcedConsumerChoices } from '../features/consumers/feed.ts'
 import type { ForcedDistanceChoices } from '../features/distance/plan.ts'
 import type { ForcedIcebergChoices, ForcedSuccessionChoices } from '../features/iceberg/plan.ts'
 import type { ForcedKeyOrderChoices } from '../features/key-order/feature.ts'
+import type { ForcedKeyChoices } from '../features/keys/feature.ts'
 import type { ForcedLinkChoices } from '../features/link/plan.ts'
 import type { ForcedMembershipChoices } from '../features/membership/plan.ts'
 import type { ForcedOperatorChoices } from '../features/operators/plan.ts'
@@ -30,6 +31,7 @@ export type SeedConstraints = ForcedPlanChoices &
   ForcedCellChoices &
   ForcedConsumerChoices &
   ForcedDistanceChoices &
+  ForcedKeyChoices &
   ForcedKeyOrderChoices &
   ForcedLinkChoices &
   ForcedMembershipChoices &

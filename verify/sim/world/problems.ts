@@ -129,6 +129,8 @@ export const problemMeanings = {
   'incompatible-accepted': "A schema was registered although it is incompatible with the subject's latest one.",
   'invalid-id-stored': "A topic that validates schema ids stored an id that is not its subject's.",
   'valid-id-refused': 'A batch with a registered schema id got an error that is not retriable.',
+  'stale-key-read': 'A lookup missed a record of its key that was committed before it began.',
+  'uncommitted-key-read': 'A lookup returned a record that was aborted, still open, or of another key.',
   'invalid-payload-stored': 'A topic that rejects invalid payloads stored one, or one that it had not checked.',
   'valid-payload-refused': 'Payload validation refused a valid record for good, or refused anything under warn.',
   'wrong-finding': 'Payload validation counted more invalid records than a topic has, or named a valid one.',

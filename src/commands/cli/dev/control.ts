@@ -37,7 +37,7 @@ export type SupervisorControlRequest =
 interface Answer {
   readonly status?: DevStatus
   readonly nodes?: readonly DevNodeStatus[]
-  readonly error?: { readonly message: string; readonly exitCode: 1 | 2 }
+  readonly error?: { readonly message: string; readonly exitCode: Failure['exitCode'] }
 }
 
 export function startSupervisorControlServer(

@@ -15,6 +15,7 @@ import { command as backup } from '../commands/backup.ts'
 import { command as bench } from '../commands/bench.ts'
 import { command as cluster } from '../commands/cluster.ts'
 import { command as consume } from '../commands/consume.ts'
+import { command as get } from '../commands/get.ts'
 import { command as group } from '../commands/group.ts'
 import { command as iceberg } from '../commands/iceberg.ts'
 import { command as link } from '../commands/link.ts'
@@ -129,6 +130,7 @@ async function run(
     bench,
     cluster: (getContext: () => IcebergCliContext) => cluster(getContext, getContext),
     consume,
+    get,
     group,
     iceberg,
     link,

@@ -13,6 +13,7 @@ import { describeConfigs } from './describe-configs.ts'
 import { describeShareGroupOffsets } from './describe-share-group-offsets.ts'
 import { cancelJobApi, describeJobApi, findScheduledJobsApi } from './jobs.ts'
 import { listGroups } from './list-groups.ts'
+import { lookUpKeyApi } from './look-up-key.ts'
 import { listRevocationsApi, reinstateUserApi, revokeUserApi } from './revocations.ts'
 import { describeSchedulesApi } from './schedules.ts'
 import { shareAcknowledge } from './share-acknowledge.ts'
@@ -211,6 +212,21 @@ pin(describeJobApi.request, 0, { ...ofJob, offset: 7 })
 pin(describeJobApi.response, 0, { ...jobStatus, progress: 'finished' })
 pin(cancelJobApi.request, 0, { ...ofJob, offset: 7, includesActive: true })
 pin(cancelJobApi.response, 0, { ...jobStatus, outcome: 'cancelled' })
+
+pin(lookUpKeyApi.request, 0, {
+  topic: 't',
+  partitions: [0, 2],
+  key: Uint8Array.of(7),
+  allowsStale: true,
+  maxWaitMs: 20,
+})
+pin(lookUpKeyApi.response, 0, {
+  errorCode: 5,
+  errorMessage: 'm',
+  partitionCount: 3,
+  partition: 2,
+  batch: Uint8Array.of(9),
+})
 
 pin(describeGroupProgressApi.request, 0, { groupIds: ['g'], includeHistory: true })
 const partitionProgress = {

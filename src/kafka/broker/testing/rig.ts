@@ -116,6 +116,7 @@ export async function openRig(options: RigOptions = {}) {
   const names = options.listeners ?? ['PLAINTEXT']
   const metrics = new Metrics()
   const broker = new Broker({
+    dataDir: '/nonexistent',
     memory: new MemoryBudget(4 * 2 ** 30),
     metrics,
     env,

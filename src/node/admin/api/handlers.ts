@@ -7,6 +7,7 @@ import { configHandlers } from './handlers/configs.ts'
 import { deadLetterHandlers } from './handlers/dead-letters.ts'
 import { groupHandlers } from './handlers/groups.ts'
 import { icebergHandlers } from './handlers/iceberg.ts'
+import { keyHandlers } from './handlers/keys.ts'
 import { linkHandlers } from './handlers/links.ts'
 import { postEventHandlers } from './handlers/post-events.ts'
 import { produceHandlers } from './handlers/produce.ts'
@@ -42,6 +43,7 @@ export const handlers: Handlers<Operations> = {
   ...linkHandlers,
   ...icebergHandlers,
   ...recordHandlers,
+  ...keyHandlers,
   ...tailHandlers,
   ...produceHandlers,
   ...postEventHandlers,

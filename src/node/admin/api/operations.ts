@@ -8,6 +8,7 @@ import { deadLetterOperations } from './operations/dead-letters.ts'
 import { configOperations } from './operations/configs.ts'
 import { groupOperations } from './operations/groups.ts'
 import { icebergOperations } from './operations/iceberg.ts'
+import { keyOperations } from './operations/keys.ts'
 import { linkOperations } from './operations/links.ts'
 import { postEventOperations } from './operations/post-events.ts'
 import { produceOperations } from './operations/produce.ts'
@@ -40,6 +41,7 @@ export const operations = {
   ...linkOperations,
   ...icebergOperations,
   ...recordOperations,
+  ...keyOperations,
   ...tailOperations,
   ...produceOperations,
   ...postEventOperations,

@@ -184,7 +184,11 @@ async function schemaOfSubject(
 }
 
 /** Also returns false if the lookup fails or times out, because producing must not depend on the registry. */
-async function hasSubject(context: ApiContext, requester: Requester | undefined, subject: string): Promise<boolean> {
+export async function hasSubject(
+  context: ApiContext,
+  requester: Requester | undefined,
+  subject: string,
+): Promise<boolean> {
   const { registry, admin, timers } = context
   if (registry === undefined || requester === undefined) return false
   // If the schemas topic does not exist, there are no subjects, so avoid loading the registry.

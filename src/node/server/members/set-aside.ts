@@ -7,7 +7,7 @@ import type { Env } from '#foundation/env/env.ts'
 const LOCK_FILE = 'lock'
 /** Matches Chronik's own entries. Only these are moved, because the directory may be the root of a volume. */
 const NODE_DATA =
-  /^((chronik|replaced|suspect|history)\.json|history\.progress|rolled-back|damaged\.\d+|checkpoint|journal|logs)([.-]\w+)?$/
+  /^((chronik|replaced|suspect|history)\.json|history\.progress|rolled-back|damaged\.\d+|checkpoint|journal|logs|key-index)([.-]\w+)?$/
 
 /**
  * Moves the data aside and updates the member file last, so that the next start redoes an interrupted move. Fails with

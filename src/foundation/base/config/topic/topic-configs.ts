@@ -19,6 +19,7 @@ import { icebergTopicConfigs } from './iceberg-configs.ts'
 import { leaderRackConfigs } from './leader-rack-configs.ts'
 import { formerSourcesConfigs } from './former-sources.ts'
 import { limitTopicConfigs } from './limit-configs.ts'
+import { keyIndexTopicConfigs } from './key-index-configs.ts'
 import { orderingTopicConfigs } from './ordering-configs.ts'
 import { webhookTopicConfigs } from './webhook-configs.ts'
 import { queueTopicConfigs } from './queue-configs.ts'
@@ -289,6 +290,7 @@ export const topicConfigs = {
   ...queueTopicConfigs,
   ...limitTopicConfigs,
   ...orderingTopicConfigs,
+  ...keyIndexTopicConfigs,
   ...webhookTopicConfigs,
   ...formerSourcesConfigs,
   ...leaderRackConfigs,

@@ -220,6 +220,9 @@ export const topicPolicies = {
   'chronik.webhook.signature.required': WEBHOOK,
   'chronik.webhook.parameters': WEBHOOK,
 
+  // Each cluster builds its own index, and decides whether it wants one.
+  'chronik.key.index': { ...PLAIN, level: FeatureLevel.KEYS_AND_JOBS, link: 'once' },
+
   'chronik.leader.racks': { ...PLAIN, link: 'never' },
   'chronik.restored.from': RESTORE,
   'chronik.restoring': RESTORE,

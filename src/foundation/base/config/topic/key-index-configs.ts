@@ -1,0 +1,14 @@
+// The topic config that enables lookups by key (decision 0240).
+
+import { booleanConfig } from '../definition.ts'
+
+export const KEY_INDEX_CONFIG = 'chronik.key.index'
+
+export const keyIndexTopicConfigs = {
+  'chronik.key.index': booleanConfig({
+    default: false,
+    documentation:
+      "Whether every replica indexes the topic's keys, so that the latest record of a key can be looked up. The index " +
+      'takes about 26 bytes of disk for each key, and up to four times that while keys are overwritten.',
+  }),
+}

@@ -1,0 +1,59 @@
+// What a key index needs of its replica and of its node, and what defines an index.
+
+import type { Env } from '#foundation/env/env.ts'
+import type { Limiter } from '#foundation/env/limiter.ts'
+import type { QuietLog } from '#foundation/env/quiet-log.ts'
+import type { RecordCursor } from '#foundation/records/record-cursor.ts'
+import { partAt } from '#foundation/records/read.ts'
+import type { Partition } from '#kafka/partition/partition.ts'
+import type { KeyTableMemory } from './key-table.ts'
+import type { RunDirectoryServices } from './runs/run-directory.ts'
+
+export interface KeyIndexDefinition {
+  /** Names the index's directory. It must change whenever `keyOf` changes, because stored runs are reused. */
+  readonly name: string
+  /** Whether the replica has this index now. */
+  isEnabled(replica: IndexedReplica): boolean
+  /** The key under which the cursor's current record is indexed, or null to leave the record out. */
+  keyOf(record: RecordCursor): Uint8Array | null
+}
+
+export const RECORD_KEY_INDEX: KeyIndexDefinition = {
+  name: 'key',
+  isEnabled: ({ config }) => config['chronik.key.index'],
+  keyOf: ({ bytes, keyAt, keyBytes }) => partAt(bytes, keyAt, keyBytes),
+}
+
+export type IndexedReplica = Pick<
+  Partition,
+  'topic' | 'index' | 'config' | 'log' | 'older' | 'stable' | 'isClosed' | 'addListener' | 'confirmLeadership'
+>
+
+export interface KeyIndexLimits {
+  /** The newest entries become a run after this many keys, a power of two, or this many bytes of the log. */
+  readonly tableKeys: number
+  readonly tableLogBytes: number
+  /** Behind an open transaction, a partition tells this many keys apart. It is a power of two. */
+  readonly unstableKeys: number
+  /** How often the entries of removed records are purged from the runs. */
+  readonly purgeIntervalMs: number
+}
+
+/** Tests lower these in order to reach them. */
+export const KEY_INDEX_LIMITS: KeyIndexLimits = {
+  tableKeys: 16_384,
+  tableLogBytes: 16 * 1024 * 1024,
+  unstableKeys: 262_144,
+  purgeIntervalMs: 3_600_000,
+}
+
+/** What all indexes of a node share. */
+export interface KeyIndexServices extends RunDirectoryServices {
+  readonly env: Pick<Env, 'clock' | 'timers' | 'random'>
+  readonly log: QuietLog
+  readonly limits: KeyIndexLimits
+  readonly tableMemory: KeyTableMemory
+  /** The limits on concurrent work, which also bound its memory and its open files. */
+  readonly limiters: Readonly<Record<'builds' | 'flushes' | 'merges' | 'localReads' | 'remoteReads', Limiter>>
+  readonly counts: { rebuilds: number }
+}
