@@ -8,7 +8,14 @@ import { openBrowser, openPage } from '../../harness/browser.ts'
 import { contestOf, type InterfaceRow, type RoundCost } from './row.ts'
 
 const TOPICS_AT_ONCE = 20
-const HEADLINE = 'The node is up'
+/** Looks at every frame, unlike a locator, which backs off. */
+const UNTIL_HEADLINE = `(async () => {
+  const deadlineMs = Date.now() + 30_000
+  while (!document.body?.innerText.includes('The node is up')) {
+    if (Date.now() > deadlineMs) throw new Error('the page has no headline')
+    await new Promise(requestAnimationFrame)
+  }
+})()`
 
 export const consoleRow: InterfaceRow = {
   name: 'console',
@@ -29,8 +36,7 @@ export const consoleRow: InterfaceRow = {
       const { page, complaints } = await openPage(browser)
       const cost = await rig.measureClient(async () => {
         await page.goto(`http://127.0.0.1:${port}/`, { waitUntil: 'commit' })
-        // Unlike a locator, which backs off, this looks at every frame.
-        await page.waitForFunction(`document.body?.innerText.includes('${HEADLINE}')`)
+        await page.evaluate(UNTIL_HEADLINE)
       })
       assert.deepEqual(complaints, [])
       renderedPage ||= (await page.content()).replaceAll(/<script[^]*?<\/script>|<link[^>]*>/g, '')

@@ -41,11 +41,16 @@ export function isJsonNumberText(text: string): boolean {
   return NUMBER.exec(text)?.[0] === text
 }
 
+/** Whether a code unit stands for itself in a string, and is no half of a surrogate pair. */
+const isPlainInString = (unit: number): boolean => unit >= 0x20 && unit !== 0x22 && unit !== 0x5c && unit < 0xd800
+
 interface ParseOptions {
   readonly comments?: boolean
   readonly depthMax?: number
   /** Refuses a duplicated key and an unpaired surrogate. */
   readonly isStrict?: boolean
+  /** With false, `offsetOf` knows no member's position, and parsing is faster. */
+  readonly keepsOffsets?: boolean
 }
 
 /** Throws InvalidSchemaError for malformed JSON. If a key is duplicated, the last value wins. */
@@ -58,9 +63,12 @@ class JsonParser {
   readonly #comments: boolean
   readonly #depthMax: number
   readonly #isStrict: boolean
+  readonly #keepsOffsets: boolean
   #at = 0
 
-  constructor(text: string, { comments = false, depthMax = SCHEMA_LIMITS.depthMax, isStrict = false }: ParseOptions) {
+  constructor(text: string, options: ParseOptions) {
+    const { comments = false, depthMax = SCHEMA_LIMITS.depthMax, isStrict = false, keepsOffsets = true } = options
+    this.#keepsOffsets = keepsOffsets
     this.#depthMax = depthMax
     this.#text = text
     this.#comments = comments
@@ -81,11 +89,7 @@ class JsonParser {
       return first === '{' ? this.#object(depth + 1) : this.#array(depth + 1)
     }
     NUMBER.lastIndex = this.#at
-    const number = NUMBER.exec(this.#text)?.[0]
-    if (number !== undefined) {
-      this.#at += number.length
-      return new ExactJsonNumber(number)
-    }
+    if (NUMBER.test(this.#text)) return new ExactJsonNumber(this.#text.slice(this.#at, (this.#at = NUMBER.lastIndex)))
     const literal = LITERALS.find((value) => this.#text.startsWith(String(value), this.#at))
     if (literal === undefined) return this.#expected('a JSON value')
     this.#at += String(literal).length
@@ -103,7 +107,8 @@ class JsonParser {
       if (!this.#accept(':')) this.#expected('":"')
       this.#peek()
       const offset = this.#at
-      object.setAt(key, this.#value(depth), offset)
+      if (this.#keepsOffsets) object.setAt(key, this.#value(depth), offset)
+      else object.set(key, this.#value(depth))
     } while (this.#accept(','))
     if (!this.#accept('}')) this.#expected('"," or "}"')
     return object
@@ -121,6 +126,11 @@ class JsonParser {
 
   #string(): string {
     const start = this.#at++
+    const text = this.#text
+    let end = this.#at
+    while (isPlainInString(text.charCodeAt(end))) end++
+    this.#at = end
+    if (text[end] === '"') return text.slice(start + 1, this.#at++)
     for (let char = this.#text[this.#at]; char !== '"'; char = this.#text[this.#at]) {
       if (char === undefined || char < ' ') this.#expected('the closing quote of a string')
       if (char === '\\') {

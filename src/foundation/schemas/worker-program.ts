@@ -53,7 +53,10 @@ export async function loadWorkerHandler(): Promise<WorkerHandler<SchemaJob, Sche
       case 'decode':
         return records.decode(request.schema, request.payloads)
       case 'encode':
-        return records.encode(request.schema, request.inputs, request.message)
+        // Copy each result into its own buffer. Posting a view of Node's shared buffer pool would copy the whole pool.
+        return (await records.encode(request.schema, request.inputs, request.message)).map((result) =>
+          result.ok ? { ok: true, value: new Uint8Array(result.value) } : result,
+        )
       case 'render':
         return operations.renderSchema(await formatOf(request.schema), request.schema, request.format, request.fileName)
     }

@@ -120,9 +120,7 @@ export class ConsumeSchemaDecoder {
 }
 
 function withJson(record: ConsumedRecord, decoded: DecodedKeyAndValue): PrintedRecord {
-  const bytesOf = (part: RecordPart): Uint8Array | null => {
-    const json = decoded[part]?.json
-    return json === undefined ? record[part] : Buffer.from(json)
-  }
-  return { ...record, key: bytesOf('key'), value: bytesOf('value'), decoded }
+  const key = decoded.key?.json === undefined ? record.key : Buffer.from(decoded.key.json)
+  const value = decoded.value?.json === undefined ? record.value : Buffer.from(decoded.value.json)
+  return { ...record, key, value, decoded }
 }

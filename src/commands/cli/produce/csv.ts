@@ -10,6 +10,9 @@ export interface CsvRow {
 
 /** A quoted cell may contain line breaks. One that grows to this many characters is assumed to be an unclosed quote. */
 const CELL_LENGTH_MAX = 16 * 1024 * 1024
+const OPENING_QUOTE = /[^\S\t]*"/y
+/** No character between these two is white space or a quote. */
+const [QUOTE, DELETE] = [0x22, 0x7f]
 
 export class CsvParser {
   readonly delimiter: string
@@ -26,9 +29,6 @@ export class CsvParser {
   /** Returns the row that ends on this line (counted from 1), or undefined inside a quoted cell. Throws `Failure`. */
   push(text: string, line: number): CsvRow | undefined {
     if (this.#open === undefined) this.#line = line
-    if (this.#open === undefined && !text.includes('"')) {
-      return { line, cells: text.split(this.delimiter).map((cell) => cell.trim()) }
-    }
     let at = 0
     if (this.#open !== undefined) {
       const before = `${this.#open}\n`
@@ -49,11 +49,12 @@ export class CsvParser {
 
   /** Parses the cell that begins at `at`, and returns the index at which the next cell would begin. */
   #cell(text: string, at: number, line: number): number {
-    const quote = /[^\S\t]*"/y
-    quote.lastIndex = at
-    if (quote.test(text)) {
+    const first = text.charCodeAt(at)
+    const isPlain = first > QUOTE && first < DELETE
+    OPENING_QUOTE.lastIndex = at
+    if (!isPlain && OPENING_QUOTE.test(text)) {
       this.#openedAt = line
-      return this.#quoted(text, quote.lastIndex, '', line)
+      return this.#quoted(text, OPENING_QUOTE.lastIndex, '', line)
     }
     const next = text.indexOf(this.delimiter, at)
     const end = next < 0 ? text.length : next

@@ -33,6 +33,7 @@ interface Target {
 
 /** About how many bytes of input one call of the codecs encodes. */
 const JOB_BYTES_MAX = 1024 * 1024
+const UTF8 = new TextDecoder('utf-8', { ignoreBOM: true })
 
 export class ProduceSchemaEncoder implements InputEncoder {
   readonly parts: readonly RecordPart[]
@@ -100,7 +101,7 @@ export class ProduceSchemaEncoder implements InputEncoder {
   async #replace(batch: InputRecord[], target: Target): Promise<Failure | undefined> {
     const { part, subject, schema } = target
     const indexes = [...batch.keys()].filter((i) => batch[i]![part] !== null)
-    const texts = indexes.map((i) => Buffer.from(batch[i]![part]!).toString())
+    const texts = indexes.map((i) => UTF8.decode(batch[i]![part]!))
     for (const [n, result] of (await this.#encodeTexts(texts, target)).entries()) {
       const index = indexes[n]!
       const record = batch[index]!
@@ -110,12 +111,10 @@ export class ProduceSchemaEncoder implements InputEncoder {
           `line ${record.line}: the ${part} does not match ${subject} version ${schema.version}: ${result.error}`,
         )
       }
-      batch[index] = {
-        ...record,
-        [part]: frameWithSchemaId(schema.id, result.value),
-        // Drop any schema id header, because deserializers would prefer it to the new id.
-        headers: (record.headers ?? []).filter(({ key }) => !isSchemaIdHeader(key, part)),
-      }
+      const encoded = frameWithSchemaId(schema.id, result.value)
+      // Drop any schema id header, because deserializers would prefer it to the new id.
+      const headers = (record.headers ?? []).filter(({ key }) => !isSchemaIdHeader(key, part))
+      batch[index] = part === 'key' ? { ...record, key: encoded, headers } : { ...record, value: encoded, headers }
     }
     return undefined
   }

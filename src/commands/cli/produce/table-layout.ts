@@ -129,14 +129,14 @@ export function checkIsDataRow(row: CsvRow, shape: TableShape, afterGap: boolean
 
 function doubtAbout(row: CsvRow, shape: TableShape, afterGap: boolean): string | undefined {
   const { header, numeric } = shape
-  const [names, cells] = [filled(header), filled(row)]
-  if (names.length === cells.length && names.every((name, i) => name === cells[i])) {
+  const first = row.cells.find((cell) => cell !== '')
+  if (first === header.cells.find((cell) => cell !== '') && filled(header).join('\0') === filled(row).join('\0')) {
     return 'repeats the header'
   }
   if (isSum(row)) return 'looks like a row of totals'
   if (afterGap && namesNumbers(row, numeric)) return 'looks like a note or another header'
-  if (names.length === 1) return undefined
+  if ((row.cells.length > 1 && !afterGap) || filled(header).length === 1) return undefined
   if (row.cells.length === 1) return 'has no delimiter, so it may be a note or part of another row'
-  const isNote = afterGap && cells.length === 1 && !cells.some(isNumeric)
-  return isNote ? 'looks like a note' : undefined
+  const cells = filled(row)
+  return cells.length === 1 && !cells.some(isNumeric) ? 'looks like a note' : undefined
 }

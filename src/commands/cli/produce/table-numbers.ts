@@ -10,6 +10,8 @@ const AMBIGUOUS = /^[-+]?[1-9]\d{0,2}\.\d{3}$/
 const SMALL_INTEGER = /^[-+]?\d{1,3}$/
 /** A currency or a unit may surround a number. */
 const surrounded = (number: string): RegExp => new RegExp(String.raw`^[^\d.,]{0,5}(?:${number})[^\d.,]{0,5}$`)
+/** Matches all that the patterns below match, so that one test dismisses a cell of text. */
+const MAY_BE_NUMBER = surrounded(String.raw`[\d.,][\d.,\s]*`)
 const WITH_DECIMAL_POINT = surrounded(String.raw`(?:\d{1,3}(?:,\d{3})+|\d*)\.\d+`)
 /** `1,200` is left out, because its comma may group digits. */
 const WITH_DECIMAL_COMMA = surrounded(
@@ -44,8 +46,9 @@ export class DecimalMarkCheck {
       const cell = cells[column.index] ?? ''
       if (column.hasDecimalPoint) continue
       if (!cell.includes('.') && !cell.includes(',')) {
-        if (!column.hasSmallInteger && SMALL_INTEGER.test(cell)) column.hasSmallInteger = true
-      } else if (AMBIGUOUS.test(cell)) column.ambiguous ??= { line, cell }
+        if (!column.hasSmallInteger && cell.length <= 4 && SMALL_INTEGER.test(cell)) column.hasSmallInteger = true
+      } else if (!MAY_BE_NUMBER.test(cell)) continue
+      else if (AMBIGUOUS.test(cell)) column.ambiguous ??= { line, cell }
       else if (WITH_DECIMAL_POINT.test(cell) && !GROUPED.test(cell)) column.hasDecimalPoint = true
       else this.#hasDecimalComma ||= WITH_DECIMAL_COMMA.test(cell)
     }

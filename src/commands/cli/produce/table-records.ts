@@ -45,6 +45,8 @@ interface Line {
 interface Column {
   readonly name: string
   readonly index: number
+  /** What precedes the column's value in a record: a brace or a comma, and the name. */
+  readonly jsonBefore: string
 }
 
 const DELIMITERS = ['\t', ';', ',', '|']
@@ -65,6 +67,8 @@ export class CsvRecordReader {
   #rows = new CsvParser(',')
   #columns: readonly Column[] = []
   #named: ReadonlySet<number> = new Set()
+  /** The number of columns before the first without a name. */
+  #namedWidth = 0
   #key: Column | undefined
   #shape: TableShape | undefined
   #decimalMarks: DecimalMarkCheck | undefined
@@ -103,6 +107,7 @@ export class CsvRecordReader {
     if (header === undefined) return []
     this.#columns = columnsOf(header)
     this.#named = new Set(this.#columns.map(({ index }) => index))
+    this.#namedWidth = [...header.cells, ''].indexOf('')
     this.#key = this.#keyColumn(header)
     if (this.#format.decimalMark === undefined)
       this.#decimalMarks = new DecimalMarkCheck(this.#rows.delimiter, this.#columns)
@@ -177,49 +182,51 @@ export class CsvRecordReader {
   }
 
   #recordsOf(rows: readonly (CsvRow | undefined)[]): readonly ProducerRecord[] {
-    const records = rows.flatMap((row) => {
-      if (row === undefined) return []
+    const records: ProducerRecord[] = []
+    for (const row of rows) {
+      if (row === undefined) continue
       if (isBlankRow(row)) {
         if (this.#previous === 'data') this.#previous = 'gap'
-        return []
+        continue
       }
       if (this.#format.lastLine === undefined && this.#shape !== undefined) {
         checkIsDataRow(row, this.#shape, this.#previous === 'gap')
       }
       this.#previous = 'data'
       this.#decimalMarks?.add(row)
-      return [encodeKeyAndValueFormats(this.#recordOf(row), row.line, this.#format)]
-    })
+      records.push(encodeKeyAndValueFormats(this.#recordOf(row), row.line, this.#format))
+    }
     this.#decimalMarks?.check()
     return records
   }
 
   #recordOf(row: CsvRow): ProducerRecord {
     const { topic, partition, headers, decimalMark } = this.#format
-    const stray = strayOf(row, this.#named)
+    const stray = row.cells.length <= this.#namedWidth ? undefined : strayOf(row, this.#named)
     if (stray !== undefined) throw unnamed(stray)
     const key = this.#key === undefined ? undefined : unwrapped(row.cells[this.#key.index] ?? '')
     if (this.#key !== undefined && key === '') {
       throw new Failure(`line ${row.line}: the key column ${this.#key.name} is empty`)
     }
-    const valueOf = (cell = ''): string => unwrapped(decimalMark === ',' ? withDecimalPoint(cell) : cell)
     // Build the JSON by hand, because an object would reorder numeric column names to the front.
-    const fields = this.#columns.map(
-      ({ name, index }) => `${JSON.stringify(name)}:${JSON.stringify(valueOf(row.cells[index]))}`,
-    )
+    let json = ''
+    for (const { jsonBefore, index } of this.#columns) {
+      const cell = row.cells[index] ?? ''
+      json += jsonBefore + JSON.stringify(unwrapped(decimalMark === ',' ? withDecimalPoint(cell) : cell))
+    }
     return {
       topic,
+      partition,
       key: key === undefined ? null : Buffer.from(key),
-      value: Buffer.from(`{${fields.join()}}`),
+      value: Buffer.from(`${json}}`),
       headers,
-      ...(partition === undefined ? {} : { partition }),
     }
   }
 }
 
 /** Unwraps `="007"`, which stops Excel from reading text as a number. */
 function unwrapped(cell: string): string {
-  return /^="([^"]*)"$/.exec(cell)?.[1] ?? cell
+  return cell.startsWith('="') ? (/^="([^"]*)"$/.exec(cell)?.[1] ?? cell) : cell
 }
 
 // Detecting the delimiter and the header from the first lines
@@ -296,7 +303,10 @@ function columnsOf(header: CsvRow): readonly Column[] {
     if (names.has(name)) throw new Failure(`line ${line}: two columns are named ${name}`)
     names.add(name)
   }
-  return columns
+  return columns.map((column, i) => ({
+    ...column,
+    jsonBefore: `${i === 0 ? '{' : ','}${JSON.stringify(column.name)}:`,
+  }))
 }
 
 interface Stray {

@@ -2,16 +2,22 @@
 // or never wrapped.
 // A wrapped union value names its branch, as in `{"long": 1}`, and a bare one does not.
 
-import { BinaryWriter } from '@bufbuild/protobuf/wire'
-import { shortestFloat } from '#foundation/base/text/float-digits.ts'
+import { type FloatKind, roundedAs, shortestFloat } from '#foundation/base/text/float-digits.ts'
 import { parseDecimal, twosComplementBytes } from '../decimals.ts'
 import { quoteExcerpt, SchemaTraversalBudget } from '../errors.ts'
 import { jsonIntegerAsBigInt, type ExactJson, ExactJsonNumber, ExactJsonObject, printExactJson } from '../exact-json.ts'
 import { SCHEMA_LIMITS } from '../limits.ts'
 import { jsonKindOf, InvalidRecordError, RECORD_DEPTH_MAX, refuseRounding } from '../records/codec.ts'
 import { avroJsonKinds, UnwrappedUnionBranches } from './json-kinds.ts'
-import { avroDecimalDigits, bytesLogicalType, integerLogicalType, isVariableScaleDecimal } from './logical-types.ts'
 import {
+  avroDecimalDigits,
+  type AvroLogicalType,
+  bytesLogicalType,
+  integerLogicalType,
+  isVariableScaleDecimal,
+} from './logical-types.ts'
+import {
+  type AvroCollection,
   type AvroField,
   type AvroRecord,
   type AvroType,
@@ -20,59 +26,16 @@ import {
   isAvroNamedType,
 } from './types.ts'
 import { miscountedTimeProblem } from './unlikely-times.ts'
-
-/**
- * A function that writes one encoded value. Protobuf's `BinaryWriter` is used because its sint64, float and double
- * encodings match Avro's.
- */
-type Write = (writer: BinaryWriter) => void
-
-interface Place {
-  readonly path: string
-  /**
-   * True while encoding a field's default, which uses the underlying type rather than the logical type and never wraps
-   * unions.
-   */
-  readonly isDefault: boolean
-  readonly takesWholeFloats?: boolean | undefined
-  readonly checksTimes?: boolean
-}
+import { AvroWriter } from './writer.ts'
 
 /** The steps that each value of a record adds to the budget, enough for the branches of a wide union. */
 const STEPS_PER_VALUE = 100
 
-/**
- * A number such as 1.0 or 1e3 is taken for an int or a long only if the record cannot be encoded otherwise, because in
- * a union it means the double.
- */
-export function encodeAvro(
-  type: AvroType,
-  value: ExactJson,
-  bare: UnwrappedUnionBranches,
-  checksTimes: boolean,
-): Uint8Array {
-  const stepsMax = SCHEMA_LIMITS.stepsMax + STEPS_PER_VALUE * countValues(value)
-  const plan = (takesWholeFloats: boolean): Write => {
-    // A level of the record may take one step for a union and one for its branch.
-    const budget = new SchemaTraversalBudget({ stepsMax, depthMax: 2 * (RECORD_DEPTH_MAX + 1) })
-    return new AvroEncoder(bare, budget).plan(type, value, {
-      path: '',
-      isDefault: false,
-      takesWholeFloats,
-      checksTimes,
-    })
-  }
-  try {
-    return written(plan(false))
-  } catch (error) {
-    if (!(error instanceof InvalidRecordError)) throw error
-    return written(plan(true))
-  }
-}
+/** An integer of this length is exact as a number, even when doubled. */
+const SMALL_INTEGER = /^-?\d{1,15}$/
 
 export function encodeAvroDefault({ name, type, default: value = null }: AvroField): Uint8Array {
-  const encoder = new AvroEncoder(new UnwrappedUnionBranches(), new SchemaTraversalBudget())
-  return written(encoder.plan(type, value, { path: name, isDefault: true }))
+  return new AvroEncoder(new UnwrappedUnionBranches()).encodeDefault(name, type, value)
 }
 
 function countValues(value: ExactJson): number {
@@ -82,94 +45,220 @@ function countValues(value: ExactJson): number {
   return count
 }
 
-function written(write: Write): Uint8Array {
-  const writer = new BinaryWriter()
-  write(writer)
-  return writer.finish()
-}
-
 /**
- * Validates a value and returns a function that writes it. Writing is deferred so that a union can try its branches
- * without undoing output.
+ * In its methods, `isDefault` is true within a field's default, which uses the underlying type rather than the logical
+ * type and never wraps unions. A method that returns false has found a value of the wrong kind.
  */
-class AvroEncoder {
+export class AvroEncoder {
   readonly #bare: UnwrappedUnionBranches
+  readonly #writer = new AvroWriter()
+  readonly #fieldNames = new Map<AvroRecord, ReadonlySet<string>>()
+  readonly #integerTypes = new Map<AvroType, AvroLogicalType<bigint> | undefined>()
+  /** The field names, map keys and array indexes that lead to the current value. */
+  readonly #steps: (string | number)[] = []
   /** Limits the steps and the depth of the encoding, because nested unions multiply the attempts. */
-  readonly #budget: SchemaTraversalBudget
+  #budget = new SchemaTraversalBudget()
+  #takesWholeFloats = false
+  #checksTimes = false
+  /** The first unlikely time. It is thrown only at the end, so that a union does not choose another branch for it. */
+  #timeError: InvalidRecordError | undefined
 
-  constructor(bare: UnwrappedUnionBranches, budget: SchemaTraversalBudget) {
-    this.#budget = budget
+  constructor(bare: UnwrappedUnionBranches) {
     this.#bare = bare
   }
 
-  plan(type: AvroType, value: ExactJson, place: Place): Write {
-    const write = this.#budget.descend(() => this.#tryPlan(type, value, place))
-    if (write !== undefined) return write
-    const found = typeof value === 'string' ? quoteExcerpt(value) : printExactJson(value).slice(0, 100)
-    throw new InvalidRecordError(`expected ${expectation(type)}, found ${found}`, place.path)
-  }
-
-  #tryPlan(type: AvroType, value: ExactJson, place: Place): Write | undefined {
-    const at = (step: string): Place => ({ ...place, path: place.path + step })
-    switch (type.kind) {
-      case 'union':
-        return this.#union(type, value, place)
-      case 'record':
-        if (value instanceof ExactJsonObject) return this.#record(type, value, place)
-        return isVariableScaleDecimal(type) ? variableScaleDecimal(value) : undefined
-      case 'array':
-        if (!Array.isArray(value)) return undefined
-        return block(value.map((item, i) => this.plan(type.element, item, at(`[${i}]`))))
-      case 'map':
-        if (!(value instanceof ExactJsonObject)) return undefined
-        return block(
-          [...value].map(([key, item]) =>
-            sequence([sized(Buffer.from(key)), this.plan(type.element, item, at(`.${key}`))]),
-          ),
-        )
-      default:
-        return scalar(type, value, place)
+  /**
+   * A number such as 1.0 or 1e3 is taken for an int or a long only if the record cannot be encoded otherwise, because
+   * in a union it means the double. Throws InvalidRecordError and SchemaTooComplexError.
+   */
+  encode(type: AvroType, value: ExactJson, checksTimes: boolean): Uint8Array {
+    const stepsMax = SCHEMA_LIMITS.stepsMax + STEPS_PER_VALUE * countValues(value)
+    const attempt = (takesWholeFloats: boolean): Uint8Array => {
+      // A level of the record may take one step for a union and one for its branch.
+      this.#budget = new SchemaTraversalBudget({ stepsMax, depthMax: 2 * (RECORD_DEPTH_MAX + 1) })
+      this.#takesWholeFloats = takesWholeFloats
+      this.#checksTimes = checksTimes
+      this.#undoTo(0, 0, undefined)
+      this.#value(type, value, false)
+      if (this.#timeError !== undefined) throw this.#timeError
+      return this.#writer.take()
+    }
+    try {
+      return attempt(false)
+    } catch (error) {
+      if (!(error instanceof InvalidRecordError)) throw error
+      return attempt(true)
     }
   }
 
-  #record(type: AvroRecord, value: ExactJsonObject, place: Place): Write {
-    const names = new Set(type.fields.map(({ name }) => name))
-    this.#budget.spend(names.size)
-    const unknown = place.isDefault ? undefined : [...value.keys()].find((key) => !names.has(key))
-    if (unknown !== undefined)
-      throw new InvalidRecordError(`${type.name} has no field ${quoteExcerpt(unknown)}`, place.path)
-    return sequence(
-      type.fields.map((field) => {
-        const path = `${place.path}.${field.name}`
-        const fieldValue = value.get(field.name)
-        if (fieldValue !== undefined) return this.plan(field.type, fieldValue, { ...place, path })
-        if (field.default === undefined && !avroJsonKinds(field.type).includes('null')) {
-          throw new InvalidRecordError('the field is missing and has no default', path)
-        }
-        return this.plan(field.type, field.default ?? null, {
-          path,
-          isDefault: true,
-          takesWholeFloats: place.takesWholeFloats,
-        })
-      }),
-    )
+  /** Only for a new encoder. */
+  encodeDefault(name: string, type: AvroType, value: ExactJson): Uint8Array {
+    this.#member(name, type, value, true)
+    return this.#writer.take()
   }
 
-  #union(union: AvroUnion, value: ExactJson, place: Place): Write | undefined {
+  #undoTo(length: number, depth: number, timeError: InvalidRecordError | undefined): void {
+    this.#writer.length = length
+    if (this.#steps.length > depth) this.#steps.length = depth
+    this.#timeError = timeError
+  }
+
+  #path(): string {
+    return this.#steps.map((step) => (typeof step === 'number' ? `[${step}]` : `.${step}`)).join('')
+  }
+
+  #member(step: string | number, type: AvroType, value: ExactJson, isDefault: boolean): void {
+    this.#steps.push(step)
+    this.#value(type, value, isDefault)
+    this.#steps.pop()
+  }
+
+  #value(type: AvroType, value: ExactJson, isDefault: boolean): void {
+    if (this.#budget.descend(() => this.#tryValue(type, value, isDefault))) return
+    const found = typeof value === 'string' ? quoteExcerpt(value) : printExactJson(value).slice(0, 100)
+    throw new InvalidRecordError(`expected ${expectation(type)}, found ${found}`, this.#path())
+  }
+
+  #tryValue(type: AvroType, value: ExactJson, isDefault: boolean): boolean {
+    switch (type.kind) {
+      case 'union':
+        return this.#union(type, value, isDefault)
+      case 'record':
+        if (value instanceof ExactJsonObject) return this.#record(type, value, isDefault)
+        return isVariableScaleDecimal(type) && this.#variableScaleDecimal(value)
+      case 'array':
+        return Array.isArray(value) && this.#collection(type, value.length, value.entries(), isDefault)
+      case 'map':
+        return value instanceof ExactJsonObject && this.#collection(type, value.size, value, isDefault)
+      case 'int':
+      case 'long':
+        return this.#integer(type, value, isDefault)
+      case 'float':
+      case 'double':
+        return this.#float(type.kind, value, isDefault)
+      case 'bytes':
+      case 'fixed':
+        return this.#bytes(type, value, isDefault)
+      case 'string':
+        if (typeof value === 'string') this.#writer.string(value)
+        return typeof value === 'string'
+      case 'enum': {
+        const index = typeof value === 'string' ? type.symbols.indexOf(value) : -1
+        if (index >= 0) this.#writer.long(index)
+        return index >= 0
+      }
+      case 'boolean':
+        if (typeof value === 'boolean') this.#writer.boolean(value)
+        return typeof value === 'boolean'
+      case 'null':
+        return value === null
+    }
+  }
+
+  #record(type: AvroRecord, value: ExactJsonObject, isDefault: boolean): true {
+    const names = this.#fieldNames.getOrInsertComputed(type, fieldNamesOf)
+    this.#budget.spend(names.size)
+    for (const key of isDefault ? [] : value.keys()) {
+      if (!names.has(key)) throw new InvalidRecordError(`${type.name} has no field ${quoteExcerpt(key)}`, this.#path())
+    }
+    for (const field of type.fields) {
+      const fieldValue = value.get(field.name)
+      if (fieldValue !== undefined) this.#member(field.name, field.type, fieldValue, isDefault)
+      else if (field.default !== undefined || avroJsonKinds(field.type).includes('null')) {
+        this.#member(field.name, field.type, field.default ?? null, true)
+      } else throw new InvalidRecordError('the field is missing and has no default', `${this.#path()}.${field.name}`)
+    }
+    return true
+  }
+
+  /** An array's items have indexes, and a map's have keys. */
+  #collection(
+    type: AvroCollection,
+    count: number,
+    items: Iterable<[string | number, ExactJson]>,
+    isDefault: boolean,
+  ): true {
+    if (count > 0) this.#writer.long(count)
+    for (const [step, item] of items) {
+      if (typeof step === 'string') this.#writer.string(step)
+      this.#member(step, type.element, item, isDefault)
+    }
+    this.#writer.long(0)
+    return true
+  }
+
+  #integer(type: AvroType, value: ExactJson, isDefault: boolean): boolean {
+    const logical = this.#integerTypes.getOrInsertComputed(type, integerLogicalType)
+    const parsed = typeof value === 'string' ? logical?.parse(value) : undefined
+    const integer = parsed ?? integerOf(value, this.#takesWholeFloats)
+    if (integer === undefined || !fitsInteger(type, integer)) return false
+    if (logical !== undefined && parsed === undefined && this.#checksTimes && !isDefault) {
+      const problem = miscountedTimeProblem(type, BigInt(integer))
+      if (problem !== undefined) this.#timeError ??= new InvalidRecordError(problem, this.#path())
+    }
+    this.#writer.long(integer)
+    return true
+  }
+
+  #float(kind: FloatKind, value: ExactJson, isDefault: boolean): boolean {
+    const isNumber = value instanceof ExactJsonNumber
+    const text = isNumber ? value.text : typeof value === 'string' ? value : undefined
+    const number = Number(text)
+    const stored = kind === 'float' ? Math.fround(number) : number
+    const fits = isNumber ? Number.isFinite(stored) : /^(NaN|-?Infinity)$/.test(text ?? '')
+    if (!fits && !(isDefault && Number.isFinite(number))) return false
+    if (isNumber && !isDefault && roundedAs(kind, value.text) !== undefined)
+      refuseRounding(kind, value.text, this.#path())
+    this.#writer[kind](stored)
+    return true
+  }
+
+  #bytes(type: AvroType, value: ExactJson, isDefault: boolean): boolean {
+    const text = typeof value === 'string' ? value : undefined
+    const logical = isDefault ? undefined : bytesLogicalType(type)
+    const latin1 = text === undefined || /[^\0-\xff]/.test(text) ? undefined : Buffer.from(text, 'latin1')
+    const raw =
+      logical === undefined ? latin1 : logical.parse(value instanceof ExactJsonNumber ? value.text : (text ?? ''))
+    if (raw === undefined || (type.kind === 'fixed' && raw.length !== type.size)) return false
+    if (type.kind === 'fixed') this.#writer.raw(raw)
+    else this.#writer.bytes(raw)
+    return true
+  }
+
+  /** Encodes a number as Debezium's VariableScaleDecimal, a record of the scale and the unscaled value. */
+  #variableScaleDecimal(value: ExactJson): boolean {
+    const decimal = parseDecimal(value instanceof ExactJsonNumber ? value.text : typeof value === 'string' ? value : '')
+    if (decimal === undefined) return false
+    this.#writer.long(decimal.scale)
+    this.#writer.bytes(twosComplementBytes(decimal.unscaled)!)
+    return true
+  }
+
+  #union(union: AvroUnion, value: ExactJson, isDefault: boolean): boolean {
     this.#budget.spend(union.branches.length)
+    const [length, depth, timeError] = [this.#writer.length, this.#steps.length, this.#timeError]
+    const bare = isDefault ? undefined : this.#bare.of(union, jsonKindOf(value))
+    // The bare branch is the first candidate and nearly always fits, so the others are ranked only if it fails.
+    const isBareFirst = bare !== undefined && !isUnusualNotation(bare, value)
+    let candidates = isBareFirst ? [[bare, value] as const] : this.#candidateBranches(union, value, isDefault)
     let refusal: InvalidRecordError | undefined
-    for (const [branch, inner] of this.#candidateBranches(union, value, place.isDefault)) {
+    for (let i = 0; i < candidates.length; i++) {
+      const [branch, inner] = candidates[i]!
       try {
-        return sequence([(writer) => writer.sint32(union.branches.indexOf(branch)), this.plan(branch, inner, place)])
+        this.#writer.long(union.branches.indexOf(branch))
+        this.#value(branch, inner, isDefault)
+        return true
       } catch (error) {
         if (!(error instanceof InvalidRecordError)) throw error
+        this.#undoTo(length, depth, timeError)
         // A failed branch costs extra budget, because creating its error and stack trace is slow.
         this.#budget.spend(10)
         if (inner !== value || avroJsonKinds(branch).includes(jsonKindOf(value))) refusal ??= error
+        if (isBareFirst && i === 0) candidates = this.#candidateBranches(union, value, isDefault)
       }
     }
     if (refusal !== undefined) throw refusal
-    return undefined
+    return false
   }
 
   /** Returns the union branches that could hold the value, most likely first, each with the unwrapped value. */
@@ -207,67 +296,19 @@ function lostDigits({ kind }: AvroType, value: ExactJson): number {
   return isExactDouble && (float === double || (integer === undefined && shortestFloat(float) === double)) ? 0 : 0.5
 }
 
-function scalar(
-  type: AvroType,
-  value: ExactJson,
-  { path, isDefault, takesWholeFloats, checksTimes }: Place,
-): Write | undefined {
-  const text = typeof value === 'string' ? value : undefined
-  switch (type.kind) {
-    case 'boolean':
-      return typeof value === 'boolean' ? (writer) => writer.bool(value) : undefined
-    case 'int':
-    case 'long': {
-      const bits = type.kind === 'int' ? 32 : 64
-      const parsed = text === undefined ? undefined : integerLogicalType(type)?.parse(text)
-      // Many programs write 64-bit integers as strings.
-      const number = text === undefined ? value : new ExactJsonNumber(String(parsed ?? text))
-      const isWholeFloat = takesWholeFloats === true && value instanceof ExactJsonNumber
-      const integer = isWholeFloat ? parseDecimal(value.text, 0)?.unscaled : jsonIntegerAsBigInt(number, bits)
-      if (integer === undefined || BigInt.asIntN(bits, integer) !== integer) return undefined
-      return (writer) => {
-        // Checked only when writing, so that a union does not choose another branch because of it.
-        const problem = parsed === undefined && checksTimes === true ? miscountedTimeProblem(type, integer) : undefined
-        if (problem !== undefined) throw new InvalidRecordError(problem, path)
-        writer.sint64(integer)
-      }
-    }
-    case 'float':
-    case 'double': {
-      const { kind } = type
-      const number = value instanceof ExactJsonNumber ? Number(value.text) : Number(text)
-      const fits =
-        value instanceof ExactJsonNumber
-          ? Number.isFinite(kind === 'float' ? Math.fround(number) : number)
-          : /^(NaN|-?Infinity)$/.test(text ?? '')
-      if (!fits && !(isDefault && Number.isFinite(number))) return undefined
-      if (value instanceof ExactJsonNumber && !isDefault) refuseRounding(kind, value.text, path)
-      return (writer) => writer[kind](kind === 'float' ? Math.fround(number) : number)
-    }
-    case 'string':
-      return text === undefined ? undefined : sized(Buffer.from(text))
-    case 'enum': {
-      const index = text === undefined ? -1 : type.symbols.indexOf(text)
-      return index < 0 ? undefined : (writer) => writer.sint32(index)
-    }
-    case 'bytes':
-    case 'fixed': {
-      const logical = isDefault ? undefined : bytesLogicalType(type)
-      const latin1 = text === undefined || /[^\0-\xff]/.test(text) ? undefined : Buffer.from(text, 'latin1')
-      const raw =
-        logical === undefined ? latin1 : logical.parse(value instanceof ExactJsonNumber ? value.text : (text ?? ''))
-      if (raw === undefined || type.kind !== 'fixed') return raw && sized(raw)
-      return raw.length === type.size ? (writer) => writer.raw(raw) : undefined
-    }
-    default:
-      return value === null ? () => {} : undefined
-  }
+const fieldNamesOf = ({ fields }: AvroRecord): ReadonlySet<string> => new Set(fields.map(({ name }) => name))
+
+/** Takes a string too, because many programs write 64-bit integers as strings. */
+function integerOf(value: ExactJson, takesWholeFloats: boolean): number | bigint | undefined {
+  const number = typeof value === 'string' ? new ExactJsonNumber(value) : value
+  if (!(number instanceof ExactJsonNumber)) return undefined
+  if (SMALL_INTEGER.test(number.text)) return Number(number.text)
+  return takesWholeFloats && number === value ? parseDecimal(number.text, 0)?.unscaled : jsonIntegerAsBigInt(number, 64)
 }
 
-/** Encodes a number as Debezium's VariableScaleDecimal, a record of the scale and the unscaled value. */
-function variableScaleDecimal(value: ExactJson): Write | undefined {
-  const decimal = parseDecimal(value instanceof ExactJsonNumber ? value.text : typeof value === 'string' ? value : '')
-  return decimal && sequence([(writer) => writer.sint32(decimal.scale), sized(twosComplementBytes(decimal.unscaled)!)])
+function fitsInteger({ kind }: AvroType, integer: number | bigint): boolean {
+  if (typeof integer === 'number') return kind === 'long' || (integer | 0) === integer
+  return BigInt.asIntN(kind === 'int' ? 32 : 64, integer) === integer
 }
 
 function expectation(type: AvroType): string {
@@ -279,21 +320,4 @@ function expectation(type: AvroType): string {
   if (type.kind === 'fixed') return `a string of ${type.size} characters up to U+00FF`
   if (type.kind === 'bytes') return 'a string of characters up to U+00FF'
   return isAvroNamedType(type) ? `an object (${type.fullName})` : type.kind
-}
-
-function sized(bytes: Uint8Array): Write {
-  return (writer) => writer.sint32(bytes.length).raw(bytes)
-}
-
-function sequence(writes: readonly Write[]): Write {
-  return (writer) => {
-    for (const write of writes) write(writer)
-  }
-}
-
-function block(items: readonly Write[]): Write {
-  return (writer) => {
-    if (items.length > 0) sequence(items)(writer.sint32(items.length))
-    writer.sint32(0)
-  }
 }

@@ -1,4 +1,4 @@
-// The worker thread's side of `codecs.ts`. It caches the codecs of recently used schemas and encodes or decodes batches
+// Does the work of `codecs.ts`, in whichever thread. It caches the codecs of recently used schemas and encodes or decodes batches
 // of records.
 
 import { SchemaTooComplexError } from '../errors.ts'
@@ -65,9 +65,7 @@ export class RecordCodecRunner {
       typeof input === 'string'
         ? parseRecordJson(input, '', schema.type !== 'JSON')
         : csvRowToJsonObject(input, (name) => codec.fieldKinds(name, message))
-    // Copy each result into its own buffer. Posting a view of Node's shared buffer pool to the main thread would copy
-    // the whole pool.
-    return inputs.map((input) => attempt(() => new Uint8Array(codec.encode(valueOf(input), message, true))))
+    return inputs.map((input) => attempt(() => codec.encode(valueOf(input), message, true)))
   }
 
   async #codec(schema: SchemaWithReferences): Promise<RecordCodec> {

@@ -81,7 +81,7 @@ export function jsonKindOf(value: ExactJson): JsonKind {
 /** `isStrict` refuses what a binary format can't keep: a repeated key, and half of a surrogate pair. */
 export function parseRecordJson(text: string, path = '', isStrict = false): ExactJson {
   try {
-    return parseExactJson(text, { depthMax: RECORD_DEPTH_MAX, isStrict })
+    return parseExactJson(text, { depthMax: RECORD_DEPTH_MAX, isStrict, keepsOffsets: false })
   } catch (error) {
     if (!(error instanceof InvalidSchemaError)) throw error
     throw new InvalidRecordError(`invalid JSON: ${error.message}`, path)

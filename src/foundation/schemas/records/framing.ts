@@ -87,8 +87,9 @@ export function frameAt(bytes: Uint8Array, at: number, end: number): SchemaFrame
 }
 
 export function frameWithSchemaId(id: number, payload: Uint8Array): Uint8Array {
-  const framed = new Uint8Array(ID_FRAME_BYTES + payload.length)
-  new DataView(framed.buffer).setInt32(1, id)
+  const framed = Buffer.allocUnsafe(ID_FRAME_BYTES + payload.length)
+  framed[0] = MAGIC_ID
+  framed.writeInt32BE(id, 1)
   framed.set(payload, ID_FRAME_BYTES)
   return framed
 }
