@@ -34,6 +34,7 @@ export type ExactJson = null | boolean | string | ExactJsonNumber | ExactJson[] 
 
 const NUMBER = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?/y
 const ESCAPE = /\\(?:["\\/bfnrt]|u[0-9a-fA-F]{4})/y
+const [SPACE, QUOTE, SLASH, BACKSLASH, FIRST_SURROGATE] = [0x20, 0x22, 0x2f, 0x5c, 0xd800]
 const LITERALS = [true, false, null] as const
 
 export function isJsonNumberText(text: string): boolean {
@@ -42,7 +43,8 @@ export function isJsonNumberText(text: string): boolean {
 }
 
 /** Whether a code unit stands for itself in a string, and is no half of a surrogate pair. */
-const isPlainInString = (unit: number): boolean => unit >= 0x20 && unit !== 0x22 && unit !== 0x5c && unit < 0xd800
+const isPlainInString = (unit: number): boolean =>
+  unit >= SPACE && unit !== QUOTE && unit !== BACKSLASH && unit < FIRST_SURROGATE
 
 interface ParseOptions {
   readonly comments?: boolean
@@ -130,7 +132,7 @@ class JsonParser {
     let end = this.#at
     while (isPlainInString(text.charCodeAt(end))) end++
     this.#at = end
-    if (text[end] === '"') return text.slice(start + 1, this.#at++)
+    if (text.charCodeAt(end) === QUOTE) return text.slice(start + 1, this.#at++)
     for (let char = this.#text[this.#at]; char !== '"'; char = this.#text[this.#at]) {
       if (char === undefined || char < ' ') this.#expected('the closing quote of a string')
       if (char === '\\') {
@@ -152,6 +154,11 @@ class JsonParser {
 
   /** Skips whitespace and comments, and returns the next character without consuming it. */
   #peek(): string | undefined {
+    const unit = this.#text.charCodeAt(this.#at)
+    return unit > SPACE && unit !== SLASH ? String.fromCharCode(unit) : this.#peekAfterBlanks()
+  }
+
+  #peekAfterBlanks(): string | undefined {
     for (;;) {
       const char = this.#text[this.#at]
       if (char === ' ' || char === '\n' || char === '\r' || char === '\t') this.#at += 1

@@ -25,6 +25,7 @@ import {
 } from '../consume/consume-plan.ts'
 import { type PositionNotes, positionNotes } from '../notes/position-notes.ts'
 import { withDenyingAcl } from '../consume/denied-topics.ts'
+import type { BatchSlice } from '../consume/decoding.ts'
 import { endOffsetsOf, shareOfEnd } from '../consume/end-offsets.ts'
 import { WhereFilterWarnings } from '../consume/filter-notes.ts'
 import { failIfReaderHasGone, printForGroup } from '../consume/group-output.ts'
@@ -287,9 +288,10 @@ async function print(
   while (count < plan.max && !stopped() && !mustStop()) {
     const next = new Map<string, TopicPartition & { offset: number }>()
     const batches = await source.poll(POLL_MS)
-    const visitRecords = await (plan.decoding?.decodeBatches(batches) ?? visitBatchRecords)
+    const slices =
+      plan.decoding?.decodeBatches(batches) ?? batches.map((batch): BatchSlice => [batch, visitBatchRecords])
     lines.length = 0
-    for (const batch of batches) {
+    for await (const [batch, visitRecords] of slices) {
       const key = clientPartitionKey(batch)
       const end = endOf.get(key) ?? Infinity
       let offset = 0

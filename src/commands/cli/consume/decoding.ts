@@ -19,6 +19,13 @@ import { openUnframedSchemas, type UnframedSchemas } from '../schema/unframed-sc
 
 const WARNINGS_MAX = 10
 const DISTINCT_WARNINGS_MAX = 1000
+const RECORDS_AT_ONCE = 500
+
+/** A batch, and what takes the place of `visitBatchRecords` for some of its records. */
+export type BatchSlice = readonly [
+  batch: ConsumedBatch,
+  visitRecords: (batch: ConsumedBatch, visit: (record: PrintedRecord) => boolean) => void,
+]
 
 export class ConsumeSchemaDecoder {
   readonly #context: CliContext
@@ -75,15 +82,15 @@ export class ConsumeSchemaDecoder {
     return printed
   }
 
-  /** Like `decode`, for all batches in one call of the codecs. Returns what takes the place of `visitBatchRecords`. */
-  async decodeBatches(
-    batches: readonly ConsumedBatch[],
-  ): Promise<(batch: ConsumedBatch, visit: (record: PrintedRecord) => boolean) => void> {
-    const records = batches.map((batch) => [...recordsOfBatch(batch)])
-    const decoded = await this.decode(records.flat())
-    let end = 0
-    const byBatch = new Map(batches.map((batch, i) => [batch, decoded.slice(end, (end += records[i]!.length))]))
-    return (batch, visit) => void byBatch.get(batch)!.every(visit)
+  /** Like `decode`, for batches. Yields their records in order, a few at a time, so that the objects are short-lived. */
+  async *decodeBatches(batches: readonly ConsumedBatch[]): AsyncGenerator<BatchSlice> {
+    for (const slices of slicesOf(batches)) {
+      const decoded = await this.decode(slices.flatMap(({ records }) => records))
+      for (const { batch, records } of slices) {
+        const own = decoded.splice(0, records.length)
+        yield [batch, (_, visit) => void own.every(visit)]
+      }
+    }
   }
 
   /** Prints the record's decoding warnings and errors. Call it for each record that is printed. */
@@ -117,6 +124,24 @@ export class ConsumeSchemaDecoder {
   close(): Promise<void> {
     return this.#schemas.codecs.close()
   }
+}
+
+/** Yields the records for each call of the codecs, which may be part of a large batch or several small ones. */
+function* slicesOf(
+  batches: readonly ConsumedBatch[],
+): Generator<{ batch: ConsumedBatch; records: ConsumedRecord[] }[]> {
+  let slices: { batch: ConsumedBatch; records: ConsumedRecord[] }[] = []
+  let count = 0
+  for (const batch of batches) {
+    for (const record of recordsOfBatch(batch)) {
+      if (slices.at(-1)?.batch !== batch) slices.push({ batch, records: [] })
+      slices.at(-1)!.records.push(record)
+      if (++count % RECORDS_AT_ONCE > 0) continue
+      yield slices
+      slices = []
+    }
+  }
+  yield slices
 }
 
 function withJson(record: ConsumedRecord, decoded: DecodedKeyAndValue): PrintedRecord {

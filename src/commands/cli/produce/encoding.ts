@@ -31,8 +31,8 @@ interface Target {
   readonly message: string | undefined
 }
 
-/** About how many bytes of input one call of the codecs encodes. */
-const JOB_BYTES_MAX = 1024 * 1024
+/** About how many bytes of input one call of the codecs encodes: few, so that its objects are short-lived. */
+const JOB_BYTES_MAX = 128 * 1024
 const UTF8 = new TextDecoder('utf-8', { ignoreBOM: true })
 
 export class ProduceSchemaEncoder implements InputEncoder {

@@ -196,7 +196,8 @@ class TextLines implements LineReader {
       const lines = text.replace(/\r+$/, '').split('\r')
       return lines.flatMap((line) => this.#takeLine(line))
     }
-    return this.#takeLine(text)
+    // The first line may have lost a byte order mark.
+    return this.#takeLine(text, this.#line === 0 ? undefined : bytes)
   }
 
   #fromJson({ text, line }: JsonText): ProducerRecord {
@@ -213,7 +214,8 @@ class TextLines implements LineReader {
     )
   }
 
-  #takeLine(untrimmed: string): readonly ProducerRecord[] {
+  /** `untrimmedBytes` saves encoding the text again. */
+  #takeLine(untrimmed: string, untrimmedBytes?: Uint8Array): readonly ProducerRecord[] {
     this.#line++
     if (this.#table !== undefined) return this.#table.take(untrimmed, this.#line)
     // `trim` also removes byte order marks, which occur mid-stream in concatenated files.
@@ -222,7 +224,7 @@ class TextLines implements LineReader {
     if (this.#format.kind === 'json') {
       return this.#json.take(text, this.#line).map((value) => this.#fromJson(value))
     }
-    const [bytes, line] = [Buffer.from(untrimmed), this.#line]
+    const [bytes, line] = [untrimmedBytes ?? Buffer.from(untrimmed), this.#line]
     if (this.#isFirstRecord) checkFirstSplit(bytes, line, this.#format)
     this.#isFirstRecord = false
     return (this.#documents?.take(bytes, line) ?? [{ bytes, line }]).map(this.#recordOf)
@@ -243,8 +245,11 @@ const mayBeSeconds = (timestampMs: number): boolean => timestampMs >= 1e9 && tim
 /** Whether a timestamp is probably a spreadsheet's days since 1900 (2009 to 2036), or digits such as 20260131. */
 const mayBeDate = (timestampMs: number): boolean => /^(?:4\d{4}|20\d\d[01]\d[0-3]\d)$/.test(String(timestampMs))
 
+const isVisibleAscii = (byte = 0): boolean => byte > 0x20 && byte < 0x7f
+
 function trimmed(bytes: Uint8Array | null): Uint8Array | null {
-  return bytes === null ? null : Buffer.from(Buffer.from(bytes).toString().trim())
+  if (bytes === null || (isVisibleAscii(bytes[0]) && isVisibleAscii(bytes[bytes.length - 1]))) return bytes
+  return Buffer.from(Buffer.from(bytes).toString().trim())
 }
 
 /** Builds a record from a plain line. `line` is its number from 1, for error messages. */

@@ -119,14 +119,23 @@ export class RecordDecoder<Schema extends RecordSchema = RecordSchema> {
 
   #groupsOf(topic: string, records: readonly UndecodedRecord[]): Iterable<Group> {
     const groups = new Map<string, Group>()
+    const lastGroups: { [Part in RecordPart]?: Group } = {}
     for (const [index, record] of records.entries()) {
       for (const part of this.#options.parts) {
         const frame = frameOf(record, part)
         const payload = frame?.payload ?? record[part]
         if (payload === null || (frame ?? this.#unframed.get(`${topic}-${part}`)) === undefined) continue
         const schemaId = frame?.schemaId
-        const name = `${part} ${schemaId === undefined ? '' : schemaIdText(schemaId)}`
-        const group = groups.getOrInsertComputed(name, () => ({ schemaId, part, indexes: [], payloads: [] }))
+        let group = lastGroups[part]
+        if (group === undefined || !isSameSchemaId(group.schemaId, schemaId)) {
+          const name = `${part} ${schemaId === undefined ? '' : schemaIdText(schemaId)}`
+          group = lastGroups[part] = groups.getOrInsertComputed(name, () => ({
+            schemaId,
+            part,
+            indexes: [],
+            payloads: [],
+          }))
+        }
         group.indexes.push(index)
         group.payloads.push(payload)
       }
@@ -143,10 +152,12 @@ export class RecordDecoder<Schema extends RecordSchema = RecordSchema> {
     if (typeof schema === 'string') return payloads.map(() => ({ schemaId, error: schema }))
     const job = await this.#options.codecs.decode(schema, payloads)
     if (!job.ok) return payloads.map(() => ({ schemaId, schema, error: job.problem.message }))
-    const doubt = schema.warning === undefined ? {} : { warning: schema.warning }
-    return job.value.map((result) =>
-      result.ok ? { schemaId, schema, ...doubt, ...result.value } : { schemaId, schema, error: result.error },
-    )
+    return job.value.map((result) => {
+      if (!result.ok) return { schemaId, schema, error: result.error }
+      const { json, message, warning = schema.warning } = result.value
+      const decoded = message === undefined ? { schemaId, schema, json } : { schemaId, schema, json, message }
+      return warning === undefined ? decoded : { ...decoded, warning }
+    })
   }
 
   async #schema(schemaId: FramedSchemaId, subject: string): Promise<Schema | string> {
@@ -170,6 +181,11 @@ export class RecordDecoder<Schema extends RecordSchema = RecordSchema> {
 /** Whether the key or value appears to carry a schema id. */
 export const hasSchemaIdFraming = (record: UndecodedRecord, part: RecordPart): boolean =>
   frameOf(record, part) !== undefined
+
+function isSameSchemaId(a: FramedSchemaId | undefined, b: FramedSchemaId | undefined): boolean {
+  if (a === undefined || b === undefined) return a === b
+  return 'id' in a ? 'id' in b && a.id === b.id : 'guid' in b && a.guid === b.guid
+}
 
 function jobAt(payloads: readonly Uint8Array[], start: number): readonly Uint8Array[] {
   let end = start
