@@ -24,8 +24,8 @@ export const PLANTED_BUGS: Readonly<Record<string, PlantedBug>> = {
   'ignores-aborts': {
     check: 'random',
     file: 'runner/committed-batches.ts',
-    from: 'new AbortedBatchFilter([...aborted, ',
-    to: 'new AbortedBatchFilter([',
+    from: 'aborted: [...aborted, ',
+    to: 'aborted: [',
   },
   'pushes-down-or': inPushdown("node.type === 'CONJUNCTION_AND'", "node.class === 'CONJUNCTION'"),
   'pushes-down-one-of-two-references': inPushdown('others.length > 0', 'false'),

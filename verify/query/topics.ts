@@ -6,7 +6,7 @@ import { waitFor } from '../../harness/wait.ts'
 import { createTopic, deleteRecordsBefore } from '#clients/client/admin/topics.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
 import { CONSUMER_DEFAULTS } from '#clients/client/consumer/consumer-options.ts'
-import { fetchRecordsFromBroker } from '#clients/client/consumer/fetch-request.ts'
+import { LogReader } from '#clients/client/reader/log-reader.ts'
 import { decodeRecordsFromOffset } from '#clients/client/consumer/fetched-batch.ts'
 import { findOffsets } from '#clients/client/partition-offsets.ts'
 import { Producer } from '#clients/client/producer/producer.ts'
@@ -147,8 +147,9 @@ async function dump(cluster: Cluster, topic: TestTopic, written: readonly Writte
     const [end] = await findOffsets(cluster, [{ ...at, at: 'end' }], undefined, 'read_committed')
     const via = { node: cluster.leaderOf(topic.name, partition)!.node, lane: 'main' as const }
     for (let offset = start!.offset; offset < end!.offset;) {
-      const [fetched] = (await fetchRecordsFromBroker(cluster, via, [{ ...at, offset }], CONSUMER_DEFAULTS)).values()
-      assert.equal(fetched?.errorCode, 0)
+      const wanted = { ...at, offset, topicId: undefined, leaderEpoch: -1 }
+      const [fetched] = await new LogReader(cluster).read(via, [wanted], CONSUMER_DEFAULTS)
+      assert.ok(fetched?.kind === 'batches')
       const from = offset
       for (const { offset } of fetched.batches.flatMap((batch) => decodeRecordsFromOffset(batch, from).records)) {
         records.push(

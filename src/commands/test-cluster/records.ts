@@ -4,7 +4,6 @@ import { messageOfError } from '#foundation/base/error-text.ts'
 import { KafkaError } from '#clients/client/client-error.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
 import { describeTopics } from '#clients/client/admin/topics.ts'
-import { AbortedBatchFilter } from '#foundation/records/aborted-batch-filter.ts'
 import { decodeRecordsFromOffset } from '#clients/client/consumer/fetched-batch.ts'
 import { fetchFromLeader } from '#clients/client/consumer/leader-fetch.ts'
 import { findOffsets, type TopicPartition } from '#clients/client/partition-offsets.ts'
@@ -67,7 +66,7 @@ export async function readCommittedRecords(
   let offset = Math.max(start, at.from)
   while (offset < end) {
     const { bytes, aborted } = await fetchFromLeader(cluster, { ...at, offset }, { isolation: 'read_committed' })
-    const { records, next } = decodeRecordsFromOffset(bytes, offset, { filter: new AbortedBatchFilter(aborted) })
+    const { records, next } = decodeRecordsFromOffset(bytes, offset, { aborted })
     if (next === undefined) throw new Error(`${at.topic}-${at.partition} returns no batch at offset ${offset}`)
     for (const record of records) take(record)
     offset = next

@@ -1,15 +1,14 @@
-// A consumer's state in one partition: its position, and the log that the position refers to.
+// A consumer's state in one partition: its position, the log that the position refers to, and when that needs a check.
 
 import { ZERO_UUID } from '#foundation/protocol/schema.ts'
+import type { Cluster } from '../cluster.ts'
 import type { ConsumeStartPosition, TopicPartition } from '../partition-offsets.ts'
-import type { LogHistory } from './log-history.ts'
+import { LogHistory } from '../reader/log-history.ts'
+import { isOtherTopic, type LogIdentity, type LogReader, type PositionInLog } from '../reader/log-reader.ts'
+import { hasReferenceChanged } from '../reader/readded-partition.ts'
 
-/** The log that an offset refers to. Each part is undefined while it is unknown. */
-export interface LogIdentity {
-  readonly topicId: string | undefined
-  /** The eras that the reader has seen in this log. After a loss, they show where the new log diverges (law R17). */
-  readonly history?: LogHistory | undefined
-}
+/** How long the other partitions are read unchecked after partition 0 has not responded. */
+const REFERENCE_PAUSE_MS = 3_000
 
 export interface AssignedPartition extends TopicPartition {
   readonly from: ConsumeStartPosition
@@ -66,7 +65,42 @@ export class AssignedPosition implements TopicPartition, LogIdentity {
   }
 
   isReplacedBy(topicId: string | undefined): boolean {
-    return this.topicId !== undefined && topicId !== undefined && topicId !== ZERO_UUID && topicId !== this.topicId
+    return isOtherTopic(this.topicId, topicId)
+  }
+
+  /** Whether the position needs a check before it is fetched from a leader of this epoch. */
+  isInDoubt(cluster: Cluster, leaderEpoch: number): boolean {
+    if (this.isReplacedBy(cluster.topic(this.topic)?.topicId)) return false
+    return !(this.history ?? LogHistory.INTACT).covers(leaderEpoch) || this.#changedReference(cluster) !== undefined
+  }
+
+  /** Ties the position to the log that has just served it. */
+  adopt(cluster: Cluster, topicId: string): void {
+    if (topicId !== ZERO_UUID) this.topicId = topicId
+    this.isRemoved = false
+    this.history ??= LogHistory.INTACT
+    if (this.partition === 0 || this.reference !== undefined) return
+    const { epoch = -1 } = cluster.leaderOf(this.topic, 0) ?? {}
+    if (epoch >= 0) this.reference = { epoch, wasIntact: this.history.covers(0) }
+  }
+
+  /** Asks what partition 0 has lost, if it has a new epoch. */
+  async askReference(cluster: Cluster, reader: LogReader): Promise<PositionInLog['reference']> {
+    const { reference } = this
+    const leader = this.#changedReference(cluster)
+    if (reference === undefined || leader === undefined) return undefined
+    const losses = await reader.referenceLosses(this.topic, reference.epoch, leader)
+    if (losses === undefined) reference.notBeforeMs = cluster.env.clock.monotonicMs() + REFERENCE_PAUSE_MS
+    return losses && { losses, wasIntact: reference.wasIntact }
+  }
+
+  /** Partition 0's leader, if it is to be asked. */
+  #changedReference(cluster: Cluster): ReturnType<Cluster['leaderOf']> {
+    const { reference } = this
+    if (reference === undefined) return undefined
+    const leader = cluster.leaderOf(this.topic, 0)
+    if (leader === undefined || !hasReferenceChanged(reference.epoch, leader.epoch)) return undefined
+    return (reference.notBeforeMs ?? 0) <= cluster.env.clock.monotonicMs() ? leader : undefined
   }
 
   restartIn(topicId: string | undefined): void {

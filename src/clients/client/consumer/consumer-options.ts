@@ -1,6 +1,6 @@
 // Consumer options. Their names follow Kafka's configs, with units.
 
-import type { Truncation } from './truncation.ts'
+import type { Truncation } from '../reader/truncation.ts'
 
 /** Under `read_committed` a reader stops at the last stable offset, and skips the records of aborted transactions. */
 export type Isolation = 'read_uncommitted' | 'read_committed'

@@ -12,19 +12,17 @@ import { ClientError, isTransient, KafkaError } from '../client-error.ts'
 import type { Cluster, ConnectionPoolKey, NodeInfo } from '../cluster.ts'
 import { hasLostRecords } from '../metadata-changes.ts'
 import { CONSUMER_DEFAULTS, type ConsumerOptions } from './consumer-options.ts'
-import { fetchRecordsFromBroker, type FetchedPartition } from './fetch-request.ts'
 import { type BatchReader, type ConsumedBatch, type ConsumedRecord, recordsOfBatches } from './fetched-batch.ts'
-import { type AssignedPartition, type LogIdentity, AssignedPosition } from './assigned-position.ts'
-import { PositionChecker } from './position-checker.ts'
+import { type AssignedPartition, AssignedPosition } from './assigned-position.ts'
 import { watchLeaders } from '../leader-watch.ts'
 import { findOffsets, clientPartitionKey, type TopicPartition } from '../partition-offsets.ts'
+import { type CurrentLog, type LogIdentity, type LogRead, LogReader, type WantedRead } from '../reader/log-reader.ts'
 
 export type { AssignedPartition, ConsumedRecord }
 
-interface Asked extends TopicPartition {
+interface Asked extends WantedRead {
   readonly progress: AssignedPosition
   readonly topicId: string
-  readonly offset: number
 }
 
 interface Arrived {
@@ -35,6 +33,8 @@ interface Arrived {
 
 /** The additional pause between lookups of a partition that no longer exists. */
 const REMOVED_MS = 1_000
+/** Metadata that is newer than this holds back no records, so a partition 0 that keeps failing stops no other. */
+const FRESH_METADATA_MS = 1_000
 
 export class Consumer {
   readonly #cluster: Cluster
@@ -50,7 +50,7 @@ export class Consumer {
   #arrived: Arrived[] = []
   /** The changes of position that the next `poll` makes and reports. */
   readonly #moves = new Map<AssignedPosition, () => void>()
-  readonly #checker: PositionChecker
+  readonly #reader: LogReader
   #failure: unknown
   #wake: (() => void) | undefined
   #retry: Timer | undefined
@@ -63,7 +63,7 @@ export class Consumer {
     this.#cluster = cluster
     this.#options = { ...CONSUMER_DEFAULTS, ...options }
     this.#lane = cluster.openLane()
-    this.#checker = new PositionChecker(cluster)
+    this.#reader = new LogReader(cluster)
   }
 
   /** Replaces the assignment, and discards records that were fetched but not yet returned. */
@@ -187,7 +187,7 @@ export class Consumer {
       if (progress.position === undefined) continue
       const leader = this.#cluster.leaderOf(progress.topic, progress.partition)
       if (leader === undefined) leaderless.push(progress)
-      else if (this.#checker.isDue(progress, leader.epoch)) this.#check(progress, progress.position, leader)
+      else if (progress.isInDoubt(this.#cluster, leader.epoch)) this.#check(progress, progress.position, leader)
       else if (!this.#fetching.has(leader.node.id)) groups.getOrInsertComputed(leader.node, () => []).push(progress)
     }
     for (const progress of leaderless) this.#reportIfRemoved(progress)
@@ -235,20 +235,20 @@ export class Consumer {
   #check(progress: AssignedPosition, from: number, leader: { readonly node: NodeInfo; readonly epoch: number }): void {
     const { topic, partition } = progress
     progress.fetching = true
-    this.#checker.check(progress, from, leader).then(
-      ({ offset: to, history, reference, ...doubt }) => {
+    this.#checked(progress, from, leader).then(
+      ({ history, reference, truncation }) => {
         progress.reference = reference
         // Partition 0 has not responded, perhaps because its leader has changed.
         if (reference?.notBeforeMs !== undefined) this.#refresh([progress])
-        if (to === from && doubt.uncertainFrom === undefined) {
+        if (truncation === undefined) {
           progress.fetching = false
           progress.history = history
           return this.#pumpSoon()
         }
         this.#moveInPoll(progress, () => {
           progress.history = history
-          progress.startAt(to)
-          this.#options.onTruncation?.({ topic, partition, from, to, ...doubt })
+          progress.startAt(truncation.to)
+          this.#options.onTruncation?.(truncation)
         })
       },
       (error: unknown) => {
@@ -260,6 +260,21 @@ export class Consumer {
         if (!isTransient(error) && code !== ErrorCode.FENCED_LEADER_EPOCH) this.#fail(error)
       },
     )
+  }
+
+  async #checked(progress: AssignedPosition, offset: number, leader: CurrentLog['leader']) {
+    const { topic, partition, topicId } = progress
+    const replicasOf = (index: number) => this.#cluster.topic(topic)?.partitions[index]?.replicas ?? []
+    const asked = await progress.askReference(this.#cluster, this.#reader)
+    const position = { topic, partition, topicId, offset, history: progress.history, reference: asked }
+    const { history, changes } = await this.#reader.check(position, { topicId, leader, replicasOf })
+    const reference =
+      asked === undefined ? progress.reference : { epoch: asked.losses.epoch, wasIntact: history.covers(0) }
+    if (changes[0]?.kind !== 'diverged') return { history, reference }
+    const { kind: _, ...move } = changes[0]
+    const [start] =
+      move.uncertainFrom === undefined ? [] : await findOffsets(this.#cluster, [{ topic, partition, at: 'beginning' }])
+    return { history, reference, truncation: { topic, partition, ...move, ...(start && { logStart: start.offset }) } }
   }
 
   /** Pumps once for all the checks that one response has completed. */
@@ -315,12 +330,13 @@ export class Consumer {
     const wanted = partitions.map((progress): Asked => {
       const { topic, partition, position = 0 } = progress
       const topicId = this.#cluster.topic(topic)?.topicId ?? ZERO_UUID
-      return { topic, partition, progress, topicId, offset: progress.isReplacedBy(topicId) ? 0 : position }
+      const leaderEpoch = this.#cluster.leaderOf(topic, partition)?.epoch ?? -1
+      return { topic, partition, progress, topicId, leaderEpoch, offset: position, takenIn: progress.topicId }
     })
     // A response ties a new position to its log, so the first one must not wait for records.
     const isFirst = partitions.some(({ history }) => history === undefined)
     const options = isFirst ? { ...this.#options, fetchBytesMin: 0 } : this.#options
-    fetchRecordsFromBroker(this.#cluster, { node, lane: this.#lane }, wanted, options).then(
+    this.#reader.read({ node, lane: this.#lane }, wanted, options).then(
       (answers) => {
         if (end()) this.#take(wanted, answers)
       },
@@ -332,25 +348,33 @@ export class Consumer {
     )
   }
 
-  #take(wanted: readonly Asked[], answers: ReadonlyMap<string, FetchedPartition>): void {
+  #take(wanted: readonly Asked[], reads: readonly LogRead[]): void {
     const failed: AssignedPosition[] = []
-    for (const { progress, topic, partition, topicId, offset: fromOffset } of wanted) {
-      const answer = answers.get(clientPartitionKey(progress))
+    // A new epoch of partition 0 may invalidate what the topic's other partitions have returned.
+    const isFenced = (read: LogRead): boolean =>
+      read.kind === 'refused' && read.errorCode === ErrorCode.FENCED_LEADER_EPOCH
+    const outdated = new Set(
+      wanted.filter(({ partition }, i) => partition === 0 && isFenced(reads[i]!)).map(({ topic }) => topic),
+    )
+    for (const [i, { progress, topic, partition, topicId, offset: fromOffset }] of wanted.entries()) {
+      const read = reads[i]!
       if (!this.#isAssigned(progress)) continue
-      const isServed = answer?.errorCode === ErrorCode.NONE || answer?.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE
-      if (answer === undefined || this.#checker.awaitsMetadata(progress, answers)) failed.push(progress)
-      else if (isServed && progress.isReplacedBy(topicId)) this.#restart(progress, topicId)
-      else if (answer.errorCode !== 0) this.#takeError(progress, answer.errorCode, failed)
+      const awaitsMetadata =
+        progress.reference !== undefined &&
+        outdated.has(topic) &&
+        this.#cluster.metadataAgeMs(topic) > FRESH_METADATA_MS
+      if (read.kind === 'late' || awaitsMetadata) failed.push(progress)
+      else if (read.kind === 'recreated') this.#restart(progress, topicId)
+      else if (read.kind === 'out-of-range') this.#takeError(progress, ErrorCode.OFFSET_OUT_OF_RANGE, failed)
+      else if (read.kind === 'refused') this.#takeError(progress, read.errorCode, failed)
       else {
-        if (topicId !== ZERO_UUID) progress.topicId = topicId
-        this.#checker.adopt(progress)
-        progress.isRemoved = false
-        progress.highWatermark = answer.highWatermark
-        progress.lastStableOffset = answer.lastStableOffset
-        if (answer.next === undefined) continue
-        progress.position = answer.next
-        const batches = answer.batches.map((bytes) => ({ topic, partition, bytes, fromOffset }))
-        this.#arrived.push({ progress, batches, next: answer.next })
+        progress.adopt(this.#cluster, topicId)
+        progress.highWatermark = read.fetched.highWatermark
+        progress.lastStableOffset = read.fetched.lastStableOffset
+        if (read.next === undefined) continue
+        progress.position = read.next
+        const batches = read.batches.map((bytes) => ({ topic, partition, bytes, fromOffset }))
+        this.#arrived.push({ progress, batches, next: read.next })
       }
     }
     if (failed.length > 0) this.#refresh(failed)

@@ -4,22 +4,11 @@
 import type { NetAddress } from '#foundation/env/network.ts'
 import { fetch, WITHHELD_THROTTLE_MS } from '#foundation/protocol/messages/fetch.ts'
 import { ZERO_UUID } from '#foundation/protocol/schema.ts'
-import { AbortedBatchFilter, type AbortedTransactionStart } from '#foundation/records/aborted-batch-filter.ts'
+import type { AbortedTransactionStart } from '#foundation/records/aborted-batch-filter.ts'
 import { throwIfError } from '../client-error.ts'
 import type { Cluster, ConnectionPoolKey } from '../cluster.ts'
 import { type ConsumerOptions, type Isolation, ISOLATION_CODES } from './consumer-options.ts'
-import { dataBatchesOf } from './fetched-batch.ts'
 import { byTopic, clientPartitionKey, type TopicPartition } from '../partition-offsets.ts'
-
-export interface FetchedPartition {
-  readonly errorCode: number
-  readonly highWatermark: number
-  readonly lastStableOffset: number
-  /** The batches, without control batches and, under `read_committed`, without aborted ones. */
-  readonly batches: readonly Uint8Array[]
-  /** The offset after the last batch. Undefined if no batch was returned. */
-  readonly next: number | undefined
-}
 
 interface Wanted extends TopicPartition {
   readonly offset: number
@@ -32,23 +21,12 @@ const FETCH_VERSION_MAX = 12
 const FETCH_VERSION_BY_ID = 13
 const ANSWER_GRACE_MS = 10_000
 
-/** Fetches batches and checks their CRCs. Throws KafkaError, RequestError, or BadBatchError for a corrupt batch. */
-export async function fetchRecordsFromBroker(
-  cluster: Cluster,
-  at: { readonly node: NetAddress; readonly lane: ConnectionPoolKey },
-  wanted: readonly Wanted[],
-  options: ConsumerOptions,
-): Promise<Map<string, FetchedPartition>> {
-  const offsets = new Map(wanted.map((partition) => [clientPartitionKey(partition), partition.offset]))
-  const partitions = new Map<string, FetchedPartition>()
-  const led = wanted.map((partition) => ({
-    ...partition,
-    leaderEpoch: cluster.leaderOf(partition.topic, partition.partition)?.epoch ?? -1,
-  }))
-  for (const [key, { bytes, aborted, ...answer }] of await fetchBatches(cluster, at, led, options)) {
-    partitions.set(key, { ...answer, ...dataBatchesOf(bytes, offsets.get(key) ?? 0, new AbortedBatchFilter(aborted)) })
-  }
-  return partitions
+export interface FetchRequestLimits extends Pick<
+  ConsumerOptions,
+  'fetchWaitMs' | 'fetchBytesMin' | 'fetchBytesMax' | 'partitionBytesMax'
+> {
+  /** Default: `read_uncommitted`. */
+  readonly isolation?: Isolation
 }
 
 export interface FetchedBatches {
@@ -69,9 +47,7 @@ export async function fetchBatches(
   cluster: Cluster,
   at: { readonly node: NetAddress; readonly lane: ConnectionPoolKey },
   wanted: readonly (Wanted & { readonly leaderEpoch: number })[],
-  options: Omit<ConsumerOptions, 'onOutOfRange' | 'retryBackoffMs' | 'isolation'> & {
-    /** Default: `read_uncommitted`. */
-    readonly isolation?: Isolation
+  options: FetchRequestLimits & {
     /** The `topicId` of every partition in `wanted`. */
     readonly topicId?: string | undefined
   },

@@ -9,7 +9,8 @@ import { ZERO_UUID } from '#foundation/protocol/schema.ts'
 import { KafkaError, RequestError, throwIfError } from '../client-error.ts'
 import type { Cluster, ConnectionPoolKey } from '../cluster.ts'
 import type { AbortedTransactionStart } from '#foundation/records/aborted-batch-filter.ts'
-import { type ConsumerOptions, type Isolation, ISOLATION_CODES } from './consumer-options.ts'
+import { ISOLATION_CODES } from './consumer-options.ts'
+import type { FetchRequestLimits } from './fetch-request.ts'
 
 export interface SessionFetchPosition {
   readonly topicId: string
@@ -60,12 +61,7 @@ export interface FetchSessionResponse {
   readonly isThrottled: boolean
 }
 
-export interface SessionFetchLimits extends Pick<
-  ConsumerOptions,
-  'fetchWaitMs' | 'fetchBytesMin' | 'fetchBytesMax' | 'partitionBytesMax'
-> {
-  /** Default: `read_uncommitted`. */
-  readonly isolation?: Isolation
+export interface SessionFetchLimits extends FetchRequestLimits {
   /**
    * If true, every request is a full one, and the broker caches no session. It suits a reader whose partitions keep
    * changing.

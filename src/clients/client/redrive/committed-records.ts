@@ -6,7 +6,6 @@ import { BATCH_RECORDS_AND_HEADERS_MAX } from '#foundation/records/batch-header.
 import type { LogRecord } from '#foundation/records/read.ts'
 import { KafkaError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
-import { AbortedBatchFilter } from '#foundation/records/aborted-batch-filter.ts'
 import { decodeRecordsFromOffset } from '../consumer/fetched-batch.ts'
 import { fetchFromLeader } from '../consumer/leader-fetch.ts'
 import type { TopicPartition } from '../partition-offsets.ts'
@@ -33,10 +32,9 @@ export async function readCommittedPage(
   do {
     const wanted = { topic, partition, offset: from }
     const { bytes, aborted } = await fetchFromLeader(cluster, wanted, { partitionBytesMax: FETCH_BYTES })
-    const filter = new AbortedBatchFilter(aborted)
     const { records, next = from } = decodeRecordsFromOffset(bytes, from, {
       partsMax: BATCH_RECORDS_AND_HEADERS_MAX,
-      filter,
+      aborted,
     })
     if (next > from) return { records: records.filter(({ offset }) => offset < end), next, bytes: bytes.length }
   } while (!deadline.isExpired)

@@ -2,7 +2,7 @@
 // from its output, or printed ones no longer exist.
 
 import type { ConsumerOptions } from '#clients/client/consumer/consumer-options.ts'
-import { describeDoubt } from '#clients/client/consumer/truncation.ts'
+import { describeDoubt } from '#clients/client/reader/truncation.ts'
 import { plural } from '#commands/cli-common/terminal/amounts.ts'
 
 export type PositionNotes = Required<Pick<ConsumerOptions, 'onSkip' | 'onTruncation' | 'onRecreation'>>

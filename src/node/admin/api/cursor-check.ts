@@ -1,15 +1,10 @@
-// Checks a record cursor against the topic as it is now. It finds where the reader goes on in each partition, and
-// lists a *gap* wherever that is not simply the cursor's offset.
+// Has `LogReader` check a record cursor against the topic as it is now. It chooses the partitions to read, and lists a
+// *gap* wherever the reader does not simply go on at the cursor's offset.
 
 import { isTransient, KafkaError } from '#clients/client/client-error.ts'
-import { type CheckedPosition, LogHistory } from '#clients/client/consumer/log-history.ts'
-import {
-  fetchReferenceLosses,
-  checkReadded,
-  hasReferenceChanged,
-  type ReferenceLosses,
-} from '#clients/client/consumer/readded-partition.ts'
-import { EpochEndReader } from '#clients/client/consumer/truncation.ts'
+import type { LogHistory } from '#clients/client/reader/log-history.ts'
+import { type LogChange, type LogCheck, LogReader } from '#clients/client/reader/log-reader.ts'
+import { hasReferenceChanged, type ReferenceLosses } from '#clients/client/reader/readded-partition.ts'
 import { clientPartitionKey, type TopicPartition } from '#clients/client/partition-offsets.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { raceTimeout } from '#foundation/env/retry.ts'
@@ -46,7 +41,7 @@ export class CursorCheck {
   readonly topicId: string | undefined
   readonly #context: ApiContext
   readonly #request: CursorRequest
-  readonly #epochEnds: EpochEndReader
+  readonly #reader: LogReader
   readonly #identity: Pick<CursorStamp, 'cluster' | 'topic'>
   readonly #partitionCount: number
   /** Undefined if it is from another cluster, whose topic may be a copy with the same offsets. */
@@ -66,7 +61,7 @@ export class CursorCheck {
     const { admin, kafka } = context
     this.#context = context
     this.#request = request
-    this.#epochEnds = new EpochEndReader(kafka.cluster)
+    this.#reader = new LogReader(kafka.cluster)
     this.topicId = context.controller.image.topics.get(request.topic)?.id
     this.#partitionCount = admin.partitionCount(request.topic)
     this.#identity = { cluster: fingerprintOf(admin.view().clusterId), topic: fingerprintOf(this.topicId ?? '') }
@@ -109,8 +104,11 @@ export class CursorCheck {
       const known = bounds.get(key)
       if (known === undefined) continue
       const check = async (): Promise<void> => {
-        const checked = await this.#checkHistory(at, known.leaderEpoch, losses === 'silent' ? undefined : losses)
-        if (checked !== undefined) positions.set(key, this.#positionOf(at, checked, known.logStart, ends.get(key)))
+        const end = ends.get(key) ?? Infinity
+        const checked = await this.#check(at, { ...known, end }, losses === 'silent' ? undefined : losses)
+        if (checked === undefined) return
+        const gaps = this.#gapsOf(at.partition, checked, known.logStart, end)
+        positions.set(key, { offset: checked.offset, history: checked.history, gaps })
       }
       checks.push(check())
     }
@@ -173,74 +171,81 @@ export class CursorCheck {
     this.#referenceEpoch = seen < 0 ? epoch : seen
     if (!hasReferenceChanged(seen, epoch)) return undefined
     // Any epoch of era 0 will do, but 0 itself has a special answer.
-    const losses = node && (await fetchReferenceLosses(kafka.cluster, topic, Math.max(seen, 1), { node, epoch }))
+    const losses = node && (await this.#reader.referenceLosses(topic, Math.max(seen, 1), { node, epoch }))
     if (losses !== undefined) this.#referenceEpoch = epoch
     return losses ?? 'silent'
   }
 
-  /** Undefined if the leader does not respond, or has changed. */
-  async #checkHistory(
+  /** `end` is the high watermark, if the cursor may be beyond it. Undefined if the leader does not respond, or has changed. */
+  async #check(
     at: TopicPartition,
-    epoch: number,
+    { leaderEpoch: epoch, logStart, end }: PartitionOffsetBounds,
     losses: ReferenceLosses | undefined,
-  ): Promise<CheckedPosition | undefined> {
+  ): Promise<LogCheck | undefined> {
     const { admin, kafka, timers } = this.#context
-    const offset = this.#offsetIn(at)
-    const known = this.isRecreated() ? undefined : this.#stamp?.histories.get(at.partition)
-    const history = known ?? LogHistory.INTACT
-    const mayBeReadded = known !== undefined && at.partition > 0 && losses !== undefined && losses.count > 0
-    if (history.covers(epoch) && !mayBeReadded) return { offset, history }
-    const [view] = admin.eachPartition(at.topic, at.partition)
-    const node = kafka.addressOf(view?.leader ?? -1)
-    if (node === undefined) return undefined
-    const leader = this.#epochEnds.sourceOf(at, { node, epoch })
-    const check = async (): Promise<CheckedPosition> => {
-      if (known === undefined) return { offset, history: await LogHistory.learn(leader) }
-      const checked = await known.check(offset, leader)
-      if (!mayBeReadded) return checked
-      const [reference] = admin.eachPartition(at.topic, 0)
-      const places = { replicas: view!.replicas, referenceReplicas: reference?.replicas ?? [] }
-      return checkReadded(checked, losses, { leader, wasIntact: known.covers(0), ...places })
+    const { cursor, isBackward } = this.#request
+    const stamp = this.#stamp
+    const history = stamp?.histories.get(at.partition)
+    const position = {
+      ...at,
+      offset: cursor?.offsets.get(at.partition) ?? 0,
+      // A stamp has only the fingerprint of the topic id.
+      topicId: stamp && String(stamp.topic),
+      history,
+      reference: history && losses && { losses, wasIntact: history.covers(0) },
     }
-    return raceTimeout(timers, check(), NODE_QUERY_MS_MAX).catch((error: unknown) => {
+    const viewOf = (partition: number) => {
+      const [view] = admin.eachPartition(at.topic, partition)
+      return view
+    }
+    const log = {
+      topicId: String(this.#identity.topic),
+      leader: {
+        epoch,
+        // Most checks need no request.
+        get node() {
+          return kafka.addressOf(viewOf(at.partition)?.leader ?? -1)
+        },
+      },
+      replicasOf: (partition: number) => viewOf(partition)?.replicas ?? [],
+      logStart,
+      // Any offset is a valid upper limit, and a program may ask for one that the log has yet to reach.
+      end: isBackward || stamp?.isAhead !== false ? undefined : end,
+    }
+    return raceTimeout(timers, this.#reader.check(position, log), NODE_QUERY_MS_MAX).catch((error: unknown) => {
       if (isTransient(error) || (error instanceof KafkaError && error.code === ErrorCode.FENCED_LEADER_EPOCH))
         return undefined
       throw error
     })
   }
 
-  /** `end` is the high watermark, if the cursor may be beyond it. */
-  #positionOf(at: TopicPartition, checked: CheckedPosition, logStart: number, end = Infinity) {
+  #gapsOf(partition: number, { offset, changes }: LogCheck, logStart: number, end: number): RecordGap[] {
     const { cursor, isBackward } = this.#request
-    const { partition } = at
-    let { offset } = checked
-    const { history, uncertainFrom } = checked
-    const gaps: RecordGap[] = []
-    if (cursor === undefined || (isBackward && this.isRecreated())) return { offset, history, gaps }
+    if (cursor === undefined || (isBackward && this.isRecreated())) return []
     const from = cursor.offsets.get(partition)
-    if (from === undefined) {
-      // The partition is new, so the reader has no position to lose.
-    } else if (this.isRecreated()) {
-      gaps.push(recordGap.recreated(partition, from))
-    } else if (offset < from || uncertainFrom !== undefined) {
-      gaps.push(recordGap.lost(partition, from, offset, isBackward ? undefined : uncertainFrom, logStart))
-    } else if (isBackward) {
-      // Any offset is a valid upper limit.
-    } else if (this.#stamp === undefined) {
-      if (cursor.stamp !== undefined) gaps.push(recordGap.foreign(partition, from))
-      else if (from > end) gaps.push(recordGap.beyondEnd(partition, from, end))
-      else if (cursor.isAltered) gaps.push(recordGap.altered(partition, from))
-    } else if (from > end && !this.#stamp.isAhead) {
-      // The log has shrunk without a new era, so nothing is known about its records.
-      offset = end
-      gaps.push(recordGap.lost(partition, from, end, 0, logStart))
+    const gapOf = (change: LogChange): RecordGap | [] => {
+      if (change.kind === 'diverged') {
+        return recordGap.lost(
+          partition,
+          change.from,
+          change.to,
+          isBackward ? undefined : change.uncertainFrom,
+          logStart,
+        )
+      }
+      if (change.kind === 'trimmed') return isBackward ? [] : recordGap.trimmed(partition, change.from, change.to)
+      // The reader has no position to lose in a new partition.
+      return from === undefined ? [] : recordGap.recreated(partition, from)
     }
+    const gaps = changes.flatMap(gapOf)
     if (isBackward) {
       if (this.#stamp !== undefined && offset > 0 && offset <= logStart)
         gaps.push(recordGap.olderTrimmed(partition, offset))
-    } else if (offset < logStart) {
-      gaps.push(recordGap.trimmed(partition, offset, logStart))
+    } else if (this.#stamp === undefined && from !== undefined) {
+      if (cursor.stamp !== undefined) gaps.unshift(recordGap.foreign(partition, from))
+      else if (from > end) gaps.unshift(recordGap.beyondEnd(partition, from, end))
+      else if (cursor.isAltered) gaps.unshift(recordGap.altered(partition, from))
     }
-    return { offset, history, gaps }
+    return gaps
   }
 }

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { LogHistory } from '#clients/client/consumer/log-history.ts'
+import { LogHistory } from '#clients/client/reader/log-history.ts'
 import { JsonWriter } from '#foundation/base/text/json-writer.ts'
 import { CursorFormat, type CursorStamp, cursorText, CursorWriter, parseCursor } from './cursor-stamp.ts'
 import { partitionOffsetsField } from './operations/records.ts'

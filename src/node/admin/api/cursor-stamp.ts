@@ -2,7 +2,7 @@
 // It is written as further pairs of the first partition, followed by that partition's real pair once more. A program or
 // an older node that reads the pairs into a map therefore gets the real offsets, and drops the stamp.
 
-import { type HistoryEra, HISTORY_ERAS_MAX, LogHistory } from '#clients/client/consumer/log-history.ts'
+import { type HistoryEra, HISTORY_ERAS_MAX, LogHistory } from '#clients/client/reader/log-history.ts'
 import { asLeaderEpoch } from '#foundation/base/brand.ts'
 import { crc32c, crc32cCombine } from '#foundation/base/crc32c.ts'
 import { epochEraOf } from '#foundation/base/era.ts'

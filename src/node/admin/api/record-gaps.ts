@@ -1,6 +1,6 @@
 // The entries of `gaps` in a page of records, each with its message.
 
-import { describeDoubt } from '#clients/client/consumer/truncation.ts'
+import { describeDoubt } from '#clients/client/reader/truncation.ts'
 import type { OperationResponse } from './operation.ts'
 import type { recordOperations } from './operations/records.ts'
 

@@ -2,12 +2,9 @@
 // byte or time budget is used up. The result includes the positions from which the next request continues. A batch may
 // hold far more records than a page, so each partition is decoded only as far as the merge needs it.
 
-import { AbortedBatchFilter } from '#foundation/records/aborted-batch-filter.ts'
 import type { Isolation } from '#clients/client/consumer/consumer-options.ts'
-import { clientPartitionKey } from '#clients/client/partition-offsets.ts'
-import { fetchBatches, type FetchedBatches } from '#clients/client/consumer/fetch-request.ts'
-import { dataBatchesOf } from '#clients/client/consumer/fetched-batch.ts'
-import type { LogHistory } from '#clients/client/consumer/log-history.ts'
+import type { LogHistory } from '#clients/client/reader/log-history.ts'
+import { type LogRead, LogReader } from '#clients/client/reader/log-reader.ts'
 import { RequestError } from '#clients/client/client-error.ts'
 import { Heap } from '#foundation/base/collections/heap.ts'
 import { sleepFor } from '#foundation/env/retry.ts'
@@ -266,29 +263,30 @@ class Scan {
   /** Returns whether any partition made progress. */
   async #fetchFrom(leader: number, partitions: readonly LedProgress[]): Promise<boolean> {
     const { kafka } = this.#context
-    const { topic } = this.#request
+    const { topic, topicId } = this.#request
     const node = kafka.addressOf(leader)
     if (node === undefined) return false
     const wanted = partitions.map(({ progress: { partition, position }, leaderEpoch }) => ({
       topic,
+      topicId,
       partition,
       offset: position,
       leaderEpoch,
     }))
     const options = {
       isolation: this.#request.isolation,
-      topicId: this.#request.topicId,
       fetchWaitMs: 0,
       fetchBytesMin: 0,
       fetchBytesMax: FETCH_BYTES_MAX,
       partitionBytesMax: PARTITION_BYTES_MAX,
     }
     try {
-      const answers = await fetchBatches(kafka.cluster, { node, lane: 'main' }, wanted, options)
+      const reads = await new LogReader(kafka.cluster).read({ node, lane: 'main' }, wanted, options)
       let came = false
-      for (const { progress, leaderEpoch } of partitions) {
-        const answer = answers.get(clientPartitionKey({ topic, partition: progress.partition }))
-        if (answer?.errorCode !== 0 || !this.#accept(progress, leaderEpoch, answer)) continue
+      for (const [i, { progress, leaderEpoch }] of partitions.entries()) {
+        // Whatever else has happened to the log is reported by the next page, which checks its cursor.
+        const read = reads[i]!
+        if (read.kind !== 'batches' || !this.#accept(progress, leaderEpoch, read)) continue
         came = true
         await this.#read(progress)
       }
@@ -300,10 +298,13 @@ class Scan {
   }
 
   /** Returns false if the response has no whole batch. */
-  #accept(progress: Progress, leaderEpoch: number, { bytes, aborted }: FetchedBatches): boolean {
+  #accept(
+    progress: Progress,
+    leaderEpoch: number,
+    { fetched: { bytes }, batches, next }: LogRead & { kind: 'batches' },
+  ): boolean {
     this.#budget.bytesLeft -= bytes.length
     if (bytes.length > 0 && !this.#request.onRead(bytes.length, countDataRecords(bytes))) this.#budget.bytesLeft = 0
-    const { batches, next } = dataBatchesOf(bytes, progress.position, new AbortedBatchFilter(aborted))
     if (next === undefined) return false
     progress.unread = { leaderEpoch, head: undefined, batches, next }
     // Markers and aborted batches have no records, but tell the time too.

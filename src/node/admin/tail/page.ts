@@ -1,12 +1,10 @@
 // Turns fetched batches into a page: the bytes of the events that lead from one position to the next. Every event has
 // the id of the position just after it, because a connection may break after any event.
 
-import { requireValidCrc } from '#clients/client/consumer/fetched-batch.ts'
+import { BatchWalk } from '#clients/client/reader/batch-walk.ts'
 import { Heap } from '#foundation/base/collections/heap.ts'
 import type { JsonWriter } from '#foundation/base/text/json-writer.ts'
 import { STEP_BYTES, type Turns } from '#foundation/env/turns.ts'
-import { AbortedBatchFilter } from '#foundation/records/aborted-batch-filter.ts'
-import { completeBatchSizeAt, isControlAt, nextOffsetAt } from '#foundation/records/batch-header.ts'
 import { TooManyPartsError } from '#foundation/records/read.ts'
 import { CursorWriter } from '../api/cursor-stamp.ts'
 import { SCAN_MS_MAX } from '../api/operations/records.ts'
@@ -104,24 +102,15 @@ export class PageDraft {
     let offset = start
     for (let slice; !this.#isFull && (slice = feed.sliceAt(offset)) !== undefined;) {
       slice.isRead = true
-      const filter = new AbortedBatchFilter(slice.aborted)
-      for (
-        let at = 0, length;
-        !this.#isFull && (length = completeBatchSizeAt(slice.bytes, at)) !== undefined;
-        at += length
-      ) {
-        const batch = slice.bytes.subarray(at, at + length)
-        const end = nextOffsetAt(batch, 0)
-        const isAborted = filter.isAborted(batch, 0)
+      for (const walk = new BatchWalk(slice, slice.from); !this.#isFull && walk.next();) {
+        const end = walk.nextOffset
         if (end <= offset) continue
-        if (isAborted || isControlAt(batch, 0)) {
-          requireValidCrc(batch, offset)
-          await this.#tools.turns.take(length / STEP_BYTES)
+        if (walk.kind !== 'committed') {
+          await this.#tools.turns.take(walk.checkedBatch().length / STEP_BYTES)
           offset = end
           continue
         }
-        let record =
-          slice.paused?.offset === offset ? slice.paused : await this.#open(batch, { partition, offset, end })
+        let record = slice.paused?.offset === offset ? slice.paused : await this.#open(walk, partition, offset)
         if (this.#isFull && this.#gap === undefined) break
         this.#decompressedBytes += record?.batch.reader.decompressedBytes ?? 0
         for (; record !== undefined && this.#admit(record); record = record.next()) run.push(record)
@@ -206,15 +195,14 @@ export class PageDraft {
   }
 
   /** A batch that is too large to decode fills the page. Its gap gets a page of its own, which may be this one. */
-  async #open(batch: Uint8Array, { partition, offset, end }: Readonly<Record<'partition' | 'offset' | 'end', number>>) {
-    await this.#tools.turns.take(batch.length / STEP_BYTES)
-    requireValidCrc(batch, offset)
+  async #open(walk: BatchWalk, partition: number, offset: number): Promise<RecordRef | undefined> {
+    await this.#tools.turns.take(walk.length / STEP_BYTES)
     try {
-      return RecordRef.firstIn(batch, partition, offset)
+      return RecordRef.firstIn(walk.checkedBatch(), partition, offset)
     } catch (error) {
       if (!(error instanceof TooManyPartsError)) throw error
       this.#isFull = true
-      if (this.#count === 0) this.#gap = recordGap.unreadable(partition, offset, end, error.message)
+      if (this.#count === 0) this.#gap = recordGap.unreadable(partition, offset, walk.nextOffset, error.message)
       return undefined
     }
   }

@@ -2,10 +2,10 @@
 // piece: the batches, and a `run` that gives their partition and offsets. Only batch headers and transaction markers
 // are read. The engine decompresses and decodes.
 
-import { AbortedBatchFilter } from '#foundation/records/aborted-batch-filter.ts'
 import type { FetchedBatches } from '#clients/client/consumer/fetch-request.ts'
-import { findWrongCrc } from '#foundation/records/batch-crcs.ts'
+import { BatchWalk } from '#clients/client/reader/batch-walk.ts'
 import * as header from '#foundation/records/batch-header.ts'
+import { BadBatchError } from '#foundation/records/read.ts'
 import type { BatchRun } from '../engine-messages.ts'
 import { QueryError } from '../result.ts'
 import type { UnstableTail } from './unstable-tail.ts'
@@ -35,38 +35,39 @@ export interface FetchedPiece {
 export function takeCommittedBatches(
   topic: string,
   cursor: RangeCursor,
-  { bytes, aborted }: FetchedBatches,
+  fetched: FetchedBatches,
 ): FetchedPiece | undefined {
+  try {
+    return takePiece(cursor, fetched)
+  } catch (error) {
+    if (!(error instanceof BadBatchError)) throw error
+    throw new QueryError('query-failed', `Partition ${cursor.partition} of ${topic} is unreadable: ${error.message}.`)
+  }
+}
+
+function takePiece(cursor: RangeCursor, { bytes, aborted }: FetchedBatches): FetchedPiece | undefined {
   const { partition, next: from, end, budget, tail, fillsTail = false } = cursor
   // A `read_committed` fetch passes the tail's start once its first transaction has ended.
   const stopAt = tail !== undefined && from < tail.start ? Math.min(end, tail.start) : end
   const recordsMax = budget?.records
-  const filter = new AbortedBatchFilter([...aborted, ...(tail?.uncommittedFrom(from) ?? [])])
+  const walk = new BatchWalk({ bytes, aborted: [...aborted, ...(tail?.uncommittedFrom(from) ?? [])] }, from)
   const spans: { from: number; to: number }[] = []
-  for (let at = 0; cursor.next < stopAt;) {
-    if (at + header.MAGIC_FIELD_POS < bytes.length && header.magicAt(bytes, at) !== header.MAGIC_V2) {
-      const where = `Partition ${partition} of ${topic}, at offset ${cursor.next},`
-      throw new QueryError('query-failed', `${where} has records in a format from before Kafka 0.11.`)
-    }
-    const length = header.completeBatchSizeAt(bytes, at)
-    if (length === undefined) break
-    const after = header.nextOffsetAt(bytes, at)
+  while (cursor.next < stopAt && walk.next()) {
+    const { at, length, nextOffset: after } = walk
     if (fillsTail && header.baseOffsetAt(bytes, at) < end) tail!.add(bytes, at)
-    const isData = !fillsTail && !filter.isAborted(bytes, at) && !header.isControlAt(bytes, at)
+    const isData = !fillsTail && walk.kind === 'committed'
     if (isData && after > from && header.baseOffsetAt(bytes, at) < stopAt) {
       const last = spans.at(-1)
       if (last?.to === at) last.to += length
       else spans.push({ from: at, to: at + length })
       if (budget !== undefined) budget.records -= Math.min(header.recordCountAt(bytes, at), after - from)
-    } else if (findWrongCrc(bytes.subarray(at, at + length)) !== undefined) {
-      // The engine checks the batches that it gets. Damage to a header must not make one vanish here.
-      const where = `offset ${header.baseOffsetAt(bytes, at)} of partition ${partition} of ${topic}`
-      throw new QueryError('query-failed', `The batch at ${where} is unreadable: its CRC is wrong`)
+    } else {
+      // The engine checks the batches that it gets.
+      walk.checkedBatch()
     }
     if (budget !== undefined && isData) budget.bytes -= length
     const isSpent = budget !== undefined && (budget.records <= 0 || budget.bytes <= 0)
     cursor.next = isSpent ? end : Math.min(Math.max(cursor.next, after), stopAt)
-    at += length
   }
   if (cursor.next === from) return undefined
   const batches = spans.map((span) => bytes.subarray(span.from, span.to))

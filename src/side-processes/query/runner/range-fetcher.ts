@@ -14,15 +14,16 @@ import {
 } from '#clients/client/consumer/fetch-session.ts'
 import { RackFetcher } from '#clients/client/consumer/rack-fetcher.ts'
 import { watchLeaders } from '#clients/client/leader-watch.ts'
-import { clientPartitionKey, groupByLeader } from '#clients/client/partition-offsets.ts'
+import { clientPartitionKey, groupByLeader, type TopicPartition } from '#clients/client/partition-offsets.ts'
+import { LogReader, type PositionInLog } from '#clients/client/reader/log-reader.ts'
 import { Condition } from '#foundation/env/condition.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
+import { completeBatchSizeAt, leaderEpochAt, nextOffsetAt } from '#foundation/records/batch-header.ts'
 import { countDataRecords } from '#foundation/records/count-records.ts'
 import type { QueryContext } from '../query.ts'
 import { QueryError } from '../result.ts'
 import { type FetchedPiece, isInTail, type RangeCursor, takeCommittedBatches } from './committed-batches.ts'
 import type { QueryTopics } from './query-topics.ts'
-import { ReadPositions } from './read-positions.ts'
 
 const FETCH_BYTES_MAX = 2 * 1024 * 1024
 /** A fetch is sized for the offsets that remain, so that a short range does not read far beyond its end. */
@@ -44,7 +45,8 @@ export class RangeFetcher {
   readonly #signal: AbortSignal
   readonly #lanes: readonly ConnectionPoolKey[]
   readonly #freeLanes: ConnectionPoolKey[]
-  readonly #positions = new ReadPositions()
+  /** By partition, the furthest position that each leader has served, by that leader's epoch. */
+  readonly #positions = new Map<string, Map<number, PositionInLog>>()
   /** By the leader's address. */
   readonly #rackFetchers = new Map<string, RackFetcher>()
   readonly #laneFreed = new Condition()
@@ -87,7 +89,38 @@ export class RangeFetcher {
 
   /** Throws if a partition was truncated between two fetches. */
   confirmPositions(): Promise<void> {
-    return this.#topics.request('the leader epochs', () => this.#positions.confirm(this.#context.cluster))
+    return this.#topics.request('the leader epochs', () => this.#confirm())
+  }
+
+  /** A partition that only one leader has served needs no check. */
+  async #confirm(): Promise<void> {
+    const { cluster } = this.#context
+    const served = [...this.#positions.values()].filter(({ size }) => size > 1).flatMap((byEpoch) => [...byEpoch])
+    if (served.length > 0) await cluster.refresh([...new Set(served.map(([, { topic }]) => topic))])
+    const reader = new LogReader(cluster)
+    for (const [servedIn, position] of served) {
+      const { topic, partition, offset } = position
+      const leader = cluster.leaderOf(topic, partition) ?? { node: undefined, epoch: -1 }
+      if (leader.node !== undefined && leader.epoch === servedIn) continue
+      const { changes } = await reader.check(position, { topicId: undefined, leader, replicasOf: () => [] })
+      if (changes.length === 0) continue
+      throw new QueryError(
+        'data-changed',
+        `Partition ${partition} of ${topic} was truncated during the query: its new leader lacks records below offset ${offset} ` +
+          'that the query has read. Run it again.',
+      )
+    }
+  }
+
+  /** `leaderEpoch` is the one with which the fetch was fenced. */
+  #notePosition(at: TopicPartition, leaderEpoch: number, batches: Uint8Array): void {
+    let last: number | undefined
+    for (let start = 0, size; (size = completeBatchSizeAt(batches, start)) !== undefined; start += size) last = start
+    if (last === undefined) return
+    const byEpoch = this.#positions.getOrInsertComputed(clientPartitionKey(at), () => new Map())
+    const offset = nextOffsetAt(batches, last)
+    if (offset <= (byEpoch.get(leaderEpoch)?.offset ?? -1)) return
+    byEpoch.set(leaderEpoch, { ...at, topicId: undefined, offset, lastEpoch: leaderEpochAt(batches, last) })
   }
 
   close(): void {
@@ -121,7 +154,7 @@ export class RangeFetcher {
     })
     const pieces = answers.flatMap(({ cursor, answer }) => takeCommittedBatches(topic, cursor, answer) ?? [])
     for (const { cursor, answer } of answers)
-      this.#positions.add({ topic, partition: cursor.partition, leaderEpoch: epochs.get(cursor)! }, answer.bytes)
+      this.#notePosition({ topic, partition: cursor.partition }, epochs.get(cursor)!, answer.bytes)
     if (pieces.length > 0) return pieces
     const { partition, next } = ledCursors[0]!
     throw new KafkaError(ErrorCode.OFFSET_NOT_AVAILABLE, `partition ${partition}`, `no records came for offset ${next}`)

@@ -1,6 +1,7 @@
 // Faults that readers once had. Each runs one row through the events that show it.
 
-import { LogHistory } from '#clients/client/consumer/log-history.ts'
+import { LogHistory } from '#clients/client/reader/log-history.ts'
+import { LogReader } from '#clients/client/reader/log-reader.ts'
 import { TopicFollower } from '#clients/client/consumer/topic-follower.ts'
 import { RecordPartitioner } from '#clients/client/producer/record-partitioner.ts'
 import { DeadLetterLogs } from '#clients/client/redrive/dead-letter-logs.ts'
@@ -19,7 +20,7 @@ import { PageDraft } from '#node/admin/tail/page.ts'
 import { FollowedPartition } from '#side-processes/cluster-reader/followed-partition.ts'
 import { TableWriter } from '#side-processes/iceberg/writer/table/table-writer.ts'
 import { TopicCopyState } from '#side-processes/link/copy/topic-copy.ts'
-import { ReadPositions } from '#side-processes/query/runner/read-positions.ts'
+import { RangeFetcher } from '#side-processes/query/runner/range-fetcher.ts'
 import type { Bug } from '../../world/bug.ts'
 import { replaceGetter, replaceMethod } from '../../world/replace.ts'
 import { backup } from './rows/backup.ts'
@@ -102,7 +103,10 @@ export const READER_BUGS: readonly Bug[] = [
     name: 'cursor-skips-recreated',
     what: 'the HTTP cursor keeps its offsets in a topic that was created again',
     needs: { readers: { row: httpCursor, life: 'stopped', events: ['recreated'] } },
-    plant: () => replaceMethod(CursorCheck.prototype, 'isRecreated', () => false),
+    plant: () =>
+      replaceMethod(LogReader.prototype, 'check', (_self, original, [position, log]) =>
+        original({ ...position, topicId: log.topicId }, log),
+      ),
   },
   {
     name: 'tail-id-lags',
@@ -149,7 +153,7 @@ export const READER_BUGS: readonly Bug[] = [
     name: 'query-mixes-histories',
     what: 'R17: a query does not check that its partitions still have what it has read',
     needs: { readers: { row: sqlQuery, life: 'paused', events: ['newer snapshot'] } },
-    plant: () => replaceMethod(ReadPositions.prototype, 'confirm', () => Promise.resolve()),
+    plant: () => replaceMethod(RangeFetcher.prototype, 'confirmPositions', () => Promise.resolve()),
   },
   {
     name: 'backup-hides-first-gap',

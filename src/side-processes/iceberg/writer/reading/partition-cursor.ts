@@ -4,16 +4,9 @@
 
 import { FollowedPartition, type FollowedPartitionId } from '#side-processes/cluster-reader/followed-partition.ts'
 import type { FetchablePartition } from '#side-processes/cluster-reader/broker-partition-fetcher.ts'
-import { AbortedBatchFilter } from '#foundation/records/aborted-batch-filter.ts'
+import { BatchWalk, type RawBatches } from '#clients/client/reader/batch-walk.ts'
 import type { SessionFetchPosition, SessionFetchResult } from '#clients/client/consumer/fetch-session.ts'
-import {
-  baseOffsetAt,
-  batchBytesAt,
-  batchPositionsIn,
-  isControlAt,
-  nextOffsetAt,
-  recordCountAt,
-} from '#foundation/records/batch-header.ts'
+import { baseOffsetAt, batchPositionsIn, nextOffsetAt, recordCountAt } from '#foundation/records/batch-header.ts'
 import type { TablePosition } from '../../table/checkpoint.ts'
 
 /** Where a partition that the table does not know begins. */
@@ -124,7 +117,7 @@ export class PartitionCursor implements FetchablePartition {
       missed: piece.missed,
       from: piece.from,
       end: { nextOffset: piece.to, lastEpoch: piece.lastEpoch },
-      batches: committedRunsOf(piece.batches, new AbortedBatchFilter(fetched.aborted ?? [])),
+      batches: committedRunsOf({ bytes: piece.batches, aborted: fetched.aborted }, piece.from),
       isCompacted: hasUnusedOffsets(piece.batches, piece.from),
     }
   }
@@ -159,13 +152,15 @@ function hasUnusedOffsets(bytes: Uint8Array, from: number): boolean {
 }
 
 /** Cuts out markers, aborted batches and batches that compaction has emptied, without copying. */
-function committedRunsOf(bytes: Uint8Array, filter: AbortedBatchFilter): Uint8Array[] {
+function committedRunsOf(fetched: RawBatches, offset: number): Uint8Array[] {
+  const { bytes } = fetched
   const runs: Uint8Array[] = []
   let start = 0
-  for (const at of batchPositionsIn(bytes)) {
-    if (!filter.isAborted(bytes, at) && !isControlAt(bytes, at) && recordCountAt(bytes, at) > 0) continue
+  for (const walk = new BatchWalk(fetched, offset); walk.next();) {
+    const { at } = walk
+    if (walk.kind === 'committed' && recordCountAt(bytes, at) > 0) continue
     if (at > start) runs.push(bytes.subarray(start, at))
-    start = at + batchBytesAt(bytes, at)
+    start = at + walk.length
   }
   if (bytes.length > start) runs.push(bytes.subarray(start))
   return runs

@@ -54,8 +54,12 @@ export class EpochEndReader {
   }
 
   /** Its `endOf` throws KafkaError, such as FENCED_LEADER_EPOCH if the leader has changed, and RequestError. */
-  sourceOf({ topic, partition }: TopicPartition, leader: { readonly node: NetAddress; readonly epoch: number }) {
+  sourceOf(
+    { topic, partition }: TopicPartition,
+    leader: { readonly node: NetAddress | undefined; readonly epoch: number },
+  ) {
     const endOf: EpochSource['endOf'] = async (leaderEpoch) => {
+      if (leader.node === undefined) throw new KafkaError(ErrorCode.LEADER_NOT_AVAILABLE, `${topic}-${partition}`)
       const { topics } = await this.#ask(leader.node, {
         topic,
         partition,

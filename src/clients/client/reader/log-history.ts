@@ -59,9 +59,10 @@ export class LogHistory {
 
   /** The history of the leader's log. It takes one request for each loss, and so none for an ordinary log. */
   static async learn(leader: EpochSource): Promise<LogHistory> {
+    if (LogHistory.INTACT.covers(leader.epoch)) return LogHistory.INTACT
     const eras: HistoryEra[] = []
     for (let epoch = leader.epoch; eras.length < HISTORY_ERAS_MAX;) {
-      if (eraOf(epoch) === 0) return eras.length === 0 ? LogHistory.INTACT : new LogHistory([...eras, FIRST_ERA])
+      if (eraOf(epoch) === 0) return new LogHistory([...eras, FIRST_ERA])
       const before = firstEpochOfEra(eraOf(epoch)) - 1
       const end = await leader.endOf(before)
       eras.push({ firstEpoch: epoch, lastEpoch: epoch, startOffset: end.endOffset })
