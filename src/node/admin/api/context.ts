@@ -26,6 +26,7 @@ import type { OperationResponse, IsAuthorized, Operation, OperationInput, Caller
 import type { EncodedJson } from './json.ts'
 import type { PageCache } from './page-cache.ts'
 import type { QuotaMeter } from './quota-meter.ts'
+import type { TurnLookups } from './turn-lookups.ts'
 import type { CommandCaller } from '#kafka/controller/command-caller.ts'
 
 export interface ApiContext {
@@ -50,6 +51,8 @@ export interface ApiContext {
   readonly kafka: LocalKafkaClient
   /** Absent only in tests. */
   readonly registry?: Pick<RegistryService, 'resolve' | 'decode' | 'load'>
+  /** Present in a context that the requests of one caller share. */
+  readonly lookups?: TurnLookups
   /** The topics that `chronik link` copies from another cluster. */
   readonly links: Pick<LinkedTopics, 'names' | 'status' | 'problems' | 'hasReport'>
   readonly iceberg: IcebergTables

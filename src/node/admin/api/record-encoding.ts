@@ -138,7 +138,9 @@ export class RecordEncoder {
       throw new ApiError('NOT_READY', 'the schema registry is not available')
     }
     const loaded = await registry.load()
-    const schema = await (encoding.schema ??= schemaOfSubject(loaded, requester, subject, version))
+    const schema = await (encoding.schema ??= sharedLookup(this.#context, `schema ${version} ${subject}`, () =>
+      schemaOfSubject(loaded, requester, subject, version),
+    ))
     if (message !== undefined && schema.type !== 'PROTOBUF') {
       throw bad(`${part}Message is for Protobuf, but the type of ${subject} is ${schema.type}`)
     }
@@ -202,8 +204,14 @@ export async function hasSubject(
       throw error
     }
   }
-  return (await raceTimeout(timers, list(), SUBJECT_CHECK_MS_MAX))?.includes(subject) === true
+  const listed = await sharedLookup(context, `subject ${subject}`, () =>
+    raceTimeout(timers, list(), SUBJECT_CHECK_MS_MAX),
+  )
+  return listed?.includes(subject) === true
 }
+
+const sharedLookup = <Result>({ lookups }: ApiContext, key: string, lookUp: () => Promise<Result>): Promise<Result> =>
+  lookups === undefined ? lookUp() : lookups.share(key, lookUp)
 
 function takesPlainJson({ controller }: ApiContext, topic: string): boolean {
   const image = controller.image.topics.get(topic)

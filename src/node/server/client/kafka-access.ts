@@ -17,6 +17,7 @@ import type { Cluster } from '#clients/client/cluster.ts'
 import { CallerProducers, type OwnBroker, type RelayedCaller } from '#node/admin/api/caller-producers.ts'
 import { PageCache } from '#node/admin/api/page-cache.ts'
 import { clusterOnBehalfOf } from '#node/admin/api/caller-cluster.ts'
+import { TurnLookups } from '#node/admin/api/turn-lookups.ts'
 import type { MetadataView } from '#kafka/controller/metadata/metadata-view.ts'
 import { Limiter } from '#foundation/env/limiter.ts'
 import { NodeClient, type NodeClientOptions, NODE_CLIENT_TIMEOUT_MS } from './node-client.ts'
@@ -144,7 +145,8 @@ export class LazyAdminKafkaClient {
 
   #keepContextOf(caller: RelayedCaller, shared: ApiContext): CallerContext {
     const contexts = this.#callerContexts
-    const kept = { context: { ...shared, kafka: this.#clientFor(caller, this.#readOnly) }, close: () => {} }
+    const kafka = this.#clientFor(caller, this.#readOnly)
+    const kept = { context: { ...shared, kafka, lookups: new TurnLookups(shared.timers) }, close: () => {} }
     if (contexts.set(caller.encoded, kept).size > CALLER_CONTEXTS_MAX) contexts.delete(contexts.keys().next().value!)
     return kept
   }
