@@ -38,6 +38,7 @@ import { shareToolsSuite } from './suites/share-tools.ts'
 import { icebergDevSuite } from './suites/iceberg-dev.ts'
 import { jobKillsSuite } from './suites/job-kills.ts'
 import { keyOrderSuite } from './suites/key-order.ts'
+import { jobControlsSuite } from './suites/job-controls.ts'
 import { payloadsSuite } from './suites/payloads.ts'
 import { sqlKafkaSuite } from './suites/sql-kafka.ts'
 import { sqlSuite } from './suites/sql.ts'
@@ -66,6 +67,7 @@ export const suites: readonly Suite[] = [
   schedulesSuite,
   jobKillsSuite,
   keyOrderSuite,
+  jobControlsSuite,
   webhooksSuite,
   payloadsSuite,
   responseParitySuite,

@@ -45,10 +45,11 @@ export const CAUSES = {
   },
   // Chronik can limit how many records a share group gets per period, and how many it holds at once.
   queueLimit: { kind: 'quota', message: "the share group's rate or concurrency limit holds records back" },
+  paused: { kind: 'paused', message: 'the queue is paused: "chronik queue resume" ends that' },
 } as const satisfies Record<string, LagCause>
 
 /** Why a share partition's leader holds records back. */
-export const shareCause = ({ isLimited }: ShareCounts): LagCause | null => (isLimited ? CAUSES.queueLimit : null)
+export const shareCause = ({ isLimited, isPaused }: ShareCounts): LagCause | null => isPaused ? CAUSES.paused : isLimited ? CAUSES.queueLimit : null
 
 export const transactionCause = (offset: number): LagCause => ({
   kind: 'transaction',

@@ -32,6 +32,7 @@ export interface PartitionPosition {
         | 'retrying'
         | 'hasDueRetries'
         | 'isLimited'
+        | 'isPaused'
         | 'orderBlock'
         | 'deleted'
         | 'archived'

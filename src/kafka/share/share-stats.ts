@@ -39,6 +39,7 @@ export interface SharePartitionStats extends ShareTopicPartition, DeliveryTotals
   readonly isFullOfRetries: boolean
   /** True while a rate or concurrency limit holds records back. */
   readonly isLimited: boolean
+  readonly isPaused: boolean
   /** Null unless records wait for an earlier one with their key. */
   readonly orderBlock: OrderBlock | null
   /** Records locked by consumers. */
@@ -67,7 +68,7 @@ export function shareLag(
 }
 
 export function sharePartitionStatsOf(
-  names: Pick<SharePartitionStats, 'topic' | 'deadLetterTopic'>,
+  names: Pick<SharePartitionStats, 'topic' | 'deadLetterTopic' | 'isPaused'>,
   state: ShareStateReport,
   leader: ShareLeaderStats,
 ): SharePartitionStats {

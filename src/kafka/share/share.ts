@@ -227,8 +227,9 @@ export class ShareManager {
     const leaders = await describeWithFinished({ leaders: this.#leaders, coordinators: this.state }, states)
     const figures = states.flatMap((state, i) => {
       const topic = this.#cluster.topicById(state.topicId)?.name
-      const deadLetterTopic = this.deadLetterTopicOf(state)
-      return topic === undefined ? [] : [sharePartitionStatsOf({ topic, deadLetterTopic }, state, leaders[i]!)]
+      const { 'errors.deadletterqueue.topic.name': deadLetterTopic, queue } = this.configsOf(state)
+      const isPaused = queue?.isPaused === true
+      return topic === undefined ? [] : [sharePartitionStatsOf({ topic, deadLetterTopic, isPaused }, state, leaders[i]!)]
     })
     return figures.sort((a, b) => (a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1))
   }
