@@ -49,7 +49,8 @@ export const CAUSES = {
 } as const satisfies Record<string, LagCause>
 
 /** Why a share partition's leader holds records back. */
-export const shareCause = ({ isLimited, isPaused }: ShareCounts): LagCause | null => isPaused ? CAUSES.paused : isLimited ? CAUSES.queueLimit : null
+export const shareCause = ({ isLimited, isPaused }: ShareCounts): LagCause | null =>
+  isPaused ? CAUSES.paused : isLimited ? CAUSES.queueLimit : null
 
 export const transactionCause = (offset: number): LagCause => ({
   kind: 'transaction',

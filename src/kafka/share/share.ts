@@ -229,7 +229,9 @@ export class ShareManager {
       const topic = this.#cluster.topicById(state.topicId)?.name
       const { 'errors.deadletterqueue.topic.name': deadLetterTopic, queue } = this.configsOf(state)
       const isPaused = queue?.isPaused === true
-      return topic === undefined ? [] : [sharePartitionStatsOf({ topic, deadLetterTopic, isPaused }, state, leaders[i]!)]
+      return topic === undefined
+        ? []
+        : [sharePartitionStatsOf({ topic, deadLetterTopic, isPaused }, state, leaders[i]!)]
     })
     return figures.sort((a, b) => (a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1))
   }

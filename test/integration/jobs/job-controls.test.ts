@@ -12,11 +12,13 @@ import { SimCluster } from '#node/server/testing/sim-cluster.ts'
 import { App, CONFIG, numbers } from './app.ts'
 
 let app: App
+let cli: SimulatedCliRunner
 
 before(async () => {
   const cluster = SimCluster.off({ nodes: 3, config: CONFIG })
   await cluster.boot(...cluster.ids)
   app = new App(cluster)
+  cli = new SimulatedCliRunner(cluster)
 })
 
 async function crashLeader(topic: string): Promise<void> {
@@ -80,6 +82,8 @@ test('a pause binds all groups, outlasts a leader, and lets running jobs finish'
   await crashLeader('paused')
   await app.cluster.pass(5000)
   assert.deepEqual([started, await app.settle(queue.isPaused())], [2, true])
+  await app.cluster.pass(20_000)
+  assert.match(await cli.out('group list --lag'), /^paused .*the queue is paused/m)
   await app.settle(Promise.all([queue.resume(), queue.pause(), queue.resume()]))
   await app.until(/^completed 1/, 2)
   await app.settle(Promise.all([queue.close(), ...workers.map((worker) => worker.close())]))
@@ -165,7 +169,6 @@ test("a Queue without its workers' group cancels nothing, and creates no group",
 })
 
 test('the commands add by priority, pause, resume, remove and cancel', async () => {
-  const cli = new SimulatedCliRunner(app.cluster)
   await app.settle(createTopic(app.admin, { name: 'cli', partitions: 1, configs: {} }))
   assert.match(
     (await cli.run('produce cli --priority 2', { input: 'a\n' })).said,
@@ -197,10 +200,10 @@ test('below feature level 38, priorities, the pause and cancellations are refuse
   for (const call of [() => queue.add(1, { priority: 1 }), () => queue.pause(), () => queue.cancel(id)])
     await assert.rejects(early.settle<unknown>(call()), { code: 'unsupported', message: refusal })
   assert.equal(await early.settle(queue.remove(id)), false)
-  const cli = new SimulatedCliRunner(cluster)
+  const shell = new SimulatedCliRunner(cluster)
   for (const delay of ['', ' --delay 1s'])
-    assert.match((await cli.run(`produce early -H chronik-priority=1${delay}`, { input: 'a\n' })).said, refusal)
-  assert.match((await cli.run('topic alter early --config chronik.queue.paused=true')).said, refusal)
+    assert.match((await shell.run(`produce early -H chronik-priority=1${delay}`, { input: 'a\n' })).said, refusal)
+  assert.match((await shell.run('topic alter early --config chronik.queue.paused=true')).said, refusal)
   assert.deepEqual(await early.runJobs('early', 1), [0])
   await early.settle(queue.close())
 })

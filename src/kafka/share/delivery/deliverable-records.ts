@@ -229,6 +229,7 @@ export class DeliverableRecords {
         this.#scanner.readAhead(endOffset, batch.lastOffset + 1)
       offset = window.nextAvailable(batch.lastOffset + 1)
     }
+    window.priorities.settle()
     // A response must ascend, so it ends where the next best job is an earlier one.
     while (!acquisition.isFull && deliveredEnd <= this.#best(endOffset) && this.#best(endOffset) < Infinity)
       deliveredEnd = this.#acquireBest(acquisition, delivered, admit, nowMs)
@@ -256,6 +257,7 @@ export class DeliverableRecords {
     const spans = best.map((span) => ({ ...span, priority: undefined }))
     const isTaken = window.acquire(acquisition, spans, nowMs, () => admit(batch.bytes))
     for (const span of best) priorities.setAside(span, span.priority!)
+    priorities.settle()
     if (isTaken) delivered.add(batch, acquisition.spans)
     return isTaken ? batch.lastOffset + 1 : Infinity
   }

@@ -234,9 +234,10 @@ export class DeliveryWindow {
     const { memberId } = acquisition
     let isBegun = false
     for (const span of spans) {
-      if (span.priority !== undefined && this.#order === undefined) this.priorities.setAside(span, span.priority)
+      const priority = this.#order === undefined ? span.priority : undefined
+      if (priority !== undefined) this.priorities.setAside(span, priority)
       for (let at = span.firstOffset; at <= span.lastOffset;) {
-        const range = ranges.find(at, span.lastOffset, isWanted)
+        const range = ranges.find(at, span.lastOffset, priority === undefined ? isWanted : isRetry)
         if (range === undefined) break
         const firstOffset = Math.max(at, range.firstOffset)
         const { count } = range.delivery

@@ -19,6 +19,7 @@ import { cancelInWindow } from '../cancel-job.ts'
 import { exportShareState, importShareState } from '../state/copied-state.ts'
 import { PackedBatches } from '../state/packed-batches.ts'
 import { DeliveryState, stateBatchOf } from '../state/share-state.ts'
+import { DeliveryRanges } from './delivery-ranges.ts'
 import { hasDelivered, progressAt } from './listed-jobs.ts'
 import { OrderedRig } from './testing/ordered-rig.ts'
 
@@ -104,6 +105,17 @@ test('reading ahead stops at its limit, and the fragmented state can be copied',
   )
   const copy = exportShareState({ totals: rig.stored.totals, stateBatches: PackedBatches.of(batches) })
   assert.equal(importShareState(copy, 0)?.stateBatches.length, batches.length)
+})
+
+test('a new leader sets a fragmented backlog aside with few changes of its ranges', (t) => {
+  const rig = new OrderedRig({ isOrdered: false })
+  for (let i = 0; i < 200; i++) append(rig, [1, 2, 3, 1, 2, 3])
+  rig.acknowledge(rig.take(400))
+  rig.write()
+  rig.changeLeader()
+  const updates = t.mock.method(DeliveryRanges.prototype, 'update')
+  assert.deepEqual(rig.take(2), [1, 4])
+  assert.ok(updates.mock.callCount() < 10, `${updates.mock.callCount()} changes`)
 })
 
 test('a paused queue delivers neither new jobs nor retries, and takes acknowledgements', () => {

@@ -6,8 +6,8 @@
 import { binarySearchBoundary } from '#foundation/base/collections/binary-search.ts'
 import { Heap } from '#foundation/base/collections/heap.ts'
 import { PRIORITY_RUNS_MAX } from '#foundation/base/features/queue-terms.ts'
-import { DeliveryState, type OffsetSpan, spanSize } from '../state/share-state.ts'
-import { type DeliveryRanges, SET_ASIDE } from './delivery-ranges.ts'
+import { DeliveryState, isDeliveryDone, type OffsetSpan, spanSize } from '../state/share-state.ts'
+import type { DeliveryRanges, RecordDelivery } from './delivery-ranges.ts'
 import type { JobSpan } from './job-spans.ts'
 
 /** Consecutive jobs with one priority. It shrinks from its first offset, and is empty once that is beyond its last. */
@@ -20,6 +20,8 @@ interface Run {
 /** A run, in two arrays that may also hold as many empty ones. */
 const RUN_BYTES = 160
 
+const isUndelivered = ({ state, count }: RecordDelivery): boolean => state === DeliveryState.AVAILABLE && count === 0
+const isUnfinished = ({ state }: RecordDelivery): boolean => !isDeliveryDone(state)
 const isEmpty = (run: Run): boolean => run.firstOffset > run.lastOffset
 const goesBefore = (a: Run, b: Run): boolean => (a.priority - b.priority || a.lastOffset - b.lastOffset) < 0
 
@@ -34,6 +36,8 @@ export class PriorityBacklog {
   /** These leave the empty runs out. */
   #runCount = 0
   #jobCount = 0
+  /** The latest jobs, which the ranges still show as available. Every other offset in it looks finished. */
+  #unsettled: OffsetSpan | undefined
 
   constructor(ranges: DeliveryRanges) {
     this.#ranges = ranges
@@ -71,13 +75,28 @@ export class PriorityBacklog {
     return this.#runWith(offset) !== undefined
   }
 
-  /** Takes the span's available jobs that were never delivered out of the ranges. */
+  /**
+   * Takes over the span's available jobs that were never delivered. They leave the ranges by `settle`, and until then
+   * only later spans may be set aside or acquired.
+   */
   setAside(span: OffsetSpan, priority: number): void {
-    this.#ranges.update(span, ({ firstOffset, lastOffset, delivery }) => {
-      if (delivery.state !== DeliveryState.AVAILABLE || delivery.count > 0) return undefined
+    for (let at = span.firstOffset; at <= span.lastOffset;) {
+      const range = this.#ranges.find(at, span.lastOffset, isUndelivered)
+      if (range === undefined) return
+      const [firstOffset, lastOffset] = [Math.max(at, range.firstOffset), Math.min(span.lastOffset, range.lastOffset)]
+      const gapFrom = (this.#unsettled?.lastOffset ?? firstOffset) + 1
+      if (gapFrom < firstOffset && this.#ranges.find(gapFrom, firstOffset - 1, isUnfinished) !== undefined)
+        this.settle()
+      this.#unsettled = { firstOffset: this.#unsettled?.firstOffset ?? firstOffset, lastOffset }
       this.#add({ priority, firstOffset, lastOffset })
-      return SET_ASIDE
-    })
+      at = lastOffset + 1
+    }
+  }
+
+  /** A new leader has a range for each run. Removing them one by one would take time that is quadratic in their number. */
+  settle(): void {
+    if (this.#unsettled !== undefined) this.#ranges.setAside(this.#unsettled)
+    this.#unsettled = undefined
   }
 
   /**
