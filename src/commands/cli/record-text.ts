@@ -320,17 +320,10 @@ export function printRecordPart(output: OutputLines, record: ConsumedRecord, par
   if (range !== null) output.rawRange(range.bytes, range.from, range.to)
 }
 
-/** The JSON before the offset, for the partition of the last record. */
-let opening = { topic: '', partition: -1, bytes: new Uint8Array(0) }
-
 /** Writes a record as a JSON object in one line, without a line feed. */
 export function printRecordJson(output: OutputLines, record: PrintedRecord): void {
   const { topic, partition, offset, timestampMs, exactTimestamp, headers } = record
-  if (opening.topic !== topic || opening.partition !== partition) {
-    const bytes = encoder.encode(`{"topic":${JSON.stringify(topic)},"partition":${partition},"offset":`)
-    opening = { topic, partition, bytes }
-  }
-  output.raw(opening.bytes)
+  output.raw(output.jsonOpeningOf(topic, partition))
   output.integer(offset)
   output.raw(TIMESTAMP_NAME)
   output.integer(timestampMs)
@@ -341,9 +334,7 @@ export function printRecordJson(output: OutputLines, record: PrintedRecord): voi
   output.byte(CLOSING_BRACE)
 }
 
-const scratch = new OutputLines()
-
-export const jsonFromRecord = (record: PrintedRecord): string =>
+export const jsonFromRecord = (record: PrintedRecord, scratch = new OutputLines()): string =>
   scratch.print(printRecordJson, record).take().toString()
 
 const membersOf = (object: object): string => JSON.stringify(object).slice(1, -1)

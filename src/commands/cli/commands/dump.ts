@@ -30,6 +30,7 @@ import { readWholeFile } from '#log/storage/files.ts'
 import type { CliOutputStream } from '#commands/cli-common/cli-context.ts'
 import { Failure } from '#foundation/base/failure.ts'
 import { realCliContext } from '../real-cli-context.ts'
+import { OutputLines } from '../consume/output-lines.ts'
 import { jsonFromRecord } from '../record-text.ts'
 
 /** The command's I/O dependencies, which tests replace. */
@@ -153,12 +154,13 @@ function* recordLines(path: string, bytes: Uint8Array): Generator<string> {
       }
       if (isControlAt(bytes, at)) continue
       for (const record of recordsOf(bytes, at)) {
+        const scratch = new OutputLines()
         // If the path names no topic (the file was copied elsewhere), the file may be a metadata segment, so hide
         // credentials there too.
         const isMetadata = topic === METADATA_TOPIC || topic === ''
         const isHidden = isMetadata && isSecretRecord(record.value)
         const value = isHidden ? HIDDEN : record.value
-        const line = jsonFromRecord({ ...record, value, topic, partition: Number(partition) })
+        const line = jsonFromRecord({ ...record, value, topic, partition: Number(partition) }, scratch)
         // The next marker with this id says whether the record was committed.
         yield isTransactionalAt(bytes, at) ? `${line.slice(0, -1)},"producerId":${producerIdAt(bytes, at)}}` : line
       }

@@ -7,7 +7,7 @@ import type { RecordHeader } from '#foundation/records/record-cursor.ts'
 import type { RecordPart } from '#foundation/schemas/records/decoder.ts'
 import type { ConsumedBatch, ConsumedRecord } from '#clients/client/consumer/fetched-batch.ts'
 
-export interface ByteRange {
+export interface PartRange {
   readonly bytes: Uint8Array
   readonly from: number
   readonly to: number
@@ -49,7 +49,7 @@ class BatchRecord implements ConsumedRecord {
     return partAt(this.#payload, this.#valueAt, this.#valueBytes)
   }
 
-  rangeOf(part: RecordPart): ByteRange | null {
+  rangeOf(part: RecordPart): PartRange | null {
     const from = part === 'key' ? this.#keyAt : this.#valueAt
     const length = part === 'key' ? this.#keyBytes : this.#valueBytes
     return length < 0 ? null : { bytes: this.#payload, from, to: from + length }
@@ -57,7 +57,7 @@ class BatchRecord implements ConsumedRecord {
 }
 
 /** Where a record's key or value is, or null if it has none. */
-export function rangeOfPart(record: ConsumedRecord, part: RecordPart): ByteRange | null {
+export function rangeOfPart(record: ConsumedRecord, part: RecordPart): PartRange | null {
   if (record instanceof BatchRecord) return record.rangeOf(part)
   const bytes = record[part]
   return bytes && { bytes, from: 0, to: bytes.length }
