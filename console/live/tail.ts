@@ -58,7 +58,7 @@ export async function readTail(
   return closed.signal.aborted
 }
 
-/** Empty for a type of event that a newer node may send. */
+/** Empty for `position`, whose records the next page passes too, and for a type of event that a newer node may send. */
 function updateOf(type: string, data: unknown, id: string | undefined): TailUpdate[] {
   if (type === 'ready') return [{ type, id }]
   if (type === 'message' || type === 'gaps') return [{ type, id, page: data as RecordPage }]

@@ -22,11 +22,12 @@ export const MESSAGE_PARTS = {
   end: Buffer.from('\n\n'),
 } as const
 
-/** Moves the client's position without an event. */
-export const idText = (id: string): string => `id: ${id}\n\n`
+/** Moves the client's position. Some clients would take a bare id for an empty message. */
+export const idText = (id: string): string => eventText({}, { type: 'position', id })
 
 /** The type is not `error`, which EventSource uses for a lost connection. */
 export const problemText = ({ code, message }: Pick<ApiError, 'code' | 'message'>, id?: string): string =>
   eventText({ code, message }, { type: 'problem', id })
 
-export const HEARTBEAT_TEXT = ':\n\n'
+/** A comment. Some clients would take a blank line after it for an empty message. */
+export const HEARTBEAT_TEXT = ':\n'

@@ -8,7 +8,8 @@ export type TailEvent = { readonly id: string | undefined } & (
   | { readonly type: 'gaps'; readonly data: { readonly gaps: readonly RecordGap[] } }
   | { readonly type: 'ready'; readonly data: { readonly partitions: number } }
   | { readonly type: 'problem'; readonly data: { readonly code: string; readonly message: string } }
-  /** An id or a heartbeat, for which EventSource has no event. */
+  | { readonly type: 'position'; readonly data: object }
+  /** A heartbeat, for which EventSource has no event. */
   | { readonly type: 'none'; readonly data: undefined }
 )
 
@@ -17,7 +18,7 @@ export class TailEventParser {
   #rest = ''
 
   push(bytes: Uint8Array): TailEvent[] {
-    const blocks = (this.#rest + this.#decoder.decode(bytes, { stream: true })).split('\n\n')
+    const blocks = (this.#rest + this.#decoder.decode(bytes, { stream: true })).split(/\n\n|(?<=^:)\n/m)
     this.#rest = blocks.pop()!
     return blocks.map((block) => {
       const lines = block.split(/\r\n|\r|\n/)

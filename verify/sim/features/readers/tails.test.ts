@@ -29,7 +29,7 @@ function tailsOf(t: TestContext, cluster: SimCluster) {
 
 const summaryOf = (events: readonly TailEvent[]): string =>
   events
-    .filter(({ type }) => type !== 'none')
+    .filter(({ type }) => type !== 'none' && type !== 'position')
     .map((event) => (event.type === 'message' ? `${event.data.partition}:${event.data.offset}` : event.type))
     .join(' ')
 
