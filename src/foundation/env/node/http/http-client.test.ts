@@ -30,6 +30,8 @@ test('the server receives exactly what was sent', async (context) => {
     body: '{"text":"ä"}',
     bytes: undefined,
     remoteHost: '127.0.0.1',
+    encrypted: false,
+    certificate: undefined,
     crowded: false,
   })
   assert.equal(headers['host'], `127.0.0.1:${listener.address.port}`)

@@ -16,9 +16,11 @@ import {
   type HttpStream,
 } from '../../http.ts'
 import type { ListenAddress, NetListener } from '../../network.ts'
+import { realTime } from '../real-time.ts'
 import { otherSideOf } from '../tls/handshakes.ts'
 import { peerCertificateOf } from '../tls/peer-certificate.ts'
 import { RequestBodies } from './http-bodies.ts'
+import { IdleConnections, KEEP_ALIVE_MS } from './idle-connections.ts'
 import { PipelinedRequests } from './pipelined-requests.ts'
 import { UnsentBodies } from './unsent-bodies.ts'
 import { listening } from '../network/node-sockets.ts'
@@ -28,7 +30,7 @@ const LIMITS = {
   /** A client that has not sent its whole request within this many milliseconds is disconnected. */
   requestTimeout: 10_000,
   headersTimeout: 10_000,
-  keepAliveTimeout: 5_000,
+  keepAliveTimeout: KEEP_ALIVE_MS,
   /**
    * Large, because the paging cursor in a URL holds one offset per partition, and a topic may have thousands of
    * partitions.
@@ -72,6 +74,7 @@ export class NodeHttp implements Http {
     const bodies = new RequestBodies(bodyRules, memory?.bytesMax)
     const unsent = memory && new UnsentBodies(memory)
     const pipelined = new PipelinedRequests()
+    const idle = new IdleConnections(realTime.monotonicMs)
     memory?.track(() => bodies.bytes + pipelined.bytes + (unsent?.bytes ?? 0))
     // Pipelined requests would wait for ever behind a stream, so its connection is closed if it has or gets one.
     const uncount = (socket: Socket): void => (pipelined.refuseFurther(socket) ? exempt(socket) : void socket.destroy())
@@ -81,10 +84,11 @@ export class NodeHttp implements Http {
     const server = createServer(LIMITS, (request, response) => {
       const { socket } = request
       if (!pipelined.admit(request, response)) return void socket.destroy()
+      idle.serve(socket, response)
       void serve(request, response, connections.getOrInsertComputed(socket, factsOf), parts)
     })
     server.setTimeout(IDLE_TIMEOUT_MS)
-    const { crowd, exempt } = boundConnections(server)
+    const { crowd, exempt } = boundConnections(server, idle)
     // Loaded lazily, because few nodes use TLS.
     const speakBoth = tls && (await import('./node-https.ts')).speakBoth
     const onHttp = (socket: Socket): void => shortenIdleTimeout(socket, crowd)
@@ -103,12 +107,22 @@ export class NodeHttp implements Http {
  * Limits the server's connections. `crowd` is the live set of overflow connections, keyed by `otherSideOf`. `exempt`
  * takes a connection out of the count.
  */
-function boundConnections(server: Server): { crowd: ReadonlySet<string>; exempt: (socket: Socket) => void } {
+function boundConnections(
+  server: Server,
+  idle: IdleConnections,
+): { crowd: ReadonlySet<string>; exempt: (socket: Socket) => void } {
   const crowd = new Set<string>()
   /** A TLS socket is not the one that was accepted, so it is found by its address. */
   const uncounts = new Map<string, () => void>()
   const counted = new Set<Socket>()
+  const exempt = (socket: Socket): void => uncounts.get(otherSideOf(socket))?.()
   server.on('connection', (socket) => {
+    while (counted.size >= HTTP_CONNECTIONS_MAX) {
+      const evicted = idle.takeEvictable()
+      if (evicted === undefined) break
+      exempt(evicted)
+      evicted.destroy()
+    }
     if (counted.size >= HTTP_CONNECTIONS_MAX + OVERFLOW_CONNECTIONS_MAX) return void socket.destroy()
     const key = otherSideOf(socket)
     const uncount = (): void => {
@@ -123,7 +137,7 @@ function boundConnections(server: Server): { crowd: ReadonlySet<string>; exempt:
     crowd.add(key)
     shortenIdleTimeout(socket, crowd)
   })
-  return { crowd, exempt: (socket) => uncounts.get(otherSideOf(socket))?.() }
+  return { crowd, exempt }
 }
 
 function shortenIdleTimeout(socket: Socket, crowd: ReadonlySet<string>): void {
