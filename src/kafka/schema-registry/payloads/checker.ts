@@ -25,6 +25,8 @@ const COMPILED_MAX = 1000
 const COMPILED_CHARACTERS_MAX = 4 * 1024 * 1024
 /** A response carries up to 100 messages for each batch. */
 const MESSAGE_CHARACTERS_MAX = 400
+/** A producer sends the unnamed records again. This covers a batch of 256 KiB, so it need do that only once. */
+const NAMED_RECORDS_MAX = 30_000
 /** The heap is relieved after this many bytes of payloads, so that the garbage of earlier records fails no batch. */
 const RELIEF_BYTES = 64 * 1024
 
@@ -129,6 +131,7 @@ function checkBatch(batch: BatchToCheck, compiledOf: CompiledOf): BatchResult {
     if (message === undefined) continue
     last = { index, message: shorten(message) }
     if (++invalid <= RECORD_ERRORS_MAX) errors.push(last)
+    else if (invalid <= NAMED_RECORDS_MAX) errors.push({ index, message: 'invalid payload' })
   }
   if (cursor.fault !== undefined) return { kind: 'unreadable', message: `record ${index}: ${cursor.fault}` }
   if (parts.some(({ unbound }) => unbound.length > 0)) {
