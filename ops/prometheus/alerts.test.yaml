@@ -589,6 +589,17 @@ tests:
           - { labels: '{alertname="ChronikConnectionsRefused", instance="refused-ill", listener="PLAINTEXT"}', value: 1 }
           - { labels: '{alertname="ChronikCertificateExpires", instance="expires-ill", listener="SSL"}', value: 1 }
 
+  - name: webhooks
+    interval: 1m
+    input_series:
+      - { series: 'chronik_webhook_refusals_total{job="chronik", instance="a", reason="content"}', values: 5x20 }
+      - { series: 'chronik_webhook_refusals_total{job="chronik", instance="once-ill", reason="content"}', values: 0x5 1x14 }
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{alertname="ChronikWebhooksRefused", instance="once-ill"}', value: 1 }
+
   - name: client state
     interval: 1m
     input_series:

@@ -630,6 +630,14 @@ groups:
           description: The oldest has been due for {{ $value | humanizeDuration }}. Nothing is lost.
           runbook: docs/operations/alerts.md#chronikschedulesoverdue
 
+      - alert: ChronikWebhooksRefused
+        expr: sum without (shard) (increase(chronik_webhook_refusals_total[15m])) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has refused webhook deliveries ({{ $labels.reason }})"
+          description: Their events are not stored, and some senders never send them again.
+          runbook: docs/operations/alerts.md#chronikwebhooksrefused
+
       - alert: ChronikThrottling
         expr: sum by (job, instance, listener) (rate(chronik_throttled_seconds_total[5m])) > 0.2
         for: 10m

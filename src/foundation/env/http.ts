@@ -44,6 +44,8 @@ export interface BodyRules {
   readonly isBinary?: boolean
   /** Builds the error response. Default: that of the HTTP API. */
   readonly refusal?: (status: number, message: string) => HttpResponse
+  /** Called when a body is refused for its size or for lack of memory. */
+  readonly onRefused?: (status: number, message: string) => void
 }
 
 export type AnswerHttp = (request: HttpRequest) => HttpResponse | Promise<HttpResponse>

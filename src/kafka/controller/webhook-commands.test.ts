@@ -35,10 +35,21 @@ test('a deleted topic leaves no secret behind, and a dump hides the record', asy
   assert.ok(isSecretRecord(encodeMetadataRecord({ type: 'webhook', topicId: ID, webhook: null })))
 })
 
+test("a secret for GitHub raises max.message.bytes, but not over the topic's own", async () => {
+  const name = 'max.message.bytes'
+  const limitAfterSet = async (...records: MetadataRecord[]) => {
+    const commands = controllerWith(FeatureLevel.SAFE_DEFAULTS, topic, ...records)
+    await commands.setWebhook({ ...SET, scheme: 'github' })
+    return commands.state.topics.get('hooks')!.configs.get(name)
+  }
+  assert.equal(await limitAfterSet(), String(26 * 2 ** 20))
+  assert.equal(await limitAfterSet({ type: 'topicConfig', topicId: ID, name, value: '1000' }), '1000')
+})
+
 test("an upgrade marks the topics with an earlier secret, and a tool that replaces all configs can't open them", async () => {
   const commands = controllerWith(FeatureLevel.SAFE_DEFAULTS - 1, topic)
   const configs = () => Object.fromEntries(commands.state.topics.get('hooks')!.configs)
-  await commands.setWebhook(SET)
+  await commands.setWebhook({ ...SET, scheme: 'stripe', secret: `whsec_${SET.secret}` })
   assert.deepEqual(configs(), {})
   const upgrade = { feature: CHRONIK_FEATURE_NAME, upgradeType: UpgradeType.upgrade }
   await commands.updateFeatures([{ ...upgrade, maxVersionLevel: FeatureLevel.SAFE_DEFAULTS }])

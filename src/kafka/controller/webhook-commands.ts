@@ -1,6 +1,7 @@
 // Controller commands that set, rotate and remove a topic's webhook secrets (decision 0222). Each may be repeated after
 // an unknown outcome.
 
+import { type ConfigLayers, resolveTopicConfigs } from '#foundation/base/config/resolve.ts'
 import { scheduleTargetOf } from '#foundation/base/config/topic/schedule-configs.ts'
 import {
   SIGNATURE_REQUIRED_CONFIG,
@@ -11,6 +12,7 @@ import { isLinkOrRestoreStateTopic, isLinkStagingTopic } from '#foundation/base/
 import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { json } from '#foundation/protocol/json.ts'
 import {
+  GITHUB_BODY_BYTES_MAX,
   livePreviousSecretOf,
   type Webhook,
   WEBHOOK_OVERLAP_MS,
@@ -38,12 +40,15 @@ export const webhookCommands = {
   setWebhook: defineCommand({
     ...COMMON,
     args: json.tuple(json.object({ ...SECRET_ARGS, scheme: json.oneOf(...WEBHOOK_SCHEMES) })),
-    decide: (state, [{ topic, scheme, secret, by }], { nowMs }) =>
-      decideWebhook(state, topic, (_before, image) => {
+    decide: (state, [{ topic, scheme, secret, by }], { nowMs, brokerLayers }) => {
+      const decision = decideWebhook(state, topic, (_before, image) => {
         const problem = topicProblem(image) ?? webhookSecretProblem(scheme, secret)
         if (problem !== undefined) return commandError('INVALID_REQUEST', problem)
         return { scheme, current: { text: secret, createdMs: Math.floor(nowMs), by }, previous: null }
-      }),
+      })
+      if (scheme !== 'github' || decision.changes.length === 0) return decision
+      return { ...decision, changes: [...decision.changes, ...roomForGitHub(state.topics.get(topic)!, brokerLayers)] }
+    },
   }),
   rotateWebhook: defineCommand({
     ...COMMON,
@@ -103,6 +108,16 @@ export const signatureRequiredRecord = (topicId: string): MetadataRecord => ({
 function marksOf(state: MetadataState, { id, configs }: TopicImage): MetadataRecord[] {
   const isMarked = configs.get(SIGNATURE_REQUIRED_CONFIG) === 'true'
   return isMarked || activeFeatureLevelOf(state) < FeatureLevel.SAFE_DEFAULTS ? [] : [signatureRequiredRecord(id)]
+}
+
+/** With room for a record's key and headers. */
+const GITHUB_BATCH_BYTES = GITHUB_BODY_BYTES_MAX + 1024 * 1024
+
+/** GitHub never sends a refused delivery again. A limit that the topic has set itself stays. */
+function roomForGitHub({ id, configs }: TopicImage, brokerLayers: ConfigLayers): MetadataRecord[] {
+  const name = 'max.message.bytes'
+  if (configs.has(name) || resolveTopicConfigs(brokerLayers)[name] >= GITHUB_BATCH_BYTES) return []
+  return [{ type: 'topicConfig', topicId: id, name, value: String(GITHUB_BATCH_BYTES) }]
 }
 
 /** `change` returns the topic's new webhook, null to remove it, or an error. */

@@ -24,7 +24,7 @@ import {
 import { ANONYMOUS } from '#foundation/security/identity/principal.ts'
 import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
 import { webhookSchemeOf } from '#foundation/security/webhooks/webhook-signatures.ts'
-import type { WebhookScheme } from '#foundation/security/webhooks/webhook.ts'
+import { GITHUB_BODY_BYTES_MAX } from '#foundation/security/webhooks/webhook.ts'
 import type { Router } from './api/router.ts'
 import type { ApiContext } from './api/context.ts'
 import { type NodeQuotas, QuotaMeter } from './api/quota-meter.ts'
@@ -120,8 +120,16 @@ export function createHttpApiHandler(api: HttpApiOptions): AnswerHttp {
     if (request.path.startsWith(CATALOG_PREFIX)) {
       return answerCatalog({ ...request, path: request.path.slice(ICEBERG_CATALOG_PATH.length) }, api)
     }
-    return answerApi(request)
+    if (request.method !== 'POST' || webhookSchemeOf(request.headers) === undefined) return answerApi(request)
+    return answerApi(request).then((response) => noteIfRefused(request, response, api))
   }
+}
+
+function noteIfRefused(request: HttpRequest, response: HttpResponse, api: HttpApiOptions): HttpResponse {
+  const { status, body } = response
+  if (status < 400 || !EVENTS_PATH.test(request.path)) return response
+  api.webhooks?.()?.refused(request, status, typeof body === 'string' ? body : '')
+  return response
 }
 
 const API_PREFIX = `${API_PATH}/`
@@ -134,9 +142,13 @@ const EVENTS_PATH = new RegExp(`^${API_PATH}${EVENTS_ROUTE.replace('{name}', '[^
 const ANY_MEDIA_TYPE = /^/
 
 /** See `HttpListenOptions.bodyRules`. */
-export function bodyRulesOf(path: string): BodyRules | undefined {
+export function bodyRulesOf(path: string, webhooks?: WebhookCallers): BodyRules | undefined {
   if (isRegistryPath(path)) return REGISTRY_BODY_RULES
-  if (EVENTS_PATH.test(path)) return { bytesMax: PRODUCE_BODY_BYTES_MAX, isBinary: true }
+  if (EVENTS_PATH.test(path)) {
+    const bytesMax = webhooks?.schemeAt(path) === 'github' ? GITHUB_BODY_BYTES_MAX : PRODUCE_BODY_BYTES_MAX
+    const onRefused = (status: number, message: string): void => webhooks?.refused({ path, query: '' }, status, message)
+    return { bytesMax, isBinary: true, onRefused }
+  }
   return PRODUCE_PATH.test(path) ? { bytesMax: PRODUCE_BODY_BYTES_MAX, requiresUtf8: true } : undefined
 }
 
@@ -224,10 +236,12 @@ async function answer(
     throw new ApiError('NOT_READY', 'the node is starting or stopping')
   const staleness = (): Staleness | undefined => stalenessFor(path, api)
   refuseIfStale(staleness())
+  const challenge = postsEvents ? request.headers['webhook-challenge'] : undefined
+  if (challenge !== undefined) return webhookCallersOf(api).answerChallenge(request, challenge)
   const caller =
     scheme === undefined
       ? await authenticateCaller(request, api, LOGIN_PATHS.includes(path))
-      : authenticateSender(request, scheme, api)
+      : webhookCallersOf(api).identify(request, scheme)
   const context = api.context()
   if (context === undefined) {
     const readiness = api.readiness()
@@ -302,10 +316,10 @@ async function authenticateCaller(
   }
 }
 
-function authenticateSender(request: HttpRequest, scheme: WebhookScheme, api: HttpApiOptions): IdentifiedCaller {
+function webhookCallersOf(api: HttpApiOptions): WebhookCallers {
   const webhooks = api.webhooks?.()
   if (webhooks === undefined) throw new ApiError('NOT_READY', 'the node is starting; try again')
-  return webhooks.identify(request, scheme)
+  return webhooks
 }
 
 /**

@@ -141,10 +141,54 @@ test('a CloudEvent in binary mode gets the headers of the Kafka binding', async 
     'ce-partitionkey': 'p',
   }
   await node.post({ topic, headers, body: '1\n2' })
-  const mapped = { ce_specversion: '1.0', ce_id: 'a "b"', ce_source: '/100%', ce_type: 'Euro €', ce_partitionkey: 'p' }
+  const mapped = {
+    ce_specversion: '1.0',
+    ce_id: 'a "b"',
+    ce_source: '/100%25',
+    ce_type: 'Euro €',
+    ce_partitionkey: 'p',
+  }
   assert.deepEqual(await node.read(topic), [{ key: 'p', value: '1\n2', headers: { ...NDJSON, ...mapped } }])
   await assertRefused({ headers: { ...headers, 'ce-id': '' } }, 400, /needs the header ce-id/)
   await assertRefused({ headers: { ...headers, 'ce-id': '%C0%A0' } }, 400, /not percent-encoded UTF-8/)
+})
+
+test("a CloudEvent's source stays a URI, whether or not its sender encodes it", async () => {
+  const topic = 'sources'
+  await node.create(topic)
+  const stored = {
+    '/Q1%2520a': '/Q1%20a',
+    '/Q1%20a': '/Q1%20a',
+    '/a%2Fb%5B': '/a%2Fb%5B',
+    '/5%25': '/5%25',
+    '/a b': '/a%20b',
+  }
+  for (const source of Object.keys(stored)) {
+    const headers = { 'ce-specversion': '1.0', 'ce-id': '1', 'ce-type': 't', 'ce-source': source }
+    await node.post({ topic, headers, body: '' })
+  }
+  assert.deepEqual(
+    (await node.read(topic)).map(({ headers }) => headers['ce_source']),
+    Object.values(stored),
+  )
+})
+
+test('structured CloudEvents have their partition key, and a batch becomes one of them for each event', async () => {
+  const topic = 'structured'
+  await node.create(topic)
+  const [ada, keyless] = ['{"id":"1","partitionkey":"ada","data":["],"]}', '{"id": "2"}']
+  const structured = { 'content-type': 'application/cloudevents+json' }
+  const batch = { 'content-type': 'application/cloudevents-batch+json; charset=utf-8' }
+  await node.post({ topic, headers: structured, body: ada })
+  assert.equal((await node.post({ topic, headers: batch, body: ` [ ${ada} ,\n${keyless} ] ` })).stored, 2)
+  assert.equal((await node.post({ topic, headers: batch, body: '[]' })).stored, 0)
+  const keyed = { key: 'ada', value: ada, headers: structured }
+  assert.deepEqual(await node.read(topic), [keyed, keyed, { key: null, value: keyless, headers: structured }])
+  for (const body of [ada, `[${ada}`, `[${ada},]`, `[${ada},1]`, `[${ada}]x`]) {
+    await assertRefused({ headers: batch, body }, 400, /must be a JSON array of objects/)
+  }
+  await assertRefused({ headers: batch, body: `[${'{},'.repeat(EVENT_LINES_MAX)}{}]` }, 413, /more than 10000 events/)
+  await assertRefused({ headers: { 'content-type': 'application/cloudevents-batch+avro' } }, 415, /batch\+json/)
 })
 
 test('a page of another site cannot post, whatever its content type', async () => {

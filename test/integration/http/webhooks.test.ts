@@ -13,7 +13,7 @@ import { warnOfDeletedRecords } from '#commands/cluster-file/retention.ts'
 import { callHttp } from '#foundation/env/node/http/http-client.ts'
 import { HANG_MS } from '#foundation/env/node/testing/event-loop.ts'
 import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
-import { WEBHOOK_SCHEMES, type WebhookScheme } from '#foundation/security/webhooks/webhook.ts'
+import { GITHUB_BODY_BYTES_MAX, WEBHOOK_SCHEMES, type WebhookScheme } from '#foundation/security/webhooks/webhook.ts'
 import {
   SIGNATURE_REQUIRED_CONFIG,
   WEBHOOK_PARAMETERS_CONFIG,
@@ -161,6 +161,25 @@ test('the first signed post fixes the key and the headers, so that a replay cann
   )
 })
 
+test('parameters that are set with the secret apply to a URL without any, and wrong ones change nothing', async () => {
+  const topic = 'chosen'
+  await node.create(topic)
+  const set = (parameters: string, secret = FIRST) => ({
+    body: { topic, scheme: 'github', secret, parameters } as const,
+  })
+  await node.api.call('setWebhook', set('keyPointer=/id'))
+  for (const wrong of [set('keyPointer=id'), set('headers=cookie'), set('keypointer=/id'), set('key=x', 'short')]) {
+    assert.equal((await node.api.refused('setWebhook', wrong)).status, 400)
+  }
+  const statuses = []
+  for (const query of ['key=x', '', 'keyPointer=/id']) statuses.push((await deliver(topic, FIRST, { query })).status)
+  assert.deepEqual(statuses, [400, 201, 201])
+  assert.deepEqual(
+    (await node.read(topic)).map(({ key }) => key),
+    ['evt_1', 'evt_1'],
+  )
+})
+
 test('a refused first post fixes the parameters too, so that its replay cannot', async () => {
   await createWithSecret('pinged')
   for (const query of ['keyPointer=/absent', 'key=chosen'])
@@ -207,6 +226,38 @@ test('the API and the command line can deny one sender', async () => {
   assert.deepEqual(await statusesOf(topic, [FIRST]), [201])
   assert.equal((await run(`acl add --webhook ${topic} --deny write --topic ${topic}`)).said, 'added 1 ACL')
   assert.deepEqual(await statusesOf(topic, [FIRST]), [403])
+})
+
+test('a challenge is answered and not stored, and only a signed one', async () => {
+  const [topic, secret] = ['challenged', 'whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw']
+  await node.create(topic)
+  await node.api.call('setWebhook', { body: { topic, scheme: 'standard', secret } })
+  const challenge = { 'webhook-challenge': '0njH7N3kV5eXPB+/eh+eoA2Ahvz2JgNp0iC/BLOl6yM=' }
+  const headers = { ...challenge, ...signatureHeaders('standard', secret, BODY, { atMs: node.clock.nowMs() }) }
+  const url = `http://127.0.0.1:${node.http.port}${API_PATH}/topics/${topic}/events`
+  const response = await fetch(url, { method: 'POST', headers, body: BODY })
+  // The example of the specification.
+  const expected = 'v1,2WoO4Z1kjgoudcvk4PX/8LDD6FNJDEUHMtYqZpNx/FA='
+  assert.deepEqual([response.status, response.headers.get('webhook-challenge-response')], [204, expected])
+  assert.equal((await node.post({ topic, headers: challenge, body: BODY })).status, 401)
+  assert.deepEqual(await node.read(topic), [])
+})
+
+test('a topic takes the largest payload of GitHub, and every refused delivery is counted', async () => {
+  const counted = async (): Promise<number[]> => {
+    const { body } = await callHttp(node.http, { method: 'GET', path: '/metrics', timeoutMs: HANG_MS })
+    return ['content', 'signature'].map((reason) =>
+      Number(body.split(`refusals_total{reason="${reason}"} `)[1]!.split('\n')[0]),
+    )
+  }
+  await createWithSecret('pushes')
+  const [content, signature] = await counted()
+  assert.equal((await deliver('pushes', FIRST, { body: Buffer.alloc(GITHUB_BODY_BYTES_MAX, 'x') })).status, 201)
+  assert.equal((await deliver('pushes', FIRST, { query: 'key=other' })).status, 400)
+  assert.equal((await deliver('pushes', FIRST, { body: Buffer.alloc(GITHUB_BODY_BYTES_MAX + 1, 'x') })).status, 413)
+  assert.equal((await deliver('pushes', SECOND)).status, 401)
+  assert.equal((await deliver('no-such-topic', SECOND)).status, 401)
+  assert.deepEqual(await counted(), [content! + 2, signature! + 1])
 })
 
 test('a secret ends with its topic', async () => {

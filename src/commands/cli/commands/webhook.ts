@@ -22,6 +22,8 @@ import {
 import { readSecret, secretFromInput, type SecretKind } from '#commands/cli-common/secret.ts'
 import { suggestedCommand } from '#commands/cli-common/terminal/suggestion.ts'
 import { textTable } from '#commands/cli-common/terminal/text-table.ts'
+import { NO_WEBHOOK_PARAMETERS } from '#foundation/base/config/topic/webhook-configs.ts'
+import { signedParametersText } from '#node/admin/events/signed-parameters.ts'
 import { realAdminCliContext } from '../real-admin-context.ts'
 
 type Context = AdminCliContext & CliContext
@@ -29,6 +31,15 @@ type Context = AdminCliContext & CliContext
 interface SecretFlags extends AdminConnectionOptions {
   readonly secretFile?: string
   readonly generate?: boolean
+}
+
+interface SetFlags extends SecretFlags {
+  readonly scheme: WebhookScheme
+  readonly keyPointer?: string
+  readonly keyHeader?: string
+  readonly keyOptional?: boolean
+  readonly headers?: string
+  readonly cloudEvents?: boolean
 }
 
 const SECRET_KIND: SecretKind = { name: 'webhook secret', where: 'give it to the sender' }
@@ -66,16 +77,29 @@ function set(getContext: () => Context): Command {
         .choices(WEBHOOK_SCHEMES)
         .makeOptionMandatory(),
     )
-    .action(async (topic: string, options: SecretFlags & { readonly scheme: WebhookScheme }) => {
+    .option('--key-pointer <pointer>', 'take the key from this JSON pointer into each event, such as /repository/id')
+    .addOption(new Option('--key-header <name>', 'take the key from this HTTP header').conflicts('keyPointer'))
+    .option('--key-optional', 'store an event that lacks the key without one, instead of refusing it')
+    .option('--headers <names>', 'the HTTP headers to store as record headers, comma-separated')
+    .option('--cloud-events', 'take CloudEvents in binary and batch mode')
+    .action(async (topic: string, options: SetFlags) => {
       const context = getContext()
       const client = await AdminClient.open(context, options)
       const secret = await secretOf(context, options)
-      await client.change('webhooks/set', { topic, scheme: options.scheme, secret })
+      await client.change('webhooks/set', { topic, scheme: options.scheme, secret, ...parametersOf(options) })
       if (options.generate === true) await context.output.write(`${secret}\n`)
       context.say(
         `set the webhook secret of ${topic}; senders post to ${API_PATH}${EVENTS_ROUTE.replace('{name}', topic)}`,
       )
     })
+}
+
+/** Without any of these options, the topic keeps its parameters. */
+function parametersOf({ keyPointer, keyHeader, keyOptional = false, headers, cloudEvents = false }: SetFlags): {
+  parameters?: string
+} {
+  const parameters = signedParametersText({ keyPointer, keyHeader, keyOptional, headers, cloudEvents })
+  return parameters === NO_WEBHOOK_PARAMETERS ? {} : { parameters }
 }
 
 function rotate(getContext: () => Context): Command {

@@ -76,6 +76,12 @@ export function isSignedWith(key: Uint8Array, { preamble, macs }: WebhookSignatu
   return macs.some((mac) => equalMacs(mac, expected))
 }
 
+/** Standard Webhooks' endpoint verification. Its key is derived, so a response is no signature of a delivery. */
+export function challengeResponseOf(key: Uint8Array, challenge: string): string {
+  const verificationKey = hmacSha256(key, [Buffer.from('wev-v1')])
+  return `v1,${hmacSha256(verificationKey, [Buffer.from(challenge, 'latin1')]).toBase64()}`
+}
+
 /** A time in the future is refused too, because such a request could be replayed until then. */
 export const isSignatureFresh = ({ signedAtMs }: WebhookSignature, nowMs: number): boolean =>
   signedAtMs === undefined || Math.abs(Math.floor(nowMs / 1000) * 1000 - signedAtMs) <= WEBHOOK_TOLERANCE_MS

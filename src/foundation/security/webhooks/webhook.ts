@@ -52,3 +52,6 @@ export function webhookSecretProblem(scheme: WebhookScheme, secret: string): str
 
 export const withoutSecretPrefix = (secret: string): string =>
   secret.startsWith(WEBHOOK_SECRET_PREFIX) ? secret.slice(WEBHOOK_SECRET_PREFIX.length) : secret
+
+/** GitHub sends no payload above 25 MB. Those of the other senders fit the default limits. */
+export const GITHUB_BODY_BYTES_MAX = 25 * 1024 * 1024

@@ -3,11 +3,12 @@
 
 import type { Counter, LabelledMetric, Metrics } from '#foundation/base/metrics/registry.ts'
 import type { Env } from '#foundation/env/env.ts'
-import type { HttpRequest } from '#foundation/env/http.ts'
+import type { HttpRequest, HttpResponse } from '#foundation/env/http.ts'
 import { SeldomLog } from '#foundation/env/seldom-log.ts'
 import { auditActorLogFields, FailedLoginLog } from '#foundation/security/audit.ts'
 import { principalText, webhookPrincipal } from '#foundation/security/identity/principal.ts'
 import {
+  challengeResponseOf,
   isSignatureFresh,
   isSignedWith,
   readWebhookSignature,
@@ -36,6 +37,7 @@ export interface WebhookCallersOptions {
 
 const ROUTE_SEGMENTS = `${API_PATH}${EVENTS_ROUTE}`.split('/')
 const SECRETS_MAX = 2
+const LOGGED_RESPONSE_LENGTH_MAX = 300
 /** Stands in for a missing secret. What it verifies is never accepted. */
 const DECOY_KEY = new Uint8Array(32)
 /** The same for every cause, so that nobody learns which topics exist or have a secret. */
@@ -47,6 +49,8 @@ export class WebhookCallers {
   readonly #failedLogins: FailedLoginLog
   readonly #logins: SeldomLog
   readonly #signatures: LabelledMetric<Counter>
+  readonly #refusalLog: SeldomLog
+  readonly #refusals: LabelledMetric<Counter>
 
   constructor(options: WebhookCallersOptions) {
     this.#options = options
@@ -54,12 +58,43 @@ export class WebhookCallers {
     this.#logins = new SeldomLog(options.env)
     this.#signatures = options.metrics.counters(SIGNATURES)
     for (const result of ['valid', 'wrong', 'expired', 'stale']) this.#signatures.of(result)
+    this.#refusalLog = new SeldomLog(options.env)
+    this.#refusals = options.metrics.counters(REFUSALS)
+    for (const reason of REFUSAL_REASONS) this.#refusals.of(reason)
+  }
+
+  /** The scheme of the secret of the topic whose events route this is, if it has one. */
+  schemeAt(path: string, query = ''): WebhookScheme | undefined {
+    const { topics, webhooks } = this.#options.image()
+    return webhooks.get(topics.get(topicAt(path, query))?.id ?? '')?.scheme
+  }
+
+  /** Call for a signed post that gets an error, because its sender may never send it again. */
+  refused({ path, query }: Pick<HttpRequest, 'path' | 'query'>, status: number, response: string): void {
+    if (this.schemeAt(path, query) === undefined) return
+    const [topic, reason] = [topicAt(path, query), refusalReasonOf(status)]
+    this.#refusals.of(reason).add()
+    // The audit log has the cause of a wrong signature.
+    if (reason === 'signature') return
+    const fields = { topic, status, response: response.slice(0, LOGGED_RESPONSE_LENGTH_MAX) }
+    this.#refusalLog.write('warn', `${topic} ${status}`, 'a webhook delivery was refused', fields)
+  }
+
+  /** Responds to the endpoint verification of Standard Webhooks, which is no delivery. Throws ApiError. */
+  answerChallenge(request: HttpRequest, challenge: string): HttpResponse {
+    const key = webhookKeyOf('standard', this.#verify(request, 'standard').secret.text)
+    const headers = { 'webhook-challenge-response': challengeResponseOf(key, challenge) }
+    return { status: 204, contentType: 'application/json', body: '', headers }
   }
 
   /** The request must be a POST to the events route, with a signature header of the scheme. Throws ApiError. */
   identify(request: HttpRequest, scheme: WebhookScheme): IdentifiedCaller {
+    return this.#verify(request, scheme).caller
+  }
+
+  #verify(request: HttpRequest, scheme: WebhookScheme): { caller: IdentifiedCaller; secret: WebhookSecret } {
     const { env, image } = this.#options
-    const { name = '' } = pathParams(ROUTE_SEGMENTS, request.path.split('/'), request.query).params
+    const name = pathParams(ROUTE_SEGMENTS, request.path.split('/'), request.query).params['name'] ?? ''
     const topicId = image().topics.get(name)?.id ?? ''
     const webhook = image().webhooks.get(topicId)
     const signature = readWebhookSignature(scheme, request.headers)
@@ -101,8 +136,26 @@ export class WebhookCallers {
       const now = image().webhooks.get(topicId)
       return now?.scheme === scheme && liveSecretsOf(now, env.clock.nowMs()).some(({ text }) => text === secret.text)
     }
-    return { principal, by: 'token', holds }
+    return { caller: { principal, by: 'token', holds }, secret }
   }
+}
+
+/** Empty if the path is malformed. */
+function topicAt(path: string, query: string): string {
+  try {
+    return pathParams(ROUTE_SEGMENTS, path.split('/'), query).params['name'] ?? ''
+  } catch (error) {
+    if (error instanceof ApiError) return ''
+    throw error
+  }
+}
+
+const REFUSAL_REASONS = ['signature', 'denied', 'content', 'unavailable'] as const
+
+function refusalReasonOf(status: number): (typeof REFUSAL_REASONS)[number] {
+  if (status === 401) return 'signature'
+  if (status === 403) return 'denied'
+  return status === 429 || status >= 500 ? 'unavailable' : 'content'
 }
 
 /** A refusal always costs the same number of HMACs, so that its time does not show whether the topic has secrets. */
@@ -131,4 +184,10 @@ const SIGNATURES = {
   name: 'chronik_webhook_signatures_total',
   help: 'Signed webhook requests by result: valid, wrong, expired (a secret that a rotation has ended) or stale',
   labels: ['result'],
+}
+
+const REFUSALS = {
+  name: 'chronik_webhook_refusals_total',
+  help: 'Signed posts to a topic with a webhook secret that got an error, by reason: signature, denied, content or unavailable',
+  labels: ['reason'],
 }

@@ -25,6 +25,16 @@ export function jsonAtPointer(document: Uint8Array, steps: readonly string[]): J
   }
 }
 
+/** Returns views of the first `countMax` elements, or undefined if the document is no array. */
+export function jsonArrayElements(document: Uint8Array, countMax: number): Uint8Array[] | undefined {
+  try {
+    return new Scanner(document, []).elements(countMax)
+  } catch (error) {
+    if (error instanceof SyntaxError) return undefined
+    throw error
+  }
+}
+
 export const startsWithBom = (bytes: Uint8Array, at = 0): boolean =>
   bytes[at] === 0xef && bytes[at + 1] === 0xbb && bytes[at + 2] === 0xbf
 export const BOM_BYTES = 3
@@ -65,6 +75,17 @@ class Scanner {
     return LITERAL.test(text)
       ? { kind: 'scalar', bytes: this.#bytes.subarray(found.from, found.to) }
       : { kind: 'malformed' }
+  }
+
+  elements(countMax: number): Uint8Array[] {
+    if (!this.#accept(OPEN_ARRAY)) throw new SyntaxError('no array')
+    const elements: Uint8Array[] = []
+    while (elements.length === 0 ? this.#peek() !== CLOSE_ARRAY : this.#accept(COMMA)) {
+      const { from, to } = this.#find(0)!
+      if (elements.push(this.#bytes.subarray(from, to)) === countMax) return elements
+    }
+    if (!this.#accept(CLOSE_ARRAY) || this.#peek() !== END) throw new SyntaxError('an unclosed array, or text after it')
+    return elements
   }
 
   /** The range includes the quotes. */

@@ -1,5 +1,5 @@
-// Turns a POST to a topic's events route into records. An *event* is the whole body, or one line of NDJSON. Every
-// check here precedes the first write, so a request that fails one stores nothing.
+// Turns a POST to a topic's events route into records. An *event* is the whole body, a line of NDJSON, or an
+// element of a batch of CloudEvents. Every check here precedes the first write, so a request that fails one stores nothing.
 
 import { isUtf8 } from 'node:buffer'
 import type { HttpRequest } from '#foundation/env/http.ts'
@@ -12,13 +12,13 @@ import type { PostedBody } from '../api/operation.ts'
 import { EVENT_LINES_MAX, PRODUCE_BODY_BYTES_MAX } from '../api/record-limits.ts'
 import { ApiError } from '../errors.ts'
 import {
-  cloudEventKeyOf,
-  headerBytes,
-  isBinaryCloudEvent,
-  recordHeadersOf,
-  storableHeaderName,
-  withLineId,
-} from './event-headers.ts'
+  binaryCloudEventKey,
+  cloudEventModeOf,
+  cloudEventsOfBatch,
+  STRUCTURED_CONTENT_TYPE,
+  structuredCloudEventKey,
+} from './cloud-events.ts'
+import { headerBytes, recordHeadersOf, storableHeaderName, withLineId } from './event-headers.ts'
 import { BOM_BYTES, isJsonSpace, jsonAtPointer, stepsOfJsonPointer, startsWithBom } from './json-pointer.ts'
 
 export interface EventOptions {
@@ -38,7 +38,7 @@ export interface PostTarget {
 }
 
 export interface PostedEvent extends Pick<PostTarget, 'topic' | 'topicId'> {
-  /** Counted from 1, with blank lines. Undefined unless the body is NDJSON. */
+  /** Counted from 1, with blank lines. In a batch, the event's position. Undefined if the body is the event. */
   readonly line: number | undefined
   readonly key: Uint8Array | null
   readonly value: Uint8Array
@@ -69,30 +69,62 @@ export async function postedEventsOf(
 ): Promise<PostedEvents> {
   const chosen = options.headers?.split(',').map(storableHeaderName) ?? []
   const keyOf = keyFinder(options, body.headers)
-  const contentType = body.headers['content-type']
-  const isNdjson = NDJSON.test(contentType ?? '') && !isBinaryCloudEvent(body.headers)
-  const bytes = decodedBody(body, Math.min(PRODUCE_BODY_BYTES_MAX, isNdjson ? Infinity : recordBytesMax))
-  if (isNdjson) requireUtf8Text(bytes)
-  const isSignedNdjson = isNdjson && webhookSchemeOf(body.headers) !== undefined
-  if (isSignedNdjson) requireJsonInFirstLine(bytes)
-  const headers = recordHeadersOf(body.headers, isNdjson ? 'application/json' : contentType, chosen, bytes)
-  const lines = isNdjson ? new NdjsonLines(bytes) : undefined
+  const isSigned = webhookSchemeOf(body.headers) !== undefined
+  const { bytes, contentType, lines } = contentOf(body, recordBytesMax, isSigned)
+  const headers = recordHeadersOf(body.headers, contentType, chosen, bytes)
   const events: PostedEvent[] = []
   let recordsBytes = 0
   for (let value = lines ? lines.next() : bytes; value !== undefined; value = lines?.next()) {
     if (events.length === EVENT_LINES_MAX) throw tooLarge(`the body has more than ${EVENT_LINES_MAX} events`)
     if (turns.spend(value.length / STEP_BYTES)) await turns.take(0)
     const line = lines?.line
-    const ownHeaders = isSignedNdjson && events.length > 0 ? withLineId(headers, line!) : headers
+    const ownHeaders = isSigned && events.length > 0 ? withLineId(headers, line!) : headers
     const event = { topic, topicId, line, key: keyOf(value, line), value, headers: ownHeaders }
     events.push(event)
     recordsBytes += contentBytes(event)
-    if (recordsBytes > RECORDS_BYTES_MAX) {
+    if (recordsBytes > RECORDS_BYTES_MAX && lines !== undefined) {
       throw tooLarge(`with their keys and headers, the events exceed ${RECORDS_BYTES_MAX} bytes`)
     }
   }
   hold(body, recordsBytes + events.length * RECORD_OVERHEAD_BYTES)
   return { events, bytes: recordsBytes }
+}
+
+/** Throws ApiError if no post could succeed with these options. */
+export function checkEventOptions(options: EventOptions): void {
+  options.headers?.split(',').forEach(storableHeaderName)
+  keyFinder({ ...options, keyOptional: true }, {})
+}
+
+interface EventLines {
+  /** The number of the event that `next` has returned, counted from 1. */
+  readonly line: number
+  next(): Uint8Array | undefined
+}
+
+interface BodyContent {
+  readonly bytes: Uint8Array
+  /** Of each event. */
+  readonly contentType: string | undefined
+  /** Absent if the body is one event. */
+  readonly lines?: EventLines
+}
+
+function contentOf(body: PostedBody, recordBytesMax: number, isSigned: boolean): BodyContent {
+  const contentType = body.headers['content-type']
+  const mode = cloudEventModeOf(body.headers)
+  if (mode !== 'batch' && (mode !== undefined || !NDJSON.test(contentType ?? ''))) {
+    return { bytes: decodedBody(body, Math.min(PRODUCE_BODY_BYTES_MAX, recordBytesMax)), contentType }
+  }
+  const bytes = decodedBody(body, PRODUCE_BODY_BYTES_MAX)
+  if (mode === 'batch') {
+    const events = cloudEventsOfBatch(body.headers, bytes, EVENT_LINES_MAX)
+    const lines = { line: 0, next: (): Uint8Array | undefined => events[lines.line++] }
+    return { bytes, contentType: STRUCTURED_CONTENT_TYPE, lines }
+  }
+  requireUtf8Text(bytes)
+  if (isSigned) requireJsonInFirstLine(bytes)
+  return { bytes, contentType: 'application/json', lines: new NdjsonLines(bytes) }
 }
 
 /** The caller is authorized by now, so no unverified body is ever decompressed. */
@@ -142,8 +174,7 @@ function requireJsonInFirstLine(bytes: Uint8Array): void {
 }
 
 /** Leaves out line ends, blank lines and byte order marks, which concatenated files have before later lines too. */
-class NdjsonLines {
-  /** The number of the line that `next` has returned, counted from 1. */
+class NdjsonLines implements EventLines {
   line = 0
   readonly #bytes: Uint8Array
   readonly #buffer: ArrayBufferLike
@@ -200,7 +231,11 @@ function keyFinder(
     const name = storableHeaderName(keyHeader)
     return same(headerBytes(headers, name) ?? missing(`the request has no header ${name}`))
   }
-  if (keyPointer === undefined) return same(cloudEventKeyOf(headers))
+  if (keyPointer === undefined) {
+    const mode = cloudEventModeOf(headers)
+    if (mode === 'binary') return same(binaryCloudEventKey(headers))
+    return mode === undefined ? same(null) : structuredCloudEventKey
+  }
   const steps = stepsOfJsonPointer(keyPointer)
   if (steps === undefined) throw bad('keyPointer: give a JSON pointer, such as /customer/id')
   return (value, line) => {

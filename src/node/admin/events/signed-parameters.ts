@@ -1,5 +1,5 @@
 // The key and headers of a signed post. No signature covers the URL, so anyone with a captured post could repeat it with
-// others. The topic therefore stores the parameters of its first signed post, and they apply to all later ones.
+// others. The topic therefore stores them: those that were set with its secret, or else those of its first signed post.
 
 import {
   NO_WEBHOOK_PARAMETERS,
@@ -10,7 +10,7 @@ import { ApiError } from '../errors.ts'
 import type { EventOptions } from './posted-events.ts'
 
 export interface SignedParameters extends Omit<EventOptions, 'recordBytesMax'> {
-  /** Whether a post may be a CloudEvent in binary mode, whose HTTP headers give the record's key and headers. */
+  /** Whether a post may be a CloudEvent in binary or batch mode, whose HTTP headers shape the records. */
   readonly cloudEvents: boolean
 }
 
@@ -26,14 +26,34 @@ export function signedParametersText(parameters: SignedParameters): string {
   return text === '' ? NO_WEBHOOK_PARAMETERS : text
 }
 
+/** The same for parameters that a post has brought. They are marked, because that post may be a replay. */
+export function pinnedParametersText(parameters: SignedParameters): string {
+  const text = signedParametersText(parameters)
+  return text === NO_WEBHOOK_PARAMETERS ? text : `${text}&fromUrl=true`
+}
+
 /**
  * Returns the parameters for a post that has `asked`, where `stored` is the topic's config. Throws ApiError if it has
- * others, or none: a replay may have stored them, and must not choose the keys of the real sender's events.
+ * others. It may have none, unless a post has stored them, because a replay must not choose the real sender's keys.
  */
 export function signedParametersOf(stored: string, asked: SignedParameters): SignedParameters {
   if (stored === '') return asked
+  const parameters = storedParametersOf(stored)
+  const queryOf = (some: SignedParameters): string => signedParametersText({ ...some, cloudEvents: false })
+  const isLeftToTopic =
+    queryOf(asked) === NO_WEBHOOK_PARAMETERS && new URLSearchParams(stored).get('fromUrl') !== 'true'
+  const isSame = isLeftToTopic || queryOf(asked) === queryOf(parameters)
+  if (isSame && (parameters.cloudEvents || !asked.cloudEvents)) return parameters
+  throw new ApiError(
+    'BAD_REQUEST',
+    `this topic takes signed posts only with the parameters in its config ${WEBHOOK_PARAMETERS_CONFIG}, so nothing ` +
+      `was stored; if the sender has changed, set that config to ${signedParametersText(asked)}`,
+  )
+}
+
+export function storedParametersOf(stored: string): SignedParameters {
   const values = new URLSearchParams(stored)
-  const parameters = {
+  return {
     key: values.get('key') ?? undefined,
     keyHeader: values.get('keyHeader') ?? undefined,
     keyPointer: values.get('keyPointer') ?? undefined,
@@ -41,11 +61,4 @@ export function signedParametersOf(stored: string, asked: SignedParameters): Sig
     headers: values.get('headers') ?? undefined,
     cloudEvents: values.get('cloudEvents') === 'true',
   }
-  const queryOf = (some: SignedParameters): string => signedParametersText({ ...some, cloudEvents: false })
-  if (queryOf(asked) === queryOf(parameters) && (parameters.cloudEvents || !asked.cloudEvents)) return parameters
-  throw new ApiError(
-    'BAD_REQUEST',
-    `this topic takes signed posts only with the parameters in its config ${WEBHOOK_PARAMETERS_CONFIG}, so nothing ` +
-      `was stored; if the sender has changed, set that config to ${signedParametersText(asked)}`,
-  )
 }

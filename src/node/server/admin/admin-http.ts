@@ -149,7 +149,7 @@ export class AdminHttp {
       certificates.http?.onListening(listener)
       return listener
     }
-    const listener = await open(http, createHttpApiHandler(api), bodyRulesOf)
+    const listener = await open(http, createHttpApiHandler(api), (path) => bodyRulesOf(path, api.webhooks?.()))
     try {
       const own =
         registryAddress && (await open(registryAddress, createRegistryPortHandler(api), () => REGISTRY_BODY_RULES))

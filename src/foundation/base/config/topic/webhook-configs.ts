@@ -11,7 +11,7 @@ export const NO_WEBHOOK_PARAMETERS = 'none'
 export const WEBHOOK_PARAMETERS_LENGTH_MAX = 4_000
 
 const KEY_PARAMETERS = ['key', 'keyHeader', 'keyPointer']
-const FLAGS = ['keyOptional', 'cloudEvents']
+const FLAGS = ['keyOptional', 'cloudEvents', 'fromUrl']
 const PARAMETERS = [...KEY_PARAMETERS, 'headers', ...FLAGS]
 
 export function webhookParametersProblem(text: string): string | undefined {
@@ -39,6 +39,6 @@ export const webhookTopicConfigs = {
     refuse: webhookParametersProblem,
     documentation:
       'The key and headers of signed posts, as a query string such as `keyPointer=/customer`, or `none`. If it is ' +
-      'empty, the next signed post sets it. A signed post with other parameters is refused.',
+      'empty, the next signed post sets it from its URL. A signed post with other parameters is refused.',
   }),
 }

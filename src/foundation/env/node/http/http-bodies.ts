@@ -14,6 +14,7 @@ const DEFAULT_RULES: Required<BodyRules> = {
   bytesMax: HTTP_BODY_BYTES_MAX,
   requiresUtf8: false,
   isBinary: false,
+  onRefused: () => {},
   refusal: (status, message) => ({
     status,
     contentType: 'application/json',
@@ -45,7 +46,7 @@ export class RequestBodies {
     const rules = this.#rules?.(path)
     if (rules === undefined) return DEFAULT_RULES
     const { bytesMax, requiresUtf8 = false, isBinary = false, refusal = DEFAULT_RULES.refusal } = rules
-    return { bytesMax, requiresUtf8, isBinary, refusal }
+    return { bytesMax, requiresUtf8, isBinary, refusal, onRefused: rules.onRefused ?? DEFAULT_RULES.onRefused }
   }
 
   /**
@@ -53,7 +54,7 @@ export class RequestBodies {
    * `release` afterwards.
    */
   read(request: IncomingMessage, path: string): Promise<{ text: string; bytes?: Uint8Array } | HttpResponse | 'gone'> {
-    const { bytesMax, requiresUtf8, isBinary, refusal } = this.rulesOf(path)
+    const { bytesMax, requiresUtf8, isBinary, refusal, onRefused } = this.rulesOf(path)
     return new Promise((resolvePromise) => {
       // The listeners live until the response is sent, which a client can put off, and must not keep the body alive.
       const pending = [resolvePromise]
@@ -70,6 +71,7 @@ export class RequestBodies {
       const refuse = (status: number, message: string): void => {
         request.off('data', onData)
         chunks.length = 0
+        onRefused(status, message)
         // The rest of the body is discarded, so close the connection.
         resolve({ ...refusal(status, message), headers: { connection: 'close' } })
       }

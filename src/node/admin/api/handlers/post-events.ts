@@ -1,21 +1,36 @@
 // Handlers that store posted events, and manage the webhook secrets with which senders sign them.
 
+import { alterConfig } from '#clients/client/admin/configs.ts'
 import { type ProducedRecordMetadata, ProduceError } from '#clients/client/producer/produce-batch.ts'
 import type { ProduceOutcome } from '#clients/client/producer/submission.ts'
-import { SIGNATURE_REQUIRED_CONFIG, WEBHOOK_PARAMETERS_CONFIG } from '#foundation/base/config/topic/webhook-configs.ts'
+import {
+  SIGNATURE_REQUIRED_CONFIG,
+  WEBHOOK_PARAMETERS_CONFIG,
+  webhookParametersProblem,
+} from '#foundation/base/config/topic/webhook-configs.ts'
 import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { isWebhookPrincipal } from '#foundation/security/identity/principal.ts'
 import { activeFeatureLevelOf, type TopicImage } from '#kafka/controller/metadata/metadata-image.ts'
+import type { HttpRequest } from '#foundation/env/http.ts'
 import { Turns } from '#foundation/env/turns.ts'
 import { contentBytes } from '#foundation/records/content-bytes.ts'
 import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
-import { livePreviousSecretOf } from '#foundation/security/webhooks/webhook.ts'
+import {
+  livePreviousSecretOf,
+  type WebhookScheme,
+  webhookSecretProblem,
+} from '#foundation/security/webhooks/webhook.ts'
 import { ApiError } from '../../errors.ts'
+import { cloudEventModeOf } from '../../events/cloud-events.ts'
 import { failureOfEvents } from '../../events/event-failures.ts'
-import { isBinaryCloudEvent } from '../../events/event-headers.ts'
-import { type PostedEvent, postedEventsOf } from '../../events/posted-events.ts'
-import { type SignedParameters, signedParametersOf, signedParametersText } from '../../events/signed-parameters.ts'
+import { checkEventOptions, type PostedEvent, postedEventsOf } from '../../events/posted-events.ts'
+import {
+  pinnedParametersText,
+  type SignedParameters,
+  signedParametersOf,
+  storedParametersOf,
+} from '../../events/signed-parameters.ts'
 import { throwIfCommandFailed } from '../../scaling/results.ts'
 import { requireLogin, requirePermission } from '../access.ts'
 import { type ApiContext, catchUpMetadata, type Handlers } from '../context.ts'
@@ -46,7 +61,7 @@ export const postEventHandlers: Handlers<typeof postEventOperations> = {
     const target = { topic, topicId, recordBytesMax: configs['max.message.bytes'] }
     const isSigned = requester !== undefined && isWebhookPrincipal(requester.principal)
     const parameters = isSigned
-      ? await pinnedParameters(context, image, { ...query, cloudEvents: isBinaryCloudEvent(body.headers) })
+      ? await pinnedParameters(context, image, { ...query, cloudEvents: isMappedCloudEvent(body.headers) })
       : query
     const { events, bytes } = await postedEventsOf(body, parameters, target, new Turns(context.timers))
     meter.expanded(bytes - body.bytes.length)
@@ -77,8 +92,10 @@ export const postEventHandlers: Handlers<typeof postEventOperations> = {
     return { webhooks: rows.toSorted((a, b) => (a.topic < b.topic ? -1 : 1)) }
   },
 
-  setWebhook: async ({ body }, context, may, { who }) => {
+  setWebhook: async ({ body: { parameters, ...body } }, context, may, { who }) => {
     requireMayGrantWrite(may, body.topic)
+    // They come first, so that no post under the new secret chooses others.
+    if (parameters !== undefined) await setParameters(context, body, parameters)
     throwIfCommandFailed(await context.controller.setWebhook({ ...body, by: who.principal ?? '' }))
     return changedRowOf(context, body.topic)
   },
@@ -96,6 +113,22 @@ export const postEventHandlers: Handlers<typeof postEventOperations> = {
   },
 }
 
+async function setParameters(
+  { kafka }: ApiContext,
+  { topic, scheme, secret }: { readonly topic: string; readonly scheme: WebhookScheme; readonly secret: string },
+  text: string,
+): Promise<void> {
+  // A request that will be refused must change nothing.
+  const problem = webhookSecretProblem(scheme, secret) ?? webhookParametersProblem(text)
+  if (problem !== undefined) throw new ApiError('BAD_REQUEST', problem)
+  checkEventOptions(storedParametersOf(text))
+  await alterConfig(kafka.cluster, { type: 'topic', name: topic }, { [WEBHOOK_PARAMETERS_CONFIG]: text })
+}
+
+/** A structured event is stored as it is. In the other modes, headers that no signature covers shape the records. */
+const isMappedCloudEvent = (headers: HttpRequest['headers']): boolean =>
+  (cloudEventModeOf(headers) ?? 'structured') !== 'structured'
+
 /**
  * Returns the topic's parameters. If it has none, it gets those of this post, even if the post is then refused, because
  * a replay of the post could otherwise choose them. Throws ApiError.
@@ -110,7 +143,7 @@ async function pinnedParameters(
   const used = signedParametersOf(stored, asked)
   const isComplete = stored !== '' && configs[SIGNATURE_REQUIRED_CONFIG]
   if (isComplete || activeFeatureLevelOf(controller.image) < FeatureLevel.SAFE_DEFAULTS) return used
-  const parameters = signedParametersText(used)
+  const parameters = pinnedParametersText(used)
   const { errorCode } = await controller.pinWebhookParameters({ topic: topic.name, parameters })
   const now = controller.image.topicsById.get(topic.id)
   const pinned = now && controller.topicConfigs(now)[WEBHOOK_PARAMETERS_CONFIG]

@@ -1,6 +1,7 @@
 // The operation that stores a raw request body, and those that manage the webhook secrets with which senders sign it.
 
 import * as z from 'zod/mini'
+import { WEBHOOK_PARAMETERS_LENGTH_MAX } from '#foundation/base/config/topic/webhook-configs.ts'
 import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
 import { WEBHOOK_OVERLAP_MS, WEBHOOK_SCHEMES, WEBHOOK_SECRET_LENGTH } from '#foundation/security/webhooks/webhook.ts'
 import { EVENTS_ROUTE } from '../../api-path.ts'
@@ -91,7 +92,15 @@ export const postEventOperations = {
     subject,
     summary: "Sets a topic's webhook secret",
     details: 'Any earlier secret of the topic ends at once.',
-    body: z.strictObject({ topic: textField(), scheme: z.enum(WEBHOOK_SCHEMES), secret: secretField }),
+    body: z.strictObject({
+      topic: textField(),
+      scheme: z.enum(WEBHOOK_SCHEMES),
+      secret: secretField,
+      parameters: withDescription(
+        'The key and headers of signed posts, as the query string that their URL then need not have, or `none`.',
+        z.optional(textField(WEBHOOK_PARAMETERS_LENGTH_MAX)),
+      ),
+    }),
     answer: webhook,
     errors: ['INVALID_REQUEST', ...ERRORS],
   },
