@@ -50,6 +50,8 @@ interface BackupFollowerOptions extends Pick<
   'cluster' | 'fetchTimeoutMs' | 'room' | 'failed'
 > {
   readonly log: Logger
+  /** May replace the usual time that the next fetch waits for records. */
+  readonly fetchWaitMs?: () => number | undefined
   readonly cleanupOf: ContinuityHost['cleanupOf']
   /** Whether all of the topic's records that the backup lacks were written while it was responsible for them. */
   expectsEveryRecord(topicId: string): boolean
@@ -83,7 +85,12 @@ export class BackupFollower {
     this.#follower = new ClusterFollower<ContinuousPartition>({
       ...options,
       job: 'backup',
-      limits: LIMITS,
+      limits: {
+        ...LIMITS,
+        get fetchWaitMs() {
+          return options.fetchWaitMs?.() ?? LIMITS.fetchWaitMs
+        },
+      },
       reportsReconnects: true,
       mayReadFollower: ({ topicId }) => !options.cleanupOf(topicId).isCompacted,
       take: (partition, fetched, askedMs) => {

@@ -44,6 +44,7 @@ const RENEW_CHECK_INTERVAL_MS = 60_000
  * problem.
  */
 const FETCH_TIMEOUT_MS = 15 * 60_000
+const ONE_SHOT = { fetchTimeoutMs: FETCH_TIMEOUT_MS, isOneShot: true }
 
 export class BackupRun {
   readonly #options: BackupOptions
@@ -124,7 +125,7 @@ export class BackupRun {
     const bases = await listBackupBases(store, name)
     await this.#checkKey()
     const latest = await this.#retrier.persist(() => this.#baseToContinue(bases.at(-1)))
-    const { base } = await this.#open(latest, { fetchTimeoutMs: FETCH_TIMEOUT_MS })
+    const { base } = await this.#open(latest, ONE_SHOT)
     this.#bases = [base]
     // Opening the base has already started its readers, so they must be stopped.
     if (this.#isEnding) return base.end()
@@ -155,7 +156,7 @@ export class BackupRun {
     if (older.length === 0 || !(await next.untilHeldBack())) return
     const complete = await this.#retrier.persist(() => this.#newestComplete(older))
     if (complete === undefined) return
-    const { base } = await this.#open(complete, { fetchTimeoutMs: FETCH_TIMEOUT_MS })
+    const { base } = await this.#open(complete, ONE_SHOT)
     this.#bases = [next, base]
     if (this.#isEnding) return base.end()
     await base.run(untilMs).catch((error: unknown) => {
@@ -240,7 +241,7 @@ export class BackupRun {
   /** Opens the base in `folder`, or creates a new base if `folder` is undefined. */
   async #open(
     folder: string | undefined,
-    defaults: Pick<BackupBaseOptions, 'fetchTimeoutMs'> = {},
+    defaults: Pick<BackupBaseOptions, 'fetchTimeoutMs' | 'isOneShot'> = {},
   ): Promise<{ readonly base: BackupBaseRun; readonly beganMs: number }> {
     const nowMs = this.#options.env.clock.nowMs()
     const { persist } = this.#retrier

@@ -49,6 +49,11 @@ const IDLE_MS = 60_000
 const CHUNK_BYTES = 32 * 1024 * 1024
 const METADATA_POLL_MS = 2_000
 /**
+ * A one-shot run can end only after a metadata read and a fetch that began `STALE_MS` after its start. It makes both
+ * more often at first, so that a run with little to copy ends soon after that.
+ */
+const HURRY = { forMs: 4_000, pollMs: 250 }
+/**
  * Boot ids reveal node restarts. They are read less often than the metadata, because the cluster status visits every
  * partition.
  */
@@ -76,6 +81,8 @@ export interface BackupBaseOptions {
    * never do.
    */
   readonly fetchTimeoutMs?: number
+  /** True if someone waits for the run to end. */
+  readonly isOneShot?: boolean
   /** For tests. */
   readonly cutIntervalMs?: number
 }
@@ -99,6 +106,7 @@ export class BackupBaseRun {
   readonly #due = new Condition()
   readonly #ending = new Condition()
   readonly #written = new Condition()
+  readonly #hurriesUntilMs: number
   #draft = new ChunkDraft()
   #metadataOffset: number
   /** Every topic that existed at this monotonic time is being followed. */
@@ -136,6 +144,7 @@ export class BackupBaseRun {
     const { env, cluster, counts } = options
     this.#options = options
     this.#writer = writer
+    this.#hurriesUntilMs = options.isOneShot === true ? env.clock.monotonicMs() + HURRY.forMs : -Infinity
     this.#quietLog = new QuietLog({ ...env, intervalMs: LOG_INTERVAL_MS })
     this.#parts = new PendingClusterState(options.sealer, env.random)
     this.#storedCoverage = tail?.head.index.coverage ?? null
@@ -151,6 +160,7 @@ export class BackupBaseRun {
       cluster,
       log: env.log,
       fetchTimeoutMs: options.fetchTimeoutMs ?? Infinity,
+      fetchWaitMs: () => this.#hurriedPollMs,
       room: () => this.#bufferSpace.until(() => this.#isEnding || this.#draft.bytes < CHUNK_BYTES),
       take: (piece, of, readUpToMs) => {
         counts.missed.add(piece.missed)
@@ -296,6 +306,10 @@ export class BackupBaseRun {
   end(): void {
     this.#retrier.setDeadline(SHUTDOWN_GRACE_MS)
     this.#stopReading()
+  }
+
+  get #hurriedPollMs(): number | undefined {
+    return this.#options.env.clock.monotonicMs() < this.#hurriesUntilMs ? HURRY.pollMs : undefined
   }
 
   #stopReading(): void {
@@ -479,7 +493,7 @@ export class BackupBaseRun {
         this.#metadataFailure = reason
         this.#quietLog.warn('failed to read the cluster metadata over HTTP; retrying', { reason })
       }
-      await this.#ending.until(() => this.#isEnding, METADATA_POLL_MS, env)
+      await this.#ending.until(() => this.#isEnding, this.#hurriedPollMs ?? METADATA_POLL_MS, env)
     }
   }
 }
