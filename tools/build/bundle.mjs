@@ -25,6 +25,14 @@ const LAUNCHER = 'src/commands/cli/main.ts'
 const PROGRAM = 'src/commands/cli/program.ts'
 const SERVER = 'src/node/server/chronik.ts'
 
+const ENGINE_JOBS = 'src/side-processes/query/engine/jobs.ts'
+
+const LAUNCHERS = [
+  { in: LAUNCHER, out: 'cli/main' },
+  { in: 'src/foundation/env/node/processes/confined-child.ts', out: 'cli/confined-child' },
+  { in: 'src/side-processes/query/engine/program.ts', out: 'cli/engine' },
+]
+
 /** What `chronik start` imports dynamically, and how many files that may take. test/package/package.test.ts counts the real ones. */
 const STARTUP = {
   startup: [PROGRAM, 'src/commands/cli/commands/start.ts', 'src/foundation/env/node/node-env.ts', SERVER],
@@ -64,8 +72,8 @@ export async function bundle(outDir) {
     const plugins = [sharedChunkPlugin(planSharedChunk(plan.metafile, STARTUP))]
     const writing = { ...options, sourcemap: 'linked', sourcesContent: false, logLevel: 'warning' }
     const { metafile } = await build({ ...writing, plugins, metafile: true })
-    // The launcher shares no chunk, because it runs on old versions of Node, and before the compile cache is enabled.
-    await build({ ...writing, entryPoints: [{ in: LAUNCHER, out: 'cli/main' }], plugins: [programApart] })
+    // These share no chunk, because they run before the compile cache is enabled, and the launcher also on old versions of Node.
+    await build({ ...writing, entryPoints: LAUNCHERS, splitting: false, plugins: [programApart] })
     for (const folder of ['cli', 'server', 'load', 'parts']) {
       requireBuiltins(join(outDir, folder))
       removeDocComments(join(outDir, folder))
@@ -78,6 +86,7 @@ export async function bundle(outDir) {
       staysOutside: await outsideLazyBundle(metafile),
       packages: TAKEN_IN,
     })
+    await writeEngineBundle(esbuild, options)
     await bundleLibraries(build, outDir, options.external)
     removeDocComments(join(outDir, 'lib'))
     // The Python and Java clients are copied unchanged.
@@ -91,10 +100,27 @@ export async function bundle(outDir) {
   }
 }
 
-/** Leaves the launcher's import of the program as an import of the built file. */
+/** The engine of queries exists only as a lazy bundle. Loading DuckDB's JavaScript from its 200 files would take half of its start. */
+async function writeEngineBundle(esbuild, options) {
+  const { metafile } = await esbuild.build({ ...options, entryPoints: [ENGINE_JOBS], write: false, metafile: true })
+  await writeLazyBundle(esbuild, {
+    file: join(options.outdir, 'cli', 'engine-bundle.js'),
+    entry: ENGINE_JOBS,
+    metafile: { ...metafile, outputs: {} },
+    staysOutside: () => false,
+    packages: TAKEN_IN,
+    inlined: { name: '@duckdb/node-api', external: options.external },
+  })
+}
+
+/** Leaves the launcher's import of the program as an import of the built file, and likewise the engine's, which only the sources run. */
 const programApart = {
   name: 'program-apart',
-  setup: (build) => build.onResolve({ filter: /^\.\/program\.ts$/ }, () => ({ path: './program.js', external: true })),
+  setup: (build) =>
+    build.onResolve({ filter: /^\.\/(program|jobs)\.ts$/ }, ({ path }) => ({
+      path: path.replace(/ts$/, 'js'),
+      external: true,
+    })),
 }
 
 /** Tells which dynamic imports the lazy bundle leaves to the split one: the other commands, and libraries. */

@@ -20,20 +20,23 @@ const OWN_URL = /^const \w+ = import\.meta\.url;$/m
 /**
  * Writes `file`, with the modules that `entry` reaches. `metafile` describes the split bundle, whose files serve the dynamic imports
  * that stay outside: those for which `staysOutside(source)` is true, and those of other programs. `packages` are loaded from
- * node_modules.
+ * node_modules. `inlined` names an external CommonJS package that is copied into the script, and what stays external to it.
  */
-export async function writeLazyBundle(esbuild, { file, entry, metafile, staysOutside, packages }) {
+export async function writeLazyBundle(esbuild, { file, entry, metafile, staysOutside, packages, inlined }) {
   const chunks = new Map(Object.entries(metafile.outputs).map(([chunk, { entryPoint }]) => [entryPoint, chunk]))
   const chunkPathOf = (source) => `./${relative(dirname(resolve(file)), chunks.get(source) ?? file)}`
   const handles = new Map()
   const definitions = []
   const unlinked = []
+  const inlinedFiles = []
+  const isInlined = ({ path }) => inlined !== undefined && `${path}/`.startsWith(`${inlined.name}/`)
 
   /** `target` is an import of the metafile. */
   function handleOf(target) {
     if (!handles.has(target.path)) {
       handles.set(target.path, `$${handles.size}`)
-      if (target.external) definitions.push(`const ${handles.get(target.path)}=$external("${target.path}");`)
+      if (isInlined(target)) inlinedFiles.push(target.path)
+      else if (target.external) definitions.push(`const ${handles.get(target.path)}=$external("${target.path}");`)
       else unlinked.push(target.path)
     }
     return handles.get(target.path)
@@ -62,7 +65,7 @@ export async function writeLazyBundle(esbuild, { file, entry, metafile, staysOut
         const target = targetOf(specifier)
         if (target === undefined) return expression
         if (topLevelAwait !== undefined) return `${topLevelAwait.replace(/await $/, '')}$evaluate(${handleOf(target)})`
-        if (target.external) return `$import("${target.path}")`
+        if (target.external && !isInlined(target)) return `$import("${target.path}")`
         if (isProgram || staysOutside(target.path)) return `$import("${chunkPathOf(target.path)}")`
         return `Promise.try($evaluate, ${handleOf(target)})`
       })
@@ -94,11 +97,31 @@ export async function writeLazyBundle(esbuild, { file, entry, metafile, staysOut
     const codes = await stripTypes(esbuild, sources)
     await Promise.all(sources.map((source, index) => link(source, codes[index])))
   }
-  const script = `"use strict";(function({$define,$external,$evaluate,$import,$metaOf}){
+  for (const path of inlinedFiles)
+    definitions.push(`const ${handles.get(path)}=$external("${path}",()=>$inlined["${path}"]());`)
+  const library = inlinedFiles.length === 0 ? '' : await inlineCommonJs(esbuild, inlinedFiles, inlined)
+  const script = `"use strict";(function({$define,$external,$evaluate,$import,$metaOf,require}){${library}
 ${definitions.sort().join('\n')}
 return ${entryHandle}})\n`
   // The loader names its code caches by the first line.
   writeFileSync(file, `// ${hash('sha256', script).slice(0, 16)}\n${script}`)
+}
+
+/** Returns code that declares `$inlined`, with a function for each file that evaluates it and returns its exports. */
+async function inlineCommonJs(esbuild, files, { name, external }) {
+  const contents = `module.exports = {${files.map((file) => `"${file}": () => require("${file}")`).join()}}`
+  const { outputFiles } = await esbuild.build({
+    stdin: { contents, resolveDir: '.' },
+    bundle: true,
+    write: false,
+    format: 'iife',
+    globalName: '$inlined',
+    platform: 'node',
+    target: 'node26',
+    external: external.filter((other) => other !== name),
+    logLevel: 'error',
+  })
+  return `\n${escapeNonAscii(outputFiles[0].text)}`
 }
 
 /** The loader reads Latin-1, which takes half the memory. esbuild escapes everything but regular expressions and tagged templates. */

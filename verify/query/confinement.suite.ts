@@ -9,7 +9,7 @@ import { getPriority } from 'node:os'
 import path from 'node:path'
 import { test } from 'node:test'
 import { waitFor } from '../../harness/wait.ts'
-import type { ConfinedProcesses } from '#foundation/env/confined-process.ts'
+import type { ConfinedProcesses, Confinement } from '#foundation/env/confined-process.ts'
 import { nodeConfinedProcesses } from '#foundation/env/node/processes/confined-processes.ts'
 import type { EngineCall } from '#side-processes/query/engine-messages.ts'
 import type { QueryRequest } from '#side-processes/query/query.ts'
@@ -199,17 +199,20 @@ test('a large sort spills only if it may, into a directory that is then removed'
   const limits = { memoryBytes: 64 * MIB, threads: 1 }
   await assert.rejects(ask(sql, { limits }), { code: 'memory-limit' })
   const real = nodeConfinedProcesses()
-  const scratch: string[] = []
-  const start: ConfinedProcesses['start'] = (program, confinement) => {
-    const child = real.start(program, confinement)
-    scratch.push(child.scratchDirectory!)
+  const children: { readonly scratchDirectory: string | undefined }[] = []
+  const start: ConfinedProcesses['start'] = <ToChild, ToParent>(programUrl: string, confinement: Confinement) => {
+    const child = real.start<ToChild, ToParent>(programUrl, confinement)
+    children.push(child)
     return child
   }
   const { rows } = await queryAnswer(
     { cluster, processes: { ...real, start } },
     { sql, limits: { ...limits, spill: true } },
   )
-  assert.deepEqual([rows, scratch.map((one) => existsSync(one))], [[['799999', '100']], [false]])
+  assert.deepEqual(
+    [rows, children.map(({ scratchDirectory = '/' }) => existsSync(scratchDirectory))],
+    [[['799999', '100']], [false]],
+  )
 })
 
 test('the engine ends when its parent is killed', async () => {

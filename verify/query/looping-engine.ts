@@ -5,8 +5,6 @@ import type { EngineJob, FromEngine, ToEngine } from '#side-processes/query/engi
 import type * as Execute from '#side-processes/query/engine/execute.ts'
 import { importQueryFile } from './bugs.ts'
 
-export const programModuleUrl: string = import.meta.url
-
 export async function runConfined(pipe: ParentPipe<FromEngine, ToEngine>): Promise<void> {
   const bug = new URL(import.meta.url).searchParams.get('planted') ?? undefined
   const { executeJob } = await importQueryFile<typeof Execute>('engine/execute.ts', bug)

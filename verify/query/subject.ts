@@ -8,7 +8,6 @@ import type { QueryContext, QueryRequest, Row } from '#side-processes/query/quer
 import type * as RunQuery from '#side-processes/query/run-query.ts'
 import type { QueryAnswer } from '#side-processes/query/testing/query-answer.ts'
 import { importQueryFile } from './bugs.ts'
-import * as loopingEngine from './looping-engine.ts'
 
 /** The engine never closes its database, so a process that is reused grows. */
 const JOBS_PER_PROCESS = 100
@@ -43,12 +42,13 @@ export class QuerySubject {
 
   #lend(confinement: Confinement): ConfinedProcess<ToEngine, FromEngine> {
     const query = this.#bug === undefined ? '' : `?planted=${this.#bug}`
-    const program = { ...loopingEngine, programModuleUrl: loopingEngine.programModuleUrl + query }
-    const child = (this.#child ??= nodeConfinedProcesses().start(program, confinement))
+    const program = import.meta.resolve('./looping-engine.ts') + query
+    const child = (this.#child ??= nodeConfinedProcesses().start<ToEngine, FromEngine>(program, confinement))
     let isIdle = false
     return {
       scratchDirectory: undefined,
       draftFile: undefined,
+      createFiles: () => child.createFiles(),
       send: (body, bytes) => child.send(body, bytes),
       receive: async () => {
         const received = await child.receive()

@@ -15,15 +15,12 @@ export interface PipeMessage<Body> {
 /** The child's end of the pipe. Both methods block, and end the process if the parent is gone. */
 export interface ParentPipe<Sent, Received> {
   send(body: Sent): void
-  receive(): PipeMessage<Received>
+  /** The message's bytes are written to the start of `space` if they fit, which is cheaper than new memory. */
+  receive(space?: Uint8Array): PipeMessage<Received>
 }
 
-/**
- * The exports of a module that runs in a confined process. Load the module only with `import()`, so that the bundler
- * emits it as a separate file with these exports.
- */
+/** The exports of a module that runs in a confined process. */
 export interface ConfinedProgram<ToChild, ToParent> {
-  readonly programModuleUrl: string
   /** Called in the child, which exits when the promise settles. */
   runConfined(pipe: ParentPipe<ToParent, ToChild>): Promise<void>
 }
@@ -59,6 +56,11 @@ export interface ConfinedExit {
 export interface ConfinedProcess<Sent, Received> {
   readonly scratchDirectory: string | undefined
   readonly draftFile: string | undefined
+  /**
+   * Creates those two, if the confinement asks for them, or throws. Until then, nothing is left behind if a signal ends
+   * this process.
+   */
+  createFiles(): void
   /** The message is dropped if the child has ended. */
   send(body: Sent, bytes?: readonly Uint8Array[]): void
   /** One call at a time. A child whose messages are not received blocks, so a slow parent holds it back. */
@@ -72,11 +74,7 @@ export interface ConfinedProcesses {
   /** The memory that the machine, or this process's container, can still provide. */
   availableMemoryBytes(): number
   /**
-   * Throws if the temporary directory or the draft file cannot be created, or if the system has no shell to set the
-   * limits.
+   * `programUrl` is that of a `ConfinedProgram`. Throws if the system has no shell to set the limits.
    */
-  start<ToChild, ToParent>(
-    program: ConfinedProgram<ToChild, ToParent>,
-    confinement: Confinement,
-  ): ConfinedProcess<ToChild, ToParent>
+  start<ToChild, ToParent>(programUrl: string, confinement: Confinement): ConfinedProcess<ToChild, ToParent>
 }

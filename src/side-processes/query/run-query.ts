@@ -6,14 +6,9 @@
 // ACLs and limits, and passes on the result. Parquet output goes to a draft file, which is kept only on success. See
 // src/side-processes/query/README.md.
 
-import type {
-  ConfinedExit,
-  ConfinedProcess,
-  ConfinedProcesses,
-  ConfinedProgram,
-  Confinement,
-} from '#foundation/env/confined-process.ts'
-import type { EngineReport, FromEngine, ToEngine } from './engine-messages.ts'
+import type { ConfinedExit, ConfinedProcess, ConfinedProcesses } from '#foundation/env/confined-process.ts'
+import { requireDuckDb } from './engine/duckdb-package.ts'
+import type { EngineJob, EngineReport, FromEngine, SearchJob, ToEngine } from './engine-messages.ts'
 import type { QueryContext, QueryLimits, QueryListener, QueryRequest, QuerySummary, SearchRequest } from './query.ts'
 import { QueryError } from './result.ts'
 import { QuerySession } from './runner/query-session.ts'
@@ -21,6 +16,10 @@ import { ResultRelay } from './runner/result-relay.ts'
 
 type Engine = ConfinedProcess<ToEngine, FromEngine>
 
+const ENGINE_URL = new URL(
+  import.meta.filename.endsWith('.ts') ? './engine/program.ts' : '../cli/engine.js',
+  import.meta.url,
+).href
 const MIB = 1024 * 1024
 const MEMORY_BYTES_DEFAULT = 256 * MIB
 const SQL_CHARACTERS_MAX = 1_000_000
@@ -29,6 +28,20 @@ const ROW_BYTES_MIN = 4 * MIB
 /** Below V8's limit on the length of a string. */
 const MESSAGE_BYTES_MAX = 480 * MIB
 
+/** A query whose engine is starting. A caller that has yet to connect does that meanwhile. */
+export interface StartedQuery {
+  /** Like `runQuery`. Call it once. */
+  run(context: QueryContext, listener?: QueryListener): Promise<QuerySummary>
+  /** Ends the engine of a query that will not run. Idempotent. */
+  stop(): Promise<void>
+}
+
+/** Throws QueryError. */
+export function startQuery(processes: ConfinedProcesses, request: QueryRequest | SearchRequest): StartedQuery {
+  const engine = startEngine(processes, request)
+  return { run: (context, listener = {}) => runOn(engine, context, request, listener), stop: () => engine.stop() }
+}
+
 /**
  * Resolves only if the answer is complete, or cut by the row limit. Rejects with QueryError, or with what a function of
  * `context` or `listener` threw. Either way, the engine process has ended by then.
@@ -36,13 +49,20 @@ const MESSAGE_BYTES_MAX = 480 * MIB
 export async function runQuery(
   context: QueryContext,
   request: QueryRequest | SearchRequest,
-  listener: QueryListener = {},
+  listener?: QueryListener,
+): Promise<QuerySummary> {
+  return startQuery(context.processes, request).run(context, listener)
+}
+
+async function runOn(
+  engine: Engine,
+  context: QueryContext,
+  request: QueryRequest | SearchRequest,
+  listener: QueryListener,
 ): Promise<QuerySummary> {
   const { clock, timers } = context.cluster.env
   const startMs = clock.monotonicMs()
   const { limits = {}, signal } = request
-  const engine = await ('search' in request ? startSearch(context, request) : startSql(context, request))
-
   const interruption = Promise.withResolvers<never>()
   const cancel = (): void => interruption.reject(new QueryError('cancelled', 'The query was cancelled.'))
   const timer =
@@ -54,6 +74,8 @@ export async function runQuery(
   const session = new QuerySession(context, 'search' in request || request.pushdown !== false, listener)
   const result = new ResultRelay(limits, listener)
   try {
+    engine.createFiles()
+    engine.send(jobOf(request, engine))
     const report = await Promise.race([interruption.promise, serve(engine, session, result, limits)])
     if (engine.draftFile !== undefined) await engine.keepOutput()
     const elapsedMs = clock.monotonicMs() - startMs
@@ -69,19 +91,23 @@ export async function runQuery(
 const rowBytesOf = ({ resultBytes }: QueryLimits): number | undefined =>
   resultBytes === undefined ? undefined : Math.max(ROW_BYTES_MIN, Math.floor(resultBytes / 4))
 
-function startEngine(
-  processes: ConfinedProcesses,
-  program: ConfinedProgram<ToEngine, FromEngine>,
-  limits: QueryLimits,
-  files: Pick<Confinement, 'scratch' | 'outputFile'>,
-): Engine {
+function startEngine(processes: ConfinedProcesses, request: QueryRequest | SearchRequest): Engine {
+  const { limits = {} } = request
+  const query = 'search' in request ? undefined : request
+  if (query !== undefined) {
+    if (query.sql.length > SQL_CHARACTERS_MAX || query.sql.includes('\0')) {
+      throw new QueryError('invalid-query', `A query may have up to ${SQL_CHARACTERS_MAX} characters, and no NUL.`)
+    }
+    requireDuckDb()
+  }
   const { timeMs, threads, processMemoryBytes } = limits
   if (processMemoryBytes !== undefined && processes.availableMemoryBytes() < processMemoryBytes) {
     const [needed, available] = [processMemoryBytes, processes.availableMemoryBytes()].map(inMebibytes)
     throw new QueryError('no-memory', `A query needs ${needed} of memory, but only ${available} is available.`)
   }
-  return processes.start(program, {
-    ...files,
+  return processes.start<ToEngine, FromEngine>(query === undefined ? `${ENGINE_URL}?search` : ENGINE_URL, {
+    scratch: limits.spill === true,
+    outputFile: query?.explain === true ? undefined : query?.parquetFile,
     memoryBytes: processMemoryBytes,
     // The runner enforces the time limit. This CPU limit ends an engine whose runner has died, and allows for the
     // thread that decodes.
@@ -92,28 +118,14 @@ function startEngine(
   })
 }
 
-async function startSearch({ processes }: QueryContext, request: SearchRequest): Promise<Engine> {
-  const { search, formats = {}, limits = {} } = request
-  const engine = startEngine(processes, await import('./engine/program.ts'), limits, { scratch: false })
-  engine.send({ search, formats, rowBytes: rowBytesOf(limits) })
-  return engine
-}
-
-async function startSql({ processes }: QueryContext, request: QueryRequest): Promise<Engine> {
-  const { sql, limits = {}, explain = false } = request
-  if (sql.length > SQL_CHARACTERS_MAX || sql.includes('\0')) {
-    throw new QueryError('invalid-query', `A query may have up to ${SQL_CHARACTERS_MAX} characters, and no NUL.`)
-  }
-  const program = await import('./engine/program.ts')
-  program.requireDuckDb()
-  const engine = startEngine(processes, program, limits, {
-    scratch: limits.spill === true,
-    outputFile: explain ? undefined : request.parquetFile,
-  })
-  engine.send({
+function jobOf(request: QueryRequest | SearchRequest, engine: Engine): EngineJob | SearchJob {
+  const { formats = {}, limits = {} } = request
+  if ('search' in request) return { search: request.search, formats, rowBytes: rowBytesOf(limits) }
+  const { sql, explain = false } = request
+  return {
     sql,
     overrides: request.columns ?? [],
-    formats: request.formats ?? {},
+    formats,
     // How long the engine holds rows back, so that it can still plan the query again if it meets a new field. With
     // `immediate` it holds none back, and with `whole` all of them until the end.
     delivery: request.parquetFile === undefined ? (request.delivery ?? 'immediate') : 'whole',
@@ -125,8 +137,7 @@ async function startSql({ processes }: QueryContext, request: QueryRequest): Pro
     rowBytes: rowBytesOf(limits),
     scratchDirectory: engine.scratchDirectory,
     parquetFile: engine.draftFile,
-  })
-  return engine
+  }
 }
 
 async function serve(

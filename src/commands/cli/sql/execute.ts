@@ -9,7 +9,7 @@ import {
   type QuerySummary,
   type SearchRequest,
 } from '#side-processes/query/query.ts'
-import { runQuery } from '#side-processes/query/run-query.ts'
+import { type StartedQuery, startQuery } from '#side-processes/query/run-query.ts'
 import { withCluster } from '#commands/cli-common/connect/cluster-access.ts'
 import { expectedRegistryClusterId } from '../schema/cluster-registry.ts'
 import { bytesText, plural } from '#commands/cli-common/terminal/amounts.ts'
@@ -52,14 +52,6 @@ export async function executeQuery(context: SqlCliContext, options: QueryCommand
   const stop = new AbortController()
   const signal = AbortSignal.any([stop.signal, ...(job.signal === undefined ? [] : [job.signal])])
   let denial: string | undefined
-  const connected = Promise.withResolvers<Cluster>()
-  const schemas = await openSchemaSource(
-    context,
-    options,
-    signal,
-    (message) => (denial ??= message),
-    async (registry) => expectedRegistryClusterId(await connected.promise, registry),
-  )
   const display = new QueryDisplay(context, {
     format: explain === true || parquetFile !== undefined ? undefined : format,
     showsProgress: options.quiet !== true,
@@ -67,7 +59,17 @@ export async function executeQuery(context: SqlCliContext, options: QueryCommand
   })
   let summary: QuerySummary | undefined
   let ignoreStopSignals = (): void => undefined
+  let query: StartedQuery | undefined
   try {
+    const started = (query = startQuery(context.processes, { ...request, signal }))
+    const connected = Promise.withResolvers<Cluster>()
+    const schemas = await openSchemaSource(
+      context,
+      options,
+      signal,
+      (message) => (denial ??= message),
+      async (registry) => expectedRegistryClusterId(await connected.promise, registry),
+    )
     summary = await withCluster(context, options, (cluster) => {
       connected.resolve(cluster)
       if (cluster.rack !== undefined && cluster.nodesInRack.length === 0) {
@@ -75,7 +77,7 @@ export async function executeQuery(context: SqlCliContext, options: QueryCommand
       }
       // Until now there was nothing to clean up, so Ctrl-C ended the process at once.
       ignoreStopSignals = context.onStop(() => stop.abort())
-      return runQuery({ cluster, processes: context.processes, schemas }, { ...request, signal }, display)
+      return started.run({ cluster, processes: context.processes, schemas }, display)
     })
   } catch (error) {
     if (context.output.isClosed) return
@@ -89,6 +91,7 @@ export async function executeQuery(context: SqlCliContext, options: QueryCommand
     ignoreStopSignals()
     // End any request to the registry that is still being retried.
     stop.abort()
+    await query?.stop()
     await display.end(summary !== undefined)
   }
   if (explain === true) await printRanges(context, format, summary)

@@ -1,7 +1,6 @@
 // The real I/O dependencies of `chronik sql` and `chronik search`.
 
 import { nodeConfinedProcesses } from '#foundation/env/node/processes/confined-processes.ts'
-import { tuneGarbageCollector } from '#foundation/env/node/host/garbage-collector.ts'
 import { openLineEditor, terminalColumns } from '#foundation/env/node/line-editor.ts'
 import { readPrivateFile } from '#foundation/env/node/files/private-file.ts'
 import { replacementProblem } from '#foundation/env/node/files/replaceable-file.ts'
@@ -9,8 +8,6 @@ import { realAdminCliContext } from '../real-admin-context.ts'
 import type { SqlCliContext } from './sql-context.ts'
 
 export function realSqlCliContext(): SqlCliContext {
-  // Like a node, this process mostly passes buffers along.
-  tuneGarbageCollector()
   return {
     ...realAdminCliContext(),
     processes: nodeConfinedProcesses(),

@@ -127,7 +127,7 @@ export class CallerQuery {
     return {
       cluster,
       processes: {
-        start: (program, confinement) => processes.start(program, confinement),
+        start: (programUrl, confinement) => processes.start(programUrl, confinement),
         availableMemoryBytes: () => Math.max(0, processes.availableMemoryBytes() - reservedBytes),
       },
       schemas: this.#schemas.withUnframed(unframed),

@@ -292,6 +292,10 @@ export class ColumnBuffer {
     return this.lengthAt(row) <= INLINE_STRING_BYTES_MAX ? this.data : this.heap
   }
 
+  storageWordsAt(row: number): DataView {
+    return this.lengthAt(row) <= INLINE_STRING_BYTES_MAX ? this.view : this.#heapWords
+  }
+
   startAt(row: number): number {
     return this.lengthAt(row) <= INLINE_STRING_BYTES_MAX ? row * 16 + 4 : this.view.getUint32(row * 16 + 8, true)
   }

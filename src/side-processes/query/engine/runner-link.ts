@@ -17,6 +17,8 @@ import { quoteIdentifier } from '../sql-text.ts'
 const UNDECODABLE_EXAMPLES_MAX = 5
 const ERROR_CHARACTERS_MAX = 1_000
 
+const SMALL_FETCH_BYTES = 64 * 1024
+
 const noCounts = (): EngineCounts => ({ scannedRecords: 0, undecodableRecords: 0, binaryRecords: 0, undecodable: [] })
 
 export class RunnerLink {
@@ -58,9 +60,12 @@ export class RunnerLink {
   }
 
   /** If the call fails, the runner ends this process instead of replying. */
-  call<Call extends EngineCall>(call: Call): { body: EngineCalls[Call['kind']]['reply']; bytes: Uint8Array } {
+  call<Call extends EngineCall>(
+    call: Call,
+    space?: Uint8Array,
+  ): { body: EngineCalls[Call['kind']]['reply']; bytes: Uint8Array } {
     this.pipe.send(call)
-    const { body, bytes } = this.pipe.receive()
+    const { body, bytes } = this.pipe.receive(space)
     return { body: body as EngineCalls[Call['kind']]['reply'], bytes }
   }
 }
@@ -77,6 +82,10 @@ export class RecordFeed {
   readonly #sample: boolean
   #scan: number | undefined
   #isComplete = false
+  /** Receives each fetch, once the records of the one before are used up. */
+  #space: Uint8Array | undefined
+  /** The size of the last fetch. */
+  #fetchedBytes = 0
   #batches: Iterator<RecordReader, void> | undefined
   #reader: RecordReader | undefined
   #record: CurrentRecord | undefined
@@ -128,7 +137,12 @@ export class RecordFeed {
     if (this.#isComplete) return false
     const link = this.#link
     this.#scan ??= link.call({ kind: 'open', topic: this.#topic, sample: this.#sample }).body
-    const { body: runs, bytes } = link.call({ kind: 'next', scan: this.#scan, counts: link.counts })
+    // A small topic needs no space, and the fetches of a large one are of similar size.
+    if (this.#fetchedBytes > (this.#space?.length ?? SMALL_FETCH_BYTES))
+      this.#space = Buffer.allocUnsafeSlow(Math.ceil(1.25 * this.#fetchedBytes))
+    const { body: runs, bytes } = link.call({ kind: 'next', scan: this.#scan, counts: link.counts }, this.#space)
+    this.#fetchedBytes = bytes.length
+    if (runs.length === 0) this.#space = undefined
     this.#batches = this.#batchesOf(runs, bytes)
     this.#isComplete = runs.length === 0
     return !this.#isComplete

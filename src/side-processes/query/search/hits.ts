@@ -3,6 +3,7 @@
 import type { ColumnBuffer } from '../columns/buffer.ts'
 import { utf8Text } from '../columns/json/cursor.ts'
 import type { TopicScan } from '../columns/topic-scan.ts'
+import { wordsOf } from '../columns/words.ts'
 import { timestampText } from '../engine/timestamp-text.ts'
 import type { Cell, ResultColumn, Row } from '../query.ts'
 import { cellAsJson } from '../sql-text.ts'
@@ -22,7 +23,7 @@ const TYPES: Readonly<Record<HitColumnName, Omit<ResultColumn, 'name'>>> = {
   headers: { type: 'STRUCT("key" VARCHAR, "value" VARCHAR)[]', kind: 'json' },
   error: TEXT,
 }
-const EQUALS_SIGN = Buffer.from('=')
+const EQUALS_SIGN = wordsOf(Buffer.from('='))
 
 export const HIT_COLUMNS: readonly ResultColumn[] = SEARCH_COLUMNS.map((name) => ({ name, ...TYPES[name] }))
 
@@ -102,7 +103,7 @@ export class HitFinder {
 function readText(matcher: TextMatcher, state: number, buffer: ColumnBuffer, row: number): number {
   if (buffer.valid[row] === 0) return state
   const start = buffer.startAt(row)
-  return matcher.read(state, buffer.storageAt(row), start, start + buffer.lengthAt(row))
+  return matcher.read(state, buffer.storageWordsAt(row), start, start + buffer.lengthAt(row))
 }
 
 function textAt(buffer: ColumnBuffer, row: number): Cell {

@@ -1,130 +1,114 @@
-// Finds a pattern in UTF-8 text, with one table look-up for each byte. The table is a deterministic automaton, whose
-// states are built when the text first leads to them.
+// Finds a pattern in UTF-8 text, in linear time. It probes every few bytes for a *gram*: up to three bytes that can occur
+// near the start of a match. Only around those does it run a deterministic automaton, whose states are built when the
+// text first leads to them.
 //
 // JavaScript's own expressions would backtrack: a pattern has several spellings for most parts, so a near miss could
-// take exponential time. re2js does not, but is 20 times slower than this table.
+// take exponential time. re2js does not, but is many times slower.
 
+import { ByteSteps, LAST_STEP } from './byte-steps.ts'
 import type { TextPattern } from './pattern.ts'
 
-/** A state of the nondeterministic automaton. Without `character`, it leads on without consuming one. */
-interface Step {
-  readonly character: RegExp | undefined
-  readonly next: number[]
-}
-
-interface State {
-  /** The steps that wait for a character, in ascending order. */
-  readonly steps: readonly number[]
-  /** The bytes of an incomplete character. */
-  readonly pending: readonly number[]
-}
-
-const LAST_STEP = 0
 const ROW_LENGTH = 256
 /** The table is emptied when it has this many states, or its states have this many steps in all. */
-const STATES_MAX = 4096
+const STATES_MAX = 1024
 const STEPS_MAX = 1_000_000
-const SPACE = /\s/u
+const GRAM_BYTES_MAX = 3
+const STRIDE_MAX = 16
+const GRAM_HASH_BITS = 15
 
 /** A state is the position of its row in the table. An entry that was not needed yet is 0. */
 export const MATCH_START = ROW_LENGTH
 export const MATCH_FOUND = -1
 
+const hashOf = (gram: number): number => Math.imul(gram, 0x2545f491) >>> (32 - GRAM_HASH_BITS)
+
 export class TextMatcher {
-  readonly #steps: Step[] = [{ character: undefined, next: [] }]
-  readonly #firstStep: number
-  readonly #expressions = new Map<string, RegExp>()
+  readonly #steps: ByteSteps
   readonly #table = new Int32Array((STATES_MAX + 1) * ROW_LENGTH)
   readonly #statesByKey = new Map<string, number>()
-  #states: State[] = []
+  /** The steps of each state. */
+  #states: (readonly number[])[] = []
   #stepCount = 0
+  /** 1 at the hash of each gram that can begin in the first `#stride` bytes of a match. */
+  readonly #grams = new Uint8Array(2 ** GRAM_HASH_BITS)
+  readonly #gramMask: number
+  readonly #stride: number
 
   /** The pattern must not match the empty text. */
   constructor(pattern: TextPattern) {
-    this.#firstStep = this.#compile(pattern, LAST_STEP)
+    const steps = (this.#steps = new ByteSteps(pattern))
+    // The steps that wait for each of a match's first bytes, as far as the shortest match reaches.
+    const levels: number[][] = []
+    let level = steps.reachedFrom([steps.first])
+    while (level[0] !== LAST_STEP && levels.length < STRIDE_MAX + GRAM_BYTES_MAX - 1) {
+      levels.push(level)
+      level = steps.reachedFrom(steps.after(level))
+    }
+    const gramBytes = Math.min(GRAM_BYTES_MAX, levels.length)
+    this.#gramMask = 2 ** (8 * gramBytes) - 1
+    this.#stride = levels.length - gramBytes + 1
+    this.#addGrams([...new Set(levels.slice(0, this.#stride).flat())], 0, 0, gramBytes)
     this.#clear()
   }
 
   /**
-   * Reads valid UTF-8, and returns the next state, which is MATCH_FOUND once the pattern has occurred. A text begins
-   * with MATCH_START, and may be read in parts. Only the last state that was returned is valid.
+   * Reads a text, and returns the next state, which is MATCH_FOUND once the pattern has occurred. A text begins with
+   * MATCH_START, and may be read in parts. Only the last state that was returned is valid.
    */
-  read(state: number, bytes: Uint8Array, at: number, end: number): number {
+  read(state: number, words: DataView, at: number, end: number): number {
     const table = this.#table
+    const grams = this.#grams
+    const mask = this.#gramMask
+    const stride = this.#stride
     while (at < end && state !== MATCH_FOUND) {
-      // Most bytes begin no match. These look-ups do not wait for each other.
+      let probe = at
       if (state === MATCH_START) {
-        while (at + 4 < end) {
-          const two = (table[MATCH_START + bytes[at]!]! ^ state) | (table[MATCH_START + bytes[at + 1]!]! ^ state)
-          const more = (table[MATCH_START + bytes[at + 2]!]! ^ state) | (table[MATCH_START + bytes[at + 3]!]! ^ state)
-          if ((two | more) !== 0) break
-          at += 4
-        }
+        // A probe rules out the matches that begin in the `stride` bytes which end with it.
+        probe += stride - 1
+        while (probe + 4 <= end && grams[hashOf(words.getInt32(probe, true) & mask)] === 0) probe += stride
+        at = probe - stride + 1
       }
-      for (const stop = Math.min(end, at + 4); at < stop && state !== MATCH_FOUND; at++) {
-        const next = table[state + bytes[at]!]!
-        state = next === 0 ? this.#learn(state, bytes[at]!) : next
+      for (; at < end && state !== MATCH_FOUND && (at <= probe || state !== MATCH_START); at++) {
+        const byte = words.getUint8(at)
+        const next = table[state + byte]!
+        state = next === 0 ? this.#learn(state, byte) : next
       }
     }
     return state
   }
 
-  /** Returns the pattern's first step. `next` follows its last. */
-  #compile(pattern: TextPattern, next: number): number {
-    const add = (character: RegExp | undefined, after: number[]): number =>
-      this.#steps.push({ character, next: after }) - 1
-    switch (pattern.kind) {
-      case 'character':
-        return add(this.#expressions.getOrInsertComputed(pattern.character, inAnyCase), [next])
-      case 'space':
-        return add(SPACE, [next])
-      case 'sequence':
-        return pattern.parts.reduceRight((after, part) => this.#compile(part, after), next)
-      case 'choice':
-        return add(
-          undefined,
-          pattern.parts.map((part) => this.#compile(part, next)),
+  /** `gram` has the `length` bytes that have led to the steps. */
+  #addGrams(waiting: readonly number[], gram: number, length: number, gramBytes: number): void {
+    const steps = this.#steps
+    for (const [byte, taken] of Map.groupBy(waiting, (step) => steps.byteOf(step)!)) {
+      const longer = gram | (byte << (8 * length))
+      if (length + 1 === gramBytes) this.#grams[hashOf(longer)] = 1
+      else
+        this.#addGrams(
+          steps.reachedFrom(steps.after(taken)).filter((step) => step !== LAST_STEP),
+          longer,
+          length + 1,
+          gramBytes,
         )
-      case 'repeat': {
-        const loop = add(undefined, [next])
-        const first = this.#compile(pattern.part, loop)
-        this.#steps[loop]!.next.push(first)
-        return pattern.isOptional ? loop : first
-      }
     }
   }
 
   #learn(state: number, byte: number): number {
-    const { steps, pending } = this.#states[state / ROW_LENGTH - 1]!
-    if (this.#states.length >= STATES_MAX || this.#stepCount >= STEPS_MAX) {
-      this.#clear()
-      state = this.#stateOf({ steps, pending })
-    }
-    const bytes = [...pending, byte]
-    // The leading ones of a first byte count the bytes of its character.
-    const isComplete = bytes.length >= Math.clz32(~bytes[0]! << 24)
-    if (!isComplete) return (this.#table[state + byte] = this.#stateOf({ steps, pending: bytes }))
-    const character = Buffer.from(bytes).toString()
-    const taken = steps.map((step) => this.#steps[step]!).filter((step) => step.character!.test(character))
-    return (this.#table[state + byte] = this.#stateAt(taken.flatMap(({ next }) => next)))
+    const waiting = this.#states[state / ROW_LENGTH - 1]!
+    const isFull = this.#states.length >= STATES_MAX || this.#stepCount >= STEPS_MAX
+    if (isFull) this.#clear()
+    const next = this.#stateAt(this.#steps.after(waiting.filter((step) => this.#steps.byteOf(step) === byte)))
+    if (!isFull) this.#table[state + byte] = next
+    return next
   }
 
-  /** A match may begin at any character, so the first step is part of every state. */
+  /** A match may begin at any byte, so the first step is part of every state. */
   #stateAt(steps: readonly number[]): number {
-    const reached = new Set([this.#firstStep, ...steps])
-    for (const step of reached) {
-      const { character, next } = this.#steps[step]!
-      if (character === undefined) for (const following of next) reached.add(following)
-    }
-    if (reached.has(LAST_STEP)) return MATCH_FOUND
-    const waiting = [...reached].filter((step) => this.#steps[step]!.character !== undefined)
-    return this.#stateOf({ steps: waiting.toSorted((a, b) => a - b), pending: [] })
-  }
-
-  #stateOf(state: State): number {
-    return this.#statesByKey.getOrInsertComputed(`${state.steps.join()} ${state.pending.join()}`, () => {
-      this.#stepCount += state.steps.length
-      return this.#states.push(state) * ROW_LENGTH
+    const waiting = this.#steps.reachedFrom([this.#steps.first, ...steps])
+    if (waiting[0] === LAST_STEP) return MATCH_FOUND
+    return this.#statesByKey.getOrInsertComputed(waiting.join(), () => {
+      this.#stepCount += waiting.length
+      return this.#states.push(waiting) * ROW_LENGTH
     })
   }
 
@@ -136,5 +120,3 @@ export class TextMatcher {
     this.#stateAt([])
   }
 }
-
-const inAnyCase = (character: string): RegExp => new RegExp(`\\u{${character.codePointAt(0)!.toString(16)}}`, 'iu')

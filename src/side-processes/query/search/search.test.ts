@@ -136,12 +136,27 @@ test('a hit shows what SQL shows of schemas, invalid text, odd times and undecod
   )
 })
 
-test('a near miss takes no exponential time, and text of many scripts overflows no table', async () => {
-  const quotes = String.raw`\"`.repeat(200)
-  const scripts = Array.from({ length: 5000 }, (_, i) => `w${String.fromCodePoint(0x10000 + 128 * i)}`).join('')
-  const topic = { records: [`${quotes}y`, `${'\\'.repeat(100_000)}y`, `${scripts}w東`].map((value) => ({ value })) }
+test('a near miss takes no exponential time, and a long term overflows no table', async () => {
+  const quotes = String.raw`\"`.repeat(100)
+  const long = Array.from({ length: 500 }, (_, i) => i).join('é')
+  const topic = { records: [`${quotes}y`, `${'\\'.repeat(100_000)}y`, long].map((value) => ({ value })) }
   const found = async (term: string) => (await searchInProcess(topic, { topic: TOPIC, terms: [term] })).rows.length
-  assert.deepEqual([await found(`${quotes}x`), await found(`${quotes}y`), await found('W東')], [0, 1, 1])
+  assert.deepEqual([await found(`${quotes}x`), await found(`${quotes}y`), await found(long.toUpperCase())], [0, 1, 1])
+})
+
+test('a term is found at every position, also across the name and the value of a header', async () => {
+  for (const term of ['k', 'ab', 'a=b', 'aab=ab', 'Жук=ЖУК', 'abcdefghijklmnopqrstu=vwxyz']) {
+    const texts = Array.from(
+      { length: 80 },
+      (_, i) => `${'a'.repeat(i >> 2)}${term.toLowerCase()}${'.'.repeat(3 * (i & 3))}`,
+    )
+    const inHeaders = texts.map((text) => {
+      const [name, value = ''] = text.split('=')
+      return { value: null, headers: [{ key: Buffer.from(name!), value: Buffer.from(value) }] }
+    })
+    const topic = { records: [...texts.map((value) => ({ value })), ...inHeaders] }
+    assert.equal((await searchInProcess(topic, { topic: TOPIC, terms: [term] })).rows.length, 160, term)
+  }
 })
 
 test('an empty search and one of too many words are refused', () => {

@@ -84,15 +84,16 @@ function createModuleRuntime(file: string, onEvaluated: (name: string) => void):
     }
   }
 
-  function requireAsImport(specifier: string): ModuleExports {
-    const exports = require(specifier) as ModuleExports
+  function asImport(exports: ModuleExports): ModuleExports {
     return exports[Symbol.toStringTag] === 'Module' ? exports : { __proto__: exports, default: exports }
   }
 
   return {
     $define,
     $evaluate,
-    $external: (specifier: string) => $define(specifier, () => requireAsImport(specifier)),
+    $external: (specifier: string, load = () => require(specifier) as ModuleExports) =>
+      $define(specifier, () => asImport(load())),
+    require,
     $import: (specifier: string) => import(specifier.startsWith('.') ? urlOf(specifier) : specifier),
     $metaOf(path: string) {
       const url = urlOf(path)

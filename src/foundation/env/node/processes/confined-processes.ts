@@ -6,15 +6,15 @@ import { type ChildProcess, execFile, spawn } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { open, rename, rm } from 'node:fs/promises'
+import { getCompileCacheDir } from 'node:module'
 import { constants, getPriority, setPriority, tmpdir } from 'node:os'
-import { join, resolve } from 'node:path'
+import { dirname, join, resolve } from 'node:path'
 import type { Duplex } from 'node:stream'
 import { assert } from '#foundation/base/assert.ts'
 import {
   type ConfinedExit,
   type ConfinedProcess,
   type ConfinedProcesses,
-  type ConfinedProgram,
   type Confinement,
   OUT_OF_MEMORY,
 } from '../../confined-process.ts'
@@ -22,14 +22,15 @@ import { CONFINED_HEADER_BYTES, CONFINED_PIPE_FD, encodeConfinedFrame } from './
 import { unusedMemoryBytes } from '../host/resources.ts'
 import { realTime } from '../real-time.ts'
 
-// The dynamic import makes the bundler keep the child's code in a file of its own.
-const { confinedChildUrl } = await import('./confined-child.ts')
+const CHILD_FILE = join(
+  import.meta.dirname,
+  import.meta.filename.endsWith('.ts') ? 'confined-child.ts' : '../cli/confined-child.js',
+)
 
 /**
  * Without the `__proto__` accessor, a library that keys objects by names from the data treats that name like any other.
  */
-const NODE_FLAGS: readonly string[] = ['--disable-proto=delete', '-e']
-const BOOTSTRAP = 'import(process.argv[1]).then((child) => child.runConfinedChild(process.argv[2]))'
+const NODE_FLAGS: readonly string[] = ['--disable-proto=delete']
 const SHELL = '/bin/sh'
 const ERROR_OUTPUT_CHARACTERS_MAX = 2_000
 const MEMORY_CHECK_MS = 200
@@ -49,7 +50,7 @@ const backgroundPriority = (): number => Math.min(getPriority() + BACKGROUND_NIC
 export function nodeConfinedProcesses(hasDataLimit = process.platform === 'linux'): ConfinedProcesses {
   return {
     availableMemoryBytes: unusedMemoryBytes,
-    start: (program, confinement) => new NodeConfinedProcess(program, confinement, hasDataLimit),
+    start: (programUrl, confinement) => new NodeConfinedProcess(programUrl, confinement, hasDataLimit),
   }
 }
 
@@ -81,8 +82,8 @@ function shellPrefix({ memoryBytes, cpuSeconds, background }: Confinement, hasDa
 }
 
 class NodeConfinedProcess<Sent, Received> implements ConfinedProcess<Sent, Received> {
-  readonly scratchDirectory: string | undefined
-  readonly draftFile: string | undefined
+  scratchDirectory: string | undefined
+  draftFile: string | undefined
   readonly #confinement: Confinement
   readonly #child: ChildProcess
   readonly #pipe: Duplex
@@ -92,26 +93,20 @@ class NodeConfinedProcess<Sent, Received> implements ConfinedProcess<Sent, Recei
   #errorOutput = ''
   #stopping: Promise<void> | undefined
 
-  constructor(program: ConfinedProgram<Sent, Received>, confinement: Confinement, hasDataLimit: boolean) {
+  constructor(programUrl: string, confinement: Confinement, hasDataLimit: boolean) {
     this.#confinement = confinement
-    try {
-      if (confinement.outputFile !== undefined) {
-        const draft = `${resolve(confinement.outputFile)}.${randomBytes(4).toString('hex')}.partial`
-        // The draft stays private until it gets the permissions of the file that it replaces. A new file has records,
-        // so it gives other users no access.
-        writeFileSync(draft, '', { flag: 'wx', mode: existsSync(confinement.outputFile) ? 0o600 : 0o660 })
-        this.draftFile = draft
-      }
-      if (confinement.scratch) this.scratchDirectory = mkdtempSync(join(tmpdir(), 'chronik-'))
-      const command = [process.execPath, ...NODE_FLAGS, BOOTSTRAP, confinedChildUrl, program.programModuleUrl]
-      const [file, ...args] = [...shellPrefix(confinement, hasDataLimit), ...command]
-      // Without this variable, Node may not find its libraries.
-      const env = { LD_LIBRARY_PATH: process.env['LD_LIBRARY_PATH'] }
-      this.#child = spawn(file!, args, { cwd: '/', env, stdio: ['pipe', 'ignore', 'pipe', 'pipe'] })
-    } catch (error) {
-      for (const path of this.#temporaryPaths()) rmSync(path, { recursive: true, force: true })
-      throw error
-    }
+    const cache = getCompileCacheDir()
+    const command = [
+      process.execPath,
+      ...NODE_FLAGS,
+      CHILD_FILE,
+      programUrl,
+      ...(cache === undefined ? [] : [dirname(cache)]),
+    ]
+    const [file, ...args] = [...shellPrefix(confinement, hasDataLimit), ...command]
+    // Without this variable, Node may not find its libraries.
+    const env = { LD_LIBRARY_PATH: process.env['LD_LIBRARY_PATH'] }
+    this.#child = spawn(file!, args, { cwd: '/', env, stdio: ['pipe', 'ignore', 'pipe', 'pipe'] })
     process.on('exit', this.#onParentExit)
     this.#exit = this.#awaitExit()
     this.#pipe = this.#child.stdio[CONFINED_PIPE_FD] as Duplex
@@ -120,6 +115,18 @@ class NodeConfinedProcess<Sent, Received> implements ConfinedProcess<Sent, Recei
     this.#chunks = this.#pipe[Symbol.asyncIterator]() as AsyncIterator<Buffer>
     this.#demote()
     if (confinement.memoryBytes !== undefined && !hasDataLimit) this.#watchMemory(confinement.memoryBytes)
+  }
+
+  createFiles(): void {
+    const confinement = this.#confinement
+    if (confinement.outputFile !== undefined) {
+      const draft = `${resolve(confinement.outputFile)}.${randomBytes(4).toString('hex')}.partial`
+      // The draft stays private until it gets the permissions of the file that it replaces. A new file has records,
+      // so it gives other users no access.
+      writeFileSync(draft, '', { flag: 'wx', mode: existsSync(confinement.outputFile) ? 0o600 : 0o660 })
+      this.draftFile = draft
+    }
+    if (confinement.scratch) this.scratchDirectory = mkdtempSync(join(tmpdir(), 'chronik-'))
   }
 
   send(body: Sent, bytes: readonly Uint8Array[] = []): void {
@@ -185,7 +192,8 @@ class NodeConfinedProcess<Sent, Received> implements ConfinedProcess<Sent, Recei
     try {
       if (this.#confinement.background) setPriority(pid, backgroundPriority())
       if (process.platform === 'linux') writeFileSync(`/proc/${pid}/oom_score_adj`, '1000')
-      stdin?.end()
+      // `end` would wait for a turn of the event loop.
+      stdin?.destroy()
     } catch (error) {
       this.#errorOutput = `its priority could not be lowered: ${String(error)}`
       this.#child.kill('SIGTERM')
