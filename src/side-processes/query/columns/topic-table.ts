@@ -7,6 +7,7 @@ import type { ColumnOverride, RecordFormats } from '../query.ts'
 import { JsonCursor, OPEN_BRACE } from './json/cursor.ts'
 import { inferJsonFields } from './json/infer.ts'
 import type { LogicalFields } from './json/read.ts'
+import { textKindOf } from './json/text.ts'
 import { KAFKA_COLUMNS } from './kafka-columns.ts'
 import { KEY_FIELDS_COLUMN, KeySample } from './key-fields.ts'
 import { OverrideUsage } from './override-usage.ts'
@@ -49,6 +50,7 @@ export class TopicTable {
   readonly #versions: readonly SchemaWithReferences[]
   readonly #declared: readonly DeclaredColumn[]
   readonly #formats: RecordFormats
+  readonly #hasBinaryFormat: boolean
   readonly #root: Shape
   readonly #jsonPaths = new Set<string>()
   readonly #valueSample = new SchemaSample()
@@ -70,6 +72,7 @@ export class TopicTable {
     this.#topic = topic
     this.#versions = versions
     this.#formats = formats
+    this.#hasBinaryFormat = [formats.key, formats.value].some((format) => (format ?? 'string') !== 'string')
     this.#root = new Shape(undefined, isNamed)
     this.#keySchemas = new RecordSchemas(topic, 'key', lookUps)
     this.#keySample = new KeySample(this.#keySchemas)
@@ -167,6 +170,22 @@ export class TopicTable {
 
   keySchemaOf(record: CurrentRecord): SchemaPayload | undefined {
     return this.#keySchemas.of(record)
+  }
+
+  /** Whether the record's `_kafka_key`, `_kafka_value` and `_kafka_headers` would be its own bytes, without a warning. */
+  isPlainText(record: CurrentRecord): boolean {
+    if (this.#hasBinaryFormat) return false
+    const { cursor, words } = record
+    const { bytes, keyAt, keyBytes, valueAt, valueBytes, headerCount } = cursor
+    if (valueBytes > 0 && textKindOf(bytes, words, valueAt, valueAt + valueBytes) !== 'plain') return false
+    if (keyBytes > 0 && textKindOf(bytes, words, keyAt, keyAt + keyBytes) !== 'plain') return false
+    for (let i = 0; i < 4 * headerCount; i += 2) {
+      const parts = record.headerParts()
+      if (textKindOf(bytes, words, parts[i]!, parts[i]! + parts[i + 1]!) !== 'plain') return false
+    }
+    // With a format, no schema is looked up.
+    if (this.#formats.value === undefined && this.#valueSchemas.of(record) !== undefined) return false
+    return this.#formats.key !== undefined || this.#keySchemas.of(record) === undefined
   }
 
   /** Starts a scan of the columns with these indexes. Several scans may run at once. */

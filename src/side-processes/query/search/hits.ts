@@ -1,6 +1,7 @@
 // Finds the hits of a text search in a scan's chunk, and writes them as the rows that its SQL would return.
 
 import type { ColumnBuffer } from '../columns/buffer.ts'
+import type { CurrentRecord } from '../columns/current-record.ts'
 import { utf8Text } from '../columns/json/cursor.ts'
 import type { TopicScan } from '../columns/topic-scan.ts'
 import { wordsOf } from '../columns/words.ts'
@@ -44,6 +45,12 @@ export class HitFinder {
     this.#matchers = terms.map((term) => new TextMatcher(patternOfTerm(term)))
     this.#columns = { ...columns, headerKey: headerKey!, headerValue: headerValue! }
     this.#period = (sinceMs ?? untilMs) === undefined ? undefined : { since, until }
+  }
+
+  /** Whether a record whose bytes are its text lacks a term. It then need not be copied to the chunk. */
+  lacksTerm(record: CurrentRecord): boolean {
+    for (const matcher of this.#matchers) if (!isInRecord(matcher, record)) return true
+    return false
   }
 
   /** Returns the rows of the chunk that are hits. */
@@ -98,6 +105,23 @@ export class HitFinder {
     }
     return false
   }
+}
+
+function isInRecord(matcher: TextMatcher, record: CurrentRecord): boolean {
+  const { words, cursor } = record
+  if (matcher.read(MATCH_START, words, cursor.valueAt, cursor.valueAt + cursor.valueBytes) === MATCH_FOUND) return true
+  if (matcher.read(MATCH_START, words, cursor.keyAt, cursor.keyAt + cursor.keyBytes) === MATCH_FOUND) return true
+  for (let i = 0; i < 4 * cursor.headerCount; i += 4) {
+    const parts = record.headerParts()
+    const afterName = matcher.read(
+      matcher.read(MATCH_START, words, parts[i]!, parts[i]! + parts[i + 1]!),
+      EQUALS_SIGN,
+      0,
+      1,
+    )
+    if (matcher.read(afterName, words, parts[i + 2]!, parts[i + 2]! + parts[i + 3]!) === MATCH_FOUND) return true
+  }
+  return false
 }
 
 function readText(matcher: TextMatcher, state: number, buffer: ColumnBuffer, row: number): number {

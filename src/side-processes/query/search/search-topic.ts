@@ -3,7 +3,7 @@
 
 import type { ParentPipe } from '#foundation/env/confined-process.ts'
 import { RawText } from '../columns/raw-text.ts'
-import type { ScanNeeds } from '../columns/topic-scan.ts'
+import type { ScanNeeds, TopicScan } from '../columns/topic-scan.ts'
 import { TopicTable } from '../columns/topic-table.ts'
 import type { EngineReport, FromEngine, SearchJob, ToEngine } from '../engine-messages.ts'
 import { sendInMessages } from '../engine/row-messages.ts'
@@ -49,10 +49,7 @@ function searchTopic(link: RunnerLink, { search, formats, rowBytes }: SearchJob)
 
   link.pipe.send({ kind: 'columns', columns: HIT_COLUMNS })
   for (let wanted = search.limit ?? Infinity; wanted > 0; scan.reset()) {
-    for (let record = feed.nextFor(scan); record !== undefined; record = feed.nextFor(scan)) {
-      const error = scan.append(record)
-      link.count(record, scan.hasBinary, error)
-    }
+    fillChunk({ link, feed, table, scan, finder })
     if (scan.rowCount === 0) break
     const hits = finder.find().slice(0, wanted)
     wanted -= hits.length
@@ -61,4 +58,21 @@ function searchTopic(link: RunnerLink, { search, formats, rowBytes }: SearchJob)
     )
   }
   link.pipe.send({ kind: 'done', rowsInFile: 0, report: report() })
+}
+
+interface SearchParts {
+  readonly link: RunnerLink
+  readonly feed: RecordFeed
+  readonly table: TopicTable
+  readonly scan: TopicScan
+  readonly finder: HitFinder
+}
+
+/** The chunk gets the records that may be hits. It stays empty only at the end of the scan. */
+function fillChunk({ link, feed, table, scan, finder }: SearchParts): void {
+  for (let record = feed.nextFor(scan); record !== undefined; record = feed.nextFor(scan)) {
+    const isMiss = table.isPlainText(record) && finder.lacksTerm(record)
+    const error = isMiss ? undefined : scan.append(record)
+    link.count(record, !isMiss && scan.hasBinary, error)
+  }
 }

@@ -3,7 +3,7 @@
 
 import { isUtf8 } from 'node:buffer'
 import type { ColumnBuffer } from '../buffer.ts'
-import { backslashBits, controlBits, HIGH_BITS } from '../words.ts'
+import { HIGH_BITS } from '../words.ts'
 import { BACKSLASH, codeUnitAt, firstJsonByte, isJson, LETTER_U, OPEN_BRACE, OPEN_BRACKET, QUOTE } from './cursor.ts'
 
 const SLASH = 0x2f
@@ -12,7 +12,7 @@ const HEX_DIGITS = Buffer.from('0123456789ABCDEF')
 const CONTROL_BYTES_CHECKED = 32
 const RESPELLED = Buffer.allocUnsafeSlow(64 * 1024)
 
-/** `plain` text is searchable as it is. `escaped` text has a backslash. */
+/** `plain` text is searchable as it is. `escaped` text has escapes that it may not need. */
 export type TextKind = 'plain' | 'escaped' | 'binary'
 
 /** `words` is a view of `bytes`. */
@@ -21,11 +21,17 @@ export function textKindOf(bytes: Uint8Array, words: DataView, start: number, en
   let backslashes = 0
   let controls = 0
   let at = start
-  for (; at + 4 <= end; at += 4) {
+  for (const headEnd = Math.min(end, start + CONTROL_BYTES_CHECKED); at + 4 <= headEnd; at += 4) {
     const word = words.getInt32(at, true)
     bits |= word
     backslashes |= backslashBits(word)
     controls |= controlBits(word)
+  }
+  for (; at + 8 <= end; at += 8) {
+    const first = words.getInt32(at, true)
+    const second = words.getInt32(at + 4, true)
+    bits |= first | second
+    backslashes |= backslashBits(first) | backslashBits(second)
   }
   for (; at < end; at++) {
     const word = bytes[at]! | 0x20202000
@@ -34,9 +40,16 @@ export function textKindOf(bytes: Uint8Array, words: DataView, start: number, en
     controls |= controlBits(word)
   }
   if ((controls & HIGH_BITS) !== 0 && beginsWithControls(bytes, start, end)) return 'binary'
-  if ((bits & HIGH_BITS) !== 0 && !isUtf8(bytes.subarray(start, end))) return 'binary'
-  return (backslashes & HIGH_BITS) === 0 ? 'plain' : 'escaped'
+  if ((bits & HIGH_BITS) !== 0 && !isUtf8(new Uint8Array(words.buffer, words.byteOffset + start, end - start)))
+    return 'binary'
+  return (backslashes & HIGH_BITS) !== 0 && hasUnicodeOrSlashEscape(bytes, start, end) ? 'escaped' : 'plain'
 }
+
+/** Has a bit of `HIGH_BITS` if the word has a backslash. */
+const backslashBits = (word: number): number => (((word ^ 0x5c5c5c5c) - 0x01010101) | 0) & ~word
+
+/** Likewise for a byte below a space. */
+const controlBits = (word: number): number => ((word - 0x20202020) | 0) & ~word
 
 function beginsWithControls(bytes: Uint8Array, start: number, end: number): boolean {
   for (let at = Math.min(end, start + CONTROL_BYTES_CHECKED) - 1; at >= start; at--) {
