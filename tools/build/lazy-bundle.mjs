@@ -116,12 +116,15 @@ async function inlineCommonJs(esbuild, files, { name, external }) {
     write: false,
     format: 'iife',
     globalName: '$inlined',
+    minifyWhitespace: true,
+    lineLimit: 200,
     platform: 'node',
     target: 'node26',
     external: external.filter((other) => other !== name),
     logLevel: 'error',
   })
-  return `\n${escapeNonAscii(outputFiles[0].text)}`
+  // tools/dist/components.ts finds a bundled package by such a comment.
+  return `\n// node_modules/${name}/\n${escapeNonAscii(outputFiles[0].text)}`
 }
 
 /** The loader reads Latin-1, which takes half the memory. esbuild escapes everything but regular expressions and tagged templates. */

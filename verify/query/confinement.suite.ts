@@ -64,6 +64,7 @@ test('the runner refuses an engine that asks for more than its topics', async ()
     const script = [{ kind: 'topics', names: ['orders'] }, call]
     const replies: unknown[] = []
     const engine = {
+      createFiles: () => {},
       send: (body: unknown) => void replies.push(body),
       receive: () => Promise.resolve({ body: script.shift() }),
       stop: () => Promise.resolve(),

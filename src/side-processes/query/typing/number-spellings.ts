@@ -9,6 +9,8 @@ const CURRENCY = String.raw`(?:[A-Z]{0,3}\p{Sc}|${Intl.supportedValuesOf('curren
 const DIGITS = String.raw`(?:\d{1,3}(?:,\d\d)*(?:[.,'’\s]\d{3})+|\d+)(?:[.,](?:\d+|-))?(?:[eE][-+]\d+)?`
 const UNIT = String.raw`(?:\s?(?:${CURRENCY}|%|°[CF]?|[kKMGT]i?B|[kKM]|[km]?g|[kcm]?m|m?s)|\s[\p{L}/²³.]{1,6})`
 const FORMATTED = new RegExp(String.raw`^\s*\(?${SIGN}?(?:${CURRENCY}\s?${SIGN}?)?\(?${DIGITS}${UNIT}?[-)]?\s*$`, 'u')
+/** Compiling `FORMATTED` takes longer than a small query. */
+const MAY_HAVE_DIGITS = /[\d\u0660-\uffff]/
 /** Full-width and Arabic digits, with their marks. */
 const OTHER_DIGITS = /^[-－]?[^\P{Nd}0-9][\p{Nd}.,．，٫٬]*$/u
 /** IPv4 addresses and phone numbers have groups of three digits too. */
@@ -25,7 +27,7 @@ export const isPlainNumber = (text: string): boolean => PLAIN.test(text)
 
 /** Whether text that is no plain number has grouping marks, a decimal comma, a currency or a unit. */
 export const isFormattedNumber = (text: string): boolean =>
-  FORMATTED.test(text) ? !GROUPED_CODE.test(text) : OTHER_DIGITS.test(text)
+  MAY_HAVE_DIGITS.test(text) && (FORMATTED.test(text) ? !GROUPED_CODE.test(text) : OTHER_DIGITS.test(text))
 
 /** Whether a formatted number makes no sense with a decimal point, as `1,50` and `1.200.000` don't. */
 export const impliesDecimalComma = (text: string): boolean => DECIMAL_COMMA.test(text)

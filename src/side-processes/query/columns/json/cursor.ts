@@ -145,20 +145,33 @@ export class JsonCursor {
   /** Consumes a key and its colon if the key is spelled as `key`. */
   acceptKey(key: JsonKey): boolean {
     this.peek()
-    const { at } = this
-    const { length, words } = key
-    if (at + length > this.end) return false
-    if (length < 4) {
-      for (let i = 0; i < length; i++) if (this.bytes[at + i] !== key.quoted[i]) return false
-    } else {
-      const view = this.#words
-      const last = words.length - 1
-      for (let i = 0; i < last; i++) if (view.getInt32(at + 4 * i, true) !== words[i]) return false
-      if (view.getInt32(at + length - 4, true) !== words[last]) return false
-    }
-    this.at = at + length
+    if (!this.#hasKeyAt(this.at, key)) return false
+    this.at += key.length
     this.#colon()
     return true
+  }
+
+  /** Like `next` and then `acceptKey`, but consumes nothing unless the text is `,"key":`, or that with a space. */
+  acceptNextKey(key: JsonKey): boolean {
+    const { bytes } = this
+    let at = this.at
+    if (at + key.length + 3 > this.end || bytes[at++] !== COMMA) return false
+    if (bytes[at] === 0x20) at++
+    if (bytes[at + key.length] !== COLON || !this.#hasKeyAt(at, key)) return false
+    this.at = at + key.length + 1
+    return true
+  }
+
+  #hasKeyAt(at: number, { length, words, quoted }: JsonKey): boolean {
+    if (at + length > this.end) return false
+    if (length < 4) {
+      for (let i = 0; i < length; i++) if (this.bytes[at + i] !== quoted[i]) return false
+      return true
+    }
+    const view = this.#words
+    const last = words.length - 1
+    for (let i = 0; i < last; i++) if (view.getInt32(at + 4 * i, true) !== words[i]) return false
+    return view.getInt32(at + length - 4, true) === words[last]
   }
 
   /** Returns the `hash` of a JsonKey that is spelled like the key at the cursor. Consumes only whitespace. */

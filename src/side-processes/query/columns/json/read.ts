@@ -73,8 +73,8 @@ export function jsonObjectReader(fields: FieldBuffers, isFromSchema = false, log
   const membersMax = byName.size + UNKNOWN_MEMBERS_MAX
   const [start, unkept] = [memberOf('', true), memberOf('', true)]
 
-  /** Consumes a key that is not the one that followed `previous` last time. */
-  const findMember = (cursor: JsonCursor, previous: Member): Member => {
+  const readKey = (cursor: JsonCursor, previous: Member): Member => {
+    if (previous.next !== undefined && cursor.acceptKey(previous.next.key)) return previous.next
     const likely = byHash.get(cursor.keyHash())
     if (likely !== undefined && cursor.acceptKey(likely.key)) return (previous.next = likely)
     const name = cursor.key()
@@ -85,13 +85,14 @@ export function jsonObjectReader(fields: FieldBuffers, isFromSchema = false, log
   }
 
   return (cursor, row) => {
-    let member = start
-    for (let more = cursor.enter(CLOSE_BRACE); more; more = cursor.next(CLOSE_BRACE)) {
-      const { next } = member
-      member = next !== undefined && cursor.acceptKey(next.key) ? next : findMember(cursor, member)
+    if (!cursor.enter(CLOSE_BRACE)) return
+    for (let member = readKey(cursor, start); ;) {
       if (!member.isKnown) fields.onUnknown(member.name)
       if (member.read === undefined) cursor.skipValue()
       else readMember(cursor, member, row)
+      if (member.next !== undefined && cursor.acceptNextKey(member.next.key)) member = member.next
+      else if (cursor.next(CLOSE_BRACE)) member = readKey(cursor, member)
+      else return
     }
   }
 }
