@@ -39,6 +39,7 @@ import { icebergDevSuite } from './suites/iceberg-dev.ts'
 import { jobKillsSuite } from './suites/job-kills.ts'
 import { keyOrderSuite } from './suites/key-order.ts'
 import { jobControlsSuite } from './suites/job-controls.ts'
+import { outboxSuite } from './suites/outbox.ts'
 import { payloadsSuite } from './suites/payloads.ts'
 import { sqlKafkaSuite } from './suites/sql-kafka.ts'
 import { sqlSuite } from './suites/sql.ts'
@@ -92,6 +93,7 @@ export const suites: readonly Suite[] = [
   sqlSuite,
   sqlKafkaSuite,
   debeziumSuite,
+  outboxSuite,
   icebergDevSuite,
   icebergSuite,
   s3ClientSuite,

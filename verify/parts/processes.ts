@@ -61,7 +61,7 @@ const MAIN_CLIENTS = 'kcat confluent kafka-python kafkajs platformatic java'
 const CLIENT_SUITES = [
   'groups compaction packages schedules',
   'tools share-tools image-tools reassignments responses codec configs access acls delegation-tokens quotas logins',
-  'transactions consumer-protocol share-consumers job-controls redrive truncation',
+  'transactions consumer-protocol share-consumers job-controls outbox redrive truncation',
   // Alone, because it is not runnable without CONFLUENT_KAFKA_PYTHON_GIT, which would hide other suites' results.
   'registry',
   'streams-groups',
