@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
 import { Producer } from '#clients/client/producer/producer.ts'
 import { sleepFor } from '#foundation/env/retry.ts'
+import { FetchSessions } from '#kafka/broker/fetch/fetch-sessions.ts'
 import { ApiError } from '#node/admin/errors.ts'
 import { TAIL_HEARTBEAT_MS } from '#node/admin/tail/limits.ts'
 import { type TailEvent, TailEventParser } from '#node/admin/testing/tail-events.ts'
@@ -105,4 +106,36 @@ test('a tail that starts at a future time waits for it, and shows no earlier rec
   await write(0)
   await cluster.pass(1_000)
   assert.equal(summaryOf(events), 'ready 0:2')
+})
+
+test('a wide tail keeps one fetch session while other tails come, and reads on after its leader restarts', async (t) => {
+  const cluster = SimCluster.off({ nodes: 3 })
+  const tail = tailsOf(t, cluster)
+  await cluster.boot(...cluster.ids)
+  await cluster.create(TOPIC, { assignments: Array.from({ length: 20 }, () => [2]) })
+  await cluster.create('other', { assignments: [[2], [2], [2]] })
+  const admit = t.mock.method(FetchSessions.prototype, 'admit')
+  const write = writerOf(cluster)
+  const events = await tail(1)
+  const expected: string[] = []
+  for (let i = 0; i < 60; i++) {
+    // A new partition makes the node give up its waiting fetch.
+    if (i >= 40 && i < 43) await tail(1, { partition: String(i - 40) }, 'other')
+    if (i === 50) {
+      assert.ok(admit.mock.callCount() > 1)
+      assert.equal((admit.mock.calls[0]!.this as FetchSessions).size, 1)
+      cluster.kill(2)
+      await cluster.boot(2)
+    }
+    await cluster.pass(100)
+    const { partition, offset } = await write((i * 7) % 20)
+    expected.push(`${partition}:${offset}`)
+  }
+  await cluster.pass(5_000)
+  assert.deepEqual(
+    summaryOf(events)
+      .match(/\d+:\d+/g)
+      ?.toSorted(),
+    expected.toSorted(),
+  )
 })
