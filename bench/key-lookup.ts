@@ -19,6 +19,7 @@ import { ClusterProcesses, PORTS_PER_CLUSTER } from '#commands/testbed/processes
 import { parseAddresses } from '#foundation/base/parse-options.ts'
 import { nodeClientEnv } from '#foundation/env/node/embedded/client-env.ts'
 import { freePorts } from '#foundation/env/node/testing/free-ports.ts'
+import { apiVersions } from '#foundation/protocol/messages/api-versions.ts'
 import { formatMachineStatus } from './machine.ts'
 
 const TOPIC = 'orders'
@@ -70,11 +71,21 @@ async function timeLookup(i: number, timeoutMs?: number): Promise<number> {
   return ms
 }
 
-async function percentilesOf(firstKey: number): Promise<{ p50Ms: number; p99Ms: number }> {
+async function percentilesOf(time: () => Promise<number>): Promise<{ p50Ms: number; p99Ms: number }> {
   const times = new Float64Array(lookups)
-  for (let i = 0; i < lookups; i++) times[i] = await timeLookup(firstKey + randomInt(keys))
+  for (let i = 0; i < lookups; i++) times[i] = await time()
   times.sort()
   return { p50Ms: times[Math.floor(lookups * 0.5)]!, p99Ms: times[Math.floor(lookups * 0.99)]! }
+}
+
+const timePresentKey = (): Promise<number> => timeLookup(randomInt(keys))
+
+/** The cheapest request shows how much of the latency is the machine's. */
+async function timeApiVersions(): Promise<number> {
+  const connection = await cluster.connectionTo(cluster.leaderOf(TOPIC, 0)!.node)
+  const startMs = performance.now()
+  await connection.request(apiVersions, () => ({ clientSoftwareName: 'bench', clientSoftwareVersion: '1' }))
+  return performance.now() - startMs
 }
 
 async function metricOf(id: number, name: string): Promise<number> {
@@ -95,12 +106,14 @@ try {
   for (const id of nodes.ids)
     await waitFor('the index is built', 1_800_000, async () => (await metricOf(id, 'lag_offsets')) === 0)
   const buildSeconds = (performance.now() - buildStartMs) / 1000
+  const buildCpuSeconds = sample().cpuSeconds - unindexed.cpuSeconds
   // The first pass warms the code and the caches, while the last merges end.
-  await percentilesOf(0)
+  await percentilesOf(timePresentKey)
   const warm = sample()
-  const present = await percentilesOf(0)
+  const present = await percentilesOf(timePresentKey)
   const cpuMs = (1000 * (sample().cpuSeconds - warm.cpuSeconds)) / lookups
-  const absent = await percentilesOf(keys)
+  const absent = await percentilesOf(() => timeLookup(keys + randomInt(keys)))
+  const control = await percentilesOf(timeApiVersions)
   const memoryMegabytes = (await metricOf(leader, 'memory_bytes')) / 1e6
   const diskMegabytes = (await metricOf(leader, 'disk_bytes')) / 1e6
   const { residentMegabytes } = sample()
@@ -112,11 +125,12 @@ try {
   for (const i of [keys - 1, 0, keys]) await timeLookup(i, 600_000)
   const restartSeconds = (performance.now() - restartMs) / 1000
   const started = sample()
-  await percentilesOf(0)
+  await percentilesOf(timePresentKey)
 
   const rows = [
     ['a key that exists: p50, p99', `${present.p50Ms.toFixed(2)} ms, ${present.p99Ms.toFixed(2)} ms`],
     ['an absent key: p50, p99', `${absent.p50Ms.toFixed(2)} ms, ${absent.p99Ms.toFixed(2)} ms`],
+    ['an ApiVersions request: p50, p99', `${control.p50Ms.toFixed(2)} ms, ${control.p99Ms.toFixed(2)} ms`],
     ["the leader's CPU time for a key that exists", `${cpuMs.toFixed(2)} ms`],
     ["the index's memory", `${memoryMegabytes.toFixed(1)} MB`],
     [
@@ -128,7 +142,7 @@ try {
       `${started.residentMegabytes.toFixed(0)} MB, ${sample().residentMegabytes.toFixed(0)} MB`,
     ],
     ["the index's disk space", `${diskMegabytes.toFixed(0)} MB`],
-    ['building the index', `${buildSeconds.toFixed(1)} s`],
+    ['building the index: elapsed, CPU time', `${buildSeconds.toFixed(1)} s, ${buildCpuSeconds.toFixed(1)} s`],
     [
       'after SIGKILL: until the node serves, until right answers',
       `${startSeconds.toFixed(1)} s, ${restartSeconds.toFixed(1)} s`,

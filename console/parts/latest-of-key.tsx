@@ -10,11 +10,30 @@ import { WarningBanner } from './state.tsx'
 
 const REFRESH_MS = 3000
 
-export function LatestOfKey(props: {
+interface LatestOfKeyProps {
   readonly search: RecordSearch
   readonly fields: readonly string[]
   readonly onResend: (record: RecordRow) => void
-}) {
+}
+
+export function LatestOfKey(props: LatestOfKeyProps) {
+  const name = props.search.topic
+  const { data } = useApiQuery(`key index of ${name}`, (api, signal) => api.get('/topics/{name}', { name }, signal))
+  if (data === undefined) return null
+  return (
+    <div class="latest-of-key">
+      {data.hasKeyIndex ? (
+        <LatestMessage {...props} />
+      ) : (
+        <p>
+          With the topic config <code>chronik.key.index=true</code>, a key's latest message is found at once.
+        </p>
+      )}
+    </div>
+  )
+}
+
+function LatestMessage(props: LatestOfKeyProps) {
   const { topic: name, key, partition, keyFormat, valueFormat, valueSchema, valueMessage } = props.search
   const formats = { ...(keyFormat && { keyFormat }), ...(valueFormat && { valueFormat }) }
   const unframed = valueSchema ? { valueSchema, ...(valueMessage && { valueMessage }) } : {}
@@ -24,13 +43,6 @@ export function LatestOfKey(props: {
     (api, signal) => api.get('/topics/{name}/keys/{key}', request, signal),
     REFRESH_MS,
   )
-  if (error?.code === 'INVALID_CONFIG') {
-    return (
-      <p class="note">
-        With the topic config <code>chronik.key.index=true</code>, a key's latest message is found at once.
-      </p>
-    )
-  }
   if (data === undefined && error === undefined) return null
   return (
     <Panel title="Latest message of the key" note="from the index of the whole topic">

@@ -8,7 +8,19 @@ import type { ConsoleFixture } from './console.ts'
 const TOPIC = 'app-logs'
 
 export function searchTests(bench: ConsoleFixture): readonly Test[] {
-  return [{ name: 'search: the whole topic, by words, phrase and period', run: () => wholeTopic(bench) }]
+  return [
+    { name: 'search: the whole topic, by words, phrase and period', run: () => wholeTopic(bench) },
+    { name: 'search: the key index finds a message that the list has not reached', run: () => indexedKey(bench) },
+  ]
+}
+
+async function indexedKey({ console }: ConsoleFixture): Promise<void> {
+  await console.api('/topics', 'POST', { name: 'indexed', partitions: 1, configs: { 'chronik.key.index': 'true' } })
+  const records = Array.from({ length: 600 }, (_, i) => ({ key: `k${i}`, value: `state of ${i}` }))
+  await console.api('/topics/indexed/records/batch', 'POST', { records })
+  await console.go('messages/indexed?key=k7')
+  await console.shows('None of the newest messages matches')
+  await console.shows('state of 7')
 }
 
 async function fillTopic({ console, cluster }: ConsoleFixture): Promise<void> {

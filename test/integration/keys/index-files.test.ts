@@ -9,6 +9,7 @@ import { KeyIndex } from '#kafka/key-index/key-index.ts'
 import type { KeyIndexLimits } from '#kafka/key-index/ports.ts'
 import { RUN_SUMMARY_WORDS } from '#kafka/key-index/runs/run-format.ts'
 import { RunBuilder } from '#kafka/key-index/runs/run-builder.ts'
+import { acceptAllDataLoss, replaceDisks } from '#node/server/testing/lost-disks.ts'
 import { declareRollback, snapshotDisk } from '#node/server/testing/rollbacks.ts'
 import { SimCluster } from '#node/server/testing/sim-cluster.ts'
 import { TIERING_SETTLE_MS, TieredStorageSimulation } from '#node/server/testing/tiered-cluster.ts'
@@ -172,6 +173,27 @@ test('runs that have outlived a rollback of their log are not used', async (cont
   host.kill()
   await sim.boot(1)
   assert.deepEqual(await topic.getAll(40), numberedKeys(40, 'later'))
+})
+
+test('after an accepted loss, the answers are those of the log that is left', async (context) => {
+  const topic = await open(context, { nodes: 3 })
+  const { sim } = topic
+  const { network } = sim.simulation
+  network.partition([['node-1'], ['node-2', 'node-3', 'program']])
+  await sim.pass(3_000)
+  await topic.write(numberedKeys(60, 'lost').slice(20))
+  assert.equal(await topic.get('k20'), 'lost20')
+  for (const id of [2, 3]) sim.kill(id)
+  network.heal()
+  await replaceDisks(sim, 2, 3)
+  const started = sim.begin(2, 3)
+  await sim.pass(12_000)
+  await acceptAllDataLoss(sim, 1)
+  await sim.settle(started, 30_000)
+  const after = new KeyedTopic(sim, sim.client(sim.simulation.host('later').boot()))
+  await after.write(numberedKeys(10, 'later'))
+  assert.deepEqual(await after.getAll(40), [...numberedKeys(10, 'later'), ...numberedKeys(40, 'new').slice(10)])
+  assert.equal(await after.get('k50'), undefined)
 })
 
 test('a batch that cannot be decoded fails the lookups of all keys that have no later record', async (context) => {

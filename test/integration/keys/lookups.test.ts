@@ -26,6 +26,20 @@ async function open({
   return new KeyedTopic(sim)
 }
 
+const WITH_ACLS = { 'authorizer.class.name': STANDARD_AUTHORIZER, 'allow.everyone.if.no.acl.found': 'true' }
+
+/** The first ACL on the topic takes all other permissions away. */
+function allow(topic: KeyedTopic, operation: string) {
+  const pattern = { resourceType: ACL_RESOURCES['topic']!, resourceName: 't', patternType: PatternType.literal }
+  const rule = {
+    principal: 'User:ANONYMOUS',
+    host: '*',
+    operation: ACL_OPERATIONS[operation]!,
+    permission: Permission.allow,
+  }
+  return topic.sim.settle(addAcls(topic.client, [{ ...pattern, ...rule }]))
+}
+
 test('the latest record is found with every codec, in any partition, and after partitions were added', async (context) => {
   lowerIndexLimits(context)
   const topic = await open({ nodes: 3, partitions: 3 })
@@ -101,7 +115,10 @@ test('a lookup waits for an open transaction only if its key is behind it, up to
 
   await sim.settle(send('committed'))
   const refusal = { error: 'UNSTABLE_OFFSET_COMMIT', message: /a transaction is open since offset 4/ }
-  await assert.rejects(topic.get('held', { timeoutMs: 300 }), refusal)
+  const timedOut = Array.from({ length: 100 }, () =>
+    assert.rejects(topic.lookUp('held', { timeoutMs: 1_000 }), refusal),
+  )
+  await sim.settle(Promise.all(timedOut), 2_500)
   await topic.write(numberedKeys(15, 'v'))
   assert.equal(await topic.get('free'), 'before')
   await topic.write(numberedKeys(16, 'v'))
@@ -120,29 +137,30 @@ test('an index may take its keys from any part of a record', async (context) => 
 })
 
 test("a lookup needs the Read ACL, and counts towards the client's fetch quota", async () => {
-  const config = { 'authorizer.class.name': STANDARD_AUTHORIZER, 'allow.everyone.if.no.acl.found': 'true' }
-  const topic = await open({ config })
+  const topic = await open({ config: WITH_ACLS })
   const { sim } = topic
   await topic.write([['k', 'x'.repeat(50_000)]], { codec: 'none' })
-  const allow = (operation: string) => {
-    const pattern = { resourceType: ACL_RESOURCES['topic']!, resourceName: 't', patternType: PatternType.literal }
-    const rule = {
-      principal: 'User:ANONYMOUS',
-      host: '*',
-      operation: ACL_OPERATIONS[operation]!,
-      permission: Permission.allow,
-    }
-    return sim.settle(addAcls(topic.client, [{ ...pattern, ...rule }]))
-  }
-  await allow('describe')
+  await allow(topic, 'describe')
   for (const key of ['k', 'absent']) await assert.rejects(topic.get(key), { error: 'TOPIC_AUTHORIZATION_FAILED' })
-  await allow('read')
+  await allow(topic, 'read')
   const entity = [{ entityType: 'user', entityName: 'ANONYMOUS' }]
   const entries = [{ entity, ops: [{ key: 'consumer_byte_rate', value: 100_000, remove: false }] }]
   await sim.settle((await sim.connect(1)).send(APIS.AlterClientQuotas, 1, { entries, validateOnly: false }))
   const startMs = sim.simulation.nowMs
   for (let i = 0; i < 60; i++) assert.equal((await topic.get('k'))?.length, 50_000)
   assert.ok(sim.simulation.nowMs - startMs > 15_000, `3 MB took ${sim.simulation.nowMs - startMs} ms`)
+})
+
+test('a lookup whose ACL is removed while it waits gets no record', async () => {
+  const topic = await open({ config: WITH_ACLS })
+  const { sim } = topic
+  const producer = await sim.settle(initTransactionalProducer(topic.client, 'x'))
+  await sim.settle(producer.begin())
+  await sim.settle(producer.send({ topic: 't', partition: 0, key: Buffer.from('k'), value: Buffer.from('v') }))
+  const refused = assert.rejects(topic.lookUp('k'), { error: 'TOPIC_AUTHORIZATION_FAILED' })
+  await sim.pass(500)
+  await allow(topic, 'write')
+  await sim.settle(Promise.all([producer.commit(), refused]))
 })
 
 test('the config is refused until the upgrade is finalized, and an earlier version is not asked', async () => {

@@ -49,6 +49,11 @@ test('an absent or deleted key is told apart from a failure', async () => {
     await refusalOf('gone'),
     /^404 KEY_NOT_FOUND the key was deleted by the tombstone at offset 1 of partition 0/,
   )
+  const details = await Promise.all(['orders', 'plain'].map((name) => api.call('topic', { params: { name } })))
+  assert.deepEqual(
+    details.map(({ hasKeyIndex }) => hasKeyIndex),
+    [true, undefined],
+  )
   assert.match(await refusalOf('a', {}, 'plain'), /^400 INVALID_CONFIG .*chronik.key.index=true/)
   assert.match(await refusalOf('a', {}, 'missing'), /^404 UNKNOWN_TOPIC_OR_PARTITION/)
   assert.match(await refusalOf('a', { partition: 2 }), /^404 UNKNOWN_TOPIC_OR_PARTITION .*no partition 2/)

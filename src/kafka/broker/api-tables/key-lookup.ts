@@ -7,7 +7,7 @@ import type { RequestOf, ResponseInputOf } from '#foundation/protocol/message.ts
 import { lookUpKeyApi } from '#foundation/protocol/messages/look-up-key.ts'
 import { ZERO_UUID } from '#foundation/protocol/schema.ts'
 import { laterRecordOf } from '#foundation/records/latest-record.ts'
-import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
+import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
 import { type FoundKeyRecord, KeyLookup } from '#kafka/key-index/key-lookup.ts'
 import { RECORD_KEY_INDEX } from '#kafka/key-index/ports.ts'
 import type { Partition } from '#kafka/partition/partition.ts'
@@ -21,7 +21,7 @@ type Request = RequestOf<typeof lookUpKeyApi>
 type Response = ResponseInputOf<typeof lookUpKeyApi>
 type LatestRecord = FoundKeyRecord & { readonly partition: number }
 
-const WAIT_MS_MAX = 30_000
+const WAIT_MS = { min: 20, max: 30_000 }
 /** One request looks into this many partitions at once. They share a round of heartbeats for their read barriers. */
 const PARTITIONS_AT_ONCE = 256
 
@@ -59,7 +59,7 @@ async function lookUp(services: Services, context: RequestContext, request: Requ
     return failed(ErrorCode.LEADER_NOT_AVAILABLE)
   if (!first.config[KEY_INDEX_CONFIG])
     return failed(ErrorCode.INVALID_CONFIG, `the topic has no key index; set its config ${KEY_INDEX_CONFIG}=true`)
-  const deadline = new Deadline(services.env.clock, Math.min(request.maxWaitMs, WAIT_MS_MAX))
+  const deadline = deadlineOf(services, context, request)
   let latest: LatestRecord | undefined
   let failure: Response | undefined
   const lookInto = async (partition: Partition): Promise<void> => {
@@ -78,8 +78,22 @@ async function lookUp(services: Services, context: RequestContext, request: Requ
   return failure ?? respond(services, context, first, latest)
 }
 
+/** The time behind earlier requests of the connection counts, but leaves the index a moment to read the newest records. */
+function deadlineOf({ env: { clock } }: Services, { arrivedMs }: RequestContext, { maxWaitMs }: Request): Deadline {
+  const leftMs = Math.min(maxWaitMs, WAIT_MS.max) - (clock.monotonicMs() - arrivedMs)
+  return new Deadline(clock, Math.max(leftMs, WAIT_MS.min))
+}
+
 /** The record counts towards the client's quota, the node's response memory and the topic's traffic, as in a fetch. */
-function respond(services: Services, context: RequestContext, { topicId }: Partition, latest?: LatestRecord): Response {
+function respond(
+  services: Services,
+  context: RequestContext,
+  { topic, topicId }: Partition,
+  latest?: LatestRecord,
+): Response {
+  // The ACL may have been removed while the lookup waited.
+  if (!services.authorizer.allows(context, AclOperation.read, AclResource.topic, topic))
+    return failed(ErrorCode.TOPIC_AUTHORIZATION_FAILED)
   const partitionCount = services.controller.image.topicsById.get(topicId)?.partitions.length
   if (partitionCount === undefined) return failed(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
   if (latest === undefined) return { ...failed(ErrorCode.NONE), partitionCount }

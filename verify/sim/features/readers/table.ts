@@ -46,6 +46,7 @@ export const ROWS: readonly Row[] = [
   referred.queueRetention,
   referred.uniqueSchedules,
   referred.lagTracker,
+  referred.keyIndex,
   referred.tieredManifest,
   referred.schemaRegistry,
 ]

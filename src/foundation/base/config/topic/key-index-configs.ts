@@ -12,3 +12,6 @@ export const keyIndexTopicConfigs = {
       'takes about 26 bytes of disk for each key, and up to four times that while keys are overwritten.',
   }),
 }
+
+export const hasKeyIndex = (overrides: ReadonlyMap<string, string> | undefined): boolean =>
+  overrides?.get(KEY_INDEX_CONFIG)?.trim().toLowerCase() === 'true'

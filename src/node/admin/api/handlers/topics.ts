@@ -4,6 +4,7 @@ import { addedPartitionsRisks } from '#clients/client/admin/added-partitions.ts'
 import { topicConfigTextsIn } from '#foundation/base/config/resolve.ts'
 import { cleanupPoliciesOf } from '#foundation/base/config/topic/topic-policy.ts'
 import { type Companion, companionContents } from '#foundation/base/features/companion-topics.ts'
+import { hasKeyIndex } from '#foundation/base/config/topic/key-index-configs.ts'
 import { DEAD_LETTER_PREFIX_CONFIG } from '#foundation/base/features/queue-terms.ts'
 import { isLinked, linkedTopicReadOnlyMessage } from '#foundation/base/features/topic-link.ts'
 import { twoReplicasWarnings } from '#foundation/base/two-replicas.ts'
@@ -261,7 +262,8 @@ async function detailOf(context: ApiContext, name: string, may: IsAuthorized): P
   const { row, partitions } = described
   const isThere = topic.tiered || partitions.some(({ tier }) => tier !== null)
   const tier = isThere ? tierTotals(partitions) : null
-  return { ...row, configs, ...relativesOf(context, name, may), tier, partitionsDetail: partitions }
+  const index = hasKeyIndex(context.controller.image.topics.get(name)?.configs) && { hasKeyIndex: true as const }
+  return { ...row, configs, ...index, ...relativesOf(context, name, may), tier, partitionsDetail: partitions }
 }
 
 /**

@@ -67,6 +67,7 @@ const topicDetail = namedSchema(
   z.strictObject({
     ...topicRow,
     configs: withDescription('The configs that are overridden for this topic.', z.record(z.string(), z.string())),
+    hasKeyIndex: withDescription('Present if keys can be looked up.', z.optional(z.literal(true))),
     companions: withDescription(
       "The topic's schedule, dead-letter and redrive topics, which its deletion leaves behind; absent if it has none.",
       z.optional(

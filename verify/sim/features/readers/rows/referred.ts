@@ -47,6 +47,18 @@ export const lagTracker: ReferredRow = {
   ],
 }
 
+export const keyIndex: ReferredRow = {
+  kind: 'referred',
+  name: 'key index',
+  cells: { ...ALWAYS_EXACT, 'coordinator moved': NO_COORDINATOR },
+  evidence: [
+    { file: 'verify/sim/features/keys/bugs.ts', test: 'lookup-without-barrier' },
+    { file: 'test/integration/keys/lookups.test.ts', test: 'after partitions were added' },
+    { file: 'test/integration/keys/index-files.test.ts', test: 'runs that have outlived a rollback' },
+    { file: 'test/integration/keys/index-files.test.ts', test: 'after an accepted loss' },
+  ],
+}
+
 export const tieredManifest: ReferredRow = {
   kind: 'referred',
   name: 'tiered storage',
