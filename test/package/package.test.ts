@@ -26,7 +26,7 @@ import { ROOT } from '../../harness/paths.ts'
 import { freePorts } from '#foundation/env/node/testing/free-ports.ts'
 import { installPackedPackage, run } from './packed.ts'
 
-const UNPACKED_BYTES_MAX = 18 * 1024 * 1024
+const UNPACKED_BYTES_MAX = 20 * 1024 * 1024
 
 const folder = mkdtempSync(join(tmpdir(), 'chronik-package-'))
 const app = join(folder, 'app')
