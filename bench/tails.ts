@@ -176,7 +176,12 @@ async function measure(cluster: ClusterProcesses, topics: number): Promise<strin
   }
 }
 
-const profiling = ['--max-semi-space-size=8', '--cpu-prof', `--cpu-prof-dir=${path.resolve(options['cpu-prof'] ?? '')}`]
+const profiling = [
+  '--max-semi-space-size=8',
+  '--max-old-space-size=4096',
+  '--cpu-prof',
+  `--cpu-prof-dir=${path.resolve(options['cpu-prof'] ?? '')}`,
+]
 const program = [process.execPath, ...profiling, path.join(ROOT, 'dist/cli/main.js')] as const
 
 console.log(formatMachineStatus())

@@ -32,6 +32,7 @@ export class InterfaceRig implements AsyncDisposable {
     this.#profileDirectory = profileDirectory
     const profiling = [
       '--max-semi-space-size=8',
+      '--max-old-space-size=4096',
       '--cpu-prof',
       `--cpu-prof-dir=${path.resolve(profileDirectory ?? '')}`,
     ]
