@@ -1,6 +1,7 @@
-// Measures `chronik/queue` on one node beside BullMQ on Redis: adding jobs, and processing a backlog with a handler that does nothing.
+// Measures `chronik/queue` on one node beside BullMQ on Redis: adding jobs, processing a backlog with a handler that does nothing, and
+// adding each job once the last has reached its handler.
 // The systems take turns in each round, after two rounds that warm them. Exits with 1 if a bar is missed.
-//   node bench/jobs.ts [--rounds 3] [--seconds 1] [--only chronik]
+//   node bench/jobs.ts [--rounds 3] [--seconds 1] [--only chronik] [--action add-to-handler]
 
 import { mkdtempSync, rmSync } from 'node:fs'
 import path from 'node:path'
@@ -8,14 +9,18 @@ import { sampleProcess } from '../harness/process-sample.ts'
 import { parseProgramArguments, wholeNumberOf } from '../harness/command-line.ts'
 import { cachePath } from '../harness/paths.ts'
 import { median } from './figures.ts'
-import { type JobSystem, startBullMq, startChronikQueue } from './jobs/systems.ts'
+import { type JobSystem, type OpenJobQueue, startBullMq, startChronikQueue } from './jobs/systems.ts'
 import { describeHardware, formatMachineStatus } from './machine.ts'
 
-/** By concurrency: how many times BullMQ's rate with `appendfsync always` Chronik must process. */
-const BARS = new Map([
-  [1, 1],
-  [100, 2],
-])
+/** A bar is how many times the rate of BullMQ with `appendfsync always` Chronik must reach. */
+const WORKLOADS = [
+  { action: 'add', concurrency: 1, bar: undefined },
+  { action: 'add', concurrency: 100, bar: undefined },
+  { action: 'process', concurrency: 1, bar: 1 },
+  { action: 'process', concurrency: 100, bar: 2 },
+  { action: 'add-to-handler', concurrency: 1, bar: 0.6 },
+  { action: 'add-to-handler', concurrency: 50, bar: 3 },
+] as const
 const JOBS_MIN = 1000
 /** The first round only finds the rate. The second is longer than the others, for the JIT compiler. */
 const WARMING_SECONDS = [0, 3]
@@ -30,7 +35,7 @@ interface Measurement {
 
 interface Series {
   readonly system: JobSystem
-  readonly action: 'add' | 'process'
+  readonly action: (typeof WORKLOADS)[number]['action']
   readonly concurrency: number
   /** Begins with those of the warming rounds. */
   readonly measurements: Measurement[]
@@ -41,10 +46,12 @@ const { values } = parseProgramArguments(import.meta.filename, {
     rounds: { type: 'string', default: '3' },
     seconds: { type: 'string', default: '1' },
     only: { type: 'string', default: '' },
+    action: { type: 'string' },
   },
 })
 const rounds = wholeNumberOf('--rounds', values.rounds)
 const seconds = wholeNumberOf('--seconds', values.seconds)
+const workloads = WORKLOADS.filter(({ action }) => action === (values.action ?? action))
 
 /** Adds `count` jobs, with `concurrency` calls in progress. */
 async function addJobs(add: (data: object) => Promise<unknown>, count: number, concurrency: number): Promise<void> {
@@ -69,6 +76,32 @@ function startMeasuring({ serverPid }: JobSystem): (jobs: number) => Measurement
   }
 }
 
+/** Each caller adds its next job once a handler has started for another one. */
+async function measureAddToHandler(
+  system: JobSystem,
+  queue: OpenJobQueue,
+  count: number,
+  concurrency: number,
+): Promise<Measurement> {
+  const waiting: (() => void)[] = []
+  const failure = Promise.withResolvers<never>()
+  queue.work({
+    concurrency,
+    handler: async () => waiting.shift()!(),
+    onCompleted: () => undefined,
+    onError: failure.reject,
+  })
+  const add = (data: object) => Promise.all([new Promise<void>((resolve) => waiting.push(resolve)), queue.add(data)])
+  const run = async (): Promise<Measurement> => {
+    // The first job waits for the worker's start.
+    await addJobs(add, 1, 1)
+    const stop = startMeasuring(system)
+    await addJobs(add, count, concurrency)
+    return stop(count)
+  }
+  return Promise.race([run(), failure.promise])
+}
+
 async function measure({ system, action, concurrency, measurements }: Series): Promise<Measurement> {
   const previous = measurements.at(-1)
   const count = Math.min(
@@ -77,6 +110,7 @@ async function measure({ system, action, concurrency, measurements }: Series): P
   )
   const queue = await system.openQueue(`${action}-${concurrency}-${measurements.length}`)
   try {
+    if (action === 'add-to-handler') return await measureAddToHandler(system, queue, count, concurrency)
     let stop = startMeasuring(system)
     await addJobs(queue.add, count, action === 'add' ? concurrency : BACKLOG_CONCURRENCY)
     if (action === 'add') return stop(count)
@@ -113,11 +147,12 @@ function report(all: readonly Series[]): void {
     )
   }
   if (values.only !== '') return
-  for (const [concurrency, bar] of BARS) {
-    const [ours, theirs] = all.filter((one) => one.action === 'process' && one.concurrency === concurrency)
+  for (const { action, concurrency, bar } of workloads) {
+    if (bar === undefined) continue
+    const [ours, theirs] = all.filter((one) => one.action === action && one.concurrency === concurrency)
     const ratio = medianOf(ours!, 'perSecond') / medianOf(theirs!, 'perSecond')
     console.log(
-      `\nprocessing at concurrency ${concurrency}: ${ratio.toFixed(2)} times ${theirs!.system.name}; the bar is ${bar}`,
+      `\n${action} at concurrency ${concurrency}: ${ratio.toFixed(2)} times ${theirs!.system.name}; the bar is ${bar}`,
     )
     if (ratio < bar) process.exitCode = 1
   }
@@ -133,10 +168,8 @@ try {
     'redis-default': () => startBullMq(path.join(directory, 'redis-default'), { fsyncs: false }),
   }
   for (const [name, start] of Object.entries(starts)) if (name.includes(values.only)) systems.push(await start())
-  const all = (['add', 'process'] as const).flatMap((action) =>
-    [...BARS.keys()].flatMap((concurrency) =>
-      systems.map((system): Series => ({ system, action, concurrency, measurements: [] })),
-    ),
+  const all = workloads.flatMap(({ action, concurrency }) =>
+    systems.map((system): Series => ({ system, action, concurrency, measurements: [] })),
   )
   for (let round = 0; round < WARMING_SECONDS.length + rounds; round++) {
     for (const series of all) series.measurements.push(await measure(series))
