@@ -22,12 +22,12 @@ import {
   STORED_UNCOMPRESSED_BYTES_MAX,
   UNCOMPRESSED_BYTES_MAX,
 } from '#foundation/records/codecs.ts'
-import { retryHeaderErrors, retryHeadersIn } from '#foundation/records/retry-headers.ts'
+import { retryHeaderErrors } from '#foundation/records/retry-headers.ts'
 import { recompressBatch, setTimestamps } from '#foundation/records/rewrite.ts'
 import { validateOrRepairBatch } from '#foundation/records/repair.ts'
 import type { BatchSummaries, RecordError, ValidationRules, ValidBatch } from '#foundation/records/validate.ts'
 import { assert, unreachable } from '#foundation/base/assert.ts'
-import { PRIORITY_HEADER, priorityProblem } from '#foundation/base/features/queue-terms.ts'
+import { priorityProblem } from '#foundation/base/features/queue-terms.ts'
 import { FeatureLevel } from '#foundation/base/format-level.ts'
 import type { CommitOutcome, ReplicatedLog, ReplicatedLogHost } from '#log/replicated-log/replicated-log.ts'
 import type { TxnVerification } from '#log/replicated-log/transactional-appends.ts'
@@ -215,22 +215,13 @@ function validateAndAppend(target: ProduceTarget, request: ProduceRequest, nowMs
 function checkJobs(target: ProduceTarget, records: Uint8Array, { level }: ProduceRequest): ProduceRefused | undefined {
   const { config, schedules } = target
   const isEarlySchedule = schedules !== undefined && (level ?? Infinity) < FeatureLevel.KEYS_AND_JOBS
-  if (!config['chronik.queue.enable'] && !isEarlySchedule) {
-    // Any other topic may be an archive of a queue, so it only warns, and checks only the first batch of each partition.
-    if (schedules === undefined && target.log.logEnd.offset === 0) warnOfIgnoredPriority(target, records)
-    return undefined
-  }
+  if (!config['chronik.queue.enable'] && !isEarlySchedule) return undefined
   const isOrdered = config['chronik.share.ordering'] === 'key'
   const recordErrors = retryHeaderErrors(
     records,
     level === undefined ? undefined : priorityProblem(true, isOrdered, level),
   )
   return recordErrors[0] && { ...refused(ErrorCode.INVALID_RECORD, recordErrors[0].message), recordErrors }
-}
-
-function warnOfIgnoredPriority({ logger }: ProduceTarget, records: Uint8Array): void {
-  if (retryHeadersIn(records, 0).some(({ name }) => name === PRIORITY_HEADER))
-    logger?.warn(`a record has the header ${PRIORITY_HEADER}, which ${priorityProblem(false, false)}`)
 }
 
 function admitAndAppend(target: ProduceTarget, batch: NewBatch, { ids }: ProduceRequest, nowMs: number): ProduceResult {

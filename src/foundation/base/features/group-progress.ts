@@ -8,10 +8,10 @@ export type ProgressStatus = (typeof PROGRESS_STATUSES)[number]
 
 export interface LagCause {
   /**
-   * `transaction`, `quota`, `offline`, `not-ready`, `rebalancing`, `failing`, `key-order`, `paused` or `behind`. A stopped
-   * group may be `left-stuck`, `periodic` or have `no-consumer`. An unknown status is explained by `failover`, `no-commit`, `no-first-commit`,
-   * `no-advance`, `unsubscribed`, `beyond-end`, `maybe-missed`, `no-response` or `memory`. Later versions
-   * may add kinds.
+   * `transaction`, `quota`, `offline`, `not-ready`, `rebalancing`, `failing`, `key-order`, `paused` or `behind`. A
+   * stopped group may be `left-stuck`, `periodic` or have `no-consumer`. An unknown status is explained by `failover`,
+   * `no-commit`, `no-first-commit`, `no-advance`, `unsubscribed`, `beyond-end`, `maybe-missed`, `no-response` or
+   * `memory`. Later versions may add kinds.
    */
   readonly kind: string
   /** May contain text that clients have chosen. */

@@ -44,6 +44,7 @@ export interface DeliverableRecordsOptions extends DeliverableRecordsContext {
 const SKIPS_PER_TURN = 5000
 /** Setting this many jobs with a priority aside counts as one such batch. */
 const JOBS_PER_SKIP = 4
+const PRIORITY_CHECK_INTERVAL_MS = 60_000
 const POSTPONE_MS = 2_000
 /** The heads of keys are scattered over the log, so each reader keeps more reads. */
 const ORDERED_READS_MAX = { ahead: 4, behind: 32 }
@@ -53,6 +54,7 @@ const FULL_OF_RETRIES_WARNING =
   'a share group gets no new records, because too many wait for a retry; fix their failures, or add partitions or memory'
 const FULL_OF_PRIORITIES_WARNING =
   'the priorities of newer jobs do not count yet, because too many jobs with different priorities wait; add workers or partitions'
+const NO_QUEUE_PRIORITY_WARNING = 'the priority of a record does not count; set chronik.queue.enable=true on its topic'
 const ORDERED_PRIORITY_WARNING = 'the priority of a job does not count, because the queue has since been ordered by key'
 
 export class DeliverableRecords {
@@ -63,6 +65,7 @@ export class DeliverableRecords {
   /** Both are undefined unless the topic is ordered by key. */
   readonly #scanner: KeyScanner | undefined
   readonly #upcoming: UpcomingRecords | undefined
+  #priorityCheckMs = -Infinity
 
   constructor(options: DeliverableRecordsOptions) {
     this.#options = options
@@ -321,6 +324,7 @@ export class DeliverableRecords {
   /** Adds the records of the batch that were just acquired. */
   #deliver(batch: CachedBatch, { spans }: Acquisition, delivered: DeliveredBatches): void {
     const { window } = this.#options
+    if (!window.rules.isQueue) this.#checkForPriorities(batch)
     if (window.order === undefined) return delivered.add(batch, spans)
     const offsets: number[] = []
     for (const span of spans.slice(spans.findLastIndex(({ lastOffset }) => lastOffset < batch.firstOffset) + 1)) {
@@ -330,6 +334,15 @@ export class DeliverableRecords {
     const keyAt = this.#scanner!.keysOf(batch)
     for (const offset of offsets) window.order.assertHead(offset, keyAt(offset))
     delivered.addPart(batch, this.#scanner!.indexOf(batch)?.excerpt(offsets, batch.bytes))
+  }
+
+  /** An ordinary topic may be an archive of a queue, so it accepts priorities. Only a sample is decoded to find them. */
+  #checkForPriorities(batch: CachedBatch): void {
+    const nowMs = this.#options.env.clock.monotonicMs()
+    if (nowMs < this.#priorityCheckMs) return
+    this.#priorityCheckMs = nowMs + PRIORITY_CHECK_INTERVAL_MS
+    const span = jobSpansOf(batch.chunk, batch.at, batch.spans).find(({ priority }) => priority !== undefined)
+    if (span !== undefined) this.#warn(NO_QUEUE_PRIORITY_WARNING, { offset: span.firstOffset })
   }
 
   #batchAt(offset: number): CachedBatch | undefined {

@@ -118,6 +118,14 @@ test('a new leader sets a fragmented backlog aside with few changes of its range
   assert.ok(updates.mock.callCount() < 10, `${updates.mock.callCount()} changes`)
 })
 
+test('a leader warns of a priority that does not count', () => {
+  for (const rules of [{ isQueue: false }, { isOrdered: true }]) {
+    const rig = rigOf([2, 1], rules)
+    assert.deepEqual(takeAll(rig), [0, 1])
+    assert.match(rig.warnings.join(), /priority of a \w+ does not count/)
+  }
+})
+
 test('a paused queue delivers neither new jobs nor retries, and takes acknowledgements', () => {
   const rig = rigOf([0, 0, 0, 4])
   assert.deepEqual(rig.take(2), [0, 1])

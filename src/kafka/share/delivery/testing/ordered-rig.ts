@@ -45,6 +45,7 @@ export class OrderedRig {
   readonly time = new FakeClock()
   readonly cache = new ShareReadCache(4 << 20)
   readonly batches: Uint8Array[] = []
+  readonly warnings: string[] = []
   /** The record batches of the latest `take`. */
   sent: Uint8Array[] = []
   logStartOffset = 0
@@ -159,7 +160,7 @@ export class OrderedRig {
       window: this.window,
       cache: this.cache,
       readCommitted: false,
-      warnings: { warn: () => undefined },
+      warnings: { warn: (message) => void this.warnings.push(message) },
       waitingMax: () => this.waitingMax,
       onReady: () => undefined,
       onYielded: () => (this.#hasYielded = true),
