@@ -256,7 +256,7 @@ export class Broker {
   /** Opens the partitions that are assigned to this node, and follows metadata changes from now on. */
   async open(): Promise<void> {
     await this.partitions.start()
-    void this.#services.keyIndexes.removeOrphans()
+    this.#services.keyIndexes.start()
     this.#housekeeping.start()
     this.transactions.start()
     this.#stopListening = this.#services.controller.onChange((change) => {

@@ -1,5 +1,5 @@
 // A node's key indexes. It opens one for each local replica that a definition applies to, deletes the runs that no
-// replica needs, and owns what the indexes share. Without an index it has no timer and no directory.
+// replica needs, and owns what the indexes share.
 
 import { stackOfError } from '#foundation/base/error-text.ts'
 import { keyIndexMemoryOf } from '#foundation/base/memory-budget.ts'
@@ -43,6 +43,7 @@ export class KeyIndexes {
   readonly #removals = new Map<string, Promise<void>>()
   readonly #watched = new WeakSet<IndexedReplica>()
   #purgeTimer: Timer | undefined
+  #orphanTimer: Timer | undefined
   #isClosed = false
 
   constructor(options: KeyIndexesOptions) {
@@ -68,8 +69,16 @@ export class KeyIndexes {
     }
   }
 
-  /** Deletes the directories of indexes that are not open. Call it once, after the node's replicas have opened. */
-  async removeOrphans(): Promise<void> {
+  /** Call it once the node's replicas have opened. */
+  start(): void {
+    if (!this.#isClosed)
+      this.#orphanTimer = this.#options.env.timers.after(
+        KEY_INDEX_LIMITS.orphanDelayMs,
+        () => void this.#removeOrphans(),
+      )
+  }
+
+  async #removeOrphans(): Promise<void> {
     const { disk, log } = this.#options.env
     try {
       for (const { name, kind } of (await unlessMissing(disk.list(this.#root))) ?? [])
@@ -83,6 +92,7 @@ export class KeyIndexes {
   async close(): Promise<void> {
     this.#isClosed = true
     this.#purgeTimer?.cancel()
+    this.#orphanTimer?.cancel()
     const closing = Array.from(this.#indexes.values(), (index) => index.close())
     this.#indexes.clear()
     await Promise.all([...closing, ...this.#removals.values()])
@@ -91,11 +101,8 @@ export class KeyIndexes {
   #open(replica: IndexedReplica, definition: KeyIndexDefinition): void {
     const services = (this.#services ??= this.#openServices())
     const folder = folderOf(replica, definition)
-    const directory = new RunDirectory(
-      services,
-      `${this.#root}/${folder}`,
-      `${this.#options.host.directoryId}/${folder}`,
-    )
+    const owner = `${this.#options.host.directoryId}/${replica.log.incarnation}/${folder}`
+    const directory = new RunDirectory(services, `${this.#root}/${folder}`, owner)
     const isDirectoryFree = this.#removals.get(folder) ?? Promise.resolve()
     this.#indexes.set(folder, new KeyIndex({ services, replica, definition, directory, isDirectoryFree }))
     this.#schedulePurge(services)

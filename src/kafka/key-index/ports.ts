@@ -37,6 +37,8 @@ export interface KeyIndexLimits {
   readonly unstableKeys: number
   /** How often the entries of removed records are purged from the runs. */
   readonly purgeIntervalMs: number
+  /** Directories without an index are deleted this long after a start, so that a replica that opens late keeps its runs. */
+  readonly orphanDelayMs: number
 }
 
 /** Tests lower these in order to reach them. */
@@ -45,6 +47,7 @@ export const KEY_INDEX_LIMITS: KeyIndexLimits = {
   tableLogBytes: 16 * 1024 * 1024,
   unstableKeys: 262_144,
   purgeIntervalMs: 3_600_000,
+  orphanDelayMs: 600_000,
 }
 
 /** What all indexes of a node share. */

@@ -97,6 +97,10 @@ export class RaftLog implements ReplicatedLog, GroupListener {
     return this.#group.stored.snapshots
   }
 
+  get incarnation(): number {
+    return this.#group.stored.incarnation
+  }
+
   get cleanerFiles(): ReplicatedLog['cleanerFiles'] {
     return this.#group.stored.cleanerFiles
   }

@@ -100,6 +100,8 @@ export interface LogObserver {
 
 export interface ReplicatedLog {
   readonly id: LogId
+  /** Tells this replica from earlier ones of the same log in this data directory. */
+  readonly incarnation: number
   readonly role: Role
   /** True while this leader is transferring leadership. It accepts no appends, so that its successor can catch up. */
   readonly handsOver: boolean

@@ -71,7 +71,7 @@ test('an entry that points to the wrong record, or to none, rebuilds the index',
 })
 
 test('the runs go with the config and with the topic, also if the node is down then', async (context) => {
-  const topic = await open(context, { nodes: 3 })
+  const topic = await open(context, { nodes: 3, orphanDelayMs: 1_000 })
   const { sim } = topic
   const hasRuns = (): boolean[] => sim.ids.map((id) => topic.runsOf(id).length > 0)
   assert.deepEqual(hasRuns(), [true, true, true])
@@ -87,7 +87,7 @@ test('the runs go with the config and with the topic, also if the node is down t
   await sim.pass(500)
   assert.deepEqual(hasRuns(), [false, false, true])
   await sim.boot(3)
-  await sim.pass(1_000)
+  await sim.pass(2_000)
   assert.deepEqual(hasRuns(), [false, false, false])
 })
 

@@ -51,6 +51,7 @@ const throwing = {
 
 export class ReplicatedLogDouble implements ReplicatedLog {
   readonly id: LogId
+  readonly incarnation = 1
   voters: readonly NodeId[] = [asNodeId(1)]
   /** If true, every append commits in a later microtask. If false, the test calls `commit`. */
   autoCommit = true
