@@ -108,9 +108,9 @@ export const EXPECTED_BUG_FINDINGS: Partial<Record<ProfileName, Readonly<Record<
     'lookup-without-barrier': from(5, 'stale-key-read'),
     'lookup-before-catch-up': from(1, 'stale-key-read'),
     'lookup-passes-transaction': from(1, 'stale-key-read'),
-    'compacted-gap-ignored': from(3, 'stale-key-read'),
+    'compacted-gap-ignored': from(1, 'stale-key-read'),
     'run-crc-unchecked': from(1, 'stale-key-read'),
-    'missing-run-skipped': from(2, 'stale-key-read'),
+    'missing-run-skipped': from(1, 'stale-key-read'),
     'older-run-wins': from(1, 'stale-key-read'),
   },
   payloads: {
