@@ -10,7 +10,7 @@ export const areas: Readonly<Record<string, readonly (readonly string[])[]>> = {
     ['lag', 'key-index'],
     ['broker'],
   ],
-  'side-processes': [['cluster-reader', 'query'], ['backup', 'iceberg'], ['restore'], ['link']],
+  'side-processes': [['cluster-reader', 'query', 'push'], ['backup', 'iceberg'], ['restore'], ['link']],
   node: [['admin'], ['server']],
   commands: [['testbed', 'cli-common'], ['chaos', 'cluster-file'], ['cli', 'test-cluster'], ['kafka-tools']],
 }

@@ -600,6 +600,21 @@ tests:
         exp_samples:
           - { labels: '{alertname="ChronikWebhooksRefused", instance="once-ill"}', value: 1 }
 
+  - name: pushes
+    interval: 1m
+    input_series:
+      - { series: 'chronik_push_state{job="push", instance="a", endpoint="well", state="delivering"}', values: 1x20 }
+      - { series: 'chronik_push_state{job="push", instance="b", endpoint="well", state="delivering"}', values: 0x20 }
+      - { series: 'chronik_push_state{job="push", instance="a", endpoint="ill", state="delivering"}', values: 0x20 }
+      - { series: 'chronik_push_file_invalid{job="push", instance="a"}', values: 0x20 }
+      - { series: 'chronik_push_file_invalid{job="push", instance="b"}', values: 1x20 }
+    promql_expr_test:
+      - expr: count by (alertname, endpoint, instance) (ALERTS{alertstate="firing"})
+        eval_time: 15m
+        exp_samples:
+          - { labels: '{alertname="ChronikPushFailing", endpoint="ill"}', value: 1 }
+          - { labels: '{alertname="ChronikPushFileInvalid", instance="b"}', value: 1 }
+
   - name: client state
     interval: 1m
     input_series:

@@ -366,6 +366,24 @@ groups:
             If the cluster were lost now, a restore would have to abort the transactions of that time, or might tear the last ones.
           runbook: docs/operations/alerts.md#chronikbackupcutstale
 
+      - alert: ChronikPushFailing
+        expr: max by (job, endpoint) (chronik_push_state{state="delivering"}) == 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.job }}: the endpoint {{ $labels.endpoint }} gets no webhooks"
+          description: Its records wait, and become dead letters after their last attempt.
+          runbook: docs/operations/alerts.md#chronikpushfailing
+
+      - alert: ChronikPushFileInvalid
+        expr: chronik_push_file_invalid == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }}: the file of endpoints is invalid"
+          description: The pusher keeps its earlier settings, and would not start again.
+          runbook: docs/operations/alerts.md#chronikpushfailing
+
       - alert: ChronikClusterLinkDown
         expr: count by (job) (chronik_link_up == 0)
         for: 5m

@@ -40,6 +40,7 @@ import { jobKillsSuite } from './suites/job-kills.ts'
 import { keyOrderSuite } from './suites/key-order.ts'
 import { jobControlsSuite } from './suites/job-controls.ts'
 import { outboxSuite } from './suites/outbox.ts'
+import { pushSuite } from './suites/push.ts'
 import { payloadsSuite } from './suites/payloads.ts'
 import { sqlKafkaSuite } from './suites/sql-kafka.ts'
 import { sqlSuite } from './suites/sql.ts'
@@ -94,6 +95,7 @@ export const suites: readonly Suite[] = [
   sqlKafkaSuite,
   debeziumSuite,
   outboxSuite,
+  pushSuite,
   icebergDevSuite,
   icebergSuite,
   s3ClientSuite,

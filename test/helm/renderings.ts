@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import { runOrThrow } from '#commands/testbed/processes/process.ts'
 import { helmChartDirectory, type HelmTestHarness, helmVersions } from './charts.ts'
 import { acceptedApplyCases, rejectedApplyCases } from './apply-values.ts'
+import { acceptedPushCases } from './push-values.ts'
 import { acceptedIcebergCases, rejectedIcebergCases } from './iceberg-values.ts'
 import type { ChartTest } from './run.ts'
 import * as scaling from './scaling-values.ts'
@@ -26,18 +27,22 @@ export function renderingTests(charts: HelmTestHarness): readonly ChartTest[] {
         assert.doesNotMatch(said, /WARNING|ERROR/)
       },
     })),
-    ...[...acceptedValueCases, ...scaling.acceptedScalingCases, ...acceptedIcebergCases, ...acceptedApplyCases].map(
-      ({ name, values, check }) => ({
-        name,
-        run: async () => {
-          const manifests = await charts.helmOk(render(values))
-          check(await charts.understood(manifests))
-          // Helm 3 and Helm 4 differ in the lines that they print around the objects.
-          const others = await charts.helmOk(render(values), 'Helm 3')
-          assert.equal(bare(others), bare(manifests), 'Helm 3 makes the same of it')
-        },
-      }),
-    ),
+    ...[
+      ...acceptedValueCases,
+      ...scaling.acceptedScalingCases,
+      ...acceptedIcebergCases,
+      ...acceptedPushCases,
+      ...acceptedApplyCases,
+    ].map(({ name, values, check }) => ({
+      name,
+      run: async () => {
+        const manifests = await charts.helmOk(render(values))
+        check(await charts.understood(manifests))
+        // Helm 3 and Helm 4 differ in the lines that they print around the objects.
+        const others = await charts.helmOk(render(values), 'Helm 3')
+        assert.equal(bare(others), bare(manifests), 'Helm 3 makes the same of it')
+      },
+    })),
     ...[...rejectedValueCases, ...scaling.rejectedScalingCases, ...rejectedIcebergCases, ...rejectedApplyCases].flatMap(
       ({ values, why }) =>
         helmVersions.map((version) => ({

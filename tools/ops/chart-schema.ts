@@ -88,6 +88,7 @@ const linkSchema = among({
   resources: map,
 })
 const icebergSchema = among({ enabled: isOn, writers: { ...whole, minimum: 1 }, image: text, resources: map })
+const pushSchema = among({ enabled: isOn, secret: text, replicas: { ...whole, minimum: 1 }, resources: map })
 const applySchema = among({
   enabled: isOn,
   secret: text,
@@ -174,6 +175,7 @@ export function chartSchemaText(): string {
         shards: nodeCount,
         link: linkSchema,
         iceberg: icebergSchema,
+        push: pushSchema,
         apply: applySchema,
         ...clusterFileSections,
       },

@@ -29,7 +29,11 @@ test('every alert links to a section of docs/operations/alerts.md, and is tested
 })
 
 test('alerts and the dashboard query only metrics that nodes, backups and links export', () => {
-  const pages = read('docs/reference/metrics.md') + read('docs/operations/backup.md') + read('docs/guides/link.md')
+  const pages =
+    read('docs/reference/metrics.md') +
+    read('docs/operations/backup.md') +
+    read('docs/guides/link.md') +
+    read('docs/guides/push.md')
   const known = new Set(all(pages, /^\| `(\w+)`/gm))
   const asked = all(rules + dashboardText(), /\b((?:chronik|process)_\w+)/g)
   const unknown = asked.filter((name) => !known.has(name) && !known.has(name.replace(/_(?:bucket|sum|count)$/, '')))

@@ -88,7 +88,7 @@ const CLIENTS: Part = {
       compat('debezium'),
       compat('job-kills'),
       compat('key-order'),
-      compat('webhooks'),
+      compat('webhooks push'),
       compat('payloads'),
       ...shares(compat('migration'), 7),
       ...shares(compat('ecosystem'), 5),

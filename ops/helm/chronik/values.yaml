@@ -162,6 +162,19 @@ iceberg:
     limits:
       memory: 1Gi
 
+# Pods that send the records of topics to HTTP endpoints (docs/guides/push.md).
+push:
+  enabled: false
+  # A Secret with the key `push.yaml`, and a key for each of its secret files.
+  secret: ""
+  replicas: 1
+  resources:
+    requests:
+      cpu: 250m
+      memory: 512Mi
+    limits:
+      memory: 512Mi
+
 monitoring:
   # For the Prometheus operator.
   serviceMonitor:

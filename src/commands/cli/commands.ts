@@ -48,6 +48,7 @@ export const commands: readonly CommandEntry[] = [
     summary: 'copy a Kafka or Chronik cluster with all offsets',
     load: () => import('./commands/link.ts'),
   },
+  { name: 'push', summary: 'send the records of topics to HTTP endpoints', load: () => import('./commands/push.ts') },
   { name: 'iceberg', summary: 'keep topics as Apache Iceberg tables', load: () => import('./commands/iceberg.ts') },
   {
     name: 'secure',
@@ -82,7 +83,7 @@ export const COMMANDS_BY_TASK: Readonly<Record<string, readonly string[]>> = {
   'Write and read records:': ['produce', 'consume', 'get', 'search', 'sql', 'schedule'],
   'Manage topics, groups and schemas:': ['topic', 'group', 'transaction', 'schema', 'apply', 'export'],
   'Control access:': ['secure', 'user', 'acl', 'webhook', 'quota'],
-  'Back up and copy data:': ['backup', 'restore', 'link', 'tier', 'iceberg'],
+  'Back up and copy data:': ['backup', 'restore', 'link', 'tier', 'iceberg', 'push'],
   'Connect to a cluster:': ['profile', 'login', 'logout', 'whoami'],
   'Test and inspect:': ['bench', 'chaos', 'dump'],
 }

@@ -60,8 +60,7 @@ async function cloudEvents({ cloudEvents: { CloudEvent, HTTP, Kafka } }: Senders
       consumer.assign([{ topic, partition: 0, from: 'beginning' }])
       for (const mode of ['binary', 'structured'] as const) {
         const { headers, body } = HTTP[mode](event)
-        const query = mode === 'structured' ? 'keyPointer=/partitionkey' : ''
-        equal((await postEvents(node.http!, { topic, query, headers, body: body as string })).status, 201, 'the status')
+        equal((await postEvents(node.http!, { topic, headers, body: body as string })).status, 201, 'the status')
         const [record] = await consumer.poll(30_000)
         const [key, value] = [record!.key!, record!.value!].map((bytes) => Buffer.from(bytes).toString())
         equal(

@@ -23,6 +23,8 @@ export interface CloudEventMessage {
 }
 
 export interface Senders {
+  /** Throws unless the request is a Standard Webhook with this secret. */
+  readonly verifyStandard: (secret: string, body: string, headers: object) => void
   /** Each returns the headers of a delivery. */
   readonly sign: Readonly<Record<WebhookScheme, (delivery: Delivery) => Promise<Record<string, string>>>>
   readonly cloudEvents: {
@@ -37,7 +39,10 @@ export async function loadSenders(): Promise<Senders> {
   const require = createRequire(path.join(directory, 'index.js'))
   const stripe = require('stripe') as { webhooks: { generateTestHeaderString(options: object): string } }
   const { Webhook } = require('standardwebhooks') as {
-    Webhook: new (secret: string) => { sign(id: string, at: Date, body: string): string }
+    Webhook: new (secret: string) => {
+      sign(id: string, at: Date, body: string): string
+      verify(body: string, headers: object): unknown
+    }
   }
   const octokitFile = path.join(directory, 'node_modules/@octokit/webhooks-methods/dist-node/index.js')
   const octokit = (await import(pathToFileURL(octokitFile).href)) as {
@@ -45,6 +50,7 @@ export async function loadSenders(): Promise<Senders> {
   }
   const secondsOf = (atMs: number): number => Math.floor(atMs / 1000)
   return {
+    verifyStandard: (secret, body, headers) => void new Webhook(secret).verify(body, headers),
     cloudEvents: require('cloudevents') as Senders['cloudEvents'],
     sign: {
       github: async ({ id, body, secret }) => ({

@@ -104,8 +104,9 @@ spec:
 {{- define "chronik.clientPods" -}}
 {{- $link := ternary "link" "none" ((.Values.link).enabled | default false) -}}
 {{- $iceberg := ternary "iceberg" "none" ((.Values.iceberg).enabled | default false) -}}
+{{- $push := ternary "push" "none" ((.Values.push).enabled | default false) -}}
 {{- $apply := ternary "none" "apply" (empty (include "chronik.applyFiles" . | fromJson)) -}}
-{{ without (list .Values.backup.run $link $iceberg $apply) "none" | toJson }}
+{{ without (list .Values.backup.run $link $iceberg $push $apply) "none" | toJson }}
 {{- end }}
 
 {{/* The writer needs DuckDB, which the default image lacks. */}}

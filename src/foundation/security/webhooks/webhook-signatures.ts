@@ -76,6 +76,17 @@ export function isSignedWith(key: Uint8Array, { preamble, macs }: WebhookSignatu
   return macs.some((mac) => equalMacs(mac, expected))
 }
 
+/** The headers that sign a delivery of Standard Webhooks, with each of the keys. */
+export function standardWebhookHeaders(
+  keys: readonly Uint8Array[],
+  { id, nowMs, body }: { readonly id: string; readonly nowMs: number; readonly body: Uint8Array },
+): Record<string, string> {
+  const time = String(Math.floor(nowMs / 1000))
+  const signed = [Buffer.from(`${id}.${time}.`, 'latin1'), body]
+  const signatures = keys.map((key) => `v1,${hmacSha256(key, signed).toBase64()}`)
+  return { 'webhook-id': id, 'webhook-timestamp': time, 'webhook-signature': signatures.join(' ') }
+}
+
 /** Standard Webhooks' endpoint verification. Its key is derived, so a response is no signature of a delivery. */
 export function challengeResponseOf(key: Uint8Array, challenge: string): string {
   const verificationKey = hmacSha256(key, [Buffer.from('wev-v1')])

@@ -19,11 +19,13 @@ export interface Exchange {
   /** The raw path, including the query string. */
   readonly path: string
   readonly headers: Readonly<Record<string, string | number>>
-  readonly body?: string | OutgoingBody | undefined
+  readonly body?: string | Uint8Array | OutgoingBody | undefined
   readonly timeoutMs: number
   /** If true, `timeoutMs` is an idle timeout, which restarts whenever bytes move. */
   readonly timesPauses?: boolean | undefined
   readonly bytesMax: number
+  /** If true, a response beyond `bytesMax` is cut off there instead of failing. */
+  readonly truncatesBody?: boolean
   /** The bytes to keep if the server ignores the Range header, and sends the whole object. */
   readonly rangeOfWhole?: OutgoingRequest['rangeOfWhole'] | undefined
   /** Resolves the host for each connection. If absent, Node's default lookup is used. */
@@ -59,7 +61,8 @@ export function exchange(options: Exchange): Promise<OutgoingAnswer> {
       patience.moved()
       const [status, headers] = [response.statusCode ?? 0, headersOf(response)]
       const isWhole = status === 200 && headers['content-range'] === undefined
-      const { from = 0, to = Infinity } = (isWhole ? options.rangeOfWhole : undefined) ?? {}
+      const { from = 0, to = options.truncatesBody === true ? bytesMax : Infinity } =
+        (isWhole ? options.rangeOfWhole : undefined) ?? {}
       const chunks: Uint8Array[] = []
       let [position, bytes] = [0, 0]
       const finish = (): void => {
@@ -83,7 +86,7 @@ export function exchange(options: Exchange): Promise<OutgoingAnswer> {
       response.on('error', broken)
       response.on('end', finish)
     })
-    if (typeof body === 'object') sendPieces(sent, body, patience).catch(fail)
+    if (typeof body === 'object' && !(body instanceof Uint8Array)) sendPieces(sent, body, patience).catch(fail)
     else sent.end(body)
   })
 }
