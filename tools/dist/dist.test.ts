@@ -47,7 +47,7 @@ test('users run no install script, and the bundled loader of koffi has the versi
 
 test('no relocated unit names the installation of npm', () => {
   const units = unitsFor(ROOT, { home: '/usr/lib/chronik', command: '/usr/bin/chronik' })
-  assert.equal(units.size, 3)
+  assert.equal(units.size, 4)
   for (const text of units.values()) {
     assert.match(text, /^ExecStart=\/usr\/bin\/chronik /m)
     assert.doesNotMatch(text, /\/opt\/|node_modules/)

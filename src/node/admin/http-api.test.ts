@@ -350,11 +350,12 @@ test('a node that closes during a report sends the caller on, instead of reporti
 
 test('neither a signature nor a listed origin lets another machine past http.api=loopback', async () => {
   const origin = 'https://app.example'
+  let refusals = 0
   const api = createHttpApiHandler({
     authorizer: ALLOWS_ALL,
     readiness: () => ({ ready: true }),
     context: () => assert.fail('not asked for'),
-    webhooks: () => assert.fail('not asked for'),
+    webhooks: () => ({ identify: () => assert.fail('not asked for'), refused: () => refusals++ }) as never,
     metrics: () => assert.fail('not asked for'),
     guard: { access: 'loopback', names: new Set() },
     tailOrigins: [origin],
@@ -369,4 +370,5 @@ test('neither a signature nor a listed origin lets another machine past http.api
     const { body } = await api({ ...request, method, headers: { host: 'localhost', ...header } })
     assert.match(body as string, /only callers on the same machine/)
   }
+  assert.equal(refusals, 1)
 })

@@ -17,7 +17,6 @@ async function start(): Promise<App> {
 test('a refused job gets its own reason, and the valid jobs beside it are stored in order', async () => {
   const app = await start()
   const queue = app.queue('orders', { topicConfig: { 'retention.ms': -1, ...REJECT } })
-  // An error names at most 100 records.
   const jobs = numbers(240).map((i) => ({ amount: i % 2 === 0 ? i : 'x' }))
   const valid = jobs.filter((_, i) => i % 2 === 0).map((job) => JSON.stringify(job))
   for (const options of [{}, { delay: 1000 }]) {

@@ -111,7 +111,8 @@ test('ids in prefixes and headers, keys, references and soft-deleted versions', 
   await cluster.pass(31_000)
   assert.equal(await send([framed(id, 2)]), 'INVALID_RECORD 0')
   const ids = (count: number) => Array.from({ length: count }, (_, i) => framed(100 + i))
-  assert.match(String(await send(ids(1001))), /^INVALID_RECORD 0,1,.*,999,1000$/)
+  // The messages are longer than these records, so not all are named.
+  assert.match(String(await send(ids(1001))), /^INVALID_RECORD 0,1,.*,99,100,.*,\d{3}$/)
 })
 
 test('a version counts as soon as it is registered through another node, and the last ten live ones count', async () => {

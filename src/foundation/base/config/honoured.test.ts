@@ -64,6 +64,7 @@ test('every config that can be set is read by the node', () => {
     Object.entries<string>(KERBEROS_CONFIGS).map(([key, name]) => [name, `KERBEROS_CONFIGS.${key}`]),
   )
   constants.set(SHARED_NAMES_CONFIG, 'sharesName(')
+  constants.set('chronik.webhook.signature.required', 'configs[SIGNATURE_REQUIRED_CONFIG]')
   const isRead = (name: string) =>
     others.includes(constants.get(name) ?? `'${name}'`) || tables.includes(`config['${name}']`)
   // The defaults and bounds of group configs take effect through the group configs.

@@ -23,10 +23,12 @@ import {
 
 const COMPILED_MAX = 1000
 const COMPILED_CHARACTERS_MAX = 4 * 1024 * 1024
-/** A response carries up to 100 messages for each batch. */
 const MESSAGE_CHARACTERS_MAX = 400
-/** A producer sends the unnamed records again. This covers a batch of 256 KiB, so it need do that only once. */
-const NAMED_RECORDS_MAX = 30_000
+/**
+ * A producer sends the records that a refusal does not name again. So it names more than the first 100, while their
+ * messages stay within this multiple of the batch's size.
+ */
+const MESSAGE_CHARACTERS_PER_BYTE = 4
 /** The heap is relieved after this many bytes of payloads, so that the garbage of earlier records fails no batch. */
 const RELIEF_BYTES = 64 * 1024
 
@@ -121,7 +123,7 @@ function checkBatch(batch: BatchToCheck, compiledOf: CompiledOf): BatchResult {
   const parts = batch.parts.map((part) => new PartChecker(part, keyHeader, compiledOf))
   const errors: RecordError[] = []
   let last: RecordError | undefined
-  let [index, invalid] = [0, 0]
+  let [index, invalid, charactersLeft] = [0, 0, MESSAGE_CHARACTERS_PER_BYTE * batch.bytes.length]
   for (; cursor.next(); index++) {
     // A schedule without a value is a cancellation, and has no copy.
     if (keyHeader !== undefined && cursor.valueBytes < 0) continue
@@ -130,8 +132,8 @@ function checkBatch(batch: BatchToCheck, compiledOf: CompiledOf): BatchResult {
     for (const part of parts) message ??= part.problemOf(cursor)
     if (message === undefined) continue
     last = { index, message: shorten(message) }
-    if (++invalid <= RECORD_ERRORS_MAX) errors.push(last)
-    else if (invalid <= NAMED_RECORDS_MAX) errors.push({ index, message: 'invalid payload' })
+    charactersLeft -= last.message.length
+    if (++invalid <= RECORD_ERRORS_MAX || charactersLeft >= 0) errors.push(last)
   }
   if (cursor.fault !== undefined) return { kind: 'unreadable', message: `record ${index}: ${cursor.fault}` }
   if (parts.some(({ unbound }) => unbound.length > 0)) {

@@ -38,7 +38,7 @@ export interface CheckedBatch {
   readonly kind: 'checked'
   readonly records: number
   readonly invalid: number
-  /** The invalid records, the first 100 with their reasons, and the last one. */
+  /** The first invalid records, with one error each, and the last one. */
   readonly errors: readonly RecordError[]
   readonly last: RecordError | undefined
   /** For each part, the ids that it has, and whether a payload with that id is invalid. */
