@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { NodeTimers } from '#foundation/env/node/node-clock.ts'
 import { Turns } from '#foundation/env/turns.ts'
-import { chunkedJsonResponse, jsonChunks } from './json.ts'
+import { chunkedJsonResponse, EncodedJson, jsonChunks } from './json.ts'
 
 const VALUES: readonly unknown[] = [
   { a: 1, b: undefined, list: [1, undefined, { c: undefined, d: 'ü"\n' }], none: [], empty: {} },
@@ -29,4 +29,15 @@ test('a short response is sent in one piece, and a long one in chunks without lo
   for await (const piece of body) pieces.push(piece as string)
   assert.ok(pieces.length > 10)
   assert.deepEqual(JSON.parse(pieces.join('')), { rows })
+})
+
+test('a response that its handler encodes is done with its source before the client reads', async () => {
+  const source = ['[1', ',2', ',3']
+  function* chunks(): Generator<Uint8Array, Uint8Array> {
+    while (source.length > 0) yield Buffer.from(source.shift()!)
+    return Buffer.from(']')
+  }
+  const { body } = await chunkedJsonResponse(200, new EncodedJson(chunks()), new Turns(new NodeTimers()))
+  assert.deepEqual(source, [])
+  assert.equal((await Array.fromAsync(body as AsyncIterable<Uint8Array>)).join(''), '[1,2,3]')
 })

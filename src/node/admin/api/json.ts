@@ -8,7 +8,7 @@ const CONTENT_TYPE = 'application/json'
 /** The chunk size. A shorter response is sent in one piece, with a Content-Length. */
 const WRITE_CHARACTERS = 64 * 1024
 
-/** A response of type `T` that its handler encodes itself. The chunks are produced while they are sent. */
+/** A response of type `T` that its handler encodes itself. */
 export class EncodedJson<T> {
   declare readonly type?: T
   readonly chunks: Iterator<Uint8Array, Uint8Array>
@@ -21,9 +21,9 @@ export class EncodedJson<T> {
 
 export async function chunkedJsonResponse(status: number, value: unknown, turns: Turns): Promise<HttpResponse> {
   if (value instanceof EncodedJson) {
-    const first = value.chunks.next()
-    const isShort = first.done === true && first.value.length < WRITE_CHARACTERS
-    return { status, contentType: CONTENT_TYPE, body: isShort ? first.value : inTurns(first, value.chunks, turns) }
+    const chunks = await allChunksOf(value, turns)
+    const isShort = chunks.length === 1 && chunks[0]!.length < WRITE_CHARACTERS
+    return { status, contentType: CONTENT_TYPE, body: isShort ? chunks[0]! : drained(chunks) }
   }
   const written = writes(value, turns)
   const first = await written.next()
@@ -38,17 +38,19 @@ export function jsonResponseInOneStep(status: number, value: unknown): HttpRespo
   return { status, contentType: CONTENT_TYPE, body: text.length < WRITE_CHARACTERS ? text : joined([text]) }
 }
 
-async function* inTurns(
-  first: IteratorResult<Uint8Array, Uint8Array>,
-  rest: Iterator<Uint8Array, Uint8Array>,
-  turns: Turns,
-): AsyncGenerator<Uint8Array, void, undefined> {
-  for (let chunk = first; ; chunk = rest.next()) {
-    yield chunk.value
-    if (chunk.done === true) return
-    turns.spend(chunk.value.length / STEP_BYTES)
-    await turns.take(0)
+/** Encodes everything before anything is sent, because a slow client must not keep the source, such as decompressed batches. */
+async function allChunksOf(encoded: EncodedJson<unknown>, turns: Turns): Promise<Uint8Array[]> {
+  const chunks: Uint8Array[] = []
+  for (;;) {
+    const { value, done } = encoded.chunks.next()
+    chunks.push(value)
+    if (done === true) return chunks
+    await turns.take(value.length / STEP_BYTES)
   }
+}
+
+async function* drained(chunks: Uint8Array[]): AsyncGenerator<Uint8Array, void, undefined> {
+  while (chunks.length > 0) yield chunks.shift()!
 }
 
 async function* joined(
