@@ -7,7 +7,7 @@
 import module from 'node:module'
 import { existsSync, lstatSync, mkdirSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 
 /** In-place socket reads and the tuning of the garbage collector rely on internals of this major version of Node. */
 const TUNED_MAJOR = 26
@@ -56,6 +56,15 @@ export function useCompileCache(): void {
     .map((root) => compileCacheDirectory(root, uid))
     .find((path) => isPrivateDirectory(path, uid))
   if (directory !== undefined) module.enableCompileCache(directory)
+}
+
+/**
+ * The directory of this process's compile cache, for a child. It is checked again, because a cleaner of temporary files
+ * may have removed it since the start, and then any user can create it.
+ */
+export function privateCompileCacheDirectory(): string | undefined {
+  const cache = module.getCompileCacheDir()
+  return cache !== undefined && isPrivateDirectory(dirname(cache), process.getuid?.()) ? dirname(cache) : undefined
 }
 
 /**

@@ -6,9 +6,8 @@ import { type ChildProcess, execFile, spawn } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { open, rename, rm } from 'node:fs/promises'
-import { getCompileCacheDir } from 'node:module'
 import { constants, getPriority, setPriority, tmpdir } from 'node:os'
-import { dirname, join, resolve } from 'node:path'
+import { join, resolve } from 'node:path'
 import type { Duplex } from 'node:stream'
 import { assert } from '#foundation/base/assert.ts'
 import {
@@ -20,6 +19,7 @@ import {
 } from '../../confined-process.ts'
 import { CONFINED_HEADER_BYTES, CONFINED_PIPE_FD, encodeConfinedFrame } from './confined-frame.ts'
 import { unusedMemoryBytes } from '../host/resources.ts'
+import { privateCompileCacheDirectory } from '../host/runtime.ts'
 import { realTime } from '../real-time.ts'
 
 const CHILD_FILE = join(
@@ -95,14 +95,8 @@ class NodeConfinedProcess<Sent, Received> implements ConfinedProcess<Sent, Recei
 
   constructor(programUrl: string, confinement: Confinement, hasDataLimit: boolean) {
     this.#confinement = confinement
-    const cache = getCompileCacheDir()
-    const command = [
-      process.execPath,
-      ...NODE_FLAGS,
-      CHILD_FILE,
-      programUrl,
-      ...(cache === undefined ? [] : [dirname(cache)]),
-    ]
+    const cache = privateCompileCacheDirectory()
+    const command = [process.execPath, ...NODE_FLAGS, CHILD_FILE, programUrl, ...(cache === undefined ? [] : [cache])]
     const [file, ...args] = [...shellPrefix(confinement, hasDataLimit), ...command]
     // Without this variable, Node may not find its libraries.
     const env = { LD_LIBRARY_PATH: process.env['LD_LIBRARY_PATH'] }
