@@ -69,8 +69,13 @@ export function exchange(options: Exchange): Promise<OutgoingAnswer> {
         patience.end()
         // Close the connection if the server responded before the upload finished, or if the requested range has been
         // read.
-        if (!sent.writableEnded || position > to) sent.destroy()
+        if (!sent.writableFinished || position > to) sent.destroy()
         resolve({ status, headers, body: Buffer.concat(chunks) })
+      }
+      // A server may accept a request before it reads the body. If it never does, only the timer frees the connection.
+      const finishOnceSent = (): void => {
+        if (status >= 300 || !sent.writableEnded || sent.writableFinished || sent.destroyed) return finish()
+        sent.off('error', broken).on('error', finish).once('close', finish).once('finish', finish)
       }
       response.on('data', (chunk: Uint8Array) => {
         patience.moved()
@@ -84,7 +89,7 @@ export function exchange(options: Exchange): Promise<OutgoingAnswer> {
         if (position > to) finish()
       })
       response.on('error', broken)
-      response.on('end', finish)
+      response.on('end', finishOnceSent)
     })
     if (typeof body === 'object' && !(body instanceof Uint8Array)) sendPieces(sent, body, patience).catch(fail)
     else sent.end(body)

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { createServer } from 'node:http'
-import type { AddressInfo } from 'node:net'
-import { after, test } from 'node:test'
+import { type AddressInfo, createServer as createTcpServer, type Socket } from 'node:net'
+import { after, test, type TestContext } from 'node:test'
 import { HANG_MS } from '../testing/event-loop.ts'
 import { openNodeEndpointHttp } from './node-endpoint-http.ts'
 
@@ -36,4 +36,40 @@ test('each connection checks every address of its own lookup, and a literal too'
 test('a redirect is not followed, and a long response is not awaited', async () => {
   assert.deepEqual([await open('127.0.0.1', '/moved')(), await open('127.0.0.1', '/endless')()], [307, 200])
   assert.deepEqual(paths.splice(0), ['/moved', '/endless'])
+})
+
+/** More than the buffers of a connection hold. */
+const LARGE_BODY = Buffer.alloc(32 << 20)
+
+/** Posts to a receiver that sends `response` at once, and then reads only if `proceed` makes it. */
+async function postToHasty(t: TestContext, response: string, timeoutMs: number, proceed: (socket: Socket) => void) {
+  const hasty = createTcpServer({ pauseOnConnect: true }, (socket) => {
+    t.after(() => socket.destroy())
+    socket
+      .on('error', () => undefined)
+      .write(`HTTP/1.1 ${response}\r\ncontent-length: 0\r\n\r\n`, () => proceed(socket))
+  })
+  await once(hasty.listen(0, '127.0.0.1'), 'listening')
+  const url = `http://127.0.0.1:${(hasty.address() as AddressInfo).port}/`
+  const http = openNodeEndpointHttp({ url, timeoutMs, refusalOf: () => undefined })
+  t.after(() => (http.close(), hasty.close()))
+  return (await http.post({}, LARGE_BODY)).status
+}
+
+test('a receiver that responds with success and never reads the body keeps no connection beyond the timeout', async (t) => {
+  for (const response of ['200 OK', '200 OK\r\nconnection: close'])
+    await assert.rejects(
+      postToHasty(t, response, 100, () => undefined),
+      { code: 'ETIMEDOUT' },
+    )
+})
+
+test('an early success counts once the body is sent, and an early failure at once', async (t) => {
+  const received = Promise.withResolvers<void>()
+  let bytes = 0
+  const count = (chunk: Buffer): void => void ((bytes += chunk.length) > LARGE_BODY.length && received.resolve())
+  for (const response of ['200 OK', '200 OK\r\nconnection: close'])
+    assert.equal(await postToHasty(t, response, HANG_MS, (socket) => socket.on('data', count).resume()), 200)
+  await received.promise
+  assert.equal(await postToHasty(t, '413 Too Large', HANG_MS, () => undefined), 413)
 })
