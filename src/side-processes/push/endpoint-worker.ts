@@ -12,6 +12,7 @@ import { webhookKeyOf } from '#foundation/security/webhooks/webhook-signatures.t
 import type { Cluster } from '#clients/client/cluster.ts'
 import type { ShareConsumerRecord } from '#clients/client/share/share-consumer.ts'
 import { type ShareTask, ShareWorkLoop } from '#clients/client/share/share-work-loop.ts'
+import { storedErrorOf } from '#clients/queue/thrown-values.ts'
 import { addressRefusal } from './destinations.ts'
 import { prepareEndpointGroup } from './endpoint-group.ts'
 import { type EndpointSettings, pushGroupOf } from './endpoint-settings.ts'
@@ -185,7 +186,8 @@ export class EndpointWorker {
       return { cause: String(status), message: `the endpoint responded with status ${status}`, askedPauseMs }
     } catch (error) {
       if (!(error instanceof NetError)) throw error
-      return { cause: error.code, message: error.message }
+      // A TLS error quotes the names of the receiver's certificate, which may not fit an acknowledgement.
+      return { cause: error.code, message: storedErrorOf(error) }
     }
   }
 

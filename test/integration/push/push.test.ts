@@ -154,6 +154,19 @@ test('429 pauses an endpoint, and 410 stops it without using an attempt until it
   await untilDelivered('billing', 1)
 })
 
+test("an error that quotes a receiver's huge certificate fails only its attempt", async () => {
+  const { start, cluster, produce } = await setUp(ORDERED, () => {
+    throw new NetError('ERR_TLS_CERT_ALTNAME_INVALID', 'DNS:other.test, '.repeat(3000))
+  })
+  await produce(['a1'])
+  const { metrics } = start('pusher', [endpoint('billing', { attempts: 2, backoffMs: 1 })])
+  await cluster.until(
+    'a dead letter',
+    () => metrics.sum('chronik_push_results_total', { result: 'dead' }) === 1,
+    20_000,
+  )
+})
+
 test('every record arrives in the order of its key while a pusher and the leader are killed', async () => {
   const { cluster, requests, start, produce, delivered, untilDelivered } = await setUp(ORDERED, () => 200, 3)
   const values = Array.from({ length: 120 }, (_, i) => `${'abc'[i % 3]}${1000 + i}`)
