@@ -23,6 +23,15 @@ const CONSEQUENCE = 'its jobs stay waiting, and their unique ids drop later jobs
 const isOfCluster = (error: unknown): boolean =>
   [QueueError, KafkaError, RequestError, ClientError].some((kind) => error instanceof kind)
 
+/** A share group that reads the queue while its own group does not, among those that this client may describe. */
+export async function findOtherReader({ cluster, topic, group }: QueueOfGroup): Promise<string | undefined> {
+  const readers = (await fetchAllGroupOffsets(cluster, { onFailure: () => undefined }))
+    .filter(({ isShareGroup, topics }) => isShareGroup && topics.some(({ name }) => name === topic))
+    .map((offsets) => offsets.group)
+  // The group may have started meanwhile.
+  return readers.includes(group) ? undefined : readers[0]
+}
+
 export class GroupWatch {
   readonly #of: QueueOfGroup
   readonly #warn: (message: string) => void
@@ -64,7 +73,7 @@ export class GroupWatch {
     const { cluster, topic, group } = this.#of
     const findOther = async (): Promise<string | undefined> => {
       this.#hasGroupStarted = (await groupProgressOf(this.#of)).length > 0
-      return this.#hasGroupStarted ? undefined : this.#otherReader()
+      return this.#hasGroupStarted ? undefined : findOtherReader(this.#of)
     }
     const finding = findOther().catch((error: unknown) => {
       // The call itself reports an outage, and the background check reports a missing ACL.
@@ -101,23 +110,13 @@ export class GroupWatch {
   async #findProblem(): Promise<string | undefined> {
     const { group } = this.#of
     const progress = await groupProgressOf(this.#of)
-    const other = progress.length === 0 ? await this.#otherReader() : undefined
+    const other = progress.length === 0 ? await findOtherReader(this.#of) : undefined
     const advice = "Start a worker in that group, or give the Queue the workers' group"
     if (other !== undefined)
       return `group ${other} reads it, but the Queue's group ${group} does not, so ${CONSEQUENCE}. ${advice}`
     if (!this.#holdsIds || !(await this.#hasOldJob(progress)) || (await this.#hasMembers())) return undefined
     const minutes = ABANDONED_AFTER_MS / 60_000
     return `the Queue's group ${group} has had a job for ${minutes} minutes and has no worker, so ${CONSEQUENCE}. ${advice}`
-  }
-
-  /** Among the groups that this client may describe. */
-  async #otherReader(): Promise<string | undefined> {
-    const { cluster, topic, group } = this.#of
-    const readers = (await fetchAllGroupOffsets(cluster, { onFailure: () => undefined }))
-      .filter(({ isShareGroup, topics }) => isShareGroup && topics.some(({ name }) => name === topic))
-      .map((offsets) => offsets.group)
-    // The group may have started meanwhile.
-    return readers.includes(group) ? undefined : readers[0]
   }
 
   async #hasOldJob(progress: Awaited<ReturnType<typeof groupProgressOf>>): Promise<boolean> {

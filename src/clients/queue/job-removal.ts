@@ -2,9 +2,12 @@
 // has the partition's leader archive it. Throws QueueError, or an error of the client.
 
 import { isJobUnfinished } from '#foundation/base/features/unique-job-terms.ts'
-import { cancelJob, describeJob } from '#clients/client/admin/jobs.ts'
+import { cancelJob, describeJob, requireJobControls } from '#clients/client/admin/jobs.ts'
 import { poll } from '#foundation/env/retry.ts'
+import { QueueError } from './errors.ts'
+import { findOtherReader } from './group-watch.ts'
 import { groupProgressOf, type QueueOfGroup } from './job-counts.ts'
+import { jobPlaceOfId } from './job-record.ts'
 import { JobSearch, storedRangesOf } from './job-search.ts'
 import { findInSchedules } from './job-state.ts'
 
@@ -20,6 +23,7 @@ const ARRIVAL = { delay: { firstMs: 5, maxMs: 500 }, timeoutMs: 5000 }
 
 /** Whether it has cancelled a job. Undefined if one is still on its way from the schedule topic. */
 export async function removeDueJob(of: QueueOfGroup, removal: JobRemoval): Promise<boolean | undefined> {
+  await requireJobControls(of.cluster, `cancelling a job of ${of.topic}`)
   let result: boolean | undefined
   await poll(of.cluster.env, ARRIVAL, async () => (result = await tryRemoval(of, removal)) !== undefined)
   return result
@@ -33,6 +37,10 @@ async function tryRemoval(
   // In the order in which a job moves, so that it is not missed.
   const { state, dueKey } = await findInSchedules(of, id, scheduleKey)
   const group = await groupProgressOf(of)
+  // Without a start offset, the search would read the whole topic, only for the leader to refuse.
+  const other = group.length === 0 && jobPlaceOfId(id) === undefined ? await findOtherReader(of) : undefined
+  if (other !== undefined)
+    throw new QueueError('refused', `group ${other} reads ${topic}, but ${groupId} does not. Name the workers' group.`)
   const search = new JobSearch(cluster, id, await storedRangesOf(cluster, topic))
   await search.readNamedOffset()
   await search.readBackTo((partition) => group.find((own) => own.partitionIndex === partition)?.startOffset ?? 0)

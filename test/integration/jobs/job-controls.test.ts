@@ -5,6 +5,7 @@ import { before, test } from 'node:test'
 import { alterConfig } from '#clients/client/admin/configs.ts'
 import { createTopic } from '#clients/client/admin/topics.ts'
 import { AddBulkError } from '#clients/queue/add-bulk.ts'
+import { JobSearch } from '#clients/queue/job-search.ts'
 import type { JobHandler } from '#clients/queue/types.ts'
 import { SimulatedCliRunner } from '#commands/cli/testing/sim-commands.ts'
 import { FeatureLevel, SUPPORTED_FEATURE_LEVELS } from '#foundation/base/format-level.ts'
@@ -152,7 +153,7 @@ test('remove leaves a running job, and cancel aborts it, without a retry or a de
   await app.settle(Promise.all([queue.close(), worker.close()]))
 })
 
-test("a Queue without its workers' group cancels nothing, and creates no group", async () => {
+test("a Queue without its workers' group cancels nothing, searches nothing, and creates no group", async (t) => {
   const worker = app.worker('grouped', () => undefined, { group: 'own' })
   const queue = app.queue('grouped')
   const warnings: string[] = []
@@ -164,6 +165,8 @@ test("a Queue without its workers' group cancels nothing, and creates no group",
   await assert.rejects(app.settle(queue.cancel(id)), { code: 'refused', message: /Name the workers' group/ })
   assert.equal(await app.settle(queue.remove(id)), false)
   assert.match(warnings.join(), /remove can't remove waiting jobs/)
+  const searches = t.mock.method(JobSearch.prototype, 'readBackTo')
+  assert.deepEqual([await app.settle(queue.remove('none')), searches.mock.callCount()], [false, 0])
   assert.equal(await app.progress('grouped').catch(() => undefined), undefined)
   await app.settle(queue.close())
 })
@@ -189,7 +192,7 @@ test('the commands add by priority, pause, resume, remove and cancel', async () 
   assert.equal(await cli.out('consume cli --share cli -n 2'), 'p1\np3\n')
 })
 
-test('below feature level 38, priorities, the pause and cancellations are refused', async () => {
+test('below feature level 38, priorities, the pause and cancellations are refused', async (t) => {
   const cluster = SimCluster.off({ nodes: 1, config: CONFIG })
   cluster.levels.set(1, { ...SUPPORTED_FEATURE_LEVELS, max: FeatureLevel.KEYS_AND_JOBS - 1 })
   await cluster.boot(1)
@@ -199,7 +202,8 @@ test('below feature level 38, priorities, the pause and cancellations are refuse
   const refusal = /run "chronik cluster upgrade"/
   for (const call of [() => queue.add(1, { priority: 1 }), () => queue.pause(), () => queue.cancel(id)])
     await assert.rejects(early.settle<unknown>(call()), { code: 'unsupported', message: refusal })
-  assert.equal(await early.settle(queue.remove(id)), false)
+  const searches = t.mock.method(JobSearch.prototype, 'readBackTo')
+  assert.deepEqual([await early.settle(queue.remove(id)), searches.mock.callCount()], [false, 0])
   const shell = new SimulatedCliRunner(cluster)
   for (const delay of ['', ' --delay 1s'])
     assert.match((await shell.run(`produce early -H chronik-priority=1${delay}`, { input: 'a\n' })).said, refusal)

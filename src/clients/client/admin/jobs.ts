@@ -33,7 +33,7 @@ export async function hasJobControls(cluster: Cluster): Promise<boolean> {
   return (features.get(CHRONIK_FEATURE_NAME) ?? 0) >= FeatureLevel.KEYS_AND_JOBS
 }
 
-async function requireJobControls(cluster: Cluster, what: string): Promise<void> {
+export async function requireJobControls(cluster: Cluster, what: string): Promise<void> {
   if (!(await hasJobControls(cluster)))
     throw new KafkaError(ErrorCode.UNSUPPORTED_VERSION, what, `it needs Chronik, and ${NEEDS_JOBS_LEVEL}`)
 }
