@@ -16,7 +16,7 @@
 import { assert } from '#foundation/base/assert.ts'
 import type { FailureHistory } from '#foundation/base/features/failure-history.ts'
 import { AcknowledgeType } from '#foundation/protocol/messages/share-acknowledge.ts'
-import { type CancelledJobs, mergeCancelled } from '../state/cancelled-jobs.ts'
+import { cancellationAt, type CancelledJobs, withCancelledJob } from '../state/cancelled-jobs.ts'
 import type { PackedBatches } from '../state/packed-batches.ts'
 import {
   type DeliveryProgress,
@@ -282,14 +282,13 @@ export class DeliveryWindow {
   /** Archives an unfinished job without a dead letter. */
   cancel(offset: number): void {
     const span = { firstOffset: offset, lastOffset: offset }
-    const cancellation = { cancelled: { offsets: [offset], forgottenBelow: 0 } }
     this.#waiting = this.#waiting.without(offset)
     this.#order?.drop(offset)
     this.priorities.drop(offset)
     this.#ranges.update(span, ({ delivery }) => (isDeliveryDone(delivery.state) ? undefined : SKIPPED))
     this.#record(span, SKIPPED)
-    this.#changes.addCancellation(cancellation)
-    this.cancelled = mergeCancelled(this, cancellation).cancelled
+    this.#changes.addCancellation(cancellationAt(offset))
+    this.cancelled = withCancelledJob(this, offset)
   }
 
   release(memberId: string, now: MonotonicAndWallTime): void {

@@ -157,6 +157,15 @@ test("a cancelled job's acknowledgement is refused for Chronik's workers, and sp
   )
 })
 
+test('a running job that is cancelled after many later ones is still reported as cancelled', () => {
+  const rig = rigOf(Array<number>(CANCELLED_JOBS_KEPT + 1).fill(0))
+  rig.take(1)
+  for (let offset = CANCELLED_JOBS_KEPT; offset >= 0; offset--) cancelInWindow(rig.window, offset, true)
+  const own = { firstOffset: 0, lastOffset: 0, type: ACCEPT, needsLock: true }
+  assert.equal(rig.window.acknowledge('m', [own], rig.now), JOB_CANCELLED_MESSAGE)
+  assert.equal(cancelInWindow(rig.window, 0, true), 'cancelled')
+})
+
 test('a forgotten cancellation never counts as a completion, and scattered removals have a limit', () => {
   const rig = rigOf([0, 0])
   rig.finish(rig.take(1))

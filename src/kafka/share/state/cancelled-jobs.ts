@@ -9,6 +9,8 @@ export interface CancelledJobs {
   readonly offsets: readonly number[]
   /** Any finished job below this offset may have been cancelled too. */
   readonly forgottenBelow: number
+  /** Only in a leader's memory: its last cancellations. Running jobs have low offsets, and their workers must be told. */
+  readonly recent?: readonly number[]
 }
 
 /** A state, or an update of it. Null and undefined mean that it has no cancelled job. */
@@ -30,6 +32,16 @@ export function mergeCancelled(
   return { cancelled: { offsets, forgottenBelow } }
 }
 
+/** For the leader's own state, once it has cancelled the job. */
+export function withCancelledJob(state: WithCancelledJobs, offset: number): CancelledJobs {
+  const { cancelled } = mergeCancelled(state, cancellationAt(offset))
+  return { ...cancelled!, recent: [...(state.cancelled?.recent ?? []).slice(1 - CANCELLED_JOBS_KEPT), offset] }
+}
+
+export const cancellationAt = (offset: number): WithCancelledJobs => ({
+  cancelled: { offsets: [offset], forgottenBelow: 0 },
+})
+
 /** For a state whose jobs from `endOffset` on are delivered again, or are lost. Returns the field to spread into it. */
 export function cancelledBelow({ cancelled }: WithCancelledJobs, endOffset: number): { cancelled?: CancelledJobs } {
   if (!cancelled) return {}
@@ -38,7 +50,7 @@ export function cancelledBelow({ cancelled }: WithCancelledJobs, endOffset: numb
 }
 
 export const isCancelled = ({ cancelled }: WithCancelledJobs, offset: number): boolean =>
-  cancelled?.offsets.includes(offset) === true
+  cancelled?.offsets.includes(offset) === true || cancelled?.recent?.includes(offset) === true
 
 /** The job must have finished. */
 export const mayBeCancelled = (state: WithCancelledJobs, offset: number): boolean =>
