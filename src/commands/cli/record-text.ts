@@ -8,6 +8,7 @@ import type { ProducerRecord } from '#clients/client/producer/record-partitioner
 import { parsePointInTime } from '#foundation/base/text/point-in-time.ts'
 import { encodePrimitive, PRIMITIVE_FORMATS, type PrimitiveFormat } from '#foundation/base/text/primitive-formats.ts'
 import { localClock } from '#foundation/env/node/dates.ts'
+import { contentBytes } from '#foundation/records/content-bytes.ts'
 import type { RecordHeader } from '#foundation/records/record-cursor.ts'
 import { Failure } from '#foundation/base/failure.ts'
 import type { DecodedKeyAndValue, RecordPart } from '#foundation/schemas/records/decoder.ts'
@@ -29,7 +30,7 @@ export interface RecordDefaults {
 }
 
 export interface InputRecord extends ProducerRecord {
-  /** The input line number, from 1. Set only for a JSON record, or if there is an encoder, for errors. */
+  /** The input line number, from 1. Set only for a JSON or a large record, or if there is an encoder, for errors. */
   readonly line?: number
   /** Set if the record is a copy, as `consume --json` prints it: the topic that its partition belongs to. */
   readonly copiedFrom?: string
@@ -42,8 +43,11 @@ export interface PrintedRecord extends ConsumedRecord {
   readonly primitives?: DecodedPrimitiveKeyAndValue
 }
 
+/** Only a larger record is compared with its topic's limit, which takes a request. */
+export const SMALL_RECORD_BYTES = 4096
+
 function withLineNumber(record: ProducerRecord, line: number, format: RecordDefaults): InputRecord {
-  return format.encoder === undefined ? record : { ...record, line }
+  return format.encoder === undefined && contentBytes(record) <= SMALL_RECORD_BYTES ? record : { ...record, line }
 }
 
 /** Encodes the text key and value of a line or row with --key-format and --value-format. Throws `Failure`. */

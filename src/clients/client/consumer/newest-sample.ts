@@ -10,12 +10,12 @@ const OFFSETS_MAX = 10
 /** The bit of the ACL operation Read among a topic's authorized operations. */
 const MAY_READ = 1 << 3
 /**
- * Long enough to fetch existing records. The poll may return none if the offsets are markers or were compacted away.
+ * Long enough to fetch existing records. The poll may return none if the offsets are markers, aborted or compacted away.
  */
 const POLL_MS = 500
 
 /**
- * Reads the newest records of one partition. Returns none if the topic is missing or empty, or if the user may not read
+ * Reads the newest committed records of one partition. Returns none if the topic is missing or empty, or if the user may not read
  * it, which is checked first so that the broker logs no denial. Throws like `findOffsets`.
  */
 export async function sampleNewestRecords(
@@ -41,13 +41,14 @@ export async function sampleNewestRecords(
       cluster,
       partitions.map((partition) => ({ ...partition, at })),
       timeoutMs,
+      'read_committed',
     )
   const starts = await find('beginning')
   const ends = await find('end')
   const index = ends.findIndex(({ offset }, i) => offset > starts[i]!.offset)
   if (index < 0) return []
   const offset = Math.max(starts[index]!.offset, ends[index]!.offset - OFFSETS_MAX)
-  const consumer = new Consumer(cluster, { isolation: 'read_uncommitted', fetchWaitMs: 0 })
+  const consumer = new Consumer(cluster, { fetchWaitMs: 0 })
   try {
     consumer.assign([{ ...partitions[index]!, from: { offset } }])
     return await consumer.poll(POLL_MS)

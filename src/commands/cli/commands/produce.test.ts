@@ -73,6 +73,19 @@ test('a document is never cut into lines, and --whole sends it as one record', a
   assert.equal(await chronik.out('consume split --until-end -k ='), `={"id":7}\n=${json}\n`)
 })
 
+test('a line that is too large is named, and leaves no hole', async () => {
+  await chronik.out('topic create small --partitions 1 --config max.message.bytes=10000')
+  const input = `a\n${'x'.repeat(10_000)}\nb\n`
+  const ofFile = await chronik.run('produce small', { input, isFile: true })
+  assert.match(
+    ofFile.said,
+    /line 2: the record takes \d+ bytes, more than the max.message.bytes[^]*nothing was written/,
+  )
+  assert.equal((await chronik.run('produce small', { input })).code, 1)
+  assert.equal(await chronik.out('consume small --until-end'), 'a\n')
+  assert.equal((await chronik.run('produce small --codec gzip', { input })).code, 0)
+})
+
 test('a record that is past the retention is refused, also before its topic exists', async () => {
   const input = '{"key":"a","value":"new"}\n{"key":"b","value":"old","timestamp":"2001-01-01"}\n'
   const missing = await chronik.run('produce aged --json', { input, isFile: true })

@@ -251,6 +251,7 @@ async function fitterOf(context: CliContext, cluster: Cluster, options: Flags, t
   return new TopicFitter(cluster, {
     topic,
     checkEncoding: await createEncodingCheck(context, cluster, options, topic),
+    isCompressed: options.codec !== 'none',
     allowsExpired: options.allowExpired === true,
     keepsPartitions: options.keepPartitions === true || options.partition !== undefined,
     allowsShorterRetention: options.allowShorterRetention === true,

@@ -1,11 +1,14 @@
 // Fits the records of `chronik produce` to their topic before they are sent. It refuses plain text where encoded data is
-// expected, records that retention would delete at once, and copies that would be kept less long than their source or
+// expected, records that are too large or that retention would delete at once, and copies that would be kept less long than their source or
 // escape its Deny. It gives a copied record the partition of its key.
 
 import { topicConfigTexts } from '#foundation/base/config/topic/deletion-risks.ts'
 import type { TopicConfigTexts } from '#foundation/base/config/topic/topic-policy.ts'
 import { Failure } from '#foundation/base/failure.ts'
 import { durationText } from '#foundation/base/text/amounts.ts'
+import { BATCH_HEADER_BYTES } from '#foundation/records/batch-header.ts'
+import { BatchBuilder } from '#foundation/records/build.ts'
+import { contentBytes } from '#foundation/records/content-bytes.ts'
 import { partitionOfKey } from '#foundation/records/partitioner.ts'
 import { ACL_OPERATION_ALL, type AclBinding, formatAclBinding } from '#foundation/security/acls/acl-binding.ts'
 import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
@@ -13,7 +16,7 @@ import { aclCoversName, escapedDenies } from '#foundation/security/acls/acl-over
 import { readAcls } from '#clients/client/admin/acls.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
 import { sampleNewestRecords } from '#clients/client/consumer/newest-sample.ts'
-import type { InputRecord } from '../record-text.ts'
+import { type InputRecord, SMALL_RECORD_BYTES } from '../record-text.ts'
 import { hasCompaction, missingRetentionConfigs, retentionLimitOf } from './copy-retention.ts'
 import type { EncodingCheck } from './expected-encoding.ts'
 import type { InputFitter } from './record-input.ts'
@@ -22,6 +25,8 @@ import { fetchConfigs, fetchPartitionCount, DestinationTopic, undefinedIfRefused
 export interface FitOptions {
   readonly topic: string
   readonly checkEncoding: EncodingCheck | undefined
+  /** The topic's limit applies to a compressed record, whose size is known only when it is sent. */
+  readonly isCompressed: boolean
   readonly allowsExpired: boolean
   readonly allowsShorterRetention: boolean
   readonly skipsAclCheck: boolean
@@ -43,6 +48,7 @@ export class TopicFitter implements InputFitter {
   /** Each is looked up when a record first needs it. */
   #retention: { readonly ms: number; readonly isAssumed: boolean } | undefined
   #partitions: { readonly count: number | undefined } | undefined
+  #batchBytesMax: number | undefined
   #acls: readonly AclBinding[] | undefined
   readonly #sourcePartitions = new Map<string, number | undefined>()
   /** By source topic, why its records must not be copied. */
@@ -55,8 +61,9 @@ export class TopicFitter implements InputFitter {
   }
 
   async *fit(records: readonly InputRecord[]): AsyncGenerator<readonly InputRecord[]> {
-    // Only JSON records have a timestamp or a source, and all of those have a line.
-    if (records[0]?.line === undefined && this.#options.checkEncoding === undefined) return yield records
+    // A record with a timestamp or a source has a line, and so has a large one.
+    if (records.every(({ line }) => line === undefined) && this.#options.checkEncoding === undefined)
+      return yield records
     const nowMs = this.#cluster.env.clock.nowMs()
     await this.#lookUp(records, nowMs)
     const fitted: InputRecord[] = []
@@ -64,6 +71,7 @@ export class TopicFitter implements InputFitter {
       const result =
         this.#options.checkEncoding?.(record) ??
         this.#copyRefusals.get(record.copiedFrom ?? '') ??
+        this.#whyTooLarge(record) ??
         this.#whyExpired(record, nowMs) ??
         this.#placed(record)
       if (typeof result !== 'string') {
@@ -77,8 +85,11 @@ export class TopicFitter implements InputFitter {
   }
 
   async #lookUp(records: readonly InputRecord[], nowMs: number): Promise<void> {
-    const { topic, allowsExpired, keepsPartitions } = this.#options
+    const { topic, allowsExpired, keepsPartitions, isCompressed } = this.#options
     for (const record of records) {
+      if (this.#batchBytesMax === undefined && !isCompressed && contentBytes(record) > SMALL_RECORD_BYTES) {
+        this.#batchBytesMax = Number((await this.#target.configs())?.('max.message.bytes') ?? Infinity)
+      }
       if (this.#retention === undefined && !allowsExpired && ageMsOf(record, nowMs) > YOUNG_MS) {
         this.#retention = retentionOf(await this.#target.configs())
       }
@@ -132,6 +143,16 @@ export class TopicFitter implements InputFitter {
     return (
       `${topic} would delete records that ${source} keeps; ` +
       `first run ${topicCommand(words)}, or add --allow-shorter-retention`
+    )
+  }
+
+  #whyTooLarge(record: InputRecord): string | undefined {
+    if (this.#batchBytesMax === undefined || contentBytes(record) <= SMALL_RECORD_BYTES) return undefined
+    const bytes = BATCH_HEADER_BYTES + new BatchBuilder().sizeOf({ ...record, timestampMs: 0 })
+    if (bytes <= this.#batchBytesMax) return undefined
+    return (
+      `the record takes ${bytes} bytes, more than the max.message.bytes of ${this.#options.topic} (${this.#batchBytesMax}); ` +
+      'raise that config, or compress with --codec'
     )
   }
 
