@@ -15,6 +15,9 @@ export const DECLARED_PATHS: Readonly<Record<string, readonly string[]>> = {
   // These define `ROOT`, `CHRONIK` and `packageRoot()`, which count where they are used.
   'harness/paths.ts': [],
   'src/foundation/env/node/files/package-files.ts': [],
+  // Runs the built bundle, which counts where it is named.
+  'src/foundation/env/node/host/lazy-bundle.ts': [],
+  'src/side-processes/query/run-query.ts': ['src/side-processes/query/engine/program.ts'],
   // Only prints the launcher's path.
   'src/foundation/env/node/processes/this-program.ts': [],
   // Takes everything else from git's history.

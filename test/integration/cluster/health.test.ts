@@ -467,11 +467,10 @@ test('a node with a full disk is not ready as a voter, unless most nodes are ful
 
   for (const id of [1, 2]) setFull(id, true)
   await areReady('1,2,3')
+  // Two full disks are already most, and each node looks at its own on a timer.
+  const isFull = (id: number): boolean => cluster.node(id).metrics.sum('chronik_storage_full') === 1
+  await cluster.until('all are full', () => cluster.ids.every(isFull), 60_000)
   await cluster.pass(3_000)
-  assert.deepEqual(
-    cluster.ids.map((id) => cluster.node(id).metrics.sum('chronik_storage_full')),
-    [1, 1, 1],
-  )
   assert.equal(readyVoters(cluster), '1,2,3')
   for (const id of [1, 3]) setFull(id, false)
   await areReady('1,3')

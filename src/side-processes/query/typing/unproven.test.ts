@@ -16,7 +16,7 @@ test('an index means one element, or the query says that it may not', async () =
     ['d.l[n]', /Error.*computed index is ambiguous/],
     ['d.l[0], d.m[1]', /Error.*"d.m".*ambiguous/],
     ['d.l[0], d.l[1]', /^a,b .*count from 0/],
-    ['l[0]', /\[0\] is NULL/],
+    ['l[0]', /Error.*first element is \[1\], not \[0\]/],
     ['list_extract(d.l, n), d.l ->> n, d.l[-1], l[n]', /^a,b,b,7 $/],
   ] as const) {
     const answer = askEngine({ t }, `SELECT ${select} FROM t WHERE n = 1`)
