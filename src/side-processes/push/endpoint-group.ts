@@ -8,13 +8,15 @@ import { ShareGroupSetup } from '#clients/queue/share-group.ts'
 import { type QueueSetupContext, topicExists } from '#clients/queue/topic-setup.ts'
 import { type EndpointSettings, pushDeadLetterTopicOf, pushGroupOf } from './endpoint-settings.ts'
 
+export class MissingTopicFailure extends Failure {}
+
 /** May be repeated, also by several processes at once. Throws Failure, QueueError, or an error of the client. */
 export async function prepareEndpointGroup(
   context: QueueSetupContext,
   { name, topic, from }: EndpointSettings,
 ): Promise<void> {
   const { cluster } = context
-  if (!(await topicExists(cluster, topic))) throw new Failure(`there is no topic ${topic}`)
+  if (!(await topicExists(cluster, topic))) throw new MissingTopicFailure(`there is no topic ${topic}`)
   if (!(await cluster.anyConnection()).isChronik) throw new Failure('pushing needs the retries of a Chronik cluster')
   const group = new ShareGroupSetup(context, pushGroupOf(name), topic)
   const denial = await group.loadConfigs()

@@ -14,7 +14,7 @@ import type { ShareConsumerRecord } from '#clients/client/share/share-consumer.t
 import { type ShareTask, ShareWorkLoop } from '#clients/client/share/share-work-loop.ts'
 import { storedErrorOf } from '#clients/queue/thrown-values.ts'
 import { addressRefusal } from './destinations.ts'
-import { prepareEndpointGroup } from './endpoint-group.ts'
+import { MissingTopicFailure, prepareEndpointGroup } from './endpoint-group.ts'
 import { type EndpointSettings, pushGroupOf } from './endpoint-settings.ts'
 import { askedPauseMsOf, EndpointPacing } from './pacing.ts'
 import { isRedrivenForOther, webhookRequestOf } from './webhook-request.ts'
@@ -105,13 +105,16 @@ export class EndpointWorker {
 
   async #setUp(): Promise<void> {
     const { signal } = this.#stopping
+    let { settings } = this
     const context = { cluster: this.#cluster, warn: (message: string) => this.#warn('set-up', message) }
     const isRetriable = (error: unknown): boolean => {
+      // All records of a topic that is yet to be created are newer than the endpoint.
+      if (error instanceof MissingTopicFailure) settings = { ...settings, from: 'beginning' }
       this.#warn('set-up', `the group can't be set up: ${messageOfError(error)}`)
       return true
     }
     await retry(this.#cluster.env, { delay: CLUSTER_BACKOFF, signal, isRetriable }, () =>
-      prepareEndpointGroup(context, this.settings),
+      prepareEndpointGroup(context, settings),
     ).catch((error: unknown) => {
       if (!signal.aborted) throw error
     })

@@ -41,6 +41,7 @@ export class Pusher {
     }
     for (const settings of endpoints) {
       if (this.#running.has(settings.name)) continue
+      this.#parts.log.info('starting an endpoint', { endpoint: settings.name, topic: settings.topic })
       const worker = new EndpointWorker(this.#parts, settings)
       const ended = worker.run().catch((error: unknown) => this.#defect.resolve({ error }))
       this.#running.set(settings.name, { worker, ended })

@@ -38,6 +38,8 @@ export function isRedrivenForOther(record: ConsumedRecord, { topic, name }: Endp
 }
 
 function headerTextOf({ headers }: ConsumedRecord, name: string): string | undefined {
-  const value = headers.findLast(({ key }) => key.length === name.length && Buffer.from(key).toString() === name)?.value
+  const value = headers.findLast(
+    ({ key }) => key.length === name.length && Buffer.from(key).toString().toLowerCase() === name,
+  )?.value
   return value === undefined || value === null ? undefined : Buffer.from(value).toString('latin1')
 }

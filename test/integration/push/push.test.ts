@@ -139,6 +139,15 @@ test('an endpoint that starts at the end misses nothing later, also while it is 
   assert.deepEqual(delivered('billing').toSorted(), ['a', 'b'])
 })
 
+test('an endpoint that waits for its topic gets its first records', async () => {
+  const { cluster, start, untilDelivered } = await setUp({}, () => 200)
+  start('pusher', [endpoint('billing', { topic: 'late', from: 'end' })])
+  await cluster.pass(20_000)
+  await cluster.create('late')
+  await cluster.writeEach('late', ['a', 'b'])
+  await untilDelivered('billing', 2)
+})
+
 test('429 pauses an endpoint, and 410 stops it without using an attempt until its settings change', async () => {
   const statuses = [429, 410, 200]
   const { cluster, requests, start, produce, untilDelivered } = await setUp(ORDERED, () => statuses.shift()!)

@@ -4,6 +4,7 @@ import { Command } from 'commander'
 import { Failure } from '#foundation/base/failure.ts'
 import type { CancelOutcome } from '#foundation/base/features/queue-terms.ts'
 import { escapeControlCharacters } from '#foundation/base/text/visible-text.ts'
+import { describeTopics } from '#clients/client/admin/topics.ts'
 import { cancelJob, setQueuePaused } from '#clients/client/admin/jobs.ts'
 import { QueueError } from '#clients/queue/errors.ts'
 import type { QueueOfGroup } from '#clients/queue/job-counts.ts'
@@ -48,7 +49,7 @@ function pause(getContext: () => CliContext, isPaused: boolean): Command {
     .action(async (topic: string, options: KafkaConnectionOptions) => {
       const context = getContext()
       await withCluster(context, options, (cluster) => setQueuePaused(cluster, topic, isPaused))
-      context.say(`queue ${topic} is ${isPaused ? 'paused' : 'not paused'}`)
+      context.say(`${isPaused ? 'paused' : 'resumed'} queue ${topic}`)
     })
 }
 
@@ -75,8 +76,11 @@ function cancel(getContext: () => CliContext, includesActive: boolean): Command 
 
 async function cancelOne(of: QueueOfGroup, id: string, includesActive: boolean): Promise<keyof typeof OUTCOMES> {
   const place = jobPlaceOfId(id)
-  if (place !== undefined)
+  if (place !== undefined) {
+    const { partitions } = (await describeTopics(of.cluster, [of.topic]))[0]!
+    if (place.partition >= partitions.length) throw new Failure(`${of.topic} has no partition ${place.partition}`)
     return cancelJob(of.cluster, { ...place, topic: of.topic, groupId: of.group, includesActive })
+  }
   try {
     return (await removeDueJob(of, { id, scheduleKey: Buffer.from(id), includesActive })) ? 'cancelled' : 'not-stopped'
   } catch (error) {

@@ -139,6 +139,7 @@ const notSettings = [
   'CHRONIK_COMMAND_CONFIG',
   'CHRONIK_PROFILE',
   'CHRONIK_PROFILES',
+  'CHRONIK_SQL_HISTORY',
 ]
 
 function gatherEnvironment(

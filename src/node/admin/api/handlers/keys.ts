@@ -1,5 +1,6 @@
 // The handler that returns the latest record of a key.
 
+import { RequestError } from '#clients/client/client-error.ts'
 import { type KeyRecord, lookUpKey } from '#clients/client/key-lookup.ts'
 import { ApiError } from '../../errors.ts'
 import type { Handlers } from '../context.ts'
@@ -27,6 +28,10 @@ export const keyHandlers: Handlers<typeof keyOperations> = {
         ...where,
         allowsStale: query.stale === 'true',
         timeoutMs: LOOKUP_TIMEOUT_MS,
+      }).catch((error: unknown) => {
+        // A lookup changes nothing, so its outcome is never in doubt.
+        if (!(error instanceof RequestError)) throw error
+        throw new ApiError('UNREACHABLE', `a leader of ${topic} does not respond, so try again: ${error.message}`)
       })
     }
     const base64 = query.base64 === 'true'
