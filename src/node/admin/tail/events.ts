@@ -15,13 +15,6 @@ export function eventText(
   return `${type === undefined ? '' : `event: ${type}\n`}${id === undefined ? '' : `id: ${id}\n`}data: ${JSON.stringify(data)}\n\n`
 }
 
-/** The parts of a `message` event that is written as bytes: before its id, before its data, and its end. */
-export const MESSAGE_PARTS = {
-  id: Buffer.from('id: '),
-  data: Buffer.from('\ndata: '),
-  end: Buffer.from('\n\n'),
-} as const
-
 /** Moves the client's position. Some clients would take a bare id for an empty message. */
 export const idText = (id: string): string => eventText({}, { type: 'position', id })
 

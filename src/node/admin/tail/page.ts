@@ -13,7 +13,7 @@ import { type FilterQuery, RecordFilter } from '../api/record-filter.ts'
 import { recordGap, type RecordGap } from '../api/record-gaps.ts'
 import { RecordRef } from '../api/record-ref.ts'
 import { writeRecordJson } from '../api/write-record.ts'
-import { eventText, idText, MESSAGE_PARTS } from './events.ts'
+import { eventText, idText } from './events.ts'
 import type { PartitionFeed, SliceCache } from './partition-feed.ts'
 import type { TailPosition, TailSource } from './position.ts'
 
@@ -54,6 +54,9 @@ const HEADER_JSON_BYTES = 40
 const sizeInPage = (bytes: number, headers: number): number => bytes + RECORD_JSON_BYTES + headers * HEADER_JSON_BYTES
 
 const COMMA = 0x2c
+
+/** The parts of a `message` event that is written as bytes: before its id, before its data, and its end. */
+const MESSAGE_PARTS = { id: Buffer.from('id: '), data: Buffer.from('\ndata: '), end: Buffer.from('\n\n') } as const
 
 /** What all drafts of a node share. A draft uses `out` only between two waits. */
 export interface PageTools {
