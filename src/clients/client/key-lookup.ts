@@ -69,7 +69,8 @@ export function lookUpKey(cluster: Cluster, query: KeyQuery): Promise<KeyRecord 
 
 /** Ends the retries if the topic or the partition does not exist. */
 async function refreshTopic(cluster: Cluster, { topic, partition }: KeyQuery, stop: AbortController): Promise<void> {
-  const [{ errorCode = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION } = {}] = (await cluster.refresh([topic])).topics
+  const { topics } = await cluster.refresh([topic])
+  const errorCode = topics[0]?.errorCode ?? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
   if (errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) stop.abort()
   throwIfError(errorCode, `topic ${topic}`)
   const count = cluster.topic(topic)?.partitions.length ?? Infinity
