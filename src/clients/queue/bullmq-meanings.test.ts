@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { jobIdOfSchedule } from '#foundation/base/features/job-ids.ts'
 import { Simulation } from '#foundation/env/sim/simulation.ts'
 import { FakeClock } from '#foundation/env/testing/fake-clock.ts'
 import { type BullMqCall, refuseAmbiguousPattern } from './bullmq-meanings.ts'
-import { jobIdOfSchedule, jobRecordOf, textHeadersOf } from './job-record.ts'
+import { jobRecordOf, textHeadersOf } from './job-record.ts'
 import { templateOfRecord } from './job-template.ts'
 import { workerSettingsOf } from './options.ts'
 

@@ -7,8 +7,6 @@ import { hash } from 'node:crypto'
 import type { JobTiming } from './job-timing.ts'
 import type { JobScheduler } from './types.ts'
 
-/** Begins the schedule id of a delayed job, so that jobs and schedulers have separate ids. */
-export const JOB_ID_PREFIX = 'chronik-job:'
 /** The broker refuses times before 2001, so an interval that counts from the Unix epoch starts just after this time. */
 const LONG_AGO_MS = 1e12
 

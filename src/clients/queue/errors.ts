@@ -32,7 +32,11 @@ export type QueueErrorCode =
   | 'lock-lost'
   /** `Queue.cancel`, or an operator, has cancelled the job. It does not run again. */
   | 'cancelled'
-  /** The job ran longer than its timeout. */
+  /** The job that `waitUntilFinished` waited for has failed. The message is its `failedReason`. */
+  | 'job-failed'
+  /** The queue has no job with that id, or no outcome of it. */
+  | 'not-found'
+  /** The job ran longer than its timeout, or `waitUntilFinished` waited longer than its `ttl`. */
   | 'timed-out'
   | 'buffer-full'
   | 'closed'

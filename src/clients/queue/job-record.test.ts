@@ -4,10 +4,11 @@
 import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { test } from 'node:test'
+import { jobIdOfSchedule } from '#foundation/base/features/job-ids.ts'
 import { Simulation } from '#foundation/env/sim/simulation.ts'
 import { FakeClock } from '#foundation/env/testing/fake-clock.ts'
 import { UNIQUE_JOB_ID_HEADER } from '#foundation/base/features/unique-job-terms.ts'
-import { jobIdOfSchedule, jobOfRecord, jobRecordOf, deduplicationEndOf } from './job-record.ts'
+import { jobOfRecord, jobRecordOf, deduplicationEndOf } from './job-record.ts'
 
 const FILE = new URL('fixtures/jobs-v0.json', import.meta.url)
 const textOf = (bytes: Uint8Array | null): string | null => bytes && Buffer.from(bytes).toString()

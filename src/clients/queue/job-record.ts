@@ -20,11 +20,11 @@ import {
   DEDUPLICATION_ID_HEADER,
   DEDUPLICATION_RELEASE_HEADER,
   REPEAT_COUNT_HEADER,
-  SCHEDULE_DUE_HEADER,
   SCHEDULE_ID_BYTES_MAX,
   SCHEDULE_ID_HEADER,
   TARGET_KEY_HEADER,
 } from '#foundation/base/features/schedule-terms.ts'
+import { JOB_ID_PREFIX, jobIdOf, type JobPlace } from '#foundation/base/features/job-ids.ts'
 import { sentPatternOf } from '#foundation/base/features/cron-days.ts'
 import { NAME_HEADER } from '#foundation/base/features/scheduler-form.ts'
 import { UNIQUE_GROUP_HEADER, UNIQUE_JOB_ID_HEADER } from '#foundation/base/features/unique-job-terms.ts'
@@ -33,7 +33,7 @@ import type { ClientEnv } from '#clients/client/client-env.ts'
 import type { ShareConsumerRecord } from '#clients/client/share/share-consumer.ts'
 import { idempotencyKeyOf } from '#foundation/records/idempotency-key.ts'
 import type { RecordHeader } from '#foundation/records/record-cursor.ts'
-import { type BullMqCall, bullMqTimingOf, JOB_ID_PREFIX } from './bullmq-meanings.ts'
+import { type BullMqCall, bullMqTimingOf } from './bullmq-meanings.ts'
 import { UnrecoverableError } from './errors.ts'
 import { utf8TextOf } from './job-data.ts'
 import { deduplicationIdArgument, type JobTiming, jobTimingOf } from './job-timing.ts'
@@ -54,8 +54,6 @@ export interface JobRecord {
 
 export const ADD_USAGE = 'the call is add(data, options); a name goes into options.name'
 const OPTIONS = ['name', 'key', 'headers', 'delay', 'at', 'jobId', 'repeat', 'deduplication', ...ATTEMPT_OPTIONS]
-/** An immediate job's schedule id has this random prefix, so that a later job with the same id can't replace it. */
-const DEDUPLICATED_PREFIX = /^deduplicated:[0-9a-f]{32}:/
 export const RESERVED_HEADER_PREFIX = 'chronik-'
 const RANDOM_ID_BYTES = 16
 
@@ -70,20 +68,6 @@ export function jobRecordBytes({
   for (const header of headers) bytes += header.key.length + (header.value?.length ?? 0)
   return bytes
 }
-
-export const jobIdAt = (at: { readonly partition: number; readonly offset: number }): string =>
-  `${at.partition}:${at.offset}`
-
-/** Undefined unless the id has the form `partition:offset`. */
-export function jobPlaceOfId(id: string): JobPlace | undefined {
-  const [, partition, offset] = (/^(\d{1,9}):(\d{1,15})$/.exec(id) ?? []).map(Number)
-  return partition === undefined ? undefined : { partition, offset: offset! }
-}
-
-export const jobIdOfSchedule = (scheduleId: string): string =>
-  scheduleId.startsWith(JOB_ID_PREFIX)
-    ? scheduleId.slice(JOB_ID_PREFIX.length)
-    : scheduleId.replace(DEDUPLICATED_PREFIX, '')
 
 /**
  * Checks the options of `add`. With `bullMq`, they have BullMQ's meanings. `value` is null if a serializer gives it
@@ -177,6 +161,10 @@ function defaultScheduleId(
     : immediatePrefixOf(env) + deduplication.id
 }
 
+/** The key that a delayed job with this id has in the schedule topic. Throws TypeError. */
+export const scheduleKeyOfJob = (id: unknown, isLikeBullMq: boolean): Uint8Array =>
+  Buffer.from((isLikeBullMq ? JOB_ID_PREFIX : '') + textArgument("the job's id", id))
+
 /** The record that ends a deduplication window. Throws TypeError. */
 export function deduplicationEndOf(deduplicationId: unknown): JobRecord {
   const id = deduplicationIdArgument(deduplicationId)
@@ -200,16 +188,6 @@ export function textHeadersOf(headers: readonly RecordHeader[]): Record<string, 
   return Object.fromEntries(headers.map(({ key, value }) => [utf8TextOf(key), value === null ? '' : utf8TextOf(value)]))
 }
 
-type JobPlace = Parameters<typeof jobIdAt>[0]
-
-function jobIdOf(at: JobPlace, headers: Readonly<Record<string, string>>): string {
-  const scheduleId = headers[SCHEDULE_ID_HEADER]
-  if (scheduleId === undefined) return jobIdAt(at)
-  return REPEAT_COUNT_HEADER in headers
-    ? `repeat:${scheduleId}:${headers[SCHEDULE_DUE_HEADER]}`
-    : jobIdOfSchedule(scheduleId)
-}
-
 export const jobIdOfRecord = (record: JobPlace & Pick<JobRecord, 'headers'>): string =>
   jobIdOf(record, textHeadersOf(record.headers))
 
@@ -225,7 +203,7 @@ const IDEMPOTENCY_KEY = {
 
 export function jobOfRecord<Data>(record: ShareConsumerRecord, data: Data, signal: AbortSignal): Job<Data> {
   const headers = textHeadersOf(record.headers)
-  const job: Omit<Job<Data>, 'idempotencyKey'> = {
+  const job: Omit<Job<Data>, 'idempotencyKey' | 'progress' | 'updateProgress'> = {
     id: jobIdOf(record, headers),
     name: headers[NAME_HEADER],
     repeatJobKey: REPEAT_COUNT_HEADER in headers ? headers[SCHEDULE_ID_HEADER] : undefined,
@@ -245,6 +223,9 @@ export function jobOfRecord<Data>(record: ShareConsumerRecord, data: Data, signa
   Object.defineProperty(job, RECORD, { value: record })
   return Object.defineProperty(job, 'idempotencyKey', IDEMPOTENCY_KEY) as Job<Data>
 }
+
+/** The record of a job from `jobOfRecord`. */
+export const recordOfJob = (job: Job): ShareConsumerRecord => (job as Job & { [RECORD]: ShareConsumerRecord })[RECORD]
 
 /** Throws UnrecoverableError. */
 export function jobTimeoutMsOf({ headers }: Job): number | undefined {

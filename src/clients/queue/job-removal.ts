@@ -1,13 +1,13 @@
 // Cancels the newest job with an id once it is due, for one share group (decision 0245). It finds the job's offset, and
 // has the partition's leader archive it. Throws QueueError, or an error of the client.
 
+import { jobPlaceOfId } from '#foundation/base/features/job-ids.ts'
 import { isJobUnfinished } from '#foundation/base/features/unique-job-terms.ts'
 import { cancelJob, describeJob, requireJobControls } from '#clients/client/admin/jobs.ts'
 import { poll } from '#foundation/env/retry.ts'
 import { QueueError } from './errors.ts'
 import { findOtherReader } from './group-watch.ts'
 import { groupProgressOf, type QueueOfGroup } from './job-counts.ts'
-import { jobPlaceOfId } from './job-record.ts'
 import { JobSearch, storedRangesOf } from './job-search.ts'
 import { findInSchedules } from './job-state.ts'
 

@@ -42,7 +42,7 @@ export async function findJobSchedulers<Data>(
     const chosen = pick(await listRepeating(cluster, topic, id))
     const templates = new Map<PendingSchedule, Pick<JobScheduler<Data>, 'name' | 'template'>>()
     for (const [partition, some] of Map.groupBy(chosen, (schedule) => schedule.partition)) {
-      await visitRecordsOf(cluster, { topic, partition }, some, async (schedule, record) => {
+      await visitScheduleRecords(cluster, { topic, partition }, some, async (schedule, record) => {
         templates.set(schedule, await templateOfRecord(record, settings))
       })
     }
@@ -73,7 +73,7 @@ async function listRepeating(cluster: Cluster, topic: string, id: Uint8Array | u
 }
 
 /** If compaction has removed a schedule's record since it was listed, the next record of its id stands in. */
-async function visitRecordsOf(
+export async function visitScheduleRecords(
   cluster: Cluster,
   place: TopicPartition,
   schedules: readonly PendingSchedule[],

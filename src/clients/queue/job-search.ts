@@ -2,6 +2,7 @@
 // partition backwards from its end. A program can use an id again, so the search also reports where it may have missed
 // a newer record. Throws KafkaError, RequestError.
 
+import { jobPlaceOfId } from '#foundation/base/features/job-ids.ts'
 import { describeTopics } from '#clients/client/admin/topics.ts'
 import { KafkaError } from '#clients/client/client-error.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
@@ -9,7 +10,7 @@ import { readStoredBatches } from '#clients/client/consumer/stored-batches.ts'
 import { findOffsets, type TopicPartition } from '#clients/client/partition-offsets.ts'
 import { isTransactionalAt } from '#foundation/records/batch-header.ts'
 import { dataRecordsIn, type LogRecord } from '#foundation/records/read.ts'
-import { jobIdOfRecord, jobPlaceOfId } from './job-record.ts'
+import { jobIdOfRecord } from './job-record.ts'
 
 export interface StoredJob extends LogRecord {
   readonly partition: number
@@ -18,7 +19,7 @@ export interface StoredJob extends LogRecord {
 }
 
 /** `to` is exclusive. */
-type OffsetRange = TopicPartition & { readonly from: number; readonly to: number }
+export type StoredJobRange = TopicPartition & { readonly from: number; readonly to: number }
 
 /** The search goes back in growing steps, because most calls are about a recent job. */
 const STEP = { first: 64, growth: 4 }
@@ -29,9 +30,9 @@ export class JobSearch {
   readonly #cluster: Cluster
   readonly #id: string
   /** The unread offsets of each partition in which the id has not been found. */
-  readonly #unread: Map<number, OffsetRange>
+  readonly #unread: Map<number, StoredJobRange>
 
-  constructor(cluster: Cluster, id: string, ranges: readonly OffsetRange[]) {
+  constructor(cluster: Cluster, id: string, ranges: readonly StoredJobRange[]) {
     this.#cluster = cluster
     this.#id = id
     this.#unread = new Map(ranges.map((range) => [range.partition, range]))
@@ -75,7 +76,7 @@ export class JobSearch {
       .filter((partition) => this.#unread.has(partition))
   }
 
-  async #lastIn(range: OffsetRange): Promise<StoredJob | undefined> {
+  async #lastIn(range: StoredJobRange): Promise<StoredJob | undefined> {
     let last: StoredJob | undefined
     for await (const record of storedJobsIn(this.#cluster, range)) if (jobIdOfRecord(record) === this.#id) last = record
     return last
@@ -83,7 +84,7 @@ export class JobSearch {
 }
 
 /** For each partition, from its log start offset to its high watermark. */
-export async function storedRangesOf(cluster: Cluster, topic: string): Promise<OffsetRange[]> {
+export async function storedRangesOf(cluster: Cluster, topic: string): Promise<StoredJobRange[]> {
   const { partitions } = (await describeTopics(cluster, [topic]))[0]!
   const offsetsAt = (at: 'beginning' | 'end') =>
     findOffsets(
@@ -95,7 +96,10 @@ export async function storedRangesOf(cluster: Cluster, topic: string): Promise<O
 }
 
 /** Leaves out the records that are known to be aborted, and those that retention deletes meanwhile. */
-export async function* storedJobsIn(cluster: Cluster, { from, to, ...place }: OffsetRange): AsyncGenerator<StoredJob> {
+export async function* storedJobsIn(
+  cluster: Cluster,
+  { from, to, ...place }: StoredJobRange,
+): AsyncGenerator<StoredJob> {
   let next = from
   // The second pass reads what an open transaction hides from the first.
   for (const isolation of ['read_committed', 'read_uncommitted'] as const) {

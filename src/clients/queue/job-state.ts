@@ -7,6 +7,7 @@
 //
 // Throws QueueError, or an error of the client.
 
+import { jobIdOfSchedule } from '#foundation/base/features/job-ids.ts'
 import { EARLIER_FAILURES_HEADER, parseFailureHistory } from '#foundation/base/features/failure-history.ts'
 import {
   REPEAT_COUNT_HEADER,
@@ -27,7 +28,7 @@ import type { RecordHeader } from '#foundation/records/record-cursor.ts'
 import { needingAcls } from './errors.ts'
 import { deadLetterTopicIn, groupProgressOf, type QueueOfGroup } from './job-counts.ts'
 import { utf8TextOf } from './job-data.ts'
-import { jobIdOfRecord, jobIdOfSchedule, textHeadersOf } from './job-record.ts'
+import { jobIdOfRecord, textHeadersOf } from './job-record.ts'
 import { JobSearch, type StoredJob, storedJobsIn, storedRangesOf } from './job-search.ts'
 import { LostFailures } from './lost-failures.ts'
 import type { JobStateOfId } from './types.ts'
@@ -46,6 +47,8 @@ interface DeadLetter {
 
 interface ScheduledJobs {
   readonly state?: UnfinishedProgress
+  /** The key of the schedule that has this state. */
+  readonly stateKey?: Uint8Array
   /** The key of the last due schedule with the job's id. Its copy may be in the queue already. */
   readonly dueKey?: string | undefined
   /** More schedules are due than were listed. */
@@ -100,11 +103,8 @@ export async function findInSchedules(of: QueueOfGroup, id: string, key: Uint8Ar
   const jobs = await findScheduledJobs(cluster, { topic, partition, groupId, key, deduplicationId: Buffer.from(id) })
   const hasId = (scheduleKey: Uint8Array): boolean => jobIdOfSchedule(utf8TextOf(scheduleKey)) === id
   // A finished job may have been redriven as another record.
-  const state = jobs
-    .filter((job) => hasId(job.key))
-    .map(({ progress }) => progress)
-    .find(isJobUnfinished)
-  if (state !== undefined) return { state }
+  for (const { key: stateKey, progress: state } of jobs)
+    if (hasId(stateKey) && isJobUnfinished(state)) return { state, stateKey }
   // The leader can't look up an immediate job with a deduplication TTL, because its key has a random part.
   const { overdue } = await listSchedules(cluster, topic, { limit: 0 })
   if (overdue === 0) return {}
@@ -114,7 +114,11 @@ export async function findInSchedules(of: QueueOfGroup, id: string, key: Uint8Ar
 }
 
 /** `trimmed` has the other partitions that may have deleted a newer job with the same id. */
-async function stateOfStoredJob(of: QueueOfGroup, job: StoredJob, trimmed: readonly number[]): Promise<JobStateOfId> {
+export async function stateOfStoredJob(
+  of: QueueOfGroup,
+  job: StoredJob,
+  trimmed: readonly number[],
+): Promise<JobStateOfId> {
   if (job.isUndecided) return 'unknown'
   const { partition, offset } = job
   const progressNow = () => describeJob(of.cluster, { topic: of.topic, partition, offset, groupId: of.group })

@@ -1,11 +1,12 @@
 // The entry point of `chronik/queue`, a job queue for Node with an API like BullMQ's.
 //
-// This file binds `Queue` and `Worker` to Node's clock and network. It must load nothing of the broker.
+// This file binds `Queue`, `Worker` and `QueueEvents` to Node's clock and network. It must load nothing of the broker.
 
 import { watchBusyLoop } from '#foundation/env/node/embedded/busy-loop-watch.ts'
 import { nodeClientEnv } from '#foundation/env/node/embedded/client-env.ts'
 import { JobQueue } from './queue.ts'
-import type { JobHandler, QueueOptions, WorkerOptions } from './types.ts'
+import { JobQueueEvents } from './queue-events.ts'
+import type { JobHandler, QueueEventsOptions, QueueOptions, WorkerOptions } from './types.ts'
 import { JobWorker } from './worker.ts'
 
 /**
@@ -26,7 +27,14 @@ class NodeJobWorker<Data = any, Result = unknown> extends JobWorker<Data, Result
   }
 }
 
-export { NodeJobQueue as Queue, NodeJobWorker as Worker }
+/** Emits the events of the queue `name`, which must have results, from now until `close`. */
+class NodeJobQueueEvents<Result = unknown> extends JobQueueEvents<Result> {
+  constructor(name: string, options: QueueEventsOptions) {
+    super(nodeClientEnv(), name, options)
+  }
+}
+
+export { NodeJobQueue as Queue, NodeJobQueueEvents as QueueEvents, NodeJobWorker as Worker }
 export { AddBulkError } from './add-bulk.ts'
 export { QueueError, type QueueErrorCode, UnrecoverableError } from './errors.ts'
 export type {
@@ -42,9 +50,12 @@ export type {
   JobOptions,
   JobScheduler,
   JobSerializer,
+  JobSnapshot,
   JobState,
   JobStateOfId,
   JobTemplate,
+  ListedState,
+  QueueEventsOptions,
   QueueOptions,
   QueueSaslOptions,
   QueueTlsOptions,

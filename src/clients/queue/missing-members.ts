@@ -13,7 +13,7 @@ type Table = readonly (readonly [names: string, advice: string])[]
 const NO_REDIS = 'it belongs to the way BullMQ uses Redis'
 const NO_FLOWS = 'there are no flows'
 const NO_PRIORITIES = 'jobs with a priority count as waiting'
-const NO_PROGRESS = 'progress and logs are not stored'
+const NO_LOGS = 'logs are not stored'
 const USE_OPTIONS = 'keep the options that you pass'
 const USE_LIMITS = 'use the limiter option, or setGlobalRateLimit'
 const USE_SCHEDULERS = "use the Queue's getJobSchedulers and removeJobScheduler"
@@ -35,13 +35,14 @@ const QUEUE: Table = [
   ['count getJobCountByTypes getWaitingCount getActiveCount getDelayedCount getFailedCount', 'use getJobCounts'],
   ['getCompletedCount getMetrics recordJobCountsMetric exportPrometheusMetrics', "use the nodes' metrics"],
   [
-    'getJob getJobs getRanges getWaiting getActive getDelayed getCompleted getFailed getDebounceJobId getDeduplicationJobId',
-    'use getJobState, or list jobs in the console or the HTTP API',
+    'getRanges getWaiting getActive getDelayed getCompleted getFailed getDebounceJobId getDeduplicationJobId',
+    'use getJob or getJobs',
   ],
   ['getWorkers getWorkersCount', 'use "chronik group describe"'],
   ['getPrioritized getPrioritizedCount getCountsPerPriority removeDeprecatedPriorityKey', NO_PRIORITIES],
   ['getWaitingChildren getWaitingChildrenCount getDependencies', NO_FLOWS],
-  ['getJobLogs addJobLog updateJobProgress', NO_PROGRESS],
+  ['getJobLogs addJobLog', NO_LOGS],
+  ['updateJobProgress', "use the job's updateProgress in its handler"],
   ['getRateLimitTtl removeRateLimitKey isMaxed', 'the state of a limit is not exposed'],
   ['getRepeatableJobs getJobSchedulersCount removeRepeatable removeRepeatableByKey', USE_SCHEDULERS],
   ['removeDebounceKey', 'use removeDeduplicationKey'],
@@ -51,7 +52,7 @@ const QUEUE: Table = [
 
 const QUEUE_EVENTS: Table = [
   ['waiting removed cleaned', 'await the call of add, remove or clean'],
-  ['progress', NO_PROGRESS],
+  ['progress', 'use QueueEvents'],
   ['ioredis:close', NO_REDIS],
 ]
 
@@ -66,17 +67,15 @@ const WORKER: Table = [
 
 const WORKER_EVENTS: Table = [
   ['stalled lockRenewalFailed locksRenewed', LOCKS],
-  ['progress', NO_PROGRESS],
   ['ioredis:close', NO_REDIS],
 ]
 
 const JOB_PROPERTIES: Table = [
   ['opts delay debounceId deduplicationId', "a job's options are in job.headers, and the failed event has willRetry"],
   ['queueQualifiedName prefix token nextRepeatableJobId', NO_REDIS],
-  ['progress', NO_PROGRESS],
   ['parent parentKey deferredFailure', NO_FLOWS],
-  ['returnvalue', 'the completed event has the result'],
-  ['failedReason stacktrace', 'the failed event has the error'],
+  ['returnvalue', "the completed event and the Queue's getJob have the result"],
+  ['failedReason stacktrace', "the failed event and the Queue's getJob have the error"],
   ['attemptsStarted stalledCounter', 'use attemptsMade'],
   ['processedOn finishedOn processedBy', 'note it in the events active, completed and failed'],
 ]
@@ -86,14 +85,15 @@ const PRODUCER_METHODS: Table = [
   ['updateData changeDelay promote moveToDelayed moveToWait', "a job can't be changed; add another one"],
   ['remove removeDeduplicationKey', "use the Queue's method of that name"],
   ['retry', "use the Queue's retryJobs"],
-  ['getState isCompleted isFailed isDelayed isActive isWaiting waitUntilFinished', "use the Queue's getJobState"],
+  ['getState isCompleted isFailed isDelayed isActive isWaiting', "use the Queue's getJobState"],
 ]
 
 const JOB: Table = [
   ...JOB_PROPERTIES,
   ...PRODUCER_METHODS,
   ['asJSON asJSONSandbox addJob', NO_REDIS],
-  ['updateProgress log clearLogs', NO_PROGRESS],
+  ['log clearLogs', NO_LOGS],
+  ['waitUntilFinished', 'use the method of QueueEvents'],
   ['changePriority', 'remove the job, and add it again'],
   ['moveToCompleted moveToFailed discard', 'return from the handler, throw, or throw UnrecoverableError'],
   ['extendLock', LOCKS],
@@ -108,7 +108,7 @@ const JOB: Table = [
 const ADDED_JOB: Table = [
   ...JOB_PROPERTIES,
   ...PRODUCER_METHODS,
-  ['name queueName timestamp priority attemptsMade repeatJobKey', 'the result of add has only id and data'],
+  ['name queueName timestamp priority attemptsMade repeatJobKey progress', 'the result of add has only id and data'],
 ]
 
 /** A handler has no use for these, so the error can't fail a job that has had its effect. */
@@ -170,11 +170,22 @@ export function warnOfMissingMembers(kind: keyof typeof CLASSES, instance: Event
 }
 
 /** For the jobs that a handler gets. */
-export const jobPrototypeOf = (warn: Warn): object =>
-  Object.defineProperties(
+export function jobPrototypeOf(warn: Warn, updateProgress: (job: object, progress: unknown) => Promise<void>): object {
+  return Object.defineProperties(
     {},
-    descriptorsOf('job', JOB, (_, message) => warn(message)),
+    {
+      ...descriptorsOf('job', JOB, (_, message) => warn(message)),
+      progress: { value: 0, writable: true, configurable: true },
+      updateProgress: {
+        value(this: object, progress: unknown) {
+          return updateProgress(this, progress)
+        },
+        writable: true,
+        configurable: true,
+      },
+    },
   )
+}
 
 /** For the results of `add`, which must stay plain objects because programs compare them. */
 export const addedJobDescriptorsOf = (warn: Warn): PropertyDescriptorMap =>

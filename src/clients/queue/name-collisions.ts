@@ -1,6 +1,7 @@
 // Companion topics are named after their queue, so one queue's name can be that of another's companion. A queue is
 // refused if its topic holds records that must not run as jobs, and no queue is created under such a name.
 
+import { JOB_EVENTS_SUFFIX, TAKES_JOB_EVENTS_CONFIG } from '#foundation/base/features/job-events.ts'
 import { REDRIVE_TOPIC_SUFFIX } from '#foundation/base/features/queue-terms.ts'
 import { SCHEDULE_TARGET_CONFIG, SCHEDULE_TOPIC_SUFFIX } from '#foundation/base/features/schedule-terms.ts'
 import { findScheduleTarget } from '#clients/client/admin/schedules.ts'
@@ -25,6 +26,8 @@ export async function refuseCompanionTopic(
   const target = mustAsk ? await findScheduleTarget(cluster, topic) : configs?.[SCHEDULE_TARGET_CONFIG]
   if (target)
     throw new QueueError('refused', `topic ${topic} holds the delayed and repeating jobs of ${target}; ${RENAME}`)
+  if (topic.endsWith(JOB_EVENTS_SUFFIX) && configs?.[TAKES_JOB_EVENTS_CONFIG] === 'true')
+    throw new QueueError('refused', `topic ${topic} holds the job results of another queue; ${RENAME}`)
   if (!isRedriveTopic(topic, configs)) return
   const letters = topic.slice(0, -REDRIVE_TOPIC_SUFFIX.length)
   throw new QueueError('refused', `topic ${topic} records which jobs of ${letters} were redriven; ${RENAME}`)

@@ -10,6 +10,7 @@ import {
 } from '#foundation/base/arguments.ts'
 import { SHARE_ORDERING_CONFIG } from '#foundation/base/config/topic/ordering-configs.ts'
 import { messageOfError } from '#foundation/base/error-text.ts'
+import { QUEUE_RESULTS_CONFIG } from '#foundation/base/features/job-events.ts'
 import { parseAddresses } from '#foundation/base/parse-options.ts'
 import type { RateLimit } from '#foundation/base/features/queue-limits.ts'
 import {
@@ -38,7 +39,7 @@ export interface CommonQueueSettings {
   readonly serializer: JobSerializer | undefined
   readonly deserializer: JobDeserializer | undefined
   readonly isLikeBullMq: boolean
-  /** It includes the config that the option `ordering` stands for. */
+  /** It includes the configs that the options `ordering` and `results` stand for. */
   readonly topicConfig: Readonly<Record<string, string>>
 }
 
@@ -80,6 +81,7 @@ const COMMON = [
   'timeout',
   'topicConfig',
   'ordering',
+  'results',
   'compatibility',
 ]
 const REPLACEMENTS: ReadonlyMap<string, string> = new Map([
@@ -121,6 +123,15 @@ export function queueSettingsOf(name: unknown, options: unknown): QueueSettings 
     bufferBytes: bufferBytes ?? BUFFER_BYTES,
     defaults: { ...defaults, group },
   }
+}
+
+export function queueEventsSettingsOf(
+  name: unknown,
+  options: unknown,
+): CommonQueueSettings & { readonly group: string } {
+  const fields = optionsArgument('the options of QueueEvents', options, [...COMMON, 'group'])
+  const common = commonSettingsOf(name, fields)
+  return { ...common, group: textArgument('group', fields['group'] ?? common.topic) }
 }
 
 export function attemptSettingsOf({ attempts, backoff, timeout, priority }: Record<string, unknown>): AttemptSettings {
@@ -191,11 +202,14 @@ export function commonSettingsOf(
   fields: Record<string, unknown>,
   noun = "the queue's name",
 ): CommonQueueSettings {
-  const { encoding = 'json', clientId = 'chronik-queue', compatibility, ordering } = fields
+  const { encoding = 'json', clientId = 'chronik-queue', compatibility, ordering, results = false } = fields
+  if (typeof results !== 'boolean') refuseArgument('results', results, 'true or false')
   if (ordering !== undefined && ordering !== 'key') refuseArgument('ordering', ordering, "'key'")
   const topicConfig = configArgument('topicConfig', fields['topicConfig'])
   if (ordering === 'key' && (topicConfig[SHARE_ORDERING_CONFIG] ?? 'key') !== 'key')
     throw new TypeError(`ordering contradicts ${SHARE_ORDERING_CONFIG} in topicConfig; leave one of them out`)
+  if (results && (topicConfig[QUEUE_RESULTS_CONFIG] ?? 'true') !== 'true')
+    throw new TypeError(`results contradicts ${QUEUE_RESULTS_CONFIG} in topicConfig; leave one of them out`)
   if (compatibility !== undefined && compatibility !== 'bullmq')
     refuseArgument('compatibility', compatibility, "'bullmq'")
   return {
@@ -213,7 +227,11 @@ export function commonSettingsOf(
     isEncodingGiven: fields['encoding'] !== undefined,
     serializer: withMethod<JobSerializer>('serializer', fields['serializer'], 'serialize'),
     deserializer: withMethod<JobDeserializer>('deserializer', fields['deserializer'], 'deserialize'),
-    topicConfig: ordering === 'key' ? { ...topicConfig, [SHARE_ORDERING_CONFIG]: 'key' } : topicConfig,
+    topicConfig: {
+      ...topicConfig,
+      ...(ordering === 'key' && { [SHARE_ORDERING_CONFIG]: 'key' }),
+      ...(results && { [QUEUE_RESULTS_CONFIG]: 'true' }),
+    },
   }
 }
 

@@ -5,6 +5,7 @@
 
 // oxlint-disable-next-line no-restricted-imports -- the public interface is an EventEmitter, which does no I/O
 import { EventEmitter } from 'node:events'
+import { JOB_ID_PREFIX, jobIdAt, jobIdOfSchedule } from '#foundation/base/features/job-ids.ts'
 import { integerArgument, objectArgument, refuseArgument } from '#foundation/base/arguments.ts'
 import { scheduleTopicOf } from '#foundation/base/features/schedule-terms.ts'
 import { type CancelResult, prepareCancellation } from '#clients/client/admin/schedule-records.ts'
@@ -13,7 +14,6 @@ import type { ProducedRecordMetadata } from '#clients/client/producer/produce-ba
 import { Limiter } from '#foundation/env/limiter.ts'
 import { checkBulk, type CheckedJob, sendBulk } from './add-bulk.ts'
 import { checkAddCall } from './add-call.ts'
-import { JOB_ID_PREFIX } from './bullmq-meanings.ts'
 import { deleteFinishedJobs } from './clean.ts'
 import { QueueError, toQueueError } from './errors.ts'
 import { GroupWatch } from './group-watch.ts'
@@ -21,12 +21,11 @@ import { countJobs, jobStatesArgument, type QueueOfGroup, retryFailedJobs } from
 import { encodeJobData } from './job-data.ts'
 import {
   cancellationOf,
-  jobIdAt,
-  jobIdOfSchedule,
   type JobRecord,
   jobRecordBytes,
   jobRecordOf,
   deduplicationEndOf,
+  scheduleKeyOfJob,
 } from './job-record.ts'
 import { type JobRemoval, removeDueJob } from './job-removal.ts'
 import { findJobSchedulers } from './job-schedulers.ts'
@@ -36,6 +35,9 @@ import { QueueLimits } from './limits.ts'
 import { MarkerWatch } from './marker-watch.ts'
 import { addedJobDescriptorsOf, declareMissingMembers, warnOfMissingMembers } from './missing-members.ts'
 import { ATTEMPT_OPTIONS, optionsArgument, type QueueSettings, queueSettingsOf, textArgument } from './options.ts'
+import { listedStatesArgument, listJobsByState } from './outcomes/job-lists.ts'
+import { findJob } from './outcomes/job-lookup.ts'
+import { asAwaitable, snapshotOf } from './outcomes/job-snapshot.ts'
 import type { QueueEnv } from './queue-env.ts'
 import { schedulerRevision } from './scheduler-revision.ts'
 import { SharedIds } from './shared-ids.ts'
@@ -46,9 +48,11 @@ import type {
   JobDeserializer,
   JobOptions,
   JobScheduler,
+  JobSnapshot,
   JobState,
   JobStateOfId,
   JobTemplate,
+  ListedState,
   QueueEventMap,
   QueueOptions,
   RateLimitOptions,
@@ -150,7 +154,10 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
     const admission =
       record.features.includes('uniqueId') && !this.#settings.isGroupGiven ? this.#watch.admitUniqueId() : undefined
     const stored = await this.#writer.send(record, { revise, admission, job: { data } })
-    const added = { id: record.scheduleId === undefined ? jobIdAt(stored) : jobIdOfSchedule(record.scheduleId), data }
+    const added = asAwaitable({
+      id: record.scheduleId === undefined ? jobIdAt(stored) : jobIdOfSchedule(record.scheduleId),
+      data,
+    })
     return isLikeBullMq ? Object.defineProperties(added, this.#missingOfAdded) : added
   }
 
@@ -287,9 +294,39 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
    * The state of the newest job with this id. For one that holds no unique id, it reads the queue's topic from the end.
    */
   async getJobState(id: string): Promise<JobStateOfId> {
-    const key = Buffer.from((this.#settings.isLikeBullMq ? JOB_ID_PREFIX : '') + textArgument("the job's id", id))
+    const key = scheduleKeyOfJob(id, this.#settings.isLikeBullMq)
     if (await this.#isMissing()) return 'unknown'
     return this.#withGroup('getJobState', (of) => findJobState(of, id, key))
+  }
+
+  /** The newest job with this id. Undefined if it was removed, or if the queue has none. */
+  async getJob(id: string): Promise<JobSnapshot<Data> | undefined> {
+    const key = scheduleKeyOfJob(id, this.#settings.isLikeBullMq)
+    if (await this.#isMissing()) return undefined
+    const found = await this.#withGroup('getJob', (of) => findJob(of, id, key))
+    return found && snapshotOf(found, this.#settings)
+  }
+
+  /**
+   * For each state, its jobs from index `start` to `end` inclusive, the newest first. An `end` of -1 is the last. Only a
+   * queue with results lists finished jobs.
+   */
+  async getJobs(
+    states?: ListedState | readonly ListedState[],
+    start = 0,
+    end = -1,
+    ascending = false,
+  ): Promise<JobSnapshot<Data>[]> {
+    const wanted = listedStatesArgument(states)
+    if (typeof ascending !== 'boolean') refuseArgument('ascending', ascending, 'true or false')
+    const page = {
+      start: integerArgument('start', start),
+      end: integerArgument('end', end, -1),
+      isAscending: ascending,
+    }
+    if (await this.#isMissing()) return []
+    const found = await this.#withGroup('getJobs', (of) => listJobsByState(of, wanted, page))
+    return Array.fromAsync(found, (job) => snapshotOf<Data>(job, this.#settings))
   }
 
   /**

@@ -4,6 +4,7 @@
 
 import { PROTECTION_CONFIG } from '#foundation/base/config/topic/deletion-protection.ts'
 import { SHARE_ORDERING_CONFIG } from '#foundation/base/config/topic/ordering-configs.ts'
+import { QUEUE_RESULTS_CONFIG } from '#foundation/base/features/job-events.ts'
 import {
   QUEUE_CONFIG,
   QUEUE_DEAD_LETTER_TOPIC_CONFIG,
@@ -34,6 +35,7 @@ const UNDECIDED_MARK = { name: 'delete.retention.ms', value: '86400001' }
 const GUARANTEES = [
   QUEUE_CONFIG,
   'chronik.queue.attempts',
+  QUEUE_RESULTS_CONFIG,
   QUEUE_DEAD_LETTER_TOPIC_CONFIG,
   TAKES_DEAD_LETTERS_CONFIG,
   SHARE_ORDERING_CONFIG,
@@ -53,10 +55,13 @@ export const shownConfigs = (names: readonly string[], from: Readonly<Record<str
 export const allowsQueue = (configs: TopicConfig): boolean =>
   !isSame(configs[QUEUE_CONFIG], 'false') && configs['cleanup.policy']?.includes('compact') !== true
 
-/** `requested` is the program's `topicConfig`. With any config of a queue, it accepts the cluster's retention. */
+/** `requested` is the program's `topicConfig`. With any config of a queue but results, it accepts the cluster's retention. */
 export function newTopicConfig(requested: TopicConfig, isQueue: boolean): TopicConfig {
   const queue = isQueue && { [QUEUE_CONFIG]: 'true' }
-  if (isQueue && Object.keys(requested).some((name) => name.startsWith('chronik.queue.')))
+  if (
+    isQueue &&
+    Object.keys(requested).some((name) => name.startsWith('chronik.queue.') && name !== QUEUE_RESULTS_CONFIG)
+  )
     return { 'cleanup.policy': 'delete', ...queue, ...requested }
   const isUndecided = !choosesRetention(requested) && !('cleanup.policy' in requested)
   return {

@@ -4,6 +4,7 @@
 
 import { PROTECTION_CONFIG } from '#foundation/base/config/topic/deletion-protection.ts'
 import { SHARE_ORDERING_CONFIG } from '#foundation/base/config/topic/ordering-configs.ts'
+import { QUEUE_RESULTS_CONFIG } from '#foundation/base/features/job-events.ts'
 import {
   defaultDeadLetterTopic,
   NEEDS_JOBS_LEVEL,
@@ -74,6 +75,9 @@ export async function ensureJobTopic(
   const isOrdered = topicConfig[SHARE_ORDERING_CONFIG] === 'key'
   if (isOrdered && !isChronik)
     throw new QueueError('unsupported', "ordering needs Chronik; this cluster's share groups have no order")
+  const hasResults = topicConfig[QUEUE_RESULTS_CONFIG] === 'true'
+  if (hasResults && !(await hasJobControls(cluster)))
+    throw new QueueError('unsupported', `results needs Chronik, and ${NEEDS_JOBS_LEVEL}`)
   const wantsQueue = isChronik && allowsQueue(topicConfig)
   const newConfigs = (): TopicConfig => {
     refuseCompanionName(topic)
@@ -90,7 +94,7 @@ export async function ensureJobTopic(
     const need = 'this needs the ACL DescribeConfigs on the topic'
     if (requested.length > 0) {
       const problem = `can't check that topic ${topic} has ${shownConfigs(requested, topicConfig)}`
-      throw new QueueError('unauthorized', `${problem}; ${need}, or leave out topicConfig and ordering`)
+      throw new QueueError('unauthorized', `${problem}; ${need}, or leave out topicConfig, ordering and results`)
     }
     context.warn(`can't check that the retention of topic ${topic} keeps waiting jobs; ${need}`)
     return { isChronik, isQueue: isChronik ? undefined : false, mayBeOrdered: isChronik, jobBytesMax: undefined }
@@ -100,6 +104,7 @@ export async function ensureJobTopic(
   // Leaders apply a topic's configs by their own copies, which may lag.
   const awaited = Object.keys(changes)
   if (isOrdered) awaited.push(SHARE_ORDERING_CONFIG)
+  if (hasResults) awaited.push(QUEUE_RESULTS_CONFIG)
   if (jobTopic.isQueue === true && operation === 'Read' && QUEUE_CONFIG in stored.overrides) awaited.push(QUEUE_CONFIG)
   const isStale = ({ name, source }: ConfigEntry): boolean => awaited.includes(name) && source !== 'topic'
   if (awaited.length > 0) await untilLeadersAgree(cluster, topic, { type: 'topic', name: topic }, isStale)

@@ -76,6 +76,11 @@ export interface CommonQueueOptions {
    */
   readonly ordering?: 'key' | undefined
   /**
+   * Stores each job's result, failure reason and progress, for `getJob` and `QueueEvents`. It is a config of the topic,
+   * which a Queue or a Worker sets if it is missing. Chronik only.
+   */
+  readonly results?: boolean | undefined
+  /**
    * Configs for the queue's topic. An existing topic gets those that it has not set. If it contradicts one on which jobs
    * rely, such as the attempts, the client is refused.
    */
@@ -88,7 +93,7 @@ export interface QueueOptions extends CommonQueueOptions {
    */
   readonly bufferBytes?: number | undefined
   readonly defaultJobOptions?: DefaultJobOptions | undefined
-  /** The workers' group, for unique ids, `remove`, `cancel`, `getJobState`, `getJobCounts` and `retryJobs`. Default: the queue's name. */
+  /** The workers' group, for unique ids, and for the calls that look up, count, remove or retry jobs. Default: the queue's name. */
   readonly group?: string | undefined
 }
 
@@ -97,6 +102,8 @@ export type JobState = 'waiting' | 'active' | 'delayed' | 'failed'
 
 /** Adds three states of BullMQ whose counts are 0. Jobs with a priority, and those of a paused queue, are `waiting`. */
 export type CountedState = JobState | 'paused' | 'prioritized' | 'waiting-children'
+
+export type ListedState = JobState | 'completed'
 
 /** A job is `unknown` if the queue has none with its id, or no longer knows how it has ended. */
 export type JobStateOfId = JobState | 'completed' | 'unknown'
@@ -205,7 +212,7 @@ export interface BulkJob<Data = unknown> {
   readonly opts?: Omit<JobOptions, 'repeat'> | undefined
 }
 
-export interface AddedJob<Data = unknown> {
+interface JobWithData<Data> {
   /**
    * The `jobId`, which is random for a delayed job without one. Otherwise the deduplication id, or `partition:offset`.
    * A later job can have the same id.
@@ -214,7 +221,36 @@ export interface AddedJob<Data = unknown> {
   readonly data: Data
 }
 
-export interface Job<Data = unknown> extends AddedJob<Data> {
+export interface AwaitableJob {
+  readonly id: string
+  /** Calls `queueEvents.waitUntilFinished(id, ttl)`. Not enumerable. */
+  waitUntilFinished<Result>(
+    queueEvents: { waitUntilFinished(jobId: string, ttl?: number): Promise<Result> },
+    ttl?: number,
+  ): Promise<Result>
+}
+
+export interface AddedJob<Data = unknown> extends JobWithData<Data>, AwaitableJob {}
+
+/** A job as `getJob` has found it. Its data is undefined if it does not have the queue's `encoding`. */
+export interface JobSnapshot<Data = unknown>
+  extends AddedJob<Data>, Pick<Job, 'name' | 'key' | 'headers' | 'priority' | 'timestamp'> {
+  readonly state: JobStateOfId
+  /** The last that any attempt has reported, or 0. */
+  readonly progress: unknown
+  /** Null unless the job has completed with a result. */
+  readonly returnvalue: unknown
+  /** These three are set once a job has finished in a queue with results. */
+  readonly failedReason: string | undefined
+  readonly attemptsMade: number | undefined
+  readonly finishedOn: number | undefined
+  /** While the job is in the schedule topic, it has `dueAt` instead of `partition` and `offset`. */
+  readonly dueAt: number | undefined
+  readonly partition: number | undefined
+  readonly offset: number | undefined
+}
+
+export interface Job<Data = unknown> extends JobWithData<Data> {
   /**
    * The value to deduplicate by. It is the same in every run of this job, also after a redrive, a restore or a failover,
    * and no other job of this queue has it. `id` and `offset` can be used again.
@@ -244,6 +280,13 @@ export interface Job<Data = unknown> extends AddedJob<Data> {
    * running the job.
    */
   readonly signal: AbortSignal
+  /** The last argument of `updateProgress` in this attempt, or 0. */
+  readonly progress: unknown
+  /**
+   * Reports any JSON value. In a queue with results, it resolves once that or a later one is stored. If that fails, it
+   * resolves too, and the worker emits `error`.
+   */
+  updateProgress(progress: unknown): Promise<void>
 }
 
 /** Returning completes the job, throwing retries it, and throwing `UnrecoverableError` makes it a dead letter. */
@@ -304,6 +347,7 @@ export interface WorkerEventMap<Data = unknown, Result = unknown> extends QueueE
   drained: []
   closing: [message: string]
   closed: []
+  progress: [job: Job<Data>, progress: unknown]
   /** This worker has completed the job, and that is durable. */
   completed: [job: Job<Data>, result: Result]
   /**
@@ -313,5 +357,25 @@ export interface WorkerEventMap<Data = unknown, Result = unknown> extends QueueE
    */
   failed: [job: Job<Data>, error: Error, willRetry: boolean]
   /** Something other than a handler failed. The worker keeps trying. */
+  error: [error: Error]
+}
+
+/** It takes the options of its Queue, and ignores those that set up the topic or encode data. */
+export interface QueueEventsOptions extends CommonQueueOptions {
+  /** The workers' group. Default: the queue's name. */
+  readonly group?: string | undefined
+}
+
+/** After a broker's failure, an event can be repeated. */
+export interface QueueEventsEventMap<Result = unknown> {
+  /** The result is null if the worker gave none. */
+  completed: [event: { readonly jobId: string; readonly returnvalue: Result }]
+  /** The job has failed for good. */
+  failed: [event: { readonly jobId: string; readonly failedReason: string }]
+  progress: [event: { readonly jobId: string; readonly data: unknown }]
+  /** The job was removed or cancelled after it had reached the queue. A broker's failure can lose this event. */
+  removed: [event: { readonly jobId: string }]
+  warning: [message: string]
+  /** The object keeps trying. */
   error: [error: Error]
 }

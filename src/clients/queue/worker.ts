@@ -20,17 +20,19 @@ import { backoffMs, narrowJitter, raceTimeout, retry, type BackoffPolicy, sleepF
 import { QueueError, toQueueError, withSecurityHint } from './errors.ts'
 import { prepareWorkerGroup, type WorkerGroupRules } from './group-setup.ts'
 import { hasWaitingJobs } from './job-counts.ts'
-import { jobIdOfRecord, textHeadersOf } from './job-record.ts'
-import { JobRunner } from './job-runner.ts'
+import { jobIdOfRecord, recordOfJob, textHeadersOf } from './job-record.ts'
+import { type JobRun, JobRunner } from './job-runner.ts'
 import { requireLimitSupport } from './limits.ts'
 import { declareMissingMembers, jobPrototypeOf, warnOfMissingMembers } from './missing-members.ts'
 import { refuseCompanionTopic } from './name-collisions.ts'
 import { type WorkerSettings, workerSettingsOf } from './options.ts'
 import { OutageReports } from './outage-reports.ts'
+import { jobValueJsonOf } from './outcomes/event-writer.ts'
+import { JobReports } from './outcomes/job-reports.ts'
 import type { QueueEnv } from './queue-env.ts'
 import { errorOf, isUnrecoverable, messageOf, storedErrorOf } from './thrown-values.ts'
 import { ensureJobTopic, topicExists } from './topic-setup.ts'
-import type { JobHandler, WorkerCloseOptions, WorkerEventMap, WorkerOptions } from './types.ts'
+import type { Job, JobHandler, WorkerCloseOptions, WorkerEventMap, WorkerOptions } from './types.ts'
 
 const CLOSE_TIMEOUT_MS = 30_000
 /** How long a closing worker waits for the brokers. They also release its jobs when it disconnects. */
@@ -41,6 +43,8 @@ const LEAVE_TIMEOUT_MS = 3000
  */
 const FINISH_CHECK = { timeoutMs: 1000, retryMs: 100 }
 const TOPIC_CHECK_INTERVAL_MS = 10_000
+
+type EndedRun<Data, Result> = Exclude<JobRun<Data, Result>, { kind: 'abandoned' }>
 
 export class JobWorker<Data = unknown, Result = unknown> extends EventEmitter<WorkerEventMap<Data, Result>> {
   static {
@@ -61,7 +65,12 @@ export class JobWorker<Data = unknown, Result = unknown> extends EventEmitter<Wo
   #closing: Promise<void> | undefined
   /** Resolves when `close` stops waiting for jobs. */
   readonly #closed = Promise.withResolvers<void>()
-  readonly #jobPrototype = jobPrototypeOf((message) => this.#warn(message))
+  readonly #jobPrototype = jobPrototypeOf(
+    (message) => this.#warn(message),
+    (job, progress) => this.#updateProgress(job as Job<Data>, progress),
+  )
+  /** Undefined until a job has a result or progress to store. */
+  #reports: JobReports | undefined
   #concurrency: number
   /** Set while the worker is paused, and resolved when that ends. */
   #pause: PromiseWithResolvers<void> | undefined
@@ -182,6 +191,7 @@ export class JobWorker<Data = unknown, Result = unknown> extends EventEmitter<Wo
       this.#emitError(toQueueError(error))
     }
     this.#loop?.abort()
+    this.#reports?.close()
     this.#cluster.close()
     // A listener may call `close`, which must find `#closing` set.
     await Promise.resolve()
@@ -285,8 +295,11 @@ export class JobWorker<Data = unknown, Result = unknown> extends EventEmitter<Wo
     const record = records[0]!
     const header = record.headers.length === 0 ? undefined : schedulingHeaderOf(record)
     if (header !== undefined && !(await this.#mayRunScheduled())) return void (await acknowledge('hand-back'))
-    const run = await this.#runner.run(record, this.#mayBeOrdered && record.key !== null)
-    if (run.kind === 'abandoned') return
+    const ran = await this.#runner.run(record, this.#mayBeOrdered && record.key !== null)
+    if (ran.kind === 'abandoned') return
+    const { run, acceptance } = record.storesResult ? await this.#storeReports(record, ran) : { run: ran }
+    // `close` has handed the job back meanwhile.
+    if (this.#closing !== undefined && record.storesResult) return
     const { job } = run
     // In BullMQ's events, the attempt that has just ended counts.
     // The handler may have frozen or changed the job, so nothing below relies on it.
@@ -302,7 +315,7 @@ export class JobWorker<Data = unknown, Result = unknown> extends EventEmitter<Wo
     }
     let outcome
     if (run.kind === 'returned') {
-      outcome = (await acknowledge('accept'))[0]!
+      outcome = (await acknowledge('accept', acceptance))[0]!
       if (isCancellation(outcome)) return reportCancellation()
       if (outcome.kind === 'confirmed') this.#notify(() => this.emit('completed', job, run.result))
       else this.#runner.keepUnconfirmed(record, job, run.result)
@@ -325,6 +338,37 @@ export class JobWorker<Data = unknown, Result = unknown> extends EventEmitter<Wo
     if (outcome.kind === 'confirmed') return
     const message = `job ${jobIdOfRecord(record)} may run again, because its acknowledgement was not confirmed: ${outcome.message}`
     this.#emitError(new QueueError(outcome.kind === 'refused' ? 'lock-lost' : 'unknown-outcome', message))
+  }
+
+  get #openReports(): JobReports {
+    return (this.#reports ??= new JobReports(this.#cluster, this.#settings, (error) => this.#report(error)))
+  }
+
+  /** A run whose result can't be stored has failed. Its next attempt in this worker uses the result again. */
+  async #storeReports(
+    record: ShareConsumerRecord,
+    run: EndedRun<Data, Result>,
+  ): Promise<{ run: EndedRun<Data, Result>; acceptance?: string | undefined }> {
+    await this.#openReports.endProgress(record)
+    if (run.kind !== 'returned') return { run }
+    try {
+      return { run, acceptance: await this.#openReports.acceptanceOf(record, run.result) }
+    } catch (thrown) {
+      const error = errorOf(thrown)
+      if (!isUnrecoverable(error)) this.#runner.keepUnconfirmed(record, run.job, run.result)
+      return { run: { kind: 'failed', job: run.job, error } }
+    }
+  }
+
+  async #updateProgress(job: Job<Data>, progress: unknown): Promise<void> {
+    const json =
+      jobValueJsonOf('progress', progress) ?? refuseArgument('progress', progress, 'a value that JSON can carry')
+    const record = recordOfJob(job)
+    Reflect.defineProperty(job, 'progress', { value: progress, configurable: true })
+    this.#notify(() => this.emit('progress', job, progress))
+    if (!record.storesResult) this.#warn(`progress is not stored, because queue ${this.name} lacks the option results`)
+    // Another worker may be running the job.
+    else if (!job.signal.aborted) await this.#openReports.storeProgress(record, json)
   }
 
   /** Also false if the cluster can't tell in time. The caller then reports the acknowledgement's own error. */

@@ -2,6 +2,7 @@
 
 import { topicLimitsOf } from '#foundation/base/config/topic/limit-configs.ts'
 import { queueTopicSettingsOf, shareConfigsOf } from '#foundation/base/config/topic/queue-configs.ts'
+import { jobEventsTopicConfigs } from '#foundation/base/features/job-events.ts'
 import { DEAD_LETTER_PREFIX_CONFIG, QUEUE_DEAD_LETTER_TOPIC_CONFIGS } from '#foundation/base/features/queue-terms.ts'
 import { FeatureLevel } from '#foundation/base/format-level.ts'
 import type { MemoryBudget } from '#foundation/base/memory-budget.ts'
@@ -111,6 +112,13 @@ function shareCluster(options: CreateShareManagerOptions): ShareCluster {
       const [created] = await controller.createTopics([deadLetterTopicOf(name, queue)])
       return creationOutcome(created!)
     },
+    createJobEventsTopic: async (name, { replicationFactor, retentionMs }) => {
+      const configs = configEntriesOf(jobEventsTopicConfigs(String(retentionMs)))
+      const [created] = await controller.createTopics([
+        { name, numPartitions: 1, replicationFactor, assignments: [], configs },
+      ])
+      return creationOutcome(created!)
+    },
     catchUp: createMetadataBarrier(options),
     leaderOf: ({ topicId, partition }) => {
       const topic = controller.image.topicsById.get(topicId)
@@ -131,6 +139,8 @@ function shareTopicOf(controller: Services['controller'], topic: TopicImage): Sh
     partitionCount: topic.partitions.length,
     replicationFactor: topic.partitions[0]?.replicas.length ?? -1,
     acceptsDeadLetters: configs['errors.deadletterqueue.group.enable'],
+    acceptsJobEvents: configs['chronik.job.events.enable'],
+    retentionMs: configs['retention.ms'],
     batchBytesMax: Math.min(configs['max.message.bytes'], configs['segment.bytes']),
     limits: topicLimitsOf(configs),
     isOrdered: configs['chronik.share.ordering'] === 'key',
@@ -153,9 +163,12 @@ function deadLetterTopicOf(name: string, queue: ShareTopic | undefined) {
     numPartitions: queue === undefined ? -1 : 1,
     replicationFactor: queue?.replicationFactor ?? -1,
     assignments: [],
-    configs: Object.entries(configs).map(([config, value]) => ({ name: config, value })),
+    configs: configEntriesOf(configs),
   }
 }
+
+const configEntriesOf = (configs: Readonly<Record<string, string>>) =>
+  Object.entries(configs).map(([name, value]) => ({ name, value }))
 
 /** Treats an existing topic as success, because another share partition may have created it first. */
 function creationOutcome({ errorCode, errorMessage }: CommandResult): ShareErrorStatus {

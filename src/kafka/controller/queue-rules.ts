@@ -2,6 +2,7 @@
 
 import type { BrokerConfigs } from '#foundation/base/config/broker/broker-configs.ts'
 import { deadLetterTopicsIn, queueTopicConfigs } from '#foundation/base/config/topic/queue-configs.ts'
+import { QUEUE_RESULTS_CONFIG } from '#foundation/base/features/job-events.ts'
 import {
   DEAD_LETTER_TOPICS_CONFIG,
   QUEUE_CONFIG,
@@ -23,8 +24,10 @@ export function queueConfigProblem(
   const deadLetterTopic = after.get(QUEUE_DEAD_LETTER_TOPIC_CONFIG)?.trim() ?? ''
   if (deadLetterTopic === topic.name) return `${QUEUE_DEAD_LETTER_TOPIC_CONFIG} must name another topic`
   const isTrue = (name: string): boolean => after.get(name)?.trim().toLowerCase() === 'true'
-  if (!isTrue(QUEUE_CONFIG))
-    return isTrue(QUEUE_PAUSED_CONFIG) ? `${QUEUE_PAUSED_CONFIG} has no effect without ${QUEUE_CONFIG}=true` : undefined
+  if (!isTrue(QUEUE_CONFIG)) {
+    const ignored = [QUEUE_PAUSED_CONFIG, QUEUE_RESULTS_CONFIG].find(isTrue)
+    return ignored && `${ignored} has no effect without ${QUEUE_CONFIG}=true`
+  }
   if (topic.isInternal) return `${QUEUE_CONFIG}: an internal topic can't be a queue`
   if (after.get('cleanup.policy')?.includes('compact') === true) {
     return 'A queue needs cleanup.policy=delete, because compaction would remove waiting jobs'

@@ -91,6 +91,9 @@ export interface ShareTopic {
   readonly partitionCount: number
   /** The topic's `errors.deadletterqueue.group.enable` config. */
   readonly acceptsDeadLetters: boolean
+  /** Its `chronik.job.events.enable` config. */
+  readonly acceptsJobEvents: boolean
+  readonly retentionMs: number
   readonly batchBytesMax: number
   readonly replicationFactor: number
   /** Undefined unless the topic is a job queue (`chronik.queue.enable`). */
@@ -125,6 +128,7 @@ export interface ShareCluster {
   createStateTopic(): Promise<ShareErrorStatus>
   /** The dead-letter topic of a `queue` has no retention, and takes the largest dead letter. */
   createDeadLetterTopic(name: string, queue: ShareTopic | undefined): Promise<ShareErrorStatus>
+  createJobEventsTopic(name: string, queue: ShareTopic): Promise<ShareErrorStatus>
   /** Resolves with true once this node's metadata has everything that was committed before the call. */
   catchUp(): Promise<boolean>
   leaderOf(partition: ShareTopicPartition): NodeId | undefined

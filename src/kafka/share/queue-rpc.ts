@@ -129,6 +129,8 @@ export class QueueRpc {
     const leader = this.#cluster.leaderOf(id)
     if (calls === undefined || leader === undefined || leader === nodeId) return SHARE_NOT_LEADER
     if (acknowledgements.length > FORWARDED_SPANS_MAX) return SHARE_NOT_LEADER
+    // The RPC has no results, and an acknowledgement must not be stored without its result.
+    if (acknowledgements.some(({ result }) => result)) return SHARE_NOT_LEADER
     const request = { id, memberId, acknowledgements }
     const response = await FORWARD_ACKNOWLEDGEMENTS_RPC.tryCall(calls, leader, request, CALL_TIMEOUT_MS)
     return response?.errorCode === ErrorCode.NONE ? SHARE_SUCCESS : SHARE_NOT_LEADER

@@ -136,7 +136,10 @@ test('the fields that feature level 22 adds to these RPCs are unchanged', () => 
       appended: [],
       described: [{ ...figures, retrying: 4, isFullOfRetries: true, isLimited: false, hasDueRetries: false }],
     }),
-    sample(ACKNOWLEDGE_RPC.request, { groupId: 'g', records: [{ ...receipt, error: 'e', isUnattempted: true }] }),
+    sample(ACKNOWLEDGE_RPC.request, {
+      groupId: 'g',
+      records: [{ ...receipt, error: 'e', result: '', isUnattempted: true }],
+    }),
   ])
 })
 
@@ -238,5 +241,12 @@ test('the field for cancelled jobs of feature level 38 is unchanged', () => {
   checkFixture('share-cancelled', [
     sample(SHARE_STATE_RPC.request, { commands: [newStateCommand(StateCommandKind.WRITE, id, { cancelled })] }),
     sample(SHARE_STATE_RPC.response, { results: [{ errorCode: 0, states: [report], grant: null }] }),
+  ])
+})
+
+test('the field for results of feature level 38 is unchanged', () => {
+  const receipt = { ...partition, offset: 1, leaderEpoch: 2, holder: 'h', type: 1, error: '', isUnattempted: false }
+  checkFixture('share-results', [
+    sample(ACKNOWLEDGE_RPC.request, { groupId: 'g', records: [{ ...receipt, result: '[1]' }] }),
   ])
 })

@@ -23,6 +23,7 @@ import { JobProgressReader } from './job-progress.ts'
 import { describeWithFinished } from './lag-offsets.ts'
 import { ShareLeaderRpc } from './leader-rpc.ts'
 import { LimitGates } from './limits/limit-gates.ts'
+import { JobEventTopics } from './outcomes/event-topics.ts'
 import type { ShareCluster } from './ports.ts'
 import { QueueRpc } from './queue-rpc.ts'
 import { ReceiptLocks } from './receipts/receipt-locks.ts'
@@ -73,6 +74,7 @@ export class ShareManager {
   readonly #cluster: ShareCluster
   readonly #client: ShareStateClient
   readonly #leaders: ShareLeaderRpc
+  readonly #jobEvents: JobEventTopics
   readonly #cache: ShareReadCache
   readonly #partitions: SharePartitions
   #listing:
@@ -86,6 +88,7 @@ export class ShareManager {
     this.#client = new ShareStateClient(env, cluster, this.coordinator)
     this.state = new ShareStateAdmin(cluster, this.#client)
     this.#leaders = new ShareLeaderRpc(cluster, () => this.#partitions)
+    this.#jobEvents = new JobEventTopics(env, cluster, this.#leaders)
     this.#cache = new ShareReadCache(cluster.brokerConfigs()['chronik.share.read.cache.bytes'])
     const warnings = new QuietLog({ ...env, intervalMs: 10_000 })
     this.#partitions = new SharePartitions({
@@ -94,6 +97,7 @@ export class ShareManager {
       client: this.#client,
       cache: this.#cache,
       deadLetters: new DeadLetterTopics(env, cluster, this.#leaders, this.state),
+      jobEvents: this.#jobEvents,
       warnings,
       gates: new LimitGates({
         env,
@@ -161,8 +165,13 @@ export class ShareManager {
   }
 
   /** This node must lead the partition. */
-  cancelJob(request: JobCancellation): Promise<CancelResponse> {
-    return cancelJobInGroup({ cluster: this.#cluster, partitions: this.#partitions, state: this.state }, request)
+  async cancelJob(request: JobCancellation): Promise<CancelResponse> {
+    const response = await cancelJobInGroup(
+      { cluster: this.#cluster, partitions: this.#partitions, state: this.state },
+      request,
+    )
+    if (response === 'cancelled') await this.#jobEvents.announceRemoval(request, request.offset)
+    return response
   }
 
   /** The group's effective configs in the topic. The group need not exist. */

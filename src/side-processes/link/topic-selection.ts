@@ -1,5 +1,5 @@
 // The topics of a cluster link: those that match `--topic`, and their companions, which hold their delayed jobs, failed
-// jobs and redrive progress. `--exclude` overrides both.
+// jobs, redrive progress and results. `--exclude` overrides both.
 
 import { formerSourcesIn } from '#foundation/base/config/topic/former-sources.ts'
 import { CompanionTopics, conventionalCompanionName } from '#foundation/base/features/companion-topics.ts'
@@ -101,9 +101,9 @@ export class LinkTopicSelection {
     const unseen = new Map(
       queues
         .flatMap((queue) =>
-          (['schedule', 'dead-letter'] as const).map(
-            (role) => [conventionalCompanionName(role, queue), queue] as const,
-          ),
+          (['schedule', 'dead-letter', 'events'] as const)
+            .filter((role) => role !== 'events' || this.#companions.hasResults(queue))
+            .map((role) => [conventionalCompanionName(role, queue), queue] as const),
         )
         .filter(([name]) => !this.#companions.has(name) && !this.isExcluded(name)),
     )

@@ -140,7 +140,7 @@ function suggestedRenames(conflicts: readonly TopicToRestore[], { metadata, ther
   const isFree = (name: string): boolean =>
     [
       name,
-      ...(['schedule', 'dead-letter'] as const).map((role) => conventionalCompanionName(role, name, prefix)),
+      ...(['schedule', 'dead-letter', 'events'] as const).map((role) => conventionalCompanionName(role, name, prefix)),
     ].every((candidate) => !taken.has(candidate))
   return Array.from(new Set(conflicts.map(({ formerName }) => rootOf(formerName))), (root) => {
     let name = `${root}-restored`

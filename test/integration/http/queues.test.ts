@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { API_PATH } from '#node/admin/api-path.ts'
 import { BODY_VALUES_MAX, PRODUCE_BODY_BYTES_MAX, PRODUCE_RECORDS_MAX } from '#node/admin/api/record-limits.ts'
+import { JOB_WAITS_MAX } from '#node/admin/queues/limits.ts'
 import { ApiCaller } from '#node/admin/testing/call-api.ts'
 import { eventually } from '#foundation/env/node/testing/event-loop.ts'
 import type { Authorizer } from '#foundation/security/acls/authorizer.ts'
@@ -374,5 +375,46 @@ test('priorities, the pause and cancellations bind HTTP workers', async () => {
   denied = name
   await assert.rejects(cancel(3), /authoriz|ACL/i)
   await assert.rejects(api.call('pauseQueue', { params: { name }, body: {} }), /authoriz|ACL/i)
+  denied = ''
+})
+
+test('an HTTP worker stores progress and results, which a caller can list and wait for', async () => {
+  const [name, topic, group] = ['reported', 'reported', 'reported-workers']
+  const configs = { 'chronik.queue.enable': 'true', 'chronik.queue.results': 'true' }
+  await api.call('createTopic', { body: { name, partitions: 1, configs } })
+  await add(name, [{ value: { text: '{"n":1}' } }, { value: 'b' }, { value: 'c' }])
+  const [small, large, failed] = (await receive(name, { waitMs: 10_000 })).map(({ receipt }) => receipt) as [
+    string,
+    string,
+    string,
+  ]
+  const getJob = (job: string, waitMs = 0) => api.call('getJob', { params: { name, job }, query: { group, waitMs } })
+  await api.call('updateJobProgress', asGroup(name, { topic, partition: 0, offset: 0, progress: { page: 2 } }))
+  const { state, data, progress } = await getJob('0:0')
+  assert.deepEqual([state, data, progress], ['active', { n: 1 }, { page: 2 }])
+  const waits = Array.from({ length: JOB_WAITS_MAX + 1 }, () => getJob('0:0', 30_000))
+  assert.equal((await Promise.race(waits)).state, 'active')
+  const results = { [small]: { rows: 3 }, [large]: 'é'.repeat(5000) }
+  await assert.rejects(
+    api.call('acknowledge', asGroup(name, { accept: [small], results })),
+    /must be a receipt in accept/,
+  )
+  await api.call(
+    'acknowledge',
+    asGroup(name, { accept: [small, large], reject: [failed], results, errors: { [failed]: 'no' } }),
+  )
+  const ended = (await Promise.all(waits)).filter((job) => job.state === 'completed')
+  assert.equal(ended.length, JOB_WAITS_MAX)
+  assert.deepEqual([ended[0]!.returnvalue, (await getJob('0:1')).returnvalue], Object.values(results))
+  assert.equal((await getJob('0:2')).failedReason, 'no')
+  const { jobs } = await api.call('getJobs', { params: { name }, query: { group, state: 'completed' } })
+  assert.deepEqual(jobs.map(({ id }) => id).sort(), ['0:0', '0:1'])
+  await assert.rejects(getJob('0:3'), /no such job/)
+  await api.call('createTopic', { body: { name: 'bare' } })
+  await assert.rejects(
+    api.call('updateJobProgress', asGroup('bare', { topic: 'bare', partition: 0, offset: 0, progress: 1 })),
+    /chronik.queue.results=true/,
+  )
+  for (denied of [name, group, `${name}-job-events`]) await assert.rejects(getJob('0:0'), /authoriz|ACL/i)
   denied = ''
 })

@@ -6,9 +6,10 @@ import { Consumer } from '#clients/client/consumer/consumer.ts'
 import { findShareOffsets } from '#clients/client/share/admin-share-offsets.ts'
 import { sleepFor } from '#foundation/env/retry.ts'
 import { JobQueue } from '#clients/queue/queue.ts'
+import { JobQueueEvents } from '#clients/queue/queue-events.ts'
 import { JobWorker } from '#clients/queue/worker.ts'
 import type { QueueError } from '#clients/queue/errors.ts'
-import type { JobHandler, QueueOptions, WorkerOptions } from '#clients/queue/types.ts'
+import type { JobHandler, QueueEventsOptions, QueueOptions, WorkerOptions } from '#clients/queue/types.ts'
 import type { SimCluster } from '#node/server/testing/sim-cluster.ts'
 import { BrokerConnection } from '#clients/client/connection.ts'
 
@@ -41,6 +42,10 @@ export class App {
 
   queue(name: string, options: Partial<QueueOptions> = {}): JobQueue {
     return new JobQueue(this.#env, name, { bootstrap: this.#bootstrap, encoding: 'json', ...options })
+  }
+
+  queueEvents(name: string, options: Partial<QueueEventsOptions> = {}): JobQueueEvents {
+    return new JobQueueEvents(this.#env, name, { bootstrap: this.#bootstrap, ...options })
   }
 
   async add(name: string, ...jobs: unknown[]): Promise<void> {

@@ -3,6 +3,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { addAcls } from '#clients/client/admin/acls.ts'
+import { alterConfig } from '#clients/client/admin/configs.ts'
+import { createTopic } from '#clients/client/admin/topics.ts'
+import { lookUpKey } from '#clients/client/key-lookup.ts'
+import { jobEventsTopicConfigs } from '#foundation/base/features/job-events.ts'
 import { cancelJob, describeJob, findScheduledJobs } from '#clients/client/admin/jobs.ts'
 import { fetchSchedulerForm } from '#clients/client/admin/schedules.ts'
 import { Producer } from '#clients/client/producer/producer.ts'
@@ -10,7 +14,13 @@ import { describeSchedulesApi } from '#foundation/protocol/messages/schedules.ts
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { describeJobApi } from '#foundation/protocol/messages/jobs.ts'
 import { STANDARD_AUTHORIZER } from '#foundation/base/config/authorization-configs.ts'
-import { ACL_OPERATIONS, ACL_RESOURCES, PatternType, Permission } from '#foundation/security/acls/acl-binding.ts'
+import {
+  ACL_OPERATIONS,
+  ACL_RESOURCES,
+  type AclBinding,
+  PatternType,
+  Permission,
+} from '#foundation/security/acls/acl-binding.ts'
 import { SimCluster } from '#node/server/testing/sim-cluster.ts'
 import { App, CONFIG } from './app.ts'
 
@@ -143,4 +153,33 @@ test("a cancellation needs a worker's ACLs, and a pause needs AlterConfigs", asy
   })
   await allow('alterConfigs', 'topic', 'controls')
   await app.settle(queue.pause().then(() => queue.close()))
+})
+
+test('results need the ACLs of the events topic, and a Deny on the queue covers that topic', async () => {
+  const { app, allow } = await open('secret')
+  const events = 'secret-job-events'
+  const configure = (name: string, configs: Record<string, string>) =>
+    app.settle(alterConfig(app.admin, { type: 'topic', name }, configs))
+  await app.settle(createTopic(app.admin, { name: events, partitions: 1, configs: jobEventsTopicConfigs('-1') }))
+  const grant = (
+    operation: string,
+    resourceName: string,
+    patternType: AclBinding['patternType'],
+    permission: AclBinding['permission'],
+  ) => {
+    const rule = { principal: 'User:ANONYMOUS', host: '*', operation: ACL_OPERATIONS[operation]!, permission }
+    return app.settle(
+      addAcls(app.admin, [{ resourceType: ACL_RESOURCES['topic']!, resourceName, patternType, ...rule }]),
+    )
+  }
+  await grant('read', 'secret', PatternType.prefixed, Permission.allow)
+  await allow('alterConfigs', 'topic', 'secret')
+  await assert.rejects(configure('secret', { 'chronik.queue.results': 'true' }), /Write on its existing events topic/)
+  for (const operation of ['write', 'alterConfigs']) await allow(operation, 'topic', events)
+  await configure('secret', { 'chronik.queue.results': 'true' })
+  const lookUp = () => app.settle(lookUpKey(app.admin, { topic: events, key: Buffer.from('any') }))
+  assert.equal(await lookUp(), undefined)
+  await grant('read', 'secret', PatternType.literal, Permission.deny)
+  await assert.rejects(lookUp(), { error: 'TOPIC_AUTHORIZATION_FAILED' })
+  await assert.rejects(configure(events, { 'chronik.job.events.enable': 'false' }), /would no longer cover it/)
 })

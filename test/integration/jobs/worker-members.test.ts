@@ -79,7 +79,7 @@ test('a queue whose jobs wait for the rate limit is not drained', async () => {
 test("a missing member warns once, and remains a program's to test for or to assign", async () => {
   await app.add('missing', 1, 2)
   const handler = (job: object, ...signals: unknown[]): void => {
-    assert.equal(Reflect.get(job, 'updateProgress'), undefined)
+    assert.equal(Reflect.get(job, 'log'), undefined)
     assert.throws(() => Reflect.get(job, 'returnvalue'), /job\.returnvalue is missing/)
     assert.ok(signals[1] instanceof AbortSignal)
   }
@@ -87,13 +87,13 @@ test("a missing member warns once, and remains a program's to test for or to ass
   worker.on('stalled' as 'drained', () => {})
   await app.until(/^completed/, 2)
   assert.deepEqual(
-    [worker.id, app.count(/job\.updateProgress is missing/), app.count(/event stalled is missing/), app.events.length],
+    [worker.id, app.count(/job\.log is missing/), app.count(/event stalled is missing/), app.events.length],
     ['own', 1, 1, 4],
   )
   const queue = app.queue('missing', BULLMQ)
   assert.throws(() => queue.on('waiting' as 'warning', () => {}), /event waiting is missing/)
-  assert.equal(Reflect.get(await app.settle(queue.add(3)), 'waitUntilFinished'), undefined)
-  assert.equal(app.count(/job\.waitUntilFinished is missing/), 1)
+  assert.equal(Reflect.get(await app.settle(queue.add(3)), 'getState'), undefined)
+  assert.equal(app.count(/job\.getState is missing/), 1)
   await app.settle(Promise.all([queue.close(), worker.close()]))
 })
 

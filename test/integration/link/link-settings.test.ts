@@ -5,6 +5,7 @@ import { test } from 'node:test'
 import { addAcls } from '#clients/client/admin/acls.ts'
 import { alterConfig, type ConfigResource, describeConfig } from '#clients/client/admin/configs.ts'
 import { listRevocations, reinstateUser, revokeUser } from '#clients/client/admin/revocations.ts'
+import { jobEventsTopicConfigs } from '#foundation/base/features/job-events.ts'
 import { createTopic } from '#clients/client/admin/topics.ts'
 import { setPassword } from '#clients/client/admin/users.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
@@ -158,6 +159,17 @@ test('dead letters that are linked without their queue stay closed to whom the q
   await settle(topicSelection.refresh())
   await sync(syncAcls)
   await assert.rejects(read(to), /TOPIC_AUTHORIZATION_FAILED/)
+})
+
+test("a queue's results are linked with it", async () => {
+  const { create, link, overridesHere } = await started(['jobs'])
+  await create('jobs', { 'chronik.queue.enable': 'true', 'chronik.queue.results': 'true' })
+  await create('jobs-job-events', jobEventsTopicConfigs('-1'))
+  await link()
+  assert.match(await overridesHere({ type: 'topic', name: 'jobs' }), /chronik.queue.results=true/)
+  const events = await overridesHere({ type: 'topic', name: 'jobs-job-events' })
+  for (const config of ['chronik.job.events.enable=true', 'chronik.key.index=true'])
+    assert.ok(events.includes(config), events)
 })
 
 test("a companion that the link's user can't see is reported", async () => {

@@ -60,7 +60,7 @@ export async function checkMembers(): Promise<string> {
   const env = { ...node.env, warn: (message: string) => void warnings.push(message) }
   const options = { bootstrap: 'node-1:9092', compatibility: 'bullmq', topicConfig: { 'retention.ms': -1 } } as const
   const queue = new JobQueue(env, 'members', options)
-  const worker = new JobWorker(env, 'members', ({ data }) => assert.ok(data), options)
+  const worker = new JobWorker(env, 'members', (job) => job.updateProgress(1).then(() => assert.ok(job.data)), options)
   const noteRefusal = <T>(use: () => T): T | undefined => {
     try {
       return use()

@@ -329,6 +329,7 @@ export const rpcSamples: readonly (readonly [name: string, WireMessageSample])[]
           type: 1,
           error: '',
           isUnattempted: false,
+          result: '',
         },
       ],
     },

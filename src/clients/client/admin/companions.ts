@@ -2,6 +2,7 @@
 
 import { deadLetterListOf, deadLetterTopicOfQueue } from '#foundation/base/config/topic/queue-configs.ts'
 import { CompanionTopics } from '#foundation/base/features/companion-topics.ts'
+import { jobEventsTopicOf } from '#foundation/base/features/job-events.ts'
 import {
   DEAD_LETTER_PREFIX_CONFIG,
   defaultDeadLetterTopic,
@@ -48,7 +49,7 @@ export async function readCompanionTopics(cluster: Cluster, topics: readonly str
       defaultDeadLetterTopic(name, deadLetterPrefix),
       deadLetterTopicOfQueue(name, Object.fromEntries(known.get(name)?.configs ?? []), deadLetterPrefix) ?? name,
     ])
-    owners = [...letters, ...listed].filter((name) => unread.has(name))
+    owners = [...letters, ...listed, ...owners.map(jobEventsTopicOf)].filter((name) => unread.has(name))
     await read(owners)
   }
   for (const { topic, target } of (isChronik && (await unlessRefused(listScheduleTopics(cluster)))) || []) {

@@ -90,18 +90,31 @@ export async function findScheduledJobs(
   return jobs.map(({ key, progress }) => ({ key, progress: progress as JobProgress }))
 }
 
+type JobOfGroup = Omit<RequestOf<typeof describeJobApi>, 'runLength'>
+
 export async function describeJob(
   cluster: Cluster,
-  request: RequestOf<typeof describeJobApi>,
+  job: JobOfGroup,
   timeoutMs?: number,
-): Promise<JobProgress> {
-  const { progress } = await askLeader(
-    cluster,
-    request,
-    (leader) => leader.request(describeJobApi, () => request),
-    timeoutMs,
+): Promise<Exclude<JobProgress, 'publishing'>> {
+  const { progress } = await askLeader(cluster, job, (leader) => leader.request(describeJobApi, () => job), timeoutMs)
+  return progress as Exclude<JobProgress, 'publishing'>
+}
+
+export interface JobRunProgress {
+  /** For each offset. */
+  readonly run: readonly JobProgress[]
+  readonly storesResults: boolean
+  readonly hasEventsTopic: boolean
+}
+
+/** Describes `runLength` offsets from the job's on, at most `JOB_RUN_LENGTH_MAX`. */
+export async function describeJobRun(cluster: Cluster, job: JobOfGroup, runLength: number): Promise<JobRunProgress> {
+  await requireJobControls(cluster, `looking up jobs of ${job.topic}`)
+  const response = await askLeader(cluster, job, (leader) =>
+    leader.request(describeJobApi, () => ({ ...job, runLength })),
   )
-  return progress as JobProgress
+  return { ...response, run: response.run as readonly JobProgress[] }
 }
 
 function askLeader<Response extends { readonly errorCode: number; readonly errorMessage: string | null }>(

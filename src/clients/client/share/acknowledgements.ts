@@ -19,6 +19,8 @@ export interface AcknowledgedRange {
 export interface AcknowledgementDetail {
   /** Why the record failed, for its dead letter. */
   readonly error?: string
+  /** The result of an accepted job. */
+  readonly result?: string
   /** True if a released record was not tried, so that its delivery does not count. */
   readonly isUnattempted?: boolean
 }
@@ -104,7 +106,11 @@ export class PendingAcknowledgements {
       const previous = batches.at(-1)
       const firstOffset = Math.max(from, (previous?.lastOffset ?? -1) + 1)
       if (firstOffset > lastOffset) continue
-      const hasSameDetail = previous?.error === detail?.error && previous?.isUnattempted === detail?.isUnattempted
+      // A result belongs to one offset.
+      const hasSameDetail =
+        (previous?.result ?? detail?.result) === undefined &&
+        previous?.error === detail?.error &&
+        previous?.isUnattempted === detail?.isUnattempted
       if (previous?.lastOffset === firstOffset - 1 && previous.acknowledgeTypes[0] === type && hasSameDetail) {
         previous.lastOffset = lastOffset
       } else {

@@ -24,6 +24,8 @@ export interface ShareConsumerRecord extends ConsumedRecord {
   readonly deliveryCount: number
   /** A release at this delivery count is final. 0 if the broker does not say. */
   readonly attempts: number
+  /** Whether the broker stores a result with its acceptance. */
+  readonly storesResult: boolean
 }
 
 /** `hand-back` is a release that costs no attempt, where the broker supports that. */
@@ -163,12 +165,8 @@ export class HeldRecords {
     return true
   }
 
-  /** Never rejects. */
-  acknowledge(
-    record: ShareConsumerRecord,
-    action: ShareAcknowledgeAction,
-    error?: string,
-  ): Promise<AcknowledgeOutcome> {
+  /** `text` is the result of an accepted record, or else why it failed. Never rejects. */
+  acknowledge(record: ShareConsumerRecord, action: ShareAcknowledgeAction, text?: string): Promise<AcknowledgeOutcome> {
     const held = this.#held.get(placeOf(record))
     if (held?.record !== record || held.state === 'accepting' || held.state === 'returning') {
       return Promise.resolve({ kind: 'refused', message: 'this consumer does not hold the record' })
@@ -178,7 +176,8 @@ export class HeldRecords {
       this.#unacknowledged.delete(held)
     }
     if (action === 'hand-back') return this.#send(held, TYPES[action], { isUnattempted: true })
-    return this.#send(held, TYPES[action], error === undefined ? undefined : { error })
+    if (text === undefined) return this.#send(held, TYPES[action])
+    return this.#send(held, TYPES[action], action === 'accept' ? { result: text } : { error: text })
   }
 
   handBackAll(): void {

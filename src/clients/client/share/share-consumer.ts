@@ -141,9 +141,9 @@ export class ShareConsumer {
   acknowledge(
     record: ShareConsumerRecord,
     verdict: ShareAcknowledgeAction,
-    error?: string,
+    text?: string,
   ): Promise<AcknowledgeOutcome> {
-    return this.#held.acknowledge(record, verdict, error)
+    return this.#held.acknowledge(record, verdict, text)
   }
 
   /** See `HeldRecords.renewIfDue`. */
@@ -280,7 +280,11 @@ export class ShareConsumer {
     const { records, gaps } = extractAcquiredRecords(bytes, response.acquiredRecords)
     for (const gap of gaps) void session.acknowledge(partition, gap, AcknowledgeType.GAP)
     for (const acquired of records) {
-      const record = Object.assign(acquired, { topic: partition.topic, partition: partition.partition })
+      const record = Object.assign(acquired, {
+        topic: partition.topic,
+        partition: partition.partition,
+        storesResult: response.storesResults,
+      })
       if (this.#held.add(record, partition, session, sentMs)) this.#arrived.push(record)
     }
   }

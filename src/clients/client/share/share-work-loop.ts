@@ -17,8 +17,9 @@ export interface ShareTask {
   /**
    * Frees the task's slot and acknowledges its records, so that the next fetch carries the acknowledgement. Resolves
    * with the outcome for each record. Records of a task that never calls this stay locked until the loop is closed.
+   * `text` is the result of an accepted record, or else why the records failed.
    */
-  readonly acknowledge: (verdict: ShareVerdict | 'hand-back', error?: string) => Promise<AcknowledgeOutcome[]>
+  readonly acknowledge: (verdict: ShareVerdict | 'hand-back', text?: string) => Promise<AcknowledgeOutcome[]>
 }
 
 export interface ShareWorkLoopOptions extends Pick<
@@ -177,11 +178,11 @@ export class ShareWorkLoop {
       hasSlot = false
       if (this.#freeSlots === 1 || this.#tasks === 0) this.#changed.wake()
     }
-    const acknowledge: ShareTask['acknowledge'] = (verdict, error) => {
+    const acknowledge: ShareTask['acknowledge'] = (verdict, text) => {
       freeSlot()
       if (records.length === 1)
-        return this.#consumer.acknowledge(records[0]!, verdict, error).then((outcome) => [outcome])
-      return Promise.all(records.map((record) => this.#consumer.acknowledge(record, verdict, error)))
+        return this.#consumer.acknowledge(records[0]!, verdict, text).then((outcome) => [outcome])
+      return Promise.all(records.map((record) => this.#consumer.acknowledge(record, verdict, text)))
     }
     this.#freeSlots--
     this.#tasks++

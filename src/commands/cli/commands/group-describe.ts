@@ -237,7 +237,8 @@ function queue(rows: readonly QueueRow[]): string {
   )
   const reasons = new Set(rows.flatMap(({ deadLetterError }) => deadLetterError ?? []))
   const notes = [...reasons].map(
-    (reason) => `records are waiting for dead letters that can't be written: ${escapeControlCharacters(reason)}\n`,
+    (reason) =>
+      `records are waiting for dead letters or outcomes that can't be written: ${escapeControlCharacters(reason)}\n`,
   )
   const retrying = rows.reduce((sum, row) => sum + (row.retrying ?? 0), 0)
   if (retrying > 0) notes.push(`retries among the waiting records: ${retrying}\n`)

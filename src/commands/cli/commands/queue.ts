@@ -1,6 +1,7 @@
-// `chronik queue`: pauses and resumes a job queue, and removes or cancels its jobs.
+// `chronik queue`: pauses and resumes a job queue, and shows, removes or cancels its jobs.
 
 import { Command } from 'commander'
+import { jobPlaceOfId } from '#foundation/base/features/job-ids.ts'
 import { Failure } from '#foundation/base/failure.ts'
 import type { CancelOutcome } from '#foundation/base/features/queue-terms.ts'
 import { escapeControlCharacters } from '#foundation/base/text/visible-text.ts'
@@ -9,7 +10,6 @@ import { cancelJob, setQueuePaused } from '#clients/client/admin/jobs.ts'
 import { QueueError } from '#clients/queue/errors.ts'
 import type { QueueOfGroup } from '#clients/queue/job-counts.ts'
 import { removeDueJob } from '#clients/queue/job-removal.ts'
-import { jobPlaceOfId } from '#clients/queue/job-record.ts'
 import type { CliContext } from '#commands/cli-common/cli-context.ts'
 import {
   addKafkaConnectionOptions,
@@ -18,6 +18,7 @@ import {
 } from '#commands/cli-common/connect/cluster-access.ts'
 import { plural } from '#commands/cli-common/terminal/amounts.ts'
 import { realCliContext } from '../real-cli-context.ts'
+import { getJobCommand, listJobsCommand } from './queue-jobs.ts'
 
 const OUTCOMES: Readonly<Record<CancelOutcome | 'not-stopped', string>> = {
   cancelled: 'is cancelled',
@@ -36,7 +37,9 @@ Example:
 
 export function command(getContext: () => CliContext = realCliContext): Command {
   return new Command('queue')
-    .description('Pauses and resumes job queues, and removes or cancels their jobs.')
+    .description('Pauses and resumes job queues, and shows, removes or cancels their jobs.')
+    .addCommand(listJobsCommand(getContext))
+    .addCommand(getJobCommand(getContext))
     .addCommand(pause(getContext, true).description('Stops the delivery of jobs to all workers. Running jobs go on.'))
     .addCommand(pause(getContext, false).description('Ends a pause.'))
     .addCommand(cancel(getContext, false).description('Removes jobs that wait for a worker or for a retry.'))

@@ -213,7 +213,7 @@ export class ShareWorker {
     for (const { deadLetterError: reason } of offsets) {
       if (reason === null || this.#reportedReasons.has(reason)) continue
       this.#reportedReasons.add(reason)
-      context.say(`warning: waiting for dead letters that can't be written: ${reason}`)
+      context.say(`warning: waiting for dead letters or outcomes that can't be written: ${reason}`)
     }
     const lags = new Map(offsets.map((offset) => [clientPartitionKey(offset), offset.lag]))
     return partitions.every((partition) => lags.get(clientPartitionKey(partition)) === 0)

@@ -1,6 +1,7 @@
 // Works out which topics belong together. A companion's *owner* is the topic whose data it holds, often a queue. A
 // schedule topic holds the records that are to be delivered to its owner later. A dead-letter topic holds the failed
-// records of its *sources*. A redrive topic records which dead letters of its owner were sent back.
+// records of its *sources*. A redrive topic records which dead letters of its owner were sent back. An events topic
+// holds the outcomes and the progress of its owner's jobs.
 //
 // All code that selects, protects or deletes topics uses this file (decision 0157).
 
@@ -9,6 +10,7 @@ import { isProtected, protectedTopicMessage } from '../config/topic/deletion-pro
 import { formerSourcesIn } from '../config/topic/former-sources.ts'
 import { deadLetterListOf, deadLetterTopicOfQueue } from '../config/topic/queue-configs.ts'
 import { scheduleTargetOf } from '../config/topic/schedule-configs.ts'
+import { JOB_EVENTS_SUFFIX, jobEventsTopicOf, QUEUE_RESULTS_CONFIG, takesJobEvents } from './job-events.ts'
 import {
   DEAD_LETTER_PREFIX_DEFAULT,
   defaultDeadLetterTopic,
@@ -19,7 +21,7 @@ import {
 } from './queue-terms.ts'
 import { SCHEDULE_TOPIC_SUFFIX, scheduleTopicOf } from './schedule-terms.ts'
 
-export type CompanionRole = 'schedule' | 'dead-letter' | 'redrive'
+export type CompanionRole = 'schedule' | 'dead-letter' | 'redrive' | 'events'
 
 export interface Companion {
   readonly topic: string
@@ -64,6 +66,10 @@ export class CompanionTopics {
 
   isQueue(topic: string): boolean {
     return this.#facts.topics.get(topic)?.configs?.get(QUEUE_CONFIG)?.trim().toLowerCase() === 'true'
+  }
+
+  hasResults(topic: string): boolean {
+    return this.#facts.topics.get(topic)?.configs?.get(QUEUE_RESULTS_CONFIG)?.trim().toLowerCase() === 'true'
   }
 
   /**
@@ -145,8 +151,17 @@ export class CompanionTopics {
     if (target) return [{ topic, role: 'schedule', owner: target }]
     const letters = this.#ownerByName(topic, 'redrive')
     if (letters !== undefined && this.#hasDeadLetters(letters)) return [{ topic, role: 'redrive', owner: letters }]
-    const sources = this.#deadLetterSourcesOf(topic)
-    return sources.length === 0 ? NONE : sources.map((owner) => ({ topic, role: 'dead-letter', owner }))
+    const ties = this.#deadLetterSourcesOf(topic).map((owner): Companion => ({ topic, role: 'dead-letter', owner }))
+    const queue = this.#queueOfEvents(topic, configs)
+    if (queue) return [{ topic, role: 'events', owner: queue }, ...ties]
+    return ties.length === 0 ? NONE : ties
+  }
+
+  /** By its name, an events topic keeps its owner when the queue is deleted, or stores no more results. */
+  #queueOfEvents(topic: string, configs: Overrides | undefined): string | undefined {
+    if (configs === undefined) return this.#ownerByName(topic, 'events')
+    if (!topic.endsWith(JOB_EVENTS_SUFFIX) || !takesJobEvents(configs)) return undefined
+    return this.#ownerByName(topic, 'events') ?? topic.slice(0, -JOB_EVENTS_SUFFIX.length)
   }
 
   #ownerByName(topic: string, role: keyof typeof DERIVED_NAMES): string | undefined {
@@ -205,6 +220,7 @@ export class CompanionTopics {
 const DERIVED_NAMES = {
   schedule: { suffix: SCHEDULE_TOPIC_SUFFIX, of: scheduleTopicOf },
   redrive: { suffix: REDRIVE_TOPIC_SUFFIX, of: redriveTopicOf },
+  events: { suffix: JOB_EVENTS_SUFFIX, of: jobEventsTopicOf },
 } as const
 
 /**
@@ -236,6 +252,7 @@ const CONTENTS: Readonly<Record<CompanionRole, string>> = {
   schedule: 'the delayed and repeating jobs',
   'dead-letter': 'the failed jobs',
   redrive: 'the redrive progress',
+  events: 'the job results',
 }
 
 /** Such as "the failed jobs of emails". */

@@ -17,10 +17,14 @@ export const UNIQUE_WINDOWS_HEADER = 'chronik-unique-windows'
 
 /**
  * How far a share group has got with a job. A `failed` one still waits for its dead letter, and then becomes `finished`
- * like a completed one. A job that is `gone` was cancelled, deleted or skipped.
+ * like a completed one. A job that is `gone` was cancelled, deleted or skipped. One that is `publishing` has
+ * finished, but its outcome is not in the queue's events topic yet.
  */
-export type JobProgress = UnfinishedProgress | 'failed' | 'finished' | 'gone'
+export type JobProgress = UnfinishedProgress | 'failed' | 'publishing' | 'finished' | 'gone'
 export type UnfinishedProgress = 'waiting' | 'active' | 'delayed'
+
+/** The most offsets that one DescribeJob request reports. */
+export const JOB_RUN_LENGTH_MAX = 1000
 
 export const isJobUnfinished = (progress: string): progress is UnfinishedProgress =>
   progress === 'waiting' || progress === 'active' || progress === 'delayed'

@@ -55,6 +55,16 @@ export const describeJobApi = defineApi({
     field('partition', int32),
     field('groupId', string),
     field('offset', int64),
+    /** Asks for `run`, with this many offsets from `offset` on. It needs `FeatureLevel.KEYS_AND_JOBS`. */
+    field('runLength', int32, { tag: 0, default: 0 }),
   ]),
-  response: struct([...STATUS, field('progress', string)]),
+  response: struct([
+    ...STATUS,
+    field('progress', string),
+    /** Unlike `progress`, it says `publishing` for a finished job whose outcome is not in the events topic yet. */
+    field('run', array(string), { tag: 0, default: [] }),
+    /** With `run`: whether the queue has `chronik.queue.results`, and whether it has an events topic. */
+    field('storesResults', bool, { tag: 1, default: false }),
+    field('hasEventsTopic', bool, { tag: 2, default: false }),
+  ]),
 })

@@ -210,6 +210,19 @@ pin(findScheduledJobsApi.request, 0, { ...ofJob, key: Uint8Array.of(1), deduplic
 pin(findScheduledJobsApi.response, 0, { ...jobStatus, jobs: [{ key: Uint8Array.of(1), progress: 'active' }] })
 pin(describeJobApi.request, 0, { ...ofJob, offset: 7 })
 pin(describeJobApi.response, 0, { ...jobStatus, progress: 'finished' })
+pin(describeJobApi.request, 0, { ...ofJob, offset: 7, runLength: 2 }, ' for a run')
+const described = { progress: 'finished', run: ['publishing', 'active'], storesResults: true, hasEventsTopic: true }
+pin(describeJobApi.response, 0, { ...jobStatus, ...described }, ' with a run')
+const accepted = { firstOffset: 1, lastOffset: 1, acknowledgeTypes: [1], result: '[1]' }
+const accepting = [{ topicId, partitions: [{ partitionIndex: 4, acknowledgementBatches: [accepted] }] }]
+pin(shareAcknowledge.request, 2, { ...session, topics: accepting }, ' with a result')
+const withResults = [{ topicId, partitions: [{ ...fetched, storesResults: true }] }]
+pin(
+  shareFetch.response,
+  2,
+  { errorCode: 0, acquisitionLockTimeoutMs: 8, responses: withResults, nodeEndpoints: [] },
+  ' of a queue with results',
+)
 pin(cancelJobApi.request, 0, { ...ofJob, offset: 7, includesActive: true })
 pin(cancelJobApi.response, 0, { ...jobStatus, outcome: 'cancelled' })
 

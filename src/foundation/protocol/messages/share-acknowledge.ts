@@ -34,6 +34,8 @@ export const acknowledgementBatch = struct([
   field('error', string, { tag: 10_000, default: '' }),
   // Chronik's own: the released records are available again at once, and this delivery is not counted.
   field('isUnattempted', bool, { tag: 10_001, default: false }),
+  // Chronik's own: the result of one accepted job, in a queue that stores results. It is JSON, or a result key.
+  field('result', string, { tag: 10_002, default: '' }),
 ])
 
 export const shareCurrentLeader = struct([field('leaderId', int32), field('leaderEpoch', int32)])

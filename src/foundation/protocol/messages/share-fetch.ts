@@ -51,6 +51,8 @@ const partitionData = struct([
   // Chronik's own: the acknowledgements were applied, but have no outcome yet. `acknowledgeErrorCode` is then
   // REQUEST_TIMED_OUT.
   field('isAcknowledgementDeferred', bool, { tag: 10_000, default: false }),
+  // Chronik's own, if the request has `keepsLocks`: the topic has `chronik.queue.results`.
+  field('storesResults', bool, { tag: 10_001, default: false }),
 ])
 
 const topicResponse = struct([field('topicId', uuid), field('partitions', array(partitionData))])

@@ -1,7 +1,9 @@
 // The handlers that tell a single job's progress in a share group, and the one that cancels a job.
 
+import { jobEventsTopicOf, QUEUE_RESULTS_CONFIG, takesJobEvents } from '#foundation/base/features/job-events.ts'
 import { NEEDS_JOBS_LEVEL, QUEUE_CONFIG } from '#foundation/base/features/queue-terms.ts'
 import { SCHEDULE_TARGET_CONFIG } from '#foundation/base/features/schedule-terms.ts'
+import { JOB_RUN_LENGTH_MAX } from '#foundation/base/features/unique-job-terms.ts'
 import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '#foundation/protocol/message.ts'
@@ -82,18 +84,27 @@ function describeJobHandler(services: Services): HandlerOf<typeof describeJobApi
     progress: '',
   })
   return {
-    notes: "A linearizable read of a share group's progress with one record.",
+    notes: "A linearizable read of a share group's progress with one record, or with a run of offsets.",
     failed: (_request, errorCode) => failed(errorCode),
-    async handle(context, { topic: name, partition, groupId, offset }) {
+    async handle(context, { topic: name, partition, groupId, offset, runLength }) {
       if (!mayDescribeGroup(services, context, groupId)) return failed(ErrorCode.GROUP_AUTHORIZATION_FAILED)
       if (!authorizer.allows(context, AclOperation.describe, AclResource.topic, name))
         return failed(ErrorCode.TOPIC_AUTHORIZATION_FAILED)
       const topic = controller.image.topics.get(name)
       if (topic?.partitions[partition] === undefined) return failed(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
-      const jobs = [{ offset, id: new Uint8Array(0), dueMs: -1 }]
+      if (runLength < 0 || runLength > JOB_RUN_LENGTH_MAX || !Number.isSafeInteger(offset + runLength))
+        return failed(ErrorCode.INVALID_REQUEST, `a run has at most ${JOB_RUN_LENGTH_MAX} offsets`)
+      const id = new Uint8Array(0)
+      const jobs = Array.from({ length: runLength || 1 }, (_, i) => ({ offset: offset + i, id, dueMs: -1 }))
       const asked = { topicId: topic.id, partition, groupId, orAnyGroup: false, jobs }
-      const progress = (await services.share.jobProgress.ask(asked))?.[0]
-      return progress === undefined ? failed(...UNKNOWN) : { errorCode: ErrorCode.NONE, errorMessage: null, progress }
+      const run = await services.share.jobProgress.ask(asked)
+      if (run === undefined) return failed(...UNKNOWN)
+      const progress = run[0] === 'publishing' ? 'finished' : run[0]!
+      const response = { errorCode: ErrorCode.NONE, errorMessage: null, progress }
+      if (runLength === 0) return response
+      const storesResults = controller.topicConfigs(topic)[QUEUE_RESULTS_CONFIG]
+      const hasEventsTopic = takesJobEvents(controller.image.topics.get(jobEventsTopicOf(name))?.configs)
+      return { ...response, run, storesResults, hasEventsTopic }
     },
   }
 }

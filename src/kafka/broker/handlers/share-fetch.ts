@@ -90,6 +90,10 @@ export class ShareFetchHandler extends BrokerHandler<FetchRequest, FetchResponse
         acknowledgeErrorCode: acknowledged.errorCode,
         acknowledgeErrorMessage: acknowledged.errorMessage,
         isAcknowledgementDeferred: acknowledged === ACKNOWLEDGEMENT_DEFERRED,
+        storesResults:
+          keepsLocks &&
+          this.services.partitions.getById(partition.topicId, partition.partition)?.config['chronik.queue.results'] ===
+            true,
         currentLeader: redirect(leaders, partition, outcome),
         records: fetched?.batches?.chunks ?? [],
         // `attempts` is a tagged field for Chronik's own consumers: the delivery count from which a release is final.

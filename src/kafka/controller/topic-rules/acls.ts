@@ -8,6 +8,7 @@ import type { BrokerConfigs } from '#foundation/base/config/broker/broker-config
 import { enablesIceberg } from '#foundation/base/config/topic/iceberg-configs.ts'
 import { deadLetterTopicOfQueue, deadLetterTopicsIn } from '#foundation/base/config/topic/queue-configs.ts'
 import { scheduleTargetsIn } from '#foundation/base/config/topic/schedule-configs.ts'
+import { jobEventsTopicOf, QUEUE_RESULTS_CONFIG } from '#foundation/base/features/job-events.ts'
 import { QUEUE_CONFIG, QUEUE_DEAD_LETTER_TOPIC_CONFIG } from '#foundation/base/features/queue-terms.ts'
 import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
 import type { MetadataImage } from '../metadata/metadata-image.ts'
@@ -30,6 +31,7 @@ const SCHEDULE_NEEDS =
   'Setting chronik.schedule.target.topic needs the Read ACL on the topic, and the Write ACL on the target.'
 const QUEUE_NEEDS =
   'Setting chronik.queue.enable needs the Read ACL on an existing topic, and Write on its existing dead-letter topic.'
+const RESULTS_NEED = `Setting ${QUEUE_RESULTS_CONFIG} needs the Read ACL on an existing queue, and Write on its existing events topic.`
 const DEAD_LETTERS_NEED = `Setting ${QUEUE_DEAD_LETTER_TOPIC_CONFIG} needs the Read ACL on the queue, and the Write ACL on that topic.`
 
 /**
@@ -44,6 +46,7 @@ export function missingAclForConfigs(
   const needed: NeededTopicAcl[] = [
     ...(configs.some(enablesIceberg) ? [{ operation: AclOperation.read, topic, message: ICEBERG_NEEDS_READ }] : []),
     ...aclsForQueue(metadata, topic, configs),
+    ...aclsForResults(metadata, topic, configs),
     ...deadLetterTopicsIn(configs).flatMap((target) => aclsToCopy(topic, target, DEAD_LETTERS_NEED)),
     ...scheduleTargetsIn(configs).flatMap((target) => aclsToCopy(topic, target, SCHEDULE_NEEDS)),
   ]
@@ -71,4 +74,11 @@ function aclsForQueue(metadata: Metadata, topic: string, configs: Entries): Need
     metadata.brokerConfigs()['errors.deadletterqueue.topic.name.prefix'],
   )
   return letters === undefined ? [] : aclsToCopy(topic, letters, QUEUE_NEEDS).filter((acl) => topics.has(acl.topic))
+}
+
+/** The broker writes the ids, results and errors of the queue's jobs to its events topic. */
+function aclsForResults({ image }: Metadata, topic: string, configs: Entries): NeededTopicAcl[] {
+  if (!configs.some(({ name, value }) => name === QUEUE_RESULTS_CONFIG && value?.trim().toLowerCase() === 'true'))
+    return []
+  return aclsToCopy(topic, jobEventsTopicOf(topic), RESULTS_NEED).filter((acl) => image.topics.has(acl.topic))
 }

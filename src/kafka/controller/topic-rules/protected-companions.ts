@@ -4,6 +4,7 @@
 import { isProtected } from '#foundation/base/config/topic/deletion-protection.ts'
 import type { RawConfigValues } from '#foundation/base/config/resolve.ts'
 import type { CompanionTopics } from '#foundation/base/features/companion-topics.ts'
+import { TAKES_JOB_EVENTS_CONFIG } from '#foundation/base/features/job-events.ts'
 import {
   DEAD_LETTER_PREFIX_CONFIG,
   DEAD_LETTER_TOPICS_CONFIG,
@@ -20,6 +21,7 @@ export const TYING_CONFIGS: readonly string[] = [
   SCHEDULE_TARGET_CONFIG,
   QUEUE_DEAD_LETTER_TOPIC_CONFIG,
   TAKES_DEAD_LETTERS_CONFIG,
+  TAKES_JOB_EVENTS_CONFIG,
   DEAD_LETTER_TOPICS_CONFIG,
   DEAD_LETTER_PREFIX_CONFIG,
 ]

@@ -5,6 +5,7 @@
 import type { BrokerConfigs } from '#foundation/base/config/broker/broker-configs.ts'
 import { deadLetterListOf, deadLetterTopicOfQueue } from '#foundation/base/config/topic/queue-configs.ts'
 import { CompanionTopics } from '#foundation/base/features/companion-topics.ts'
+import { TAKES_JOB_EVENTS_CONFIG } from '#foundation/base/features/job-events.ts'
 import {
   DEAD_LETTER_PREFIX_CONFIG,
   FORMER_SOURCES_CONFIG,
@@ -71,9 +72,11 @@ function untiedTopics(metadata: Metadata, change: OverridesChange): string[] {
   const untied = [...tiesOf(before)].flatMap(([source, letters]) =>
     !letters || kept.get(source) === letters || isTiedByName(source, letters) ? [] : [letters],
   )
-  // `TAKES_DEAD_LETTERS_CONFIG` lets share groups write their dead letters to the topic.
-  const [was, now] = [before, after].map((configs) => configs.get(TAKES_DEAD_LETTERS_CONFIG)?.trim().toLowerCase())
-  const optsOut = type === 'topic' && was !== undefined && now !== was && now !== 'true'
+  // These configs let share groups write their dead letters or their outcomes to the topic.
+  const optsOut = [TAKES_DEAD_LETTERS_CONFIG, TAKES_JOB_EVENTS_CONFIG].some((optIn) => {
+    const [was, now] = [before, after].map((configs) => configs.get(optIn)?.trim().toLowerCase())
+    return type === 'topic' && was !== undefined && now !== was && now !== 'true'
+  })
   const editsSources = type === 'topic' && change.configs.some((config) => config.name === FORMER_SOURCES_CONFIG)
   return optsOut || editsSources ? [name, ...untied] : untied
 }

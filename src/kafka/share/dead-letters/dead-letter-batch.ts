@@ -13,15 +13,13 @@ import {
   formatFailureHistory,
   historyAfter,
 } from '#foundation/base/features/failure-history.ts'
-import { ErrorCode, errorMessage } from '#foundation/protocol/error-codes.ts'
-import * as header from '#foundation/records/batch-header.ts'
 import { BatchBuilder, type RecordToAppend } from '#foundation/records/build.ts'
 import { headersKeepingOrigin } from '#foundation/records/idempotency-key.ts'
-import { BadBatchError, type LogRecord, recordsWithoutHeaders, selectedRecordsOf } from '#foundation/records/read.ts'
 import type { LogReadResult } from '#log/storage/store.ts'
 import { defaultJobError } from '../delivery/acknowledgements.ts'
 import type { DeliveryRange } from '../delivery/delivery-ranges.ts'
 import type { SharePartitionId, ShareSourceReplica } from '../ports.ts'
+import { readSourceFrom, sourceRecordsWithin } from '../source-records.ts'
 
 export interface DeadLetterRequest {
   readonly id: SharePartitionId
@@ -54,8 +52,6 @@ type Content = Pick<RecordToAppend, 'key' | 'value' | 'headers'>
 
 /** A batch is closed once it reaches this size. The source partition is read in units of the same size. */
 const BATCH_BYTES_TARGET = 256 * 1024
-/** Bounds the headers that one dead-letter batch decodes. A record with more is not copied. */
-const RECORD_HEADERS_MAX = 1000
 const NO_CONTENT: Content = { key: null, value: null }
 const utf8 = new TextEncoder()
 
@@ -69,11 +65,8 @@ export async function buildDeadLetters(request: DeadLetterRequest): Promise<Dead
   if (!request.copiesRecords) return build(request, new Map(), Infinity)
   // Retention has deleted these records, so their dead letters have no key or value.
   if (from < source.logStartOffset) return build(request, new Map(), source.logStartOffset)
-  const local = await source.read(from, BATCH_BYTES_TARGET, false)
-  const { errorCode, records } = (await local.readRemote?.()) ?? local
-  if (errorCode !== ErrorCode.NONE || records === undefined || records.next <= from) {
-    return `The record at offset ${from} could not be read: ${errorMessage(errorCode || ErrorCode.OFFSET_NOT_AVAILABLE)}`
-  }
+  const records = await readSourceFrom(source, from, BATCH_BYTES_TARGET)
+  if (typeof records === 'string') return records
   try {
     return build(request, contentsOf(records, request), records.next)
   } finally {
@@ -82,30 +75,11 @@ export async function buildDeadLetters(request: DeadLetterRequest): Promise<Dead
 }
 
 /** Returns keys and values by offset, omitting records that were compacted away or can't be decoded. */
-function contentsOf({ chunks }: LogReadResult, { id, ranges, copiesHeaders }: DeadLetterRequest): Map<number, Content> {
+function contentsOf(records: LogReadResult, { id, ranges, copiesHeaders }: DeadLetterRequest): Map<number, Content> {
   const contents = new Map<number, Content>()
-  let next = 0
-  /** Whether any requested range overlaps these offsets. Calls must come in ascending offset order. */
-  const isWanted = (firstOffset: number, lastOffset: number): boolean => {
-    while (next < ranges.length && ranges[next]!.lastOffset < firstOffset) next++
-    return next < ranges.length && ranges[next]!.firstOffset <= lastOffset
-  }
-  const selects = (offset: number, headerCount: number): boolean =>
-    isWanted(offset, offset) && headerCount <= RECORD_HEADERS_MAX
-  for (const chunk of chunks) {
-    for (const at of header.batchPositionsIn(chunk)) {
-      if (!isWanted(header.baseOffsetAt(chunk, at), header.lastOffsetAt(chunk, at))) continue
-      try {
-        for (const record of copiesHeaders ? selectedRecordsOf(chunk, at, selects) : recordsWithoutHeaders(chunk, at)) {
-          if (!isWanted(record.offset, record.offset)) continue
-          const headers = copiesHeaders ? headersKeepingOrigin(id.partition, record as LogRecord) : []
-          contents.set(record.offset, { key: record.key, value: record.value, headers })
-        }
-      } catch (error) {
-        // Skip a malformed batch. Its CRC was verified on read, so it was stored that way and a retry would not help.
-        if (!(error instanceof BadBatchError)) throw error
-      }
-    }
+  for (const record of sourceRecordsWithin(records, ranges, copiesHeaders)) {
+    const headers = copiesHeaders ? headersKeepingOrigin(id.partition, record) : []
+    contents.set(record.offset, { key: record.key, value: record.value, headers })
   }
   return contents
 }

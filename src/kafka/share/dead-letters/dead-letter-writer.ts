@@ -8,95 +8,55 @@
 
 import type { ShareConfigs } from '#foundation/base/config/topic/queue-configs.ts'
 import { DEAD_LETTER_BYTES_MAX } from '#foundation/base/features/queue-terms.ts'
-import type { Env, Timer } from '#foundation/env/env.ts'
-import { backoffMs } from '#foundation/env/retry.ts'
+import type { Env } from '#foundation/env/env.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import type { DeliveryRange } from '../delivery/delivery-ranges.ts'
 import type { DeliveryWindow } from '../delivery/delivery-window.ts'
+import type { PendingWrite } from '../pending-write-loop.ts'
 import type { SharePartitionId, ShareSourceReplica } from '../ports.ts'
 import { buildDeadLetters } from './dead-letter-batch.ts'
 import { type DeadLetterTopics, formatShareOutcome } from './dead-letter-topics.ts'
 
 export interface DeadLetterWriterOptions {
-  readonly env: Pick<Env, 'clock' | 'timers'>
+  readonly env: Pick<Env, 'clock'>
   readonly id: SharePartitionId
   readonly source: ShareSourceReplica
-  readonly window: Pick<DeliveryWindow, 'archiving' | 'archive' | 'markUncopied' | 'failureHistory'>
+  readonly window: Pick<DeliveryWindow, 'endings' | 'failureHistory'>
   readonly topics: DeadLetterTopics
   readonly configs: () => ShareConfigs
   /** Makes the delivery window's state durable. */
   readonly flush: () => Promise<ErrorCode>
-  readonly onArchived: () => void
 }
 
-const BACKOFF = { firstMs: 100, maxMs: 5000 }
 const LOOP_CHECK_INTERVAL_MS = 60_000
 
-export class DeadLetterWriter {
+export class DeadLetterWriter implements PendingWrite {
   readonly #options: DeadLetterWriterOptions
-  #isRunning = false
-  #retry: Timer | undefined
-  #failures = 0
   /** True if the previous batch exceeded the topic's size limit after the topic compressed it. */
   #wasTooLarge = false
-  #error: string | null = null
   #nextLoopCheckMs = -Infinity
-  #closed = false
 
   constructor(options: DeadLetterWriterOptions) {
     this.#options = options
   }
 
-  get isIdle(): boolean {
-    return !this.#isRunning
+  pending(): DeliveryRange[] {
+    return this.#options.window.endings.archiving()
   }
 
-  /** Why the latest attempt failed. */
-  get error(): string | null {
-    return this.#error
+  warn(error: string): void {
+    const { id, source, topics } = this.#options
+    topics.warn(id, source.topic, error)
   }
 
-  /** Starts writing dead letters. Does nothing if already running, or if no record is archiving. */
-  start(): void {
-    if (this.#isRunning || this.#closed) return
-    const ranges = this.#options.window.archiving()
-    if (ranges.length === 0) return
-    this.#isRunning = true
-    void this.#attempt(ranges).then((error) => this.#onAttemptFinished(error))
-  }
-
-  close(): void {
-    this.#closed = true
-    this.#retry?.cancel()
-  }
-
-  #onAttemptFinished(error: string | null): void {
-    const { env, id, source, topics, onArchived } = this.#options
-    if (this.#closed) return
-    this.#error = error
-    if (error === null) {
-      this.#failures = 0
-      this.#isRunning = false
-      return onArchived()
-    }
-    const delayMs = backoffMs(BACKOFF, ++this.#failures)
-    // Don't warn about the first failures, which are normal during a leader election.
-    if (this.#failures > 3) topics.warn(id, source.topic, error)
-    this.#retry = env.timers.after(delayMs, () => {
-      this.#isRunning = false
-      this.start()
-    })
-  }
-
-  /** Archives some of the ranges. Returns null on success, or an error message. */
-  async #attempt(ranges: readonly DeliveryRange[]): Promise<string | null> {
+  async attempt(ranges: readonly DeliveryRange[], isClosed: () => boolean): Promise<string | null> {
     const { env, id, source, topics, configs, flush, window } = this.#options
     if ((await flush()) !== ErrorCode.NONE) return 'The share coordinator is not available.'
     const name = configs()['errors.deadletterqueue.topic.name']
     // Archive without a dead letter if there is no dead-letter topic, or if the records come from that topic itself,
     // which would cause an endless loop.
     if (name === source.topic || (name === '' && !configs().discardsFailures))
-      window.markUncopied(ranges.at(-1)!.lastOffset)
+      window.endings.markUncopied(ranges.at(-1)!.lastOffset)
     if (name === '' || name === source.topic) return this.#archive(ranges, Infinity, false)
     const topic = await topics.resolve(name, id)
     if (typeof topic === 'string') return topic
@@ -105,7 +65,7 @@ export class DeadLetterWriter {
       void topics.warnOfLoop(id, source.topic, name)
     }
     return topics.withWriteLimit(async () => {
-      if (this.#closed) return null
+      if (isClosed()) return null
       const copiesRecords = configs()['errors.deadletterqueue.copy.record.enable']
       const letters = await buildDeadLetters({
         id,
@@ -126,7 +86,7 @@ export class DeadLetterWriter {
       if (letters.uncopied.length > 0) topics.warnOfUncopied(id, source.topic, letters.uncopied)
       const isKept = copiesRecords && topics.isAsProtected(name, source.topic)
       const lastUncopied = isKept ? letters.uncopied.at(-1) : letters.lastOffset
-      if (lastUncopied !== undefined) window.markUncopied(lastUncopied)
+      if (lastUncopied !== undefined) window.endings.markUncopied(lastUncopied)
       return this.#archive(ranges, letters.lastOffset, true)
     })
   }
@@ -138,7 +98,7 @@ export class DeadLetterWriter {
   #archive(ranges: readonly DeliveryRange[], upTo: number, hasDeadLetter: boolean): null {
     for (const { firstOffset, lastOffset } of ranges) {
       if (firstOffset > upTo) break
-      this.#options.window.archive({ firstOffset, lastOffset: Math.min(lastOffset, upTo) }, hasDeadLetter)
+      this.#options.window.endings.archive({ firstOffset, lastOffset: Math.min(lastOffset, upTo) }, hasDeadLetter)
     }
     return null
   }

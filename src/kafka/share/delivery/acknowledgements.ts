@@ -1,5 +1,6 @@
 // Validates one request's acknowledgements for one partition, and splits them into offset spans of a single type.
 
+import { resultProblem } from '#foundation/base/features/job-events.ts'
 import { JOB_ERROR_BYTES_MAX } from '#foundation/base/features/queue-terms.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { AcknowledgeType } from '#foundation/protocol/messages/share-acknowledge.ts'
@@ -9,6 +10,8 @@ import { type OffsetSpan, spanSize } from '../state/share-state.ts'
 interface AcknowledgedSpan extends OffsetSpan {
   /** Why released or rejected records failed. */
   readonly error?: string | undefined
+  /** The result of an accepted job. See `resultProblem`. */
+  readonly result?: string | undefined
   /** True if released records were not tried, so that their delivery does not count. */
   readonly isUnattempted?: boolean | undefined
 }
@@ -35,12 +38,17 @@ export function parseAcknowledgements(
   const parsed: Acknowledgement[] = []
   let next = 0
   for (const batch of batches) {
-    const { firstOffset, lastOffset, acknowledgeTypes: types, error, isUnattempted } = batch
+    const { firstOffset, lastOffset, acknowledgeTypes: types, error, result, isUnattempted } = batch
     if (firstOffset < next || lastOffset < firstOffset) {
       return 'Acknowledgement batches must have ascending offsets and must not overlap.'
     }
     if (types.length !== 1 && types.length !== spanSize(batch)) {
       return 'An acknowledgement batch must have one acknowledge type, or one for each offset.'
+    }
+    if (result) {
+      const isOfOneJob = firstOffset === lastOffset && types[0] === AcknowledgeType.ACCEPT
+      const problem = isOfOneJob ? resultProblem(result) : 'A result must accept exactly one offset.'
+      if (problem !== undefined) return problem
     }
     next = lastOffset + 1
     for (let from = 0, to = 1; from < types.length; from = to++) {
@@ -53,7 +61,7 @@ export function parseAcknowledgements(
       }
       while (types[to] === type) to++
       const last = to === types.length ? lastOffset : firstOffset + to - 1
-      parsed.push({ firstOffset: firstOffset + from, lastOffset: last, type, error, isUnattempted, needsLock })
+      parsed.push({ firstOffset: firstOffset + from, lastOffset: last, type, error, result, isUnattempted, needsLock })
     }
   }
   return parsed

@@ -3,7 +3,7 @@
 
 import { assert } from '#foundation/base/assert.ts'
 import { binarySearchBoundary } from '#foundation/base/collections/binary-search.ts'
-import { DeliveryState, isDeliveryDone, type OffsetSpan, spanSize } from '../state/share-state.ts'
+import { DeliveryState, isDeliveryDone, isPublishing, type OffsetSpan, spanSize } from '../state/share-state.ts'
 import { NO_RETRY_OPTIONS, type RetryOptions } from './delivery-rules.ts'
 
 export interface RecordDelivery {
@@ -16,7 +16,7 @@ export interface RecordDelivery {
   readonly dueMs: number
   /** True if the records are archiving because a consumer rejected them, and not because they ran out of attempts. */
   readonly isRejected: boolean
-  /** What the consumer of archiving records gave as the cause. */
+  /** What the consumer of archiving records gave as the cause, or the result of a completing job. */
   readonly error: string
   /** The options with which the records were acquired. */
   readonly retry: RetryOptions
@@ -61,7 +61,7 @@ export class DeliveryRanges {
     return this.#ranges[0]!.firstOffset
   }
 
-  /** Records that were delivered and are not done: acquired, released, or archiving. */
+  /** Records that were delivered and are not done: acquired, released, archiving or publishing. */
   get unfinishedCount(): number {
     return this.#unfinishedCount
   }
@@ -167,7 +167,7 @@ export class DeliveryRanges {
  * any state, because loading stored state does that.
  */
 function assertTransition(from: RecordDelivery, to: RecordDelivery): void {
-  const { AVAILABLE, ACQUIRED, ARCHIVING, ARCHIVED } = DeliveryState
+  const { AVAILABLE, ACQUIRED, ARCHIVING, ARCHIVED, FAILING } = DeliveryState
   assert(!isDeliveryDone(from.state), 'a finished record changes its state')
   assert((to.state === ACQUIRED) === (to.memberId !== ''), 'exactly the acquired records have a holder')
   if (to.state === ACQUIRED) assert(to.dueMs > 0, 'a lock never expires')
@@ -176,7 +176,9 @@ function assertTransition(from: RecordDelivery, to: RecordDelivery): void {
     const isUndone = to.state === AVAILABLE && to.count === from.count - 1
     assert(isDeliveryDone(to.state) || isUndone || to.count === from.count, 'a held record changes its delivery count')
   } else if (from.state === ARCHIVING) {
-    assert(to.state === ARCHIVED, 'a record that is owed a dead letter is not archived next')
+    assert(to.state === ARCHIVED || to.state === FAILING, 'a record that is owed a dead letter is not archived next')
+  } else if (isPublishing(from.state)) {
+    assert(isDeliveryDone(to.state), 'a job that has its outcome is not finished next (law R9.27)')
   } else if (to.state === ACQUIRED) {
     assert(to.count === from.count + 1, 'a delivery is not counted once')
   } else if (from.count > 0) {

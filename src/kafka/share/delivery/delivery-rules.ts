@@ -16,6 +16,8 @@ export interface ShareDeliveryConfig {
   readonly locksMax: number
   readonly mayRenew: boolean
   readonly hasDeadLetterTopic: boolean
+  /** Whether each finished job's outcome is published. */
+  readonly hasResults: boolean
   /** See `ShareConfigs`. */
   readonly discardsFailures: boolean
   /** The initial redelivery back-off; 0 disables it. */
@@ -85,6 +87,7 @@ export function deliveryRulesOf(configs: ShareConfigs): ShareDeliveryConfig {
     locksMax: configs['share.partition.max.record.locks'],
     mayRenew: configs['share.renew.acknowledge.enable'],
     hasDeadLetterTopic: configs['errors.deadletterqueue.topic.name'] !== '',
+    hasResults: configs.queue?.hasResults === true,
     discardsFailures: configs.discardsFailures,
     backoffMs: configs['chronik.share.retry.backoff.ms'],
     backoffMaxMs: configs['chronik.share.retry.backoff.max.ms'],

@@ -24,6 +24,7 @@ const RULES: ShareDeliveryConfig = {
   attempts: 0,
   isQueue: false,
   isPaused: false,
+  hasResults: false,
   isOrdered: false,
   deliveryLimit: 5,
   locksMax: 100,
@@ -189,7 +190,7 @@ test('an archiving record holds back the start offset, even below the log start 
   acknowledge(window, [0, 0, REJECT])
   window.skip({ firstOffset: 0, lastOffset: 4_999_999_999 })
   assert.deepEqual([window.startOffset, window.nextAvailable()], [0, 5_000_000_000])
-  window.archive({ firstOffset: 0, lastOffset: 0 }, true)
+  window.endings.archive({ firstOffset: 0, lastOffset: 0 }, true)
   assert.partialDeepStrictEqual(window.takeUpdate(), {
     startOffset: 5_000_000_000,
     totals: { archived: 1, deadLettered: 1 },
@@ -258,7 +259,7 @@ test("no config shortens a job's own back-off, and its last error is stored", ()
     ['', '0-0#2'],
   )
   window.acknowledge('m', [{ firstOffset: 0, lastOffset: 0, type: RELEASE, error: '€'.repeat(400) }], at(0))
-  const [owed] = new DeliveryWindow(packed(window.takeUpdate()), rules, at(0)).archiving()
+  const [owed] = new DeliveryWindow(packed(window.takeUpdate()), rules, at(0)).endings.archiving()
   assert.equal(owed?.delivery.error, '€'.repeat(341))
 })
 

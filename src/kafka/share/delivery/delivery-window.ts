@@ -10,6 +10,8 @@
 //                        → AVAILABLE                    never sent, handed back, or inherited and unclaimed; the delivery is not counted
 //                        → ARCHIVED                     rejected, or out of attempts
 //                        → ARCHIVING → ARCHIVED         the same with a dead-letter topic, once the dead letter is committed
+//                        → COMPLETING → ACKNOWLEDGED    accepted in a queue with results, once the outcome is committed
+//                        → [ARCHIVING →] FAILING → ARCHIVED   failed in such a queue
 //   AVAILABLE → ARCHIVED                                the offset holds no record to deliver
 //   AVAILABLE, waiting, ACQUIRED → ARCHIVED             cancelled
 
@@ -27,7 +29,7 @@ import {
   type StateBatch,
   stateBatchOf,
 } from '../state/share-state.ts'
-import { type Acknowledgement, truncateJobError, defaultJobError } from './acknowledgements.ts'
+import { type Acknowledgement } from './acknowledgements.ts'
 import { type Acquisition, isLastAttempt } from './acquisition.ts'
 import { backoffsOf } from './backoffs.ts'
 import {
@@ -45,6 +47,7 @@ import {
   type RetryOptions,
   type ShareDeliveryConfig,
 } from './delivery-rules.ts'
+import { JobEndings } from './job-endings.ts'
 import type { JobSpan } from './job-spans.ts'
 import { KeyOrder } from './key-order.ts'
 import { lockProblem } from './lock-check.ts'
@@ -56,10 +59,10 @@ import {
   restoreDeliveryWindow,
   type StoredDeliveryWindow,
 } from './restore-delivery-window.ts'
-import { OVERSHOOT_MAX, RETRIES_PER_TURN, SHORT_ERRORS } from './delivery-window-limits.ts'
-import { countArchived, countersFrom, failureHistoryOf, type DeliveryCounters } from './delivery-counters.ts'
+import { OVERSHOOT_MAX, RETRIES_PER_TURN } from './delivery-window-limits.ts'
+import { countersFrom, failureHistoryOf, type DeliveryCounters } from './delivery-counters.ts'
 
-const { AVAILABLE, ACQUIRED, ACKNOWLEDGED, ARCHIVING, ARCHIVED } = DeliveryState
+const { AVAILABLE, ACQUIRED, ARCHIVING, ARCHIVED } = DeliveryState
 
 const EVERYTHING: OffsetSpan = { firstOffset: 0, lastOffset: UNBOUNDED_OFFSET }
 const SKIPPED: RecordDelivery = { ...UNDELIVERED, state: ARCHIVED }
@@ -71,6 +74,7 @@ export class DeliveryWindow {
   cancelled: CancelledJobs | null | undefined
   /** Empty unless the topic is a queue without an order. */
   readonly priorities: PriorityBacklog
+  readonly endings: JobEndings
   readonly #ranges: DeliveryRanges
   /** The records in a back-off, whose `retryAtMs` is on the monotonic clock. */
   #waiting: PackedBatches
@@ -78,7 +82,6 @@ export class DeliveryWindow {
   readonly #setAside: StateBatch[] = []
   /** How many new records go before the next retries. */
   #newRecordsOwed = 0
-  #archivingCount: number
   readonly #totals: DeliveryCounters
   readonly #changes = new PendingChanges()
   #order: KeyOrder | undefined
@@ -91,8 +94,13 @@ export class DeliveryWindow {
     this.#waiting = waiting
     this.cancelled = stored.cancelled
     this.priorities = new PriorityBacklog(ranges)
-    this.#archivingCount = this.countIn(ARCHIVING)
     this.#totals = countersFrom(stored.totals, ranges.all.at(-1)!.firstOffset)
+    this.endings = new JobEndings({
+      ranges,
+      totals: this.#totals,
+      rules: () => this.rules,
+      record: (span, delivery) => this.#record(span, delivery),
+    })
     if (rules.isOrdered) this.#order = new KeyOrder(ranges, this.startOffset)
     this.tick(now)
   }
@@ -123,7 +131,9 @@ export class DeliveryWindow {
 
   /** The records that will be delivered again, now or after a back-off. */
   get retryingCount(): number {
-    return this.#waiting.availableCount + this.#ranges.unfinishedCount - this.countIn(ACQUIRED) - this.#archivingCount
+    return (
+      this.#waiting.availableCount + this.#ranges.unfinishedCount - this.countIn(ACQUIRED) - this.endings.pendingCount
+    )
   }
 
   /** True if no new record is delivered because too many wait for a retry. */
@@ -273,6 +283,8 @@ export class DeliveryWindow {
       const problem = lockProblem(this, this.#ranges, memberId, acknowledgement)
       if (problem !== undefined) return problem
     }
+    const refusal = this.rules.hasResults ? this.endings.resultsProblem(acknowledgements) : undefined
+    if (refusal !== undefined) return refusal
     this.#update(acknowledgements, (part, acknowledgement) =>
       part.delivery.state === ACQUIRED ? this.#acknowledged(part, acknowledgement, now) : undefined,
     )
@@ -346,26 +358,6 @@ export class DeliveryWindow {
     this.#order?.pause()
   }
 
-  /** Makes a queue's retention keep this failed record, which no dead letter has copied. Call it before `archive`. */
-  markUncopied(offset: number): void {
-    this.#totals.uncopiedBelow = Math.max(this.#totals.uncopiedBelow, offset + 1)
-  }
-
-  /** The records that wait for their dead letter. */
-  archiving(): DeliveryRange[] {
-    return this.#archivingCount === 0 ? [] : this.#ranges.all.filter(({ delivery }) => delivery.state === ARCHIVING)
-  }
-
-  /** Moves archiving records to ARCHIVED. `hasDeadLetter` is false only if the group wants no dead letter for them. */
-  archive(span: OffsetSpan, hasDeadLetter: boolean): void {
-    this.#ranges.update(span, (part) => {
-      if (part.delivery.state !== ARCHIVING) return undefined
-      this.#archivingCount -= spanSize(part)
-      if (hasDeadLetter) this.#totals.deadLettered += spanSize(part)
-      return this.#archived(part)
-    })
-  }
-
   /** What changed since the last call, for the share coordinator to merge. */
   takeUpdate(): DeliveryProgress {
     const { startOffset } = this
@@ -414,17 +406,17 @@ export class DeliveryWindow {
   }
 
   #acknowledged(part: DeliveryRange, acknowledgement: Acknowledgement, now: MonotonicAndWallTime): RecordDelivery {
-    const { type, error, isUnattempted } = acknowledgement
+    const { type, error, result, isUnattempted } = acknowledgement
     const { delivery } = part
     switch (type) {
       case AcknowledgeType.ACCEPT:
-        return this.#record(part, { ...UNDELIVERED, state: ACKNOWLEDGED, count: delivery.count })
+        return this.endings.accept(part, result)
       case AcknowledgeType.RELEASE:
         if (isUnattempted === true) return this.#uncounted(part)
         if (delivery.count < deliveryLimitsOf(this.rules, delivery.retry).attempts) return this.#retried(part, now)
-        return this.#giveUp(part, false, error)
+        return this.endings.giveUp(part, false, error)
       case AcknowledgeType.REJECT:
-        return this.#giveUp(part, true, error)
+        return this.endings.giveUp(part, true, error)
       case AcknowledgeType.RENEW:
         return { ...delivery, isInherited: false, dueMs: this.#trackDeadline(now.monotonicMs + this.rules.lockMs) }
       default:
@@ -442,7 +434,7 @@ export class DeliveryWindow {
   #interrupted(part: DeliveryRange, now: MonotonicAndWallTime): RecordDelivery {
     const { count, retry, isInherited } = part.delivery
     if (isInherited) return this.#uncounted(part)
-    if (count >= deliveryLimitsOf(this.rules, retry).deliveryLimit) return this.#giveUp(part, false)
+    if (count >= deliveryLimitsOf(this.rules, retry).deliveryLimit) return this.endings.giveUp(part, false)
     return this.#retried(part, now, configuredWaitMs(this.rules, count))
   }
 
@@ -454,24 +446,6 @@ export class DeliveryWindow {
       this.#setAside.push({ ...batch, retryAtMs: this.#trackDeadline(Math.ceil(now.monotonicMs + waitMs)) })
     }
     return SET_ASIDE
-  }
-
-  #giveUp(part: DeliveryRange, isRejected: boolean, cause = ''): RecordDelivery {
-    const { hasDeadLetterTopic, discardsFailures } = this.rules
-    // A queue's retention must keep the record, and any other topic may become a queue.
-    if (!hasDeadLetterTopic && !discardsFailures) this.markUncopied(part.lastOffset)
-    if (!hasDeadLetterTopic) return this.#archived(part)
-    const bytesMax = this.#archivingCount < SHORT_ERRORS.fromCount ? undefined : SHORT_ERRORS.bytesMax
-    // Store the default message, because the next leader can't infer a rejection if the record has its own attempts.
-    const text = cause || (part.delivery.retry.attempts > 0 ? defaultJobError(isRejected) : '')
-    const error = text !== '' ? truncateJobError(text, bytesMax) : ''
-    this.#archivingCount += spanSize(part)
-    return this.#record(part, { ...UNDELIVERED, state: ARCHIVING, count: part.delivery.count, isRejected, error })
-  }
-
-  #archived(part: DeliveryRange): RecordDelivery {
-    countArchived(this.#totals, part)
-    return this.#record(part, { ...SKIPPED, count: part.delivery.count })
   }
 
   /** Notes a transition that must become durable. */

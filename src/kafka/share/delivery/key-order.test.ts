@@ -74,7 +74,7 @@ test('a back-off and a pending dead letter block the key, and archiving frees it
   assert.deepEqual(rig.take(), [0])
   assert.deepEqual(rig.finish([0]), [1])
   assert.partialDeepStrictEqual(rig.records.block, { offset: 2, reason: 'dead-letter' })
-  rig.window.archive({ firstOffset: 2, lastOffset: 2 }, true)
+  rig.window.endings.archive({ firstOffset: 2, lastOffset: 2 }, true)
   assert.deepEqual(rig.take(), [])
   assert.deepEqual(rig.finish([]), [3])
 })

@@ -40,6 +40,7 @@ const REASONS: Readonly<Record<JobProgress, OrderBlockReason>> = {
   active: 'locked',
   delayed: 'retrying',
   failed: 'dead-letter',
+  publishing: 'unconfirmed',
   finished: 'unconfirmed',
   gone: 'unconfirmed',
 }

@@ -4,7 +4,7 @@
 import { binarySearchBoundary } from '#foundation/base/collections/binary-search.ts'
 import type { JobProgress } from '#foundation/base/features/unique-job-terms.ts'
 import { mayBeCancelled } from '../state/cancelled-jobs.ts'
-import { DeliveryState, isDeliveryDone, type OffsetSpan } from '../state/share-state.ts'
+import { DeliveryState, isDeliveryDone, isPublishing, type OffsetSpan } from '../state/share-state.ts'
 import type { DeliveryWindow } from './delivery-window.ts'
 import type { MonotonicAndWallTime } from './restore-delivery-window.ts'
 
@@ -56,6 +56,7 @@ export function progressAt(
     return mayBeCancelled(window, offset) ? 'gone' : 'finished'
   }
   if (state === DeliveryState.AVAILABLE) return count === 0 ? 'waiting' : 'delayed'
+  if (isPublishing(state)) return 'publishing'
   return state === DeliveryState.ACQUIRED ? 'active' : 'failed'
 }
 

@@ -1,5 +1,5 @@
 // One share partition on the leader of its partition, for one leader epoch. It connects the state machine
-// (`delivery-window.ts`) with the log, the share coordinator, the dead-letter topic and time, and wakes waiting fetches
+// (`delivery-window.ts`) with the log, the share coordinator, the companion topics and time, and wakes waiting fetches
 // in the order of their arrival.
 //
 // Unlike in Kafka, locks survive an orderly leader change: `close` stores them, and the next leader inherits them.
@@ -12,7 +12,6 @@ import type { JobProgress } from '#foundation/base/features/unique-job-terms.ts'
 import { type Timer, TIMER_MS_MAX } from '#foundation/env/env.ts'
 import { backoffMs } from '#foundation/env/retry.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
-import { DeadLetterWriter } from '../dead-letters/dead-letter-writer.ts'
 import type { LimitGate } from '../limits/limit-gate.ts'
 import {
   SHARE_NOT_LEADER,
@@ -27,6 +26,7 @@ import { type Acknowledgement, acknowledgementOutcome, NO_LOCKS_HELD } from './a
 import { DeliverableRecords } from './deliverable-records.ts'
 import { deliveryRulesOf, isReadCommittedGroup, type ShareDeliveryConfig } from './delivery-rules.ts'
 import { DeliveryWindow } from './delivery-window.ts'
+import { EndingWriters } from './ending-writers.ts'
 import type { KeyOrder } from './key-order.ts'
 import { hasDelivered, type ListedJob, listJobs, progressAt } from './listed-jobs.ts'
 import { type LoadedShareState, loadShareState, MISSING_SHARE_STATE_ERROR } from './load-state.ts'
@@ -164,7 +164,7 @@ export class SharePartition {
   }
 
   get deadLetterError(): string | null {
-    return this.#loaded?.deadLetters.error ?? null
+    return this.#loaded?.endings.error ?? null
   }
 
   hasLocksOf(memberId: string): boolean {
@@ -330,9 +330,9 @@ export class SharePartition {
     this.#wakeTimer?.cancel()
     this.#timer?.cancel()
     if (this.#loaded !== undefined) {
-      const { window, records, deadLetters, writer } = this.#loaded
+      const { window, records, endings, writer } = this.#loaded
       records.close()
-      deadLetters.close()
+      endings.close()
       this.#lastLocks = locksToHandOver(window.ranges, this.leaderEpoch)
       if (this.#lastLocks.length > 0 || window.isChanged) writer.flushLater()
       this.#lastWrite = writer.stop()
@@ -390,7 +390,7 @@ export class SharePartition {
 
   #activate(state: LoadedShareState): void {
     assert(this.#loaded === undefined, 'a share partition is loaded twice')
-    const { env, client, deadLetters: topics } = this.#context
+    const { env, client } = this.#context
     const { id, leaderEpoch, source } = this
     const epochs = { leaderEpoch, stateEpoch: state.stateEpoch }
     const window = new DeliveryWindow(state, this.#rules, this.#now())
@@ -404,18 +404,16 @@ export class SharePartition {
       onWriteBegun: () => window.order && this.#freeKeysLater(window.order),
       onWritten: (errorCode) => this.#onWritten(errorCode),
     })
-    const deadLetters = new DeadLetterWriter({
-      env,
+    const endings = new EndingWriters(this.#context, {
       id,
       source,
       window,
-      topics,
       configs: () => this.#configs,
       flush: () => writer.flush(),
-      onArchived: () => this.#afterChange(),
+      onWritten: () => this.#afterChange(),
     })
     const inheritors = new Set(state.locks.map(({ memberId }) => memberId))
-    this.#loaded = { window, writer, deadLetters, inheritors, records: this.#newRecords(window) }
+    this.#loaded = { window, writer, endings, inheritors, records: this.#newRecords(window) }
     this.#verifiedMs = env.clock.monotonicMs()
     this.#limits = this.#configs.limits
     this.gateFor()
@@ -458,7 +456,7 @@ export class SharePartition {
   #afterChange(): void {
     if (this.#closed) return
     this.#scheduleFlushAndTimer()
-    this.#loaded?.deadLetters.start()
+    this.#loaded?.endings.start()
     this.#gate?.onLocksChanged()
     if (this.#waiters.size > 0) this.wakeSoon()
     this.#closeIfUnused()
@@ -485,7 +483,7 @@ export class SharePartition {
   #closeIfUnused(): void {
     if (this.#sessions > 0 || this.acquiredCount > 0) return
     const loaded = this.#loaded
-    if (loaded === undefined || (loaded.writer.isIdle && loaded.deadLetters.isIdle)) this.close()
+    if (loaded === undefined || (loaded.writer.isIdle && loaded.endings.isIdle)) this.close()
   }
 
   #wake(): void {

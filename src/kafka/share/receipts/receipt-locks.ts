@@ -206,14 +206,14 @@ export class ReceiptLocks implements ReceiptLockService {
 
   async #acknowledge(groupId: string, record: AcknowledgedRecord): Promise<ShareErrorStatus> {
     const { cluster, partitions, onAcknowledged } = this.#options
-    const { topicId, offset, leaderEpoch, holder, type, error, isUnattempted } = record
+    const { topicId, offset, leaderEpoch, holder, type, error, result, isUnattempted } = record
     const id = { groupId, topicId, partition: record.partition }
     if ((cluster.source(id)?.leaderEpoch ?? -1) < leaderEpoch) return SHARE_NOT_LEADER
     return partitions.withState(id, async (partition) => {
       // Like `needsLock`, this also refuses an offset below the start offset: another holder may have finished that
       // record.
       if (!partition.isHeldBy(holder, offset)) return NOT_HELD
-      const acknowledgements = [{ firstOffset: offset, lastOffset: offset, type, error, isUnattempted }]
+      const acknowledgements = [{ firstOffset: offset, lastOffset: offset, type, error, result, isUnattempted }]
       const outcome = await partition.acknowledge(holder, acknowledgements)
       if (outcome.errorCode === ErrorCode.NONE) onAcknowledged(acknowledgements)
       // After a fenced write, an earlier write may still have carried the acknowledgement.

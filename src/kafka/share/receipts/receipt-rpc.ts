@@ -81,6 +81,8 @@ export const ACKNOWLEDGE_RPC = defineRpc({
           // `error` says why the record failed, and `isUnattempted` releases it without counting the delivery.
           field('error', string, { tag: 0 }),
           field('isUnattempted', bool, { tag: 1 }),
+          // Only in a queue with results.
+          field('result', string, { tag: 2 }),
         ]),
       ),
     ),

@@ -10,7 +10,14 @@
 
 import { assert } from '#foundation/base/assert.ts'
 import { ProtocolError } from '#foundation/protocol/errors.ts'
-import { DeliveryState, isDeliveryDone, type OffsetSpan, spanSize, type StateBatch } from './share-state.ts'
+import {
+  DeliveryState,
+  isDeliveryDone,
+  isPublishing,
+  type OffsetSpan,
+  spanSize,
+  type StateBatch,
+} from './share-state.ts'
 
 export interface BatchChunk extends OffsetSpan {
   /** One byte in each character. A short string takes far less memory than a typed array. */
@@ -18,6 +25,7 @@ export interface BatchChunk extends OffsetSpan {
   readonly length: number
   readonly doneCount: number
   readonly archivingCount: number
+  readonly publishingCount: number
   readonly availableCount: number
   readonly retryAtMsMin: number
 }
@@ -32,15 +40,26 @@ const NUMBERS_BYTES_MAX = 48
 
 /** `data` is the encoding of `batches`, of which there is at least one. */
 export function chunkOf(data: string, batches: readonly StateBatch[]): BatchChunk {
-  let [doneCount, archivingCount, availableCount, retryAtMsMin] = [0, 0, 0, Infinity]
+  let [doneCount, archivingCount, publishingCount, availableCount, retryAtMsMin] = [0, 0, 0, 0, Infinity]
   for (const batch of batches) {
     if (isDeliveryDone(batch.deliveryState)) doneCount += spanSize(batch)
     else if (batch.deliveryState === DeliveryState.ARCHIVING) archivingCount += spanSize(batch)
+    else if (isPublishing(batch.deliveryState)) publishingCount += spanSize(batch)
     else availableCount += spanSize(batch)
     if (batch.retryAtMs > 0) retryAtMsMin = Math.min(retryAtMsMin, batch.retryAtMs)
   }
   const [{ firstOffset }, { lastOffset }, { length }] = [batches[0]!, batches.at(-1)!, batches]
-  return { data, firstOffset, lastOffset, length, doneCount, archivingCount, availableCount, retryAtMsMin }
+  return {
+    data,
+    firstOffset,
+    lastOffset,
+    length,
+    doneCount,
+    archivingCount,
+    publishingCount,
+    availableCount,
+    retryAtMsMin,
+  }
 }
 
 export function encodeChunk(batches: readonly StateBatch[]): string {

@@ -45,7 +45,7 @@ export function exportShareState({ stateBatches, totals, cancelled = null }: Cop
   const endOffset = Math.max(stateBatches.endOffset, skippedBelow, uncopiedBelow)
   if (endOffset === 0 && failureDigest === 0 && cancelled === null) return NO_COPIED_STATE
   const history = failureDigest !== 0 && { failureDigest, failedBelow: totals.failedBelow }
-  const packedBatches = withoutArchiving(stateBatches).toBytes()
+  const packedBatches = withoutPendingWrites(stateBatches).toBytes()
   return {
     endOffset,
     data: encodeVersioned(format, 0, { skippedBelow, uncopiedBelow, packedBatches, cancelled, ...history }),
@@ -95,17 +95,19 @@ function isPlausible(batches: PackedBatches): boolean {
     if (firstOffset > next || (deliveryState === DeliveryState.AVAILABLE && retryAtMs === 0)) ranges++
     next = lastOffset + 1
   }
-  return ranges <= RANGES_MAX && batches.archivingCount === 0
+  return ranges <= RANGES_MAX && batches.archivingCount + batches.publishingCount === 0
 }
 
 /**
- * Makes records that await a dead letter available for their last delivery again, because a link's destination must
- * write no dead letters of its own.
+ * A link's destination must write no dead letters or outcomes of its own. So a record that awaits its dead letter, or
+ * the publication of its result, is available for its last delivery again. A failing job has its dead letter, and ends.
  */
-function withoutArchiving(batches: PackedBatches): PackedBatches {
-  if (batches.archivingCount === 0) return batches
+function withoutPendingWrites(batches: PackedBatches): PackedBatches {
+  if (batches.archivingCount + batches.publishingCount === 0) return batches
   return batches.map((batch) => {
-    if (batch.deliveryState !== DeliveryState.ARCHIVING) return batch
+    const { deliveryState: state } = batch
+    if (state === DeliveryState.FAILING) return { ...batch, deliveryState: DeliveryState.ARCHIVED, error: '' }
+    if (state !== DeliveryState.ARCHIVING && state !== DeliveryState.COMPLETING) return batch
     const deliveryCount = batch.deliveryCount - 1
     return deliveryCount > 0
       ? { ...batch, deliveryState: DeliveryState.AVAILABLE, deliveryCount, error: '' }

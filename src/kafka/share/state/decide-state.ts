@@ -137,7 +137,7 @@ function initialize(
     startOffset,
     stateBatches: copied.stateBatches,
     totals,
-    deliveryCompleteCount: Math.min(copied.stateBatches.doneCount, INT32_MAX),
+    deliveryCompleteCount: completeCountOf(copied.stateBatches),
     locks: [],
     createTimestamp: nowMs,
     writeTimestamp: nowMs,
@@ -207,7 +207,7 @@ function withoutLost(state: ShareSnapshot, lostFrom: number): ShareSnapshot {
     locks: [],
     startOffset: Math.min(state.startOffset, lostFrom),
     totals: totalsBelow(state.totals, lostFrom),
-    deliveryCompleteCount: Math.min(stateBatches.doneCount, INT32_MAX),
+    deliveryCompleteCount: completeCountOf(stateBatches),
   }
 }
 
@@ -261,7 +261,7 @@ function recordOf(
   assertStorable(update)
   const merged = progressAfter(state, update)
   assert(finishedCount(merged) >= finishedCount(state), 'an update makes finished records available again')
-  const deliveryCompleteCount = Math.min(merged.stateBatches.doneCount, INT32_MAX)
+  const deliveryCompleteCount = completeCountOf(merged.stateBatches)
   const after = { ...merged, leaderEpoch, deliveryCompleteCount, locks: update.locks, ...(ledger && { ledger }) }
   const updatesMax = Math.max(updatesPerSnapshot, Math.floor(merged.stateBatches.length / BATCHES_PER_UPDATE))
   if (updateCount >= updatesMax) return nextShareSnapshotRecord(id, { ...state, ...after }, nowMs)
@@ -281,6 +281,11 @@ function assertStorable({ stateBatches }: DeliveryProgress): void {
     assert(deliveryState !== DeliveryState.ACQUIRED, 'a lock is about to be stored')
     next = lastOffset + 1
   }
+}
+
+/** A job whose outcome is being published needs no worker, so it does not count as lag. */
+function completeCountOf({ doneCount, publishingCount }: ShareSnapshot['stateBatches']): number {
+  return Math.min(doneCount + publishingCount, INT32_MAX)
 }
 
 function finishedCount({ startOffset, stateBatches }: Pick<ShareSnapshot, 'startOffset' | 'stateBatches'>): number {

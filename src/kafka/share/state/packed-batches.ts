@@ -17,9 +17,10 @@ export class PackedBatches {
   readonly length: number = 0
   /** The memory that it takes, which exceeds the size of `toBytes`. */
   readonly bytes: number = 0
-  /** These three count offsets. An offset is done if it is acknowledged or archived. */
+  /** These four count offsets. An offset is done if it is acknowledged or archived. */
   readonly doneCount: number = 0
   readonly archivingCount: number = 0
+  readonly publishingCount: number = 0
   readonly availableCount: number = 0
   /** The earliest end of a back-off; Infinity if there is none. */
   readonly retryAtMsMin: number = Infinity
@@ -35,6 +36,7 @@ export class PackedBatches {
       this.bytes += chunk.data.length + CHUNK_OVERHEAD_BYTES
       this.doneCount += chunk.doneCount
       this.archivingCount += chunk.archivingCount
+      this.publishingCount += chunk.publishingCount
       this.availableCount += chunk.availableCount
       this.retryAtMsMin = Math.min(this.retryAtMsMin, chunk.retryAtMsMin)
     }

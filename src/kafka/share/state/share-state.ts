@@ -5,10 +5,19 @@ import { ProtocolError } from '#foundation/protocol/errors.ts'
 import { mergeCancelled, type WithCancelledJobs } from './cancelled-jobs.ts'
 
 /**
- * The values match Kafka's. `ACQUIRED` is never stored. `ARCHIVING` means that the record's dead letter is not
- * committed yet.
+ * The first five values match Kafka's. `ACQUIRED` is never stored. `ARCHIVING` means that the record's dead letter is not
+ * committed yet. A job that is `COMPLETING` or `FAILING` has finished, but its outcome is not published yet (decision
+ * 0249). Only a queue with results has those two, so they need `FeatureLevel.KEYS_AND_JOBS`.
  */
-export const DeliveryState = { AVAILABLE: 0, ACQUIRED: 1, ACKNOWLEDGED: 2, ARCHIVING: 3, ARCHIVED: 4 } as const
+export const DeliveryState = {
+  AVAILABLE: 0,
+  ACQUIRED: 1,
+  ACKNOWLEDGED: 2,
+  ARCHIVING: 3,
+  ARCHIVED: 4,
+  COMPLETING: 5,
+  FAILING: 6,
+} as const
 
 /** Both ends are inclusive, as in the share protocol. */
 export interface OffsetSpan {
@@ -23,7 +32,7 @@ export interface StateBatch extends OffsetSpan {
   readonly retryAtMs: number
   /** The length of that back-off if it is the job's or its worker's own, so that no config shortens it. Otherwise 0. */
   readonly ownWaitMs: number
-  /** The message for an archiving record's dead letter, if its consumer gave one. */
+  /** The text of the consumer's acknowledgement: why an archiving or failing record failed, or a completing job's result. */
   readonly error: string
 }
 
@@ -86,6 +95,10 @@ export function isDeliveryDone(deliveryState: number): boolean {
   return deliveryState === DeliveryState.ACKNOWLEDGED || deliveryState === DeliveryState.ARCHIVED
 }
 
+export function isPublishing(deliveryState: number): boolean {
+  return deliveryState === DeliveryState.COMPLETING || deliveryState === DeliveryState.FAILING
+}
+
 export function spanSize({ firstOffset, lastOffset }: OffsetSpan): number {
   return lastOffset - firstOffset + 1
 }
@@ -95,7 +108,7 @@ export function checkStoredBatches(batches: readonly StateBatch[], from = 0): vo
   let next = from
   for (const { firstOffset, lastOffset, deliveryState: state, deliveryCount } of batches) {
     const isStored =
-      state >= DeliveryState.AVAILABLE && state <= DeliveryState.ARCHIVED && state !== DeliveryState.ACQUIRED
+      state >= DeliveryState.AVAILABLE && state <= DeliveryState.FAILING && state !== DeliveryState.ACQUIRED
     const isInOrder = next <= firstOffset && firstOffset <= lastOffset && lastOffset < Number.MAX_SAFE_INTEGER
     if (!isStored || !isInOrder || deliveryCount < 0 || deliveryCount >= DELIVERY_COUNT_RANKS) {
       throw new ProtocolError(`the state batch at offset ${firstOffset} is invalid`)
@@ -183,7 +196,8 @@ const DELIVERY_COUNT_RANKS = 2 ** 15
 
 function rankAt(batch: StateBatch | undefined, at: number): number {
   if (batch === undefined || batch.firstOffset > at) return -1
-  if (isDeliveryDone(batch.deliveryState)) return 2 * DELIVERY_COUNT_RANKS
+  if (isDeliveryDone(batch.deliveryState)) return 2 * DELIVERY_COUNT_RANKS + 1
+  if (isPublishing(batch.deliveryState)) return 2 * DELIVERY_COUNT_RANKS
   const isArchiving = batch.deliveryState === DeliveryState.ARCHIVING
   return (isArchiving ? DELIVERY_COUNT_RANKS : 0) + batch.deliveryCount
 }

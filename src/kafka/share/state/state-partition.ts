@@ -203,7 +203,8 @@ export class ShareStatePartition {
     this.#committed.set(id, stored)
     this.#appliedTo = offset + 1
     this.#pruneEarlyIfLong()
-    if (stored !== undefined && stored.state.stateBatches.archivingCount > 0) {
+    const batches = stored?.state.stateBatches
+    if (batches !== undefined && batches.archivingCount + batches.publishingCount > 0) {
       this.#withPendingDeadLetters.set(sharePartitionKey(id), id)
       this.#setReminder()
     } else if (this.#withPendingDeadLetters.size > 0) {

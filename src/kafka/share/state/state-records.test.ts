@@ -198,3 +198,27 @@ test('the cancelled jobs of feature level 38 are unchanged, and are copied as fa
   assert.deepEqual(importShareState(copied, 10)!.cancelled, cancelled)
   assert.deepEqual(importShareState({ ...copied, endOffset: 15 }, 10)!.cancelled, { ...cancelled, offsets: [4] })
 })
+
+test('the completing and failing jobs of feature level 38 are unchanged, and a copy has no unpublished outcome', () => {
+  const pending = [
+    { ...batch(20, 20, 5), deliveryCount: 2, error: '{"é":1}' },
+    { ...batch(21, 22, 6), error: 'no' },
+  ]
+  const many = Array.from({ length: 129 }, (_, i) => ({ ...batch(i, i, 5), error: `${i}` }))
+  const snapshot = { ...large, stateBatches: PackedBatches.of(pending) }
+  checkRecords('share-outcomes', [
+    { id, type: 'snapshot', value: snapshot },
+    { id, type: 'snapshot', value: { ...large, stateBatches: PackedBatches.of(many) } },
+    { id, type: 'update', value: { ...update, stateBatches: pending } },
+  ])
+  assert.deepEqual(
+    Array.from(importShareState(exportShareState(snapshot), 10)!.stateBatches, (copy) => [
+      copy.deliveryState,
+      copy.error,
+    ]),
+    [
+      [0, ''],
+      [4, ''],
+    ],
+  )
+})

@@ -69,7 +69,7 @@ export interface ApiContext {
   /** The batches that pages of records have left for their next pages. */
   readonly pageCache: Pick<PageCache, 'take' | 'put'>
   /** Lets HTTP callers consume from share groups. Loads its code on first use. */
-  readonly queues: () => Promise<Pick<HttpQueues, 'receive' | 'acknowledge' | 'share'>>
+  readonly queues: () => Promise<Pick<HttpQueues, 'receive' | 'acknowledge' | 'share' | 'jobWaits'>>
   /** The streams of topics' records. */
   readonly tails: () => Pick<Tails, 'open'>
   /** Loads the query code on first use. */

@@ -11,6 +11,7 @@ import { keyHandlers } from './handlers/keys.ts'
 import { linkHandlers } from './handlers/links.ts'
 import { postEventHandlers } from './handlers/post-events.ts'
 import { produceHandlers } from './handlers/produce.ts'
+import { jobOutcomeHandlers } from './handlers/job-outcomes.ts'
 import { queueListHandlers } from './handlers/queue-lists.ts'
 import { queueHandlers } from './handlers/queues.ts'
 import { recordHandlers } from './handlers/records.ts'
@@ -50,6 +51,7 @@ export const handlers: Handlers<Operations> = {
   ...sqlHandlers,
   ...groupHandlers,
   ...queueListHandlers,
+  ...jobOutcomeHandlers,
   ...queueHandlers,
   ...deadLetterHandlers,
   ...scheduleHandlers,

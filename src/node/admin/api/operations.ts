@@ -12,6 +12,7 @@ import { keyOperations } from './operations/keys.ts'
 import { linkOperations } from './operations/links.ts'
 import { postEventOperations } from './operations/post-events.ts'
 import { produceOperations } from './operations/produce.ts'
+import { jobOutcomeOperations } from './operations/job-outcomes.ts'
 import { queueListOperations } from './operations/queue-lists.ts'
 import { queueOperations } from './operations/queues.ts'
 import { recordOperations } from './operations/records.ts'
@@ -48,6 +49,7 @@ export const operations = {
   ...sqlOperations,
   ...groupOperations,
   ...queueListOperations,
+  ...jobOutcomeOperations,
   ...queueOperations,
   ...deadLetterOperations,
   ...scheduleOperations,

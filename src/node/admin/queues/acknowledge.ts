@@ -11,6 +11,7 @@ export interface AcknowledgedReceipt extends Receipt {
   /** An `AcknowledgeType`. */
   readonly type: number
   readonly error?: string
+  readonly result?: string
   /** True if a released record was not tried, so that its delivery does not count. */
   readonly isUnattempted?: boolean
 }
@@ -42,7 +43,7 @@ export async function acknowledgeAtLeaders(
         if (leader === undefined) return
         const request = {
           groupId,
-          records: positions.map((i) => ({ error: '', isUnattempted: false, ...records[i]! })),
+          records: positions.map((i) => ({ error: '', result: '', isUnattempted: false, ...records[i]! })),
         }
         const response = await leaders.acknowledge(leader, request)
         for (const [at, i] of positions.entries())

@@ -18,7 +18,7 @@ import type { ShareManager } from '#kafka/share/share.ts'
 import { isRequestFailure } from '#clients/client/client-error.ts'
 import { ApiError } from '../errors.ts'
 import { acknowledgeAtLeaders, type AcknowledgedReceipt, type AcknowledgeResult } from './acknowledge.ts'
-import { MEMBERSHIPS_MAX, RECEIVES_MAX } from './limits.ts'
+import { JOB_WAITS_MAX, MEMBERSHIPS_MAX, RECEIVES_MAX } from './limits.ts'
 import { type NamedQueue, QueueMembership } from './queue-membership.ts'
 import { Receive, type ReceiveRequest, type ReceiveResult, type ReceiveServices } from './receive.ts'
 
@@ -41,6 +41,8 @@ const keyOf = ({ groupId, topicId }: QueueId): string => `${topicId} ${groupId}`
 const stopping = (): ApiError => new ApiError('NOT_READY', 'the node is stopping; ask another node')
 
 export class HttpQueues {
+  /** The requests that wait for a job to finish. */
+  readonly jobWaits = new Limiter(JOB_WAITS_MAX)
   readonly #options: HttpQueuesOptions
   /** The set of connections for reading records, apart from those of the memberships. */
   readonly #lane: ConnectionPoolKey

@@ -13,3 +13,7 @@ export const RECEIVES_MAX = 200
 export const MEMBERSHIPS_MAX = 256
 /** The receipts in one acknowledgement request. */
 export const ACKNOWLEDGED_RECEIPTS_MAX = 500
+
+/** How long a request may wait for a job to finish, and how many may wait on a node. Each holds one of the port's connections. */
+export const JOB_WAIT_MS_MAX = 30_000
+export const JOB_WAITS_MAX = 32

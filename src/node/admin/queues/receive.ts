@@ -207,7 +207,7 @@ export class Receive {
     const skipped: AcknowledgedReceipt[] = []
     await readsAt(leader).within(() => this.#read(acquired, unsent, skipped))
     if (skipped.length > 0) {
-      const records = skipped.map((record) => ({ ...record, error: '', isUnattempted: false }))
+      const records = skipped.map((record) => ({ ...record, error: '', result: '', isUnattempted: false }))
       const response = await leaders.acknowledge(leader, { groupId, records })
       if (response === undefined)
         this.#problems.set(skipped[0]!.partition, `its leader, node ${leader}, did not respond`)

@@ -26,6 +26,13 @@ export const queueTopicConfigs = {
     documentation:
       'While this is true, no share group gets a job of this queue. Running jobs go on, and jobs can be added.',
   }),
+  'chronik.queue.results': booleanConfig({
+    default: false,
+    documentation:
+      "Whether this queue stores each job's result or failure reason, in the topic that has its name followed by " +
+      '-job-events. The broker creates that topic. Setting it needs the Read ACL on an existing queue, and Write on ' +
+      'an existing events topic.',
+  }),
   'chronik.queue.attempts': intConfig({
     default: 5,
     min: 1,
@@ -54,7 +61,17 @@ export const queueTopicConfigs = {
   }),
 }
 
+export const jobEventsOptInConfigs = {
+  'chronik.job.events.enable': booleanConfig({
+    default: false,
+    documentation:
+      'Whether a topic named QUEUE-job-events takes the outcomes of that queue, and is its companion. The broker sets ' +
+      'it on the topic that it creates for chronik.queue.results.',
+  }),
+}
+
 export interface QueueTopicSettings {
+  readonly hasResults: boolean
   readonly isPaused: boolean
   readonly attempts: number
   readonly backoffMs: number
@@ -86,6 +103,7 @@ export function queueTopicSettingsOf(
 ): QueueTopicSettings | undefined {
   if (!config['chronik.queue.enable']) return undefined
   return {
+    hasResults: config['chronik.queue.results'],
     isPaused: config['chronik.queue.paused'],
     attempts: config['chronik.queue.attempts'],
     backoffMs: config['chronik.queue.backoff.ms'],

@@ -22,7 +22,7 @@ import { limitTopicConfigs } from './limit-configs.ts'
 import { keyIndexTopicConfigs } from './key-index-configs.ts'
 import { orderingTopicConfigs } from './ordering-configs.ts'
 import { webhookTopicConfigs } from './webhook-configs.ts'
-import { queueTopicConfigs } from './queue-configs.ts'
+import { jobEventsOptInConfigs, queueTopicConfigs } from './queue-configs.ts'
 import { throttledReplicasConfig } from '../broker/reassignment-configs.ts'
 import { scheduleTopicConfigs } from './schedule-configs.ts'
 import { schemaValidationConfigs } from '../broker/schema-registry-configs.ts'
@@ -291,6 +291,7 @@ export const topicConfigs = {
   ...limitTopicConfigs,
   ...orderingTopicConfigs,
   ...keyIndexTopicConfigs,
+  ...jobEventsOptInConfigs,
   ...webhookTopicConfigs,
   ...formerSourcesConfigs,
   ...leaderRackConfigs,

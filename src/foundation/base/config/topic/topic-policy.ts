@@ -201,6 +201,8 @@ export const topicPolicies = {
   },
   // A paused queue stays paused after a failover or a restore, and a cluster file neither pauses nor resumes it.
   'chronik.queue.paused': { ...PLAIN, level: FeatureLevel.KEYS_AND_JOBS, file: 'transient' },
+  'chronik.queue.results': { ...QUEUE, level: FeatureLevel.KEYS_AND_JOBS },
+  'chronik.job.events.enable': { ...PLAIN, level: FeatureLevel.KEYS_AND_JOBS },
   'chronik.queue.attempts': QUEUE,
   'chronik.queue.backoff.ms': QUEUE,
   'chronik.queue.backoff.max.ms': QUEUE,

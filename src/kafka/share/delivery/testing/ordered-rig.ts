@@ -30,6 +30,7 @@ const RULES: ShareDeliveryConfig = {
   attempts: 0,
   isQueue: true,
   isPaused: false,
+  hasResults: false,
   isOrdered: true,
   deliveryLimit: 100,
   locksMax: 2000,

@@ -46,12 +46,13 @@ export const queueListHandlers: Handlers<Operations> = {
     }
     const visible = stats.partitions.filter(({ groupId }) => may(AclOperation.describe, AclResource.group, groupId))
     const byTopic = Map.groupBy(visible, ({ topic }) => topic)
-    const queues = found.map(({ topic, isPaused, deadLetterTopic, partitions }) => {
+    const queues = found.map(({ topic, isPaused, hasResults, deadLetterTopic, partitions }) => {
       const rows = (byTopic.get(topic) ?? []).toSorted((a, b) => (a.groupId < b.groupId ? -1 : 1))
       const groups = [...Map.groupBy(rows, ({ groupId }) => groupId).values()]
       return {
         topic,
         paused: isPaused,
+        results: hasResults,
         deadLetterTopic,
         scheduleTopic: scheduleTopics.get(topic) ?? null,
         records: sumIfAllKnown(partitions.map(clientPartitionKey).map(sizeOf)),
@@ -122,7 +123,7 @@ function* queueWarnings(rows: readonly SharePartitionStats[]): Iterable<string> 
   for (const { groupId, partition, deadLetterError, isFullOfRetries, isLimited, orderBlock } of rows) {
     if (orderBlock?.stopsPartition)
       yield `Group ${groupId} in partition ${partition}: ${describeOrderBlock(orderBlock)}.`
-    if (deadLetterError !== null) yield `Group ${groupId} can't write its dead letters: ${deadLetterError}`
+    if (deadLetterError !== null) yield `Group ${groupId} can't write its dead letters or outcomes: ${deadLetterError}`
     if (isFullOfRetries) yield `Group ${groupId} gets no new jobs, because too many wait for a retry.`
     if (isLimited) yield `Jobs of group ${groupId} wait because of a rate or concurrency limit.`
   }

@@ -4,6 +4,7 @@
 import { AcknowledgeType } from '#foundation/protocol/messages/share-acknowledge.ts'
 import { shareGroupIdProblem } from '#foundation/protocol/share-state-port.ts'
 import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
+import { fitsAcknowledgement, type JobEventWriter } from '#clients/queue/outcomes/event-writer.ts'
 import { truncateJobError } from '#kafka/share/delivery/acknowledgements.ts'
 import { ApiError, type ApiErrorCode } from '../../errors.ts'
 import type { AcknowledgedReceipt, AcknowledgeResult } from '../../queues/acknowledge.ts'
@@ -14,6 +15,7 @@ import { requireLogin, requirePermission } from '../access.ts'
 import { type ApiContext, catchUpMetadata, type Handlers } from '../context.ts'
 import type { OperationInput } from '../operation.ts'
 import type { queueOperations } from '../operations/queues.ts'
+import { asApiErrors, jobEventWriterOf, jobValueArgument } from './job-outcomes.ts'
 
 type Operations = typeof queueOperations
 
@@ -70,7 +72,8 @@ export const queueHandlers: Handlers<Operations> = {
     const existing = await withExistingPartitions(context, records)
     for (const topic of new Set(existing.values())) requirePermission(may, AclOperation.read, AclResource.topic, topic)
     const sent = [...existing.keys()]
-    const outcomes = await (await context.queues()).acknowledge(groupId, sent)
+    const ready = body.results === undefined ? sent : await withLargeResultsStored(context, existing)
+    const outcomes = await (await context.queues()).acknowledge(groupId, ready)
     const byRecord = new Map(sent.map((record, i) => [record, outcomes[i]!]))
     const results = records.map((record) => ({ receipt: record.receipt, ...(byRecord.get(record) ?? TOPIC_DELETED) }))
     for (const [status, code] of ERROR_CODES) {
@@ -100,16 +103,42 @@ function parseReceipts(body: OperationInput<Operations['acknowledge']>['body']):
   if (reported.some(([receipt]) => !failed.has(receipt)))
     throw bad('errors: each key must be a receipt in release or reject')
   const errors = new Map(reported.map(([receipt, error]) => [receipt, truncateJobError(error)]))
+  const accepted = new Set(body.accept)
+  const returned = Object.entries(body.results ?? {})
+  if (returned.some(([receipt]) => !accepted.has(receipt))) throw bad('results: each key must be a receipt in accept')
+  const results = new Map(returned.map(([receipt, result]) => [receipt, jobValueArgument('result', result)]))
   const records = Object.entries(TYPES).flatMap(([action, type]) =>
     (body[action as keyof typeof TYPES] ?? []).map((receipt, i) => {
       const lock = decodeReceipt(receipt)
       if (lock === undefined) throw bad(`${action}.${i}: this is not a receipt`)
-      return { ...lock, type, receipt, error: errors.get(receipt) ?? '', isUnattempted: action === 'handBack' }
+      return {
+        ...lock,
+        type,
+        receipt,
+        error: errors.get(receipt) ?? '',
+        result: results.get(receipt) ?? '',
+        isUnattempted: action === 'handBack',
+      }
     }),
   )
   if (records.length > ACKNOWLEDGED_RECEIPTS_MAX) throw bad(`give at most ${ACKNOWLEDGED_RECEIPTS_MAX} receipts`)
   if (new Set(records.map(({ receipt }) => receipt)).size < records.length) throw bad('give each receipt only once')
   return records
+}
+
+/** Replaces each result that is too large for an acknowledgement with its key in the events topic. */
+function withLargeResultsStored(
+  context: ApiContext,
+  topics: ReadonlyMap<ParsedReceipt, string>,
+): Promise<ParsedReceipt[]> {
+  const writers = new Map<string, Promise<JobEventWriter>>()
+  const stored = Array.from(topics, async ([record, topic]) => {
+    if (!record.result) return record
+    const writer = await writers.getOrInsertComputed(topic, () => jobEventWriterOf(context, topic))
+    if (fitsAcknowledgement(record.result)) return record
+    return { ...record, result: await asApiErrors(writer.storeResult(record.partition, record.result)) }
+  })
+  return Promise.all(stored)
 }
 
 /** Returns the records whose partition exists, each with the name of its topic. */

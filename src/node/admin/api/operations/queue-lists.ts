@@ -22,6 +22,7 @@ const queueGroup = z.strictObject({
 const queue = z.strictObject({
   topic: z.string(),
   paused: z.boolean(),
+  results: withDescription('Whether it has `chronik.queue.results`.', z.boolean()),
   deadLetterTopic: withDescription('It is created at the first dead letter.', z.string()),
   scheduleTopic: withDescription('A schedule topic that has this queue as its target.', z.nullable(z.string())),
   records: count('The offsets in the topic, finished or not.'),

@@ -2,6 +2,7 @@
 // by its receipt.
 
 import * as z from 'zod/mini'
+import { INLINE_RESULT_BYTES_MAX } from '#foundation/base/features/job-events.ts'
 import { JOB_ERROR_BYTES_MAX } from '#foundation/base/features/queue-terms.ts'
 import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
 import {
@@ -93,6 +94,11 @@ export const queueOperations = {
       renew: receipts('Receipts of records whose lock starts again. The receipts stay valid.'),
       handBack: receipts(
         'Receipts of records that were not tried. They are available again at once, and keep the attempt.',
+      ),
+      results: withDescription(
+        'By receipt: the result of an accepted job, as any JSON value. The queue needs `chronik.queue.results=true`. ' +
+          `Above ${INLINE_RESULT_BYTES_MAX} bytes, a result also needs Write on the queue's events topic.`,
+        z.optional(z.record(z.string(), z.unknown())),
       ),
       errors: withDescription(
         `By receipt: why a released or rejected record failed. Its dead letter gets the first ${JOB_ERROR_BYTES_MAX} bytes.`,

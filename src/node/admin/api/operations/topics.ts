@@ -57,7 +57,7 @@ const tier = z.strictObject({
  */
 const companion = z.strictObject({
   topic: z.string(),
-  role: z.enum(['schedule', 'dead-letter', 'redrive']),
+  role: z.enum(['schedule', 'dead-letter', 'redrive', 'events']),
   owner: z.string(),
   contents: withDescription('Such as "the failed jobs of emails".', z.string()),
 })

@@ -1,0 +1,121 @@
+// Waits for jobs to finish. An event usually ends a wait. The job is also looked up, at the start and then every few
+// seconds, because it may have finished before, or may end without an event, as a removed delayed job does.
+
+import { type JobEvent, QUEUE_RESULTS_CONFIG } from '#foundation/base/features/job-events.ts'
+import { jobIdAt } from '#foundation/base/features/job-ids.ts'
+import { isJobUnfinished } from '#foundation/base/features/unique-job-terms.ts'
+import { Limiter } from '#foundation/env/limiter.ts'
+import { sleepFor } from '#foundation/env/retry.ts'
+import { needingAcls, QueueError, toQueueError } from '../errors.ts'
+import type { QueueOfGroup } from '../job-counts.ts'
+import { describeResults, findJob, findJobAgain, type FoundJob, isEventOfJob, lookupAclsOf } from './job-lookup.ts'
+
+const CHECK_INTERVAL_MS = 5000
+const CONCURRENT_LOOKUPS = 16
+
+interface Wait {
+  readonly id: string
+  readonly result: PromiseWithResolvers<unknown>
+  /** The job, once it has been found. */
+  job: FoundJob | undefined
+  /** Aborted to look the job up again at once. */
+  pause: AbortController
+  isOver: boolean
+}
+
+export class JobWaits {
+  readonly #of: QueueOfGroup
+  readonly #scheduleKeyOf: (id: string) => Uint8Array
+  readonly #waits = new Map<string, Set<Wait>>()
+  readonly #lookups = new Limiter(CONCURRENT_LOOKUPS)
+  #storesResults = false
+
+  constructor(of: QueueOfGroup, scheduleKeyOf: (id: string) => Uint8Array) {
+    this.#of = of
+    this.#scheduleKeyOf = scheduleKeyOf
+  }
+
+  /** Resolves with the job's result, or rejects with QueueError. Once `ready` has resolved, `onEvent` must get all events. */
+  async until(id: string, ttlMs: number | undefined, ready: Promise<void>): Promise<unknown> {
+    const wait: Wait = {
+      id,
+      result: Promise.withResolvers(),
+      job: undefined,
+      pause: new AbortController(),
+      isOver: false,
+    }
+    const waits = this.#waits.getOrInsertComputed(id, () => new Set()).add(wait)
+    const expire = (): void =>
+      wait.result.reject(new QueueError('timed-out', `job ${id} has not finished within ${ttlMs} ms`))
+    const timer = ttlMs === undefined ? undefined : this.#of.cluster.env.timers.after(ttlMs, expire)
+    ready.then(() => this.#watch(wait)).catch(wait.result.reject)
+    try {
+      return await wait.result.promise
+    } finally {
+      timer?.cancel()
+      wait.isOver = true
+      wait.pause.abort()
+      waits.delete(wait)
+      if (waits.size === 0) this.#waits.delete(id)
+    }
+  }
+
+  has(jobId: string): boolean {
+    return this.#waits.has(jobId)
+  }
+
+  /** A completed event must have its `returnvalue`. */
+  onEvent(event: JobEvent): void {
+    if (event.event === 'progress') return
+    for (const wait of this.#waits.get(event.jobId) ?? []) {
+      // The event may be of an earlier job with the same id.
+      const stored = wait.job?.stored
+      if (stored === undefined ? event.jobId === jobIdAt(event) : isEventOfJob(event, stored)) settle(wait, event)
+      else wait.pause.abort()
+    }
+  }
+
+  close(): void {
+    for (const waits of this.#waits.values())
+      for (const { result } of waits) result.reject(new QueueError('closed', 'the QueueEvents was closed'))
+  }
+
+  async #watch(wait: Wait): Promise<void> {
+    while (!wait.isOver) {
+      wait.pause = new AbortController()
+      try {
+        await this.#lookups.within(() => this.#check(wait))
+      } catch (error) {
+        // A wait outlasts an outage.
+        if (toQueueError(error).code !== 'unavailable') throw toQueueError(error)
+      }
+      await sleepFor(this.#of.cluster.env.timers, CHECK_INTERVAL_MS, wait.pause.signal)
+    }
+  }
+
+  async #check(wait: Wait): Promise<void> {
+    if (wait.isOver) return
+    const [of, { id }] = [this.#of, wait]
+    this.#storesResults ||= (await needingAcls(lookupAclsOf(of), describeResults(of))).storesResults
+    if (!this.#storesResults)
+      throw new QueueError(
+        'unsupported',
+        `waiting for a job needs the option results, or ${QUEUE_RESULTS_CONFIG}=true on topic ${of.topic}`,
+      )
+    const key = this.#scheduleKeyOf(id)
+    const job = await (wait.job === undefined ? findJob(of, id, key) : findJobAgain(of, wait.job, key))
+    if (job === undefined && wait.job !== undefined) return settle(wait, { event: 'removed' })
+    if (job === undefined)
+      throw new QueueError('not-found', `queue ${of.topic} has no job ${id}; it may have been removed`)
+    if (job.outcome !== undefined) return settle(wait, job.outcome)
+    if (!isJobUnfinished(job.state))
+      throw new QueueError('not-found', `job ${id} is ${job.state}, and has no stored outcome`)
+    wait.job = job
+  }
+}
+
+function settle({ id, result }: Wait, event: JobEvent | { readonly event: 'removed' }): void {
+  if (event.event === 'completed') result.resolve(event.returnvalue ?? null)
+  else if (event.event === 'failed') result.reject(new QueueError('job-failed', event.failedReason))
+  else result.reject(new QueueError('cancelled', `job ${id} was cancelled`))
+}

@@ -1,0 +1,118 @@
+// Handlers that return a queue's jobs with their progress and outcome, and that store progress and results. They use the
+// code of `chronik/queue`, with the caller's ACLs.
+
+import { QUEUE_RESULTS_CONFIG } from '#foundation/base/features/job-events.ts'
+import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
+import { QueueError } from '#clients/queue/errors.ts'
+import type { QueueOfGroup } from '#clients/queue/job-counts.ts'
+import { jobIdOfRecord, jobRecordBytes } from '#clients/queue/job-record.ts'
+import { JobEventWriter, jobValueJsonOf } from '#clients/queue/outcomes/event-writer.ts'
+import { listJobsByState } from '#clients/queue/outcomes/job-lists.ts'
+import { awaitJobEnd, findJob, type FoundJob, jobAt } from '#clients/queue/outcomes/job-lookup.ts'
+import { jobSummaryOf, snapshotOf } from '#clients/queue/outcomes/job-snapshot.ts'
+import { ApiError } from '../../errors.ts'
+import { requireLogin, requirePermission } from '../access.ts'
+import { type ApiContext, catchUpMetadata, type Handlers } from '../context.ts'
+import { requirePartitionsExist } from '../leaders.ts'
+import type { jobOutcomeOperations } from '../operations/job-outcomes.ts'
+
+export const jobOutcomeHandlers: Handlers<typeof jobOutcomeOperations> = {
+  getJob: async (
+    { params: { name: topic, job: id }, query: { group = topic, waitMs } },
+    context,
+    may,
+    visit,
+    meter,
+  ) => {
+    requirePermission(may, AclOperation.describe, AclResource.group, group)
+    const of = queueOf(context, topic, group)
+    meter.beginFetch()
+    const signal = waitMs > 0 ? visit.watchExchange() : undefined
+    const found = await asApiErrors(
+      signal ? waitForJob(context, of, id, { timeoutMs: waitMs, signal }) : findJob(of, id),
+    )
+    if (signal !== undefined) requireLogin(visit)
+    if (found === undefined)
+      throw new ApiError('JOB_NOT_FOUND', `queue ${topic} has no such job; it may have been removed`)
+    const { data, progress, returnvalue } = await snapshotOf(found, {
+      topic,
+      encoding: 'json',
+      deserializer: undefined,
+    })
+    meter.fetched(jobRecordBytes(found.record) + Buffer.byteLength(JSON.stringify([progress, returnvalue])))
+    return { ...jobSummaryOf(found), data, progress, returnvalue }
+  },
+
+  getJobs: async (
+    { params: { name: topic }, query: { state, group = topic, start, limit } },
+    context,
+    may,
+    _visit,
+    meter,
+  ) => {
+    requirePermission(may, AclOperation.describe, AclResource.group, group)
+    const of = queueOf(context, topic, group)
+    meter.beginFetch()
+    const page = { start, end: start + limit - 1, isAscending: false, omitsValues: true }
+    const jobs = (await asApiErrors(listJobsByState(of, [state], page))).map(jobSummaryOf)
+    meter.fetched(Buffer.byteLength(JSON.stringify(jobs)))
+    return { jobs }
+  },
+
+  updateJobProgress: async ({ params: { id: group }, body: { topic, progress, ...place } }, context, may) => {
+    requirePermission(may, AclOperation.read, AclResource.topic, topic)
+    const of = queueOf(context, topic, group)
+    const json = jobValueArgument('progress', progress)
+    const writer = await jobEventWriterOf(context, topic)
+    const job = await jobAt(of, place)
+    if (job === undefined) throw new ApiError('JOB_NOT_FOUND', `queue ${topic} has no job at this offset`)
+    await asApiErrors(
+      writer.storeProgress({ jobId: jobIdOfRecord(job), group, ...place, jobTimestamp: job.timestampMs }, json),
+    )
+  },
+}
+
+function queueOf(context: ApiContext, topic: string, group: string): QueueOfGroup {
+  requirePartitionsExist(context, topic, [])
+  return { cluster: context.kafka.cluster, topic, group }
+}
+
+async function waitForJob(
+  context: ApiContext,
+  ...[of, id, wait]: Parameters<typeof awaitJobEnd>
+): Promise<FoundJob | undefined> {
+  const { jobWaits } = await context.queues()
+  return jobWaits.hasFreeSlot ? jobWaits.within(() => awaitJobEnd(of, id, wait)) : findJob(of, id)
+}
+
+/** Throws ApiError. */
+export function jobValueArgument(what: 'result' | 'progress', value: unknown): string {
+  try {
+    const json = jobValueJsonOf(what, value)
+    if (json === undefined) throw new TypeError(`${what} is missing`)
+    return json
+  } catch (error) {
+    throw error instanceof TypeError ? new ApiError('BAD_REQUEST', error.message) : error
+  }
+}
+
+/** Rejects with ApiError unless the queue stores results. */
+export async function jobEventWriterOf(context: ApiContext, topic: string): Promise<JobEventWriter> {
+  const { controller, kafka } = context
+  const hasResults = (): boolean => {
+    const image = controller.image.topics.get(topic)
+    return image !== undefined && controller.topicConfigs(image)[QUEUE_RESULTS_CONFIG]
+  }
+  if (!hasResults()) await catchUpMetadata(context)
+  if (hasResults()) return new JobEventWriter(kafka.cluster, kafka.producer, topic)
+  throw new ApiError('BAD_REQUEST', `results and progress need ${QUEUE_RESULTS_CONFIG}=true on topic ${topic}`)
+}
+
+/** The library wraps the client's errors, which have their own statuses. */
+export function asApiErrors<T>(work: Promise<T>): Promise<T> {
+  return work.catch((error: unknown) => {
+    if (!(error instanceof QueueError)) throw error
+    const codes = { unavailable: 'NOT_READY', 'not-found': 'JOB_NOT_FOUND' } as const
+    throw error.cause ?? new ApiError(codes[error.code as keyof typeof codes] ?? 'BAD_REQUEST', error.message)
+  })
+}
