@@ -123,6 +123,14 @@ const PROFILES: readonly Profile[] = [
     fixed: [slot(20, sim('--mode keys --bugs --recorded'))],
   },
   {
+    name: 'job-results-simulation',
+    what: 'one outcome for each job under faults in the simulation',
+    mode: 'job-results',
+    seeds: 10,
+    budgetSeconds: 20,
+    fixed: [slot(20, sim('--mode job-results --bugs --recorded'))],
+  },
+  {
     name: 'limits-simulation',
     what: "a queue's rate and concurrency limits under faults in the simulation",
     mode: 'limits',

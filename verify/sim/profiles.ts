@@ -9,6 +9,7 @@ import { distance } from './features/distance/feature.ts'
 import { expiry } from './features/expiry/feature.ts'
 import { iceberg, icebergTakeover } from './features/iceberg/feature.ts'
 import { jobControls } from './features/job-controls/feature.ts'
+import { jobResults } from './features/job-results/feature.ts'
 import { jobs } from './features/jobs/feature.ts'
 import { keyOrder } from './features/key-order/feature.ts'
 import { keys } from './features/keys/feature.ts'
@@ -55,6 +56,7 @@ export const FEATURES: readonly Feature[] = [
   uniqueJobs,
   keyOrder,
   jobControls,
+  jobResults,
   keys,
   limits,
   schedules,
@@ -164,6 +166,11 @@ export const PROFILES = {
     unreached: ['trims', 'installs', 'delayed requests', 'tiered segments'],
   },
   keys: { faults: 'aimed', features: [keys] },
+  'job-results': {
+    faults: 'aimed',
+    features: [jobResults],
+    unreached: ['trims', 'installs', 'delayed requests', 'tiered segments'],
+  },
   limits: {
     faults: 'aimed',
     features: [limits],

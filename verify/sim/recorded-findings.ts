@@ -113,6 +113,13 @@ export const EXPECTED_BUG_FINDINGS: Partial<Record<ProfileName, Readonly<Record<
     'missing-run-skipped': from(1, 'stale-key-read'),
     'older-run-wins': from(1, 'stale-key-read'),
   },
+  'job-results': {
+    'result-not-stored': from(1, 'wrong-outcome'),
+    'outcome-before-commit': from(1, 'wrong-outcome'),
+    'outcome-given-up': from(1, 'wrong-outcome'),
+    'outcome-ends-others': from(1, 'wrong-outcome'),
+    'finished-before-published': from(1, 'wrong-outcome'),
+  },
   payloads: {
     'cached-versions-reject': from(1, 'valid-payload-refused'),
     'unchecked-payload-appended': from(1, 'invalid-payload-stored'),

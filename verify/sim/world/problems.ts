@@ -111,6 +111,8 @@ export const problemMeanings = {
   'priority-overtaken': 'A job had its first delivery while a better one was waiting.',
   'delivered-in-pause': 'A leader delivered a job of a queue after it had confirmed the pause.',
   'wrong-job-state': 'A cancelled job was described as finished, or an accepted one as gone.',
+  'wrong-outcome': 'A job had several outcomes, or one that no acknowledgement had carried.',
+  'outcome-lost': "A finished job's outcome is not in its queue's events topic.",
   'record-dropped': 'A share group passed a record that was not accepted, archived for a reason, or dead-lettered.',
   'record-stuck': 'After the faults had ended, a share group did not finish all records.',
   'wrong-dead-letter': 'A record was dead-lettered although it was aborted, or neither rejected nor out of attempts.',

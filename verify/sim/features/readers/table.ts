@@ -47,6 +47,7 @@ export const ROWS: readonly Row[] = [
   referred.uniqueSchedules,
   referred.lagTracker,
   referred.keyIndex,
+  referred.jobOutcomes,
   referred.tieredManifest,
   referred.schemaRegistry,
 ]

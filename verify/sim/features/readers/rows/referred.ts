@@ -98,3 +98,14 @@ export const copiedGroupOffsets: ReferredRow = {
     { file: 'verify/sim/features/link/bugs.ts', test: 'link-trusts-topic-name' },
   ],
 }
+
+export const jobOutcomes: ReferredRow = {
+  kind: 'referred',
+  name: 'stored results of jobs',
+  cells: ALWAYS_EXACT,
+  evidence: [
+    { row: 'worker of `chronik/queue`' },
+    { file: 'test/integration/jobs/job-results.test.ts', test: 'an outcome is not taken for that of a new queue' },
+    { file: 'test/integration/jobs/job-results.test.ts', test: 'a reset overrides an outcome' },
+  ],
+}
