@@ -43,6 +43,7 @@ export type ShareGroupCounts = NonNullable<GroupDetail['queue']>
 
 export type DeadLetters = Answer<'deadLetters'>
 export type DeadLetterRow = DeadLetters['letters'][number]
+export type JobSummary = Answer<'getJobs'>['jobs'][number]
 export type RedrivePreview = Answer<'redrive'>
 export type QueueRow = Answer<'listQueues'>['queues'][number]
 export type ListedJob = Answer<'listJobs'>['jobs'][number]

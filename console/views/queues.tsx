@@ -8,6 +8,7 @@ import { useApiQuery } from '../live/use-api-query.ts'
 import { ProgressMark } from '../parts/group-progress.tsx'
 import { ClientSuppliedName } from '../parts/name.tsx'
 import { Page, Panel } from '../parts/page.tsx'
+import { CompletedJobs } from '../parts/queue/completed-jobs.tsx'
 import { DeadJobs, useDeadJobs } from '../parts/queue/dead-jobs.tsx'
 import { JobWarnings } from '../parts/queue/job-cells.tsx'
 import { PauseButton } from '../parts/queue/queue-controls.tsx'
@@ -155,6 +156,7 @@ function Queue(props: {
       {group && <StartedJobs id={group.groupId} topics={[topic]} />}
       <ScheduledJobs {...useScheduledJobs([topic], 'repeating')} />
       <ScheduledJobs {...useScheduledJobs([topic], 'scheduled')} />
+      {group && queue.results && <CompletedJobs group={group.groupId} topic={topic} />}
       {group?.deadLetterTopic && <GroupDeadJobs id={group.groupId} from={group.deadLetterTopic} />}
     </>
   )

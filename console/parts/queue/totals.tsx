@@ -41,7 +41,9 @@ export function ShareGroupTotals(props: {
         ))}
       </dl>
       {deadLetterError !== null && (
-        <WarningBanner>Messages are waiting for dead letters that cannot be written: {deadLetterError}</WarningBanner>
+        <WarningBanner>
+          Messages are waiting for dead letters or outcomes that cannot be written: {deadLetterError}
+        </WarningBanner>
       )}
       {dropped > 0 && (
         <WarningBanner>

@@ -11,6 +11,7 @@ export function jobTests({ console }: ConsoleFixture): readonly Test[] {
   return [
     { name: 'jobs: waiting, active, scheduled and dead, with cancel and redrive', run: () => jobs(console) },
     { name: 'queues: active, retrying and repeating jobs, and the errors of dead ones', run: () => queues(console) },
+    { name: 'queues: completed jobs with their results', run: () => results(console) },
   ]
 }
 
@@ -136,4 +137,24 @@ async function queues(console: ConsolePage): Promise<void> {
   await page.getByRole('row', { name: 'hooks-0@0' }).getByRole('button', { name: 'Cancel' }).click()
   await page.getByRole('button', { name: 'Cancel the job' }).click()
   await page.getByText('No active jobs').waitFor()
+}
+
+async function results(console: ConsolePage): Promise<void> {
+  const configs = { 'chronik.queue.enable': 'true', 'chronik.queue.results': 'true' }
+  await console.api('/topics', 'POST', { name: 'reports', partitions: 1, configs })
+  await console.api('/topics', 'POST', {
+    name: 'dlq.reports',
+    configs: { 'errors.deadletterqueue.group.enable': 'true' },
+  })
+  await console.api('/topics/reports/records/batch', 'POST', { records: [{ value: '1' }] })
+  const request = { topic: 'reports', waitMs: 20_000 }
+  const { records } = await console.api<{ records: { receipt: string }[] }>('/groups/reports/receive', 'POST', request)
+  const { receipt } = records[0]!
+  await console.api('/groups/reports/acknowledge', 'POST', { accept: [receipt], results: { [receipt]: [MARKUP] } })
+  await console.go('queues/reports')
+  await console.same(
+    'Completed jobs',
+    async () => (await console.rows('Completed jobs')).map((cells) => cells.slice(0, 3).join(' ')),
+    async () => [`0:0 ["${MARKUP}"] 1`],
+  )
 }
