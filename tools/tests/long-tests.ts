@@ -221,6 +221,7 @@ export const LONG_TESTS: readonly string[] = [
   'test/node/supervised.test.ts',
   'test/node/transport.test.ts',
   'test/package/package.test.ts',
+  'test/package/report-guide.test.ts',
   'tools/launcher.test.ts',
   'tools/tests/selection.test.ts',
   'verify/chaos/bugs/planted.test.ts',
