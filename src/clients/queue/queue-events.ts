@@ -117,9 +117,13 @@ export class JobQueueEvents<Result = unknown> extends EventEmitter<QueueEventsEv
   async #dispatch(stored: JobEvent): Promise<void> {
     const isRetriable = (error: unknown): boolean => toQueueError(error).code === 'unavailable'
     const policy = { delay: RETRY_DELAY, signal: this.#stopping.signal, isRetriable }
-    const event = await retry(this.#env, policy, () => withReturnValue(this.#of, stored)).catch((error: unknown) =>
-      this.#report(error),
-    )
+    const read = async (): Promise<JobEvent> => {
+      const whole = await withReturnValue(this.#of, stored)
+      if (whole !== undefined) return whole
+      const topic = jobEventsTopicOf(this.name)
+      throw new QueueError('not-found', `the result of job ${stored.jobId} was deleted from topic ${topic}`)
+    }
+    const event = await retry(this.#env, policy, read).catch((error: unknown) => this.#report(error))
     if (event === undefined) return
     this.#waits.onEvent(event)
     const { jobId } = event

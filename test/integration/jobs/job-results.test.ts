@@ -5,6 +5,7 @@ import { before, test } from 'node:test'
 import { readFamilyOf } from '#clients/client/admin/companions.ts'
 import { alterConfig } from '#clients/client/admin/configs.ts'
 import { createTopic, listTopics } from '#clients/client/admin/topics.ts'
+import { Producer } from '#clients/client/producer/producer.ts'
 import { ShareConsumer, type ShareConsumerRecord } from '#clients/client/share/share-consumer.ts'
 import { UnrecoverableError } from '#clients/queue/errors.ts'
 import type { JobQueue } from '#clients/queue/queue.ts'
@@ -16,6 +17,7 @@ import { SimCluster } from '#node/server/testing/sim-cluster.ts'
 import { App, CONFIG, numbers } from './app.ts'
 
 const RESULTS = { results: true }
+const LARGE_RESULT = 'x'.repeat(INLINE_RESULT_BYTES_MAX)
 let app: App
 let cli: SimulatedCliRunner
 
@@ -246,6 +248,30 @@ test('the events topic is a companion, and an outcome is not taken for that of a
   const next = app.queue('family')
   assert.deepEqual(await shown(next, '0:0'), ['completed', 'new', 0, null, undefined, undefined])
   await close(next)
+})
+
+test('a job whose result is lost is unknown, and does not look like one without a result', async () => {
+  const [queue, events] = [app.queue('lossy', RESULTS), app.queueEvents('lossy')]
+  await app.settle(queue.addBulk(numbers(3).map((data) => ({ data }))))
+  const worker = app.worker('lossy', ({ data }) => (data === 1 ? LARGE_RESULT : 'small'))
+  await app.settle(events.waitUntilFinished('0:2'))
+  await close(worker)
+  const topic = 'lossy-job-events'
+  const [resultKey] = /result\/\w+/.exec((await app.values(topic)).join())!
+  const producer = new Producer(app.admin, {})
+  for (const key of ['outcome/lossy/0:0', resultKey])
+    await app.settle(producer.send({ topic, key: Buffer.from(key), value: null }))
+  producer.abort()
+  for (const id of ['0:0', '0:1']) {
+    assert.equal((await app.settle(queue.getJob(id)))!.state, 'unknown')
+    await assert.rejects(app.settle(events.waitUntilFinished(id)), { code: 'not-found' })
+    assert.equal((await cli.run(`queue get lossy ${id} --wait`)).code, 1)
+  }
+  assert.deepEqual(
+    (await app.settle(queue.getJobs('completed'))).map(({ id }) => id),
+    ['0:2'],
+  )
+  await close(queue, events)
 })
 
 test('below feature level 38, results are refused', async () => {

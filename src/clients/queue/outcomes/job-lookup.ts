@@ -196,9 +196,14 @@ export async function describeStoredJob(
   ])
   const job = { ...found, progress: reported?.event === 'progress' ? reported.data : undefined }
   if (isJobUnfinished(state)) return { ...job, state }
-  if (ended?.event === 'completed' || ended?.event === 'failed')
-    return { ...job, state: ended.event, outcome: omitsValues ? ended : await withReturnValue(of, ended) }
-  return state === 'gone' ? undefined : { ...job, state: await stateOfStoredJob(of, stored, []) }
+  if (ended?.event === 'completed' || ended?.event === 'failed') {
+    const outcome = omitsValues ? ended : await withReturnValue(of, ended)
+    return outcome === undefined ? { ...job, state: 'unknown' } : { ...job, state: outcome.event, outcome }
+  }
+  if (state === 'gone') return undefined
+  const inferred = await stateOfStoredJob(of, stored, [])
+  // A caller would take a completed job's missing result for null.
+  return { ...job, state: inferred === 'completed' && described.storesResults ? 'unknown' : inferred }
 }
 
 export const isEventOfJob = (event: JobEvent, job: StoredJob): boolean =>
@@ -213,16 +218,14 @@ async function latestEventOf(of: QueueOfGroup, kind: 'outcome' | 'progress', job
   return event !== undefined && isEventOfJob(event, job) ? { ...event, finishedMs: record!.timestampMs } : undefined
 }
 
-/** Reads a large result from its own record. */
-export async function withReturnValue<Event extends JobEvent>(of: QueueOfGroup, event: Event): Promise<Event> {
+/** Reads a large result from its own record. Undefined if that was deleted. */
+export async function withReturnValue<Event extends JobEvent>(
+  of: QueueOfGroup,
+  event: Event,
+): Promise<Event | undefined> {
   if (event.event !== 'completed' || event.resultKey === undefined) return event
   const record = await latestEventRecord(of, event.resultKey)
-  if (record === undefined)
-    throw new QueueError(
-      'not-found',
-      `the result of job ${event.jobId} was deleted from topic ${jobEventsTopicOf(of.topic)}`,
-    )
-  return { ...event, returnvalue: JSON.parse(record.text) }
+  return record && { ...event, returnvalue: JSON.parse(record.text) }
 }
 
 /** The events topic must exist, although the node that is asked for its metadata may not know it yet. */

@@ -109,7 +109,7 @@ export class JobWaits {
       throw new QueueError('not-found', `queue ${of.topic} has no job ${id}; it may have been removed`)
     if (job.outcome !== undefined) return settle(wait, job.outcome)
     if (!isJobUnfinished(job.state))
-      throw new QueueError('not-found', `job ${id} is ${job.state}, and has no stored outcome`)
+      throw new QueueError('not-found', `job ${id} has no stored outcome; its state is ${job.state}`)
     wait.job = job
   }
 }
