@@ -7,7 +7,7 @@ import { alterConfig } from '#clients/client/admin/configs.ts'
 import { createTopic, listTopics } from '#clients/client/admin/topics.ts'
 import { Producer } from '#clients/client/producer/producer.ts'
 import { ShareConsumer, type ShareConsumerRecord } from '#clients/client/share/share-consumer.ts'
-import { UnrecoverableError } from '#clients/queue/errors.ts'
+import { type QueueError, UnrecoverableError } from '#clients/queue/errors.ts'
 import type { JobQueue } from '#clients/queue/queue.ts'
 import type { JobHandler } from '#clients/queue/types.ts'
 import { SimulatedCliRunner } from '#commands/cli/testing/sim-commands.ts'
@@ -272,6 +272,32 @@ test('a job whose result is lost is unknown, and does not look like one without 
     ['0:2'],
   )
   await close(queue, events)
+})
+
+test('an earlier job with the same id is not taken for one that overtook it, or that was removed', async () => {
+  const [queue, events] = [app.queue('twice', RESULTS), app.queueEvents('twice')]
+  const gate = Promise.withResolvers<void>()
+  const handler: JobHandler = async ({ data }) => {
+    app.events.push(`began ${data}`)
+    if (data === 'old') await gate.promise
+    return data
+  }
+  await app.settle(queue.add('old', { jobId: 'same', delay: 10 }))
+  const worker = app.worker('twice', handler, { concurrency: 2 })
+  await app.until(/^began old/)
+  await app.settle(queue.add('new', { jobId: 'same', delay: 10 }))
+  await app.until(/^completed new/)
+  await app.cluster.pass(500)
+  gate.resolve()
+  await app.until(/^completed old/)
+  await app.cluster.pass(500)
+  const { returnvalue } = (await app.settle(queue.getJob('same')))!
+  await app.settle(queue.add('removed', { jobId: 'same', delay: 3_600_000 }))
+  const wait = events.waitUntilFinished('same').catch((error: QueueError) => error.code)
+  await app.cluster.pass(1000)
+  await app.settle(queue.remove('same'))
+  assert.deepEqual([returnvalue, await app.settle(wait)], ['new', 'cancelled'])
+  await close(worker, queue, events)
 })
 
 test('below feature level 38, results are refused', async () => {

@@ -12,7 +12,7 @@ import {
   parseJobEvent,
 } from '#foundation/base/features/job-events.ts'
 import { jobIdOfSchedule, type JobPlace, jobPlaceOfId } from '#foundation/base/features/job-ids.ts'
-import { SCHEDULE_ID_HEADER, scheduleTopicOf } from '#foundation/base/features/schedule-terms.ts'
+import { SCHEDULE_ID_HEADER, SCHEDULE_SOURCE_HEADER, scheduleTopicOf } from '#foundation/base/features/schedule-terms.ts'
 import { isJobUnfinished } from '#foundation/base/features/unique-job-terms.ts'
 import { describeJobRun, type JobRunProgress } from '#clients/client/admin/jobs.ts'
 import { listSchedules, type PendingSchedule } from '#clients/client/admin/schedules.ts'
@@ -35,9 +35,10 @@ export interface FoundJob {
   readonly id: string
   readonly state: JobStateOfId
   readonly record: LogRecord
-  /** Undefined while it is in the schedule topic, where it has `dueMs` instead. */
+  /** Undefined while it is in the schedule topic, where it has `dueMs` and `schedulePartition` instead. */
   readonly stored?: StoredJob
   readonly dueMs?: number
+  readonly schedulePartition?: number
   readonly progress?: unknown
   /** A completed job's has its `returnvalue`, however that was stored. */
   readonly outcome?: JobOutcome
@@ -61,15 +62,19 @@ export function findJob(
   return needingAcls(lookupAclsOf(of), jobOfId(of, id, scheduleKey))
 }
 
-/** Like `findJob`, but cheaper for a job that was found in the queue before. */
-export function findJobAgain(
+/** Finds the same job, or one that has replaced it in the schedule topic. Undefined if it was removed. */
+export async function findJobAgain(
   of: QueueOfGroup,
-  { id, stored }: FoundJob,
+  job: FoundJob,
   scheduleKey?: Uint8Array,
 ): Promise<FoundJob | undefined> {
-  return stored === undefined
-    ? findJob(of, id, scheduleKey)
-    : needingAcls(lookupAclsOf(of), describeStoredJob(of, stored))
+  if (job.stored !== undefined) return needingAcls(lookupAclsOf(of), describeStoredJob(of, job.stored))
+  const found = await findJob(of, job.id, scheduleKey)
+  const source = textHeadersOf(found?.stored?.headers ?? [])[SCHEDULE_SOURCE_HEADER] ?? ''
+  const [, partition, offset = Infinity] = source.split('/').map(Number)
+  // The removal of a schedule uncovers the copy of an earlier one with the same id.
+  const isEarlier = partition === job.schedulePartition && offset < job.record.offset
+  return isEarlier ? undefined : found
 }
 
 /** Looks the job up until it has finished or is gone, or until the wait ends. For callers that follow no events. */
@@ -124,23 +129,26 @@ export async function readScheduledJobs(
           jobIdOfSchedule(utf8TextOf(schedule.id)),
           schedule.state === 'waiting' ? 'delayed' : 'waiting',
         ] as const
-        jobs.set(schedule, { id, state, record: { ...record, key: schedule.targetKey }, dueMs: schedule.dueMs })
+        const { targetKey: key, dueMs } = schedule
+        jobs.set(schedule, { id, state, record: { ...record, key }, dueMs, schedulePartition: partition })
       },
     )
   }
   return once.flatMap((schedule) => jobs.get(schedule) ?? [])
 }
 
-/** The events topic names the last finished job with an id, so only the unfinished part of the queue must be read. */
+/**
+ * The events topic names the last job with an id to get an outcome. That finds a job far behind the group, but a newer
+ * one may have finished before it, or have no outcome.
+ */
 async function newestInQueue(of: QueueOfGroup, id: string): Promise<StoredJob | undefined> {
   const group = await groupProgressOf(of)
   const startOf = (partition: number): number => group.find((own) => own.partitionIndex === partition)?.startOffset ?? 0
   const search = new JobSearch(of.cluster, id, await storedRangesOf(of.cluster, of.topic))
-  await search.readBackTo(startOf)
+  await search.readBackTo((partition) => startOf(partition) - FINISHED_JOBS_SEARCHED_MAX)
   const { hasEventsTopic } = await describeResults(of)
   const named = hasEventsTopic ? await latestEventRecord(of, jobPointerKeyOf(of.group, id)) : undefined
   const finished = named && (await jobAt(of, JSON.parse(named.text) as JobPlace, id))
-  if (finished === undefined) await search.readBackTo((partition) => startOf(partition) - FINISHED_JOBS_SEARCHED_MAX)
   const { newest } = search
   if (newest === undefined || finished === undefined) return newest ?? finished
   return finished.partition !== newest.partition && finished.timestampMs > newest.timestampMs ? finished : newest
