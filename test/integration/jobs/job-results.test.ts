@@ -300,6 +300,22 @@ test('an earlier job with the same id is not taken for one that overtook it, or 
   await close(worker, queue, events)
 })
 
+test('a deleted events topic is created again, also if every result needs it first', async () => {
+  const [queue, events] = [app.queue('reborn', RESULTS), app.queueEvents('reborn')]
+  const seen: string[] = []
+  events.on('completed', ({ jobId }) => void seen.push(jobId)).on('error', () => undefined)
+  await app.settle(events.waitUntilReady())
+  const run = async () => (await queue.add(0, { attempts: 1 })).waitUntilFinished(events)
+  const worker = app.worker('reborn', () => LARGE_RESULT)
+  for (const _ of numbers(2)) await app.settle(run())
+  await app.cluster.pass(1000)
+  await cli.out('topic delete reborn-job-events --yes')
+  assert.equal(await app.settle(run()), LARGE_RESULT)
+  await app.cluster.pass(10_000)
+  assert.deepEqual(seen, ['0:0', '0:1', '0:2'])
+  await close(worker, queue, events)
+})
+
 test('below feature level 38, results are refused', async () => {
   const cluster = SimCluster.off({ nodes: 1, config: CONFIG })
   cluster.levels.set(1, { ...SUPPORTED_FEATURE_LEVELS, max: FeatureLevel.KEYS_AND_JOBS - 1 })

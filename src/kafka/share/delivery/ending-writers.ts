@@ -17,7 +17,7 @@ export class EndingWriters {
   readonly #loops: readonly PendingWriteLoop[]
 
   constructor({ env, deadLetters, jobEvents }: SharePartitionContext, options: EndingWritersOptions) {
-    this.#outcomes = new OutcomeWriter({ ...options, topics: jobEvents })
+    this.#outcomes = new OutcomeWriter({ ...options, env, topics: jobEvents })
     const writers = [new DeadLetterWriter({ ...options, env, topics: deadLetters }), this.#outcomes]
     this.#loops = writers.map((writer) => new PendingWriteLoop(env.timers, writer, options.onWritten))
   }

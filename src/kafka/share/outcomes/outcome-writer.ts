@@ -2,6 +2,7 @@
 // with the outcome, append the outcome to the events topic, persist the final state. So a job with a published outcome
 // is never redelivered, and a crash between the last two steps only repeats that outcome (law R9.27).
 
+import type { Env } from '#foundation/env/env.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import type { DeliveryRange } from '../delivery/delivery-ranges.ts'
 import type { DeliveryWindow } from '../delivery/delivery-window.ts'
@@ -10,6 +11,7 @@ import type { SharePartitionId, ShareSourceReplica } from '../ports.ts'
 import type { JobEventTopics } from './event-topics.ts'
 
 export interface OutcomeWriterOptions {
+  readonly env: Pick<Env, 'clock'>
   readonly id: SharePartitionId
   readonly source: ShareSourceReplica
   readonly window: Pick<DeliveryWindow, 'endings' | 'rules'>
@@ -18,19 +20,22 @@ export interface OutcomeWriterOptions {
   readonly flush: () => Promise<ErrorCode>
 }
 
+const PREPARE_INTERVAL_MS = 2000
+
 export class OutcomeWriter implements PendingWrite {
   readonly #options: OutcomeWriterOptions
-  #isPrepared = false
+  #nextPrepareMs = -Infinity
 
   constructor(options: OutcomeWriterOptions) {
     this.#options = options
   }
 
-  /** Creates the events topic when the queue begins to store results. */
+  /** Creates the events topic whenever it is missing, because a worker must write a large result before it accepts. */
   prepare(): void {
-    const { id, window, topics } = this.#options
-    if (window.rules.hasResults && !this.#isPrepared) void topics.prepare(id)
-    this.#isPrepared = window.rules.hasResults
+    const { env, id, window, topics } = this.#options
+    if (!window.rules.hasResults || env.clock.monotonicMs() < this.#nextPrepareMs) return
+    this.#nextPrepareMs = env.clock.monotonicMs() + PREPARE_INTERVAL_MS
+    void topics.prepare(id)
   }
 
   pending(): DeliveryRange[] {
