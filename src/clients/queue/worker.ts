@@ -344,7 +344,10 @@ export class JobWorker<Data = unknown, Result = unknown> extends EventEmitter<Wo
     return (this.#reports ??= new JobReports(this.#cluster, this.#settings, (error) => this.#report(error)))
   }
 
-  /** A run whose result can't be stored has failed. Its next attempt in this worker uses the result again. */
+  /**
+   * A run whose result is refused has failed. After an outage, its job is handed back instead, which costs no attempt.
+   * The job's next delivery to this worker uses the result again.
+   */
   async #storeReports(
     record: ShareConsumerRecord,
     run: EndedRun<Data, Result>,
@@ -356,7 +359,8 @@ export class JobWorker<Data = unknown, Result = unknown> extends EventEmitter<Wo
     } catch (thrown) {
       const error = errorOf(thrown)
       if (!isUnrecoverable(error)) this.#runner.keepUnconfirmed(record, run.job, run.result)
-      return { run: { kind: 'failed', job: run.job, error } }
+      const isOutage = error instanceof QueueError && ['unavailable', 'unknown-outcome'].includes(error.code)
+      return { run: { kind: isOutage ? 'interrupted' : 'failed', job: run.job, error } }
     }
   }
 

@@ -11,7 +11,7 @@ import { type QueueError, UnrecoverableError } from '#clients/queue/errors.ts'
 import type { JobQueue } from '#clients/queue/queue.ts'
 import type { JobHandler } from '#clients/queue/types.ts'
 import { SimulatedCliRunner } from '#commands/cli/testing/sim-commands.ts'
-import { INLINE_RESULT_BYTES_MAX, JOB_VALUE_BYTES_MAX } from '#foundation/base/features/job-events.ts'
+import { INLINE_RESULT_BYTES_MAX, JOB_VALUE_BYTES_MAX, jobEventsTopicConfigs } from '#foundation/base/features/job-events.ts'
 import { FeatureLevel, SUPPORTED_FEATURE_LEVELS } from '#foundation/base/format-level.ts'
 import { SimCluster } from '#node/server/testing/sim-cluster.ts'
 import { App, CONFIG, numbers } from './app.ts'
@@ -314,6 +314,27 @@ test('a deleted events topic is created again, also if every result needs it fir
   await app.cluster.pass(10_000)
   assert.deepEqual(seen, ['0:0', '0:1', '0:2'])
   await close(worker, queue, events)
+})
+
+test('an outage of the events topic costs a job with a large result no attempt', async () => {
+  const topic = 'outage-job-events'
+  const queue = app.queue('outage', RESULTS)
+  await app.settle(queue.add(0, { attempts: 1 }))
+  await app.settle(
+    createTopic(app.admin, { name: topic, partitions: 1, replicationFactor: 1, configs: jobEventsTopicConfigs('-1') }),
+  )
+  await app.cluster.pass(500)
+  const leader = app.cluster.leaderOf(topic)!
+  app.cluster.kill(leader)
+  await app.cluster.pass(5000)
+  let runs = 0
+  const worker = app.worker('outage', () => `${++runs}${LARGE_RESULT}`, { timeout: 3000 })
+  await app.until(/^retried|^dead/)
+  await app.cluster.boot(leader)
+  assert.equal(app.count(/^dead/), 0)
+  await app.until(/^completed/)
+  assert.deepEqual(await shown(queue, '0:0'), ['completed', 0, 0, `1${LARGE_RESULT}`, undefined, 1])
+  await close(worker, queue)
 })
 
 test('below feature level 38, results are refused', async () => {
