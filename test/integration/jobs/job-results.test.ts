@@ -151,6 +151,7 @@ test('getJobs pages each state, and the commands print jobs', async () => {
     [await listed('waiting', 1, 1), await listed('waiting', 3), await listed('waiting', 2, 1)],
     ['d', '', ''],
   )
+  assert.deepEqual([await listed('delayed', 0, 0), await listed('delayed', 1, 2)], ['late', 'soon,retry'])
   await assert.rejects(queue.getJobs('done' as never), TypeError)
   assert.match(
     await cli.out('queue jobs listed -n 1'),

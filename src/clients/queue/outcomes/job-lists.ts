@@ -111,15 +111,15 @@ const inOrder = <T>(items: readonly T[], isAscending: boolean): readonly T[] =>
 async function* unfinishedJobs(
   of: QueueOfGroup,
   state: UnfinishedProgress,
-  { isAscending }: JobPage,
+  page: JobPage,
 ): AsyncGenerator<Candidate> {
-  for (const source of inOrder([jobsInQueue, jobsInSchedules], isAscending)) yield* source(of, state, isAscending)
+  for (const source of inOrder([jobsInQueue, jobsInSchedules], page.isAscending)) yield* source(of, state, page)
 }
 
 async function* jobsInQueue(
   of: QueueOfGroup,
   state: UnfinishedProgress,
-  isAscending: boolean,
+  { isAscending }: JobPage,
 ): AsyncGenerator<Candidate> {
   const { cluster, topic, group: groupId } = of
   const group = await groupProgressOf(of)
@@ -158,7 +158,7 @@ async function* jobsInQueue(
 async function* jobsInSchedules(
   { cluster, topic: queue }: QueueOfGroup,
   state: UnfinishedProgress,
-  isAscending: boolean,
+  { start, end, isAscending }: JobPage,
 ): AsyncGenerator<Candidate> {
   const topic = state === 'active' ? undefined : await findScheduleTopic(cluster, queue)
   if (topic === undefined) return
@@ -174,7 +174,12 @@ async function* jobsInSchedules(
       after = next
     } while (after !== undefined)
   }
-  yield* isAscending ? ascending(topic) : (await Array.fromAsync(ascending(topic))).reverse()
+  if (isAscending) return yield* ascending(topic)
+  // Brokers list schedules only in ascending order. Keep those that the page can reach, because a node runs this too.
+  const reach = Math.min(end < 0 ? Infinity : end, start + LISTED_JOBS_MAX) + 1
+  let last: PendingSchedule[] = []
+  for await (const schedule of ascending(topic)) if (last.push(schedule) >= 2 * reach) last = last.slice(-reach)
+  yield* last.reverse()
 }
 
 /** In the order of their outcomes, within each partition of the events topic. */
