@@ -11,7 +11,11 @@ import { type QueueError, UnrecoverableError } from '#clients/queue/errors.ts'
 import type { JobQueue } from '#clients/queue/queue.ts'
 import type { JobHandler } from '#clients/queue/types.ts'
 import { SimulatedCliRunner } from '#commands/cli/testing/sim-commands.ts'
-import { INLINE_RESULT_BYTES_MAX, JOB_VALUE_BYTES_MAX, jobEventsTopicConfigs } from '#foundation/base/features/job-events.ts'
+import {
+  INLINE_RESULT_BYTES_MAX,
+  JOB_VALUE_BYTES_MAX,
+  jobEventsTopicConfigs,
+} from '#foundation/base/features/job-events.ts'
 import { FeatureLevel, SUPPORTED_FEATURE_LEVELS } from '#foundation/base/format-level.ts'
 import { SimCluster } from '#node/server/testing/sim-cluster.ts'
 import { App, CONFIG, numbers } from './app.ts'

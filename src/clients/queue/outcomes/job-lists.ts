@@ -108,11 +108,7 @@ const inOrder = <T>(items: readonly T[], isAscending: boolean): readonly T[] =>
   isAscending ? items : items.toReversed()
 
 /** In ascending order: those in the queue by partition and offset, and then those in the schedule topic by due time. */
-async function* unfinishedJobs(
-  of: QueueOfGroup,
-  state: UnfinishedProgress,
-  page: JobPage,
-): AsyncGenerator<Candidate> {
+async function* unfinishedJobs(of: QueueOfGroup, state: UnfinishedProgress, page: JobPage): AsyncGenerator<Candidate> {
   for (const source of inOrder([jobsInQueue, jobsInSchedules], page.isAscending)) yield* source(of, state, page)
 }
 

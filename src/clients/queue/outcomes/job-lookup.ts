@@ -12,7 +12,11 @@ import {
   parseJobEvent,
 } from '#foundation/base/features/job-events.ts'
 import { jobIdOfSchedule, type JobPlace, jobPlaceOfId } from '#foundation/base/features/job-ids.ts'
-import { SCHEDULE_ID_HEADER, SCHEDULE_SOURCE_HEADER, scheduleTopicOf } from '#foundation/base/features/schedule-terms.ts'
+import {
+  SCHEDULE_ID_HEADER,
+  SCHEDULE_SOURCE_HEADER,
+  scheduleTopicOf,
+} from '#foundation/base/features/schedule-terms.ts'
 import { isJobUnfinished } from '#foundation/base/features/unique-job-terms.ts'
 import { describeJobRun, type JobRunProgress } from '#clients/client/admin/jobs.ts'
 import { listSchedules, type PendingSchedule } from '#clients/client/admin/schedules.ts'
