@@ -17,10 +17,16 @@ import { type Surface, SURFACES } from './surfaces.ts'
 /** The breaks whose upgrade step is in the changelog, by surface. Empty this at each release. */
 const INTENDED_BREAKS: Readonly<Record<string, readonly string[]>> = {
   'HTTP routes': [
-    'POST /topics/{name}/records 201',
-    'POST /topics/{name}/records/batch 200',
-    'POST /groups/{id}/offsets 200',
-  ].flatMap((response) => ['warnings', 'warnings[]'].map((field) => `gone: ${response} application/json.${field}`)),
+    // Only a node that is older than the last release could cause these values.
+    'gone: GET /cluster/scrub 200 application/json.nodes[].problem = "unsupported"',
+    'gone: POST /cluster/scrub 200 application/json.nodes[].problem = "unsupported"',
+    'gone: GET /cluster/top 200 application/json.missingNodes[].reason = "too-old"',
+    ...[
+      'POST /topics/{name}/records 201',
+      'POST /topics/{name}/records/batch 200',
+      'POST /groups/{id}/offsets 200',
+    ].flatMap((response) => ['warnings', 'warnings[]'].map((field) => `gone: ${response} application/json.${field}`)),
+  ],
   configs: ['gone: http.metrics, default all'],
 }
 
@@ -44,7 +50,7 @@ for (const [name, surfaceOf] of Object.entries(SURFACES)) {
     const released = await surfaceOf(buildRelease(LAST_RELEASE))
     assert.notEqual(released.offers.length, 0)
     t.diagnostic(`${released.offers.length} facts`)
-    assert.deepEqual(breaksOf(released, await surfaceOf(ROOT)), INTENDED_BREAKS[name] ?? [])
+    assert.deepEqual(breaksOf(released, await surfaceOf(ROOT)).toSorted(), INTENDED_BREAKS[name]?.toSorted() ?? [])
   })
 }
 

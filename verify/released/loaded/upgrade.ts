@@ -393,7 +393,7 @@ async function main(directory: string): Promise<void> {
 
   const target = await startSite('target', 1, CHRONIK)
   await check('the backup restores everything', async () => {
-    await target.run(CHRONIK, `restore ${store} ${KEY}`)
+    await target.run(CHRONIK, `restore ${store} ${KEY} --keep-password`)
     assert.deepEqual(await Promise.all(TOPICS.map((topic) => recordsOf(target, CHRONIK, topic))), records)
     assert.deepEqual(await Promise.all(GROUPS.map((group) => offsetsOf(target, group))), offsets)
     assert.deepEqual(await stateOf(target, CHRONIK), state)
