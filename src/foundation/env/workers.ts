@@ -6,9 +6,10 @@ export type WorkerHandler<Request, Response> = (request: Request) => Promise<Res
 
 /**
  * Collects the thread's garbage if there is much of it. The heap limit counts garbage too, so a handler that works
- * through many items calls this between them. It takes a few microseconds otherwise.
+ * through many items calls this between them. It takes a few microseconds otherwise. Buffers lie outside the heap, so
+ * a handler that has dropped a large one sets `isForced`.
  */
-export type RelieveHeap = () => void
+export type RelieveHeap = (isForced?: boolean) => void
 
 /**
  * The exports of a module that runs in a worker thread. Load the module only with `import()`, so that the bundler emits

@@ -6,7 +6,8 @@ import { BadBatchError, openRecordCursor } from '#foundation/records/read.ts'
 import type { RecordCursor } from '#foundation/records/record-cursor.ts'
 import { RECORD_ERRORS_MAX, type RecordError } from '#foundation/records/validate.ts'
 import { InvalidSchemaError, SchemaTooComplexError } from '#foundation/schemas/errors.ts'
-import { type RecordCodec, withFieldPath } from '#foundation/schemas/records/codec.ts'
+import { parsesWithin } from '#foundation/schemas/json-schema/parse-memory.ts'
+import { type RecordCodec, recordProblem, withFieldPath } from '#foundation/schemas/records/codec.ts'
 import { payloadAfterSchemaId, readSchemaId, SCHEMA_ID_HEADERS } from '#foundation/schemas/records/framing.ts'
 import { loadRecordCodec } from '#foundation/schemas/records/load-codec.ts'
 import type { SchemaWithReferences } from '#foundation/schemas/schema.ts'
@@ -19,8 +20,10 @@ import {
   type PayloadJobResult,
   SCHEMA_IDS_PER_BATCH_MAX,
   type SchemaRef,
+  type SchemaToCompile,
 } from './jobs.ts'
 
+const MIB = 1024 * 1024
 const COMPILED_MAX = 1000
 const COMPILED_CHARACTERS_MAX = 4 * 1024 * 1024
 const MESSAGE_CHARACTERS_MAX = 400
@@ -31,6 +34,8 @@ const MESSAGE_CHARACTERS_MAX = 400
 const MESSAGE_CHARACTERS_PER_BYTE = 4
 /** The heap is relieved after this many bytes of payloads, so that the garbage of earlier records fails no batch. */
 const RELIEF_BYTES = 64 * 1024
+/** A batch that decompresses to this size is collected at once, because an idle thread would keep it. */
+const LARGE_BATCH_BYTES = 8 * MIB
 
 /** A codec, or the reason why the schema has none. */
 type Compiled = Pick<RecordCodec, 'check'> | string
@@ -53,7 +58,7 @@ export class PayloadChecker {
     this.#relieveHeap = relieveHeap
   }
 
-  async compile(key: string, schema: SchemaWithReferences, keep: ReadonlySet<string>): Promise<void> {
+  async compile({ key, schema, keep, heapMegabytesMax }: SchemaToCompile): Promise<void> {
     for (const [other, { characters }] of this.#compiled) {
       if (this.#compiled.size < COMPILED_MAX && this.#characters <= COMPILED_CHARACTERS_MAX) break
       if (keep.has(other)) continue
@@ -62,7 +67,7 @@ export class PayloadChecker {
     }
     const characters = schemaTextLength(schema)
     this.#relieveHeap?.()
-    const codec = await compileSchema(schema)
+    const codec = await compileSchema(schema, heapMegabytesMax)
     const compiled = typeof codec === 'string' ? codec : this.#withRelief(codec)
     this.#compiled.set(key, { compiled, characters })
     this.#characters += characters
@@ -76,7 +81,11 @@ export class PayloadChecker {
       if (entry !== undefined && this.#compiled.delete(key)) this.#compiled.set(key, entry)
       return entry?.compiled
     }
-    const results = batches.map((batch) => checkBatch(batch, compiledOf))
+    const results = batches.map((batch) => {
+      const { result, bytes } = openAndCheck(batch, compiledOf)
+      if (bytes >= RELIEF_BYTES) this.#relieveHeap?.(bytes >= LARGE_BATCH_BYTES)
+      return result
+    })
     const keys = [...used].filter((key) => !this.#compiled.has(key))
     return keys.length > 0 ? { kind: 'uncompiled', keys, used } : { kind: 'results', results }
   }
@@ -95,12 +104,12 @@ export class PayloadChecker {
   }
 }
 
-async function compileSchema(schema: SchemaWithReferences): Promise<Compiled> {
+async function compileSchema(schema: SchemaWithReferences, heapMegabytesMax: number): Promise<Compiled> {
   let reason: string | undefined
   try {
     const codec = await loadRecordCodec(schema)
     reason = codec.whyUncheckable()
-    if (reason === undefined) return codec
+    if (reason === undefined) return schema.type === 'JSON' ? withParseLimit(codec, heapMegabytesMax) : codec
   } catch (error) {
     if (!(error instanceof InvalidSchemaError || error instanceof SchemaTooComplexError)) throw error
     reason = error.message
@@ -108,16 +117,27 @@ async function compileSchema(schema: SchemaWithReferences): Promise<Compiled> {
   return `its schema cannot be checked: ${reason}`
 }
 
+/** The binary formats need no such limit, because they are checked in place. */
+function withParseLimit(codec: RecordCodec, megabytesMax: number): Compiled {
+  const tooLarge = recordProblem(`parsing it would take more than ${megabytesMax} MB of memory; send smaller records`)
+  return { check: (payload) => (parsesWithin(payload, megabytesMax * MIB) ? codec.check(payload) : tooLarge) }
+}
+
 type CompiledOf = (key: string) => Compiled | undefined
 
-function checkBatch(batch: BatchToCheck, compiledOf: CompiledOf): BatchResult {
+/** Also returns how many bytes the batch may have taken. Nothing refers to them afterwards. */
+function openAndCheck(batch: BatchToCheck, compiledOf: CompiledOf): { result: BatchResult; bytes: number } {
   let cursor: RecordCursor
   try {
     cursor = openRecordCursor(batch.bytes, 0, batch.uncompressedBytesMax)
   } catch (error) {
     if (!(error instanceof BadBatchError)) throw error
-    return { kind: 'unreadable', message: error.message }
+    return { result: { kind: 'unreadable', message: error.message }, bytes: batch.uncompressedBytesMax }
   }
+  return { result: checkBatch(batch, cursor, compiledOf), bytes: cursor.bytes.length }
+}
+
+function checkBatch(batch: BatchToCheck, cursor: RecordCursor, compiledOf: CompiledOf): BatchResult {
   const keyHeader = batch.keyHeader === undefined ? undefined : Buffer.from(batch.keyHeader)
   const exemptHeader = batch.exemptHeader === undefined ? undefined : Buffer.from(batch.exemptHeader)
   const parts = batch.parts.map((part) => new PartChecker(part, keyHeader, compiledOf))

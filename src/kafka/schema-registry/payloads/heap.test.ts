@@ -15,7 +15,7 @@ const PROGRAM = `
 
   const thread = new NodeWorkers().start(program, { heapMegabytesMax: 64 })
   const schema = { type: 'JSON', text: '{"uniqueItems":true}', references: [] }
-  await thread.run({ job: 'compile', key: 'k', schema, keep: new Set() })
+  await thread.run({ job: 'compile', key: 'k', schema, keep: new Set(), heapMegabytesMax: 64 })
   const value = Buffer.from(JSON.stringify(Array.from({ length: 40_000 }, (_, i) => ({ a: i, b: 'x' + i }))))
   const bytes = buildBatch(Array.from({ length: 12 }, () => ({ key: null, value, timestampMs: 0 })))
   const parts = [{ part: 'value', bindings: new Map([[NO_ID, { keys: ['k'] }]]) }]

@@ -51,15 +51,17 @@ export type BatchResult =
   | { readonly kind: 'unbound'; readonly refs: readonly (readonly SchemaRef[])[] }
   | { readonly kind: 'unreadable'; readonly message: string }
 
+export interface SchemaToCompile {
+  readonly key: string
+  readonly schema: SchemaWithReferences
+  /** To make room, the thread may drop any schema but these. */
+  readonly keep: ReadonlySet<string>
+  readonly heapMegabytesMax: number
+}
+
 export type PayloadJob =
   | { readonly job: 'check'; readonly batches: readonly BatchToCheck[] }
-  /** To make room, the thread may drop any schema but those in `keep`. */
-  | {
-      readonly job: 'compile'
-      readonly key: string
-      readonly schema: SchemaWithReferences
-      readonly keep: ReadonlySet<string>
-    }
+  | ({ readonly job: 'compile' } & SchemaToCompile)
 
 export type PayloadJobResult =
   | { readonly kind: 'results'; readonly results: readonly BatchResult[] }

@@ -12,7 +12,7 @@ export async function loadWorkerHandler(
   const checker = new (await import('./checker.ts')).PayloadChecker(relieveHeap)
   return async (request) => {
     if (request.job === 'check') return checker.check(request.batches)
-    await checker.compile(request.key, request.schema, request.keep)
+    await checker.compile(request)
     return { kind: 'compiled' }
   }
 }

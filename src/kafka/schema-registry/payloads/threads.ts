@@ -186,7 +186,7 @@ export class PayloadThreads {
         if (lane === this.#fast && nowMs - (compilingSinceMs ??= nowMs) > PAYLOAD_LIMITS.setUpMs) return 'timeout'
         const schema = checks.find(({ schemas }) => schemas.has(key))!.schemas.get(key)!
         const compiled = await thread.run(
-          { job: 'compile', key, schema, keep: response.used },
+          { job: 'compile', key, schema, keep: response.used, heapMegabytesMax: this.#heapMegabytesMax },
           1,
           PAYLOAD_LIMITS.setUpMs,
         )

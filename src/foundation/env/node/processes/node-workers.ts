@@ -18,9 +18,9 @@ const { parentPort, workerData } = require('node:worker_threads')
 function createHeapRelief() {
   let collect = globalThis.gc
   let liveBytes = 0
-  return () => {
+  return (isForced) => {
     const v8 = require('node:v8')
-    if (v8.getHeapStatistics().used_heap_size < liveBytes + (workerData.heapBytesMax - liveBytes) / 3) return
+    if (!isForced && v8.getHeapStatistics().used_heap_size < liveBytes + (workerData.heapBytesMax - liveBytes) / 3) return
     if (collect === undefined) {
       v8.setFlagsFromString('--expose-gc')
       collect = require('node:vm').runInNewContext('globalThis.gc')
