@@ -19,12 +19,29 @@ export interface WorkerQueueOptions<Request, Response> extends WorkerLimits {
   readonly sizeMax: number
 }
 
-export type QueuedOutcome<Response> = WorkerOutcome<Response> | { readonly kind: 'timeout' | 'queue-full' }
+/** A part of a request that has its own limit of CPU time. No two steps of a request have the same id. */
+export interface WorkerStep {
+  readonly id: number
+  readonly cpuMsMax: number
+}
+
+export interface RequestLimits {
+  readonly timeoutMsMin?: number
+  /** Returns the step that the thread is in. It needs `cpuTime`. */
+  readonly currentStep?: (() => WorkerStep | undefined) | undefined
+}
+
+export type QueuedOutcome<Response> =
+  | WorkerOutcome<Response>
+  /** With `step`, that step has exceeded its own limit. */
+  | { readonly kind: 'timeout'; readonly step?: WorkerStep }
+  | { readonly kind: 'queue-full' }
 
 export type WorkerEnv = Pick<Env, 'workers' | 'timers'> & { readonly host: Pick<Host, 'compute'> }
 
 /** A request's CPU time counts from this long after its start, so that short requests are not measured. */
 const UNMEASURED_MS = 50
+const STEP_POLL_MS = 100
 
 export class WorkerQueue<Request, Response> {
   readonly #env: WorkerEnv
@@ -46,7 +63,7 @@ export class WorkerQueue<Request, Response> {
    * Queues the request, which counts as `size` towards `sizeMax`. Its timeout is at least `timeoutMsMin`. Rejects if the
    * handler throws.
    */
-  async run(request: Request, size: number, timeoutMsMin = 0): Promise<QueuedOutcome<Response>> {
+  async run(request: Request, size: number, limits: RequestLimits = {}): Promise<QueuedOutcome<Response>> {
     if (this.#closed) return { kind: 'stopped' }
     const { lengthMax, sizeMax, idleMs } = this.#options
     if (this.#length >= lengthMax || (this.#length > 0 && this.#size + size > sizeMax)) {
@@ -56,7 +73,7 @@ export class WorkerQueue<Request, Response> {
     this.#size += size
     this.#idleTimer?.cancel()
     try {
-      return await this.#enqueue(() => this.#execute(request, timeoutMsMin))
+      return await this.#enqueue(() => this.#execute(request, limits))
     } finally {
       this.#length -= 1
       this.#size -= size
@@ -82,7 +99,7 @@ export class WorkerQueue<Request, Response> {
     return result
   }
 
-  async #execute(request: Request, timeoutMsMin: number): Promise<QueuedOutcome<Response>> {
+  async #execute(request: Request, { timeoutMsMin = 0, currentStep }: RequestLimits): Promise<QueuedOutcome<Response>> {
     const { cpuTime } = this.#options
     const startMs = this.#thread === undefined ? (cpuTime?.startMs ?? 0) : 0
     const timeoutMs = Math.max(this.#options.timeoutMs, timeoutMsMin, startMs)
@@ -93,11 +110,11 @@ export class WorkerQueue<Request, Response> {
     }
     if (this.#thread === undefined) return { kind: 'stopped' }
     const timeout = Promise.withResolvers<QueuedOutcome<Response>>()
-    const expire = (): void => timeout.resolve({ kind: 'timeout' })
+    const expire = (step?: WorkerStep): void => timeout.resolve({ kind: 'timeout', ...(step && { step }) })
     const timer =
       cpuTime === undefined
         ? this.#env.timers.after(timeoutMs, expire)
-        : this.#afterCpuTime(this.#thread, timeoutMs, expire, timeout.reject)
+        : this.#afterCpuTime(this.#thread, timeoutMs, currentStep, expire, timeout.reject)
     let outcome: QueuedOutcome<Response> | undefined
     try {
       outcome = await Promise.race([this.#thread.run(request), timeout.promise])
@@ -111,18 +128,28 @@ export class WorkerQueue<Request, Response> {
   #afterCpuTime(
     thread: WorkerThread<Request, Response>,
     ms: number,
-    expire: () => void,
+    currentStep: RequestLimits['currentStep'],
+    expire: (step?: WorkerStep) => void,
     fail: (error: unknown) => void,
   ): Pick<Timer, 'cancel'> {
     let isCancelled = false
     let firstMs: number | undefined
+    let watched: { readonly id: number; readonly sinceMs: number } | undefined
     const measure = async (): Promise<void> => {
+      const stepBefore = currentStep?.()
       const nowMs = await thread.cpuMs?.()
       if (isCancelled) return
       firstMs ??= nowMs
       const leftMs = nowMs === undefined ? ms : ms - (nowMs - firstMs!)
+      const step = currentStep?.()
+      // A reading counts for a step only if the thread was in it both before and after.
+      if (step !== undefined && step.id === stepBefore?.id && nowMs !== undefined) {
+        if (watched?.id !== step.id) watched = { id: step.id, sinceMs: nowMs }
+        if (nowMs - watched.sinceMs >= step.cpuMsMax) return expire(step)
+      }
       if (leftMs <= 0) return expire()
-      timer = this.#env.timers.after(Math.max(UNMEASURED_MS, Math.ceil(leftMs)), () => void measure().catch(fail))
+      const waitMs = currentStep === undefined ? leftMs : Math.min(leftMs, STEP_POLL_MS)
+      timer = this.#env.timers.after(Math.max(UNMEASURED_MS, Math.ceil(waitMs)), () => void measure().catch(fail))
     }
     let timer = this.#env.timers.after(UNMEASURED_MS, () => void measure().catch(fail))
     return {

@@ -97,7 +97,10 @@ async function isolatesPatterns({ cluster, urls }: Fixture): Promise<void> {
   await Promise.all([send('pathological', 'aaa'), send('healthy', 'a')])
   const state = { isRefused: false }
   const refused = assert
-    .rejects(send('pathological', `${'a'.repeat(60)}!`), /INVALID_RECORD.*takes more than 10000 ms of CPU time/)
+    .rejects(
+      send('pathological', 'a'.repeat(60).padEnd(800_000, '!')),
+      /INVALID_RECORD.*takes more than 8000 ms of CPU time/,
+    )
     .finally(() => (state.isRefused = true))
   const waitsMs: number[] = []
   const measure = async (): Promise<void> => {

@@ -109,7 +109,8 @@ function refusalOf(result: PayloadResult): ProduceRefused | undefined {
   if (result.kind === 'busy') return retriable(result.message)
   const refusal = { kind: 'refused', error: ErrorCode.INVALID_RECORD } as const
   if (result.kind !== 'checked') {
-    return { ...refusal, message: `payload validation failed: ${result.message}`, recordErrors: [] }
+    const recordErrors = result.kind === 'exhausted' && result.culprit ? [result.culprit] : []
+    return { ...refusal, message: `payload validation failed: ${result.message}`, recordErrors }
   }
   const [first] = result.errors
   if (first === undefined) return undefined

@@ -9,7 +9,7 @@ import { isSameJson } from '../content.ts'
 import { RegistryError } from '../errors.ts'
 import type { PayloadSchemaCache, SchemaAnswer } from './schema-cache.ts'
 
-export interface BatchToValidate extends Omit<BatchToCheck, 'parts'> {
+export interface BatchToValidate extends Omit<BatchToCheck, 'parts' | 'progress' | 'onlyIndex'> {
   readonly topic: string
   readonly rules: PayloadRules
   /** Called with the time that a thread has spent on the batch. */

@@ -22,6 +22,7 @@ import {
   type SchemaRef,
   type SchemaToCompile,
 } from './jobs.ts'
+import { markNoRecord, markRecord } from './progress.ts'
 
 const MIB = 1024 * 1024
 const COMPILED_MAX = 1000
@@ -138,6 +139,7 @@ function openAndCheck(batch: BatchToCheck, compiledOf: CompiledOf): { result: Ba
 }
 
 function checkBatch(batch: BatchToCheck, cursor: RecordCursor, compiledOf: CompiledOf): BatchResult {
+  const { progress, onlyIndex } = batch
   const keyHeader = batch.keyHeader === undefined ? undefined : Buffer.from(batch.keyHeader)
   const exemptHeader = batch.exemptHeader === undefined ? undefined : Buffer.from(batch.exemptHeader)
   const parts = batch.parts.map((part) => new PartChecker(part, keyHeader, compiledOf))
@@ -145,6 +147,8 @@ function checkBatch(batch: BatchToCheck, cursor: RecordCursor, compiledOf: Compi
   let last: RecordError | undefined
   let [index, invalid, charactersLeft] = [0, 0, MESSAGE_CHARACTERS_PER_BYTE * batch.bytes.length]
   for (; cursor.next(); index++) {
+    if (onlyIndex !== undefined && index !== onlyIndex) continue
+    if (progress) markRecord(progress, index, Math.max(0, cursor.keyBytes) + Math.max(0, cursor.valueBytes))
     // A schedule without a value is a cancellation, and has no copy.
     if (keyHeader !== undefined && cursor.valueBytes < 0) continue
     if (exemptHeader !== undefined && lastHeaderOf(cursor, exemptHeader) !== undefined) continue
@@ -155,6 +159,7 @@ function checkBatch(batch: BatchToCheck, cursor: RecordCursor, compiledOf: Compi
     charactersLeft -= last.message.length
     if (++invalid <= RECORD_ERRORS_MAX || charactersLeft >= 0) errors.push(last)
   }
+  if (progress) markNoRecord(progress)
   if (cursor.fault !== undefined) return { kind: 'unreadable', message: `record ${index}: ${cursor.fault}` }
   if (parts.some(({ unbound }) => unbound.length > 0)) {
     return { kind: 'unbound', refs: parts.map(({ unbound }) => unbound) }

@@ -4,6 +4,7 @@
 import type { RecordError } from '#foundation/records/validate.ts'
 import type { RecordPart } from '#foundation/schemas/records/framing.ts'
 import type { SchemaWithReferences } from '#foundation/schemas/schema.ts'
+import type { CheckProgress } from './progress.ts'
 
 /** A schema id, a GUID, or `NO_ID`. */
 export type SchemaRef = number | string
@@ -32,6 +33,10 @@ export interface BatchToCheck {
   /** Records with this header are not checked. */
   readonly exemptHeader?: string | undefined
   readonly parts: readonly PartToCheck[]
+  /** Where the thread marks the record that it is checking. */
+  readonly progress?: CheckProgress | undefined
+  /** Checks only the record with this index, to learn whether it exhausts the heap on its own. */
+  readonly onlyIndex?: number | undefined
 }
 
 export interface CheckedBatch {

@@ -1,11 +1,14 @@
 // Runs payload checks on two threads, so that one topic's costly schema or records can't stop the others (decision
 // 0225). Every topic begins on the *fast* thread, where topics take turns and a job gets little CPU time. A topic whose
 // job exceeds it moves to the *slow* thread for a while. Only there can a batch exhaust its limit, and only on its own.
+// On each thread, the topic that has had the least time goes next.
 
 import type { Env } from '#foundation/env/env.ts'
-import { type QueuedOutcome, type WorkerEnv, WorkerQueue } from '#foundation/env/worker-queue.ts'
+import { type QueuedOutcome, type WorkerEnv, WorkerQueue, type WorkerStep } from '#foundation/env/worker-queue.ts'
+import type { RecordError } from '#foundation/records/validate.ts'
 import type { SchemaWithReferences } from '#foundation/schemas/schema.ts'
 import type { BatchResult, BatchToCheck, PayloadJob, PayloadJobResult } from './jobs.ts'
+import { type CheckProgress, markedRecord, newCheckProgress } from './progress.ts'
 
 export const PAYLOAD_LIMITS = {
   /** The CPU time of a job on the fast thread. Starting the thread or compiling its schemas may take `setUpMs`. */
@@ -13,6 +16,10 @@ export const PAYLOAD_LIMITS = {
   setUpMs: 2_000,
   /** The CPU time of one batch, or of compiling one schema, on the slow thread. */
   slowMs: 10_000,
+  /** The CPU time of one record on the slow thread: `recordMs`, and 1 ms more for each `recordBytesPerMs`. */
+  recordMs: 1_000,
+  recordBytesPerMs: 100,
+  recordMsMax: 8_000,
   /** How long a topic stays on the slow thread after its last slow job. */
   demotedMs: 60_000,
   /** A batch that has waited this long for its turn is not checked. */
@@ -37,7 +44,12 @@ export interface PayloadCheck {
 }
 
 /** `exhausted`: the batch alone exceeds a limit. `busy`: it was not checked, and may be tried again. */
-type Failure = { readonly kind: 'exhausted' | 'busy'; readonly message: string }
+interface Failure {
+  readonly kind: 'exhausted' | 'busy'
+  readonly message: string
+  /** The record that exceeds the limit on its own. The batch's other records have no verdict. */
+  readonly culprit?: RecordError
+}
 export type PayloadCheckResult = BatchResult | Failure
 
 interface Queued extends PayloadCheck {
@@ -45,17 +57,44 @@ interface Queued extends PayloadCheck {
   readonly resolve: (result: PayloadCheckResult) => void
 }
 
+interface TopicQueue {
+  readonly checks: Queued[]
+  /** The thread's time that the topic has had. It begins at the lane's `shareMs`, so an idle topic saves up none. */
+  spentMs: number
+}
+
 interface Lane {
   readonly thread: WorkerQueue<PayloadJob, PayloadJobResult>
-  /** By topic, in the order of their turns. */
-  readonly waiting: Map<string, Queued[]>
+  /** By topic. Of those that have had the same time, the first goes next. */
+  readonly waiting: Map<string, TopicQueue>
+  /** The time that a topic would have had so far, had it always waited and got an equal share. */
+  shareMs: number
   isRunning: boolean
 }
 
-type JobOutcome = readonly BatchResult[] | Exclude<QueuedOutcome<unknown>['kind'], 'done'>
+interface JobFailure {
+  readonly kind: Exclude<QueuedOutcome<unknown>['kind'], 'done'>
+  /** The record that has exceeded its own limit of time. */
+  readonly step?: WorkerStep
+  /** The record that the slow thread was checking. */
+  readonly index?: number | undefined
+}
+type JobOutcome = { readonly kind: 'results'; readonly results: readonly BatchResult[] } | JobFailure
 export type PayloadThreadsEnv = WorkerEnv & Pick<Env, 'clock' | 'log'>
 
 const busy = (message: string): Failure => ({ kind: 'busy', message })
+
+function recordStepOf(progress: CheckProgress): WorkerStep | undefined {
+  const record = markedRecord(progress)
+  if (record === undefined) return undefined
+  const { recordMs, recordBytesPerMs, recordMsMax } = PAYLOAD_LIMITS
+  return { id: record.index, cpuMsMax: Math.min(recordMsMax, recordMs + Math.floor(record.bytes / recordBytesPerMs)) }
+}
+
+function exhaustedBy(index: number, limit: string): Failure {
+  const message = `checking it takes more than ${limit}; correct the record, or simplify the schema`
+  return { kind: 'exhausted', message: `record ${index}: ${message}`, culprit: { index, message } }
+}
 
 export class PayloadThreads {
   readonly #env: PayloadThreadsEnv
@@ -80,6 +119,7 @@ export class PayloadThreads {
         sizeMax: 1,
       }),
       waiting: new Map(),
+      shareMs: 0,
       isRunning: false,
     })
     this.#fast = lane(PAYLOAD_LIMITS.fastMs, IDLE_MS.fast)
@@ -103,7 +143,7 @@ export class PayloadThreads {
 
   #enqueue(lane: Lane, check: Queued): void {
     if (lane === this.#slow) check.onSlow()
-    const waiting = lane.waiting.getOrInsertComputed(check.topic, () => [])
+    const waiting = lane.waiting.getOrInsertComputed(check.topic, () => ({ checks: [], spentMs: lane.shareMs })).checks
     waiting.push(check)
     void check.abandoned?.then(() => {
       const at = waiting.indexOf(check)
@@ -114,8 +154,12 @@ export class PayloadThreads {
 
   async #drain(lane: Lane): Promise<void> {
     lane.isRunning = true
-    for (const [topic, waiting] of lane.waiting) {
-      const checks = this.#nextJob(lane, waiting)
+    while (lane.waiting.size > 0) {
+      const [topic, queue] = lane.waiting
+        .entries()
+        .reduce((least, each) => (each[1].spentMs < least[1].spentMs ? each : least))
+      const checks = this.#nextJob(lane, queue.checks)
+      const startMs = this.#env.clock.monotonicMs()
       try {
         if (checks.length > 0) await this.#run(lane, topic, checks)
       } catch (error) {
@@ -125,9 +169,12 @@ export class PayloadThreads {
         this.#demote(topic)
         for (const { resolve } of checks) resolve(busy("internal error; see the node's log"))
       }
-      // A topic with further batches goes to the end of the map, where this loop meets it again.
+      // A turn counts for at least 1 ms, so that `shareMs` advances and no topic waits for ever.
+      const turnMs = Math.max(1, this.#env.clock.monotonicMs() - startMs)
+      queue.spentMs += turnMs
+      lane.shareMs += turnMs / lane.waiting.size
       lane.waiting.delete(topic)
-      if (waiting.length > 0) lane.waiting.set(topic, waiting)
+      if (queue.checks.length > 0) lane.waiting.set(topic, queue)
     }
     lane.isRunning = false
   }
@@ -151,17 +198,22 @@ export class PayloadThreads {
     const startMs = clock.monotonicMs()
     let outcome = await this.#job(lane, checks)
     // The heap also held the schemas and the garbage of earlier jobs. The second attempt has a new thread.
-    if (outcome === 'out-of-memory') outcome = await this.#job(lane, checks)
+    if (outcome.kind === 'out-of-memory') outcome = await this.#job(lane, checks)
+    // The heap is measured with a delay, so the record at hand is blamed only if it also fills a new thread alone.
+    if (outcome.kind === 'out-of-memory' && outcome.index !== undefined) {
+      const alone = await this.#job(lane, checks, outcome.index)
+      if (alone.kind !== 'out-of-memory' || alone.index !== outcome.index) outcome = { kind: outcome.kind }
+    }
     const tookMs = clock.monotonicMs() - startMs
     for (const { onTime } of checks) onTime(tookMs / checks.length)
-    const isExhausted = outcome === 'timeout' || outcome === 'out-of-memory'
+    const isExhausted = outcome.kind === 'timeout' || outcome.kind === 'out-of-memory'
     if (isExhausted || (lane === this.#slow && tookMs > PAYLOAD_LIMITS.fastMs)) this.#demote(topic)
     if (isExhausted && lane === this.#fast) {
-      for (const check of [...checks, ...lane.waiting.get(topic)!.splice(0)]) this.#enqueue(this.#slow, check)
+      for (const check of [...checks, ...lane.waiting.get(topic)!.checks.splice(0)]) this.#enqueue(this.#slow, check)
       return
     }
     for (const [i, { resolve }] of checks.entries()) {
-      resolve(typeof outcome === 'string' ? this.#failureOf(outcome) : outcome[i]!)
+      resolve(outcome.kind === 'results' ? outcome.results[i]! : this.#failureOf(outcome))
     }
   }
 
@@ -170,34 +222,40 @@ export class PayloadThreads {
     this.#demotedUntilMs.set(topic, this.#env.clock.monotonicMs() + PAYLOAD_LIMITS.demotedMs)
   }
 
-  async #job(lane: Lane, checks: readonly Queued[]): Promise<JobOutcome> {
+  async #job(lane: Lane, checks: readonly Queued[], onlyIndex?: number): Promise<JobOutcome> {
     const { thread } = lane
-    const batches = checks.map(({ batch }) => batch)
+    // A job on the slow thread has one batch.
+    const progress = lane === this.#slow ? newCheckProgress() : undefined
+    const currentStep = progress && (() => recordStepOf(progress))
+    const batches = checks.map(({ batch }) => ({ ...batch, progress, onlyIndex }))
     let compilingSinceMs: number | undefined
     for (;;) {
-      const outcome = await thread.run({ job: 'check', batches }, 1)
-      if (outcome.kind !== 'done') return outcome.kind
+      const outcome = await thread.run({ job: 'check', batches }, 1, { currentStep })
+      if (outcome.kind !== 'done') return { ...outcome, index: progress && markedRecord(progress)?.index }
       const { response } = outcome
-      if (response.kind === 'results') return response.results
+      if (response.kind === 'results') return response
       if (response.kind !== 'uncompiled') throw new Error(`a check got the response ${response.kind}`)
       for (const key of response.keys) {
         // A batch may name a thousand schemas, each within the limit.
         const nowMs = this.#env.clock.monotonicMs()
-        if (lane === this.#fast && nowMs - (compilingSinceMs ??= nowMs) > PAYLOAD_LIMITS.setUpMs) return 'timeout'
+        if (lane === this.#fast && nowMs - (compilingSinceMs ??= nowMs) > PAYLOAD_LIMITS.setUpMs)
+          return { kind: 'timeout' }
         const schema = checks.find(({ schemas }) => schemas.has(key))!.schemas.get(key)!
         const compiled = await thread.run(
           { job: 'compile', key, schema, keep: response.used, heapMegabytesMax: this.#heapMegabytesMax },
           1,
-          PAYLOAD_LIMITS.setUpMs,
+          { timeoutMsMin: PAYLOAD_LIMITS.setUpMs },
         )
-        if (compiled.kind !== 'done') return compiled.kind
+        if (compiled.kind !== 'done') return compiled
       }
     }
   }
 
-  #failureOf(outcome: JobOutcome & string): Failure {
-    if (outcome !== 'timeout' && outcome !== 'out-of-memory') return busy('the node is stopping')
-    const limit = outcome === 'timeout' ? `${PAYLOAD_LIMITS.slowMs} ms of CPU time` : `${this.#heapMegabytesMax} MB`
+  #failureOf({ kind, step, index }: JobFailure): Failure {
+    if (kind !== 'timeout' && kind !== 'out-of-memory') return busy('the node is stopping')
+    if (step !== undefined) return exhaustedBy(step.id, `${step.cpuMsMax} ms of CPU time`)
+    if (kind === 'out-of-memory' && index !== undefined) return exhaustedBy(index, `${this.#heapMegabytesMax} MB`)
+    const limit = kind === 'timeout' ? `${PAYLOAD_LIMITS.slowMs} ms of CPU time` : `${this.#heapMegabytesMax} MB`
     const message = `checking the batch takes more than ${limit}; send smaller batches, or simplify the schema`
     return { kind: 'exhausted', message }
   }

@@ -9,6 +9,7 @@ import { buildBatch } from '#foundation/records/build.ts'
 import type { RegistryOptions } from '../cluster.ts'
 import type { SchemaRegistry } from '../registry.ts'
 import type { PayloadJob } from './jobs.ts'
+import { markRecord } from './progress.ts'
 import { PayloadSchemaCache } from './schema-cache.ts'
 import { PAYLOAD_LIMITS, PayloadThreads } from './threads.ts'
 import { PayloadValidator } from './validator.ts'
@@ -19,7 +20,8 @@ const CHECKED = { kind: 'checked', records: 1, invalid: 0, errors: [], last: und
 
 /**
  * A batch's value says what its check does: `cpu MS`, `starve MS`, `allocate`, `garbage`, which only fills a used heap,
- * or `schemas`, which needs 30 schemas that each take a second to compile.
+ * or `schemas`, which needs 30 schemas that each take a second to compile. With `record BYTES`, it does so in record 7, and
+ * with `records`, it moves from record to record. `accumulate` fills the heap unless one record is checked alone.
  */
 function open() {
   const time = new FakeClock()
@@ -36,6 +38,12 @@ function open() {
       started.batches += job.batches.length
       const text = job.batches.map(({ bytes }) => Buffer.from(bytes).toString('latin1')).join()
       const [, kind, ms] = /(cpu|starve) (\d+)/.exec(text) ?? []
+      const { progress, onlyIndex } = job.batches[0]!
+      const [, recordBytes] = /record (\d+)/.exec(text) ?? []
+      if (progress && recordBytes) markRecord(progress, 7, Number(recordBytes))
+      for (let i = 0; progress && text.includes('records') && i < 30; i++)
+        time.after(i * 900, () => markRecord(progress, i, 0))
+      if (text.includes('accumulate') && onlyIndex === undefined) return { kind: 'out-of-memory' }
       if (text.includes('allocate') || (jobs++ > 0 && text.includes('garbage'))) return { kind: 'out-of-memory' }
       if (text.includes('schemas') && compiled < KEYS.length) {
         return { kind: 'done', response: { kind: 'uncompiled', keys: KEYS, used: new Set(KEYS) } }
@@ -111,6 +119,43 @@ test('a batch just within the limit passes, also without a retry', async () => {
   assert.equal(await after(PAYLOAD_LIMITS.setUpMs + PAYLOAD_LIMITS.slowMs + 200, validate('large', text)), 'busy')
   assert.equal(await after(1, validate('large', text)), 'checked')
   assert.equal(await after(PAYLOAD_LIMITS.slowMs + 1, validate('large', text, false)), 'checked')
+})
+
+test('a record is named only if it exceeds a limit on its own', async () => {
+  const outcomeOf = async (text: string, ms: number) => {
+    const { validate, after } = open()
+    const seen = validate('orders', text, false) as { kind: string; culprit?: { index: number } }
+    return [await after(PAYLOAD_LIMITS.setUpMs + ms, seen), seen.culprit?.index]
+  }
+  assert.deepEqual(await outcomeOf('cpu 999999 record 50', 1300), ['exhausted', 7])
+  assert.deepEqual(await outcomeOf('cpu 999999 record 9000000', 8300), ['exhausted', 7])
+  assert.deepEqual(await outcomeOf('cpu 5000 record 500000', 5300), ['checked', undefined])
+  assert.deepEqual(await outcomeOf('starve 20000 record 50', 20_000), ['checked', undefined])
+  assert.deepEqual(await outcomeOf('cpu 999999 records', 10_300), ['exhausted', undefined])
+  assert.deepEqual(await outcomeOf('allocate record 50', 0), ['exhausted', 7])
+  assert.deepEqual(await outcomeOf('accumulate record 50', 0), ['exhausted', undefined])
+})
+
+test('topics share a thread by time, not by turns', async () => {
+  const { time, validate, after } = open()
+  for (const topic of ['hog', 'light']) assert.equal(await after(5, validate(topic, 'allocate')), 'exhausted')
+  const send = (topic: string, text: string) => Array.from({ length: 10 }, () => validate(topic, text, false))
+  const [hog, light] = [send('hog', 'cpu 900'), send('light', 'cpu 100')]
+  await time.advance(2900)
+  assert.deepEqual(
+    [hog, light].map((checks) => checks.filter(({ kind }) => kind === 'checked').length),
+    [2, 10],
+  )
+})
+
+test('a stream of other topics does not starve a topic with a backlog', async () => {
+  const { time, validate } = open()
+  const backlog = Array.from({ length: 2 }, () => validate('large', 'cpu 100'.padEnd(200_000), false))
+  for (let i = 0; i < 200; i++) {
+    validate(`topic ${i}`, 'cpu 10')
+    await time.advance(10)
+  }
+  assert.equal(backlog.at(-1)!.kind, 'checked')
 })
 
 test('a starved thread is neither stopped nor blamed', async () => {
