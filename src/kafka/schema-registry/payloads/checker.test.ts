@@ -64,3 +64,39 @@ test('only a large batch forces a collection', async () => {
   await errorsOf([{}], [JSON.stringify('x'.repeat(8 * MIB))])
   assert.equal(forced.collections, 1)
 })
+
+const versionsOf = (title: string, characters = 0): object[] =>
+  Array.from({ length: 10 }, (_, age) => ({ title, description: 'x'.repeat(characters), const: age }))
+
+test('older versions are compiled only for a value that needs them, and before any refusal', async () => {
+  const { errorsOf, compiled } = open(64)
+  assert.deepEqual([await errorsOf(versionsOf('a'), ['0', '0']), compiled.length], [[], 1])
+  assert.deepEqual([await errorsOf(versionsOf('a'), ['0', '9', '3', '0']), compiled.length], [[], 10])
+  const errors = await errorsOf([{ type: 'string' }, ...versionsOf('b')], ['10', '9', '10'])
+  assert.deepEqual(
+    errors,
+    [0, 2].map((index) => ({ index, message: 'invalid value: must be string' })),
+  )
+})
+
+test('topics whose versions exceed the cache together keep those that match', async () => {
+  const { errorsOf, compiled } = open(1)
+  const writeAll = async () => {
+    for (const [title, value] of Object.entries({ a: '0', b: '4', c: '9' })) {
+      assert.deepEqual(await errorsOf(versionsOf(title, 4000), [value]), [])
+    }
+    return compiled.length
+  }
+  await writeAll()
+  assert.equal(await writeAll(), await writeAll())
+})
+
+test('the cache of compiled schemas grows with the heap', async () => {
+  const compilations = async (heapMegabytesMax: number) => {
+    const { errorsOf, compiled } = open(heapMegabytesMax)
+    for (const title of 'abab') await errorsOf(versionsOf(title, 4000), ['10'])
+    return compiled.length
+  }
+  assert.ok((await compilations(1)) > 20)
+  assert.equal(await compilations(2), 20)
+})

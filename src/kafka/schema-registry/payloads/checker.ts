@@ -26,7 +26,8 @@ import { markNoRecord, markRecord } from './progress.ts'
 
 const MIB = 1024 * 1024
 const COMPILED_MAX = 1000
-const COMPILED_CHARACTERS_MAX = 4 * 1024 * 1024
+/** The compiled schemas have at most one character of text for this many bytes of the heap. */
+const HEAP_BYTES_PER_CHARACTER = 16
 const MESSAGE_CHARACTERS_MAX = 400
 /**
  * A producer sends the records that a refusal does not name again. So it names more than the first 100, while their
@@ -41,15 +42,26 @@ const LARGE_BATCH_BYTES = 8 * MIB
 /** A codec, or the reason why the schema has none. */
 type Compiled = Pick<RecordCodec, 'check'> | string
 
+/** A job's access to the compiled schemas. */
+interface JobSchemas {
+  get(key: string): Compiled | undefined
+  /** Keeps the schema ahead of those that have only been tried. */
+  onMatch(key: string): void
+  /** The job is repeated after these are compiled, and its results do not count. */
+  need(keys: readonly string[]): void
+}
+
 /** What one id's payloads are checked with. `lastMatch` is tried first, because a batch's records are usually alike. */
 interface Candidates {
-  readonly schemas: readonly Compiled[]
-  lastMatch: number
+  readonly keys: readonly string[]
+  /** Undefined for a schema that is not compiled. */
+  readonly schemas: readonly (Compiled | undefined)[]
+  lastMatch: number | undefined
   hasMismatch: boolean
 }
 
 export class PayloadChecker {
-  /** The least recently used comes first. */
+  /** The one that was compiled or has matched least recently comes first. */
   readonly #compiled = new Map<string, { readonly compiled: Compiled; readonly characters: number }>()
   #characters = 0
   readonly #relieveHeap: RelieveHeap | undefined
@@ -60,8 +72,9 @@ export class PayloadChecker {
   }
 
   async compile({ key, schema, keep, heapMegabytesMax }: SchemaToCompile): Promise<void> {
+    const charactersMax = (heapMegabytesMax * MIB) / HEAP_BYTES_PER_CHARACTER
     for (const [other, { characters }] of this.#compiled) {
-      if (this.#compiled.size < COMPILED_MAX && this.#characters <= COMPILED_CHARACTERS_MAX) break
+      if (this.#compiled.size < COMPILED_MAX && this.#characters <= charactersMax) break
       if (keep.has(other)) continue
       this.#compiled.delete(other)
       this.#characters -= characters
@@ -76,19 +89,25 @@ export class PayloadChecker {
 
   check(batches: readonly BatchToCheck[]): PayloadJobResult {
     const used = new Set<string>()
-    const compiledOf = (key: string): Compiled | undefined => {
-      used.add(key)
-      const entry = this.#compiled.get(key)
-      if (entry !== undefined && this.#compiled.delete(key)) this.#compiled.set(key, entry)
-      return entry?.compiled
+    const needed = new Set<string>()
+    const schemas: JobSchemas = {
+      get: (key) => {
+        used.add(key)
+        return this.#compiled.get(key)?.compiled
+      },
+      onMatch: (key) => {
+        const entry = this.#compiled.get(key)!
+        this.#compiled.delete(key)
+        this.#compiled.set(key, entry)
+      },
+      need: (keys) => keys.forEach((key) => needed.add(key)),
     }
     const results = batches.map((batch) => {
-      const { result, bytes } = openAndCheck(batch, compiledOf)
+      const { result, bytes } = openAndCheck(batch, schemas)
       if (bytes >= RELIEF_BYTES) this.#relieveHeap?.(bytes >= LARGE_BATCH_BYTES)
       return result
     })
-    const keys = [...used].filter((key) => !this.#compiled.has(key))
-    return keys.length > 0 ? { kind: 'uncompiled', keys, used } : { kind: 'results', results }
+    return needed.size > 0 ? { kind: 'uncompiled', keys: [...needed], used } : { kind: 'results', results }
   }
 
   #withRelief(codec: Pick<RecordCodec, 'check'>): Compiled {
@@ -124,10 +143,8 @@ function withParseLimit(codec: RecordCodec, megabytesMax: number): Compiled {
   return { check: (payload) => (parsesWithin(payload, megabytesMax * MIB) ? codec.check(payload) : tooLarge) }
 }
 
-type CompiledOf = (key: string) => Compiled | undefined
-
 /** Also returns how many bytes the batch may have taken. Nothing refers to them afterwards. */
-function openAndCheck(batch: BatchToCheck, compiledOf: CompiledOf): { result: BatchResult; bytes: number } {
+function openAndCheck(batch: BatchToCheck, schemas: JobSchemas): { result: BatchResult; bytes: number } {
   let cursor: RecordCursor
   try {
     cursor = openRecordCursor(batch.bytes, 0, batch.uncompressedBytesMax)
@@ -135,14 +152,14 @@ function openAndCheck(batch: BatchToCheck, compiledOf: CompiledOf): { result: Ba
     if (!(error instanceof BadBatchError)) throw error
     return { result: { kind: 'unreadable', message: error.message }, bytes: batch.uncompressedBytesMax }
   }
-  return { result: checkBatch(batch, cursor, compiledOf), bytes: cursor.bytes.length }
+  return { result: checkBatch(batch, cursor, schemas), bytes: cursor.bytes.length }
 }
 
-function checkBatch(batch: BatchToCheck, cursor: RecordCursor, compiledOf: CompiledOf): BatchResult {
+function checkBatch(batch: BatchToCheck, cursor: RecordCursor, schemas: JobSchemas): BatchResult {
   const { progress, onlyIndex } = batch
   const keyHeader = batch.keyHeader === undefined ? undefined : Buffer.from(batch.keyHeader)
   const exemptHeader = batch.exemptHeader === undefined ? undefined : Buffer.from(batch.exemptHeader)
-  const parts = batch.parts.map((part) => new PartChecker(part, keyHeader, compiledOf))
+  const parts = batch.parts.map((part) => new PartChecker(part, keyHeader, schemas))
   const errors: RecordError[] = []
   let last: RecordError | undefined
   let [index, invalid, charactersLeft] = [0, 0, MESSAGE_CHARACTERS_PER_BYTE * batch.bytes.length]
@@ -173,15 +190,15 @@ class PartChecker {
   readonly #rule: PartToCheck
   readonly #idHeader: Uint8Array
   readonly #keyHeader: Uint8Array | undefined
-  readonly #compiledOf: CompiledOf
+  readonly #schemas: JobSchemas
   /** Null for an id that lacks a binding or a compiled schema. The batch is then checked again. */
   readonly #candidates = new Map<SchemaRef, Candidates | null>()
 
-  constructor(rule: PartToCheck, keyHeader: Uint8Array | undefined, compiledOf: CompiledOf) {
+  constructor(rule: PartToCheck, keyHeader: Uint8Array | undefined, schemas: JobSchemas) {
     this.#rule = rule
     this.#idHeader = Buffer.from(SCHEMA_ID_HEADERS[rule.part])
     this.#keyHeader = keyHeader
-    this.#compiledOf = compiledOf
+    this.#schemas = schemas
   }
 
   uses(): Map<SchemaRef, boolean> {
@@ -204,8 +221,15 @@ class PartChecker {
       this.#candidates.set(ref, candidates)
     }
     if (candidates === null) return undefined
-    const problem = mismatchOf(candidates, schemaId === undefined ? bytes : payloadAfterSchemaId(bytes, header))
+    const problem = this.#mismatchOf(candidates, schemaId === undefined ? bytes : payloadAfterSchemaId(bytes, header))
     if (problem === undefined) return undefined
+    // Most payloads match the newest schema, so the others are compiled only for one that does not.
+    const uncompiled = candidates.keys.filter((_, i) => candidates.schemas[i] === undefined)
+    if (uncompiled.length > 0) {
+      this.#schemas.need(candidates.schemas[0] === undefined ? uncompiled.slice(0, 1) : uncompiled)
+      this.#candidates.set(ref, null)
+      return undefined
+    }
     candidates.hasMismatch = true
     return `invalid ${part}: ${problem}`
   }
@@ -222,26 +246,29 @@ class PartChecker {
       this.unbound.push(ref)
       return null
     }
-    const schemas = 'problem' in binding ? [binding.problem] : binding.keys.map(this.#compiledOf)
-    return schemas.every((schema) => schema !== undefined) ? { schemas, lastMatch: 0, hasMismatch: false } : null
+    const keys = 'problem' in binding ? [] : binding.keys
+    const schemas = 'problem' in binding ? [binding.problem] : keys.map((key) => this.#schemas.get(key))
+    return { keys, schemas, lastMatch: undefined, hasMismatch: false }
   }
-}
 
-/** If no schema matches, returns the reason of the newest one. */
-function mismatchOf(candidates: Candidates, payload: Uint8Array): string | undefined {
-  const { schemas, lastMatch } = candidates
-  let newest = problemWith(schemas[lastMatch]!, payload)
-  if (newest === undefined) return undefined
-  for (let i = 0; i < schemas.length; i++) {
-    if (i === lastMatch) continue
-    const problem = problemWith(schemas[i]!, payload)
-    if (problem === undefined) {
-      candidates.lastMatch = i
-      return undefined
+  /** If no compiled schema matches, returns the reason of the newest one. */
+  #mismatchOf(candidates: Candidates, payload: Uint8Array): string | undefined {
+    const { keys, schemas, lastMatch } = candidates
+    const first = lastMatch ?? 0
+    let newest: string | undefined
+    // The first turn is that of `lastMatch`, which swaps places with the newest.
+    for (let turn = 0; turn < schemas.length; turn++) {
+      const i = turn === 0 ? first : turn === first ? 0 : turn
+      const problem = problemWith(schemas[i] ?? 'its schema is not compiled', payload)
+      if (problem === undefined) {
+        if (i !== lastMatch) this.#schemas.onMatch(keys[i]!)
+        candidates.lastMatch = i
+        return undefined
+      }
+      if (i === 0) newest = problem
     }
-    if (i === 0) newest = problem
+    return newest ?? 'it has no schema'
   }
-  return newest
 }
 
 function problemWith(schema: Compiled, payload: Uint8Array): string | undefined {
