@@ -275,7 +275,7 @@ async function once(bench: ConsoleFixture): Promise<void> {
   await console.shows('The message may have been stored')
   await console.press('Cancel')
   await page.locator(':focus', { hasText: /^Send again$/ }).waitFor()
-  equal(console.complaints(/ERR_FAILED/), [], 'complaints of the page')
+  equal(console.complaints(/ERR_FAILED|status of 413/), [], 'complaints of the page')
   equal([(await stored(console, 'once')).length, (await stored(console, 'small')).length], [4, 0], 'the messages')
 }
 

@@ -292,14 +292,17 @@ function filledIn(expr: string): string {
   return filled
 }
 
-/** Metrics that are absent, because the test cluster has no shards, racks, TLS listener, backup or link. */
+/** Metrics that are absent, because the test cluster has no shards, racks, TLS listener, backup, link or pusher. */
 const NOT_THERE = [
   'chronik_certificate_left_seconds',
   'chronik_backup_behind_seconds',
   'chronik_backup_cut_age_seconds',
+  'up{job=~"backup.*"}',
   'chronik_shard_up',
   'chronik_machine_unreachable_shards',
   'chronik_survives_rack_loss',
+  // Every group's lag in seconds is known exactly.
+  'chronik_group_lag_is_lower_bound',
 ]
 
 /** Series that only a group in trouble has. `verify/lag/clients.suite.ts` checks them. */
@@ -311,19 +314,16 @@ async function quietAlerts({ prometheus }: MonitoredCluster): Promise<void> {
   })
   const rules = await prometheus.alertRules()
   check(rules.length > 20, `only ${rules.length} rules`)
+  const missing: string[] = []
   for (const { name, query, health, lastError } of rules) {
     equal({ health, lastError }, { health: 'ok', lastError: undefined }, name)
     for (const [selector] of query.matchAll(/\b(?:chronik_\w+|process_\w+|up\b)(?:\{[^}]*\})?/g)) {
-      const isThere = (await prometheus.query(selector)).length > 0
-      check(
-        isThere ||
-          NOT_THERE.includes(selector) ||
-          OF_TROUBLED_GROUPS.test(selector) ||
-          selector.startsWith('chronik_link_'),
-        `${name}: there is no ${selector}`,
-      )
+      if (NOT_THERE.includes(selector) || OF_TROUBLED_GROUPS.test(selector)) continue
+      if (/^chronik_(link|push)_/.test(selector)) continue
+      if ((await prometheus.query(selector)).length === 0) missing.push(`${name}: ${selector}`)
     }
   }
+  equal(missing, [], 'series that an alert lacks')
   const firing = rules.flatMap(({ alerts }) => alerts).filter(({ state }) => state === 'firing')
   equal(firing, [], 'alerts that fire')
 }
