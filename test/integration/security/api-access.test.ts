@@ -83,7 +83,7 @@ const BODIES: Partial<Record<OperationName, object>> = {
 
 test('a caller without permissions is denied every operation that requires one', async () => {
   authorizer.may = () => false
-  const params = { name: 'none', id: 'none', transactionalId: 'none', key: 'none' }
+  const params = { name: 'none', id: 'none', transactionalId: 'none', key: 'none', job: 'none' }
   for (const [name, { needs, body: schema }] of Object.entries<Operation>(operations)) {
     if (needs === 'nothing' || ('each' in needs && !('named' in needs))) continue
     authorizer.asked.clear()
