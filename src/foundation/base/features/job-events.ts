@@ -74,7 +74,7 @@ export const isResultKey = (text: string): boolean => /^result\/[0-9a-f]{32}$/.t
 
 /** Why an acknowledgement can't carry this result, which must be JSON or a result key. */
 export function resultProblem(result: string): string | undefined {
-  if (Buffer.byteLength(result) > INLINE_RESULT_BYTES_MAX)
+  if (new TextEncoder().encode(result).length > INLINE_RESULT_BYTES_MAX)
     return `A result in an acknowledgement must have at most ${INLINE_RESULT_BYTES_MAX} bytes.`
   return isResultKey(result) || jsonOf(result) !== undefined ? undefined : 'A result must be JSON.'
 }
