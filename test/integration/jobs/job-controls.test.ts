@@ -167,7 +167,7 @@ test("a Queue without its workers' group cancels nothing, searches nothing, and 
   assert.match(warnings.join(), /remove can't remove waiting jobs/)
   const searches = t.mock.method(JobSearch.prototype, 'readBackTo')
   assert.deepEqual([await app.settle(queue.remove('none')), searches.mock.callCount()], [false, 0])
-  assert.equal(await app.progress('grouped').catch(() => undefined), undefined)
+  assert.equal(await app.progress('grouped'), undefined)
   await app.settle(queue.close())
 })
 
