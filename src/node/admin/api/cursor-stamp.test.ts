@@ -42,7 +42,7 @@ test('the first format of a stamp stays readable', () => {
   assert.deepEqual(parseCursor('orders', text), { offsets, stamp, isAltered: false })
 })
 
-test('a cursor that moves in place has the text of one that is written anew, also when its offsets get longer', () => {
+test('a cursor that moves in place has the text of one that is encoded again, also when its offsets get longer', () => {
   const { offsets, stamp } = cursorOf([LogHistory.INTACT, afterLoss(10_100_005, 20), LogHistory.INTACT])
   const [writer, out] = [new CursorWriter(new CursorFormat('orders', offsets.keys(), stamp), offsets), new JsonWriter()]
   for (const [i, offset] of [1_000_005, 9_999_999, 9_999_999, 10_000_000, 2 ** 49, 0, 10_000_001].entries()) {

@@ -54,7 +54,7 @@ export const recordHandlers: Handlers<typeof recordOperations> = {
       meter.beginFetch()
       const { ranges: found, logs, positions, isAhead } = await rangesOf(context, partitions, { query, start, check })
       const textOf = check.writer(positions, isAhead)
-      // The cursor is written anew, so that it differs from the last page's `next` if the check has found any change.
+      // The cursor is encoded again, so it differs from the last page's `next` if the check has found any change.
       const unread =
         start.kind === 'from'
           ? context.pageCache.take(
