@@ -8,6 +8,7 @@ import { Observable } from '../live/observable.ts'
 import { REGISTRY_PATH } from './registry.ts'
 
 const TOKEN_KEY = 'chronik.token'
+const NO_ANSWER = 'NO_ANSWER'
 
 /** An error response from the node, with the node's message, or a failure to get any response. */
 export class ApiError extends Error {
@@ -21,6 +22,21 @@ export class ApiError extends Error {
     this.status = status
     this.code = code
     this.result = result
+  }
+
+  /** The node, or a proxy before it, could not serve the request now. */
+  get isOutage(): boolean {
+    return this.code === NO_ANSWER || [502, 503, 504].includes(this.status)
+  }
+
+  /** A change may have been made despite this error. With 503, the node or proxy has not begun it. */
+  get isOutcomeUnknown(): boolean {
+    return this.code === NO_ANSWER || [500, 502, 504].includes(this.status)
+  }
+
+  /** What was fetched before no longer exists, or the user may no longer see it. */
+  get isGoneOrDenied(): boolean {
+    return this.status === 403 || this.status === 404
   }
 }
 
@@ -67,7 +83,7 @@ export class Api {
   ): Promise<OperationResponse<OperationForRoute<'GET', Path>>> {
     const { target, others } = expandPath(path, asked as Values)
     const answer = await this.request('GET', withQuery(target, others), undefined, signal)
-    return (await answer.json()) as OperationResponse<OperationForRoute<'GET', Path>>
+    return (await jsonOf(answer, signal)) as OperationResponse<OperationForRoute<'GET', Path>>
   }
 
   /** Yields the server-sent events of each chunk, which may be none. Throws TypeError if the connection breaks. */
@@ -101,18 +117,18 @@ export class Api {
     const { target, others } = expandPath(path, asked as Values)
     const body = method === 'DELETE' || Object.keys(others).length === 0 ? undefined : others
     const answer = await this.request(method, body === undefined ? withQuery(target, others) : target, body, signal)
-    return (answer.status === 204 ? undefined : await answer.json()) as OperationResponse<OperationForRoute<M, Path>>
+    return (await jsonOf(answer, signal)) as OperationResponse<OperationForRoute<M, Path>>
   }
 
   /** Reads from the schema registry. */
   async registry<T>(path: string, query: Values, signal?: AbortSignal): Promise<T> {
     const answer = await this.#fetch('GET', withQuery(REGISTRY_PATH + path, query), undefined, signal)
-    return (await answer.json()) as T
+    return (await jsonOf(answer, signal)) as T
   }
 
   /** Sends a check or a change to the schema registry. The `code` of its errors is the registry's number. */
   async sendToRegistry<T>(method: 'POST' | 'DELETE', path: string, body?: unknown): Promise<T> {
-    return (await (await this.#fetch(method, REGISTRY_PATH + path, body, undefined)).json()) as T
+    return (await jsonOf(await this.#fetch(method, REGISTRY_PATH + path, body, undefined))) as T
   }
 
   /** Sends a request and throws `ApiError` on failure. `target` is the expanded path with its query string. */
@@ -129,18 +145,26 @@ export class Api {
       headers,
       ...(body === undefined ? {} : { body: JSON.stringify(body) }),
       ...(signal === undefined ? {} : { signal }),
-    }).catch((error: unknown) => {
-      if (signal?.aborted === true) throw error
-      throw new ApiError(0, 'NO_ANSWER', 'This node is not responding. Check that it is running.')
-    })
+    }).catch(throwNoAnswer(signal))
     if (answer.ok) return answer
     if (answer.status === 401) this.locked.set(true)
-    throw await refusalOf(answer)
+    throw refusalOf(answer, await answer.text().catch(throwNoAnswer(signal)))
   }
 }
 
-async function refusalOf(answer: Response): Promise<ApiError> {
-  const text = await answer.text()
+const throwNoAnswer =
+  (signal: AbortSignal | undefined) =>
+  (error: unknown): never => {
+    if (signal?.aborted === true) throw error
+    throw new ApiError(0, NO_ANSWER, 'This node is not responding. Check that it is running.')
+  }
+
+/** The connection can also break in the middle of the body. */
+async function jsonOf(answer: Response, signal?: AbortSignal): Promise<unknown> {
+  return answer.status === 204 ? undefined : answer.json().catch(throwNoAnswer(signal))
+}
+
+function refusalOf(answer: Response, text: string): ApiError {
   try {
     const body = JSON.parse(text) as
       | { error: { code: string; message: string } }
@@ -149,7 +173,10 @@ async function refusalOf(answer: Response): Promise<ApiError> {
     const { error, ...result } = body
     return new ApiError(answer.status, error.code, error.message, Object.keys(result).length > 0 ? result : undefined)
   } catch {
-    return new ApiError(answer.status, 'OTHER', text.slice(0, 300) || `status ${answer.status}`)
+    // A proxy's error page is HTML, which says no more than its status.
+    const isPage = answer.headers.get('content-type')?.startsWith('text/html') === true
+    const status = `The response has the status ${answer.status} ${answer.statusText}`.trim()
+    return new ApiError(answer.status, 'OTHER', isPage || text === '' ? `${status}.` : text.slice(0, 300))
   }
 }
 

@@ -7,11 +7,15 @@ const PROBE_TIMEOUT_MS = 1500
 /** The query parameter of the redirect URL that names the node that did not respond. */
 const INSTEAD_OF = 'instead-of'
 
-/** Redirects to the first other node that responds. Does nothing if none does. */
+/**
+ * Redirects to the first other node that responds. Does nothing if none does, or while a dialog has a form, whose input
+ * could not follow the page to another origin.
+ */
 export async function failOverToOtherNode(cluster: ClusterStatus | undefined): Promise<void> {
   if (cluster === undefined) return
   const found = await firstToAnswer(otherNodeAddresses(cluster))
   if (found === undefined || (await isBalancedToReadyNode(cluster))) return
+  if (document.querySelector('dialog[open] form') !== null) return
   const query = new URLSearchParams({ [INSTEAD_OF]: String(cluster.nodeId) })
   location.replace(`${location.protocol}//${found}/?${query.toString()}${location.hash}`)
 }

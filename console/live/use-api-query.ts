@@ -1,10 +1,14 @@
-// A hook that fetches API data for a view: on mount, then at an optional interval, and never while the page is hidden.
+// A hook that fetches API data for a view: on mount, then at an optional interval, which rests while the page is hidden.
 // The previous response stays visible while the next one loads.
 
 import { useCallback, useEffect, useRef, useState } from 'preact/hooks'
 import { ApiError, type Api } from '../api/client.ts'
 import { useApp } from './app.ts'
 import { useObservable } from './use-observable.ts'
+
+/** The interval for what only an operator changes, such as configs and the number of partitions. */
+export const RARE_CHANGES_MS = 5000
+const RETRY_MS = 3000
 
 export interface ApiQueryResult<T> {
   readonly data: T | undefined
@@ -17,7 +21,8 @@ export interface ApiQueryResult<T> {
 export type ApiQuery<T> = (api: Api, signal: AbortSignal, meanwhile: (data: T) => void) => Promise<T>
 
 /**
- * `key` identifies the query: when it changes, the previous data is discarded. Without `everyMs` there is no polling.
+ * `key` identifies the query: when it changes, the previous data is discarded. Without `everyMs`, the query is repeated
+ * only while the node is unavailable.
  */
 export function useApiQuery<T>(key: string, question: ApiQuery<T>, everyMs?: number): ApiQueryResult<T> {
   const { api } = useApp()
@@ -35,15 +40,19 @@ export function useApiQuery<T>(key: string, question: ApiQuery<T>, everyMs?: num
       setState((before) => (before.key === key && before.data !== undefined ? before : { key, data }))
     }
     const ask = async (): Promise<void> => {
-      if (!document.hidden) {
-        const answer = await settled(latest.current(api, gone.signal, meanwhile))
-        if (gone.signal.aborted) return
-        setState((before) => {
-          const kept = before.key === key && before.data !== undefined ? { data: before.data } : {}
-          return { key, ...kept, ...answer }
-        })
-      }
-      if (everyMs !== undefined) timer = setTimeout(() => void ask(), everyMs)
+      const answer = await settled(latest.current(api, gone.signal, meanwhile))
+      if (gone.signal.aborted) return
+      const error = 'error' in answer ? answer.error : undefined
+      setState((before) => {
+        const isKept = before.key === key && before.data !== undefined && error?.isGoneOrDenied !== true
+        return { key, ...(isKept && { data: before.data }), ...answer }
+      })
+      const delayMs = everyMs ?? (error?.isOutage === true ? RETRY_MS : undefined)
+      if (delayMs !== undefined) timer = setTimeout(askWhenVisible, delayMs)
+    }
+    const askWhenVisible = (): void => {
+      if (!document.hidden) void ask()
+      else document.addEventListener('visibilitychange', askWhenVisible, { once: true, signal: gone.signal })
     }
     void ask()
     return () => {

@@ -5,6 +5,11 @@ import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { CONSENT_ADVICE } from '#node/admin/api-path.ts'
 import { ApiError } from '../api/client.ts'
 import { useApp } from '../live/app.ts'
+import { useObservable } from '../live/use-observable.ts'
+import { WarningBanner } from './state.tsx'
+
+const MAY_BE_DONE = 'The change may have been made, so check before you try again.'
+export const MAY_BE_STORED = 'The message may have been stored, so look at the topic before you send it again.'
 
 export function Dialog(props: {
   readonly title: string
@@ -39,15 +44,17 @@ export function FormDialog(props: {
   readonly ready?: boolean
   /** `consent` is true if the dialog shows a refusal for lack of consent, and the user submits again. */
   readonly act: (consent: boolean) => Promise<void>
+  /** What to say if the action has failed, but may have taken effect. */
+  readonly ifOutcomeUnknown?: string
   /** A further button, before the submit button. */
   readonly otherAction?: ComponentChildren
-  /** If given, an error is shown only as long as this is the value that caused it. */
+  /** If given, a refusal is shown only as long as this is the value that caused it. */
   readonly input?: unknown
   readonly onClose: () => void
   readonly children: ComponentChildren
 }) {
   const [problem, setProblem] = useState<{ readonly error: ApiError; readonly input: unknown }>()
-  const shown = problem?.input === props.input ? problem?.error : undefined
+  const shown = problem?.input === props.input || problem?.error.isOutcomeUnknown ? problem?.error : undefined
   const consent = shown?.code === 'CONSENT_REQUIRED'
   const [busy, setBusy] = useState(false)
   const { done } = useApp()
@@ -55,6 +62,10 @@ export function FormDialog(props: {
   // `busy` disables the button only at the next render, which a second submit can precede.
   const isActing = useRef(false)
   useLayoutEffect(() => form.current?.querySelector('[role=alert]')?.scrollIntoView({ block: 'center' }), [problem])
+  const explain = ({ message, isOutcomeUnknown }: ApiError): string => {
+    const cause = message.replace(CONSENT_ADVICE, '')
+    return isOutcomeUnknown ? `${props.ifOutcomeUnknown ?? MAY_BE_DONE} The cause: ${cause}` : cause
+  }
   const submit = async (): Promise<void> => {
     if (isActing.current) return
     isActing.current = true
@@ -65,7 +76,7 @@ export function FormDialog(props: {
     } catch (error) {
       if (!(error instanceof ApiError)) throw error
       // The user may have closed the dialog while waiting.
-      if (form.current === null) done.say(`${props.title}: ${error.message}`)
+      if (form.current === null) done.say(`${props.title}: ${explain(error)}`)
       isActing.current = false
       setProblem({ error, input: props.input })
       setBusy(false)
@@ -80,10 +91,11 @@ export function FormDialog(props: {
           void submit()
         }}
       >
+        <OutageNotice />
         {props.children}
         {shown !== undefined && (
           <p class="problem" role="alert">
-            {shown.message.replace(CONSENT_ADVICE, '')}
+            {explain(shown)}
           </p>
         )}
         <footer>
@@ -102,6 +114,17 @@ export function FormDialog(props: {
         </footer>
       </form>
     </Dialog>
+  )
+}
+
+/** The dialog covers the page's own banner, and holds back the failover. */
+function OutageNotice() {
+  if (useObservable(useApp().live.connection) !== 'lost') return null
+  return (
+    <WarningBanner>
+      This node is not responding. The dialog keeps your input until the node is back. If you close it, the console
+      tries another node.
+    </WarningBanner>
   )
 }
 

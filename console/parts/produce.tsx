@@ -3,7 +3,7 @@
 import { useState } from 'preact/hooks'
 import { useApp } from '../live/app.ts'
 import type { RecordSearch } from '../live/records.ts'
-import { Field, FormDialog } from './dialog.tsx'
+import { Field, FormDialog, MAY_BE_STORED } from './dialog.tsx'
 import { type KeyValueEditorRow, KeyValueEditor } from './pairs.tsx'
 import { PartitionSelect } from './partition-select.tsx'
 import { EncodingFields, useEncodings } from './produce-encoding.tsx'
@@ -41,6 +41,7 @@ export function ProduceDialog(props: {
       wide
       ready={encodings.isReady}
       act={produce}
+      ifOutcomeUnknown={MAY_BE_STORED}
       onClose={onClose}
     >
       <Field label="Key" help="Leave it empty for a null key.">

@@ -13,10 +13,12 @@ export function EmptyPlaceholder(props: { readonly title: string; readonly child
   )
 }
 
+const ERROR_TITLES: Readonly<Record<number, string>> = { 403: 'Not authorized', 404: 'Not found' }
+
 export function ErrorPanel(props: { readonly error: ApiError; readonly again?: (() => void) | undefined }) {
   return (
     <div class="empty problem" role="alert">
-      <strong>{props.error.status === 403 ? 'Not authorized' : 'The request failed'}</strong>
+      <strong>{ERROR_TITLES[props.error.status] ?? 'The request failed'}</strong>
       <p>{props.error.message}</p>
       {props.again && (
         <button type="button" onClick={props.again}>
@@ -33,6 +35,16 @@ export function WarningBanner({ children }: { readonly children: ComponentChildr
     <p class="caveat" role="status">
       {children}
     </p>
+  )
+}
+
+/** For a part of a page that is left out if there is nothing to report, so that a failure does not look like that. */
+export function UnknownNotice({ what, error }: { readonly what: string; readonly error: ApiError | undefined }) {
+  if (error === undefined || error.status === 401) return null
+  return (
+    <WarningBanner>
+      Could not load {what}: {error.message}
+    </WarningBanner>
   )
 }
 

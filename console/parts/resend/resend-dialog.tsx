@@ -16,7 +16,7 @@ import {
   type TopicSchemas,
 } from '../../words/resend/message.ts'
 import { type ResendNote, resendNotes } from '../../words/resend/notes.ts'
-import { Field, FormDialog } from '../dialog.tsx'
+import { Field, FormDialog, MAY_BE_STORED } from '../dialog.tsx'
 import { KEY_OR_VALUE_LABELS } from '../formats.tsx'
 import { PartitionOptions } from '../partition-select.tsx'
 import { WarningBanner } from '../state.tsx'
@@ -25,7 +25,6 @@ import { HeaderEditor } from './header-editor.tsx'
 import { type Target, useTarget } from './target.ts'
 
 const TOPIC_NAME_LENGTH_MAX = 249
-const MAY_BE_STORED = 'The message may have been stored, so look at the topic before you send it again.'
 const MAY_BE_ABORTED =
   'This message may belong to an open or aborted transaction. Every consumer will receive the copy.'
 
@@ -63,6 +62,7 @@ export function ResendDialog(props: {
   }
   return (
     <FormDialog
+      ifOutcomeUnknown={MAY_BE_STORED}
       title="Send message again"
       action="Send"
       wide
@@ -188,15 +188,9 @@ async function produce(
   name: string,
   body: Exclude<ReturnType<typeof produceBodyOf>, string>,
 ): Promise<string> {
-  const { results } = await partialResultOf(api.send('POST', '/topics/{name}/records/batch', { name, ...body })).catch(
-    (error: unknown) => {
-      // The node reports its own timeouts in the results. These are failures on the way, or of a proxy.
-      const isUnknown = error instanceof ApiError && (error.status === 0 || error.status >= 500)
-      throw isUnknown ? new ApiError(error.status, error.code, `${MAY_BE_STORED} ${error.message}`) : error
-    },
-  )
+  const { results } = await partialResultOf(api.send('POST', '/topics/{name}/records/batch', { name, ...body }))
   const { status, partition, offset, code = 'OTHER', message } = results[0]!
-  if (status === 'unknown') throw new ApiError(504, code, `${MAY_BE_STORED} The cause: ${message}`)
+  if (status === 'unknown') throw new ApiError(504, code, message ?? code)
   if (status === 'refused') throw new ApiError(400, code, `Not sent: ${message}`)
   return `Sent to ${name}, partition ${partition}, offset ${offset}.`
 }

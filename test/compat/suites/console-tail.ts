@@ -9,8 +9,6 @@ import { equal } from '../clients/host.ts'
 import type { Test } from '../suite.ts'
 import type { ConsoleFixture } from './console.ts'
 
-/** The nodes list the origin with this port in `http.tail.origins`. */
-export const TAIL_PAGE_PORT = 23_199
 const WAIT_MS_MAX = 60_000
 
 const PAGE = `<!doctype html><link rel="icon" href="data:,"><script>
@@ -35,10 +33,10 @@ export function tailTests(bench: ConsoleFixture): readonly Test[] {
   ]
 }
 
-async function rollingRestart({ cluster, console, open }: ConsoleFixture): Promise<void> {
+async function rollingRestart({ cluster, console, open, foreignPagePort }: ConsoleFixture): Promise<void> {
   const site = createServer((_request, response) => response.writeHead(200, { 'content-type': 'text/html' }).end(PAGE))
-  await once(site.listen(TAIL_PAGE_PORT, '127.0.0.1'), 'listening')
-  const { page } = await open(TAIL_PAGE_PORT)
+  await once(site.listen(foreignPagePort, '127.0.0.1'), 'listening')
+  const { page } = await open(foreignPagePort)
   const urlOf = (id: number, target: string): string =>
     `http://127.0.0.1:${cluster.httpPort(id)}/api/v1/topics/${target}`
   /** Records that get no response may be stored all the same, so the tails are compared with the log. */

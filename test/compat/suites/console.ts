@@ -2,7 +2,8 @@
 // violate its content security policy.
 
 import path from 'node:path'
-import { ClusterProcesses } from '#commands/testbed/processes/nodes.ts'
+import { ClusterProcesses, PORTS_PER_CLUSTER } from '#commands/testbed/processes/nodes.ts'
+import { freePorts } from '#foundation/env/node/testing/free-ports.ts'
 import { openBrowser } from '../../../harness/browser.ts'
 import { equal } from '../clients/host.ts'
 import { ConsolePage } from '../console-page.ts'
@@ -20,14 +21,12 @@ import { resendTests } from './console-resend.ts'
 import { schemaTests } from './console-schemas.ts'
 import { searchTests } from './console-search.ts'
 import { securityTests } from './console-security.ts'
-import { TAIL_PAGE_PORT, tailTests } from './console-tail.ts'
+import { tailTests } from './console-tail.ts'
 import { timingTests } from './console-timing.ts'
 import { transactionTests } from './console-transactions.ts'
 import { consoleWorkflowTests } from './console-use.ts'
 import { viewTests } from './console-views.ts'
 import { writeSampleReport } from './console-report.ts'
-
-const PORT_BASE = 23_200
 
 /** The cluster and the open page that all tests of the console suite share. */
 export interface ConsoleFixture {
@@ -37,6 +36,8 @@ export interface ConsoleFixture {
   /** Opens a separate page. */
   readonly open: (httpPort: number, options?: Parameters<typeof ConsolePage.open>[2]) => Promise<ConsolePage>
   readonly directory: string
+  /** A page at this port may read tails from the cluster. */
+  readonly foreignPagePort: number
 }
 
 export const consoleSuite: Suite = {
@@ -73,21 +74,22 @@ async function prepare(context: SuiteContext): Promise<ConsoleFixture> {
   const directory = path.join(context.directory, 'console')
   const reports = path.join(directory, 'reports')
   writeSampleReport(reports)
+  const foreignPagePort = await freePorts(1)
   const cluster = new ClusterProcesses({
     directory,
     nodes: 3,
-    portBase: PORT_BASE,
+    portBase: await freePorts(PORTS_PER_CLUSTER),
     settings: [
       `chaos.reports.dir=${reports}`,
       'chronik.sql.enable=true',
-      `http.tail.origins=http://127.0.0.1:${TAIL_PAGE_PORT}`,
+      `http.tail.origins=http://127.0.0.1:${foreignPagePort}`,
     ].flatMap((setting) => ['--set', setting]),
   })
   context.atEnd(() => cluster.close())
   const [browser] = await Promise.all([openBrowser(), cluster.open()])
   context.atEnd(() => browser.close())
   const open: ConsoleFixture['open'] = (port, options) => ConsolePage.open(browser, port, options)
-  return { cluster, console: await open(cluster.httpPort(1)), open, directory }
+  return { cluster, console: await open(cluster.httpPort(1)), open, directory, foreignPagePort }
 }
 
 function withoutComplaints(test: Test, console: ConsolePage): Test {
