@@ -55,6 +55,8 @@ export const FeatureLevel = {
   SAFE_DEFAULTS: 37,
   /** Topics may have a key index, and queues store more of a job's life cycle. */
   KEYS_AND_JOBS: 38,
+  /** Operators can end a job's back-off, or give the job up (decision 0255). */
+  JOB_ACTIONS: 39,
 } as const
 
 /**
@@ -65,7 +67,7 @@ export const OLDEST_RUNNING_LEVEL = FeatureLevel.QUIET_PEERS
 
 export const SUPPORTED_FEATURE_LEVELS: FeatureLevelRange = {
   min: OLDEST_RUNNING_LEVEL,
-  max: FeatureLevel.KEYS_AND_JOBS,
+  max: FeatureLevel.JOB_ACTIONS,
 }
 
 /** The feature name under which Kafka clients and tools see Chronik's feature level. */
