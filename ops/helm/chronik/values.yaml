@@ -31,7 +31,7 @@ storage:
 config: {}
 
 # There is no CPU limit, because the other nodes would take a throttled node for dead.
-# With chronik.sql.enable, add 2Gi of memory and use an image that was built with SQL=true (docs/operations/sql.md).
+# With chronik.sql.enable, add 2Gi of memory and use an image that was built with SQL=true (docs/reference/sql.md).
 resources:
   requests:
     cpu: "1"

@@ -118,7 +118,7 @@ function conflictRefusals(conflicts: readonly TopicToRestore[], facts: Facts): s
         `run "chronik topic delete ${name}", and repeat the restore`
       )
     }),
-    'if an earlier restore completed them, nothing is left to do. Otherwise choose (docs/reference/restore.md#topics-that-already-exist):',
+    'if an earlier restore completed them, nothing is left to do. Otherwise choose (docs/operations/restore.md#topics-that-already-exist):',
     ...(renames.length === 0 ? [] : [`  to get the backup's records beside this cluster's: ${renames.join(' ')}`]),
     "  to do without the backup's records of these topics: --skip-existing",
     '  to get them under their own names: keep the clients out, and restore into a cluster without these topics',

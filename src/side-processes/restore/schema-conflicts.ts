@@ -31,7 +31,7 @@ import { SchemaIdEvidence } from './schema-id-evidence.ts'
 
 export const SCHEMA_CONFLICT_ADVICE =
   'consumers could decode records with the wrong schema, or not at all. Restore into a new cluster, on ports that running clients ' +
-  'do not use, or import missing schemas first (docs/reference/restore.md#schema-ids). If the consumers use another registry, ' +
+  'do not use, or import missing schemas first (docs/operations/restore.md#schema-ids). If the consumers use another registry, ' +
   '--skip-schema-check restores anyway'
 
 interface Options

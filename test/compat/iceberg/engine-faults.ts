@@ -1,5 +1,5 @@
 // The engines' own faults, which the comparisons leave out. Those of PyIceberg, DuckDB and Daft also show on a table that PyIceberg has
-// written. docs/reference/iceberg-columns.md warns of each. Spark and Polars are compared without exceptions.
+// written. docs/reference/sql-columns.md warns of each. Spark and Polars are compared without exceptions.
 
 import type { EngineName } from '../../../harness/iceberg/engine.ts'
 import { type Cell, type Filter, positionOf, type Row } from '../../../harness/iceberg/rows.ts'

@@ -1,4 +1,4 @@
-"""Builds records with Confluent's serializers, each with the columns that docs/reference/iceberg-columns.md promises for it."""
+"""Builds records with Confluent's serializers, each with the columns that docs/reference/sql-columns.md promises for it."""
 
 import json
 import struct

@@ -23,7 +23,7 @@ const PAGES: Readonly<Record<string, string>> = {
     chronik topic create prices
     chronik topic create customers --config cleanup.policy=compact`,
   'docs/reference/consume.md': `printf '#!/bin/sh\\ncat >> shipped\\n' > ship.sh && chmod +x ship.sh`,
-  'docs/guides/schema-commands.md': `echo '{"type": "record", "name": "Order", "fields": []}' > order.avsc`,
+  'docs/guides/schema-registry.md': `echo '{"type": "record", "name": "Order", "fields": []}' > order.avsc`,
   'docs/guides/queues.md': '',
   'docs/operations/production.md':
     'chronik topic create payments --partitions 3 && echo paid | chronik produce payments',
@@ -42,7 +42,6 @@ const SKIPPED: Readonly<Record<string, string>> = {
   'chronik chaos leader-kill': 'starts a cluster of its own',
   'chronik acl remove --user alice --host inactive-': 'needs an ACL that an earlier version stored',
   'chronik schema import --from': 'needs another registry',
-  'chronik backup --bootstrap 10.0.0.1:9092 --store s3://': 'needs an S3 server',
 }
 
 /** Replaces the manual's addresses and paths with those of the test. */

@@ -1,4 +1,4 @@
-// The recipes of docs/operations/identity-providers.md, each on a node whose outgoing HTTP reaches only a mock of that provider.
+// The recipes of docs/operations/single-sign-on.md, each on a node whose outgoing HTTP reaches only a mock of that provider.
 
 import assert from 'node:assert/strict'
 import { createPublicKey } from 'node:crypto'
@@ -17,7 +17,7 @@ import { AclResource, CLUSTER_RESOURCE_NAME } from '#foundation/security/acls/ac
 import { Chronik } from '#node/server/chronik.ts'
 import { CookieJar, newSigningKey } from './provider.ts'
 
-const PAGE = readFileSync(`${ROOT}/docs/operations/identity-providers.md`, 'utf8')
+const PAGE = readFileSync(`${ROOT}/docs/operations/single-sign-on.md`, 'utf8')
 const KEY = newSigningKey()
 const CLIENT = 'CONSOLE-ID'
 const SECRET = 'a-secret_with.marks~'

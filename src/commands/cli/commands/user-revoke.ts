@@ -81,7 +81,7 @@ export function revocationLines(report: RevocationReport, aclCommand: string): s
     'a later token or certificate would be accepted, so also disable the user at your identity provider or CA',
     'every Kerberos ticket of this user, even a later one, is refused until you run "chronik user reinstate"',
     `users and ACLs that ${user} created remain; find them in the audit log ` +
-      '("What the person leaves behind" in docs/operations/revocation.md)',
+      '("What the person leaves behind" in docs/operations/authentication.md)',
   ]
 }
 

@@ -36,7 +36,7 @@ export async function icebergVerifyAction(
   await context.output.write(options.json === true ? `${JSON.stringify(result)}\n` : textOf(findings, snapshotId))
   if (faults > 0) {
     throw new Failure(
-      `the table of ${topic} differs from its log in ${plural(faults, 'row')}; see "When verify fails" in docs/operations/iceberg.md`,
+      `the table of ${topic} differs from its log in ${plural(faults, 'row')}; see "Verifying a table" in docs/operations/iceberg.md`,
     )
   }
   if (options.json === true) return

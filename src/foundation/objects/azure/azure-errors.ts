@@ -19,7 +19,7 @@ const SKEW_MS_MAX = 10 * 60_000
 
 const DENIED =
   'check chronik.azure.account.name, that the credentials are right and have not expired, their permissions ' +
-  "(docs/operations/azure.md lists them), and the account's network rules"
+  "(docs/operations/object-stores.md lists them), and the account's network rules"
 
 const refused = (advice: string): Meaning => ({ code: 'refused', advice })
 

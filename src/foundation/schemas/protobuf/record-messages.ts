@@ -54,7 +54,7 @@ export class RecordMessages {
     const counts = chosen === type ? 'counts' : 'does not count'
     const warning =
       `decoded as ${chosen.typeName}, but it is ${rival.typeName} if its producer ${counts} maps and groups in ` +
-      'message indexes, as protoc does; see "Message indexes" in docs/reference/schema-compatibility.md'
+      'message indexes, as protoc does; see "Message indexes" in docs/reference/schema-registry.md'
     return { type: chosen, bodyStart, warning }
   }
 

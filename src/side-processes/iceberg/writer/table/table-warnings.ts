@@ -46,7 +46,7 @@ function omittedFields(table: IcebergTable, { name }: IcebergTopic): IcebergWarn
     message: `some fields have no column, and are only in _kafka_value, among them ${paths.join(', ')}`,
     remedy:
       `For plain JSON, declare them in the subject's JSON Schema, and run "chronik iceberg rewrite ${name}". ` +
-      'Otherwise their own schema lacks them, or see "Limits" in docs/reference/iceberg-columns.md.',
+      'Otherwise their own schema lacks them, or see "Limits" in docs/reference/sql-columns.md.',
   }
 }
 
@@ -60,7 +60,7 @@ function unprovenSchemas(table: IcebergTable, { name }: IcebergTopic): IcebergWa
     remedy:
       `If the schema is right, register it under ${name}-value, and if several contexts have its id, set the topic config ` +
       `confluent.schema.validation.context.name. Otherwise give the writer the producers' registry with --registry. ` +
-      'For a Protobuf message, check --schema and --message, or "Message indexes" in docs/reference/schema-compatibility.md. ' +
+      'For a Protobuf message, check --schema and --message, or "Message indexes" in docs/reference/schema-registry.md. ' +
       `Then run "chronik iceberg rewrite ${name}" with the writer's options: those rows have their bytes.`,
   }
 }
