@@ -81,6 +81,8 @@ export function makePlan(chance: Prng, options: FuzzOptions): Plan {
     store: {
       journalFileBytes,
       journalFirstFileBytes: chance.pick([4096, journalFileBytes]),
+      // Every fifth seed starts with small files, without a random draw.
+      journalSmallFileBytes: options.seed % 5 === 0 ? 4096 : journalFileBytes,
       journalBytesMax: journalFileBytes * chance.pick([4, 6, 12]),
       directBytesMin: chance.pick([300, 1_000, 4_000]),
       groupBytesMax: chance.pick([1_000, 4_000, 16_000]),

@@ -13,11 +13,13 @@ export interface StoreOptions {
   readonly directory: string
   /** Size of one journal file. Files are zero-filled once and recycled. */
   readonly journalFileBytes: number
+  /** The size of a journal file while the node has little load (`load-gauge.ts`). */
+  readonly journalSmallFileBytes: number
   /** The size of the first two journal files, which are small because the first startup waits for them. */
   readonly journalFirstFileBytes: number
   /**
    * The size limit of all journal files together. It is exceeded temporarily if the journal could not make progress
-   * otherwise.
+   * otherwise. With small files, it is lower in proportion.
    */
   readonly journalBytesMax: number
   /**
@@ -86,6 +88,7 @@ export const BUFFER_BYTES_MAX = 112 * MIB
 
 export const STORE_DEFAULTS: Omit<StoreOptions, 'directory'> = {
   journalFileBytes: 32 * MIB,
+  journalSmallFileBytes: 2 * MIB,
   journalFirstFileBytes: 256 * KIB,
   journalBytesMax: 512 * MIB,
   directBytesMin: 256 * KIB,

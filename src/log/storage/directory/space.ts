@@ -240,10 +240,10 @@ export class DiskSpaceManager {
    * false if the journal needs all of its files.
    */
   async giveUpJournalFile(): Promise<boolean> {
-    const { slots, options } = this.#deps
+    const { slots } = this.#deps
     const { active, spares } = slots
     const activeRoom = active === undefined ? 0 : active.capacity - active.position
-    const canSpare = spares > 2 || (spares === 2 && activeRoom >= options.journalFileBytes / 8)
+    const canSpare = spares > 2 || (spares === 2 && activeRoom >= slots.fileBytes / 8)
     return canSpare && slots.giveUpSpare()
   }
 

@@ -38,6 +38,7 @@ async function storeOn({ syncMs, bytesPerMs }: DiskSpeed, options: Partial<OpenS
       directory: DIRECTORY,
       freeBytesMin: 0,
       journalFileBytes: 8 << 20,
+      journalSmallFileBytes: 8 << 20,
       journalBytesMax: 48 << 20,
       ...options,
     }),

@@ -7,6 +7,7 @@
 import { assert } from '#foundation/base/assert.ts'
 import type { Disk, DiskFile } from '#foundation/env/disk.ts'
 import { openTruncated, unlinkIfExists } from '../files.ts'
+import type { StoreOptions } from '../options.ts'
 import { SLOT_HEADER_BYTES } from './journal-frame.ts'
 
 const FILL_BYTES = 1024 * 1024
@@ -32,11 +33,17 @@ export interface ActiveJournalSlot extends LiveJournalSlot {
   header?: Uint8Array
 }
 
+export type JournalSizes = Pick<
+  StoreOptions,
+  'journalFileBytes' | 'journalSmallFileBytes' | 'journalFirstFileBytes' | 'journalBytesMax'
+>
+
 export class JournalSlots {
   readonly #disk: Disk
   readonly #directory: string
-  readonly #fileBytes: number
-  readonly #bytesMax: number
+  readonly #sizes: JournalSizes
+  readonly #smallBytes: number
+  #fileBytes: number
   #active: ActiveJournalSlot | undefined
   /** The live slots other than the active one, oldest first. */
   #live: LiveJournalSlot[] = []
@@ -46,12 +53,13 @@ export class JournalSlots {
   #filledBytes = 0
   #growing: Promise<void> | undefined
 
-  constructor(disk: Disk, directory: string, sizes: { fileBytes: number; firstFileBytes: number; bytesMax: number }) {
+  constructor(disk: Disk, directory: string, sizes: JournalSizes) {
     this.#disk = disk
     this.#directory = directory
-    this.#fileBytes = sizes.fileBytes
-    this.#bytesMax = sizes.bytesMax
-    this.smallestBytes = Math.min(sizes.fileBytes, sizes.firstFileBytes)
+    this.#sizes = sizes
+    this.smallestBytes = Math.min(sizes.journalFileBytes, sizes.journalFirstFileBytes)
+    this.#smallBytes = Math.max(this.smallestBytes, Math.min(sizes.journalFileBytes, sizes.journalSmallFileBytes))
+    this.#fileBytes = this.#smallBytes
   }
 
   /** The minimum size of a usable journal file. */
@@ -68,7 +76,26 @@ export class JournalSlots {
     this.#nextSequence = nextSequence
     for (const slot of [...live, ...spare]) {
       this.#nextName = Math.max(this.#nextName, Number.parseInt(slot.name, 10) + 1)
+      if (slot.capacity >= this.#sizes.journalFileBytes) this.useFullSize()
     }
+  }
+
+  /** The size of the files that are kept. */
+  get fileBytes(): number {
+    return this.#fileBytes
+  }
+
+  get isFullSize(): boolean {
+    return this.#fileBytes === this.#sizes.journalFileBytes
+  }
+
+  /** Lasts for the life of the directory. The small files are deleted as they are recycled. */
+  useFullSize(): void {
+    this.#fileBytes = this.#sizes.journalFileBytes
+  }
+
+  get bytesMax(): number {
+    return this.#sizes.journalBytesMax * (this.#fileBytes / this.#sizes.journalFileBytes)
   }
 
   get active(): ActiveJournalSlot | undefined {
@@ -101,6 +128,11 @@ export class JournalSlots {
     return this.#filledBytes
   }
 
+  /** The bytes that have been journaled since startup, including the unused ends of filled files. */
+  get journaledBytes(): number {
+    return this.#filledBytes + (this.#active?.position ?? 0)
+  }
+
   /** Estimates how many bytes have been journaled since this location was written. */
   bytesSince(place: { readonly sequence: number; readonly position: number }): number {
     const { sequence, position } = this.#active ?? { sequence: this.#nextSequence, position: 0 }
@@ -108,7 +140,7 @@ export class JournalSlots {
   }
 
   get canGrow(): boolean {
-    return this.bytes + this.#fileBytes <= this.#bytesMax
+    return this.bytes + this.#fileBytes <= this.bytesMax
   }
 
   /** Whether a frame of `bytes` fits now. A `control` frame may use the reserve. */
@@ -160,16 +192,21 @@ export class JournalSlots {
     const odd: JournalSlot[] = []
     for (const slot of freed) {
       const usual = this.#spare.filter((spare) => spare.capacity >= this.#fileBytes).length
-      const surplus = slot.capacity !== this.#fileBytes || this.bytes + slot.capacity > this.#bytesMax
+      const surplus = slot.capacity !== this.#fileBytes || this.bytes + slot.capacity > this.bytesMax
       if (surplus && usual >= 2) odd.push(slot)
       else this.#spare.push({ name: slot.name, file: slot.file, capacity: slot.capacity })
     }
     for (const slot of odd) await this.discard(slot)
   }
 
+  /** A small journal at most doubles with each file, because appends may have to wait until it is zero-filled. */
+  get nextFileBytes(): number {
+    return Math.min(this.#fileBytes, Math.max(this.#smallBytes, this.bytes))
+  }
+
   /** Adds a zero-filled spare slot that takes frames of at least `bytes`. Fails with ENOSPC. */
   grow(bytes: number, pace: FillPace): Promise<void> {
-    const capacity = Math.max(this.#fileBytes, Math.ceil((SLOT_HEADER_BYTES + bytes) / 4096) * 4096)
+    const capacity = Math.max(this.nextFileBytes, Math.ceil((SLOT_HEADER_BYTES + bytes) / 4096) * 4096)
     this.#growing ??= this.addSpare(capacity, pace).finally(() => (this.#growing = undefined))
     return this.#growing
   }

@@ -16,6 +16,7 @@ import { isDiskError } from '../files.ts'
 import { SLOT_HEADER_BYTES } from './journal-frame.ts'
 import type { JournalSlots } from './journal-slots.ts'
 import type { JournalWriter } from './journal-writer.ts'
+import { LoadGauge } from './load-gauge.ts'
 import type { Log } from '../log/log.ts'
 import type { LogFiles } from '../segments/log-files.ts'
 import type { JournaledNodeState } from './node-state.ts'
@@ -33,6 +34,7 @@ export const RECYCLE_LIMITS = { logs: 250 }
 
 export class JournalMaintenance {
   readonly #deps: JournalMaintenanceDeps
+  readonly #load: LoadGauge
   #freeingSpace: Promise<void> | undefined
   #checkpointing: Promise<boolean> | undefined
   #retryTimer: Timer | undefined
@@ -49,12 +51,14 @@ export class JournalMaintenance {
 
   constructor(deps: JournalMaintenanceDeps) {
     this.#deps = deps
+    this.#load = new LoadGauge(deps)
   }
 
   /** Called after each group commit. */
   committed(commits: readonly CommitGroupLogChanges[]): void {
-    const { space, rolls, writebacks } = this.#deps
+    const { slots, space, rolls, writebacks } = this.#deps
     for (const { log, onlyExtendsTail } of commits) if (!onlyExtendsTail) rolls.changed(log)
+    if (!slots.isFullSize && this.#load.needsFullSize() && space.mayGrowJournal) slots.useFullSize()
     if (this.#lacksSpare()) this.ensureSpace(0)
     if (this.#isCheckpointDue()) this.#beginCheckpoint({ isNeeded: false }).catch(this.#deps.onError)
     space.refresh()
@@ -97,9 +101,9 @@ export class JournalMaintenance {
    * journal space is being freed.
    */
   #isCheckpointDue(): boolean {
-    const { slots, options } = this.#deps
+    const { slots } = this.#deps
     if (this.#stopped || this.#freeingSpace !== undefined || this.#checkpointing !== undefined) return false
-    const intervalBytes = Math.max(options.journalFileBytes, this.#lastCheckpointBytes / CHECKPOINT_SHARE_MAX)
+    const intervalBytes = Math.max(slots.fileBytes, this.#lastCheckpointBytes / CHECKPOINT_SHARE_MAX)
     return slots.filledBytes - this.#checkpointedBytes >= intervalBytes
   }
 
@@ -162,9 +166,9 @@ export class JournalMaintenance {
    * thousands of logs.
    */
   #growMeanwhile(): void {
-    const { slots, options, space, committer, onError } = this.#deps
+    const { slots, space, committer, onError } = this.#deps
     if (this.#adding !== undefined || this.#closed || space.full) return
-    if (!this.#mayGrow() || slots.freeDataBytes >= options.journalFileBytes / 2) return
+    if (!this.#mayGrow() || slots.freeDataBytes >= slots.fileBytes / 2) return
     this.#adding = this.#grow()
       .then(() => committer().retryStalled())
       .catch(onError)
@@ -194,8 +198,9 @@ export class JournalMaintenance {
    * The small files of the first startup don't count: appends would use them up long before a new file is zero-filled.
    */
   #lacksSpare(): boolean {
-    const { slots, options } = this.#deps
-    return slots.spares < 2 || (slots.freeDataBytes < options.journalFileBytes / 2 && this.#mayGrow())
+    const { slots } = this.#deps
+    const isShort = slots.freeDataBytes < slots.fileBytes / 2 || slots.bytes < 2 * slots.fileBytes
+    return slots.spares < 2 || (isShort && this.#mayGrow())
   }
 
   #retryLater(): void {
@@ -207,15 +212,15 @@ export class JournalMaintenance {
   }
 
   async #freeSpace(): Promise<void> {
-    const { slots, options } = this.#deps
+    const { slots } = this.#deps
     if (!this.#isLowOnSpace()) return
-    const eager = slots.bytes + options.journalFileBytes <= options.journalBytesMax / 2
+    const eager = slots.bytes + slots.fileBytes <= slots.bytesMax / 2
     if (eager && this.#mayGrow() && (await this.#grow()) && !this.#isLowOnSpace()) return
     this.#isRecycling = true
     await this.#recycle().finally(() => (this.#isRecycling = false))
     // Grow beyond the size limit only if there is no spare file, if a frame is larger than any file, or if the active
     // file is the only one and so can't be recycled. Excess files are deleted when they are recycled.
-    const oversize = (): boolean => this.#wantedBytes + SLOT_HEADER_BYTES > options.journalFileBytes
+    const oversize = (): boolean => this.#wantedBytes + SLOT_HEADER_BYTES > slots.fileBytes
     const must = (): boolean => this.#isOutOfSpace() && (slots.spares === 0 || oversize() || slots.live.length === 1)
     while (((this.#isLowOnSpace() && this.#mayGrow()) || must()) && !this.#closed) {
       if (!(await this.#grow())) return
@@ -232,11 +237,12 @@ export class JournalMaintenance {
 
   /** Adds a journal file. Returns false if the disk is full. */
   async #grow(): Promise<boolean> {
-    const { slots, space, options } = this.#deps
+    const { slots, space } = this.#deps
     const wantedBytes = this.#wantedBytes
+    const { nextFileBytes } = slots
     try {
       await slots.grow(wantedBytes, (unfilledBytes) => this.#paceFill(unfilledBytes))
-      space.wrote(Math.max(options.journalFileBytes, wantedBytes))
+      space.wrote(Math.max(nextFileBytes, wantedBytes))
       return true
     } catch (error) {
       if (!isDiskError(error, 'ENOSPC')) throw error
@@ -250,8 +256,8 @@ export class JournalMaintenance {
    * pauses while it is ahead of a schedule on which it ends with half a file of journal space left.
    */
   #paceFill(unfilledBytes: number): Promise<void> | undefined {
-    const { slots, options, timers } = this.#deps
-    const isAhead = slots.freeDataBytes >= (options.journalFileBytes + unfilledBytes) / 2
+    const { slots, timers } = this.#deps
+    const isAhead = slots.freeDataBytes >= (slots.fileBytes + unfilledBytes) / 2
     return isAhead && !this.#closed && !this.#isOutOfSpace() ? sleepFor(timers, FILL_PAUSE_MS) : undefined
   }
 

@@ -91,11 +91,7 @@ async function runRecovery(env: StoreEnv, options: StoreOptions, level: number):
   }
   await asJournalDamage(journal, state, () => loadLogTailsFromJournal([...state.logs.values()], found))
   const files = await reconcileSegmentFiles(env, `${directory}/logs`, state, level)
-  const slots = new JournalSlots(disk, journal, {
-    fileBytes: options.journalFileBytes,
-    firstFileBytes: options.journalFirstFileBytes,
-    bytesMax: options.journalBytesMax,
-  })
+  const slots = new JournalSlots(disk, journal, options)
   const sequences = found.map((slot) => slot.head?.sequence ?? 0)
   const nextSequence = Math.max(cursor.sequence, ...sequences) + 1
   const lastJournaledGeneration = Math.max(0, ...found.map((slot) => slot.head?.generation.number ?? 0))
