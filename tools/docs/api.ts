@@ -6,7 +6,6 @@ import { type OperationTable, toOpenApiSchema } from '#node/admin/api/openapi.ts
 import type { Operation, ApiDocsSection } from '#node/admin/api/operation.ts'
 import { operations } from '#node/admin/api/operations.ts'
 import { type JsonSchema, describeAcceptedValues } from '#node/admin/api/accepted-values.ts'
-import { markdownTable } from '../../harness/docs/markdown.ts'
 import { anchorOf } from '../tidy-docs.ts'
 import { REPEATED_SHAPES, repeatedShapes } from './api-shapes.ts'
 
@@ -37,11 +36,14 @@ export function apiPage(): string {
   Object.assign(components, repeatedShapes(Object.values(table), components))
   const shared = sharedInputsOf(Object.values(table))
   const described = new Map<string, readonly Input[]>()
+  const outlines = new Map<string, string>()
   const sections = SUBJECTS.flatMap((subject) => [
     `## ${subject}`,
     ...Object.values(table)
       .filter((operation) => operation.subject === subject)
-      .flatMap((operation) => section(operation, components, { summary: operation.summary, shared, described })),
+      .flatMap((operation) =>
+        section(operation, components, { summary: operation.summary, shared, described, outlines }),
+      ),
   ])
   return `${[
     '# The HTTP API',
@@ -50,10 +52,7 @@ export function apiPage(): string {
     ...sections,
     '## Shared inputs',
     'Several operations take these optional parameters and fields.',
-    markdownTable(
-      ['name', 'type', 'description'],
-      [...shared.values()].map(({ name, type, description }) => [`\`${name}\``, type, description]),
-    ),
+    listOf([...shared.values()]),
     '## Schemas',
     ...Object.entries(components)
       .toSorted(([a], [b]) => (a < b ? -1 : 1))
@@ -78,7 +77,9 @@ const intro = [
   '- **Errors** are `{"error": {"code": "UNKNOWN_TOPIC_OR_PARTITION", "message": "there is no topic orders"}}` with a matching HTTP',
   "  status. Errors from the Kafka protocol have Kafka's name as their code. `TIMED_OUT` means that the outcome of the request is",
   '  unknown. A node that is starting or has [stale metadata](../operations/health.md#stale-metadata) responds with status 503 and',
-  '  `NOT_READY`; ask another node. The operations below do not list `UNKNOWN_TOPIC_OR_PARTITION`, `NO_LEADER` and `TIMED_OUT`.',
+  '  `NOT_READY`; ask another node. The operations below do not list `INVALID_REQUEST`, `UNKNOWN_TOPIC_OR_PARTITION`,',
+  '  `NO_LEADER` and `TIMED_OUT`.',
+  '- **Consent**: an operation with the error `CONSENT_REQUIRED` goes ahead if `consent` is true, in its body or in the query of a DELETE.',
   '- **Partial failures**: a change gets a 2xx status only if all of it was done. If only part of it was, as with the error',
   '  `INCOMPLETE`, the response has the fields of the usual result beside `error`.',
   '- **Pages**: if a response has the field `next`, pass its value as the `after` parameter to get the next page; `next` is null on the',
@@ -88,9 +89,10 @@ const intro = [
   '- A request body is limited to 64 KiB, except when producing or posting events. Unknown parameters and fields are rejected.',
   `- \`GET ${API_PATH}/openapi.json\` returns this reference as OpenAPI.`,
   '',
-  'Below, `name?` is optional, `[string]` is a list of strings, and `...Type` stands for all fields of that [type](#schemas).',
-  'A range after `string` is its length in characters. A response omits an optional field that has nothing to report.',
-  "A partition's offsets and sizes are null if its leader did not respond.",
+  'Below, `name?` is optional, `[string]` is a list of strings, `a, b: number` are two numbers, and `...Type` stands for all fields of that [type](#schemas).',
+  'A `map` is an object with values by name. A range after `string` is its length in characters. A POST without fields takes the body `{}`, and an operation without a response',
+  'returns status 204. A response omits an optional field that has nothing to report. Its times are milliseconds since 1970.',
+  "A partition's offsets and sizes are null if its leader did not respond, and so is any other figure that is not known.",
 ].join('\n')
 
 /** A query parameter, or a field of a request body. */
@@ -110,12 +112,19 @@ const SHARED_USES_MIN = 3
 interface Context {
   readonly summary: string
   readonly shared: SharedInputs
-  /** The inputs in the tables of the earlier sections, by their headings. */
+  /** The inputs in the lists of the earlier sections, by their headings. */
   readonly described: Map<string, readonly Input[]>
+  /** The heading of the first section that has each outline of a response. */
+  readonly outlines: Map<string, string>
 }
 
 /** The introduction names these errors, so the operations leave them out. */
-const COMMON_ERRORS: ReadonlySet<string> = new Set(['UNKNOWN_TOPIC_OR_PARTITION', 'NO_LEADER', 'TIMED_OUT'])
+const COMMON_ERRORS: ReadonlySet<string> = new Set([
+  'INVALID_REQUEST',
+  'UNKNOWN_TOPIC_OR_PARTITION',
+  'NO_LEADER',
+  'TIMED_OUT',
+])
 
 /** Shortens the words of the validation errors to the notation of the responses. */
 function inputTypeOf(schema: JsonSchema): string {
@@ -129,6 +138,7 @@ function inputTypeOf(schema: JsonSchema): string {
     .replaceAll(/(?<=^|each |, |or )text\b(?!})/g, 'string')
     .replace(/^string, int16, .* or hex$/, '[format](consume.md#binary-keys-and-values)')
     .replace(/^a list, each (.*)/, '[$1]')
+    .replace('an object: values by name', 'map')
 }
 
 /** The introduction explains the parameter `limit`. */
@@ -156,22 +166,27 @@ function sharedInputsOf(all: readonly Operation[]): SharedInputs {
   return shared
 }
 
+/** Whether the input is the usual `consent`, where the operation's errors imply it. */
+const isExplainedByIntro = (input: Input, { errors = [] }: Operation, shared: SharedInputs): boolean =>
+  input.name === 'consent' && errors.includes('CONSENT_REQUIRED') && isDeepStrictEqual(input, shared.get('consent'))
+
 function section(operation: Operation, components: Components, context: Context): string[] {
   const { method, path, summary, details, query, body, answer, text, status } = operation
+  const ownInputsOf = (schema: NonNullable<Operation['query' | 'body']>): Input[] =>
+    inputsOf(toOpenApiSchema(schema, 'input', components)).filter(
+      (input) => !isExplainedByIntro(input, operation, context.shared),
+    )
   const parts = [`### ${summary}`, `\`${method} ${API_PATH}${path}\``]
   if (details !== undefined) parts.push(details)
-  if (query !== undefined) parts.push(...fields('parameter', toOpenApiSchema(query, 'input', components), context))
-  if (body !== undefined) {
-    const schema = toOpenApiSchema(body, 'input', components)
-    parts.push(...(inputsOf(schema).length > 0 ? fields('field', schema, context) : ['The request body is `{}`.']))
-  }
+  if (query !== undefined) parts.push(...fields('parameter', ownInputsOf(query), context))
+  if (body !== undefined) parts.push(...fields('field', ownInputsOf(body), context))
   if (answer !== undefined) {
     const schema = toOpenApiSchema(answer, 'output', components)
-    parts.push(`Returns${status === undefined ? '' : ` status ${status} with`}${responseOf(schema, components)}`)
+    parts.push(
+      `Returns${status === undefined ? '' : ` status ${status} with`}${responseOf(schema, components, context)}`,
+    )
   } else if (text !== undefined) {
     parts.push(`Returns \`${text}\`.`)
-  } else {
-    parts.push('Returns status 204.')
   }
   const errors = (operation.errors ?? []).filter((code) => !COMMON_ERRORS.has(code))
   if (errors.length > 0) parts.push(`Errors: ${errors.map((code) => `\`${code}\``).join(', ')}.`)
@@ -181,7 +196,7 @@ function section(operation: Operation, components: Components, context: Context)
 const INLINE_RESPONSE_LENGTH_MAX = 80
 
 /** Continues the word "Returns" with a type's name, with a short object that needs no explanation, or with an outline. */
-function responseOf(schema: JsonSchema, components: Components): string {
+function responseOf(schema: JsonSchema, components: Components, { summary, outlines }: Context): string {
   const type = typeNameOf(schema, components)
   if (type !== undefined) return ` [${type}](#${type.toLowerCase()}).`
   const inline = lines(schema, '', components)
@@ -189,21 +204,19 @@ function responseOf(schema: JsonSchema, components: Components): string {
     .join('\n')
     .replaceAll(/(?<!{)\n(?!})/g, ', ')
     .replaceAll('\n', ' ')
-  const isShort = inline.length <= INLINE_RESPONSE_LENGTH_MAX && !inline.includes('//')
-  return isShort ? ` \`${inline}\`.` : `:\n\n${shape(schema, components)}`
+  if (inline.length <= INLINE_RESPONSE_LENGTH_MAX && !inline.includes('//')) return ` \`${inline}\`.`
+  const outline = shape(schema, components)
+  const first = outlines.getOrInsert(outline, summary)
+  return first === summary ? `:\n\n${outline}` : ` the same as [${first}](#${anchorOf(first)}).`
 }
 
-/** A single input needs no table. */
-function inputsText(head: 'parameter' | 'field', inputs: readonly Input[]): string {
-  const rows = inputs.map(({ name, isOptional, type, description }) => [
-    `\`${name}${isOptional ? '?' : ''}\``,
-    type,
-    description,
-  ])
-  if (rows.length > 1) return markdownTable([head, 'type', 'description'], rows)
-  const [name, type, description] = rows[0]!
-  return `${head === 'field' ? 'Field' : 'Parameter'} ${name} (${type})${description === '' ? '.' : `: ${description}`}`
-}
+const listOf = (inputs: readonly Input[]): string =>
+  inputs
+    .map(({ name, isOptional, type, description }) => {
+      const head = `- \`${name}${isOptional ? '?' : ''}\` (${type})`
+      return description === '' ? head : `${head}: ${description}`
+    })
+    .join('\n')
 
 /** An operation refers to an earlier one if that saves describing this many inputs again. */
 const REPEATED_INPUTS_MIN = 3
@@ -211,8 +224,11 @@ const REPEATED_INPUTS_MIN = 3
 const namesOf = (inputs: readonly Input[]): string => inputs.map(({ name }) => `\`${name}\``).join(', ')
 
 /** Describes the inputs that the page has not described yet, and adds them to `described`. */
-function fields(head: 'parameter' | 'field', schema: JsonSchema, { summary, shared, described }: Context): string[] {
-  const inputs = inputsOf(schema)
+function fields(
+  head: 'parameter' | 'field',
+  inputs: readonly Input[],
+  { summary, shared, described }: Context,
+): string[] {
   const common = inputs.filter((input) => isDeepStrictEqual(shared.get(input.name), input))
   let own = inputs.filter((input) => !common.includes(input))
   const references = common.length > 0 ? [`[Shared ${head}s](#shared-inputs): ${namesOf(common)}.`] : []
@@ -223,12 +239,25 @@ function fields(head: 'parameter' | 'field', schema: JsonSchema, { summary, shar
     references.push(`As in [${title}](#${anchorOf(title)}): ${namesOf(repeated)}.`)
   }
   described.set(summary, own)
-  return [...(own.length > 0 ? [inputsText(head, own)] : []), ...references]
+  return [...(own.length > 0 ? [head === 'field' ? 'Body:' : 'Query:', listOf(own)] : []), ...references]
 }
 
 /** Renders a schema as a JSON outline, with each field's description next to it. */
 function shape(schema: JsonSchema, components: Components): string {
-  return ['```text', ...withoutRepeatedComments(lines(schema, '', components)), '```'].join('\n')
+  return ['```text', ...withoutRepeatedComments(withoutRepeatedTypes(lines(schema, '', components))), '```'].join('\n')
+}
+
+/** Lists neighbouring fields in one line, if they have the same simple type and no description. */
+function withoutRepeatedTypes(outline: readonly string[]): string[] {
+  const joined: string[] = []
+  for (const line of outline) {
+    const [, indent, name, type] = /^( +)([\w?]+): ([\w |[\]]+)$/.exec(line) ?? []
+    const [, lastIndent, names, lastType] = /^( +)([\w?, ]+): (.*)$/.exec(joined.at(-1) ?? '') ?? []
+    if (name !== undefined && indent === lastIndent && type === lastType) {
+      joined[joined.length - 1] = `${indent}${names}, ${name}: ${type}`
+    } else joined.push(line)
+  }
+  return joined
 }
 
 /** Where an outline has the same field with the same description again, refers to the first. */
@@ -246,6 +275,9 @@ const ABSENT_IF_NONE = /(; a|\. A)bsent if there (are none|is nothing)\.$/
 /** And that a partition's figures are null without its leader. */
 const NULL_WITHOUT_LEADER =
   /(; n|\. N|\. The \w+ is n)ull if (the|a)( partition)? leader did not respond\.$|^Null if the leader did not respond\.$/
+/** And the unit of a point in time, and what else null means. */
+const SINCE_1970 = /, in milliseconds since 1970(?=[.;])|^Milliseconds since 1970\.$/
+const NULL_IF_UNKNOWN = /(; n|\. N)ull if unknown\.$/
 const BASE_FIELDS_MIN = 4
 
 /** Finds the largest other named type whose fields the schema repeats exactly. */
@@ -273,10 +305,21 @@ function typeNameOf(schema: JsonSchema, components: Components): string | undefi
   return base?.fields.length === Object.keys(schema.properties ?? {}).length ? base.name : undefined
 }
 
+/** Whether a description only spells out the name, as "The high watermark." does for `highWatermark`. */
+const onlyRepeats = (name: string, description: string): boolean =>
+  description
+    .replace(/^The (number of )?/, '')
+    .replaceAll(/[ .]|offset\.$/g, '')
+    .toLowerCase() === name.toLowerCase()
+
 /** Returns a field's description as a comment, without what the introduction says. */
-function commentOf({ description = '' }: JsonSchema): string {
-  const text = description.replace(ABSENT_IF_NONE, '.').replace(NULL_WITHOUT_LEADER, '.')
-  return ['', '.', NEXT_PAGE].includes(text) ? '' : `  // ${text}`
+function commentOf(name: string, { description = '' }: JsonSchema): string {
+  const text = description
+    .replace(ABSENT_IF_NONE, '.')
+    .replace(NULL_WITHOUT_LEADER, '.')
+    .replace(NULL_IF_UNKNOWN, '.')
+    .replace(SINCE_1970, '')
+  return ['', '.', NEXT_PAGE].includes(text) || onlyRepeats(name, text) ? '' : `  // ${text}`
 }
 
 function lines(schema: JsonSchema, indent: string, components: Components): string[] {
@@ -289,7 +332,7 @@ function lines(schema: JsonSchema, indent: string, components: Components): stri
     ...(base === undefined ? [] : [`${indent}  ...${base.name}`]),
     ...own.flatMap(([name, field]) => {
       const optional = schema.required?.includes(name) === true ? '' : '?'
-      const comment = commentOf(field)
+      const comment = commentOf(name, field)
       const inner = innerOf(field)
       if (inner === undefined) return [`${indent}  ${name}${optional}: ${brief(field)}${comment}`]
       const type = typeNameOf(inner.schema, components)
@@ -322,7 +365,7 @@ function brief(schema: JsonSchema): string {
     const inner = Object.entries(schema.properties).map(([name, field]) => `${name}: ${brief(field)}`)
     return `{ ${inner.join(', ')} }`
   }
-  if (schema.type === 'object') return '{ name: value, … }'
+  if (schema.type === 'object') return 'map'
   if (schema.type === 'integer') return 'number'
   return typeof schema.type === 'object' ? schema.type.join(' | ') : (schema.type ?? 'anything')
 }

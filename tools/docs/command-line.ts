@@ -91,14 +91,27 @@ function settingRowOf({ long, flags }: Option): { flags: string; key: string } |
   return setting === undefined ? undefined : { flags, key: setting.key }
 }
 
+interface Context {
+  readonly shared: readonly OptionSet[]
+  /** The shared sets that the section of the command's family names. */
+  readonly ofFamily: readonly OptionSet[]
+  readonly earlier: readonly OptionSet[]
+}
+
+const setsOf = (command: Command, shared: readonly OptionSet[]): OptionSet[] =>
+  shared.filter(({ options }) => among(options, optionsOf(command)).length === options.length)
+
 /** Returns the command's section, and the options that its table explains. */
 function sectionOf(
   { name, command }: NamedCommand,
-  { shared, earlier }: { shared: readonly OptionSet[]; earlier: readonly OptionSet[] },
+  { shared, ofFamily, earlier }: Context,
 ): OptionSet & { text: string } {
   const all = optionsOf(command)
-  const used = shared.filter(({ options }) => among(options, all).length === options.length)
-  const mentions = [...all.flatMap((option) => mentionOf(option) ?? []), ...used.map(({ title }) => linkTo(title))]
+  const used = setsOf(command, shared)
+  const mentions = [
+    ...all.flatMap((option) => mentionOf(option) ?? []),
+    ...used.filter((set) => !ofFamily.includes(set)).map(({ title }) => linkTo(title)),
+  ]
   let own = without(
     all.filter((option) => mentionOf(option) === undefined),
     used.flatMap(({ options }) => options),
@@ -126,7 +139,7 @@ function sectionOf(
     return argument.required ? `<${text}>` : `[${text}]`
   })
   const text = [
-    `## ${name}`,
+    `${name.split(' ').length > 2 ? '###' : '##'} ${name}`,
     `${operands.length === 0 ? '' : `Arguments: \`${operands.join(' ')}\`. `}${escaped(command.description().split('\n\n')[0]!)}`,
     ...(own.length === 0 ? [] : [tableOf(own)]),
     ...references,
@@ -146,8 +159,23 @@ export async function commandLinePage(): Promise<string> {
     assert.equal(options.length, flags.split(' ').length, `${of} lacks one of ${flags}`)
     return { title, options }
   })
-  const earlier: (OptionSet & { text: string })[] = []
-  for (const leaf of leaves) earlier.push(sectionOf(leaf, { shared, earlier }))
+  const earlier: OptionSet[] = []
+  const sections = loaded.flatMap((family) => {
+    const head = family[0]!.name.split(' ').slice(0, 2).join(' ')
+    // A family whose first word is a command itself has that command's section as its own.
+    const isGroup = family[0]!.name !== head
+    const ofFamily = shared.filter(
+      (set) => isGroup && family.every(({ command }) => setsOf(command, shared).includes(set)),
+    )
+    const texts = isGroup ? [`## ${head}`] : []
+    if (ofFamily.length > 0) texts.push(`These commands take ${ofFamily.map(({ title }) => linkTo(title)).join(', ')}.`)
+    for (const leaf of family) {
+      const section = sectionOf(leaf, { shared, ofFamily, earlier })
+      earlier.push(section)
+      texts.push(section.text)
+    }
+    return texts
+  })
   return `${[
     '# Command reference',
     '*Generated from the source code (`npm run docs`); do not edit.*',
@@ -157,6 +185,6 @@ export async function commandLinePage(): Promise<string> {
     'With `--json`, a command prints JSON. With `--yes`, it does not ask for confirmation. ' +
       'An option that is followed by … may be repeated. Most commands also take one of these sets of options.',
     ...shared.flatMap(({ title, options }) => [`### ${title}`, tableOf(options)]),
-    ...earlier.map(({ text }) => text),
+    ...sections,
   ].join('\n\n')}\n`
 }
