@@ -102,6 +102,8 @@ export const EXPECTED_BUG_FINDINGS: Partial<Record<ProfileName, Readonly<Record<
     'cancel-spares-priorities': from(1, 'redelivered'),
     'cancel-spares-retries': from(1, 'redelivered'),
     'cancellation-forgotten': from(1, 'wrong-job-state'),
+    'early-retry-forgotten': from(1, 'record-stuck'),
+    'give-up-spares-locks': from(1, 'finished-twice', 'redelivered'),
   },
   keys: {
     'aborted-keys-indexed': from(1, 'uncommitted-key-read'),

@@ -144,6 +144,9 @@ export const JOB_API_KEYS = {
   FindScheduledJobs: { key: 25_015, flexibleSince: 0 },
   DescribeJob: { key: 25_016, flexibleSince: 0 },
   CancelJob: { key: 25_020, flexibleSince: 0 },
+  ListStartedJobs: { key: 25_021, flexibleSince: 0 },
+  ActOnJob: { key: 25_022, flexibleSince: 0 },
+  DescribeShareSettings: { key: 25_023, flexibleSince: 0 },
 } as const satisfies Readonly<Record<string, ApiInfo>>
 
 /** Chronik's own API for the lag in time and the status of groups. */

@@ -21,6 +21,8 @@ export type AuditAction =
   | 'queue.pause'
   | 'queue.resume'
   | 'job.cancel'
+  | 'job.retry'
+  | 'job.give-up'
   | 'offsets.reset'
   | 'offsets.delete'
   | 'transaction.abort'

@@ -36,6 +36,7 @@ import {
   type ShareStartAndIsolation,
   shareStartAndIsolationOf,
 } from './share-metrics.ts'
+import { StartedJobs } from './started-jobs.ts'
 import { ShareCoordinator, type SharePartitionLimit } from './state/share-coordinator.ts'
 import { ShareStateAdmin } from './state/state-admin.ts'
 import { ShareStateClient } from './state/state-client.ts'
@@ -67,6 +68,7 @@ export class ShareManager {
   /** Tells a repeating scheduled job whether the record of its last run still waits for a consumer. */
   readonly waitingCopies: WaitingCopies
   readonly jobProgress: JobProgressReader
+  readonly startedJobs: StartedJobs
   readonly #env: ShareOptions['env']
   /** The ids of the queues whose retention was reported as held in the current interval. */
   #held = { topicIds: new Set<string>(), untilMs: 0 }
@@ -117,6 +119,7 @@ export class ShareManager {
     const readersOf = (topicId: string) => this.#readersOf(topicId)
     this.waitingCopies = new WaitingCopies({ env, cluster, partitions: this.#partitions, readersOf })
     this.jobProgress = new JobProgressReader({ env, cluster, partitions: this.#partitions, state: this.state })
+    this.startedJobs = new StartedJobs({ env, cluster, partitions: this.#partitions, state: this.state })
     const onAcknowledged = metrics === undefined ? () => undefined : declareAcknowledgementMetric(metrics)
     this.requests = new ShareRequestHandler({
       env,

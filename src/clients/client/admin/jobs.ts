@@ -117,7 +117,7 @@ export async function describeJobRun(cluster: Cluster, job: JobOfGroup, runLengt
   return { ...response, run: response.run as readonly JobProgress[] }
 }
 
-function askLeader<Response extends { readonly errorCode: number; readonly errorMessage: string | null }>(
+export function askLeader<Response extends { readonly errorCode: number; readonly errorMessage: string | null }>(
   cluster: Cluster,
   { topic, partition }: TopicPartition,
   ask: (leader: BrokerConnection) => Promise<Response>,

@@ -29,7 +29,7 @@ export interface OrderBlock {
 const REASON_TEXTS: Readonly<Record<string, readonly [state: string, advice: string]>> = {
   undelivered: ['waits for a consumer', "add consumers, or raise the topic's rate and concurrency limits"],
   locked: ['is being processed', 'make its consumer faster, or stop that consumer if it hangs'],
-  retrying: ['waits for a retry', 'lower the back-off, and either fix its failure or lower the attempts'],
+  retrying: ['waits for a retry', 'release its key with "chronik queue retry" or "chronik queue give-up"'],
   'dead-letter': ['waits for its dead letter', 'make the dead-letter topic accept it'],
   unconfirmed: ['is finished, but that is not stored yet', 'check that the share coordinator is available'],
   'unknown-key': ['must finish before a record whose key is unknown is passed', 'let a consumer finish or reject it'],

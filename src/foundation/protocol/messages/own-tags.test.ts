@@ -11,7 +11,14 @@ import { createAcls } from './create-acls.ts'
 import { describeCluster } from './describe-cluster.ts'
 import { describeConfigs } from './describe-configs.ts'
 import { describeShareGroupOffsets } from './describe-share-group-offsets.ts'
-import { cancelJobApi, describeJobApi, findScheduledJobsApi } from './jobs.ts'
+import {
+  actOnJobApi,
+  cancelJobApi,
+  describeJobApi,
+  describeShareSettingsApi,
+  findScheduledJobsApi,
+  listStartedJobsApi,
+} from './jobs.ts'
 import { listGroups } from './list-groups.ts'
 import { lookUpKeyApi } from './look-up-key.ts'
 import { listRevocationsApi, reinstateUserApi, revokeUserApi } from './revocations.ts'
@@ -225,6 +232,21 @@ pin(
 )
 pin(cancelJobApi.request, 0, { ...ofJob, offset: 7, includesActive: true })
 pin(cancelJobApi.response, 0, { ...jobStatus, outcome: 'cancelled' })
+pin(actOnJobApi.request, 0, { ...ofJob, offset: 7, action: 'give-up', includesActive: true })
+pin(actOnJobApi.response, 0, { ...jobStatus, outcome: 'done' })
+const started = [{ offset: 7, state: 'retrying', deliveryCount: 2, memberId: 'm', dueAtMs: 9, error: 'e', behind: 3 }]
+const startedCounts = { failingCount: 4, blockedKeyCount: 5, hasReadAllKeys: true }
+pin(listStartedJobsApi.request, 0, { ...ofJob, limit: 20 })
+pin(listStartedJobsApi.response, 0, {
+  ...jobStatus,
+  ...startedCounts,
+  active: [],
+  retrying: started,
+  blocking: started,
+})
+const shareSettings = [{ name: 'n', value: 'v', source: 'topic', config: 'c', groupConfig: 'g' }]
+pin(describeShareSettingsApi.request, 0, { topic: 't', groupId: 'g' })
+pin(describeShareSettingsApi.response, 0, { ...jobStatus, isQueue: true, isPaused: false, settings: shareSettings })
 
 pin(lookUpKeyApi.request, 0, {
   topic: 't',

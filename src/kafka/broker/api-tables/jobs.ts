@@ -15,6 +15,7 @@ import { activeFeatureLevelOf } from '#kafka/controller/metadata/metadata-image.
 import { type ApiHandler, defineServedApi, type ServedApi } from '../dispatcher.ts'
 import { findPartition } from '../handlers/find-partition.ts'
 import type { Services } from '../services.ts'
+import { jobActionApis } from './job-actions.ts'
 
 type HandlerOf<Api extends typeof cancelJobApi | typeof describeJobApi | typeof findScheduledJobsApi> = ApiHandler<
   RequestOf<Api>,
@@ -37,6 +38,7 @@ export function jobApis(services: Services): readonly ServedApi[] {
     defineServedApi(cancelJobApi, 'keep-repeats', cancelJobHandler(services), {
       each: { topic: [read], group: [read] },
     }),
+    ...jobActionApis(services),
   ]
 }
 

@@ -45,6 +45,7 @@ const SKIPS_PER_TURN = 5000
 /** Setting this many jobs with a priority aside counts as one such batch. */
 const JOBS_PER_SKIP = 4
 const PRIORITY_CHECK_INTERVAL_MS = 60_000
+const KEYS_BEHIND_RETRIES = 10_000
 const POSTPONE_MS = 2_000
 /** The heads of keys are scattered over the log, so each reader keeps more reads. */
 const ORDERED_READS_MAX = { ahead: 4, behind: 32 }
@@ -115,6 +116,21 @@ export class DeliverableRecords {
     this.beginTurn()
     this.first()
     return this.block
+  }
+
+  /**
+   * Reads keys some way beyond the last retry, so that operators see what waits behind it, also without consumers. Returns
+   * `pending` if a later turn of the event loop can go on, and `all` if no record is left.
+   */
+  learnKeysBehindRetries(): 'all' | 'some' | 'pending' {
+    const { source, window, onChanged } = this.#options
+    if (this.#scanner === undefined) return 'all'
+    const endOffset = source.endOffset(this.readCommitted)
+    this.findBlock()
+    this.#scanner.readAhead(endOffset, 0, window.waiting.endOffset + KEYS_BEHIND_RETRIES)
+    onChanged()
+    if (window.order!.knownEnd >= endOffset) return 'all'
+    return this.#scanner.isPending ? 'pending' : 'some'
   }
 
   /** Call it from a new turn of the event loop. */

@@ -16,7 +16,7 @@ export interface RecordDelivery {
   readonly dueMs: number
   /** True if the records are archiving because a consumer rejected them, and not because they ran out of attempts. */
   readonly isRejected: boolean
-  /** What the consumer of archiving records gave as the cause, or the result of a completing job. */
+  /** What the consumer of failed records gave as the cause, or the result of a completing job. */
   readonly error: string
   /** The options with which the records were acquired. */
   readonly retry: RetryOptions
@@ -133,14 +133,14 @@ export class DeliveryRanges {
   }
 
   /** Makes records available that were set aside after `count` deliveries. */
-  bringBack({ firstOffset, lastOffset }: OffsetSpan, count: number): void {
+  bringBack({ firstOffset, lastOffset }: OffsetSpan, count: number, error = ''): void {
     const { startOffset } = this
     if (firstOffset < startOffset)
       this.#ranges.unshift({ firstOffset, lastOffset: startOffset - 1, delivery: SET_ASIDE })
     const i = this.#indexOf(firstOffset)
     const range = this.#ranges[i]!
     assert(isDeliveryDone(range.delivery.state) && lastOffset <= range.lastOffset, 'a waiting record was not set aside')
-    this.#replace(i, { firstOffset, lastOffset, delivery: { ...UNDELIVERED, count } })
+    this.#replace(i, { firstOffset, lastOffset, delivery: { ...UNDELIVERED, count, error } })
   }
 
   #replace(i: number, part: DeliveryRange): void {
@@ -183,7 +183,8 @@ function assertTransition(from: RecordDelivery, to: RecordDelivery): void {
     assert(to.count === from.count + 1, 'a delivery is not counted once')
   } else if (from.count > 0) {
     const staysAvailable = to.state === AVAILABLE && to.count === from.count
-    assert(staysAvailable || to.state === ARCHIVED, 'a released record changes without a delivery')
+    const ends = to.state === ARCHIVED || to.state === ARCHIVING || to.state === FAILING
+    assert(staysAvailable || ends, 'a released record changes without a delivery')
   }
 }
 

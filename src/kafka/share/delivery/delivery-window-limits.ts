@@ -12,3 +12,6 @@ export const RETRIES_PER_TURN = 100
  * truncated. That bounds the state while none can be written.
  */
 export const SHORT_ERRORS = { fromCount: 2000, bytesMax: 100 }
+
+/** A record keeps the start of its error through its back-off, unless this many others are in theirs already. */
+export const RETRY_ERRORS = { countMax: 1000, bytesMax: 256 }

@@ -14,6 +14,7 @@
 //                        → [ARCHIVING →] FAILING → ARCHIVED   failed in such a queue
 //   AVAILABLE → ARCHIVED                                the offset holds no record to deliver
 //   AVAILABLE, waiting, ACQUIRED → ARCHIVED             cancelled
+//   AVAILABLE, waiting, ACQUIRED → as if rejected       given up
 
 import { assert } from '#foundation/base/assert.ts'
 import type { FailureHistory } from '#foundation/base/features/failure-history.ts'
@@ -25,11 +26,12 @@ import {
   DeliveryState,
   isDeliveryDone,
   type OffsetSpan,
+  RETRY_NOW_MS,
   spanSize,
   type StateBatch,
   stateBatchOf,
 } from '../state/share-state.ts'
-import { type Acknowledgement } from './acknowledgements.ts'
+import { type Acknowledgement, truncateJobError } from './acknowledgements.ts'
 import { type Acquisition, isLastAttempt } from './acquisition.ts'
 import { backoffsOf } from './backoffs.ts'
 import {
@@ -59,7 +61,7 @@ import {
   restoreDeliveryWindow,
   type StoredDeliveryWindow,
 } from './restore-delivery-window.ts'
-import { OVERSHOOT_MAX, RETRIES_PER_TURN } from './delivery-window-limits.ts'
+import { OVERSHOOT_MAX, RETRIES_PER_TURN, RETRY_ERRORS } from './delivery-window-limits.ts'
 import { countersFrom, failureHistoryOf, type DeliveryCounters } from './delivery-counters.ts'
 
 const { AVAILABLE, ACQUIRED, ARCHIVING, ARCHIVED } = DeliveryState
@@ -179,7 +181,7 @@ export class DeliveryWindow {
     const { due, rest } = this.#waiting.takeDue(nowMs, room)
     this.#newRecordsOwed = this.#waiting.availableCount - rest.availableCount
     this.#waiting = rest
-    for (const batch of due) this.#ranges.bringBack(batch, batch.deliveryCount)
+    for (const batch of due) this.#ranges.bringBack(batch, batch.deliveryCount, batch.error)
     if (rest.retryAtMsMin > nowMs) this.#trackDeadline(rest.retryAtMsMin)
   }
 
@@ -303,6 +305,23 @@ export class DeliveryWindow {
     this.cancelled = withCancelledJob(this, offset)
   }
 
+  /** Ends the job's back-off, if it is in one. */
+  retryNow(offset: number): void {
+    const span = { firstOffset: offset, lastOffset: offset }
+    const due = this.#waiting.within(span).map((batch) => ({ ...batch, ...span, retryAtMs: RETRY_NOW_MS }))
+    this.#waiting = this.#waiting.merge(due)
+    for (const batch of due) this.#changes.add(batch)
+  }
+
+  /** Fails a job for good that is locked or waits for a retry. `reasonOf` gets its last error. */
+  giveUp(offset: number, reasonOf: (error: string) => string): void {
+    const span = { firstOffset: offset, lastOffset: offset }
+    for (const { deliveryCount, error } of this.#waiting.within(span))
+      this.#ranges.bringBack(span, deliveryCount, error)
+    this.#waiting = this.#waiting.without(offset)
+    this.#ranges.update(span, (part) => this.endings.giveUp(part, true, reasonOf(part.delivery.error)))
+  }
+
   release(memberId: string, now: MonotonicAndWallTime): void {
     this.#update([EVERYTHING], (part) =>
       part.delivery.memberId === memberId ? this.#interrupted(part, now) : undefined,
@@ -413,7 +432,8 @@ export class DeliveryWindow {
         return this.endings.accept(part, result)
       case AcknowledgeType.RELEASE:
         if (isUnattempted === true) return this.#uncounted(part)
-        if (delivery.count < deliveryLimitsOf(this.rules, delivery.retry).attempts) return this.#retried(part, now)
+        if (delivery.count < deliveryLimitsOf(this.rules, delivery.retry).attempts)
+          return this.#retried(part, now, error)
         return this.endings.giveUp(part, false, error)
       case AcknowledgeType.REJECT:
         return this.endings.giveUp(part, true, error)
@@ -435,15 +455,17 @@ export class DeliveryWindow {
     const { count, retry, isInherited } = part.delivery
     if (isInherited) return this.#uncounted(part)
     if (count >= deliveryLimitsOf(this.rules, retry).deliveryLimit) return this.endings.giveUp(part, false)
-    return this.#retried(part, now, configuredWaitMs(this.rules, count))
+    return this.#retried(part, now, '', configuredWaitMs(this.rules, count))
   }
 
-  #retried(part: DeliveryRange, now: MonotonicAndWallTime, ownWaitMsMax = Infinity): RecordDelivery {
+  #retried(part: DeliveryRange, now: MonotonicAndWallTime, cause = '', ownWaitMsMax = Infinity): RecordDelivery {
     const backoffs = backoffsOf(part, this.rules, now.wallMs, ownWaitMsMax)
     if (backoffs.length === 0) return this.#record(part, { ...UNDELIVERED, count: part.delivery.count })
+    const hasRoom = this.#waiting.length + this.#setAside.length + backoffs.length <= RETRY_ERRORS.countMax
+    const error = cause !== '' && hasRoom ? truncateJobError(cause, RETRY_ERRORS.bytesMax) : ''
     for (const { batch, waitMs } of backoffs) {
-      this.#changes.add({ ...batch, retryAtMs: Math.ceil(now.wallMs + waitMs) })
-      this.#setAside.push({ ...batch, retryAtMs: this.#trackDeadline(Math.ceil(now.monotonicMs + waitMs)) })
+      this.#changes.add({ ...batch, error, retryAtMs: Math.ceil(now.wallMs + waitMs) })
+      this.#setAside.push({ ...batch, error, retryAtMs: this.#trackDeadline(Math.ceil(now.monotonicMs + waitMs)) })
     }
     return SET_ASIDE
   }

@@ -83,6 +83,11 @@ export class KeyOrder {
     return status >= 0 ? status : undefined
   }
 
+  /** How many records wait for this one. 0 unless it is a head. */
+  countBehind(offset: number): number {
+    return this.#heads.get(offset)?.length ?? 0
+  }
+
   /** The head with the most blocked records, and among equals the oldest. Undefined if no key is unfinished. */
   longestQueue(): { readonly head: number; readonly length: number } | undefined {
     let longest: KeyQueue | undefined

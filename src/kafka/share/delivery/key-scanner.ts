@@ -87,8 +87,8 @@ export class KeyScanner {
     return index
   }
 
-  /** Learns keys until a new record can be acquired from `from` on, if there is one below `endOffset`. */
-  readAhead(endOffset: number, from = 0): void {
+  /** Learns keys until a new record can be acquired from `from` on, and at least up to `wantedEnd`. */
+  readAhead(endOffset: number, from = 0, wantedEnd = 0): void {
     const { window, order, onYielded } = this.#options
     order.blockStrays()
     const unsearched = window.nextNew(from) < Infinity ? undefined : order.knownEnd
@@ -96,7 +96,7 @@ export class KeyScanner {
     this.#isInBatch = false
     while (stop === undefined) {
       const isLacking = unsearched !== undefined && window.hasRoom && window.nextNew(unsearched) === Infinity
-      const isWanted = this.#isInBatch || isLacking
+      const isWanted = this.#isInBatch || isLacking || order.knownEnd < wantedEnd
       if (!isWanted || order.knownEnd >= endOffset) stop = 'unneeded'
       else if (this.#workLeft > 0) stop = this.#step(endOffset)
       else {

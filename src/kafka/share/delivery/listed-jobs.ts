@@ -1,45 +1,54 @@
-// Reports on single jobs of a share partition: lists the locked or retrying ones for operators, and tells the progress
+// Reports on single jobs of a share partition: lists the started ones for operators, and tells the progress
 // of one job. `ranges` has each offset's delivery state, and `waiting` has the records in a retry back-off.
 
 import { binarySearchBoundary } from '#foundation/base/collections/binary-search.ts'
+import type { StartedJob, StartedState } from '#foundation/base/features/job-actions.ts'
 import type { JobProgress } from '#foundation/base/features/unique-job-terms.ts'
 import { mayBeCancelled } from '../state/cancelled-jobs.ts'
-import { DeliveryState, isDeliveryDone, isPublishing, type OffsetSpan } from '../state/share-state.ts'
+import { DeliveryState, isDeliveryDone, isPublishing, type OffsetSpan, RETRY_NOW_MS } from '../state/share-state.ts'
 import type { DeliveryWindow } from './delivery-window.ts'
 import type { MonotonicAndWallTime } from './restore-delivery-window.ts'
 
-export interface ListedJob {
-  readonly offset: number
-  readonly deliveryCount: number
-  /** Empty unless the record is locked. */
-  readonly memberId: string
-  /** When its lock or its back-off ends, on the wall clock. */
-  readonly dueAtMs: number
+type Window = Pick<DeliveryWindow, 'ranges' | 'waiting' | 'order'>
+
+const STARTED_STATES: Readonly<Record<number, StartedState>> = {
+  [DeliveryState.ACQUIRED]: 'active',
+  [DeliveryState.AVAILABLE]: 'retrying',
+  [DeliveryState.ARCHIVING]: 'failing',
 }
 
 /** Retrying records that are ready come before the waiting ones, and each kind in the order of offsets. */
-export function listJobs(
-  { ranges, waiting }: Pick<DeliveryWindow, 'ranges' | 'waiting'>,
-  { isActive, limit }: { readonly isActive: boolean; readonly limit: number },
+function* startedJobs(window: Window, state: StartedState, now: MonotonicAndWallTime): Generator<StartedJob> {
+  function* each(span: OffsetSpan, dueMs: number, job: Pick<StartedJob, 'deliveryCount' | 'memberId' | 'error'>) {
+    const dueAtMs = Math.round(now.wallMs + (dueMs > RETRY_NOW_MS ? dueMs - now.monotonicMs : 0))
+    for (let offset = span.firstOffset; offset <= span.lastOffset; offset++)
+      yield { ...job, offset, state, dueAtMs, behind: window.order?.countBehind(offset) ?? 0 }
+  }
+  for (const range of window.ranges) {
+    const { count: deliveryCount, memberId, error, dueMs } = range.delivery
+    if (STARTED_STATES[range.delivery.state] === state && deliveryCount > 0)
+      yield* each(range, dueMs, { deliveryCount, memberId, error })
+  }
+  for (const batch of state === 'retrying' ? window.waiting : [])
+    yield* each(batch, batch.retryAtMs, { deliveryCount: batch.deliveryCount, memberId: '', error: batch.error })
+}
+
+export function firstStartedJobs(
+  window: Window,
+  state: StartedState,
+  limit: number,
   now: MonotonicAndWallTime,
-): ListedJob[] {
-  const jobs: ListedJob[] = []
-  function add({ firstOffset, lastOffset }: OffsetSpan, deliveryCount: number, memberId: string, dueMs: number) {
-    const dueAtMs = Math.round(now.wallMs + dueMs - now.monotonicMs)
-    for (let offset = firstOffset; offset <= lastOffset && jobs.length < limit; offset++) {
-      jobs.push({ offset, deliveryCount, memberId, dueAtMs })
-    }
-  }
-  const wanted = isActive ? DeliveryState.ACQUIRED : DeliveryState.AVAILABLE
-  for (const range of ranges) {
-    const { state, count, memberId, dueMs } = range.delivery
-    if (state === wanted && count > 0) add(range, count, memberId, dueMs || now.monotonicMs)
-  }
-  for (const batch of isActive ? [] : waiting) {
-    if (jobs.length >= limit) break
-    add(batch, batch.deliveryCount, '', batch.retryAtMs)
-  }
-  return jobs
+): StartedJob[] {
+  return startedJobs(window, state, now).take(Math.max(0, limit)).toArray()
+}
+
+/** The jobs that have failed at least once and that later ones with their key wait for, those with the most first. */
+export function blockingJobs(window: Window, now: MonotonicAndWallTime): StartedJob[] {
+  if (!window.order?.blockedCount) return []
+  const isBlocking = (job: StartedJob): boolean => job.behind > 0 && (job.state !== 'active' || job.deliveryCount > 1)
+  return Object.values(STARTED_STATES)
+    .flatMap((state) => startedJobs(window, state, now).filter(isBlocking).toArray())
+    .sort((a, b) => b.behind - a.behind || a.offset - b.offset)
 }
 
 export function progressAt(

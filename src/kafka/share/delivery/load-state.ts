@@ -11,6 +11,12 @@ import { newStateCommand, StateCommandKind } from '../state/state-commands.ts'
 import { decodeBatches } from '../state/state-records.ts'
 import type { StoredDeliveryWindow } from './restore-delivery-window.ts'
 
+/**
+ * The back-off between load attempts. It grows only while the group has no state for the partition, which can't happen
+ * for an assigned partition.
+ */
+export const LOAD_BACKOFF = { firstMs: 200, maxMs: 5000 }
+
 export interface LoadedShareState extends StoredDeliveryWindow {
   readonly stateEpoch: number
 }

@@ -28,17 +28,12 @@ import { deliveryRulesOf, isReadCommittedGroup, type ShareDeliveryConfig } from 
 import { DeliveryWindow } from './delivery-window.ts'
 import { EndingWriters } from './ending-writers.ts'
 import type { KeyOrder } from './key-order.ts'
-import { hasDelivered, type ListedJob, listJobs, progressAt } from './listed-jobs.ts'
-import { type LoadedShareState, loadShareState, MISSING_SHARE_STATE_ERROR } from './load-state.ts'
+import { hasDelivered, progressAt } from './listed-jobs.ts'
+import { LOAD_BACKOFF, type LoadedShareState, loadShareState, MISSING_SHARE_STATE_ERROR } from './load-state.ts'
 import { locksToHandOver, type MonotonicAndWallTime } from './restore-delivery-window.ts'
 import { ShareStateWriter } from './state-writer.ts'
 import type { SharePartitionContext, WaitingShareFetch, Loaded } from './share-partition-types.ts'
 
-/**
- * The back-off between load attempts. It grows only while the group has no state for the partition, which can't happen
- * for an assigned partition.
- */
-const LOAD_BACKOFF = { firstMs: 200, maxMs: 5000 }
 /** How often an idle share partition checks with the coordinator whether its state was reset or deleted. */
 const VERIFY_INTERVAL_MS = 10_000
 
@@ -149,8 +144,9 @@ export class SharePartition {
     return (this.#gate ??= this.#context.gates.open(this.id, this.leaderEpoch, this))
   }
 
-  jobs(isActive: boolean, limit: number): ListedJob[] {
-    return this.#loaded === undefined ? [] : listJobs(this.#loaded.window, { isActive, limit }, this.#now())
+  /** The state must be loaded. */
+  inspect<T>(read: (window: DeliveryWindow, now: MonotonicAndWallTime) => T): T {
+    return read(this.#loaded!.window, this.#now())
   }
 
   /** The state must be loaded. */
@@ -269,6 +265,12 @@ export class SharePartition {
     this.#sessions--
     this.#closeIfUnused()
     return outcome
+  }
+
+  /** Keeps the share partition in memory until `work` has ended. */
+  hold<T>(work: Promise<T>): Promise<T> {
+    this.#sessions++
+    return work.finally(() => --this.#sessions === 0 && this.#closeIfUnused())
   }
 
   /** See `DeliveryWindow.undoAcquire`. */

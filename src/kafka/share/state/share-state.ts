@@ -32,9 +32,15 @@ export interface StateBatch extends OffsetSpan {
   readonly retryAtMs: number
   /** The length of that back-off if it is the job's or its worker's own, so that no config shortens it. Otherwise 0. */
   readonly ownWaitMs: number
-  /** The text of the consumer's acknowledgement: why an archiving or failing record failed, or a completing job's result. */
+  /** The text of the consumer's acknowledgement: why a record failed, or a completing job's result. */
   readonly error: string
 }
+
+/**
+ * The `retryAtMs` of a retry whose back-off an operator has ended. It replaces any other of the same delivery, so it needs
+ * `FeatureLevel.JOB_ACTIONS`.
+ */
+export const RETRY_NOW_MS = 1
 
 export function stateBatchOf(
   { firstOffset, lastOffset }: OffsetSpan,
@@ -199,7 +205,7 @@ function rankAt(batch: StateBatch | undefined, at: number): number {
   if (isDeliveryDone(batch.deliveryState)) return 2 * DELIVERY_COUNT_RANKS + 1
   if (isPublishing(batch.deliveryState)) return 2 * DELIVERY_COUNT_RANKS
   const isArchiving = batch.deliveryState === DeliveryState.ARCHIVING
-  return (isArchiving ? DELIVERY_COUNT_RANKS : 0) + batch.deliveryCount
+  return (isArchiving ? DELIVERY_COUNT_RANKS : 0) + batch.deliveryCount + (batch.retryAtMs === RETRY_NOW_MS ? 0.5 : 0)
 }
 
 /**

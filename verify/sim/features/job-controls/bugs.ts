@@ -4,6 +4,7 @@ import { DeliveryWindow } from '#kafka/share/delivery/delivery-window.ts'
 import { PendingChanges } from '#kafka/share/delivery/pending-changes.ts'
 import { PriorityBacklog } from '#kafka/share/delivery/priority-backlog.ts'
 import { PackedBatches } from '#kafka/share/state/packed-batches.ts'
+import { RETRY_NOW_MS } from '#kafka/share/state/share-state.ts'
 import type { Bug } from '../../world/bug.ts'
 import { replaceGetter, replaceMethod } from '../../world/replace.ts'
 
@@ -44,5 +45,22 @@ export const JOB_CONTROL_BUGS: readonly Bug[] = [
     what: 'R9.26: the share state says only that a cancelled job has finished',
     ...FAILOVERS,
     plant: () => replaceMethod(PendingChanges.prototype, 'addCancellation', () => undefined),
+  },
+  {
+    name: 'early-retry-forgotten',
+    what: "R9.28: the end of a job's back-off is not stored",
+    ...FAILOVERS,
+    plant: () =>
+      replaceMethod(PendingChanges.prototype, 'add', (_self, original, [batch]) =>
+        batch.retryAtMs === RETRY_NOW_MS ? undefined : original(batch),
+      ),
+  },
+  {
+    name: 'give-up-spares-locks',
+    what: 'R9.28: a job that is given up stays with the worker that holds it',
+    plant: () =>
+      replaceMethod(DeliveryWindow.prototype, 'giveUp', (self, original, [offset, reasonOf]) =>
+        self.waiting.has(offset) ? original(offset, reasonOf) : undefined,
+      ),
   },
 ]

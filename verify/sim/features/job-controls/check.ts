@@ -1,4 +1,4 @@
-// The judge of laws R9.24 to R9.26: priorities, the pause, and cancellations.
+// The judge of laws R9.24 to R9.26, and R9.28: priorities, the pause, cancellations, and giving up.
 
 import type { Problem, ProblemName } from '../../world/problems.ts'
 
@@ -14,6 +14,8 @@ export interface ControlledJob {
   acceptedMs: number
   cancelSentMs: number
   cancelledMs: number
+  giveUpSentMs: number
+  givenUpMs: number
   /** What DescribeJob said at the end. */
   finalProgress?: string
 }
@@ -58,12 +60,15 @@ export function checkJobControls(
     if (pauses.some((pause) => pause.fromMs < askedMs && atMs < pause.untilMs && pause.epoch === epoch))
       report('delivered-in-pause', job, `it was delivered at ${atMs.toFixed(1)} ms`)
     if (job.cancelledMs < askedMs) report('redelivered', job, `it was cancelled at ${job.cancelledMs.toFixed(1)} ms`)
+    if (job.givenUpMs < askedMs) report('redelivered', job, `it was given up at ${job.givenUpMs.toFixed(1)} ms`)
   }
   for (const job of jobs) {
     const [isCancelled, isAccepted] = [job.cancelledMs < Infinity, job.acceptedMs < Infinity]
     if (isCancelled && isAccepted) report('finished-twice', job, 'its cancellation and its acceptance were confirmed')
-    if (job.addedMs < Infinity && Math.min(job.acceptSentMs, job.cancelSentMs) === Infinity)
-      report('record-dropped', job, 'it was neither accepted nor cancelled')
+    if (job.givenUpMs < Infinity && (isCancelled || isAccepted))
+      report('finished-twice', job, 'it was given up, and its cancellation or its acceptance was confirmed')
+    if (job.addedMs < Infinity && Math.min(job.acceptSentMs, job.cancelSentMs, job.giveUpSentMs) === Infinity)
+      report('record-dropped', job, 'it was neither accepted, cancelled nor given up')
     const expected = isCancelled ? 'gone' : isAccepted ? 'finished' : job.finalProgress
     if (job.finalProgress !== expected) report('wrong-job-state', job, `it is ${job.finalProgress}, not ${expected}`)
   }

@@ -1,7 +1,9 @@
-// A queue whose jobs have priorities, while an operator pauses it and cancels jobs (laws R9.24 to R9.26). The clients are Chronik's own.
+// A queue whose jobs have priorities, while an operator pauses it, and cancels, retries and gives up jobs (laws R9.24 to R9.26, and R9.28).
+// The clients are Chronik's own.
 
 import { asLogId } from '#foundation/base/brand.ts'
-import { PRIORITY_HEADER, QUEUE_CONFIG } from '#foundation/base/features/queue-terms.ts'
+import { BACKOFF_HEADER, PRIORITY_HEADER, QUEUE_CONFIG } from '#foundation/base/features/queue-terms.ts'
+import { actOnJob, listStartedJobs } from '#clients/client/admin/job-actions.ts'
 import { cancelJob, describeJob, setQueuePaused } from '#clients/client/admin/jobs.ts'
 import { ShareConsumer, type ShareConsumerRecord } from '#clients/client/share/share-consumer.ts'
 import { produce } from '#foundation/protocol/messages/produce.ts'
@@ -21,19 +23,30 @@ const PLACE = { topic: TOPIC, partition: 0 }
 const GROUP = 'controllers'
 const WORKERS = 2
 const PRIORITIES = [0, 1, 2, 2, 7, 7, 7]
+/** Only an operator ends this back-off in time. */
+const LONG_BACKOFF = { key: Buffer.from(BACKOFF_HEADER), value: Buffer.from('fixed:86400000') }
 const NEVER = {
   addedMs: Infinity,
   acceptSentMs: Infinity,
   acceptedMs: Infinity,
   cancelSentMs: Infinity,
   cancelledMs: Infinity,
+  giveUpSentMs: Infinity,
+  givenUpMs: Infinity,
 }
 
 export const jobControls: Feature = {
   name: 'job-controls',
   bugs: JOB_CONTROL_BUGS,
   moments: ['add', 'add done'],
-  counters: ['jobs that overtook others', 'pauses', 'cancelled jobs', 'cancelled jobs that had started'],
+  counters: [
+    'jobs that overtook others',
+    'pauses',
+    'cancelled jobs',
+    'cancelled jobs that had started',
+    'jobs retried early',
+    'jobs given up',
+  ],
   configs: (spec) => queues.configs!(spec),
   create: (world) => new ControlledWorkload(world),
 }
@@ -58,6 +71,8 @@ class ControlledWorkload implements FeatureHooks {
   readonly #acquisitions = new Map<number, { readonly first: number; last: number }>()
   readonly #deliveries: ControlledDelivery[] = []
   readonly #pauses: Pause[] = []
+  /** The `offset/deliveryCount` of each back-off whose end was confirmed. No operator ends one twice. */
+  readonly #endedBackoffs = new Set<string>()
   #background: Promise<unknown> = Promise.resolve()
   #workers: Promise<unknown>[] = []
   #isDrained = false
@@ -86,6 +101,7 @@ class ControlledWorkload implements FeatureHooks {
     this.#background = Promise.all([
       repeat('controlled-producer', 150, (client) => this.#add(client)),
       repeat('canceller', 200, (client) => ignoreTransientError(this.#cancel(client))),
+      repeat('releaser', 200, (client) => ignoreTransientError(this.#release(client))),
       repeat('pauser', 1500, (client) => this.#pause(client)),
     ])
     this.#workers = Array.from({ length: WORKERS }, (_, i) =>
@@ -103,7 +119,7 @@ class ControlledWorkload implements FeatureHooks {
         while (job.finalProgress === undefined) {
           const progress = await ignoreTransientError(describeJob(client.cluster, request))
           if (progress === 'finished' || progress === 'gone') job.finalProgress = progress
-          else await client.sleep(100)
+          else await ignoreTransientError(this.#release(client)).then(() => client.sleep(100))
         }
       }
       this.#isDrained = true
@@ -136,7 +152,10 @@ class ControlledWorkload implements FeatureHooks {
       key: null,
       value: Buffer.from(`${priority}`),
       timestampMs: Math.floor(client.env.clock.nowMs()),
-      headers: priority === 0 ? [] : [{ key: Buffer.from(PRIORITY_HEADER), value: Buffer.from(`${priority}`) }],
+      headers: [
+        ...(priority === 0 ? [] : [{ key: Buffer.from(PRIORITY_HEADER), value: Buffer.from(`${priority}`) }]),
+        ...(chance.chance(0.3) ? [LONG_BACKOFF] : []),
+      ],
     }))
     const { outcome, response } = await client.call(produce, {
       to: PLACE,
@@ -163,6 +182,30 @@ class ControlledWorkload implements FeatureHooks {
     job.cancelledMs = world.nowMs
     world.count('cancelled jobs')
     if (started.includes(job)) world.count('cancelled jobs that had started')
+  }
+
+  /** Ends each back-off once, so a job whose end of a back-off is forgotten never finishes. */
+  async #release(client: Client): Promise<void> {
+    const { cluster, chance } = client
+    const epoch = this.#epoch(client)
+    const [world, of] = [this.#world, { ...PLACE, groupId: GROUP }]
+    const { active, retrying } = await listStartedJobs(cluster, { ...of, limit: 100 })
+    for (const { offset, deliveryCount, state, dueAtMs } of [...retrying, ...active.slice(0, 1)]) {
+      const job = this.#jobs.get(offset)
+      if (job !== undefined && world.isFaulty && chance.chance(0.1)) {
+        job.giveUpSentMs = Math.min(job.giveUpSentMs, world.nowMs)
+        if ((await actOnJob(cluster, { ...of, offset, action: 'give-up', includesActive: true })) !== 'done') continue
+        job.givenUpMs = world.nowMs
+        world.count('jobs given up')
+      } else if (state === 'retrying' && dueAtMs > cluster.env.clock.nowMs() + 3_600_000) {
+        const backoff = `${offset}/${deliveryCount}`
+        if (this.#endedBackoffs.has(backoff)) continue
+        if ((await actOnJob(cluster, { ...of, offset, action: 'retry', includesActive: false })) !== 'done') continue
+        // An earlier leader may have listed a back-off that it never stored.
+        if (this.#epoch(client) === epoch) this.#endedBackoffs.add(backoff)
+        world.count('jobs retried early')
+      }
+    }
   }
 
   async #pause(client: Client): Promise<void> {
