@@ -3,6 +3,7 @@
 // Throws QueueError, or an error of the client.
 
 import { refuseArgument } from '#foundation/base/arguments.ts'
+import { unfinishedCountsOf } from '#foundation/base/features/queue-states.ts'
 import { scheduleTopicOf } from '#foundation/base/features/schedule-terms.ts'
 import { findScheduleTopic, listSchedules } from '#clients/client/admin/schedules.ts'
 import { describeTopics } from '#clients/client/admin/topics.ts'
@@ -23,6 +24,8 @@ export interface QueueOfGroup {
   readonly cluster: Cluster
   readonly topic: string
   readonly group: string
+  /** Called at each step of a search through a topic. It may throw, to end the search. */
+  readonly onSearch?: () => void
 }
 
 interface PartitionProgress {
@@ -57,8 +60,8 @@ export function unfinishedJobsOf(
   if (progress === undefined || progress.startOffset < 0) return { waiting: stored, active: 0, delayed: 0 }
   const { lag, inFlight: active, retrying } = progress
   if (lag < 0 || active < 0) throw new QueueError('unavailable', "a partition's leader did not report its jobs")
-  const delayed = Math.max(0, retrying)
-  return { waiting: Math.max(0, lag - active - delayed), active, delayed }
+  const counts = unfinishedCountsOf({ lag, active, retrying: Math.max(0, retrying), failing: 0 })
+  return { waiting: counts.waiting, active, delayed: counts.retrying }
 }
 
 /** `markers` warns if transaction markers and aborted records may have inflated the count of waiting jobs. */

@@ -31,8 +31,11 @@ export class JobSearch {
   readonly #id: string
   /** The unread offsets of each partition in which the id has not been found. */
   readonly #unread: Map<number, StoredJobRange>
+  readonly #onRecord: (() => void) | undefined
 
-  constructor(cluster: Cluster, id: string, ranges: readonly StoredJobRange[]) {
+  /** `onRecord` may throw, to end the search. */
+  constructor(cluster: Cluster, id: string, ranges: readonly StoredJobRange[], onRecord?: () => void) {
+    this.#onRecord = onRecord
     this.#cluster = cluster
     this.#id = id
     this.#unread = new Map(ranges.map((range) => [range.partition, range]))
@@ -78,7 +81,10 @@ export class JobSearch {
 
   async #lastIn(range: StoredJobRange): Promise<StoredJob | undefined> {
     let last: StoredJob | undefined
-    for await (const record of storedJobsIn(this.#cluster, range)) if (jobIdOfRecord(record) === this.#id) last = record
+    for await (const record of storedJobsIn(this.#cluster, range)) {
+      this.#onRecord?.()
+      if (jobIdOfRecord(record) === this.#id) last = record
+    }
     return last
   }
 }

@@ -22,7 +22,6 @@ import {
   uuid,
 } from '#foundation/protocol/schema.ts'
 import type { Acknowledgement } from './delivery/acknowledgements.ts'
-import { firstStartedJobs } from './delivery/listed-jobs.ts'
 import type { SharePartitions } from './delivery/share-partitions.ts'
 import {
   SHARE_NOT_LEADER,
@@ -165,7 +164,7 @@ export class QueueRpc {
   async #listJobs({ id, isActive, limit }: ListJobsRequest): Promise<ListJobsResponse> {
     let jobs: ListJobsResponse['jobs'] = []
     const { errorCode } = await this.#partitions.withState(id, (partition) => {
-      jobs = partition.inspect((window, now) => firstStartedJobs(window, isActive ? 'active' : 'retrying', limit, now))
+      jobs = partition.jobs(isActive, limit)
       return SHARE_SUCCESS
     })
     return { errorCode, jobs }

@@ -7,6 +7,7 @@ import { alterConfig } from '#clients/client/admin/configs.ts'
 import { createTopic } from '#clients/client/admin/topics.ts'
 import { lookUpKey } from '#clients/client/key-lookup.ts'
 import { jobEventsTopicConfigs } from '#foundation/base/features/job-events.ts'
+import { actOnJob, describeShareSettings, listStartedJobs } from '#clients/client/admin/job-actions.ts'
 import { cancelJob, describeJob, findScheduledJobs } from '#clients/client/admin/jobs.ts'
 import { fetchSchedulerForm } from '#clients/client/admin/schedules.ts'
 import { Producer } from '#clients/client/producer/producer.ts'
@@ -153,6 +154,27 @@ test("a cancellation needs a worker's ACLs, and a pause needs AlterConfigs", asy
   })
   await allow('alterConfigs', 'topic', 'controls')
   await app.settle(queue.pause().then(() => queue.close()))
+})
+
+test("errors need Read, settings need DescribeConfigs, and giving up needs a worker's ACLs", async () => {
+  const { app, allow } = await open('status')
+  const job = { topic: 'status', partition: 0, groupId: 'status', offset: 99 }
+  const list = () => app.settle(listStartedJobs(app.admin, { ...job, limit: 1 }))
+  const giveUp = () => app.settle(actOnJob(app.admin, { ...job, action: 'give-up', includesActive: true }))
+  const settings = async () => (await app.settle(describeShareSettings(app.admin, 'status', 'status'))).settings
+  await allow('describe', 'topic', 'status')
+  for (const call of [list, giveUp, settings]) await assert.rejects(call(), { error: 'GROUP_AUTHORIZATION_FAILED' })
+  await allow('describe', 'group', 'status')
+  await assert.rejects(list(), { error: 'TOPIC_AUTHORIZATION_FAILED' })
+  await assert.rejects(giveUp(), { error: 'GROUP_AUTHORIZATION_FAILED' })
+  await allow('read', 'group', 'status')
+  await assert.rejects(giveUp(), { error: 'TOPIC_AUTHORIZATION_FAILED' })
+  await allow('read', 'topic', 'status')
+  assert.deepEqual([(await list()).retrying, await giveUp()], [[], 'not-found'])
+  await allow('describeConfigs', 'topic', 'status')
+  assert.deepEqual(await settings(), [])
+  await allow('describeConfigs', 'group', 'status')
+  assert.equal((await settings())[0]?.name, 'attempts')
 })
 
 test('results need the ACLs of the events topic, and a Deny on the queue covers that topic', async () => {

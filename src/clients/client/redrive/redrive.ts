@@ -7,6 +7,7 @@
 
 import { DELIVER_AT_HEADER } from '#foundation/base/features/schedule-terms.ts'
 import { messageOfError } from '#foundation/base/error-text.ts'
+import { jobIdAt, type JobPlace } from '#foundation/base/features/job-ids.ts'
 import { redriveTopicOf, retryHeaderProblem } from '#foundation/base/features/queue-terms.ts'
 import { contentBytes } from '#foundation/records/content-bytes.ts'
 import { findTopicReaders } from '../admin/topic-readers.ts'
@@ -42,6 +43,8 @@ export interface RedriveOptions {
   readonly until?: ReadonlyMap<number, number> | undefined
   /** Takes the record at a dead letter's offset as its original even if it is newer than the dead letter. */
   readonly ignoresTimestamps?: boolean | undefined
+  /** Selects the dead letters of one topic, or of some records in it. The others are not counted as `filtered`. */
+  readonly only?: { readonly topic: string; readonly jobs?: readonly JobPlace[] | undefined } | undefined
   /** Selects by the record that would be written. */
   readonly matches?: ((content: RecordContent, origin: DeadLetterOrigin) => boolean | Promise<boolean>) | undefined
   /** For a client with more permissions than its user: returns why the user may not read or write the topic. */
@@ -136,12 +139,15 @@ export class Redrive {
   }
 
   async #redrivePartition(scan: DeadLetterScan, progress: RedriveProgress): Promise<void> {
-    const { onRead = () => true } = this.#options
+    const { onRead = () => true, only } = this.#options
+    const places = only?.jobs && new Set(only.jobs.map(jobIdAt))
+    const isSelected = ({ origin }: DeadLetter): boolean =>
+      only === undefined || (origin?.topic === only.topic && places?.has(jobIdAt(origin)) !== false)
     for await (const { letters, foreign, bytes } of scan.pages()) {
       this.summary.otherGroups += foreign.length
       if (this.#foreign.length < FOREIGN_OFFSETS_MAX) this.#foreign.push(...foreign)
       let goesOn = onRead(bytes)
-      for await (const [letter, source] of this.#sources(letters)) {
+      for await (const [letter, source] of this.#sources(letters.filter(isSelected))) {
         const size = source.kind === 'missing' ? 0 : contentBytes(source.content)
         goesOn = onRead(source.kind === 'original' ? size : 0)
         const result = await this.#decide(scan, letter, source)

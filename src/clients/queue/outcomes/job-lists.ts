@@ -112,11 +112,11 @@ async function* unfinishedJobs(of: QueueOfGroup, state: UnfinishedProgress, page
   for (const source of inOrder([jobsInQueue, jobsInSchedules], page.isAscending)) yield* source(of, state, page)
 }
 
-async function* jobsInQueue(
+export async function* jobsInQueue(
   of: QueueOfGroup,
   state: UnfinishedProgress,
-  { isAscending }: JobPage,
-): AsyncGenerator<Candidate> {
+  { isAscending }: Pick<JobPage, 'isAscending'>,
+): AsyncGenerator<JobPlace> {
   const { cluster, topic, group: groupId } = of
   const group = await groupProgressOf(of)
   for (const range of inOrder(await storedRangesOf(cluster, topic), isAscending)) {
@@ -124,6 +124,7 @@ async function* jobsInQueue(
     const own = group.find(({ partitionIndex }) => partitionIndex === partition)
     const runs = (order: boolean) => runsOf({ ...range, from: Math.max(range.from, own?.startOffset ?? 0) }, order)
     const placesIn = async ({ from, to }: StoredJobRange): Promise<JobPlace[]> => {
+      of.onSearch?.()
       const { run } = await describeJobRun(cluster, { topic, groupId, partition, offset: from }, to - from)
       return run.flatMap((progress, i) => (progress === state ? { partition, offset: from + i } : []))
     }
@@ -189,6 +190,7 @@ async function* finishedJobs(
   const seen = new Set<string>()
   for (const range of inOrder(await storedRangesOf(cluster, jobEventsTopicOf(topic)), isAscending)) {
     for (const run of runsOf(range, isAscending)) {
+      of.onSearch?.()
       const places: JobPlace[] = []
       for await (const { key, value } of storedJobsIn(cluster, run)) {
         const event = key && value ? parseJobEvent(group, utf8TextOf(key), () => utf8TextOf(value)) : undefined
@@ -224,7 +226,7 @@ async function readJobs(
 }
 
 /** By `partition:offset`. */
-async function readRecordsAtPlaces(
+export async function readRecordsAtPlaces(
   { cluster, topic }: QueueOfGroup,
   places: readonly JobPlace[],
   omitsValues: boolean,

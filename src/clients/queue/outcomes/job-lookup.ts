@@ -148,7 +148,7 @@ export async function readScheduledJobs(
 async function newestInQueue(of: QueueOfGroup, id: string): Promise<StoredJob | undefined> {
   const group = await groupProgressOf(of)
   const startOf = (partition: number): number => group.find((own) => own.partitionIndex === partition)?.startOffset ?? 0
-  const search = new JobSearch(of.cluster, id, await storedRangesOf(of.cluster, of.topic))
+  const search = new JobSearch(of.cluster, id, await storedRangesOf(of.cluster, of.topic), of.onSearch)
   await search.readBackTo((partition) => startOf(partition) - FINISHED_JOBS_SEARCHED_MAX)
   const { hasEventsTopic } = await describeResults(of)
   const named = hasEventsTopic ? await latestEventRecord(of, jobPointerKeyOf(of.group, id)) : undefined

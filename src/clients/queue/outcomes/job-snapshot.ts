@@ -44,7 +44,7 @@ export function jobSummaryOf({ id, state, record, stored, dueMs, outcome }: Foun
   }
 }
 
-const parsePriority = (text = '0'): number =>
+export const parsePriority = (text = '0'): number =>
   retryHeaderProblem(PRIORITY_HEADER, text) === undefined ? Number(text) : 0
 
 export async function snapshotOf<Data>(job: FoundJob, decoding: Decoding): Promise<JobSnapshot<Data>> {

@@ -13,7 +13,7 @@ import { findGroup } from '#clients/client/admin/groups.ts'
 import { describeTopics } from '#clients/client/admin/topics.ts'
 import { KafkaError } from '#clients/client/client-error.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
-import { deadLetterTopicsFor } from '#clients/client/redrive/dead-letter-topics.ts'
+import { deadLetterTopicOfSource, deadLetterTopicsFor } from '#clients/client/redrive/dead-letter-topics.ts'
 import {
   Redrive,
   type RedriveOptions,
@@ -41,9 +41,12 @@ import { plural } from '#commands/cli-common/terminal/amounts.ts'
 import { CreatedTopicNotes } from '../notes/creation-notes.ts'
 import { suggestedCommand } from '#commands/cli-common/terminal/suggestion.ts'
 import { textTable } from '#commands/cli-common/terminal/text-table.ts'
+import { parseJobPlace } from './queue-release.ts'
 
 interface Flags extends ConsumeOptions {
   readonly to?: string
+  readonly queue?: string
+  readonly job?: readonly string[]
   readonly allGroups?: boolean
   readonly execute?: boolean
   readonly dryRun?: boolean
@@ -73,6 +76,8 @@ export function redriveCommand(getContext: () => CliContext): Command {
     .description("Sends a group's dead letters back to their topics.")
     .option('--from <topic>', `the dead-letter topic (default: the group's ${DEAD_LETTER_TOPIC_CONFIG})`)
     .option('--to <topic>', 'the topic to send the records to (default: where each came from)')
+    .option('--queue <topic>', 'only the records that failed in this topic')
+    .option('--job <partition:offset>', 'only this record of --queue; may be repeated', collectRepeatedOption)
     .option('--all-groups', 'send the records even if other groups read their topic, and so get them again')
     .option(
       '--where <condition>',
@@ -94,6 +99,9 @@ export function redriveCommand(getContext: () => CliContext): Command {
     .addHelpText('after', helpEnd)
     .action(async (groupId: string, options: Flags) => {
       if (options.execute === true && options.dryRun === true) throw usageError('give either --dry-run or --execute')
+      if (options.job !== undefined && options.queue === undefined) throw usageError('--job needs --queue')
+      const only =
+        options.queue === undefined ? undefined : { topic: options.queue, jobs: options.job?.map(parseJobPlace) }
       const context = getContext()
       const where = new WhereFilter(options)
       const decoding =
@@ -103,7 +111,7 @@ export function redriveCommand(getContext: () => CliContext): Command {
       try {
         const matches = (options.where ?? options.whereKey) && matcherOf(context, options, where, decoding)
         const summary = await withCluster(context, options, (cluster) =>
-          redrive(context, cluster, options, { groupId, matches }),
+          redrive(context, cluster, options, { groupId, matches, only }),
         )
         for (const note of where.notes(false)) context.say(note)
         where.failIfUndecoded()
@@ -131,7 +139,7 @@ async function redrive(
   context: CliContext,
   cluster: Cluster,
   options: Flags,
-  selection: Pick<RedriveOptions, 'groupId' | 'matches'>,
+  selection: Pick<RedriveOptions, 'groupId' | 'matches' | 'only'>,
 ): Promise<Pick<RedriveSummary, 'failed'>> {
   const { groupId } = selection
   const execute = options.execute === true
@@ -140,7 +148,14 @@ async function redrive(
   const values = new Map(Array.from(configs, ([name, { value }]) => [name, value]))
   const all = own === undefined ? [] : await deadLetterTopicsFor(cluster, groupId, values)
   const ofQueues = all.filter((name) => name !== own)
-  const deadLetterTopic = options.from ?? (ofQueues.length === 0 ? own : await onlyExistingTopic(cluster, all))
+  const ofQueue = options.queue && !options.from ? await deadLetterTopicOfSource(cluster, groupId, options.queue) : ''
+  const deadLetterTopic =
+    options.from ??
+    (ofQueue
+      ? await onlyExistingTopic(cluster, [ofQueue])
+      : ofQueues.length === 0
+        ? own
+        : await onlyExistingTopic(cluster, all))
   if (!deadLetterTopic && ofQueues.length > 0) {
     context.say(`group ${escapeControlCharacters(groupId)} has no dead letters`)
     return { failed: 0 }

@@ -21,7 +21,7 @@ import { textTable } from '#commands/cli-common/terminal/text-table.ts'
 
 const NOT_FOUND_EXIT_CODE = 3
 
-interface JobOptions extends KafkaConnectionOptions {
+export interface JobOptions extends KafkaConnectionOptions {
   readonly group?: string
 }
 
@@ -38,9 +38,9 @@ queue has no such job, and 1 if a job that was waited for has not completed.
 Example:
   chronik queue get reports 0:17 --wait | jq .returnvalue`
 
-const jsonText = (value: unknown): string => `${JSON.stringify(value, null, 2)}\n`
+export const jsonText = (value: unknown): string => `${JSON.stringify(value, null, 2)}\n`
 
-const jobCommand = (name: string): Command =>
+export const jobCommand = (name: string): Command =>
   addKafkaConnectionOptions(new Command(name))
     .argument('<queue>', "the queue's topic")
     .option('-g, --group <id>', "the workers' share group (default: the queue's name)")
@@ -89,7 +89,7 @@ export function listJobsCommand(getContext: () => CliContext): Command {
     })
 }
 
-function withQueue<T>(
+export function withQueue<T>(
   context: CliContext,
   topic: string,
   options: JobOptions,

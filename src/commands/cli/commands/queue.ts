@@ -1,4 +1,4 @@
-// `chronik queue`: pauses and resumes a job queue, and shows, removes or cancels its jobs.
+// `chronik queue`: shows and pauses a job queue, and retries, gives up or cancels its jobs.
 
 import { Command } from 'commander'
 import { jobPlaceOfId } from '#foundation/base/features/job-ids.ts'
@@ -18,7 +18,9 @@ import {
 } from '#commands/cli-common/connect/cluster-access.ts'
 import { plural } from '#commands/cli-common/terminal/amounts.ts'
 import { realCliContext } from '../real-cli-context.ts'
+import { describeQueueCommand } from './queue-describe.ts'
 import { getJobCommand, listJobsCommand } from './queue-jobs.ts'
+import { giveUpJobsCommand, retryJobsCommand } from './queue-release.ts'
 
 const OUTCOMES: Readonly<Record<CancelOutcome | 'not-stopped', string>> = {
   cancelled: 'is cancelled',
@@ -37,11 +39,14 @@ Example:
 
 export function command(getContext: () => CliContext = realCliContext): Command {
   return new Command('queue')
-    .description('Pauses and resumes job queues, and shows, removes or cancels their jobs.')
+    .description('Shows and pauses job queues, and retries, gives up or cancels their jobs.')
+    .addCommand(describeQueueCommand(getContext))
     .addCommand(listJobsCommand(getContext))
     .addCommand(getJobCommand(getContext))
     .addCommand(pause(getContext, true).description('Stops the delivery of jobs to all workers. Running jobs go on.'))
     .addCommand(pause(getContext, false).description('Ends a pause.'))
+    .addCommand(retryJobsCommand(getContext))
+    .addCommand(giveUpJobsCommand(getContext))
     .addCommand(cancel(getContext, false).description('Removes jobs that wait for a worker or for a retry.'))
     .addCommand(cancel(getContext, true).description('Like remove, but also cancels running jobs.'))
 }

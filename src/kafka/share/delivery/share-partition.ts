@@ -28,14 +28,11 @@ import { deliveryRulesOf, isReadCommittedGroup, type ShareDeliveryConfig } from 
 import { DeliveryWindow } from './delivery-window.ts'
 import { EndingWriters } from './ending-writers.ts'
 import type { KeyOrder } from './key-order.ts'
-import { hasDelivered, progressAt } from './listed-jobs.ts'
+import { firstStartedJobs, hasDelivered, progressAt } from './listed-jobs.ts'
 import { LOAD_BACKOFF, type LoadedShareState, loadShareState, MISSING_SHARE_STATE_ERROR } from './load-state.ts'
 import { locksToHandOver, type MonotonicAndWallTime } from './restore-delivery-window.ts'
-import { ShareStateWriter } from './state-writer.ts'
+import { ShareStateWriter, VERIFY_INTERVAL_MS } from './state-writer.ts'
 import type { SharePartitionContext, WaitingShareFetch, Loaded } from './share-partition-types.ts'
-
-/** How often an idle share partition checks with the coordinator whether its state was reset or deleted. */
-const VERIFY_INTERVAL_MS = 10_000
 
 export class SharePartition {
   readonly id: SharePartitionId
@@ -132,9 +129,7 @@ export class SharePartition {
     return this.#gate
   }
 
-  /**
-   * The gate whose permits a consumer with this limiter needs. Undefined if no limit applies. The state must be loaded.
-   */
+  /** The gate whose permits a consumer with this limiter needs, if a limit applies. The state must be loaded. */
   gateFor(limiter?: RateLimit): LimitGate | undefined {
     return limiter === undefined && this.#limits === undefined ? undefined : this.openGate()
   }
@@ -142,6 +137,11 @@ export class SharePartition {
   openGate(): LimitGate {
     assert(this.isLoaded && !this.#closed, 'a gate opens without knowing the locks')
     return (this.#gate ??= this.#context.gates.open(this.id, this.leaderEpoch, this))
+  }
+
+  jobs(isActive: boolean, limit: number) {
+    const state = isActive ? 'active' : 'retrying'
+    return this.#loaded ? firstStartedJobs(this.#loaded.window, state, limit, this.#now()) : []
   }
 
   /** The state must be loaded. */

@@ -6,6 +6,9 @@ import type { Timer, Timers } from '#foundation/env/env.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { type DeliveryProgress, mergeDeliveryProgress } from '../state/share-state.ts'
 
+/** How often an idle share partition checks with the coordinator whether its state was reset or deleted. */
+export const VERIFY_INTERVAL_MS = 10_000
+
 export interface ShareStateWriterOptions {
   readonly timers: Timers
   readonly takeUpdate: () => DeliveryProgress

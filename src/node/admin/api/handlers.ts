@@ -13,6 +13,7 @@ import { postEventHandlers } from './handlers/post-events.ts'
 import { produceHandlers } from './handlers/produce.ts'
 import { jobOutcomeHandlers } from './handlers/job-outcomes.ts'
 import { queueListHandlers } from './handlers/queue-lists.ts'
+import { queueStatusHandlers } from './handlers/queue-status.ts'
 import { queueHandlers } from './handlers/queues.ts'
 import { recordHandlers } from './handlers/records.ts'
 import { revocationHandlers } from './handlers/revocations.ts'
@@ -51,6 +52,7 @@ export const handlers: Handlers<Operations> = {
   ...sqlHandlers,
   ...groupHandlers,
   ...queueListHandlers,
+  ...queueStatusHandlers,
   ...jobOutcomeHandlers,
   ...queueHandlers,
   ...deadLetterHandlers,

@@ -14,6 +14,7 @@ import { postEventOperations } from './operations/post-events.ts'
 import { produceOperations } from './operations/produce.ts'
 import { jobOutcomeOperations } from './operations/job-outcomes.ts'
 import { queueListOperations } from './operations/queue-lists.ts'
+import { queueStatusOperations } from './operations/queue-status.ts'
 import { queueOperations } from './operations/queues.ts'
 import { recordOperations } from './operations/records.ts'
 import { revocationOperations } from './operations/revocations.ts'
@@ -49,6 +50,7 @@ export const operations = {
   ...sqlOperations,
   ...groupOperations,
   ...queueListOperations,
+  ...queueStatusOperations,
   ...jobOutcomeOperations,
   ...queueOperations,
   ...deadLetterOperations,

@@ -3,12 +3,14 @@
 
 import { isOrderedByKey } from '#foundation/base/config/topic/ordering-configs.ts'
 import { redriveOrderWarning } from '#foundation/base/features/order-terms.ts'
+import { JOB_EXCERPT_BYTES } from '#foundation/base/features/queue-states.ts'
 import { QUEUE_CONFIG } from '#foundation/base/features/queue-terms.ts'
 import { deadLetterTopicsFor } from '#clients/client/redrive/dead-letter-topics.ts'
 import type { RecordContent } from '#clients/client/redrive/dead-letter.ts'
 import type { DeadLetter } from '#clients/client/redrive/dead-letter-scan.ts'
 import { countPendingDeadLetters } from '#clients/client/redrive/pending-dead-letters.ts'
 import { Redrive } from '#clients/client/redrive/redrive.ts'
+import { excerptOf } from '#clients/queue/status/status-job.ts'
 import { findGroup } from '#clients/client/admin/groups.ts'
 import { Deadline } from '#foundation/env/retry.ts'
 import { contentBytes } from '#foundation/records/content-bytes.ts'
@@ -23,7 +25,6 @@ import { authorizeRedriveForOlderNodes, authorizeWriteForOlderNodes } from '../o
 import type { IsAuthorized, OperationInput, OperationResponse } from '../operation.ts'
 import {
   DEAD_LETTER_COUNT_MS_MAX,
-  DEAD_LETTER_EXCERPT_BYTES,
   DEAD_LETTERS_SHOWN_MAX,
   type deadLetterOperations,
   REDRIVE_MS_MAX,
@@ -80,6 +81,7 @@ export const deadLetterHandlers: Handlers<Operations> = {
         allGroups,
         execute,
         until: until === undefined ? undefined : parseOffsets(until),
+        only: body.topic === undefined ? undefined : { topic: body.topic, jobs: body.jobs },
         // Test every condition, so that each has complete counts.
         matches: (content) => filters.map((filter) => filter.matches(content)).every(Boolean),
         denial: (topic, access) => denialOf(context, may, topic, access),
@@ -137,7 +139,7 @@ async function deadLetterTopicOf(
   )
 }
 
-function requireReadOfDeadLetters(context: ApiContext, may: IsAuthorized, topic: string, execute = false): void {
+export function requireReadOfDeadLetters(context: ApiContext, may: IsAuthorized, topic: string, execute = false): void {
   requirePermission(may, AclOperation.read, AclResource.topic, topic)
   authorizeRedriveForOlderNodes(context, may, topic, execute)
 }
@@ -145,9 +147,10 @@ function requireReadOfDeadLetters(context: ApiContext, may: IsAuthorized, topic:
 function authorizeRedrive(
   context: ApiContext,
   may: IsAuthorized,
-  { from, to, execute }: RedriveBody & { from: string },
+  { from, to, execute, topic, jobs }: RedriveBody & { from: string },
 ): void {
   if (from === '') throw new ApiError('BAD_REQUEST', `the group has no ${TOPIC_CONFIG}; give "from"`)
+  if (jobs !== undefined && topic === undefined) throw new ApiError('BAD_REQUEST', '"jobs" needs "topic"')
   if (to === from) throw new ApiError('BAD_REQUEST', '"to" names the dead-letter topic itself')
   requireReadOfDeadLetters(context, may, from, execute)
   requirePartitionsExist(context, from, [])
@@ -161,9 +164,16 @@ function requireWrite(context: ApiContext, may: IsAuthorized, topic: string): vo
 
 /** A dead letter's headers may name any topic. A preview writes nothing, so no broker would deny it. */
 function denialOf(context: ApiContext, may: IsAuthorized, topic: string, access: 'read' | 'write'): string | undefined {
-  try {
+  return denialBy(() => {
     if (access === 'read') requirePermission(may, AclOperation.read, AclResource.topic, topic)
     else requireWrite(context, may, topic)
+  })
+}
+
+/** The message of the ApiError that `authorize` throws, if any. */
+export function denialBy(authorize: () => void): string | undefined {
+  try {
+    authorize()
     return undefined
   } catch (error) {
     if (error instanceof ApiError) return error.message
@@ -172,7 +182,7 @@ function denialOf(context: ApiContext, may: IsAuthorized, topic: string, access:
 }
 
 /** Returns a function that charges what was read, and says whether there is time and quota for more. */
-function readLimit(
+export function readLimit(
   { kafka }: ApiContext,
   { meter, traffic, topic }: { readonly meter: QuotaMeter; readonly traffic: CallerTraffic; readonly topic: string },
   timeoutMs: number,
@@ -232,16 +242,9 @@ function deadLetterJson(
     offset,
     timestampMs,
     original: origin === undefined ? null : { topic: origin.topic, partition: origin.partition, offset: origin.offset },
-    reason: origin?.reason?.slice(0, DEAD_LETTER_EXCERPT_BYTES).toWellFormed() ?? null,
+    reason: origin?.reason?.slice(0, JOB_EXCERPT_BYTES).toWellFormed() ?? null,
     deliveryCount: origin?.deliveryCount ?? null,
-    key: excerptJson(content?.key ?? null),
-    value: excerptJson(content?.value ?? null),
+    key: bytesJson(excerptOf(content?.key ?? null)),
+    value: bytesJson(excerptOf(content?.value ?? null)),
   }
-}
-
-/** Cuts before a UTF-8 character, so that text stays text. */
-function excerptJson(bytes: Uint8Array | null): DeadLetterJson['value'] {
-  let end = DEAD_LETTER_EXCERPT_BYTES
-  while (end > DEAD_LETTER_EXCERPT_BYTES - 3 && ((bytes?.[end] ?? 0) & 0xc0) === 0x80) end--
-  return bytesJson(bytes && bytes.subarray(0, end))
 }

@@ -2,6 +2,7 @@
 // code of `chronik/queue`, with the caller's ACLs.
 
 import { QUEUE_RESULTS_CONFIG } from '#foundation/base/features/job-events.ts'
+import { Deadline } from '#foundation/env/retry.ts'
 import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
 import { QueueError } from '#clients/queue/errors.ts'
 import type { QueueOfGroup } from '#clients/queue/job-counts.ts'
@@ -11,6 +12,7 @@ import { listJobsByState } from '#clients/queue/outcomes/job-lists.ts'
 import { awaitJobEnd, findJob, type FoundJob, jobAt } from '#clients/queue/outcomes/job-lookup.ts'
 import { jobSummaryOf, snapshotOf } from '#clients/queue/outcomes/job-snapshot.ts'
 import { ApiError } from '../../errors.ts'
+import { JOB_SEARCH_MS_MAX } from '../../queues/limits.ts'
 import { requireLogin, requirePermission } from '../access.ts'
 import { type ApiContext, catchUpMetadata, type Handlers } from '../context.ts'
 import { requirePartitionsExist } from '../leaders.ts'
@@ -25,7 +27,7 @@ export const jobOutcomeHandlers: Handlers<typeof jobOutcomeOperations> = {
     meter,
   ) => {
     requirePermission(may, AclOperation.describe, AclResource.group, group)
-    const of = queueOf(context, topic, group)
+    const of = queueOf(context, topic, group, waitMs)
     meter.beginFetch()
     const signal = waitMs > 0 ? visit.watchExchange() : undefined
     const found = await asApiErrors(
@@ -72,9 +74,17 @@ export const jobOutcomeHandlers: Handlers<typeof jobOutcomeOperations> = {
   },
 }
 
-function queueOf(context: ApiContext, topic: string, group: string): QueueOfGroup {
+/** Its searches end `JOB_SEARCH_MS_MAX` after the request's wait. Throws ApiError. */
+export function queueOf(context: ApiContext, topic: string, group: string, waitMs = 0): QueueOfGroup {
   requirePartitionsExist(context, topic, [])
-  return { cluster: context.kafka.cluster, topic, group }
+  const { cluster } = context.kafka
+  const deadline = new Deadline(cluster.env.clock, waitMs + JOB_SEARCH_MS_MAX)
+  const onSearch = (): void => {
+    if (!deadline.isExpired) return
+    const advice = 'name a job by PARTITION:OFFSET, or use "chronik queue", which has no limit'
+    throw new QueueError('timed-out', `searching ${topic} took more than ${JOB_SEARCH_MS_MAX / 1000} s; ${advice}`)
+  }
+  return { cluster, topic, group, onSearch }
 }
 
 async function waitForJob(
@@ -112,7 +122,7 @@ export async function jobEventWriterOf(context: ApiContext, topic: string): Prom
 export function asApiErrors<T>(work: Promise<T>): Promise<T> {
   return work.catch((error: unknown) => {
     if (!(error instanceof QueueError)) throw error
-    const codes = { unavailable: 'NOT_READY', 'not-found': 'JOB_NOT_FOUND' } as const
+    const codes = { unavailable: 'NOT_READY', 'not-found': 'JOB_NOT_FOUND', 'timed-out': 'TIMED_OUT' } as const
     throw error.cause ?? new ApiError(codes[error.code as keyof typeof codes] ?? 'BAD_REQUEST', error.message)
   })
 }

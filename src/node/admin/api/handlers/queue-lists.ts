@@ -1,6 +1,7 @@
 // Handlers that list and pause queues, and list and cancel jobs.
 
 import { describeOrderBlock } from '#foundation/base/features/order-terms.ts'
+import { deadLetterWarning, unfinishedCountsOf } from '#foundation/base/features/queue-states.ts'
 import { queueTopicSettingsOf } from '#foundation/base/config/topic/queue-configs.ts'
 import { scheduleTargetOf } from '#foundation/base/config/topic/schedule-configs.ts'
 import { cancelJob, setQueuePaused } from '#clients/client/admin/jobs.ts'
@@ -108,10 +109,13 @@ export const queueListHandlers: Handlers<Operations> = {
 function groupJson(rows: readonly SharePartitionStats[]) {
   const sum = (of: (row: SharePartitionStats) => number): number => rows.reduce((total, row) => total + of(row), 0)
   const isKnown = rows.every(({ lag }) => lag >= 0)
+  const counts = rows.map(({ lag, inFlight, retrying, awaitingDeadLetter }) =>
+    unfinishedCountsOf({ lag, active: inFlight, retrying, failing: awaitingDeadLetter }),
+  )
   return {
     groupId: rows[0]!.groupId,
     deadLetterTopic: rows[0]!.deadLetterTopic || null,
-    waiting: isKnown ? sum(({ waiting, retrying }) => Math.max(0, waiting - retrying)) : null,
+    waiting: isKnown ? counts.reduce((total, { waiting }) => total + waiting, 0) : null,
     active: isKnown ? sum((row) => row.inFlight) : null,
     retrying: isKnown ? sum((row) => row.retrying) : null,
     awaitingDeadLetter: sum((row) => row.awaitingDeadLetter),
@@ -123,7 +127,7 @@ function* queueWarnings(rows: readonly SharePartitionStats[]): Iterable<string> 
   for (const { groupId, partition, deadLetterError, isFullOfRetries, isLimited, orderBlock } of rows) {
     if (orderBlock?.stopsPartition)
       yield `Group ${groupId} in partition ${partition}: ${describeOrderBlock(orderBlock)}.`
-    if (deadLetterError !== null) yield `Group ${groupId} can't write its dead letters or outcomes: ${deadLetterError}`
+    if (deadLetterError !== null) yield deadLetterWarning(groupId, deadLetterError)
     if (isFullOfRetries) yield `Group ${groupId} gets no new jobs, because too many wait for a retry.`
     if (isLimited) yield `Jobs of group ${groupId} wait because of a rate or concurrency limit.`
   }

@@ -1,6 +1,7 @@
 // Operations that list a group's dead letters and redrive them.
 
 import * as z from 'zod/mini'
+import { JOB_EXCERPT_BYTES } from '#foundation/base/features/queue-states.ts'
 import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
 import {
   integerField,
@@ -14,7 +15,6 @@ import type { Operation } from '../operation.ts'
 import { partitionOffsetsField } from './records.ts'
 
 export const DEAD_LETTERS_SHOWN_MAX = 50
-export const DEAD_LETTER_EXCERPT_BYTES = 1024
 export const DEAD_LETTER_COUNT_MS_MAX = 2_000
 export const REDRIVE_MS_MAX = 10_000
 
@@ -40,7 +40,7 @@ const deadLetterFields = {
   value: jsonBytesSchema,
 }
 
-const SAMPLE = `The first ${DEAD_LETTERS_SHOWN_MAX}. Keys, values and reasons are cut to ${DEAD_LETTER_EXCERPT_BYTES} bytes.`
+const SAMPLE = `The first ${DEAD_LETTERS_SHOWN_MAX}. Keys, values and reasons are cut to ${JOB_EXCERPT_BYTES} bytes.`
 
 export const deadLetterOperations = {
   deadLetters: {
@@ -70,7 +70,7 @@ export const deadLetterOperations = {
     path: '/groups/{id}/redrive',
     // Both the fetch quota and the produce quota apply.
     quota: 'copy',
-    audit: { action: 'group.redrive', input: ['from', 'to', 'until', 'allGroups'], onlyIf: 'execute' },
+    audit: { action: 'group.redrive', input: ['from', 'topic', 'to', 'until', 'allGroups'], onlyIf: 'execute' },
     needs: {
       named: { group: AclOperation.read },
       each: {
@@ -94,6 +94,15 @@ export const deadLetterOperations = {
       allGroups: withDescription(
         'Sends the records even if other groups read their topic, and so get them again. Otherwise those dead letters fail.',
         z.optional(z.boolean()),
+      ),
+      topic: withDescription('Only the records that failed in this topic.', z.optional(textField())),
+      jobs: withDescription(
+        'Only the records at these places of `topic`.',
+        z.optional(
+          z
+            .array(z.strictObject({ partition: nodeIdOrPartitionField(), offset: integerField() }))
+            .check(z.maxLength(1000)),
+        ),
       ),
       where: conditions('Only records whose JSON value meets all of these, such as `id=7` or `total>100`.'),
       whereKey: conditions('The same for the key. The path `.` is the whole key.'),

@@ -3,7 +3,7 @@
 import * as z from 'zod/mini'
 import { QUEUE_RESULTS_CONFIG } from '#foundation/base/features/job-events.ts'
 import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
-import { JOB_WAIT_MS_MAX, JOB_WAITS_MAX } from '../../queues/limits.ts'
+import { JOB_SEARCH_MS_MAX, JOB_WAIT_MS_MAX, JOB_WAITS_MAX } from '../../queues/limits.ts'
 import { integerField, namedSchema, nodeIdOrPartitionField, textField, withDescription } from '../fields.ts'
 import type { Operation } from '../operation.ts'
 
@@ -39,6 +39,7 @@ export const jobOutcomeOperations = {
     summary: 'Returns the newest job with an id, and can wait until it has finished',
     details:
       `A job's id is its \`jobId\`, or else \`PARTITION:OFFSET\`. Progress and outcomes need \`${QUEUE_RESULTS_CONFIG}=true\`. ` +
+      `The search for a \`jobId\` ends after ${JOB_SEARCH_MS_MAX / 1000} s. ` +
       "It also needs Read on the queue's schedule and events topics. See [results](../guides/job-results.md).",
     query: z.strictObject({
       group,
@@ -53,7 +54,7 @@ export const jobOutcomeOperations = {
       progress: withDescription('The last that was reported, or 0.', z.unknown()),
       returnvalue: withDescription('Null unless the job has completed with a result.', z.unknown()),
     }),
-    errors: ['UNKNOWN_TOPIC_OR_PARTITION', 'JOB_NOT_FOUND'],
+    errors: ['UNKNOWN_TOPIC_OR_PARTITION', 'JOB_NOT_FOUND', 'TIMED_OUT'],
   },
   getJobs: {
     ...READING,
@@ -67,7 +68,7 @@ export const jobOutcomeOperations = {
       limit: withDescription('Default 20.', z._default(integerField(1, 100), 20)),
     }),
     answer: z.strictObject({ jobs: z.array(namedSchema('JobSummary', z.strictObject(summaryFields))) }),
-    errors: ['UNKNOWN_TOPIC_OR_PARTITION'],
+    errors: ['UNKNOWN_TOPIC_OR_PARTITION', 'TIMED_OUT'],
   },
   updateJobProgress: {
     method: 'POST',

@@ -16,7 +16,7 @@ const NAME =
 const WRITES = { named: { topic: AclOperation.write }, each: { topic: [AclOperation.write] } } as const
 const id = () => withDescription('A string, or `{"base64": "…"}`.', requestBytesField().def.innerType)
 
-const repeatFields = () => ({
+export const repeatFields = () => ({
   everyMs: z.optional(integerField(REPEAT_EVERY_MS_MIN, 10 ** 14)),
   pattern: withDescription('Instead of `everyMs`: a cron pattern.', z.optional(textField(256))),
   tz: withDescription('The IANA time zone of `pattern`. The default is UTC.', z.optional(textField(64))),
