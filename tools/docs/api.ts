@@ -89,10 +89,12 @@ const intro = [
   '- A request body is limited to 64 KiB, except when producing or posting events. Unknown parameters and fields are rejected.',
   `- \`GET ${API_PATH}/openapi.json\` returns this reference as OpenAPI.`,
   '',
-  'Below, `name?` is optional, `[string]` is a list of strings, `a, b: number` are two numbers, and `...Type` stands for all fields of that [type](#schemas).',
-  'A `map` is an object with values by name. A range after `string` is its length in characters. A POST without fields takes the body `{}`, and an operation without a response',
-  'returns status 204. A response omits an optional field that has nothing to report. Its times are milliseconds since 1970.',
-  "A partition's offsets and sizes are null if its leader did not respond, and so is any other figure that is not known.",
+  'Below, `name?` is optional, `[string]` is a list of strings, and `a, b: number` are two numbers. A `map` is an object with values',
+  'by name, and `...Type` stands for all fields of that [type](#schemas). A range after `string` is its length in characters.',
+  '',
+  'A POST without fields takes the body `{}`, and an operation without a response returns status 204. A response omits an optional',
+  "field that has nothing to report, and its times are milliseconds since 1970. A figure that is not known is null, as a partition's",
+  'offsets and sizes are if its leader did not respond.',
 ].join('\n')
 
 /** A query parameter, or a field of a request body. */
