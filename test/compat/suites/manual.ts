@@ -68,7 +68,7 @@ const ADAPTED: readonly [RegExp, string][] = [
   // The test restores into the cluster that it backed up, which still has most topics.
   [/^chronik restore .*--key-file .*/, '$& --skip-existing'],
   // Pass --yes, because the test has no terminal to answer the confirmation prompt.
-  [/^chronik (acl remove|quota remove|user delete) .*/, '$& --yes'],
+  [/^chronik (acl remove|quota remove|user delete|user revoke) .*/, '$& --yes'],
   [/^chronik user add prometheus .*/, 'openssl rand -hex 16 > prometheus-password && $&'],
   [/^chronik user add admin .*/, 'unset CHRONIK_COMMAND_CONFIG; $& --password-file prometheus-password'],
 ]
