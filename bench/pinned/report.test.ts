@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { test } from 'node:test'
 import { ROOT } from '../../harness/paths.ts'
-import type { PinnedSystem } from './broker.ts'
+import type { PinnedSystem } from './pass.ts'
 import { type PinnedResult, publishResults, summaryTable } from './report.ts'
 import { isWarm, type SystemRounds } from './rounds.ts'
 
@@ -46,9 +46,17 @@ test('saving a workload replaces its rows, keeps the other workloads and the tex
   assert.equal(outsideMarkers(saved), outsideMarkers(before))
 
   publishResults(root, { 'produce-gzip': result(555) }, 'unpinned')
-  const withUnpinned = readFileSync(path.join(root, page), 'utf8')
+  const withUnpinned = readFileSync(path.join(root, resultsPage), 'utf8')
   assert.match(withUnpinned, /\| 222 \| 100 \|/)
   assert.match(withUnpinned, /--unpinned --save[^<]*\| 555 \| 100 \|[^<]*cores \| 1 \| 1 \|/)
+
+  const peers = [{ ...systemRounds('release', [300]), version: '0.8.0' }, systemRounds('bare', [1200])]
+  publishResults(root, { 'steady-none': resultOf(systemRounds('chronik', [600]), ...peers) }, 'steady')
+  const withSteady = readFileSync(path.join(root, page), 'utf8')
+  assert.match(
+    withSteady,
+    /--steady --save[^<]*Ratio to 0\.8\.0[^<]*\| 600 \| 300 \| 1,200 \| 2\.00 \| \*\*0\.50\*\* \|/,
+  )
 })
 
 test('a broker is warm once its rate has stopped rising and its compiler is idle', () => {

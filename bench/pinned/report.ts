@@ -6,11 +6,11 @@ import { comparisonRow, comparisonTable, markdownTable } from '../comparison.ts'
 import { type BenchMetricName, isBenchMetricName, median } from '../figures.ts'
 import { replaceBetweenMarkers } from '../page-markers.ts'
 import { systems as systemDefinitions } from '../systems/systems.ts'
-import type { PassConditions, PassResult } from './broker.ts'
 import type { Placement } from './cores.ts'
+import { isBare, type PassConditions, type PassResult } from './pass.ts'
 import { type SystemRounds, wasGeneratorLimiting } from './rounds.ts'
 import type { PinnedWorkload } from './workloads/workload.ts'
-import { pinnedWorkloads } from './workloads/workloads.ts'
+import { pinnedWorkloads, steadyWorkloads } from './workloads/workloads.ts'
 
 export interface PinnedResult {
   readonly hardware: string
@@ -23,22 +23,38 @@ export interface PinnedResult {
 /** By workload name. */
 export type PinnedResults = Record<string, PinnedResult>
 
+/** Each kind of run has its own stored results and tables. `steady` is pinned too. */
+export type RunKind = Placement | 'steady'
+
 const MANUAL_PAGE = 'docs/reference/benchmarks.md'
 const RESULTS_PAGE = 'bench/results/pinned.md'
-/** The workloads whose ratios flatter Chronik. They are stored without Kafka, and not in the manual. The results page says why. */
+/** The workloads whose ratios flatter Chronik. They are stored without Kafka. The results page says why. */
 const FLATTERING = /^replicated-(produce-lz4$|beside-)/
-const COMMANDS = { pinned: 'npm run bench -- --save', unpinned: 'npm run bench -- --unpinned --save' }
+/** The pinned workloads that the manual shows. They include the one with Chronik's worst ratio. */
+const IN_MANUAL = /^(produce-(none|lz4|gzip|keyed)|producers|backlog|tail|replicated-produce-(none|keyed))$/
+const COMMANDS = {
+  pinned: 'npm run bench -- --save',
+  unpinned: 'npm run bench -- --unpinned --save',
+  steady: 'npm run bench -- --steady --save',
+}
+const BARE_TITLES = {
+  bare: 'bare writer',
+  'bare-direct': 'bare writer, direct',
+  'bare-recycled': 'bare writer, recycled',
+}
 const LEGEND =
   'Cells give the median and range of the rounds. A ratio above 1 means that Chronik is better, and a **bold** one that it is worse.'
 
 const measuredWorkloads = (results: PinnedResults) =>
-  pinnedWorkloads.flatMap((workload) => {
+  [...pinnedWorkloads, ...steadyWorkloads].flatMap((workload) => {
     const result = results[workload.name]
     return result === undefined ? [] : { workload, systems: result.systems }
   })
 
-const nameOf = ({ system }: SystemRounds): string =>
-  system === 'release' ? 'baseline' : systemDefinitions[system].title
+function nameOf({ system, version }: SystemRounds): string {
+  if (isBare(system)) return BARE_TITLES[system]
+  return system === 'release' ? (version ?? 'baseline') : systemDefinitions[system].title
+}
 
 function titleOf(system: SystemRounds): string {
   const title = nameOf(system)
@@ -77,14 +93,17 @@ function resultTable(
   ].join('\n\n')
 }
 
-export function summaryTable(results: PinnedResults, placement: Placement = 'pinned'): string {
-  return resultTable(results, ({ headlines }) => (placement === 'pinned' ? headlines : [...headlines, 'serverCores']))
+const extraMetrics = (kind: RunKind): BenchMetricName[] => (kind === 'unpinned' ? ['serverCores'] : [])
+
+export function summaryTable(results: PinnedResults, kind: RunKind = 'pinned'): string {
+  return resultTable(results, ({ headlines }) => [...headlines, ...extraMetrics(kind)])
 }
 
-function fullTable(results: PinnedResults): string {
-  return resultTable(results, (_, systems) =>
-    Object.keys(systems[0]?.rounds[0]?.figures ?? {}).filter(isBenchMetricName),
-  )
+function fullTable(results: PinnedResults, kind: RunKind): string {
+  return resultTable(results, (_, systems) => [
+    ...Object.keys(systems[0]?.rounds[0]?.figures ?? {}).filter(isBenchMetricName),
+    ...extraMetrics(kind),
+  ])
 }
 
 function conditionsTable(results: PinnedResults): string {
@@ -118,17 +137,19 @@ function withoutFlatteringRounds([name, result]: [string, PinnedResult]): [strin
 }
 
 /** Stores `added` in the checkout at `root`, in place of earlier results of the same workloads, and rewrites the tables. */
-export function publishResults(root: string, added: PinnedResults, placement: Placement = 'pinned'): void {
-  const file = path.join(root, `bench/results/${placement}.json`)
+export function publishResults(root: string, added: PinnedResults, kind: RunKind = 'pinned'): void {
+  const file = path.join(root, `bench/results/${kind}.json`)
   const stored = existsSync(file) ? (JSON.parse(readFileSync(file, 'utf8')) as PinnedResults) : {}
   const results = Object.fromEntries(Object.entries({ ...stored, ...added }).map(withoutFlatteringRounds))
   if (Object.keys(results).length === 0) throw new Error('there are no stored results: run with --save first')
   writeFileSync(file, `${JSON.stringify(results, null, 1)}\n`)
-  const fair = Object.fromEntries(Object.entries(results).filter(([name]) => !FLATTERING.test(name)))
-  replaceBetweenMarkers(path.join(root, MANUAL_PAGE), COMMANDS[placement], [LEGEND, summaryTable(fair, placement)])
-  replaceBetweenMarkers(path.join(root, RESULTS_PAGE), COMMANDS[placement], [
+  const shown = Object.fromEntries(
+    Object.entries(results).filter(([name]) => kind === 'steady' || IN_MANUAL.test(name)),
+  )
+  if (kind !== 'unpinned') replaceBetweenMarkers(path.join(root, MANUAL_PAGE), COMMANDS[kind], [summaryTable(shown)])
+  replaceBetweenMarkers(path.join(root, RESULTS_PAGE), COMMANDS[kind], [
     LEGEND,
-    fullTable(results),
+    fullTable(results, kind),
     provenance(results),
     "The next table shows how busy each core was, as the median of the rounds. The compiler's share is part of the broker's.",
     conditionsTable(results),

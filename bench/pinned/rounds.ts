@@ -3,7 +3,7 @@
 
 import { runOrThrow, sleep } from '#commands/testbed/processes/process.ts'
 import { formatBenchMetrics } from '../figures.ts'
-import type { PassConditions, PassResult, PinnedBroker, PinnedSystem } from './broker.ts'
+import { isBare, type MeasuredSystem, type PassConditions, type PassResult, type PinnedSystem } from './pass.ts'
 import type { PinnedWorkload } from './workloads/workload.ts'
 
 export interface RoundsOptions {
@@ -12,11 +12,15 @@ export interface RoundsOptions {
   readonly seconds: number | undefined
   /** The time for the warm-ups of all brokers together, in their order. Each gets an equal share of what is left. */
   readonly warmUpSecondsMax: number
+  /** V8's compiler has no threads of its own to watch, and a new node gains too gradually for two noisy passes to show it. */
+  readonly passesPerNodeMin: number
   readonly perfFile: string | undefined
 }
 
 export interface SystemRounds {
   readonly system: PinnedSystem
+  /** The version that `release` ran, unless it was another checkout. */
+  readonly version?: string
   readonly warmUpSeconds: number
   /** False if the warm-up reached its time limit first. */
   readonly isWarm: boolean
@@ -27,8 +31,6 @@ const WARM_UP_PASS_SECONDS = 1.5
 /** A broker is warm when a pass is at most this much faster than the best before it, and its JIT compiler is nearly idle. */
 const WARM_GAIN_MAX = 1.05
 const WARM_COMPILER_SHARE_MAX = 0.05
-/** V8's compiler has no threads of its own to watch, and a new node gains too gradually for two noisy passes to show it. */
-const WARM_PASSES_PER_NODE_MIN = 15
 const QUIET_INTERVAL_MS = 200
 const QUIET_SHARE_MAX = 0.1
 const QUIET_MS_MAX = 2000
@@ -49,15 +51,18 @@ export function isWarm(passes: readonly Pick<PassConditions, 'workPerCpuSecond' 
 
 export async function measureInRounds(
   workload: PinnedWorkload,
-  brokers: readonly PinnedBroker[],
+  brokers: readonly MeasuredSystem[],
   options: RoundsOptions,
 ): Promise<SystemRounds[]> {
-  const results = new Map<PinnedBroker, SystemRounds>()
+  const results = new Map<MeasuredSystem, SystemRounds>()
   let secondsLeft = options.warmUpSecondsMax
   for (const [i, broker] of brokers.entries()) {
     await broker.ensureTopic(workload)
     await waitUntilQuiet(brokers)
-    const warm = await warmUp(workload, broker, secondsLeft / (brokers.length - i))
+    // The bare server has so little code that its first pass warms it up.
+    const sharing = brokers.slice(i).filter(({ system }) => !isBare(system))
+    const secondsMax = isBare(broker.system) ? Infinity : secondsLeft / sharing.length
+    const warm = await warmUp(workload, broker, { ...options, secondsMax })
     results.set(broker, warm)
     secondsLeft -= warm.warmUpSeconds
   }
@@ -73,11 +78,16 @@ export async function measureInRounds(
   return [...results.values()]
 }
 
-async function warmUp(workload: PinnedWorkload, broker: PinnedBroker, secondsMax: number): Promise<SystemRounds> {
+async function warmUp(
+  workload: PinnedWorkload,
+  broker: MeasuredSystem,
+  { secondsMax, passesPerNodeMin }: { readonly secondsMax: number; readonly passesPerNodeMin: number },
+): Promise<SystemRounds> {
   const passes: PassConditions[] = []
   const startMs = performance.now()
   const elapsedSeconds = () => (performance.now() - startMs) / 1000
-  const isDone = () => broker.passesPerNode >= WARM_PASSES_PER_NODE_MIN && isWarm(passes)
+  const isDone = () =>
+    isBare(broker.system) ? passes.length > 0 : broker.passesPerNode >= passesPerNodeMin && isWarm(passes)
   while (!isDone() && elapsedSeconds() < secondsMax) {
     const result = await broker.runPass(workload, { seconds: WARM_UP_PASS_SECONDS, isWarmUp: true })
     passes.push(result.conditions)
@@ -87,7 +97,7 @@ async function warmUp(workload: PinnedWorkload, broker: PinnedBroker, secondsMax
 }
 
 /** Lets the brokers finish deleting and compiling, and flushes dirty pages, so that no round pays for the one before it. */
-async function waitUntilQuiet(brokers: readonly PinnedBroker[]): Promise<void> {
+async function waitUntilQuiet(brokers: readonly MeasuredSystem[]): Promise<void> {
   const cpuSeconds = () => brokers.reduce((sum, broker) => sum + broker.cpuSeconds(), 0)
   for (let waitedMs = 0; waitedMs < QUIET_MS_MAX; waitedMs += QUIET_INTERVAL_MS) {
     const before = cpuSeconds()
@@ -97,7 +107,7 @@ async function waitUntilQuiet(brokers: readonly PinnedBroker[]): Promise<void> {
   await runOrThrow('sync', [])
 }
 
-function formatPass(label: string, { system }: PinnedBroker, { figures, conditions }: PassResult): string {
+function formatPass(label: string, { system }: MeasuredSystem, { figures, conditions }: PassResult): string {
   const percent = (share: number) => `${Math.round(share * 100)}%`
   const { brokerShare, compilerShare, generatorShare, generatorLateMs } = conditions
   const notes = [
@@ -107,5 +117,5 @@ function formatPass(label: string, { system }: PinnedBroker, { figures, conditio
     ...(generatorLateMs > 0 ? [`${generatorLateMs.toFixed(1)} ms late`] : []),
     ...(wasGeneratorLimiting(conditions) ? ['LIMITED BY THE GENERATOR'] : []),
   ]
-  return `  ${label} ${system.padEnd(11)} ${formatBenchMetrics(figures).join('; ')} (${notes.join(', ')})`
+  return `  ${label} ${system.padEnd(13)} ${formatBenchMetrics(figures).join('; ')} (${notes.join(', ')})`
 }

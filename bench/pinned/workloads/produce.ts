@@ -28,16 +28,18 @@ const CODEC_TITLES = {
   gzip: 'gzip',
 } satisfies Record<Codec, string>
 
-/** Starts one connection for each partition, which sends full batches. */
+/** Starts one connection for each partition, which sends full batches, and stops after `bytesOf` if that is given. */
 export async function produceFullBatches(
   load: Load,
   codec: Codec,
-  options: Pick<ClosedLoopOptions, 'count' | 'acknowledged'>,
+  options: Pick<ClosedLoopOptions, 'count' | 'acknowledged'> & { readonly bytesOf?: (partition: number) => number },
 ): Promise<void> {
   const batches = await fullBatches(codec)
   for (const index of load.target.leaderPorts.keys()) {
     const requests = batches.map((records, i) => encodeProduce(load.target, i, [{ index, records }]))
-    produceInClosedLoop(load, load.connect(index), { ...options, requests, inFlight: IN_FLIGHT })
+    const bytes = options.bytesOf?.(index) ?? Infinity
+    const count = Math.ceil(bytes / batches[0]!.length)
+    produceInClosedLoop(load, load.connect(index), { count, ...options, requests, inFlight: IN_FLIGHT })
   }
 }
 

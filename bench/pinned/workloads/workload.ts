@@ -29,6 +29,10 @@ export interface Pass {
   readonly endOffsets: readonly number[]
   /** A workload with a low fixed rate raises it during the warm-up, because JIT compilers count calls. */
   readonly isWarmUp: boolean
+  /** The duration of the pass. */
+  readonly seconds: number
+  /** False for the bare server, which serves only Produce requests. */
+  readonly hasLogs: boolean
   withCluster<T>(use: (cluster: Cluster) => Promise<T>): Promise<T>
   /** Measures for the duration of the pass after a short lead-in, or else while `act` runs. Then it drains the load. */
   measure(act?: () => Promise<unknown>): Promise<Measurement>
@@ -51,6 +55,7 @@ export interface PinnedWorkload {
   readonly headlines: readonly BenchMetricName[]
   /** Set if all passes share one topic. Otherwise each pass creates and deletes its own. */
   readonly keepsTopic?: true
+  readonly topicConfigs?: Readonly<Record<string, string>>
   /** Writes to a new topic before its first pass. */
   fill?(load: Load): Promise<void>
   run(pass: Pass): Promise<BenchMetricValues>

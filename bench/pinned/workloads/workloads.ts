@@ -11,6 +11,7 @@ import {
   manyProducersWorkload,
 } from './produce.ts'
 import { besideCatchUpWorkload, besideDiskWorkload, besideGzipWorkload, besideKeyedWorkload } from './mixed.ts'
+import { steadyWorkload } from './steady.ts'
 import { type PinnedWorkload, REPLICAS } from './workload.ts'
 
 /** The workload on three nodes, each of which leads the same number of partitions. */
@@ -21,6 +22,13 @@ const replicated = (workload: PinnedWorkload): PinnedWorkload => ({
   partitions: Math.ceil(workload.partitions / REPLICAS) * REPLICAS,
   isReplicated: true,
 })
+
+/** These need brokers of their own, which check retention often. */
+export const steadyWorkloads: readonly PinnedWorkload[] = [
+  steadyWorkload('none'),
+  steadyWorkload('lz4'),
+  replicated(steadyWorkload('none')),
+]
 
 export const pinnedWorkloads: readonly PinnedWorkload[] = [
   ...batchWorkloads,
