@@ -12,7 +12,12 @@ test('waiting for a frame waits for its fsync', async () => {
   const host = simulation.host('node')
   const env = host.boot()
   await simulation.settle(env.disk.makeDirectory('/journal'))
-  const slots = new JournalSlots(env.disk, '/journal', { fileBytes: 8192, firstFileBytes: 8192, bytesMax: 65_536 })
+  const slots = new JournalSlots(env.disk, '/journal', {
+    journalFileBytes: 8192,
+    journalSmallFileBytes: 8192,
+    journalFirstFileBytes: 8192,
+    journalBytesMax: 65_536,
+  })
   await simulation.settle(slots.addSpare(8192))
   await simulation.settle(slots.addSpare(8192))
   const writer = new JournalWriter(slots, env.host, { generation: { number: 1, salt: 7 }, nextLsn: 1 })

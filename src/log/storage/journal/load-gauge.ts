@@ -4,7 +4,7 @@ import type { Clock } from '#foundation/env/env.ts'
 import type { DiskSpaceManager } from '../directory/space.ts'
 import type { StoreOptions } from '../options.ts'
 import type { JournalSlots } from './journal-slots.ts'
-import type { LogState } from './log-state.ts'
+import type { JournaledLogState } from './log-state.ts'
 
 export const LIGHT_LOAD = {
   /** With more logs, a checkpoint for each small file would be a large share of the journal's writes. */
@@ -18,7 +18,7 @@ export interface LoadGaugeDeps {
   readonly options: StoreOptions
   readonly slots: Pick<JournalSlots, 'fileBytes' | 'canGrow' | 'journaledBytes'>
   readonly space: Pick<DiskSpaceManager, 'freeBytes'>
-  readonly state: { readonly logs: ReadonlyMap<number, Pick<LogState, 'segments' | 'tailBytes'>> }
+  readonly state: { readonly logs: ReadonlyMap<number, Pick<JournaledLogState, 'segments' | 'tailBytes'>> }
 }
 
 export class LoadGauge {
