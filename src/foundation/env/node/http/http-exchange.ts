@@ -182,5 +182,9 @@ function firstOf(sent: ClientRequest, events: readonly string[], withinMs?: numb
 }
 
 function headersOf({ headers }: IncomingMessage): OutgoingAnswer['headers'] {
-  return Object.fromEntries(Object.entries(headers).map(([name, value]) => [name, [value].flat().join(', ')]))
+  // Node joins the values of every repeated header but this one.
+  const cookies = headers['set-cookie']
+  return (
+    cookies === undefined ? headers : { ...headers, 'set-cookie': cookies.join(', ') }
+  ) as OutgoingAnswer['headers']
 }
