@@ -594,11 +594,13 @@ tests:
     input_series:
       - { series: 'chronik_webhook_refusals_total{job="chronik", instance="a", reason="content"}', values: 5x20 }
       - { series: 'chronik_webhook_refusals_total{job="chronik", instance="once-ill", reason="content"}', values: 0x5 1x14 }
+      - { series: 'chronik_webhook_refusals_total{job="chronik", instance="probed", reason="unverified"}', values: 0x5 1x14 }
     promql_expr_test:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 10m
         exp_samples:
           - { labels: '{alertname="ChronikWebhooksRefused", instance="once-ill"}', value: 1 }
+          - { labels: '{alertname="ChronikWebhooksUnverified", instance="probed"}', value: 1 }
 
   - name: pushes
     interval: 1m

@@ -649,12 +649,21 @@ groups:
           runbook: docs/operations/alerts.md#chronikschedulesoverdue
 
       - alert: ChronikWebhooksRefused
-        expr: sum without (shard) (increase(chronik_webhook_refusals_total[15m])) > 0
+        expr: sum without (shard) (increase(chronik_webhook_refusals_total{reason!="unverified"}[15m])) > 0
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} has refused webhook deliveries ({{ $labels.reason }})"
           description: Their events are not stored, and some senders never send them again.
           runbook: docs/operations/alerts.md#chronikwebhooksrefused
+
+      # Anybody who reaches the route can cause this, so it should notify nobody.
+      - alert: ChronikWebhooksUnverified
+        expr: sum without (shard) (increase(chronik_webhook_refusals_total{reason="unverified"}[15m])) > 0
+        labels: { severity: info }
+        annotations:
+          summary: "{{ $labels.instance }} has refused webhooks that were not signed with their topic's secret"
+          description: A sender has the wrong secret, or a stranger is posting.
+          runbook: docs/operations/alerts.md#chronikwebhooksunverified
 
       - alert: ChronikThrottling
         expr: sum by (job, instance, listener) (rate(chronik_throttled_seconds_total[5m])) > 0.2

@@ -246,18 +246,18 @@ test('a challenge is answered and not stored, and only a signed one', async () =
 test('a topic takes the largest payload of GitHub, and every refused delivery is counted', async () => {
   const counted = async (): Promise<number[]> => {
     const { body } = await callHttp(node.http, { method: 'GET', path: '/metrics', timeoutMs: HANG_MS })
-    return ['content', 'signature'].map((reason) =>
+    return ['content', 'signature', 'unverified'].map((reason) =>
       Number(body.split(`refusals_total{reason="${reason}"} `)[1]!.split('\n')[0]),
     )
   }
   await createWithSecret('pushes')
-  const [content, signature] = await counted()
+  const [content, signature, unverified] = await counted()
   assert.equal((await deliver('pushes', FIRST, { body: Buffer.alloc(GITHUB_BODY_BYTES_MAX, 'x') })).status, 201)
   assert.equal((await deliver('pushes', FIRST, { query: 'key=other' })).status, 400)
   assert.equal((await deliver('pushes', FIRST, { body: Buffer.alloc(GITHUB_BODY_BYTES_MAX + 1, 'x') })).status, 413)
   assert.equal((await deliver('pushes', SECOND)).status, 401)
   assert.equal((await deliver('no-such-topic', SECOND)).status, 401)
-  assert.deepEqual(await counted(), [content! + 2, signature! + 1])
+  assert.deepEqual(await counted(), [content! + 1, signature!, unverified! + 2])
 })
 
 test('a secret ends with its topic', async () => {

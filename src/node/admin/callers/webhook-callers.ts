@@ -35,6 +35,9 @@ export interface WebhookCallersOptions {
   readonly image: () => Pick<MetadataImage, 'topics' | 'webhooks'>
 }
 
+/** It has no headers if it was refused while its body was being read. */
+type RefusedPost = Pick<HttpRequest, 'path' | 'query'> & Partial<Pick<HttpRequest, 'headers'>>
+
 const ROUTE_SEGMENTS = `${API_PATH}${EVENTS_ROUTE}`.split('/')
 const SECRETS_MAX = 2
 const LOGGED_RESPONSE_LENGTH_MAX = 300
@@ -51,6 +54,8 @@ export class WebhookCallers {
   readonly #signatures: LabelledMetric<Counter>
   readonly #refusalLog: SeldomLog
   readonly #refusals: LabelledMetric<Counter>
+  /** The headers of the requests whose signatures were made with a secret of their topic. */
+  readonly #authentic = new WeakSet<HttpRequest['headers']>()
 
   constructor(options: WebhookCallersOptions) {
     this.#options = options
@@ -69,13 +74,15 @@ export class WebhookCallers {
     return webhooks.get(topics.get(topicAt(path, query))?.id ?? '')?.scheme
   }
 
-  /** Call for a signed post that gets an error, because its sender may never send it again. */
-  refused({ path, query }: Pick<HttpRequest, 'path' | 'query'>, status: number, response: string): void {
+  /** Call for a post that gets an error, because its sender may never send it again. */
+  refused(request: RefusedPost, status: number, response: string): void {
+    const { path, query, headers } = request
     if (this.schemeAt(path, query) === undefined) return
-    const [topic, reason] = [topicAt(path, query), refusalReasonOf(status)]
+    const isAuthentic = headers !== undefined && this.#authentic.has(headers)
+    const [topic, reason] = [topicAt(path, query), refusalReasonOf(status, isAuthentic)]
     this.#refusals.of(reason).add()
     // The audit log has the cause of a wrong signature.
-    if (reason === 'signature') return
+    if (status === 401) return
     const fields = { topic, status, response: response.slice(0, LOGGED_RESPONSE_LENGTH_MAX) }
     this.#refusalLog.write('warn', `${topic} ${status}`, 'a webhook delivery was refused', fields)
   }
@@ -116,6 +123,7 @@ export class WebhookCallers {
     if (webhook === undefined || secret === undefined) {
       throw refusal('wrong', topicId === '' ? 'there is no such topic' : whyWrong(webhook, signature), REFUSED)
     }
+    this.#authentic.add(request.headers)
     if (!liveSecretsOf(webhook, nowMs).includes(secret)) {
       throw refusal('expired', 'the sender still uses the previous secret, which has expired', REFUSED)
     }
@@ -150,9 +158,11 @@ function topicAt(path: string, query: string): string {
   }
 }
 
-const REFUSAL_REASONS = ['signature', 'denied', 'content', 'unavailable'] as const
+const REFUSAL_REASONS = ['signature', 'denied', 'content', 'unavailable', 'unverified'] as const
 
-function refusalReasonOf(status: number): (typeof REFUSAL_REASONS)[number] {
+/** Anybody can cause `unverified`. `unavailable` is a fault of the node, whoever has sent the post. */
+function refusalReasonOf(status: number, isAuthentic: boolean): (typeof REFUSAL_REASONS)[number] {
+  if (!isAuthentic && status < 500) return 'unverified'
   if (status === 401) return 'signature'
   if (status === 403) return 'denied'
   return status === 429 || status >= 500 ? 'unavailable' : 'content'
@@ -188,6 +198,6 @@ const SIGNATURES = {
 
 const REFUSALS = {
   name: 'chronik_webhook_refusals_total',
-  help: 'Signed posts to a topic with a webhook secret that got an error, by reason: signature, denied, content or unavailable',
+  help: 'Posts to a topic with a webhook secret that got an error, by reason: signature (expired or stale), denied, content, unavailable, or unverified (not signed with the secret)',
   labels: ['reason'],
 }
