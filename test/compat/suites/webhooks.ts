@@ -10,6 +10,7 @@ import { postEvents } from '#node/admin/testing/post-events.ts'
 import { Chronik } from '#node/server/chronik.ts'
 import { check, equal } from '../clients/host.ts'
 import type { Suite } from '../suite.ts'
+import { storeExampleEvents } from '../webhooks/examples.ts'
 import { followWebhookGuide } from '../webhooks/guide.ts'
 import { deliverThroughKills } from '../webhooks/kills.ts'
 import { loadSenders, type Senders } from '../webhooks/senders.ts'
@@ -26,6 +27,11 @@ export const webhooksSuite: Suite = {
     const senders = await loadSenders()
     return [
       { name: 'the guide, with its page in a browser', timeoutMs: 300_000, run: () => followWebhookGuide(context) },
+      {
+        name: "the manual's recipes store every published example event",
+        timeoutMs: 300_000,
+        run: () => storeExampleEvents(senders),
+      },
       { name: "CloudEvents' SDK reads from the record what it has posted", run: () => cloudEvents(senders) },
       {
         name: 'while nodes are killed, each acknowledged webhook is stored, and no wrong or stale one',

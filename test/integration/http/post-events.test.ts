@@ -71,6 +71,12 @@ test('NDJSON becomes one record a line, without its byte order mark, line ends a
   await assertRefused({ query: 'keyPointer=/id', headers: NDJSON, body }, 400, /^line 5 has no value at \/id/)
 })
 
+test('with keyOptional, an event that has an object where others have their key is stored', async () => {
+  await node.api.call('createTopic', { body: { name: 'expanded', partitions: 1 } })
+  const post = { topic: 'expanded', query: 'keyPointer=/customer&keyOptional=true', body: '{"customer":{"id":"c"}}' }
+  assert.equal((await node.post(post)).stored, 1)
+})
+
 test('a request whose key is unclear stores nothing', async () => {
   await assertRefused({ query: 'key=a&keyHeader=b' }, 400, /only one of/)
   await assertRefused({ query: 'keyHeader=constructor' }, 400, /has no header constructor/)

@@ -243,8 +243,7 @@ function keyFinder(
     if (found.kind === 'scalar') return found.bytes
     const where = line === undefined ? 'the body' : `line ${line}`
     if (found.kind === 'missing') return missing(`${where} has no value at ${keyPointer}`)
-    if (found.kind === 'container')
-      throw bad(`${where} has an object or an array at ${keyPointer}, which can't be a key`)
+    if (found.kind === 'container') return missing(`${where} has an object or an array at ${keyPointer}`)
     const advice = FORM.test(headers['content-type'] ?? '') ? '; let the sender post JSON instead of a form' : ''
     throw bad(`${where} is not JSON, which keyPointer needs, so nothing was stored${advice}`)
   }
