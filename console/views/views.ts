@@ -11,6 +11,7 @@ import { IcebergTablesView } from './iceberg.tsx'
 import { LinkedTopicsView } from './links.tsx'
 import { Messages } from './messages.tsx'
 import { Overview } from './overview.tsx'
+import { PushEndpoints } from './push.tsx'
 import { Query } from './query.tsx'
 import { Queues } from './queues.tsx'
 import { Quotas } from './quotas.tsx'
@@ -59,6 +60,7 @@ export const viewGroups: readonly ViewGroup[] = [
     views: [
       { path: 'iceberg', name: 'Iceberg tables', key: 'i', View: IcebergTablesView },
       { path: 'links', name: 'Cluster links', key: 'l', View: LinkedTopicsView },
+      { path: 'push', name: 'Push endpoints', key: 'p', View: PushEndpoints },
     ],
   },
   {

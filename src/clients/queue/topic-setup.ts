@@ -256,7 +256,7 @@ export async function ensureScheduledJobTopic(
 }
 
 /** Returns whether this call created the topic. Its metadata is then cached. */
-async function createIfMissing(
+export async function createIfMissing(
   cluster: Cluster,
   name: string,
   configsOf: () => TopicConfig,

@@ -1,5 +1,6 @@
 // The settings of an *endpoint*: a URL that gets every record of a topic as a webhook.
 
+import { PUSH_GROUP_PREFIX } from '#foundation/base/features/push-terms.ts'
 import type { Subnet } from '#foundation/security/acls/subnet.ts'
 
 export interface EndpointSettings {
@@ -32,7 +33,7 @@ export const ENDPOINT_DEFAULTS = {
   backoffMs: 5_000,
 } as const
 
-export const pushGroupOf = (name: string): string => `push.${name}`
+export const pushGroupOf = (name: string): string => PUSH_GROUP_PREFIX + name
 
 /** With an empty name, the prefix that all endpoints of the topic share. */
 export const pushDeadLetterTopicOf = (topic: string, name: string): string => `dlq.${topic}.push.${name}`

@@ -50,6 +50,7 @@ export class EndpointWorker {
   lastError: string | undefined
   readonly #cluster: Cluster
   readonly #log: QuietLog
+  readonly #onError: (text: string) => void
   readonly #http: EndpointHttp
   readonly #signer: { readonly name: string; readonly keys: readonly Uint8Array[] }
   readonly #pacing: EndpointPacing
@@ -61,10 +62,16 @@ export class EndpointWorker {
   #isGone = false
   #isAbandoned = false
 
-  constructor({ cluster, openHttp, log }: EndpointWorkerParts, settings: EndpointSettings) {
+  /** `onError` gets whatever keeps records from arriving. */
+  constructor(
+    { cluster, openHttp, log }: EndpointWorkerParts,
+    settings: EndpointSettings,
+    onError: (text: string) => void,
+  ) {
     const { name, url, secrets, timeoutMs, allowedSubnets, authorities } = settings
     this.settings = settings
     this.#cluster = cluster
+    this.#onError = onError
     this.#log = new QuietLog({ clock: cluster.env.clock, log, intervalMs: LOG_INTERVAL_MS })
     this.#http = openHttp({
       url,
@@ -110,7 +117,7 @@ export class EndpointWorker {
     const isRetriable = (error: unknown): boolean => {
       // All records of a topic that is yet to be created are newer than the endpoint.
       if (error instanceof MissingTopicFailure) settings = { ...settings, from: 'beginning' }
-      this.#warn('set-up', `the group can't be set up: ${messageOfError(error)}`)
+      this.#fail('set-up', `the group can't be set up: ${messageOfError(error)}`)
       return true
     }
     await retry(this.#cluster.env, { delay: CLUSTER_BACKOFF, signal, isRetriable }, () =>
@@ -136,7 +143,7 @@ export class EndpointWorker {
       onRetry: (error) => this.#warn('cluster', `the cluster does not respond: ${messageOfError(error)}`),
       onPollError: (error) => {
         this.#hasPollFailed = true
-        this.#warn('cluster', `the topic can't be read: ${messageOfError(error)}`)
+        this.#fail('cluster', `the topic can't be read: ${messageOfError(error)}`)
         return sleepFor(
           this.#cluster.env.timers,
           backoffMs(CLUSTER_BACKOFF, ++this.#failedPolls),
@@ -160,7 +167,7 @@ export class EndpointWorker {
     if (failure?.cause === GONE) {
       this.#isGone = true
       this.lastError = GONE
-      this.#warn(
+      this.#fail(
         'gone',
         'the endpoint has responded with 410 Gone, and is stopped until its settings change or a restart',
       )
@@ -200,6 +207,7 @@ export class EndpointWorker {
     if (failure === undefined) this.#pacing.succeeded()
     else {
       this.#pacing.failed(this.#cluster.env.clock.monotonicMs(), failure.askedPauseMs)
+      this.#onError(failure.message)
       this.#warn('failed', `a request has failed: ${failure.message}`)
     }
     this.#applySlots()
@@ -224,6 +232,11 @@ export class EndpointWorker {
       this.#warn('leave', `the group was not left in order: ${messageOfError(error)}`),
     )
     this.#loop.abort()
+  }
+
+  #fail(cause: string, message: string): void {
+    this.#onError(message)
+    this.#warn(cause, message)
   }
 
   #warn(cause: string, message: string): void {

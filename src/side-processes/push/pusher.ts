@@ -1,6 +1,7 @@
 // Runs one worker for each endpoint, follows changes of their settings, and reports their metrics.
 
 import type { Metrics } from '#foundation/base/metrics/registry.ts'
+import { ErrorReports } from './error-reports.ts'
 import type { EndpointSettings } from './endpoint-settings.ts'
 import { type EndpointState, EndpointWorker, type EndpointWorkerParts } from './endpoint-worker.ts'
 
@@ -14,6 +15,7 @@ const STATES: readonly EndpointState[] = ['starting', 'delivering', 'failing', '
 
 export class Pusher {
   readonly #parts: EndpointWorkerParts
+  readonly #errors: ErrorReports
   readonly #running = new Map<string, RunningEndpoint>()
   /** The workers that were removed or replaced, until their requests have ended. */
   readonly #stopping = new Set<Promise<void>>()
@@ -21,6 +23,7 @@ export class Pusher {
 
   constructor(parts: EndpointWorkerParts, metrics: Metrics) {
     this.#parts = parts
+    this.#errors = new ErrorReports(parts.cluster, parts.log)
     this.#addMetrics(metrics)
   }
 
@@ -42,7 +45,7 @@ export class Pusher {
     for (const settings of endpoints) {
       if (this.#running.has(settings.name)) continue
       this.#parts.log.info('starting an endpoint', { endpoint: settings.name, topic: settings.topic })
-      const worker = new EndpointWorker(this.#parts, settings)
+      const worker = new EndpointWorker(this.#parts, settings, (text) => this.#errors.report(settings.name, text))
       const ended = worker.run().catch((error: unknown) => this.#defect.resolve({ error }))
       this.#running.set(settings.name, { worker, ended })
     }
@@ -52,6 +55,7 @@ export class Pusher {
   async stop(): Promise<void> {
     this.apply([])
     await Promise.all(this.#stopping)
+    this.#errors.close()
   }
 
   #addMetrics(metrics: Metrics): void {

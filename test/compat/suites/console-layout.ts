@@ -115,7 +115,7 @@ async function phoneMenu(console: ConsolePage): Promise<void> {
   equal(await links.count(), 0, 'the entries of the folded menu')
   await press('Tab', 'Tab', 'Tab', 'Enter')
   await links.first().waitFor()
-  equal(await links.count(), 17, 'the entries')
+  equal(await links.count(), 18, 'the entries')
   for (const link of await links.all()) {
     const { x, y, width, height } = (await link.boundingBox())!
     check(x >= 0 && x + width <= 360 && y + height <= 740, `${await link.innerText()} is outside the screen`)

@@ -15,6 +15,7 @@ import { icebergTests } from './console-iceberg.ts'
 import { jobTests } from './console-jobs.ts'
 import { layoutTests } from './console-layout.ts'
 import { linkTests } from './console-links.ts'
+import { pushTests } from './console-push.ts'
 import { queryTests } from './console-query.ts'
 import { readingTests } from './console-reading.ts'
 import { resendTests } from './console-resend.ts'
@@ -59,6 +60,7 @@ export const consoleSuite: Suite = {
       readingTests,
       layoutTests,
       linkTests,
+      pushTests,
       icebergTests,
       securityTests,
       timingTests,
