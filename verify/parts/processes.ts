@@ -290,6 +290,12 @@ export const processParts = (seed: number): Part[] => [
     gate: [slot(35, TIMING)],
     sample: [TIMING],
   },
+  {
+    name: 'payload-costs',
+    what: "the costliest payloads keep a node within a budget of 384 MiB, and another topic's p99 under 100 ms",
+    gate: [slot(70, node('--test verify/payloads/costs.suite.ts'))],
+    sample: [],
+  },
   queryPart(seed),
   growingPart(seed),
   {

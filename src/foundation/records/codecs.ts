@@ -7,6 +7,7 @@
 import {
   constants,
   crc32,
+  createGunzip,
   createInflateRaw,
   createZstdDecompress,
   gunzipSync,
@@ -20,8 +21,15 @@ import { CodecFault, corruptDataFault, type DecompressionStrictness, outputTooLa
 import { lz4Compress, lz4Decompress } from './lz4.ts'
 import { SCRATCH_OUTPUT_BYTES } from './scratch/block-decoders.ts'
 import { DecompressionScratch } from './scratch/scratch.ts'
+import { zstdExpectedBytes } from './scratch/zstd-frame.ts'
 import { snappyCompress, snappyDecompress } from './snappy.ts'
-import { type DecodedStream, ConcatenatedStreamDecoder, type ZlibStreamFormat } from './stream-decoder.ts'
+import {
+  type DecodedStream,
+  ConcatenatedStreamDecoder,
+  gzipExpectedBytes,
+  type LargeOutputPlan,
+  type ZlibStreamFormat,
+} from './stream-decoder.ts'
 
 export type Codec = 'none' | 'gzip' | 'snappy' | 'lz4' | 'zstd'
 
@@ -64,6 +72,12 @@ const DEFLATE_STREAMS: ZlibStreamFormat = {
   decodeFirst: (input, maxBytes) => inflated(inflateRawSync(input, smallChunkOptions(input, maxBytes))),
 }
 
+const GZIP_MEMBERS: ZlibStreamFormat = {
+  create: createGunzip,
+  finish: constants.Z_FINISH,
+  decodeFirst: (input, maxBytes) => inflated(gunzipSync(input, zlibOptions(input, maxBytes))),
+}
+
 const ZSTD_FRAMES: ZlibStreamFormat = {
   create: createZstdDecompress,
   finish: constants.ZSTD_e_end,
@@ -92,9 +106,9 @@ export function decompress(
 ): DecompressResult {
   return threadScratch.borrow(() => {
     const result = decompressUsing(threadScratch, codec, bytes, maxBytes, strictness)
-    return result.kind === 'ok' && threadScratch.holds(result.bytes)
-      ? { kind: 'ok', bytes: Buffer.from(result.bytes) }
-      : result
+    if (result.kind !== 'ok') return result
+    threadScratch.large.free(result.bytes)
+    return threadScratch.holds(result.bytes) ? { kind: 'ok', bytes: Buffer.from(result.bytes) } : result
   })
 }
 
@@ -183,23 +197,55 @@ function decompressed(
       if (bytes.length > maxBytes) throw new CodecFault('too-large', `more than ${maxBytes} bytes`)
       return bytes
     case 'gzip':
-      if (strictness === 'lenient') return leadingGzip(bytes, maxBytes)
-      return scratch?.tryDecode(codec, bytes, maxBytes) ?? wholeGzip(bytes, maxBytes)
+      if (strictness === 'strict') return wholeStreams(scratch, codec, bytes, maxBytes)
+      return leadingGzip(bytes, maxBytes, scratch && { outputs: scratch.large, expectedBytes: 0 })
     case 'snappy':
       return snappyDecompress(bytes, maxBytes, strictness, scratch)
     case 'lz4':
       return lz4Decompress(bytes, maxBytes, strictness, scratch)
     case 'zstd':
-      return scratch?.tryDecode(codec, bytes, maxBytes) ?? wholeZstd(bytes, maxBytes)
+      return wholeStreams(scratch, codec, bytes, maxBytes)
     default:
       return unreachable(codec)
   }
 }
 
+/** Node's functions return small output. They would hold large output twice, first in chunks and then in one piece. */
+function wholeStreams(
+  scratch: DecompressionScratch | undefined,
+  codec: 'gzip' | 'zstd',
+  bytes: Uint8Array,
+  maxBytes: number,
+): Uint8Array {
+  const whole = codec === 'gzip' ? wholeGzip : wholeZstd
+  if (scratch === undefined) return whole(bytes, maxBytes)
+  if (maxBytes <= SCRATCH_OUTPUT_BYTES) return scratch.tryDecode(codec, bytes, maxBytes) ?? whole(bytes, maxBytes)
+  const expectedBytes = codec === 'gzip' ? gzipExpectedBytes(bytes) : zstdExpectedBytes(bytes)
+  if (expectedBytes <= SCRATCH_OUTPUT_BYTES) {
+    try {
+      return scratch.tryDecode(codec, bytes, maxBytes) ?? whole(bytes, SCRATCH_OUTPUT_BYTES)
+    } catch (error) {
+      if (faultOf(error, codec).kind !== 'too-large') throw error
+    }
+  }
+  const format = codec === 'gzip' ? GZIP_MEMBERS : ZSTD_FRAMES
+  const decoder = new ConcatenatedStreamDecoder(format, maxBytes, { outputs: scratch.large, expectedBytes })
+  try {
+    if (codec === 'zstd') decodeZstdFrames(decoder, bytes, 0)
+    else if (decoder.decode(bytes, 0) !== bytes.length) throw extraGzipBytesFault()
+    return decoder.output()
+  } finally {
+    decoder.close()
+  }
+}
+
+const extraGzipBytesFault = (): CodecFault =>
+  corruptDataFault('gzip: there are extra bytes after the end of the stream')
+
 /** Decompresses all gzip members and rejects trailing bytes, which Node can silently ignore. */
 function wholeGzip(bytes: Uint8Array, maxBytes: number): Uint8Array {
   const { buffer, consumed } = inflated(gunzipSync(bytes, zlibOptions(bytes, maxBytes)))
-  if (consumed !== bytes.length) throw corruptDataFault('gzip: there are extra bytes after the end of the stream')
+  if (consumed !== bytes.length) throw extraGzipBytesFault()
   return buffer
 }
 
@@ -207,9 +253,9 @@ function wholeGzip(bytes: Uint8Array, maxBytes: number): Uint8Array {
  * Decompresses gzip like Java, ignoring any bytes after the last member. Node ignores them only if they begin with a
  * zero.
  */
-function leadingGzip(bytes: Uint8Array, maxBytes: number): Uint8Array {
+function leadingGzip(bytes: Uint8Array, maxBytes: number, large: LargeOutputPlan | undefined): Uint8Array {
   if (!isGzipMemberAt(bytes, 0)) throw corruptDataFault('gzip: the data contains no gzip stream')
-  const decoder = new ConcatenatedStreamDecoder(DEFLATE_STREAMS, maxBytes)
+  const decoder = new ConcatenatedStreamDecoder(DEFLATE_STREAMS, maxBytes, large)
   try {
     for (let at = 0; isGzipMemberAt(bytes, at); at += GZIP_TRAILER_BYTES) {
       const from = decoder.length
@@ -252,14 +298,18 @@ function wholeZstd(bytes: Uint8Array, maxBytes: number): Uint8Array {
   if (consumed === bytes.length) return buffer
   const decoder = new ConcatenatedStreamDecoder(ZSTD_FRAMES, maxBytes - buffer.length)
   try {
-    for (let at = consumed; at < bytes.length;) {
-      const end = decoder.decode(bytes, at)
-      if (end === at) throw corruptDataFault('zstd: there are extra bytes after the last frame')
-      at = end
-    }
+    decodeZstdFrames(decoder, bytes, consumed)
     return Buffer.concat([buffer, decoder.output()])
   } finally {
     decoder.close()
+  }
+}
+
+function decodeZstdFrames(decoder: ConcatenatedStreamDecoder, bytes: Uint8Array, from: number): void {
+  for (let at = from; at < bytes.length;) {
+    const end = decoder.decode(bytes, at)
+    if (end === at) throw corruptDataFault('zstd: there are extra bytes after the last frame')
+    at = end
   }
 }
 

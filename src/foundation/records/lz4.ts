@@ -70,7 +70,11 @@ export function lz4Decompress(
     if (length + trailer > bytes.length - at) throw corruptDataFault('lz4: a block is cut off')
     const stored = word >= UNCOMPRESSED_BLOCK_BIT
     const blockMax = stored ? length : Math.min(frame.blockBytesMax, length * EXPANSION_MAX)
-    out = ensureCapacity(out, written, blockMax, maxBytes)
+    const needed = Math.min(written + blockMax, maxBytes)
+    if (needed > out.length) {
+      const kept = out.subarray(0, written)
+      out = scratch?.large.grow(kept, needed, expectedBytes(bytes, frame), maxBytes) ?? doubled(kept, needed, maxBytes)
+    }
     const limit = Math.min(written + blockMax, maxBytes)
     const start = written
     if (!stored) {
@@ -103,6 +107,21 @@ export function lz4Decompress(
     throw corruptDataFault('lz4: the decompressed size differs from the size in the frame header')
   }
   return out.subarray(0, written)
+}
+
+/** Assumes that the blocks are full, except the last, which counts with its compressed size. Throws CodecFault. */
+export const lz4ExpectedBytes = (bytes: Uint8Array): number => expectedBytes(bytes, readFrameHeader(bytes))
+
+function expectedBytes(bytes: Uint8Array, frame: Frame): number {
+  let [full, expected] = [0, 0]
+  for (let at = frame.at; at + 4 <= bytes.length;) {
+    const length = littleEndian32(bytes, at) % UNCOMPRESSED_BLOCK_BIT
+    if (length === 0) break
+    expected = full + Math.min(frame.blockBytesMax, length)
+    full += Math.min(frame.blockBytesMax, length * EXPANSION_MAX)
+    at += 4 + length + (frame.blockChecksums ? 4 : 0)
+  }
+  return expected
 }
 
 /** Compresses to one LZ4 frame as Java's producer does, with independent 64 KiB blocks and only a header checksum. */
@@ -168,16 +187,9 @@ function firstCapacity(frame: Frame, inputBytes: number, maxBytes: number): numb
   return Math.min(wanted, possible)
 }
 
-function ensureCapacity(
-  out: Uint8Array<ArrayBuffer>,
-  written: number,
-  more: number,
-  maxBytes: number,
-): Uint8Array<ArrayBuffer> {
-  const needed = Math.min(written + more, maxBytes)
-  if (needed <= out.length) return out
-  const grown = new Uint8Array(Math.min(maxBytes, Math.max(needed, out.length * 2)))
-  grown.set(out.subarray(0, written))
+function doubled(written: Uint8Array, needed: number, maxBytes: number): Uint8Array<ArrayBuffer> {
+  const grown = new Uint8Array(Math.min(maxBytes, Math.max(needed, written.length * 2)))
+  grown.set(written)
   return grown
 }
 

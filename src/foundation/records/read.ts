@@ -249,6 +249,9 @@ export function* dataRecordsIn(bytes: Uint8Array): Generator<LogRecord, void, vo
   }
 }
 
+/** The records decompress to more than the caller allows. */
+export class OversizedBatchError extends BadBatchError {}
+
 /** A cursor over the batch's records, decompressed if need be. Throws BadBatchError. */
 export function openRecordCursor(bytes: Uint8Array, at: number, maxBytes: number): RecordCursor {
   const length = header.completeBatchSizeAt(bytes, at)
@@ -261,6 +264,7 @@ export function openRecordCursor(bytes: Uint8Array, at: number, maxBytes: number
   const from = at + header.BATCH_HEADER_BYTES
   if (codec === 'none') return new RecordCursor(bytes, from, at + length, 'lenient')
   const payload = decompressWithLenientFallback(codec, bytes.subarray(from, at + length), maxBytes)
+  if (payload.kind === 'too-large') throw new OversizedBatchError(payload.message)
   if (payload.kind !== 'ok') throw new BadBatchError(payload.message)
   return new RecordCursor(payload.bytes, 0, payload.bytes.length, 'lenient')
 }

@@ -3,6 +3,7 @@
 // and validated again. Keys, values, headers and timestamps never change.
 
 import { crc32c } from '#foundation/base/crc32c.ts'
+import { freeBuffer } from '#foundation/base/free-buffer.ts'
 import * as header from './batch-header.ts'
 import { assembleBatchWithCrc } from './build.ts'
 import { codecOf, compress, decompress } from './codecs.ts'
@@ -16,6 +17,7 @@ const GROWTH_BYTES_MAX = 5
  * The minimum size of a record: one byte each for length, attributes, timestamp, offset, key, value and header count.
  */
 const RECORD_BYTES_MIN = 7
+const TOO_LARGE = Symbol('the records exceed the limit')
 
 /**
  * Validates a produced batch, repairing it first if necessary. Returns the validation result with the batch that it
@@ -26,14 +28,16 @@ export function validateOrRepairBatch(
   rules: ValidationRules,
 ): { readonly records: Uint8Array; readonly valid: ValidBatch | InvalidBatch } {
   const valid = validateProducedBatch(sent, rules)
-  const isFinal = valid.kind === 'valid' || valid.recordErrors.length > 0
-  const records = isFinal ? undefined : repairedBatch(sent, rules)
+  if (valid.kind === 'valid' || valid.recordErrors.length > 0 || valid.decompressesTooFar)
+    return { records: sent, valid }
+  const records = repairedBatch(sent, rules)
   if (records === undefined) return { records: sent, valid }
+  if (records === TOO_LARGE) return { records: sent, valid: { ...valid, decompressesTooFar: true } }
   return { records, valid: validateProducedBatch(records, rules) }
 }
 
 /** Returns undefined if the batch is corrupt or has nothing to repair. */
-function repairedBatch(sent: Uint8Array, rules: ValidationRules): Uint8Array | undefined {
+function repairedBatch(sent: Uint8Array, rules: ValidationRules): Uint8Array | typeof TOO_LARGE | undefined {
   const length = header.completeBatchSizeAt(sent, 0)
   if (length === undefined || length > rules.batchBytesMax) return undefined
   // Do not repair by dropping a truncated second batch, as Kafka does, because that would acknowledge records that were
@@ -44,7 +48,7 @@ function repairedBatch(sent: Uint8Array, rules: ValidationRules): Uint8Array | u
   // Verify the original CRC first, because the repair computes a new CRC that would hide any corruption.
   if (crc32c(batch.subarray(header.ATTRIBUTES_FIELD_POS)) !== header.crcAt(batch, 0)) return undefined
   const payload = repairedPayload(batch, rules.uncompressedBytesMax)
-  if (payload === undefined) return undefined
+  if (payload === undefined || payload === TOO_LARGE) return payload
   const repaired = assembleBatchWithCrc(repairedHead(batch, rules), payload)
   return Buffer.compare(repaired, sent) === 0 ? undefined : repaired
 }
@@ -70,17 +74,21 @@ function repairedHead(batch: Uint8Array, { timestampType }: ValidationRules): Ui
 /**
  * Returns the repaired records, compressed with the batch's original codec, or undefined if they cannot be repaired.
  */
-function repairedPayload(batch: Uint8Array, bytesMax: number): Uint8Array | undefined {
+function repairedPayload(batch: Uint8Array, bytesMax: number): Uint8Array | typeof TOO_LARGE | undefined {
   const codec = codecOf(header.codecIdAt(batch, 0))
   if (codec === undefined) return undefined
   const sent = batch.subarray(header.BATCH_HEADER_BYTES)
   const strict = decompress(codec, sent, bytesMax)
   const payload = strict.kind === 'corrupt' ? decompress(codec, sent, bytesMax, 'lenient') : strict
-  if (payload.kind !== 'ok') return undefined
+  if (payload.kind !== 'ok') return payload.kind === 'too-large' ? TOO_LARGE : undefined
   const records = renumbered(payload.bytes, header.recordCountAt(batch, 0))
+  const isSame = strict.kind === 'ok' && records !== undefined && Buffer.compare(records, payload.bytes) === 0
+  if (codec === 'none') return isSame ? sent : records
+  freeBuffer(payload.bytes)
   if (records === undefined) return undefined
-  const isSame = strict.kind === 'ok' && Buffer.compare(records, payload.bytes) === 0
-  return isSame ? sent : compress(codec, records)
+  const repaired = isSame ? sent : compress(codec, records)
+  freeBuffer(records)
+  return repaired
 }
 
 /**

@@ -32,9 +32,10 @@ export function snappyDecompress(
 ): Uint8Array {
   const bytes = strictness === 'lenient' && isXerial(sent) ? asOneStream(sent) : sent
   const isFramed = isXerial(bytes)
-  const length = isFramed ? xerialLength(bytes, maxBytes) : rawHeader(bytes, 0, bytes.length).length
+  const length = snappyExpectedBytes(bytes, maxBytes)
   if (length > maxBytes) throw outputTooLargeFault(maxBytes)
-  const out = scratch !== undefined && length <= scratch.output.length ? scratch.output : new Uint8Array(length)
+  let out = scratch?.output ?? new Uint8Array(length)
+  if (length > out.length) out = scratch!.large.grow(out.subarray(0, 0), length, length, length)
   let written = 0
   const decodeBlock = (from: number, end: number): void => {
     const raw = rawHeader(bytes, from, end)
@@ -53,6 +54,11 @@ export function snappyDecompress(
     decodeBlock(0, bytes.length)
   }
   return out.subarray(0, written)
+}
+
+/** The size that the data declares. Throws CodecFault. */
+export function snappyExpectedBytes(bytes: Uint8Array, maxBytes = Infinity): number {
+  return isXerial(bytes) ? xerialLength(bytes, maxBytes) : rawHeader(bytes, 0, bytes.length).length
 }
 
 /** Compresses in the xerial framing, as Java's producer does. */

@@ -77,6 +77,8 @@ export interface InvalidBatch {
   readonly message: string
   /** The offending records (KIP-467), at most `RECORD_ERRORS_MAX`. Empty if the error concerns the whole batch. */
   readonly recordErrors: readonly RecordError[]
+  /** Set if the batch exceeds `uncompressedBytesMax`. */
+  readonly decompressesTooFar?: true
 }
 
 export interface RecordError {
@@ -207,10 +209,8 @@ function checkPayload(bytes: Uint8Array, rules: ValidationRules): ValidBatch | I
   return inspectDecompressed(codec, compressed, rules.uncompressedBytesMax, (payload) => {
     if (payload.kind === 'corrupt') return invalid('INVALID_RECORD', payload.message)
     if (payload.kind === 'too-large') {
-      return invalid(
-        'MESSAGE_TOO_LARGE',
-        `the batch decompresses to more than ${rules.uncompressedBytesMax} bytes: send smaller batches, or raise max.message.bytes`,
-      )
+      const message = `the batch decompresses to more than ${rules.uncompressedBytesMax} bytes: send smaller batches, or raise max.message.bytes`
+      return { ...invalid('MESSAGE_TOO_LARGE', message), decompressesTooFar: true }
     }
     return (
       checkRecordSizes(payload.bytes, rules.decompressedRecordBytesMax) ??

@@ -64,6 +64,7 @@ import { RevokedSessionCloser } from './login/revocations.ts'
 import { completesTopicRestore, openTransactionCoordinator } from './open-transactions.ts'
 import { type RemoteLogFactory, Partitions } from './partitions.ts'
 import { type LocalProduceParts, LocalProduceSession } from './connection/local-produce.ts'
+import { LargeBatches } from './produce/large-batches.ts'
 import { UnconfirmedWrites } from './produce/unconfirmed-writes.ts'
 import { ProducerIds } from './producer-ids.ts'
 import type { ClientQuotas } from './quotas/client-quotas.ts'
@@ -347,6 +348,7 @@ export class Broker {
     this.#services.longPolls.expire()
     await Promise.all(closing)
     this.#validationThread.close()
+    await this.#services.largeBatches.close()
     this.#memory.responses.close()
     this.#throttling.close()
     this.#balance.close()
@@ -420,7 +422,8 @@ function openServices(
   const { env, host, controller, groups, authorizer } = options
   const producerIds = new ProducerIds(controller, env)
   const waits = { deadlines: new RequestDeadlineTimer(env), longPolls: new RequestDeadlineTimer(env) }
-  const registry = openSchemaRegistryService({ ...options, partitions })
+  const largeBatches = new LargeBatches(env)
+  const registry = openSchemaRegistryService({ ...options, partitions, largeBatches })
   const traffic = new TrafficMeter(env.clock, options.memory.bytes)
   const share = createShareManager({ ...options, ...waits, partitions, cluster, traffic })
   return {
@@ -441,6 +444,7 @@ function openServices(
     ...waits,
     share,
     registry,
+    largeBatches,
     scheduler: openScheduleService({ ...options, ...waits, partitions, cluster, registry, share, traffic }),
     fetchSessions: new FetchSessions({
       clock: env.clock,

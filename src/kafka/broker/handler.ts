@@ -79,4 +79,7 @@ export interface RequestContext extends Requester {
 
 /** What the Produce handler needs of a request's context. A request of the node's own HTTP API has no connection. */
 export type ProduceContext = Requester &
-  Pick<RequestContext, 'version' | 'clientId' | 'charge' | 'onKeyedProduce' | 'summaries'>
+  Pick<RequestContext, 'version' | 'clientId' | 'charge' | 'onKeyedProduce' | 'summaries'> & {
+    /** The batches are not part of a frame that will be reused. */
+    readonly ownsRecords?: true
+  }

@@ -15,7 +15,7 @@ import { openBudgetedLimit } from './budgeted-limit.ts'
 import { createMetadataBarrier } from './controller-waits.ts'
 import type { Services } from './services.ts'
 
-type Parts = Pick<Services, 'env' | 'host' | 'controller' | 'partitions' | 'authorizer'> & {
+type Parts = Pick<Services, 'env' | 'host' | 'controller' | 'partitions' | 'authorizer' | 'largeBatches'> & {
   readonly calls?: RpcTransport | undefined
   readonly memory: MemoryBudget
   readonly metrics?: Metrics | undefined
@@ -31,7 +31,7 @@ export function openSchemaRegistryService(parts: Parts): RegistryService {
   const cluster = registryCluster(parts)
   // The limit on the size of all schemas derives from the node's memory budget, unless a config sets it.
   const bytesMax = openBudgetedLimit(parts, 'schemas', (): number => service.bytes)
-  const payloadMemory = payloadMemoryOf(parts.memory.bytes)
+  const payloadMemory = { ...payloadMemoryOf(parts.memory.bytes), largeTurns: parts.largeBatches.turns }
   const service = new RegistryService({ env, cluster, configs, bytesMax, payloadMemory, authorizer, calls }, metrics)
   partitions.host(SCHEMAS_TOPIC, service)
   return service

@@ -17,6 +17,7 @@ import type { RequestDeadlineTimer } from './deadlines.ts'
 import type { FetchSessions } from './fetch/fetch-sessions.ts'
 import type { BrokerLoggers } from './handlers/broker-loggers.ts'
 import type { Partitions } from './partitions.ts'
+import type { LargeBatches } from './produce/large-batches.ts'
 import type { UnconfirmedWrites } from './produce/unconfirmed-writes.ts'
 import type { ProducerIdThrottle } from './producer-id-throttle.ts'
 import type { ProducerIds } from './producer-ids.ts'
@@ -49,6 +50,7 @@ export interface Services {
   readonly registry: RegistryService
   /** Delivers scheduled records to their target topics when they are due. */
   readonly scheduler: ScheduleService
+  readonly largeBatches: LargeBatches
   readonly fetchSessions: FetchSessions
   readonly producerIds: ProducerIds
   readonly producerIdThrottle: ProducerIdThrottle

@@ -9,6 +9,7 @@ import {
   SCHEDULING_HEADERS,
 } from '#foundation/base/features/schedule-terms.ts'
 import { STORED_UNCOMPRESSED_BYTES_MAX } from '#foundation/records/codecs.ts'
+import { seemsLarge } from '#foundation/records/expected-size.ts'
 import { openRecordCursor } from '#foundation/records/read.ts'
 import type { ProduceTarget } from './produce.ts'
 
@@ -30,7 +31,7 @@ function schedulingHeaderIn(batch: Uint8Array): string | undefined {
 /**
  * Returns why the batch is refused, if it is. Only a queue, or a topic that is named like a schedule topic, refuses
  * schedules. Any other topic may be an archive of a schedule topic, so it only logs a warning, and checks only the
- * first batch of each partition.
+ * first batch of each partition, if that is small.
  */
 export function checkMisplacedSchedules(partition: ProduceTarget, batch: Uint8Array): string | undefined {
   const { topic = '', log, config } = partition
@@ -40,7 +41,7 @@ export function checkMisplacedSchedules(partition: ProduceTarget, batch: Uint8Ar
     return `header ${ignored} would have no effect here; produce the job to a schedule topic, such as ${scheduleTopicOf(topic)}`
   }
   const refuses = topic.endsWith(SCHEDULE_TOPIC_SUFFIX)
-  const header = refuses || log.logEnd.offset === 0 ? schedulingHeaderIn(batch) : undefined
+  const header = refuses || (log.logEnd.offset === 0 && !seemsLarge(batch)) ? schedulingHeaderIn(batch) : undefined
   if (header === undefined) return undefined
   if (!refuses) {
     partition.logger?.warn(`a record has the header ${header}, which has no effect without ${SCHEDULE_TARGET_CONFIG}`)

@@ -16,17 +16,10 @@ import {
   lastOffsetDeltaAt,
   producerIdAt,
 } from '#foundation/records/batch-header.ts'
-import {
-  type Codec,
-  inspectDecompressed,
-  STORED_UNCOMPRESSED_BYTES_MAX,
-  UNCOMPRESSED_BYTES_MAX,
-} from '#foundation/records/codecs.ts'
 import { retryHeaderErrors } from '#foundation/records/retry-headers.ts'
-import { recompressBatch, setTimestamps } from '#foundation/records/rewrite.ts'
-import { validateOrRepairBatch } from '#foundation/records/repair.ts'
-import type { BatchSummaries, RecordError, ValidationRules, ValidBatch } from '#foundation/records/validate.ts'
-import { assert, unreachable } from '#foundation/base/assert.ts'
+import { setTimestamps } from '#foundation/records/rewrite.ts'
+import type { BatchSummaries, RecordError, ValidBatch } from '#foundation/records/validate.ts'
+import { unreachable } from '#foundation/base/assert.ts'
 import { priorityProblem } from '#foundation/base/features/queue-terms.ts'
 import { FeatureLevel } from '#foundation/base/format-level.ts'
 import type { CommitOutcome, ReplicatedLog, ReplicatedLogHost } from '#log/replicated-log/replicated-log.ts'
@@ -34,6 +27,7 @@ import type { TxnVerification } from '#log/replicated-log/transactional-appends.
 import { rejectionErrorCode } from './errors.ts'
 import { checkMisplacedSchedules } from './misplaced-schedules.ts'
 import type { TopicTraffic } from './partition.ts'
+import { prepareBatch, sizeProblem } from './prepare-batch.ts'
 import type { BatchRewriter, PresumedDuplicate } from './producers/duplicate-evidence.ts'
 import type { ProducedBatch } from './producers/producer-entry.ts'
 import { endOfBatch } from './producers/producer-state.ts'
@@ -55,6 +49,8 @@ export interface ProduceRequest {
   /** zstd needs Produce v7 (KIP-110). */
   readonly zstdAllowed: boolean
   readonly summaries?: BatchSummaries | undefined
+  /** Stands in for `prepareBatch`, so that the broker can keep large batches off the event loop. */
+  readonly prepare?: typeof prepareBatch | undefined
   /** Undefined if the coordinator was not called. */
   readonly join?: TransactionVerificationResult | undefined
   /** A transactional producer raises its epoch with every transaction (transaction version 2). */
@@ -193,14 +189,9 @@ function validateAndAppend(target: ProduceTarget, request: ProduceRequest, nowMs
     )
   }
   if (request.records === null) return refused(ErrorCode.INVALID_RECORD, 'there is no record batch')
-  const { records, valid } = validateOrRepairBatch(request.records, rulesFor(config, request, nowMs))
-  if (valid.kind === 'invalid') {
-    const { message, recordErrors } = valid
-    return { kind: 'refused', error: ErrorCode[valid.error], message, recordErrors }
-  }
-  const stored = withTopicCompression(records, valid, config)
-  const tooLarge = sizeProblem(stored, config)
-  if (tooLarge !== undefined) return tooLarge
+  const prepared = (request.prepare ?? prepareBatch)(request.records, config, request, nowMs)
+  if (prepared.kind === 'refused') return prepared
+  const { records, stored, valid } = prepared
   const voters = request.acks === -1 ? votersBeyondMajority(target) : undefined
   const batch = { records: stored, valid, voters }
   return (
@@ -236,54 +227,6 @@ function admitAndAppend(target: ProduceTarget, batch: NewBatch, { ids }: Produce
   // The producer can't know what the leader adds, so that does not count towards max.message.bytes.
   const tooLarge = sizeProblem(records, target.config, BATCH_BYTES_MAX)
   return tooLarge ?? append(target, { ...batch, records, valid }, nowMs)
-}
-
-function rulesFor(config: TopicConfigs, { zstdAllowed, summaries }: ProduceRequest, nowMs: number): ValidationRules {
-  return {
-    nowMs,
-    timestampType: config['message.timestamp.type'],
-    timestampBeforeMaxMs: config['message.timestamp.before.max.ms'],
-    timestampAfterMaxMs: config['message.timestamp.after.max.ms'],
-    batchBytesMax: Math.min(config['max.message.bytes'], BATCH_BYTES_MAX),
-    // A batch that the topic would accept uncompressed is also accepted compressed.
-    uncompressedBytesMax: Math.max(UNCOMPRESSED_BYTES_MAX, config['max.message.bytes']),
-    decompressedRecordBytesMax: config['max.decompressed.message.bytes'],
-    keyRequired: config['cleanup.policy'].includes('compact'),
-    zstdAllowed,
-    summaries,
-  }
-}
-
-function withTopicCompression(records: Uint8Array, valid: ValidBatch, config: TopicConfigs): Uint8Array {
-  const type = config['compression.type']
-  const codec = type === 'uncompressed' ? 'none' : type
-  if (codec === 'producer' || codec === valid.codec) return records
-  const levels: Partial<Record<Codec, number>> = {
-    gzip: config['compression.gzip.level'],
-    zstd: config['compression.zstd.level'],
-  }
-  const sent = records.subarray(BATCH_HEADER_BYTES)
-  return inspectDecompressed(valid.codec, sent, STORED_UNCOMPRESSED_BYTES_MAX, (payload) => {
-    assert(payload.kind === 'ok', 'a valid batch decompresses')
-    return recompressBatch(records, payload.bytes, { codec, level: levels[codec] })
-  })
-}
-
-/** Checks the size again, because recompression may have grown the batch. */
-function sizeProblem(
-  { length }: Uint8Array,
-  config: TopicConfigs,
-  batchBytesMax = Math.min(config['max.message.bytes'], BATCH_BYTES_MAX),
-): ProduceRefused | undefined {
-  if (length > batchBytesMax) {
-    const stored = `with compression.type=${config['compression.type']} the batch has ${length} bytes`
-    return refused(ErrorCode.MESSAGE_TOO_LARGE, `${stored}, which exceeds max.message.bytes (${batchBytesMax})`)
-  }
-  if (length <= config['segment.bytes']) return undefined
-  return refused(
-    ErrorCode.RECORD_LIST_TOO_LARGE,
-    `the batch of ${length} bytes exceeds segment.bytes (${config['segment.bytes']})`,
-  )
 }
 
 interface NewBatch {

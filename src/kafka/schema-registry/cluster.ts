@@ -3,6 +3,7 @@
 import type { NodeId } from '#foundation/base/brand.ts'
 import type { BrokerConfigs } from '#foundation/base/config/broker/broker-configs.ts'
 import type { PayloadScope } from '#foundation/base/features/payload-rules.ts'
+import type { ExclusiveTurns } from '#foundation/base/collections/exclusive-turns.ts'
 import type { payloadMemoryOf } from '#foundation/base/memory-budget.ts'
 import type { RpcTransport } from '#log/peers/rpc.ts'
 import type { Env } from '#foundation/env/env.ts'
@@ -38,7 +39,7 @@ export interface RegistryOptions {
   readonly configs: () => BrokerConfigs
   /** `chronik.schema.registry.bytes.max`, or less if the memory budget lowers it. */
   readonly bytesMax: () => number
-  readonly payloadMemory: ReturnType<typeof payloadMemoryOf>
+  readonly payloadMemory: ReturnType<typeof payloadMemoryOf> & { readonly largeTurns: ExclusiveTurns }
   readonly authorizer: Authorizer
   /** The RPC transport to other nodes. Absent in a single-node cluster. */
   readonly calls?: RpcTransport | undefined

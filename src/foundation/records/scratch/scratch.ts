@@ -5,9 +5,11 @@
 
 import { assert } from '#foundation/base/assert.ts'
 import { BlockDecoders, SCRATCH_OUTPUT_BYTES } from './block-decoders.ts'
+import { LargeOutputs } from './large-outputs.ts'
 import { ReusedDecoder } from './reused-decoder.ts'
 
 export class DecompressionScratch {
+  readonly large = new LargeOutputs()
   #blockDecoders: { readonly loaded: BlockDecoders | undefined } | undefined
   #output: Uint8Array<ArrayBuffer> | undefined
   readonly #streamDecoders = { gzip: new ReusedDecoder('gzip'), zstd: new ReusedDecoder('zstd') }
@@ -22,7 +24,7 @@ export class DecompressionScratch {
     return (this.#output ??= this.blockDecoders?.output ?? new Uint8Array(SCRATCH_OUTPUT_BYTES))
   }
 
-  /** Runs `use`, which has the memory to itself until it returns. */
+  /** Runs `use`, which has the memory to itself until it returns. Its large outputs are then freed. */
   borrow<T>(use: () => T): T {
     assert(!this.#isBorrowed, 'only one batch at a time is decompressed into the scratch memory')
     this.#isBorrowed = true
@@ -30,6 +32,7 @@ export class DecompressionScratch {
       return use()
     } finally {
       this.#isBorrowed = false
+      this.large.free()
     }
   }
 

@@ -120,7 +120,7 @@ export class LocalProduceSession {
     const onAccepted = (handled: HandlerOutcome<HandlerResponse> | AcceptedRequest<HandlerResponse>): void =>
       handled instanceof AcceptedRequest ? handled.onceCompleted(complete, fail) : complete(handled)
     try {
-      const handled = handler.handle(context, ownRequestOf(request))
+      const handled = handler.handle({ ...context, ownsRecords: true }, ownRequestOf(request))
       counted?.accepted()
       if (!(handled instanceof Promise)) return onAccepted(handled)
       this.#awaitsAppend = true

@@ -54,6 +54,8 @@ export class ProduceHandler implements ApiHandler<Request, Response> {
       'compressed stream, attributes that only brokers set).',
     '**Rejected, unlike in Kafka:** a producer id above 2^53, a batch that decompresses to more than both 64 MiB ' +
       'and `max.message.bytes`, and a truncated second batch, which Kafka discards silently.',
+    '**A batch that decompresses to more than 8 MiB** waits for a thread, and gets `NOT_ENOUGH_REPLICAS` if its turn ' +
+      'does not come in time. So does the first attempt of one whose framing understates that size.',
     '**Timestamps** beyond ±2^53 reach consumers unchanged, but retention and ListOffsets use the nearest value ' +
       'within that range.',
     '**`chronik restore`** sends the start offset of the batches that it restores in a Chronik-specific tagged ' +
@@ -92,9 +94,10 @@ export class ProduceHandler implements ApiHandler<Request, Response> {
     if (isKeyed) context.onKeyedProduce?.()
     // Look up and authorize the topics.
     operation.resolve()
+    this.#shared.services.largeBatches.mark(operation.batches)
     if (!operation.batches.some(mayWaitBeforeAppend)) return this.#append(operation)
     // Copy the records out of the request's frame before they wait.
-    for (const batch of operation.batches) batch.ownRecords()
+    if (!context.ownsRecords) for (const batch of operation.batches) batch.ownRecords()
     return prepareProduce(this.#shared, operation, transactionalId ?? '', (prepared) =>
       this.#append(operation, prepared),
     )

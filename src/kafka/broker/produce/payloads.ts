@@ -17,8 +17,9 @@ import type { ProduceRefused, ProduceResult } from '#kafka/partition/produce.ts'
 import type { BatchToValidate, PayloadResult } from '#kafka/schema-registry/payloads/batch-check.ts'
 import { payloadRulesOf, validatesPayloads } from '#foundation/base/features/payload-rules.ts'
 import type { RequestWait } from '#kafka/schema-registry/payloads/validator.ts'
-import type { RequestQuotaCharge } from '../quotas/request-charge.ts'
+import type { ProduceContext } from '../handler.ts'
 import type { Services } from '../services.ts'
+import { senderOf } from './large-batches.ts'
 
 type PayloadServices = Pick<Services, 'env' | 'controller' | 'registry'>
 type Duty = Pick<BatchToValidate, 'topic' | 'rules' | 'keyHeader'> & { readonly topicId: string }
@@ -63,14 +64,14 @@ const uncompressedBytesMaxOf = ({ config }: Partition): number =>
 export class PayloadChecks {
   readonly #services: PayloadServices
   readonly #wait: RequestWait
-  readonly #charge: RequestQuotaCharge | undefined
+  readonly #context: ProduceContext
   readonly #verdicts = new WeakMap<Uint8Array, Verdict>()
   readonly #pending: Promise<void>[] = []
 
-  constructor(services: PayloadServices, wait: RequestWait, charge: RequestQuotaCharge | undefined) {
+  constructor(services: PayloadServices, wait: RequestWait, context: ProduceContext) {
     this.#services = services
     this.#wait = wait
-    this.#charge = charge
+    this.#context = context
   }
 
   /** Resolves when every batch has a verdict. Undefined if none needs one. */
@@ -96,10 +97,11 @@ export class PayloadChecks {
   async #judge(duties: readonly Duty[], batch: Omit<BatchToCheck, 'parts'>): Promise<void> {
     const { registry } = this.#services
     const { payloads } = registry.loaded ?? (await registry.load())
-    const onTime = (ms: number): void => this.#charge?.addThreadTime(ms)
+    const onTime = (ms: number): void => this.#context.charge?.addThreadTime(ms)
+    const sender = senderOf(this.#context)
     let refusal: ProduceRefused | undefined
     for (const { topicId: _, ...duty } of duties) {
-      refusal ??= refusalOf(await payloads.validate({ ...batch, ...duty, onTime }, this.#wait))
+      refusal ??= refusalOf(await payloads.validate({ ...batch, ...duty, sender, onTime }, this.#wait))
     }
     this.#verdicts.set(batch.bytes, { duties: dutiesKeyOf(duties), refusal })
   }
@@ -149,7 +151,7 @@ export function inspectPayloads(
   partition: Partition,
   batch: Uint8Array,
   result: ProduceResult,
-  charge?: RequestQuotaCharge,
+  context?: ProduceContext,
 ): void {
   if (!validatesPayloads(partition.config, 'warn') || result.kind !== 'accepted' || result.isDuplicate) return
   const { topic, topicId, index, config, log } = partition
@@ -162,8 +164,10 @@ export function inspectPayloads(
     records: recordCountAt(batch, 0),
     atMs,
   }
+  const charge = context?.charge
   const toInspect = {
     topic,
+    sender: context === undefined ? '' : senderOf(context),
     rules: payloadRulesOf(topic, config, 'warn'),
     bytes: copyOf(batch),
     uncompressedBytesMax: uncompressedBytesMaxOf(partition),

@@ -1,5 +1,5 @@
 // What a Produce request may have to wait for before its batches are appended: partitions that are opening or loading
-// their producer state, the schema registry, the jobs that hold unique ids, and the transaction coordinator. The
+// their producer state, the thread of large batches, the schema registry, the jobs that hold unique ids, and the transaction coordinator. The
 // connection starts no later request meanwhile, so that a producer's pipelined batches keep their order.
 
 import type { CheckedIds } from '#foundation/base/features/unique-job-terms.ts'
@@ -25,7 +25,7 @@ export const isTransactionalProduceEntry = ({ isRestore, records }: ProduceEntry
 export function mayWaitBeforeAppend(batch: ProduceEntry): boolean {
   const { target } = batch
   if (typeof target === 'number') return target === ErrorCode.NOT_LEADER_OR_FOLLOWER
-  if (target.schedules !== undefined || mayRejectPayloads(target)) return true
+  if (batch.isLarge || target.schedules !== undefined || mayRejectPayloads(target)) return true
   return lacksProducerState(target, batch) || validatesSchemaIds(target.config) || isTransactionalProduceEntry(batch)
 }
 
@@ -55,9 +55,10 @@ export function prepareProduce<Result>(
   return after(whenLoaded(shared, batches), timeoutMs, () => {
     const checks = checkSchemaIds(services, batches)
     const targetChecks = checkTargetSchemaIds(services, operation)
+    const largeAnswered = services.largeBatches.begin(operation, localCommitTimeoutMs(timeoutMs))
     const payloads = checkPayloads(services, operation)
     const { ids, answered } = checkUniqueIds(services, operation) ?? {}
-    const answers = [checks?.answered, targetChecks?.answered, payloads?.answered, answered].filter(
+    const answers = [checks?.answered, targetChecks?.answered, payloads?.answered, largeAnswered, answered].filter(
       (answer) => answer !== undefined,
     )
     return after(answers.length > 1 ? Promise.all(answers) : answers[0], localCommitTimeoutMs(timeoutMs), () => {
@@ -128,11 +129,7 @@ function checkPayloads(
       continue
     const authorizer = withoutDenialLogging(services.authorizer)
     if (target.schedules && !mayWriteToTarget(authorizer, context, target)) continue
-    checks ??= new PayloadChecks(
-      services,
-      { waitMs: localCommitTimeoutMs(timeoutMs), isRetried: acks !== 0 },
-      context.charge,
-    )
+    checks ??= new PayloadChecks(services, { waitMs: localCommitTimeoutMs(timeoutMs), isRetried: acks !== 0 }, context)
     checks.begin(
       target,
       records,

@@ -47,6 +47,9 @@ export class ProduceEntry {
   /** The partition, or the lookup error, from the last `resolveProducePartitions`. */
   target: Partition | ErrorCode = ErrorCode.UNKNOWN_SERVER_ERROR
 
+  /** Set by `LargeBatches` if its thread is to prepare the batch. */
+  isLarge = false
+
   /** REQUEST_TIMED_OUT until the outcome is known (law R9 in docs/laws.md). */
   errorCode: ErrorCode = ErrorCode.REQUEST_TIMED_OUT
   errorMessage: string | null = null

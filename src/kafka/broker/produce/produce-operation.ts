@@ -107,6 +107,10 @@ export class ProduceOperation {
     this.#shared = shared
   }
 
+  get zstdAllowed(): boolean {
+    return this.context.version >= ZSTD_SINCE
+  }
+
   get isSettled(): boolean {
     return this.#pendingCount === 0
   }
@@ -193,7 +197,8 @@ export class ProduceOperation {
         hasEpochPerTransaction: version >= PRODUCE_TRANSACTION_V2_SINCE,
         acks: this.acks,
         inSyncReplicas: this.#inSyncCount(partition),
-        zstdAllowed: version >= ZSTD_SINCE,
+        zstdAllowed: this.zstdAllowed,
+        prepare: services.largeBatches.prepare,
         // A quota on request time would not see the time of another thread.
         summaries: charge?.countsTime === true ? undefined : summaries,
         throttle: this,
@@ -203,7 +208,7 @@ export class ProduceOperation {
         refusal,
       })
     if (result === refusal) countPayloadRefusal(services, partition, refusal)
-    if (records !== null) inspectPayloads(services, partition, records, result, charge)
+    if (records !== null) inspectPayloads(services, partition, records, result, this.context)
     // Without a controller, the topic may already have been deleted. This checks later, and logs a warning if so.
     if (result.kind === 'accepted') services.unconfirmedWrites.onAppended(partition)
     this.#track(i, partition, records, result)

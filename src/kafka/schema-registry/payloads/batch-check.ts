@@ -9,8 +9,10 @@ import { isSameJson } from '../content.ts'
 import { RegistryError } from '../errors.ts'
 import type { PayloadSchemaCache, SchemaAnswer } from './schema-cache.ts'
 
-export interface BatchToValidate extends Omit<BatchToCheck, 'parts' | 'progress' | 'onlyIndex'> {
+export interface BatchToValidate extends Omit<BatchToCheck, 'parts' | 'progress' | 'onlyIndex' | 'mayBeLarge'> {
   readonly topic: string
+  /** A topic's senders share its time equally. */
+  readonly sender: string
   readonly rules: PayloadRules
   /** Called with the time that a thread has spent on the batch. */
   readonly onTime: (ms: number) => void
@@ -92,7 +94,7 @@ function failAbandoned(): never {
 
 function runOnThread(
   threads: PayloadThreads,
-  { topic, rules, onTime, ...batch }: BatchToValidate,
+  { topic, sender, rules, onTime, ...batch }: BatchToValidate,
   answers: FinishedCheck['answers'],
   waiting: Pick<PayloadCheck, 'onSlow' | 'abandoned'>,
 ): Promise<PayloadCheckResult> {
@@ -102,5 +104,5 @@ function runOnThread(
     return { part: field, bindings }
   })
   const schemas = new Map(answers.flatMap((ofScope) => [...ofScope.values()].flatMap((answer) => [...answer.schemas])))
-  return threads.check({ topic, batch: { ...batch, parts }, schemas, onTime, ...waiting })
+  return threads.check({ topic, sender, batch: { ...batch, parts }, schemas, onTime, ...waiting })
 }

@@ -14,8 +14,13 @@ function open(heapMegabytesMax: number) {
   const errorsOf = async (schemas: readonly object[], values: readonly string[]) => {
     const bytes = buildBatch(values.map((value) => ({ key: null, value: Buffer.from(value), timestampMs: 0 })))
     const bindings = new Map([[NO_ID, { keys: schemas.map((schema) => JSON.stringify(schema)) }]])
-    for (;;) {
-      const response = checker.check([{ bytes, uncompressedBytesMax: 64 * MIB, parts: [{ part: 'value', bindings }] }])
+    const parts = [{ part: 'value', bindings }] as const
+    for (let mayBeLarge = false; ;) {
+      const response = checker.check([{ bytes, uncompressedBytesMax: 64 * MIB, parts, mayBeLarge }])
+      if (response.kind === 'large' && !mayBeLarge) {
+        mayBeLarge = true
+        continue
+      }
       if (response.kind === 'results') {
         const [result] = response.results
         assert.ok(result?.kind === 'checked')

@@ -2,7 +2,8 @@
 // batch as leniently as the broker's repair does, so it sees the keys and values that would be stored.
 
 import type { RelieveHeap } from '#foundation/env/workers.ts'
-import { BadBatchError, openRecordCursor } from '#foundation/records/read.ts'
+import { SMALL_BATCH_BYTES_MAX } from '#foundation/records/expected-size.ts'
+import { BadBatchError, openRecordCursor, OversizedBatchError } from '#foundation/records/read.ts'
 import type { RecordCursor } from '#foundation/records/record-cursor.ts'
 import { RECORD_ERRORS_MAX, type RecordError } from '#foundation/records/validate.ts'
 import { InvalidSchemaError, SchemaTooComplexError } from '#foundation/schemas/errors.ts'
@@ -36,8 +37,11 @@ const MESSAGE_CHARACTERS_MAX = 400
 const MESSAGE_CHARACTERS_PER_BYTE = 4
 /** The heap is relieved after this many bytes of payloads, so that the garbage of earlier records fails no batch. */
 const RELIEF_BYTES = 64 * 1024
-/** A batch that decompresses to this size is collected at once, because an idle thread would keep it. */
-const LARGE_BATCH_BYTES = 8 * MIB
+/** A JSON payload is large if parsing it takes more than this part of the heap. */
+const SMALL_PARSE_FRACTION = 1 / 4
+
+/** Ends a check that needs `mayBeLarge`. */
+class LargeCheck extends Error {}
 
 /** A codec, or the reason why the schema has none. */
 type Compiled = Pick<RecordCodec, 'check'> | string
@@ -66,6 +70,8 @@ export class PayloadChecker {
   #characters = 0
   readonly #relieveHeap: RelieveHeap | undefined
   #bytesSinceRelief = 0
+  /** Of the batch that is being checked. */
+  #mayBeLarge = false
 
   constructor(relieveHeap?: RelieveHeap) {
     this.#relieveHeap = relieveHeap
@@ -81,7 +87,7 @@ export class PayloadChecker {
     }
     const characters = schemaTextLength(schema)
     this.#relieveHeap?.()
-    const codec = await compileSchema(schema, heapMegabytesMax)
+    const codec = await compileSchema(schema, heapMegabytesMax, () => this.#mayBeLarge)
     const compiled = typeof codec === 'string' ? codec : this.#withRelief(codec)
     this.#compiled.set(key, { compiled, characters })
     this.#characters += characters
@@ -102,12 +108,21 @@ export class PayloadChecker {
       },
       need: (keys) => keys.forEach((key) => needed.add(key)),
     }
-    const results = batches.map((batch) => {
-      const { result, bytes } = openAndCheck(batch, schemas)
-      if (bytes >= RELIEF_BYTES) this.#relieveHeap?.(bytes >= LARGE_BATCH_BYTES)
-      return result
-    })
-    return needed.size > 0 ? { kind: 'uncompiled', keys: [...needed], used } : { kind: 'results', results }
+    try {
+      const results = batches.map((batch) => this.#checkOne(batch, schemas))
+      return needed.size > 0 ? { kind: 'uncompiled', keys: [...needed], used } : { kind: 'results', results }
+    } catch (error) {
+      if (error instanceof LargeCheck) return { kind: 'large' }
+      throw error
+    }
+  }
+
+  #checkOne(batch: BatchToCheck, schemas: JobSchemas): BatchResult {
+    this.#mayBeLarge = batch.mayBeLarge === true
+    const { result, bytes } = openAndCheck(batch, schemas)
+    // An idle thread would keep the garbage of a large batch, while another thread takes the memory for the next one.
+    if (bytes >= RELIEF_BYTES || this.#mayBeLarge) this.#relieveHeap?.(this.#mayBeLarge)
+    return result
   }
 
   #withRelief(codec: Pick<RecordCodec, 'check'>): Compiled {
@@ -124,12 +139,17 @@ export class PayloadChecker {
   }
 }
 
-async function compileSchema(schema: SchemaWithReferences, heapMegabytesMax: number): Promise<Compiled> {
+async function compileSchema(
+  schema: SchemaWithReferences,
+  heapMegabytesMax: number,
+  mayBeLarge: () => boolean,
+): Promise<Compiled> {
   let reason: string | undefined
   try {
     const codec = await loadRecordCodec(schema)
     reason = codec.whyUncheckable()
-    if (reason === undefined) return schema.type === 'JSON' ? withParseLimit(codec, heapMegabytesMax) : codec
+    if (reason === undefined)
+      return schema.type === 'JSON' ? withParseLimit(codec, heapMegabytesMax, mayBeLarge) : codec
   } catch (error) {
     if (!(error instanceof InvalidSchemaError || error instanceof SchemaTooComplexError)) throw error
     reason = error.message
@@ -138,19 +158,27 @@ async function compileSchema(schema: SchemaWithReferences, heapMegabytesMax: num
 }
 
 /** The binary formats need no such limit, because they are checked in place. */
-function withParseLimit(codec: RecordCodec, megabytesMax: number): Compiled {
+function withParseLimit(codec: RecordCodec, megabytesMax: number, mayBeLarge: () => boolean): Compiled {
   const tooLarge = recordProblem(`parsing it would take more than ${megabytesMax} MB of memory; send smaller records`)
-  return { check: (payload) => (parsesWithin(payload, megabytesMax * MIB) ? codec.check(payload) : tooLarge) }
+  return {
+    check: (payload) => {
+      if (mayBeLarge()) return parsesWithin(payload, megabytesMax * MIB) ? codec.check(payload) : tooLarge
+      if (parsesWithin(payload, megabytesMax * MIB * SMALL_PARSE_FRACTION)) return codec.check(payload)
+      throw new LargeCheck()
+    },
+  }
 }
 
 /** Also returns how many bytes the batch may have taken. Nothing refers to them afterwards. */
 function openAndCheck(batch: BatchToCheck, schemas: JobSchemas): { result: BatchResult; bytes: number } {
   let cursor: RecordCursor
+  const bytesMax = Math.min(batch.uncompressedBytesMax, batch.mayBeLarge ? Infinity : SMALL_BATCH_BYTES_MAX)
   try {
-    cursor = openRecordCursor(batch.bytes, 0, batch.uncompressedBytesMax)
+    cursor = openRecordCursor(batch.bytes, 0, bytesMax)
   } catch (error) {
     if (!(error instanceof BadBatchError)) throw error
-    return { result: { kind: 'unreadable', message: error.message }, bytes: batch.uncompressedBytesMax }
+    if (error instanceof OversizedBatchError && bytesMax < batch.uncompressedBytesMax) throw new LargeCheck()
+    return { result: { kind: 'unreadable', message: error.message }, bytes: bytesMax }
   }
   return { result: checkBatch(batch, cursor, schemas), bytes: cursor.bytes.length }
 }

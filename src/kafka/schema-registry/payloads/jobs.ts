@@ -33,6 +33,8 @@ export interface BatchToCheck {
   /** Records with this header are not checked. */
   readonly exemptHeader?: string | undefined
   readonly parts: readonly PartToCheck[]
+  /** Only then may the check take much memory, which one batch of the node does at a time. */
+  readonly mayBeLarge?: boolean | undefined
   /** Where the thread marks the record that it is checking. */
   readonly progress?: CheckProgress | undefined
   /** Checks only the record with this index, to learn whether it exhausts the heap on its own. */
@@ -69,6 +71,8 @@ export type PayloadJob =
   | ({ readonly job: 'compile' } & SchemaToCompile)
 
 export type PayloadJobResult =
+  /** A batch has to be checked again with `mayBeLarge`. */
+  | { readonly kind: 'large' }
   | { readonly kind: 'results'; readonly results: readonly BatchResult[] }
   /** The check needs these schemas, and has to be repeated after they are compiled. */
   | { readonly kind: 'uncompiled'; readonly keys: readonly string[]; readonly used: ReadonlySet<string> }

@@ -25,7 +25,7 @@ const PROGRAM = `
   const value = Buffer.from(JSON.stringify(Array.from({ length: 40_000 }, (_, i) => ({ a: i, b: 'x' + i }))))
   const bytes = buildBatch(Array.from({ length: 12 }, () => ({ key: null, value, timestampMs: 0 })))
   const parts = [{ part: 'value', bindings: new Map([[NO_ID, { keys: ['k'] }]]) }]
-  const outcome = await thread.run({ job: 'check', batches: [{ bytes, uncompressedBytesMax: bytes.length, parts }] })
+  const outcome = await thread.run({ job: 'check', batches: [{ bytes, uncompressedBytesMax: bytes.length, parts, mayBeLarge: true }] })
   console.log(JSON.stringify(outcome))
   await thread.stop()`
 

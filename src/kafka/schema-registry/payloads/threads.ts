@@ -1,10 +1,13 @@
-// Runs payload checks on two threads, so that one topic's costly schema or records can't stop the others (decision
-// 0225). Every topic begins on the *fast* thread, where topics take turns and a job gets little CPU time. A topic whose
-// job exceeds it moves to the *slow* thread for a while. Only there can a batch exhaust its limit, and only on its own.
-// On each thread, the topic that has had the least time goes next.
+// Runs payload checks on two threads, so that one sender's costly records can't stop the others (decisions 0225, 0254).
+// Every sender begins on the *fast* thread, where a job gets little CPU time and memory. A sender whose job exceeds that
+// time moves to the *slow* thread for a while, and a large batch always goes there. Only there can a batch exhaust its
+// limit, and only on its own. Topics share each thread's time equally, and so do the senders of a topic.
 
+import type { ExclusiveTurns } from '#foundation/base/collections/exclusive-turns.ts'
+import { TimeShares } from '#foundation/base/collections/time-shares.ts'
 import type { Env } from '#foundation/env/env.ts'
 import { type QueuedOutcome, type WorkerEnv, WorkerQueue, type WorkerStep } from '#foundation/env/worker-queue.ts'
+import { seemsLarge, SMALL_BATCH_BYTES_MAX } from '#foundation/records/expected-size.ts'
 import type { RecordError } from '#foundation/records/validate.ts'
 import type { SchemaWithReferences } from '#foundation/schemas/schema.ts'
 import type { BatchResult, BatchToCheck, PayloadJob, PayloadJobResult } from './jobs.ts'
@@ -20,22 +23,25 @@ export const PAYLOAD_LIMITS = {
   recordMs: 1_000,
   recordBytesPerMs: 100,
   recordMsMax: 8_000,
-  /** How long a topic stays on the slow thread after its last slow job. */
+  /** How long a sender stays on the slow thread after its last slow job. */
   demotedMs: 60_000,
+  /** With this many of its senders there, the whole topic follows, because a client can choose any number of ids. */
+  demotedSendersMax: 4,
   /** A batch that has waited this long for its turn is not checked. */
   queuedMsMax: 60_000,
 } as const
 
-/** A job on the fast thread takes a topic's further batches up to this size. */
+/** A job on the fast thread takes a sender's further batches up to this size. */
 const JOB_BYTES = 256 * 1024
 const IDLE_MS = { fast: 10 * 60_000, slow: 30_000 }
 
 export interface PayloadCheck {
   readonly topic: string
+  readonly sender: string
   readonly batch: BatchToCheck
   /** By the keys in the batch's bindings. */
   readonly schemas: ReadonlyMap<string, SchemaWithReferences>
-  /** Called when the batch joins the queue of the slow thread. */
+  /** Called when a small batch joins the queue of the slow thread. */
   readonly onSlow: () => void
   /** Called with the time that a thread has spent on the batch. */
   readonly onTime: (ms: number) => void
@@ -54,26 +60,19 @@ export type PayloadCheckResult = BatchResult | Failure
 
 interface Queued extends PayloadCheck {
   readonly queuedMs: number
+  isLarge: boolean
   readonly resolve: (result: PayloadCheckResult) => void
-}
-
-interface TopicQueue {
-  readonly checks: Queued[]
-  /** The thread's time that the topic has had. It begins at the lane's `shareMs`, so an idle topic saves up none. */
-  spentMs: number
 }
 
 interface Lane {
   readonly thread: WorkerQueue<PayloadJob, PayloadJobResult>
-  /** By topic. Of those that have had the same time, the first goes next. */
-  readonly waiting: Map<string, TopicQueue>
-  /** The time that a topic would have had so far, had it always waited and got an equal share. */
-  shareMs: number
+  /** By topic, and then by sender. */
+  readonly waiting: TimeShares<TimeShares<Queued[]>>
   isRunning: boolean
 }
 
 interface JobFailure {
-  readonly kind: Exclude<QueuedOutcome<unknown>['kind'], 'done'>
+  readonly kind: Exclude<QueuedOutcome<unknown>['kind'], 'done'> | 'large'
   /** The record that has exceeded its own limit of time. */
   readonly step?: WorkerStep
   /** The record that the slow thread was checking. */
@@ -81,6 +80,9 @@ interface JobFailure {
 }
 type JobOutcome = { readonly kind: 'results'; readonly results: readonly BatchResult[] } | JobFailure
 export type PayloadThreadsEnv = WorkerEnv & Pick<Env, 'clock' | 'log'>
+
+/** A topic's name has no space. */
+export const senderKeyOf = ({ topic, sender }: Pick<PayloadCheck, 'topic' | 'sender'>): string => `${topic} ${sender}`
 
 const busy = (message: string): Failure => ({ kind: 'busy', message })
 
@@ -101,11 +103,14 @@ export class PayloadThreads {
   readonly #heapMegabytesMax: number
   readonly #fast: Lane
   readonly #slow: Lane
-  /** When each topic returns to the fast thread, earliest first. */
+  readonly #largeTurns: ExclusiveTurns
+  /** When each sender, by `senderKeyOf`, or whole topic returns to the fast thread, earliest first. */
   readonly #demotedUntilMs = new Map<string, number>()
 
   /** Each thread starts on first use. */
-  constructor(env: PayloadThreadsEnv, heapMegabytesMax: number) {
+  constructor(env: PayloadThreadsEnv, memory: { readonly heapMegabytes: number; readonly largeTurns: ExclusiveTurns }) {
+    const heapMegabytesMax = memory.heapMegabytes
+    this.#largeTurns = memory.largeTurns
     this.#env = env
     this.#heapMegabytesMax = heapMegabytesMax
     const lane = (timeoutMs: number, idleMs: number): Lane => ({
@@ -118,8 +123,7 @@ export class PayloadThreads {
         lengthMax: 1,
         sizeMax: 1,
       }),
-      waiting: new Map(),
-      shareMs: 0,
+      waiting: new TimeShares(),
       isRunning: false,
     })
     this.#fast = lane(PAYLOAD_LIMITS.fastMs, IDLE_MS.fast)
@@ -129,12 +133,14 @@ export class PayloadThreads {
   /** Never rejects. The caller limits how many batches wait. */
   check(check: PayloadCheck): Promise<PayloadCheckResult> {
     const queuedMs = this.#env.clock.monotonicMs()
-    for (const [topic, untilMs] of this.#demotedUntilMs) {
+    for (const [key, untilMs] of this.#demotedUntilMs) {
       if (untilMs > queuedMs) break
-      this.#demotedUntilMs.delete(topic)
+      this.#demotedUntilMs.delete(key)
     }
-    const lane = this.#demotedUntilMs.has(check.topic) ? this.#slow : this.#fast
-    return new Promise((resolve) => this.#enqueue(lane, { ...check, queuedMs, resolve }))
+    const { bytes } = check.batch
+    const isLarge = bytes.length > SMALL_BATCH_BYTES_MAX || seemsLarge(bytes)
+    const lane = isLarge || this.#isDemoted(check) ? this.#slow : this.#fast
+    return new Promise((resolve) => this.#enqueue(lane, { ...check, queuedMs, isLarge, resolve }))
   }
 
   async close(): Promise<void> {
@@ -142,8 +148,9 @@ export class PayloadThreads {
   }
 
   #enqueue(lane: Lane, check: Queued): void {
-    if (lane === this.#slow) check.onSlow()
-    const waiting = lane.waiting.getOrInsertComputed(check.topic, () => ({ checks: [], spentMs: lane.shareMs })).checks
+    // The retry of a large batch would cost its memory again, so its request waits as long as it can.
+    if (lane === this.#slow && !check.isLarge) check.onSlow()
+    const waiting = lane.waiting.join(check.topic, () => new TimeShares()).join(check.sender, () => [])
     waiting.push(check)
     void check.abandoned?.then(() => {
       const at = waiting.indexOf(check)
@@ -155,26 +162,23 @@ export class PayloadThreads {
   async #drain(lane: Lane): Promise<void> {
     lane.isRunning = true
     while (lane.waiting.size > 0) {
-      const [topic, queue] = lane.waiting
-        .entries()
-        .reduce((least, each) => (each[1].spentMs < least[1].spentMs ? each : least))
-      const checks = this.#nextJob(lane, queue.checks)
+      const [topic, senders] = lane.waiting.next()
+      const [sender, waiting] = senders.next()
+      const checks = this.#nextJob(lane, waiting)
       const startMs = this.#env.clock.monotonicMs()
       try {
-        if (checks.length > 0) await this.#run(lane, topic, checks)
+        if (checks.length > 0) await this.#run(lane, checks)
       } catch (error) {
         const cause = error instanceof Error ? error.stack : String(error)
         this.#env.log.error('a payload check failed unexpectedly; please report this', { topic, cause })
         // The failure has ended the thread, and the batch's retries would keep doing so.
-        this.#demote(topic)
+        this.#demote({ topic, sender })
         for (const { resolve } of checks) resolve(busy("internal error; see the node's log"))
       }
-      // A turn counts for at least 1 ms, so that `shareMs` advances and no topic waits for ever.
-      const turnMs = Math.max(1, this.#env.clock.monotonicMs() - startMs)
-      queue.spentMs += turnMs
-      lane.shareMs += turnMs / lane.waiting.size
-      lane.waiting.delete(topic)
-      if (queue.checks.length > 0) lane.waiting.set(topic, queue)
+      if (lane === this.#fast && this.#isDemoted({ topic, sender })) this.#moveToSlow(waiting.splice(0))
+      const turnMs = this.#env.clock.monotonicMs() - startMs
+      senders.endTurn(sender, turnMs, waiting.length > 0)
+      lane.waiting.endTurn(topic, turnMs, senders.size > 0)
     }
     lane.isRunning = false
   }
@@ -193,7 +197,27 @@ export class PayloadThreads {
     return checks
   }
 
-  async #run(lane: Lane, topic: string, checks: readonly Queued[]): Promise<void> {
+  /** The checks have one sender. */
+  async #run(lane: Lane, checks: readonly Queued[]): Promise<void> {
+    const first = checks[0]!
+    if (lane === this.#fast && this.#isDemoted(first)) return this.#moveToSlow(checks)
+    const { outcome, tookMs } = await (first.isLarge
+      ? this.#largeTurns.run(first.sender, () => this.#attempts(lane, checks))
+      : this.#attempts(lane, checks))
+    for (const { onTime } of checks) onTime(tookMs / checks.length)
+    if (outcome.kind === 'large') {
+      for (const check of checks) check.isLarge = checks.length === 1
+      return this.#moveToSlow(checks)
+    }
+    const isExhausted = outcome.kind === 'timeout' || outcome.kind === 'out-of-memory'
+    if (isExhausted || (lane === this.#slow && tookMs > PAYLOAD_LIMITS.fastMs)) this.#demote(first)
+    if (isExhausted && lane === this.#fast) return this.#moveToSlow(checks)
+    for (const [i, { resolve }] of checks.entries()) {
+      resolve(outcome.kind === 'results' ? outcome.results[i]! : this.#failureOf(outcome))
+    }
+  }
+
+  async #attempts(lane: Lane, checks: readonly Queued[]): Promise<{ outcome: JobOutcome; tookMs: number }> {
     const { clock } = this.#env
     const startMs = clock.monotonicMs()
     let outcome = await this.#job(lane, checks)
@@ -204,22 +228,27 @@ export class PayloadThreads {
       const alone = await this.#job(lane, checks, outcome.index)
       if (alone.kind !== 'out-of-memory' || alone.index !== outcome.index) outcome = { kind: outcome.kind }
     }
-    const tookMs = clock.monotonicMs() - startMs
-    for (const { onTime } of checks) onTime(tookMs / checks.length)
-    const isExhausted = outcome.kind === 'timeout' || outcome.kind === 'out-of-memory'
-    if (isExhausted || (lane === this.#slow && tookMs > PAYLOAD_LIMITS.fastMs)) this.#demote(topic)
-    if (isExhausted && lane === this.#fast) {
-      for (const check of [...checks, ...lane.waiting.get(topic)!.checks.splice(0)]) this.#enqueue(this.#slow, check)
-      return
-    }
-    for (const [i, { resolve }] of checks.entries()) {
-      resolve(outcome.kind === 'results' ? outcome.results[i]! : this.#failureOf(outcome))
-    }
+    return { outcome, tookMs: clock.monotonicMs() - startMs }
   }
 
-  #demote(topic: string): void {
-    this.#demotedUntilMs.delete(topic)
-    this.#demotedUntilMs.set(topic, this.#env.clock.monotonicMs() + PAYLOAD_LIMITS.demotedMs)
+  #moveToSlow(checks: readonly Queued[]): void {
+    for (const check of checks) this.#enqueue(this.#slow, check)
+  }
+
+  #isDemoted(check: Pick<PayloadCheck, 'topic' | 'sender'>): boolean {
+    const demoted = this.#demotedUntilMs
+    return demoted.size > 0 && (demoted.has(check.topic) || demoted.has(senderKeyOf(check)))
+  }
+
+  #demote({ topic, sender }: Pick<PayloadCheck, 'topic' | 'sender'>): void {
+    const demoted = this.#demotedUntilMs
+    const demote = (key: string): void => {
+      demoted.delete(key)
+      demoted.set(key, this.#env.clock.monotonicMs() + PAYLOAD_LIMITS.demotedMs)
+    }
+    demote(senderKeyOf({ topic, sender }))
+    const ofTopic = [...demoted.keys()].filter((key) => key.startsWith(senderKeyOf({ topic, sender: '' })))
+    if (ofTopic.length >= PAYLOAD_LIMITS.demotedSendersMax) demote(topic)
   }
 
   async #job(lane: Lane, checks: readonly Queued[], onlyIndex?: number): Promise<JobOutcome> {
@@ -227,13 +256,13 @@ export class PayloadThreads {
     // A job on the slow thread has one batch.
     const progress = lane === this.#slow ? newCheckProgress() : undefined
     const currentStep = progress && (() => recordStepOf(progress))
-    const batches = checks.map(({ batch }) => ({ ...batch, progress, onlyIndex }))
+    const batches = checks.map(({ batch, isLarge }) => ({ ...batch, progress, onlyIndex, mayBeLarge: isLarge }))
     let compilingSinceMs: number | undefined
     for (;;) {
       const outcome = await thread.run({ job: 'check', batches }, 1, { currentStep })
       if (outcome.kind !== 'done') return { ...outcome, index: progress && markedRecord(progress)?.index }
       const { response } = outcome
-      if (response.kind === 'results') return response
+      if (response.kind === 'results' || response.kind === 'large') return response
       if (response.kind !== 'uncompiled') throw new Error(`a check got the response ${response.kind}`)
       for (const key of response.keys) {
         // A batch may name a thousand schemas, each within the limit.

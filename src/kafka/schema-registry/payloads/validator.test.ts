@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { ExclusiveTurns } from '#foundation/base/collections/exclusive-turns.ts'
 import { sleepFor } from '#foundation/env/retry.ts'
 import { FakeClock } from '#foundation/env/testing/fake-clock.ts'
 import { FakeLogger } from '#foundation/env/testing/fake-logger.ts'
@@ -21,7 +22,7 @@ const CHECKED = { kind: 'checked', records: 1, invalid: 0, errors: [], last: und
 /**
  * A batch's value says what its check does: `cpu MS`, `starve MS`, `allocate`, `garbage`, which only fills a used heap,
  * or `schemas`, which needs 30 schemas that each take a second to compile. With `record BYTES`, it does so in record 7, and
- * with `records`, it moves from record to record. `accumulate` fills the heap unless one record is checked alone.
+ * with `records`, it moves from record to record. `accumulate` fills the heap unless one record is checked alone. `large` needs much memory.
  */
 function open() {
   const time = new FakeClock()
@@ -43,6 +44,7 @@ function open() {
       if (progress && recordBytes) markRecord(progress, 7, Number(recordBytes))
       for (let i = 0; progress && text.includes('records') && i < 30; i++)
         time.after(i * 900, () => markRecord(progress, i, 0))
+      if (text.includes('large') && !job.batches[0]!.mayBeLarge) return { kind: 'done', response: { kind: 'large' } }
       if (text.includes('accumulate') && onlyIndex === undefined) return { kind: 'out-of-memory' }
       if (text.includes('allocate') || (jobs++ > 0 && text.includes('garbage'))) return { kind: 'out-of-memory' }
       if (text.includes('schemas') && compiled < KEYS.length) {
@@ -60,12 +62,15 @@ function open() {
   }
   const host = { compute: () => Promise.resolve({}) }
   const env = { clock: time, timers: time, host, log: FakeLogger.failingAt('warn'), workers: { start } }
-  const options = { env, cluster: { nodeId: 1 }, payloadMemory: { heapMegabytes: 64, backlogBytes: BACKLOG_BYTES } }
+  const payloadMemory = { heapMegabytes: 64, backlogBytes: BACKLOG_BYTES, largeTurns: new ExclusiveTurns() }
+  const options = { env, cluster: { nodeId: 1 }, payloadMemory }
   const validator = new PayloadValidator({} as SchemaRegistry, options as unknown as RegistryOptions)
   const charged = { ms: 0 }
-  const batchOf = (topic: string, text: string) => ({
-    topic,
-    rules: { scopes: [], key: topic },
+  /** `name` is a topic, or `TOPIC/SENDER`. */
+  const batchOf = (name: string, text: string) => ({
+    topic: name.split('/')[0]!,
+    sender: name,
+    rules: { scopes: [], key: name },
     bytes: buildBatch([{ key: null, value: Buffer.from(text), timestampMs: 0 }]),
     uncompressedBytesMax: 1e6,
     onTime: (ms: number) => void (charged.ms += ms),
@@ -84,6 +89,7 @@ function open() {
   }
   return {
     env: options.env as unknown as RegistryOptions['env'],
+    payloadMemory,
     batchOf,
     watch,
     time,
@@ -111,6 +117,35 @@ test('an endless check delays other topics once and briefly, and its retry is re
   await time.advance(PAYLOAD_LIMITS.slowMs)
   assert.equal(await after(1, validate('hog', 'cpu 999999')), 'exhausted')
   assert.ok(charged.ms > PAYLOAD_LIMITS.slowMs)
+})
+
+test("an endless check does not hold up the topic's other senders", async () => {
+  const { time, validate, after } = open()
+  assert.equal(await after(5, validate('orders/healthy', '')), 'checked')
+  validate('orders/hog', 'cpu 999999')
+  await time.advance(2000)
+  assert.equal(await after(1, validate('orders/hog', 'another batch')), 'busy')
+  assert.equal(await after(5, validate('orders/healthy', '')), 'checked')
+})
+
+test('a client with many ids gets the time of one topic, and few attempts on the fast thread', async () => {
+  const { time, validate, after } = open()
+  assert.equal(await after(5, validate('healthy', '')), 'checked')
+  for (let id = 0; id < 50; id++) validate(`hog/${id}`, `cpu 999999 ${id}`)
+  await time.advance(1)
+  assert.equal(await after(PAYLOAD_LIMITS.fastMs + 100, validate('healthy', '')), 'checked')
+  await time.advance(PAYLOAD_LIMITS.demotedSendersMax * (PAYLOAD_LIMITS.setUpMs + 100))
+  validate('hog/new', 'cpu 999999')
+  assert.equal(await after(5, validate('healthy', '')), 'checked')
+})
+
+test("a large batch waits for the node's memory without a retry, and delays no small one", async () => {
+  const { time, payloadMemory, validate, after } = open()
+  void payloadMemory.largeTurns.run('other', () => sleepFor(time, 3000))
+  const large = validate('orders', 'large')
+  assert.equal(await after(2000, large), 'waiting')
+  assert.equal(await after(5, validate('orders', '')), 'checked')
+  assert.equal(await after(1100, large), 'checked')
 })
 
 test('a batch just within the limit passes, also without a retry', async () => {
@@ -201,11 +236,20 @@ test("a topic's overdue checks stay within the backlog, and never get a healthy 
 })
 
 test('a batch of many schemas that compile slowly delays other topics only briefly', async () => {
-  const { env, batchOf, watch, after } = open()
-  const threads = new PayloadThreads(env, 64)
+  const { env, payloadMemory, batchOf, watch, after } = open()
+  const threads = new PayloadThreads(env, payloadMemory)
   const schemas = new Map(KEYS.map((key) => [key, { type: 'JSON', text: '{}', references: [] } as const]))
   const check = (topic: string, text: string) =>
-    watch(threads.check({ topic, batch: { ...batchOf(topic, text), parts: [] }, schemas, onSlow() {}, onTime() {} }))
+    watch(
+      threads.check({
+        topic,
+        sender: '',
+        batch: { ...batchOf(topic, text), parts: [] },
+        schemas,
+        onSlow() {},
+        onTime() {},
+      }),
+    )
   const many = check('many', 'schemas')
   assert.equal(await after(2 * PAYLOAD_LIMITS.setUpMs, check('healthy', '')), 'checked')
   assert.equal(await after(30_000, many), 'checked')

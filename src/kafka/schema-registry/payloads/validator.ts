@@ -7,7 +7,7 @@
 
 import type { Timer } from '#foundation/env/env.ts'
 import { BATCH_HEADER_BYTES, batchBytesAt, codecIdAt } from '#foundation/records/batch-header.ts'
-import { PayloadThreads } from './threads.ts'
+import { PayloadThreads, senderKeyOf } from './threads.ts'
 import type { RegistryOptions } from '../cluster.ts'
 import { bytesDigest } from '../content.ts'
 import { RegistryError } from '../errors.ts'
@@ -52,13 +52,13 @@ export class PayloadValidator {
   readonly #backlogOfTopic = new Map<string, number>()
   /** By `fingerprintOf`, oldest first. */
   readonly #overdue = new Map<string, Overdue>()
-  /** The topics with a check that used up its wait, and is still running. */
+  /** The senders with a check that used up its wait, and is still running. */
   readonly #stalled = new Set<string>()
 
   constructor(registry: Pick<SchemaRegistry, 'run'>, options: RegistryOptions) {
     this.#env = options.env
     this.#cache = new PayloadSchemaCache(registry, options)
-    this.#threads = new PayloadThreads(options.env, options.payloadMemory.heapMegabytes)
+    this.#threads = new PayloadThreads(options.env, options.payloadMemory)
     this.#backlogBytesMax = options.payloadMemory.backlogBytes
   }
 
@@ -80,8 +80,8 @@ export class PayloadValidator {
       resolve(result)
     }
     const giveUp = (): void => {
-      // One batch of a topic may exceed the limit, so that neither its size nor the backlog of `warn` stops it for ever.
-      const isFirst = !this.#stalled.has(batch.topic) && this.#backlogBytes <= 2 * this.#backlogBytesMax
+      // One batch of a sender may exceed the limit, so that neither its size nor the backlog of `warn` stops it for ever.
+      const isFirst = !this.#stalled.has(senderKeyOf(batch)) && this.#backlogBytes <= 2 * this.#backlogBytesMax
       const hasRoom = isFirst || this.#hasRoomFor(batch)
       end(hasRoom ? STILL_RUNNING : BACKLOG_FULL)
       if (hasRoom && isRetried) void this.#continueOverdue(batch, running)
@@ -91,8 +91,8 @@ export class PayloadValidator {
     const onSlowWait = (isWaiting: boolean): void => {
       patience?.cancel()
       if (!isWaiting || !isAwaited || !isRetried) return
-      // The other batches of a stalled topic don't wait, so that their waits don't add up.
-      patience = timers.after(this.#stalled.has(batch.topic) ? 0 : LOOKUP_WAIT_MS_MAX, giveUp)
+      // The other batches of a stalled sender don't wait, so that their waits don't add up.
+      patience = timers.after(this.#stalled.has(senderKeyOf(batch)) ? 0 : LOOKUP_WAIT_MS_MAX, giveUp)
     }
     const running = this.#check(batch, { earlier: overdue?.finished, onSlowWait, abandoned })
     void running.then(({ result }) => end(result))
@@ -148,10 +148,10 @@ export class PayloadValidator {
     const overdue: Overdue = this.#overdue.get(fingerprint) ?? {}
     this.#overdue.set(fingerprint, overdue)
     if (this.#overdue.size > OVERDUE_MAX) this.#forget(this.#overdue.keys().next().value!)
-    const stallsTopic = !this.#stalled.has(batch.topic)
-    this.#stalled.add(batch.topic)
+    const stallsSender = !this.#stalled.has(senderKeyOf(batch))
+    this.#stalled.add(senderKeyOf(batch))
     const finished = await this.#inBacklog(batch, running)
-    if (stallsTopic) this.#stalled.delete(batch.topic)
+    if (stallsSender) this.#stalled.delete(senderKeyOf(batch))
     if (this.#overdue.get(fingerprint) !== overdue || overdue.finished !== undefined) return
     if (finished.result.kind === 'busy') return this.#forget(fingerprint)
     overdue.finished = finished

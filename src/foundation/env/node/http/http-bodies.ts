@@ -9,6 +9,7 @@ import {
   type HttpListenOptions,
   type HttpResponse,
 } from '../../http.ts'
+import { makeRoomForBuffer } from '../host/garbage-collector.ts'
 
 const DEFAULT_RULES: Required<BodyRules> = {
   bytesMax: HTTP_BODY_BYTES_MAX,
@@ -24,6 +25,8 @@ const DEFAULT_RULES: Required<BodyRules> = {
 
 /** Chunks are joined in runs of this many, because a client can send single bytes, and each costs a buffer object. */
 const LOOSE_CHUNKS_MAX = 256
+/** Once this much has arrived, a body of a declared length is read into one buffer, so that it is never held twice. */
+const CHUNKED_BYTES_MAX = 1024 * 1024
 
 export class RequestBodies {
   readonly #rules: HttpListenOptions['bodyRules']
@@ -60,17 +63,28 @@ export class RequestBodies {
       const pending = [resolvePromise]
       const resolve: typeof resolvePromise = (result) => pending.pop()?.(result)
       const chunks: Buffer[] = []
+      const length = request.headers['content-length']
       // Of many large bodies at once, this refuses most while they are small. Reserving the size would cost a client nothing.
-      const declaredBytes = isBinary ? Math.min(bytesMax, Number(request.headers['content-length'] ?? 0)) : 0
+      const declaredBytes = isBinary ? Math.min(bytesMax, Number(length ?? 0)) : 0
       let joinedChunks = 0
       let bytes = 0
+      let whole: Buffer | undefined
       const keep = (chunk: Buffer): void => {
+        if (whole === undefined && bytes > CHUNKED_BYTES_MAX && Number(length) <= bytesMax) {
+          makeRoomForBuffer(Number(length))
+          // The operating system provides its pages only as they are written.
+          whole = Buffer.allocUnsafeSlow(Number(length))
+          let at = 0
+          for (const earlier of chunks.splice(0)) at += earlier.copy(whole, at)
+        }
+        if (whole !== undefined) return void chunk.copy(whole, bytes - chunk.length)
         if (chunks.push(chunk) - joinedChunks < LOOSE_CHUNKS_MAX) return
         joinedChunks = chunks.push(Buffer.concat(chunks.splice(joinedChunks)))
       }
       const refuse = (status: number, message: string): void => {
         request.off('data', onData)
         chunks.length = 0
+        whole = undefined
         onRefused(status, message)
         // The rest of the body is discarded, so close the connection.
         resolve({ ...refusal(status, message), headers: { connection: 'close' } })
@@ -83,7 +97,9 @@ export class RequestBodies {
       }
       request.on('data', onData)
       request.on('end', () => {
-        const body = chunks.length === 1 ? chunks.pop()! : Buffer.concat(chunks.splice(0))
+        const body =
+          whole?.subarray(0, bytes) ?? (chunks.length === 1 ? chunks.pop()! : Buffer.concat(chunks.splice(0)))
+        whole = undefined
         if (isBinary) resolve({ text: '', bytes: body })
         else if (requiresUtf8 && !isUtf8(body))
           resolve(refusal(400, 'the body is not UTF-8; send other bytes as base64'))
@@ -97,8 +113,11 @@ export class RequestBodies {
   /** See `HttpRequest.hold`. A request that is alone may hold any amount, so that it can always succeed. */
   hold(request: IncomingMessage, path: string, bytes: number): boolean {
     const charged = bytes - HTTP_BODY_BYTES_MAX
-    if (charged <= (this.#held.get(request) ?? 0)) return true
-    return this.#hold(request, charged, Math.max(charged, this.rulesOf(path).bytesMax))
+    const isHeld =
+      charged <= (this.#held.get(request) ?? 0) ||
+      this.#hold(request, charged, Math.max(charged, this.rulesOf(path).bytesMax))
+    if (isHeld) makeRoomForBuffer(bytes)
+    return isHeld
   }
 
   release(request: IncomingMessage): void {
