@@ -23,6 +23,8 @@ export interface AcknowledgementDetail {
   readonly result?: string
   /** True if a released record was not tried, so that its delivery does not count. */
   readonly isUnattempted?: boolean
+  /** How long a released record waits, instead of its back-off. */
+  readonly waitMs?: number
 }
 
 interface AcknowledgementBatch extends AcknowledgementDetail {
@@ -110,6 +112,7 @@ export class PendingAcknowledgements {
       const hasSameDetail =
         (previous?.result ?? detail?.result) === undefined &&
         previous?.error === detail?.error &&
+        previous?.waitMs === detail?.waitMs &&
         previous?.isUnattempted === detail?.isUnattempted
       if (previous?.lastOffset === firstOffset - 1 && previous.acknowledgeTypes[0] === type && hasSameDetail) {
         previous.lastOffset = lastOffset

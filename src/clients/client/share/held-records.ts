@@ -166,7 +166,11 @@ export class HeldRecords {
   }
 
   /** `text` is the result of an accepted record, or else why it failed. Never rejects. */
-  acknowledge(record: ShareConsumerRecord, action: ShareAcknowledgeAction, text?: string): Promise<AcknowledgeOutcome> {
+  acknowledge(
+    record: ShareConsumerRecord,
+    action: ShareAcknowledgeAction,
+    text?: string | AcknowledgementDetail,
+  ): Promise<AcknowledgeOutcome> {
     const held = this.#held.get(placeOf(record))
     if (held?.record !== record || held.state === 'accepting' || held.state === 'returning') {
       return Promise.resolve({ kind: 'refused', message: 'this consumer does not hold the record' })
@@ -176,7 +180,7 @@ export class HeldRecords {
       this.#unacknowledged.delete(held)
     }
     if (action === 'hand-back') return this.#send(held, TYPES[action], { isUnattempted: true })
-    if (text === undefined) return this.#send(held, TYPES[action])
+    if (typeof text !== 'string') return this.#send(held, TYPES[action], text)
     return this.#send(held, TYPES[action], action === 'accept' ? { result: text } : { error: text })
   }
 

@@ -9,7 +9,7 @@ import { ClientError, isRequestFailure, isTransient, KafkaError } from '../clien
 import type { Cluster, NodeInfo } from '../cluster.ts'
 import { ServerAssignedMember, type OwnedPartition } from '../consumer/server-assigned-member.ts'
 import { Deadline, raceTimeout } from '#foundation/env/retry.ts'
-import type { AcknowledgeOutcome } from './acknowledgements.ts'
+import type { AcknowledgementDetail, AcknowledgeOutcome } from './acknowledgements.ts'
 import { extractAcquiredRecords } from './acquired-records.ts'
 import {
   HeldRecords,
@@ -112,7 +112,11 @@ export class ShareConsumer {
    * Returns the next records, or none if nothing arrives within `waitMs`. Joins the group first if necessary, and
    * retries transient fetch failures. Throws KafkaError, RequestError, or ClientError `closed`.
    */
-  async poll(waitMs: number, recordsMax = this.#options.recordsMax): Promise<ShareConsumerRecord[]> {
+  async poll(
+    waitMs: number,
+    recordsMax = this.#options.recordsMax,
+    fetchWaitMs = this.#options.fetchWaitMs,
+  ): Promise<ShareConsumerRecord[]> {
     if (this.#isClosed) throw new ClientError('closed', 'the consumer is closed')
     const { clock, timers } = this.#cluster.env
     const deadline = new Deadline(clock, waitMs)
@@ -123,10 +127,10 @@ export class ShareConsumer {
       if (this.#arrived.length > 0 || this.#failure !== undefined) break
       const nodes = this.#idleNodes()
       if (this.#options.exact && nodes.length > 0) {
-        await this.#fetchInTurn(nodes, recordsMax)
+        await this.#fetchInTurn(nodes, recordsMax, fetchWaitMs)
         continue
       }
-      for (const node of nodes) void this.#fetch(node, this.#options.fetchWaitMs, recordsMax)
+      for (const node of nodes) void this.#fetch(node, fetchWaitMs, recordsMax)
       await raceTimeout(timers, this.#changed.promise, Math.min(deadline.leftMs, BACKOFF_MS))
     } while (!this.#isWoken && !this.#isClosed && !deadline.isExpired)
     const failure = this.#failure
@@ -141,7 +145,7 @@ export class ShareConsumer {
   acknowledge(
     record: ShareConsumerRecord,
     verdict: ShareAcknowledgeAction,
-    text?: string,
+    text?: string | AcknowledgementDetail,
   ): Promise<AcknowledgeOutcome> {
     return this.#held.acknowledge(record, verdict, text)
   }
@@ -222,8 +226,8 @@ export class ShareConsumer {
   /**
    * Fetches from the next node in round-robin order. It long-polls only after all other nodes have returned nothing.
    */
-  async #fetchInTurn(nodes: [NodeInfo, OwnedPartition[]][], recordsMax: number): Promise<void> {
-    const idleWaitMs = nodes.length === 1 ? this.#options.fetchWaitMs : TURN_MS
+  async #fetchInTurn(nodes: [NodeInfo, OwnedPartition[]][], recordsMax: number, fetchWaitMs: number): Promise<void> {
+    const idleWaitMs = nodes.length === 1 ? fetchWaitMs : Math.min(fetchWaitMs, TURN_MS)
     const waitMs = this.#emptyTurns >= nodes.length - 1 ? idleWaitMs : 0
     await this.#fetch(nodes[this.#turn++ % nodes.length]!, waitMs, recordsMax)
     this.#emptyTurns = this.#arrived.length > 0 ? 0 : this.#emptyTurns + 1

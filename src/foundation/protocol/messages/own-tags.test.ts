@@ -223,6 +223,9 @@ pin(describeJobApi.response, 0, { ...jobStatus, ...described }, ' with a run')
 const accepted = { firstOffset: 1, lastOffset: 1, acknowledgeTypes: [1], result: '[1]' }
 const accepting = [{ topicId, partitions: [{ partitionIndex: 4, acknowledgementBatches: [accepted] }] }]
 pin(shareAcknowledge.request, 2, { ...session, topics: accepting }, ' with a result')
+const delayed = { firstOffset: 1, lastOffset: 1, acknowledgeTypes: [2], waitMs: 5000 }
+const delaying = [{ topicId, partitions: [{ partitionIndex: 4, acknowledgementBatches: [delayed] }] }]
+pin(shareAcknowledge.request, 2, { ...session, topics: delaying }, ' with a wait')
 const withResults = [{ topicId, partitions: [{ ...fetched, storesResults: true }] }]
 pin(
   shareFetch.response,

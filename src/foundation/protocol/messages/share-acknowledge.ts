@@ -36,6 +36,8 @@ export const acknowledgementBatch = struct([
   field('isUnattempted', bool, { tag: 10_001, default: false }),
   // Chronik's own: the result of one accepted job, in a queue that stores results. It is JSON, or a result key.
   field('result', string, { tag: 10_002, default: '' }),
+  // Chronik's own: the released records wait this long, whatever their back-off. -1 leaves the wait to the back-off.
+  field('waitMs', int64Clamped, { tag: 10_003, default: -1 }),
 ])
 
 export const shareCurrentLeader = struct([field('leaderId', int32), field('leaderEpoch', int32)])

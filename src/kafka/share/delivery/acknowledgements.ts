@@ -1,7 +1,7 @@
 // Validates one request's acknowledgements for one partition, and splits them into offset spans of a single type.
 
 import { resultProblem } from '#foundation/base/features/job-events.ts'
-import { JOB_ERROR_BYTES_MAX } from '#foundation/base/features/queue-terms.ts'
+import { JOB_BACKOFF_MS_MAX, JOB_ERROR_BYTES_MAX } from '#foundation/base/features/queue-terms.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { AcknowledgeType } from '#foundation/protocol/messages/share-acknowledge.ts'
 import { SHARE_SUCCESS, type ShareErrorStatus } from '../ports.ts'
@@ -14,6 +14,8 @@ interface AcknowledgedSpan extends OffsetSpan {
   readonly result?: string | undefined
   /** True if released records were not tried, so that their delivery does not count. */
   readonly isUnattempted?: boolean | undefined
+  /** If 0 or more, released records wait this long instead of their back-off. */
+  readonly waitMs?: number | undefined
 }
 
 export interface AcknowledgementBatch extends AcknowledgedSpan {
@@ -38,13 +40,14 @@ export function parseAcknowledgements(
   const parsed: Acknowledgement[] = []
   let next = 0
   for (const batch of batches) {
-    const { firstOffset, lastOffset, acknowledgeTypes: types, error, result, isUnattempted } = batch
+    const { firstOffset, lastOffset, acknowledgeTypes: types, error, result, isUnattempted, waitMs = -1 } = batch
     if (firstOffset < next || lastOffset < firstOffset) {
       return 'Acknowledgement batches must have ascending offsets and must not overlap.'
     }
     if (types.length !== 1 && types.length !== spanSize(batch)) {
       return 'An acknowledgement batch must have one acknowledge type, or one for each offset.'
     }
+    if (waitMs > JOB_BACKOFF_MS_MAX) return `A release must wait at most ${JOB_BACKOFF_MS_MAX} ms.`
     if (result) {
       const isOfOneJob = firstOffset === lastOffset && types[0] === AcknowledgeType.ACCEPT
       const problem = isOfOneJob ? resultProblem(result) : 'A result must accept exactly one offset.'
@@ -61,7 +64,8 @@ export function parseAcknowledgements(
       }
       while (types[to] === type) to++
       const last = to === types.length ? lastOffset : firstOffset + to - 1
-      parsed.push({ firstOffset: firstOffset + from, lastOffset: last, type, error, result, isUnattempted, needsLock })
+      const span = { firstOffset: firstOffset + from, lastOffset: last }
+      parsed.push({ ...span, type, error, result, isUnattempted, needsLock, ...(waitMs >= 0 && { waitMs }) })
     }
   }
   return parsed

@@ -4,6 +4,13 @@ import { DeliveryState, spanSize, type StateBatch, stateBatchOf } from '../state
 import type { DeliveryRange } from './delivery-ranges.ts'
 import { configuredWaitMs, ownWaitMsOf, type ShareDeliveryConfig } from './delivery-rules.ts'
 
+/** The records as if the wait that their release names were their own back-off. */
+export function withWait(part: DeliveryRange, waitMs: number | undefined, count = part.delivery.count): DeliveryRange {
+  if (waitMs === undefined) return part
+  const retry = { ...part.delivery.retry, parsedBackoff: { type: 'fixed', delayMs: waitMs, jitter: 0 } as const }
+  return { ...part, delivery: { ...part.delivery, count, retry } }
+}
+
 /** Empty if the records are available at once. With a jitter, each has its own. `wallMs` seeds that jitter. */
 export function backoffsOf(
   part: DeliveryRange,

@@ -70,6 +70,27 @@ test('the acquire modes end at a batch boundary, or at the record limit', () => 
   assert.equal(text(acquire(windowOf(), 50, { maxRecords: 25, isRecordLimit: true })), '0-24#1')
 })
 
+test('a release that names its wait overrides the back-off, and an unattempted one counts only as the first', () => {
+  const window = windowOf({ backoffMs: 50, deliveryLimit: 3 })
+  const release = (ms: number, detail: object) =>
+    assert.equal(
+      window.acknowledge('m', [{ firstOffset: 0, lastOffset: 0, type: RELEASE, ...detail }], at(ms)),
+      undefined,
+    )
+  acquire(window, 1)
+  release(0, { waitMs: 100_000, isUnattempted: true })
+  assert.equal(text(acquire(window, 1, { ms: 99_999 })), '')
+  assert.equal(text(acquire(window, 1, { ms: 100_000 })), '0-0#2')
+  release(100_000, { waitMs: 10, isUnattempted: true })
+  assert.equal(text(acquire(window, 1, { ms: 100_010 })), '0-0#2')
+  release(100_010, { waitMs: 0 })
+  assert.equal(text(acquire(window, 1, { ms: 100_010 })), '0-0#3')
+  release(100_010, { waitMs: 0 })
+  assert.equal(text(acquire(window, 1, { ms: 200_000 })), '')
+  const batch = { firstOffset: 0, lastOffset: 0, acknowledgeTypes: [RELEASE], waitMs: 2 ** 32 }
+  assert.match(parseAcknowledgements([batch], { mayRenew: false, needsLock: false }) as string, /must wait at most/)
+})
+
 test('below the start offset, an acknowledgement is ignored, or refused if it needs its lock', () => {
   const window = windowOf()
   acquire(window, 10)

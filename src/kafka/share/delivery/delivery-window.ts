@@ -33,7 +33,7 @@ import {
 } from '../state/share-state.ts'
 import { type Acknowledgement, truncateJobError } from './acknowledgements.ts'
 import { type Acquisition, isLastAttempt } from './acquisition.ts'
-import { backoffsOf } from './backoffs.ts'
+import { backoffsOf, withWait } from './backoffs.ts'
 import {
   type RecordDelivery,
   type DeliveryRange,
@@ -425,16 +425,18 @@ export class DeliveryWindow {
   }
 
   #acknowledged(part: DeliveryRange, acknowledgement: Acknowledgement, now: MonotonicAndWallTime): RecordDelivery {
-    const { type, error, result, isUnattempted } = acknowledgement
+    const { type, error, result, isUnattempted, waitMs } = acknowledgement
     const { delivery } = part
     switch (type) {
       case AcknowledgeType.ACCEPT:
         return this.endings.accept(part, result)
       case AcknowledgeType.RELEASE:
-        if (isUnattempted === true) return this.#uncounted(part)
-        if (delivery.count < deliveryLimitsOf(this.rules, delivery.retry).attempts)
-          return this.#retried(part, now, error)
-        return this.endings.giveUp(part, false, error)
+        if (isUnattempted === true && waitMs === undefined) return this.#uncounted(part)
+        // A record that waits is stored as a retry, so its first delivery always counts.
+        if (isUnattempted === true) return this.#retried(withWait(part, waitMs, Math.max(1, delivery.count - 1)), now, error)
+        if (delivery.count >= deliveryLimitsOf(this.rules, delivery.retry).attempts)
+          return this.endings.giveUp(part, false, error)
+        return this.#retried(withWait(part, waitMs), now, error)
       case AcknowledgeType.REJECT:
         return this.endings.giveUp(part, true, error)
       case AcknowledgeType.RENEW:
