@@ -4,12 +4,14 @@ import { createRequire } from 'node:module'
 import path from 'node:path'
 import { runOrThrow } from '#commands/testbed/processes/process.ts'
 import type * as testing from '#commands/test-cluster/start-cluster.ts'
+import type * as bullmq from '#clients/bullmq/library.ts'
 import type * as queue from '#clients/queue/library.ts'
 import { ROOT } from './paths.ts'
 
 interface Libraries {
   readonly testing: typeof testing
   readonly queue: typeof queue
+  readonly bullmq: typeof bullmq
 }
 
 export async function loadBuiltLibrary<Name extends keyof Libraries>(name: Name): Promise<Libraries[Name]> {

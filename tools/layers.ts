@@ -4,7 +4,7 @@
 export const areas: Readonly<Record<string, readonly (readonly string[])[]>> = {
   foundation: [['base'], ['env', 'protocol'], ['records', 'security', 'schemas'], ['objects']],
   log: [['raft'], ['storage'], ['peers'], ['replication', 'health'], ['replicated-log']],
-  clients: [['client'], ['queue'], ['keys']],
+  clients: [['client'], ['queue'], ['bullmq', 'keys']],
   kafka: [
     ['partition', 'controller', 'groups', 'transactions', 'share', 'schedule', 'schema-registry', 'tiering'],
     ['lag', 'key-index'],

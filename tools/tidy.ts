@@ -195,6 +195,8 @@ const OWNERLESS_STATE: readonly string[] = [
   'src/foundation/base/assert.ts',
   // All clients of a program share one Kerberos helper process, and know nothing of each other.
   'src/foundation/env/node/gssapi/client-process.ts',
+  // BullMQ creates each backend by itself, and that of a `Queue` must find the workers of its process.
+  'src/clients/bullmq/library.ts',
 ]
 const moduleState = lineRule(
   'module-state',

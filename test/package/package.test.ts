@@ -243,7 +243,7 @@ describe('the package', () => {
     const said = onOlderNode(join(installed, 'dist', 'cli', 'main.js'))
     assert.match(said.stderr, /^chronik: needs Node 26\.10 or newer; this is v24\.0\.0 \(.*\)\n$/)
     assert.equal(said.status, 1)
-    for (const name of ['chronik', 'chronik/keys', 'chronik/queue', 'chronik/testing'])
+    for (const name of ['chronik', 'chronik/bullmq', 'chronik/keys', 'chronik/queue', 'chronik/testing'])
       assert.match(onOlderNode('--eval', `require('${name}')`).stderr, /^Error: chronik: needs Node 26\.10 or newer/m)
   })
 

@@ -10,6 +10,7 @@ export const LIBRARIES = [
   { name: 'chronik', source: 'src/node/server/embedded/library.ts', types: 'src/node/server/chronik.ts' },
   { name: 'testing', source: 'src/commands/test-cluster/start-cluster.ts' },
   { name: 'queue', source: 'src/clients/queue/library.ts' },
+  { name: 'bullmq', source: 'src/clients/bullmq/library.ts' },
   { name: 'keys', source: 'src/clients/keys/library.ts' },
 ]
 
@@ -51,7 +52,7 @@ export async function bundleLibraries(build, outDir, external) {
     },
     banner: { js: BANNER },
   })
-  for (const name of ['queue', 'keys']) makeBundleable(join(outDir, 'lib', `${name}.cjs`))
+  for (const name of ['queue', 'bullmq', 'keys']) makeBundleable(join(outDir, 'lib', `${name}.cjs`))
   // esbuild lists the exports only of an ES module.
   const { metafile } = await build({ ...options, format: 'esm', write: false, metafile: true })
   for (const { name, source } of LIBRARIES) {

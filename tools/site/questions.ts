@@ -67,7 +67,7 @@ export const QUESTIONS: Readonly<Record<string, string>> = {
   testcontainers: 'compose',
   'spring boot': 'ecosystem',
   'does kafkajs work': 'compatibility clients',
-  'switch from BullMQ': 'jobs',
+  'switch from BullMQ': 'bullmq',
   'schedule automatic backups': 'operations/backup',
   'restore to a point in time': 'operations/restore',
   'survive an availability zone outage': 'zones guarantees',

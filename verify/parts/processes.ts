@@ -241,8 +241,9 @@ function applyPart(seed: number): Part {
 
 const JOB_CHECKS = [
   'verify/jobs/cron-year.ts',
-  'verify/jobs/bullmq/main.ts',
-  'verify/jobs/nestjs.ts',
+  'verify/jobs/bullmq/nestjs.ts',
+  'verify/jobs/bullmq/bull-board.ts',
+  'verify/jobs/bullmq/kills.ts --kills 10',
   'verify/jobs/limits.ts',
   'verify/jobs/deduplication-kills.ts --kills 8',
   'verify/jobs/unique-kills.ts --kills 6',
@@ -251,7 +252,7 @@ const JOB_CHECKS = [
 
 const JOBS: Part = {
   name: 'jobs',
-  what: 'repeating jobs over a year, deduplication and unique ids under kills, calls beside BullMQ, and jobs across a rolling restart',
+  what: 'repeating jobs over a year, deduplication and unique ids under kills, BullMQ, and jobs across a rolling restart',
   gate: [slot(50, ...JOB_CHECKS)],
   sample: [],
   runsManual: true,

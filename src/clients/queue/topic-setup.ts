@@ -274,7 +274,7 @@ export async function createIfMissing(
 }
 
 /** Undefined if the client may not describe them. */
-async function topicConfigsOf(cluster: Cluster, name: string): Promise<StoredTopicConfig | undefined> {
+export async function topicConfigsOf(cluster: Cluster, name: string): Promise<StoredTopicConfig | undefined> {
   try {
     // Retry, because the responding node may not know a new topic yet.
     const limits = { timeoutMs: cluster.requestTimeoutMs }

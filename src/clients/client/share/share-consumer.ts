@@ -108,6 +108,11 @@ export class ShareConsumer {
     return this.#assignment
   }
 
+  /** The first `poll` does this too. */
+  async join(): Promise<void> {
+    this.#assignment = await this.#member.join()
+  }
+
   /**
    * Returns the next records, or none if nothing arrives within `waitMs`. Joins the group first if necessary, and
    * retries transient fetch failures. Throws KafkaError, RequestError, or ClientError `closed`.
@@ -123,7 +128,7 @@ export class ShareConsumer {
     this.#isWoken = false
     do {
       this.#changed = Promise.withResolvers()
-      if (!this.#member.isStable) this.#assignment = await this.#member.join()
+      if (!this.#member.isStable) await this.join()
       if (this.#arrived.length > 0 || this.#failure !== undefined) break
       const nodes = this.#idleNodes()
       if (this.#options.exact && nodes.length > 0) {

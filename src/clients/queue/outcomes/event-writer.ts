@@ -20,7 +20,7 @@ import { needingAcls } from '../errors.ts'
 const RESULT_KEY_BYTES = 16
 
 /** Undefined for a value that JSON leaves out. Throws TypeError. */
-export function jobValueJsonOf(what: 'result' | 'progress', value: unknown): string | undefined {
+export function jobValueJsonOf(what: 'result' | 'progress' | 'data', value: unknown): string | undefined {
   let json: string | undefined
   try {
     json = JSON.stringify(value)

@@ -37,7 +37,7 @@ export interface JobPage {
   readonly omitsValues?: boolean
 }
 
-type Candidate = JobPlace | PendingSchedule
+export type Candidate = JobPlace | PendingSchedule
 
 /** Undefined if none is named. Throws TypeError. */
 export function listedStatesArgument(requested: unknown): ListedState[] | undefined {
@@ -108,7 +108,11 @@ const inOrder = <T>(items: readonly T[], isAscending: boolean): readonly T[] =>
   isAscending ? items : items.toReversed()
 
 /** In ascending order: those in the queue by partition and offset, and then those in the schedule topic by due time. */
-async function* unfinishedJobs(of: QueueOfGroup, state: UnfinishedProgress, page: JobPage): AsyncGenerator<Candidate> {
+export async function* unfinishedJobs(
+  of: QueueOfGroup,
+  state: UnfinishedProgress,
+  page: JobPage,
+): AsyncGenerator<Candidate> {
   for (const source of inOrder([jobsInQueue, jobsInSchedules], page.isAscending)) yield* source(of, state, page)
 }
 

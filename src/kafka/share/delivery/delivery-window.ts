@@ -433,7 +433,8 @@ export class DeliveryWindow {
       case AcknowledgeType.RELEASE:
         if (isUnattempted === true && waitMs === undefined) return this.#uncounted(part)
         // A record that waits is stored as a retry, so its first delivery always counts.
-        if (isUnattempted === true) return this.#retried(withWait(part, waitMs, Math.max(1, delivery.count - 1)), now, error)
+        if (isUnattempted === true)
+          return this.#retried(withWait(part, waitMs, Math.max(1, delivery.count - 1)), now, error)
         if (delivery.count >= deliveryLimitsOf(this.rules, delivery.retry).attempts)
           return this.endings.giveUp(part, false, error)
         return this.#retried(withWait(part, waitMs), now, error)

@@ -1,0 +1,146 @@
+// BullMQ's job schedulers, as repeating schedules of the brokers. In BullMQ, a worker adds a scheduler's next job when it
+// takes one, so that a crash between two writes would end the series here. That next job is instead only reported.
+
+import { sentPatternOf } from '#foundation/base/features/cron-days.ts'
+import { REPEAT_EVERY_MS_MIN } from '#foundation/base/features/schedule-terms.ts'
+import { findScheduleTopic, listSchedules } from '#clients/client/admin/schedules.ts'
+import type { JobScheduler, RepeatOptions } from '#clients/queue/types.ts'
+import { BULLMQ_HEADER, envelopeOf, type JobEnvelope } from './job-form.ts'
+import type { QueueStore } from './queue-store.ts'
+import { unsupported } from './refusals.ts'
+import type { BullJobOptions, BullRepeat, JobJson } from './types.ts'
+
+export interface SchedulerUpsert {
+  readonly id: string
+  readonly name: string
+  readonly data: string
+  readonly template: BullJobOptions
+  readonly times: BullRepeat & { readonly startDate?: number; readonly endDate?: number }
+  /** When BullMQ expects the first job of a pattern. */
+  readonly nextMs: number | undefined
+  /** The time of the call, by BullMQ's clock. */
+  readonly nowMs: number
+}
+
+type Scheduler = JobScheduler<string>
+
+const nextJobIdOf = ({ key, next }: Pick<Scheduler, 'key' | 'next'>): string => `repeat:${key}:${next}`
+
+/** For these forms, BullMQ's cron library chooses other days than cron does. Throws TypeError. */
+export function refuseAmbiguousDays(pattern: string): void {
+  const [day = '*', , weekday = '*'] = pattern.trim().split(/\s+/).slice(-3)
+  const [, first, last = '31'] = /^(\d+)(?:-(\d+)(?:\/1)?|\/1)$/.exec(day) ?? []
+  const days = /^([*?]|\*\/1)$/.test(day) ? 31 : Number(last) - Number(first ?? last) + 1
+  const isAmbiguous =
+    /[^*]\//.test(weekday) ||
+    (days < 31 && (weekday.includes('#') || weekday === '1-7' || (days >= 28 && !/^[*?]$/.test(weekday))))
+  if (!isAmbiguous) return
+  throw new TypeError(
+    `BullMQ reads the days of "${pattern}" in a way of its own; list the weekdays, and use * for the day or the weekday`,
+  )
+}
+
+/** An unchanged interval keeps its next job. A new or changed one begins at its start or its offset, or else now. */
+function intervalOf(
+  { times, nowMs }: SchedulerUpsert,
+  existing: Scheduler | undefined,
+): [RepeatOptions, firstMs: number] {
+  const { startDate = 0, offset } = times
+  const every = Number(times.every)
+  if (every < REPEAT_EVERY_MS_MIN) throw unsupported(`a scheduler with every below ${REPEAT_EVERY_MS_MIN} ms`)
+  if (existing?.every === every)
+    return [{ every, ...(existing.next > nowMs && { startDate: existing.next }) }, existing.next]
+  const slotMs = offset && !startDate ? Math.floor(nowMs / every) * every + offset : undefined
+  const firstMs = slotMs === undefined ? startDate : slotMs + (slotMs <= nowMs ? every : 0)
+  return firstMs > nowMs
+    ? [{ every, startDate: firstMs }, firstMs]
+    : [{ every, immediately: existing !== undefined }, nowMs]
+}
+
+function patternOf({ times, nextMs, nowMs }: SchedulerUpsert, timeZone: string): [RepeatOptions, firstMs: number] {
+  refuseAmbiguousDays(times.pattern!)
+  const { startDate = 0, tz = timeZone } = times
+  const rule = { pattern: sentPatternOf(times.pattern!, true).pattern, tz }
+  if (nextMs! <= nowMs) return [{ ...rule, immediately: true }, nowMs]
+  // BullMQ looks for the first match after the start.
+  return [{ ...rule, ...(startDate > nowMs && { startDate: startDate + 1 }) }, nextMs!]
+}
+
+const envelopeOfScheduler = ({ template }: Scheduler): JobEnvelope => {
+  const { headers = {}, ...own } = template?.opts ?? {}
+  return BULLMQ_HEADER in headers ? envelopeOf(headers) : { opts: own as BullJobOptions }
+}
+
+export class JobSchedulers {
+  readonly #store: QueueStore
+
+  constructor(store: QueueStore) {
+    this.#store = store
+  }
+
+  /** Resolves with the id and the delay of the next job. */
+  async upsert(call: SchedulerUpsert): Promise<[string, number]> {
+    const { queue, env } = this.#store
+    const { id, name, data, template, times, nowMs } = call
+    const [rule, firstMs] = times.every
+      ? intervalOf(call, await queue.getJobScheduler(id))
+      : patternOf(call, env.timeZone?.() ?? 'UTC')
+    const offset = times.offset || (times.every ? firstMs % times.every : 0)
+    const envelope: JobEnvelope = { opts: template, repeat: { ...times, offset } }
+    const opts = { priority: template.priority, headers: { [BULLMQ_HEADER]: JSON.stringify(envelope) } }
+    // As in BullMQ, no jobs pile up while no worker runs.
+    const repeat = { ...rule, limit: times.limit, endDate: times.endDate, skipIfWaiting: true }
+    await queue.upsertJobScheduler(id, repeat, { name, data, opts })
+    const [jobId, delay] = [nextJobIdOf({ key: id, next: firstMs }), Math.max(0, firstMs - nowMs)]
+    if (delay > 0) await this.#store.publish({ event: 'delayed', jobId, delay: firstMs })
+    return [jobId, delay]
+  }
+
+  /** In the form of BullMQ's hash in Redis. Undefined if there is no such scheduler. */
+  async describe(id: string): Promise<{ fields: Record<string, string>; next: number } | undefined> {
+    const scheduler = await this.#store.queue.getJobScheduler(id)
+    if (scheduler === undefined) return undefined
+    const { name = id, next, iterationCount: ic, template, every, pattern, tz, limit, startDate, endDate } = scheduler
+    const { opts, repeat = { every, pattern, tz, limit, startDate, endDate } } = envelopeOfScheduler(scheduler)
+    const all = { ...repeat, name, ic, data: template?.data, opts: JSON.stringify(opts) }
+    const given = Object.entries(all).filter(
+      ([field, value]) => (value ?? undefined) !== undefined && (value !== '{}' || field === 'name'),
+    )
+    return { fields: Object.fromEntries(given.map(([field, value]) => [field, String(value)])), next }
+  }
+
+  async count(): Promise<number> {
+    const { cluster, topic } = this.#store
+    const schedules = await findScheduleTopic(cluster, topic)
+    return schedules === undefined ? 0 : (await listSchedules(cluster, schedules, { limit: 0 })).repeating
+  }
+
+  async listNextJobs(): Promise<{ id: string; atMs: number }[]> {
+    return (await this.#store.queue.getJobSchedulers()).map((scheduler) => ({
+      id: nextJobIdOf(scheduler),
+      atMs: scheduler.next,
+    }))
+  }
+
+  /** Undefined unless the id is that of a scheduler's next job. */
+  async nextJob(id: string): Promise<JobJson | undefined> {
+    const [, key] = /^repeat:(.+):\d+$/s.exec(id) ?? []
+    const scheduler = key === undefined ? undefined : await this.#store.queue.getJobScheduler(key)
+    if (scheduler === undefined || nextJobIdOf(scheduler) !== id) return undefined
+    const { name = key!, template, next, iterationCount: count } = scheduler
+    const { opts, repeat } = envelopeOfScheduler(scheduler)
+    const timestamp = Math.floor(this.#store.env.clock.nowMs())
+    const delay = Math.max(0, next - timestamp)
+    const job: Partial<JobJson> = {
+      id,
+      name,
+      data: template?.data ?? '{}',
+      opts: { ...opts, jobId: id, delay, timestamp, prevMillis: next, repeat: { ...repeat, count } },
+      timestamp,
+      delay,
+      priority: opts.priority ?? 0,
+      repeatJobKey: key!,
+    }
+    return job as JobJson
+  }
+}

@@ -1,0 +1,99 @@
+// Calls BullMQ's backend as BullMQ does, against a simulated node. `verify/jobs/bullmq/` runs it with BullMQ itself.
+
+import assert from 'node:assert/strict'
+import { before, test, type TestContext } from 'node:test'
+import { ChronikBackend } from '#clients/bullmq/backend.ts'
+import type { BullClassOptions, BullJobOptions, JobJson } from '#clients/bullmq/types.ts'
+import type { QueueEnv } from '#clients/queue/queue-env.ts'
+import { SimCluster } from '#node/server/testing/sim-cluster.ts'
+import { App, CONFIG } from './app.ts'
+
+let app: App
+let env: QueueEnv
+before(async () => {
+  app = new App(await SimCluster.start({ nodes: 1, config: CONFIG }))
+  env = { ...app.cluster.simulation.host('bullmq').boot(), warn: assert.fail }
+})
+
+function open(t: TestContext, name: string, options: Partial<BullClassOptions> = {}) {
+  const connection = { bootstrap: `${app.cluster.hostPrefix}-1:9092` }
+  const backend = new ChronikBackend(env, name, { connection, ...options }, { withBlockingConnection: true })
+  t.after(() => app.settle(backend.close()))
+  const add = (data: unknown, opts: BullJobOptions = {}) => {
+    const job = { name: 'n', data: JSON.stringify(data), opts, timestamp: Math.floor(env.clock.nowMs()) }
+    return backend.addJob(job as JobJson, opts.jobId!)
+  }
+  const take = async () => (await backend.moveToActive('t'))[0]
+  const complete = (job: JobJson | undefined) => backend.moveToCompleted(job!, null, undefined, 't', false)
+  return { backend, add, take, complete }
+}
+
+const simulated = (name: string, run: (t: TestContext) => Promise<void>): void =>
+  void test(name, (t) => app.settle(run(t)))
+
+simulated('a retry waits as long as BullMQ says, and another worker gets its attempts and changed data', async (t) => {
+  const { backend, add, take } = open(t, 'retries')
+  const id = await add({ step: 1 })
+  await backend.updateData((await take())!, { step: 2 })
+  await backend.moveToDelayed(id, 0, 5000, 't', { fieldsToUpdate: { failedReason: 'busy', stacktrace: '["at"]' } })
+  const other = open(t, 'retries')
+  assert.deepEqual([await other.take(), await backend.getState(id)], [undefined, 'delayed'])
+  await app.sleep(5000)
+  assert.deepEqual(await backend.getCounts(['waiting', 'delayed']), [1, 0])
+  const expected = { id, data: '{"step":2}', attemptsMade: 1, attemptsStarted: 2, stalledCounter: 0 }
+  assert.partialDeepStrictEqual(await other.take(), { ...expected, failedReason: 'busy' })
+  await assert.rejects(backend.moveToDelayed(id, 0, 31 * 86_400_000, 't', { skipAttempt: true }), /30 days/)
+  await assert.rejects(backend.updateData({ id }, ' '.repeat(2 ** 20)), /the limit is 1048576/)
+})
+
+simulated('a jobId is taken until its finished job is removed, also by a later job', async (t) => {
+  const { backend, add, take, complete } = open(t, 'ids')
+  await add(1, { jobId: 'a' })
+  await complete(await take())
+  await add(2, { jobId: 'a' })
+  await add(3, { removeOnComplete: 1 })
+  await complete(await take())
+  assert.deepEqual(await backend.getCounts(['waiting', 'completed']), [0, 1])
+  await add(4, { jobId: 'a', delay: 1e6 })
+  await backend.promote('a')
+  assert.partialDeepStrictEqual(await take(), { id: 'a', data: '4' })
+  assert.deepEqual(await backend.getCounts(['delayed']), [0])
+})
+
+simulated('the last job that arrives while its id is held by a running one runs after it', async (t) => {
+  const { add, take, complete } = open(t, 'kept')
+  const deduplication = { id: 'd', keepLastIfActive: true }
+  const id = await add(1, { deduplication })
+  const running = await take()
+  assert.deepEqual([await add(2, { deduplication }), await add(3, { deduplication })], [id, id])
+  assert.equal(await take(), undefined)
+  await complete(running)
+  assert.deepEqual([(await take())?.data, await take()], ['3', undefined])
+})
+
+simulated(
+  "the delayed jobs and schedulers that `compatibility: 'bullmq'` has stored run, and can be removed",
+  async (t) => {
+    await using queue = app.queue('earlier')
+    for (const id of ['a', 'b'])
+      await queue.add({ id }, { name: 'old', jobId: `chronik-job:${id}`, delay: 3000, attempts: 4 })
+    await queue.upsertJobScheduler('a', { every: 1e6, startDate: env.clock.nowMs() + 4000 })
+    const { backend, take } = open(t, 'earlier')
+    assert.equal(await backend.remove('b'), 1)
+    await app.sleep(5000)
+    assert.partialDeepStrictEqual(await take(), { id: 'a', name: 'old', data: '{"id":"a"}', opts: { attempts: 4 } })
+    assert.deepEqual([(await take())?.repeatJobKey, await take()], ['a', undefined])
+    assert.equal(await backend.removeJobScheduler('a'), 0)
+  },
+)
+
+simulated('what Chronik lacks is refused by name', async (t) => {
+  const { backend, add } = open(t, 'refusals')
+  await assert.rejects(add(1, { lifo: true }), { code: 'unsupported', message: /lifo/ })
+  await assert.rejects(add(1, { parent: { id: 'p', queue: 'q' } }), /flows/)
+  await assert.rejects(backend.addFlow(), /flows/)
+  assert.throws(() => open(t, 'q', { metrics: { maxDataPoints: 1 } }), /metrics/)
+  assert.throws(() => open(t, 'q', { settings: { repeatStrategy: () => 0 } }), /repeatStrategy/)
+  assert.throws(() => open(t, 'q', { connection: { host: 'redis' } as never }), /must name a broker/)
+  assert.deepEqual(await backend.getCounts(['waiting']), [0])
+})
