@@ -11,7 +11,8 @@ import { JobChanges } from './job-changes.ts'
 import { type BullJob, isFinishedState } from './job-finder.ts'
 import type { JobNotes } from './job-form.ts'
 import { changeMeta, obliterate } from './queue-admin.ts'
-import { lockMismatch, missingJob, missingLock, notInState, unsupported } from './refusals.ts'
+import { lockMismatch, missingJob, missingLock, notInState, ownedByScheduler, unsupported } from './refusals.ts'
+import { schedulerIdOf } from './schedulers.ts'
 import type { BullClassOptions, BullJobOptions, BullRepeat, FinishedState, JobJson, NextJob } from './types.ts'
 
 type JobOfCall = { readonly id?: string }
@@ -84,7 +85,8 @@ export class ChronikBackend extends BackendBase {
     { timestamp }: BullJobOptions,
   ): Promise<[string, number]> {
     refuseUnsupportedOptions(template)
-    return this.call(() => this.schedulers.upsert({ id, name, data, template, times, nextMs, nowMs: timestamp! }))
+    const upsert = { id, name, data, template, times, nextMs, nowMs: timestamp! }
+    return this.call(() => this.schedulers.upsert(upsert, () => this.#removeWaitingJobOf(id)))
   }
 
   /** The brokers add a scheduler's next job. */
@@ -93,8 +95,15 @@ export class ChronikBackend extends BackendBase {
   }
 
   /** 0 if it has existed. */
-  async removeJobScheduler(id: string): Promise<number> {
-    return (await this.call(() => this.store.queue.removeJobScheduler(id))) ? 0 : 1
+  removeJobScheduler(id: string): Promise<number> {
+    return this.call(async () => {
+      const scheduler = await this.schedulers.describe(id)
+      const hadWaiting = scheduler !== undefined && (await this.#removeWaitingJobOf(id))
+      if (!(await this.store.queue.removeJobScheduler(id))) return 1
+      if (scheduler !== undefined && !hadWaiting)
+        await this.store.publish({ event: 'removed', jobId: `repeat:${id}:${scheduler.next}`, prev: 'delayed' })
+      return 0
+    })
   }
 
   async moveToActive(token: string): Promise<NextJob> {
@@ -263,6 +272,8 @@ export class ChronikBackend extends BackendBase {
   }
 
   async promoteJobs(): Promise<number> {
+    const nextJobs = await this.call(() => this.schedulers.listNextJobs())
+    for (const { id } of nextJobs) await this.call(() => this.schedulers.promote(schedulerIdOf(id)!))
     await this.#untilNone(['delayed'], (job) =>
       this.#changes.tryToReplace(job, { dueMs: 0, notes: { delay: 0 } }, 'promoteJobs'),
     )
@@ -275,6 +286,9 @@ export class ChronikBackend extends BackendBase {
       for (;;) {
         const job = await this.finder.find(id)
         if (job?.state === 'active') return 0
+        const schedulerId = job?.json.repeatJobKey
+        if (schedulerId !== undefined && (await this.finder.waitingJobsOfSchedulers()).get(schedulerId)?.id === id)
+          throw ownedByScheduler(id, 'removeJob')
         if (job === undefined || (await this.#remove(job, true))) return 1
       }
     })
@@ -384,10 +398,17 @@ export class ChronikBackend extends BackendBase {
   #reschedule(id: string, delay: number, command: string): Promise<void> {
     return this.#withJob(id, command, async (job) => {
       if (job.state !== 'delayed') throw notInState(id, 'delayed', command)
+      if (job.found === undefined && delay === 0) return void (await this.schedulers.promote(job.json.repeatJobKey!))
       const dueMs = this.#nowMs + delay
       await this.#changes.replace(job, { dueMs, notes: { delay } }, command)
       if (delay > 0) await this.store.publish({ event: 'delayed', jobId: id, delay: dueMs })
     })
+  }
+
+  async #removeWaitingJobOf(schedulerId: string): Promise<boolean> {
+    const listed = (await this.finder.waitingJobsOfSchedulers()).get(schedulerId)
+    const job = listed && (await this.finder.findListed(listed, true))
+    return job !== undefined && this.#changes.remove(job)
   }
 
   async #retry(job: BullJob, { resetAttemptsMade, resetAttemptsStarted }: Retry): Promise<boolean> {

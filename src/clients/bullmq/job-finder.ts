@@ -2,7 +2,11 @@
 
 import { jobPointerKeyOf } from '#foundation/base/features/job-events.ts'
 import { JOB_ID_PREFIX, jobIdAt, jobIdOfSchedule, type JobPlace } from '#foundation/base/features/job-ids.ts'
-import { SCHEDULE_DUE_HEADER } from '#foundation/base/features/schedule-terms.ts'
+import {
+  REPEAT_COUNT_HEADER,
+  SCHEDULE_DUE_HEADER,
+  SCHEDULE_ID_HEADER,
+} from '#foundation/base/features/schedule-terms.ts'
 import { JOB_RUN_LENGTH_MAX, type UnfinishedProgress } from '#foundation/base/features/unique-job-terms.ts'
 import { describeJobRun } from '#clients/client/admin/jobs.ts'
 import { findScheduleTopic, listSchedules, type PendingSchedule } from '#clients/client/admin/schedules.ts'
@@ -25,7 +29,7 @@ import { FinishedJobList } from './finished-jobs.ts'
 import { bullIdOf, jobJsonOf, type JobNotes, keepOf, placeOfBullId, priorityOf } from './job-form.ts'
 import { readNotes } from './job-notes.ts'
 import type { QueueStore } from './queue-store.ts'
-import type { JobSchedulers } from './schedulers.ts'
+import { type JobSchedulers, schedulerIdOf } from './schedulers.ts'
 import type { BullJobOptions, BullState, FinishedState, JobJson } from './types.ts'
 
 /** The most unfinished jobs of a state that one call reads. */
@@ -143,7 +147,10 @@ export class JobFinder {
       const retries = (await this.#dueRetries()).filter((job) => job.state === state)
       jobs.splice(isSorted || isAscending ? 0 : jobs.length, 0, ...retries)
     }
-    if (state === 'delayed') jobs.push(...(await this.#schedulers.listNextJobs()))
+    if (state === 'delayed') {
+      const waiting = await this.waitingJobsOfSchedulers()
+      jobs.push(...(await this.#schedulers.listNextJobs()).filter(({ id }) => !waiting.has(schedulerIdOf(id)!)))
+    }
     if (isSorted) jobs.sort((a, b) => (state === 'delayed' ? a.atMs! - b.atMs! : a.priority! - b.priority!))
     return (isSorted && !isAscending ? jobs.reverse() : jobs).slice(0, countMax)
   }
@@ -156,12 +163,29 @@ export class JobFinder {
     const due = counts.delayed === 0 ? 0 : Math.min(counts.delayed, (await this.#dueRetries()).length)
     counts.delayed -= due
     counts.waiting += due
+    if (states.includes('delayed') && counts.delayed > 0 && counts.waiting > 0)
+      counts.delayed = Math.max(0, counts.delayed - (await this.waitingJobsOfSchedulers()).size)
     if (counts.waiting > 0 && (states.includes('waiting') || states.includes('prioritized'))) {
       counts.prioritized = Math.min(counts.waiting, (await this.list('prioritized', { mayCut: true })).length)
       counts.waiting -= counts.prioritized
     }
     for (const state of states.filter(isFinishedState)) counts[state] = (await this.#finished[state].current()).size
     return counts
+  }
+
+  /** By scheduler. As in BullMQ, it has no next job while one waits for its first run, because the brokers skip that. */
+  async waitingJobsOfSchedulers(): Promise<Map<string, ListedJob>> {
+    const jobs = new Map<string, ListedJob>()
+    const ids = new Set((await this.#schedulers.listNextJobs()).map(({ id }) => schedulerIdOf(id)))
+    if (ids.size === 0) return jobs
+    await this.#settle('waiting')
+    for await (const job of this.#unfinished('waiting', false)) {
+      const headers = job === 'more' ? {} : textHeadersOf(job.record?.headers ?? [])
+      const id = headers[SCHEDULE_ID_HEADER]
+      if (REPEAT_COUNT_HEADER in headers && ids.delete(id)) jobs.set(id!, job as ListedJob)
+      if (ids.size === 0) break
+    }
+    return jobs
   }
 
   /** The brokers report a retry as delayed until it runs. This looks only at the first of them. */

@@ -104,13 +104,14 @@ export function jobJsonOf(
   const isOfScheduler = REPEAT_COUNT_HEADER in headers
   // A `Worker` requires the times of a scheduler's job. Those of a scheduler that BullMQ has not stored are unknown.
   const times = { ...(repeat ?? { every: 1 }), count: Number(headers[REPEAT_COUNT_HEADER]) }
+  const prevMillis = Number(headers[SCHEDULE_DUE_HEADER])
+  // BullMQ adds an interval's job when the previous one starts.
+  const delay = times.count > 1 ? Number(repeat?.every ?? 0) : 0
   const job: Partial<JobJson> = {
     id,
     name: headers[NAME_HEADER] ?? '',
     data: record.value === null ? '{}' : utf8TextOf(record.value),
-    opts: isOfScheduler
-      ? { ...opts, jobId: id, prevMillis: Number(headers[SCHEDULE_DUE_HEADER]), repeat: times }
-      : opts,
+    opts: isOfScheduler ? { ...opts, jobId: id, delay, prevMillis, repeat: times } : opts,
     timestamp,
     progress: 0,
     attemptsMade: 0,
@@ -118,7 +119,7 @@ export function jobJsonOf(
     stalledCounter: 0,
     delay: opts.delay ?? 0,
     priority: priorityOf(headers),
-    ...(isOfScheduler && { repeatJobKey: headers[SCHEDULE_ID_HEADER]! }),
+    ...(isOfScheduler && { repeatJobKey: headers[SCHEDULE_ID_HEADER]!, timestamp: prevMillis - delay }),
     ...(opts.deduplication && { deduplicationId: opts.deduplication.id }),
   }
   return Object.assign(job, changed) as JobJson

@@ -26,6 +26,9 @@ type Scheduler = JobScheduler<string>
 
 const nextJobIdOf = ({ key, next }: Pick<Scheduler, 'key' | 'next'>): string => `repeat:${key}:${next}`
 
+/** Undefined unless the id is that of a scheduler's job. */
+export const schedulerIdOf = (jobId: string): string | undefined => /^repeat:(.+):\d+$/s.exec(jobId)?.[1]
+
 /** For these forms, BullMQ's cron library chooses other days than cron does. Throws TypeError. */
 export function refuseAmbiguousDays(pattern: string): void {
   const [day = '*', , weekday = '*'] = pattern.trim().split(/\s+/).slice(-3)
@@ -78,13 +81,13 @@ export class JobSchedulers {
     this.#store = store
   }
 
-  /** Resolves with the id and the delay of the next job. */
-  async upsert(call: SchedulerUpsert): Promise<[string, number]> {
+  /** Resolves with the id and the delay of the next job. If its times change, it first awaits `onChange`. */
+  async upsert(call: SchedulerUpsert, onChange: () => Promise<unknown>): Promise<[string, number]> {
     const { queue, env } = this.#store
     const { id, name, data, template, times, nowMs } = call
-    const [rule, firstMs] = times.every
-      ? intervalOf(call, await queue.getJobScheduler(id))
-      : patternOf(call, env.timeZone?.() ?? 'UTC')
+    const existing = await queue.getJobScheduler(id)
+    const [rule, firstMs] = times.every ? intervalOf(call, existing) : patternOf(call, env.timeZone?.() ?? 'UTC')
+    if (existing !== undefined && (existing.every !== rule.every || existing.pattern !== rule.pattern)) await onChange()
     const offset = times.offset || (times.every ? firstMs % times.every : 0)
     const envelope: JobEnvelope = { opts: template, repeat: { ...times, offset } }
     const opts = { priority: template.priority, headers: { [BULLMQ_HEADER]: JSON.stringify(envelope) } }
@@ -94,6 +97,18 @@ export class JobSchedulers {
     const [jobId, delay] = [nextJobIdOf({ key: id, next: firstMs }), Math.max(0, firstMs - nowMs)]
     if (delay > 0) await this.#store.publish({ event: 'delayed', jobId, delay: firstMs })
     return [jobId, delay]
+  }
+
+  /** Adds the next job now. An interval then counts from now, and a pattern keeps its times. */
+  async promote(id: string): Promise<boolean> {
+    const { queue } = this.#store
+    const scheduler = await queue.getJobScheduler(id)
+    if (scheduler === undefined) return false
+    const { name, template, every, pattern, tz, limit, endDate, iterationCount } = scheduler
+    const repeat = { every, pattern, tz, endDate, limit: limit && limit - iterationCount + 1 }
+    const options = { ...repeat, immediately: true, skipIfWaiting: true }
+    await queue.upsertJobScheduler(id, options, { name, data: '{}', ...template })
+    return true
   }
 
   /** In the form of BullMQ's hash in Redis. Undefined if there is no such scheduler. */
@@ -124,7 +139,7 @@ export class JobSchedulers {
 
   /** Undefined unless the id is that of a scheduler's next job. */
   async nextJob(id: string): Promise<JobJson | undefined> {
-    const [, key] = /^repeat:(.+):\d+$/s.exec(id) ?? []
+    const key = schedulerIdOf(id)
     const scheduler = key === undefined ? undefined : await this.#store.queue.getJobScheduler(key)
     if (scheduler === undefined || nextJobIdOf(scheduler) !== id) return undefined
     const { name = key!, template, next, iterationCount: count } = scheduler
