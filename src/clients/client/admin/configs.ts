@@ -46,7 +46,7 @@ const SOURCES: readonly ConfigOrigin[] = [
   'unknown',
   'group',
 ]
-const TYPES = { topic: 2, broker: 4, 'broker-logger': 8, group: 32 } as const
+export const CONFIG_RESOURCE_TYPES = { topic: 2, broker: 4, 'broker-logger': 8, group: 32 } as const
 const SET = 0
 const DELETE = 1
 const RESOURCES_AT_ONCE = 200
@@ -119,7 +119,11 @@ async function describeSome(
 ): Promise<{ name: string; error: KafkaError | undefined; entries: ConfigEntry[] }[]> {
   const configurationKeys = only === undefined ? null : [only]
   const { results } = await connection.request(describeConfigs, () => ({
-    resources: names.map((resourceName) => ({ resourceType: TYPES[type], resourceName, configurationKeys })),
+    resources: names.map((resourceName) => ({
+      resourceType: CONFIG_RESOURCE_TYPES[type],
+      resourceName,
+      configurationKeys,
+    })),
   }))
   const isUnavailable = results.every(
     ({ errorCode }) => isRetriable(errorCode) && errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
@@ -152,7 +156,9 @@ export interface ConfigWithSynonyms {
 export function describeConfigWithSynonyms(cluster: Cluster, resource: ConfigResource): Promise<ConfigWithSynonyms[]> {
   return callOwner(cluster, resource, async (connection) => {
     const { results } = await connection.request(describeConfigs, () => ({
-      resources: [{ resourceType: TYPES[resource.type], resourceName: resource.name, configurationKeys: null }],
+      resources: [
+        { resourceType: CONFIG_RESOURCE_TYPES[resource.type], resourceName: resource.name, configurationKeys: null },
+      ],
       includeSynonyms: true,
     }))
     const { errorCode, errorMessage, configs } = results[0]!
@@ -188,7 +194,9 @@ function callOwner<T>(
 export function listConfiguredGroups(cluster: Cluster): Promise<string[] | undefined> {
   return callController(cluster, true, async (connection) => {
     if ((connection.versionOf(listConfigResources) ?? 0) < 1) return undefined
-    const listed = await connection.request(listConfigResources, () => ({ resourceTypes: [TYPES.group] }))
+    const listed = await connection.request(listConfigResources, () => ({
+      resourceTypes: [CONFIG_RESOURCE_TYPES.group],
+    }))
     throwIfError(listed.errorCode, 'list the groups with configs')
     return listed.configResources.map(({ resourceName }) => resourceName)
   })
@@ -196,7 +204,7 @@ export function listConfiguredGroups(cluster: Cluster): Promise<string[] | undef
 
 export function configAlterationOf(resource: ConfigResource, changes: Iterable<readonly [string, string | null]>) {
   const configs = [...changes].map(([name, value]) => ({ name, configOperation: value === null ? DELETE : SET, value }))
-  return { resourceType: TYPES[resource.type], resourceName: resource.name, configs }
+  return { resourceType: CONFIG_RESOURCE_TYPES[resource.type], resourceName: resource.name, configs }
 }
 
 /**

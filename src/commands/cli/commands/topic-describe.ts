@@ -1,9 +1,10 @@
 // `chronik topic describe`: shows a topic's partitions and configs, and for a tiered topic its local and remote data.
 
 import { Command } from 'commander'
+import { type ConfigDetails, describeConfigDetails } from '#clients/client/admin/config-details.ts'
 import { describeConfig } from '#clients/client/admin/configs.ts'
 import { fetchPayloadReport } from '#clients/client/admin/payload-findings.ts'
-import { describeTopics } from '#clients/client/admin/topics.ts'
+import { callController, describeTopics } from '#clients/client/admin/topics.ts'
 import { briefly } from '#clients/client/admin/deletion-amounts.ts'
 import { KafkaError } from '#clients/client/client-error.ts'
 import type { Cluster, TopicInfo } from '#clients/client/cluster.ts'
@@ -12,6 +13,7 @@ import { findOffsets, clientPartitionKey, type TopicPartition } from '#clients/c
 import { findLsoBlockedPartitions, type LsoBlockedPartition } from '#clients/client/transactions/held-partitions.ts'
 import { isPayloadValidationOn } from '#foundation/base/config/broker/schema-registry-configs.ts'
 import type { PayloadReport } from '#foundation/base/features/payload-findings.ts'
+import { escapeControlCharacters } from '#foundation/base/text/visible-text.ts'
 import { bytesText, plural } from '#commands/cli-common/terminal/amounts.ts'
 import {
   type KafkaConnectionOptions,
@@ -27,6 +29,7 @@ import { suggestedCommand } from '#commands/cli-common/terminal/suggestion.ts'
 import { textTable } from '#commands/cli-common/terminal/text-table.ts'
 
 interface DescribeOptions extends KafkaConnectionOptions {
+  readonly configs?: boolean
   readonly json?: boolean
 }
 
@@ -35,10 +38,18 @@ export function describeTopicCommand(getContext: () => CliContext): Command {
     .description(
       'Shows the partitions of a topic with their offsets and sizes, its config overrides, and its use of tiered storage.',
     )
-    .option('--json', 'print one JSON object')
+    .option('--configs', 'instead list every config with its value, default and meaning')
+    .option('--json', 'print one JSON object, or with --configs one for each config')
     .action(async (name: string, options: DescribeOptions) => {
       const context = getContext()
       await withCluster(context, options, async (cluster) => {
+        if (options.configs === true) {
+          const configs = await callController(cluster, true, (to) =>
+            describeConfigDetails(to, { type: 'topic', name }),
+          )
+          const textOf = options.json === true ? (config: ConfigDetails) => JSON.stringify(config) : configText
+          return context.output.write(configs.map((config) => `${textOf(config)}\n`).join(''))
+        }
         const topics = await describeTopics(cluster, [name])
         // Warn first, because the offsets of an offline partition cannot be listed.
         await warnOfTwoReplicas(context, cluster, topics)
@@ -47,10 +58,25 @@ export function describeTopicCommand(getContext: () => CliContext): Command {
           description.heldBack,
           suggestedCommand(context, options, `transaction list --topic ${name}`),
         )
-        if (options.json === true) await context.output.write(`${JSON.stringify(description)}\n`)
-        else await context.output.write([described(description), ...note].join('\n'))
+        if (options.json === true) return context.output.write(`${JSON.stringify(description)}\n`)
+        return context.output.write([described(description), ...note].join('\n'))
       })
     })
+}
+
+const SOURCE_TEXTS: Readonly<Partial<Record<ConfigDetails['source'], string>>> = {
+  topic: 'set for the topic',
+  static: 'from a static broker config',
+  dynamic: 'from a dynamic broker config',
+}
+
+function configText({ name, value, source, default: builtIn, values, documentation }: ConfigDetails): string {
+  const facts = [
+    SOURCE_TEXTS[source] ?? 'default',
+    ...(source === 'default' || builtIn === null ? [] : [`default: ${builtIn || 'empty'}`]),
+    ...(values === undefined ? [] : [`values: ${values.join(', ')}`]),
+  ]
+  return `${name}=${escapeControlCharacters(value ?? '')}  (${facts.join('; ')})\n    ${documentation}`
 }
 
 interface TopicDescription {

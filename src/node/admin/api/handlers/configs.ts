@@ -1,27 +1,17 @@
 // Handlers that describe and alter configs.
 
+import { describeConfigDetails } from '#clients/client/admin/config-details.ts'
 import { alterConfig, type ConfigResource } from '#clients/client/admin/configs.ts'
 import { type DeletionPreview, previewConfigChange } from '#clients/client/admin/deletion-preview.ts'
-import { throwIfError } from '#clients/client/client-error.ts'
-import type { BrokerConnection } from '#clients/client/connection.ts'
-import { allBrokerConfigs } from '#foundation/base/config/broker/broker-configs.ts'
-import { isProtected, PROTECTION_CONFIG } from '#foundation/base/config/topic/deletion-protection.ts'
-import { groupConfigs } from '#foundation/base/config/group/group-configs.ts'
-import { ConfigSource, configTypeIds } from '#foundation/base/config/resolve.ts'
-import { topicConfigs } from '#foundation/base/config/topic/topic-configs.ts'
-import type { ResponseOf } from '#foundation/protocol/message.ts'
-import { describeConfigs } from '#foundation/protocol/messages/describe-configs.ts'
+import { isProtected, liftsProtection, PROTECTION_CONFIG } from '#foundation/base/config/topic/deletion-protection.ts'
 import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
 import { ApiError } from '../../errors.ts'
 import { refuseHarms } from '../consent.ts'
 import type { Handlers, ApiContext } from '../context.ts'
-import { compareByCodeUnit } from '../../names.ts'
 import type { IsAuthorized, OperationResponse } from '../operation.ts'
 import type { configOperations } from '../operations/configs.ts'
 
 type Configs = OperationResponse<(typeof configOperations)['configs']>
-type Entry = Configs['configs'][number]
-type Described = ResponseOf<typeof describeConfigs>['results'][number]['configs'][number]
 
 export const configHandlers: Handlers<typeof configOperations> = {
   topicConfigs: ({ params: { name } }, context) => ofTopic(context, name),
@@ -67,7 +57,8 @@ async function alterWithPreview(
   const isVisible = (topic: string): boolean => may(AclOperation.describe, AclResource.topic, topic)
   const preview = await previewConfigChange(readOnly, resource, changes, isVisible, cluster)
   const topic = resource.type === 'topic' ? controller.image.topics.get(resource.name) : undefined
-  const isUnprotecting = changes[PROTECTION_CONFIG] === null && topic !== undefined && isProtected(topic.configs)
+  const isUnprotecting =
+    topic !== undefined && isProtected(topic.configs) && liftsProtection(new Map(Object.entries(changes)))
   const notes = isUnprotecting ? [`topic ${resource.name}: without ${PROTECTION_CONFIG}, it can be deleted`] : []
   const warnings = [...preview.warnings, ...notes]
   if (preview.deletesNow === true && body.consent !== true && body.dryRun !== true) refuseHarms(...warnings)
@@ -87,26 +78,18 @@ function changesOf(body: {
   return Object.fromEntries(changes)
 }
 
-/**
- * DescribeConfigs omits Chronik's own configs while they are unset. The config of deletion protection is added, so that
- * the console can turn it on.
- */
 async function ofTopic({ kafka }: ApiContext, name: string): Promise<Configs> {
-  const [connection, topic] = [await kafka.cluster.anyConnection(), { type: 'topic', name } as const]
-  const { configs } = await describe(connection, topic)
-  if (configs.some((config) => config.name === PROTECTION_CONFIG)) return { configs }
-  const protection = await describe(connection, topic, [PROTECTION_CONFIG])
-  return { configs: [...configs, ...protection.configs].toSorted((a, b) => compareByCodeUnit(a.name, b.name)) }
+  return { configs: await describeConfigDetails(await kafka.cluster.anyConnection(), { type: 'topic', name }) }
 }
 
 async function ofGroup({ kafka }: ApiContext, name: string): Promise<Configs> {
-  return describe(await kafka.cluster.anyConnection(), { type: 'group', name })
+  return { configs: await describeConfigDetails(await kafka.cluster.anyConnection(), { type: 'group', name }) }
 }
 
 /** Queries the node itself, because only that node knows its static configs. */
 async function ofNode(context: ApiContext, node = context.admin.view().nodeId): Promise<Configs> {
   const connection = await context.kafka.cluster.connectionTo(addressOf(context, node))
-  return describe(connection, { type: 'broker', name: String(node) })
+  return { configs: await describeConfigDetails(connection, { type: 'broker', name: String(node) }) }
 }
 
 function addressOf({ admin, kafka }: ApiContext, node: number) {
@@ -118,74 +101,4 @@ function addressOf({ admin, kafka }: ApiContext, node: number) {
   const address = kafka.addressOf(node)
   if (address === undefined) throw new ApiError('UNREACHABLE', `node ${node} is down`)
   return address
-}
-
-const RESOURCES = {
-  topic: { resourceType: 2, table: topicConfigs },
-  broker: { resourceType: 4, table: allBrokerConfigs },
-  group: { resourceType: 32, table: groupConfigs },
-} as const
-
-async function describe(
-  connection: BrokerConnection,
-  resource: ConfigResource & { readonly type: keyof typeof RESOURCES },
-  configurationKeys: readonly string[] | null = null,
-): Promise<Configs> {
-  const { type, name } = resource
-  const { resourceType, table } = RESOURCES[type]
-  const answer = await connection.request(describeConfigs, () => ({
-    resources: [{ resourceType, resourceName: name, configurationKeys }],
-    includeDocumentation: true,
-  }))
-  const defaults = new Map(Object.entries(table).map(([key, { defaultText }]) => [key, defaultText]))
-  return {
-    configs: answer.results
-      .flatMap(({ errorCode, errorMessage, configs }) => {
-        throwIfError(errorCode, `configs of ${type} ${name}`, errorMessage)
-        return configs.map((config) => entryOf(config, defaults.get(config.name) ?? null))
-      })
-      .toSorted((a, b) => compareByCodeUnit(a.name, b.name)),
-  }
-}
-
-function entryOf(config: Described, fallback: string | null): Entry {
-  const { name, value, readOnly, documentation } = config
-  const unit = unitOf(name)
-  return {
-    name,
-    value,
-    default: fallback,
-    source: sourceOf(config.configSource),
-    readOnly,
-    type: typeOf(config.configType),
-    documentation: documentation ?? '',
-    ...(unit === undefined ? {} : { unit }),
-  }
-}
-
-function sourceOf(source: number): Entry['source'] {
-  if (source === ConfigSource.topic) return 'topic'
-  if (source === ConfigSource.group) return 'group'
-  if (source === ConfigSource.dynamicBroker || source === ConfigSource.dynamicDefaultBroker) {
-    return 'dynamic'
-  }
-  return source === ConfigSource.staticBroker ? 'static' : 'default'
-}
-
-function typeOf(id: number): Entry['type'] {
-  const names = ['boolean', 'int', 'long', 'double', 'list'] as const
-  return names.find((name) => configTypeIds[name] === id) ?? 'string'
-}
-
-const UNITS: readonly (readonly [ending: string, unit: NonNullable<Entry['unit']>])[] = [
-  ['.ms', 'ms'],
-  ['.seconds', 's'],
-  ['.minutes', 'min'],
-  ['.hours', 'h'],
-  ['.bytes', 'bytes'],
-]
-
-/** Derives the unit from the suffix of the config name. */
-function unitOf(name: string): Entry['unit'] {
-  return UNITS.find(([ending]) => name.endsWith(ending))?.[1]
 }

@@ -16,10 +16,18 @@ const configEntry = namedSchema(
       'Where the value comes from: the default, the static config of the node, a dynamic change, or an override for the topic or group.',
       z.enum(['default', 'static', 'dynamic', 'topic', 'group']),
     ),
+    scope: withDescription(
+      'Of a dynamic value: whether it is set for this node, or for the whole cluster.',
+      z.optional(z.enum(['node', 'cluster'])),
+    ),
     readOnly: withDescription('Whether the config can be set only at startup.', z.boolean()),
     type: z.enum(['boolean', 'int', 'long', 'double', 'string', 'list']),
     documentation: z.string(),
     unit: withDescription('Absent if the config has no unit.', z.optional(z.enum(['ms', 's', 'min', 'h', 'bytes']))),
+    values: withDescription(
+      'The allowed values, or those of the elements of a list. Absent if they are not enumerated.',
+      z.optional(z.array(z.string())),
+    ),
   }),
 )
 
@@ -63,7 +71,7 @@ export const configOperations = {
     quota: 'request',
     needs: { named: { topic: AclOperation.describeConfigs } },
     subject: 'Configuration',
-    summary: 'Describes the effective configs of a topic',
+    summary: 'Describes every config of a topic, with its default and its meaning',
     answer: configs,
     errors: ['UNKNOWN_TOPIC_OR_PARTITION'],
   },
