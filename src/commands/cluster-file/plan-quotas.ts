@@ -2,6 +2,7 @@
 
 import { alterQuotas, listQuotas } from '#clients/client/admin/quotas.ts'
 import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
+import { userNameProblem } from '#foundation/security/user-names.ts'
 import { type PlanContext, requireClusterOperation, requireWithinBrokerLimit } from './plan-context.ts'
 import type { ApplyStep } from './plan.ts'
 import { quotaName } from './quota-entries.ts'
@@ -25,6 +26,8 @@ export async function planQuotas(context: PlanContext): Promise<ApplyStep[]> {
     if (changes.length === 0) continue
     if (declared !== undefined && /\*|\$\{/.test(name))
       plan.warnings.add(`${declared.at}: ${name} matches only exactly that name`)
+    const problem = existing.has(name) ? undefined : userNameProblem(entity.user ?? '')
+    if (problem !== undefined) plan.problems.push(`${declared!.at}: ${problem}`)
     const isGone = [...wanted.values()].every((value) => value === null)
     const details = changes.map(([key, value]) => `${key}: ${values[key] ?? 'none'} -> ${value ?? 'none'}`)
     plan.add(isGone ? 'delete' : existing.has(name) ? 'update' : 'create', 'quota', name, details)

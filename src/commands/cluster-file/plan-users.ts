@@ -9,6 +9,7 @@ import { checkPassword, listUsers } from '#clients/client/admin/users.ts'
 import type { ScramMechanism } from '#foundation/security/sasl/scram-credential.ts'
 import { mapFewAtOnce, type PlanContext, requireWithinBrokerLimit } from './plan-context.ts'
 import { checkDeletedSuperusers } from './prune-guards.ts'
+import { userNameProblem } from '#foundation/security/user-names.ts'
 import type { DeclaredUser } from './spec.ts'
 
 export interface CredentialChange {
@@ -39,6 +40,8 @@ export async function planUsers(
   const changes = compared.filter((change) => typeof change === 'object')
   let count = existing.size
   for (const { user, revoked, set } of changes) {
+    const problem = existing.has(user) ? undefined : userNameProblem(user)
+    if (problem !== undefined) plan.problems.push(`${spec.users.get(user)!.at}: ${problem}`)
     const other = existing.get(user)?.find((mechanism) => !spec.users.get(user)!.mechanisms.includes(mechanism))
     if (other !== undefined)
       plan.warnings.add(`${user} keeps its old password for ${other}, which its mechanisms do not name`)

@@ -71,3 +71,10 @@ export function parseSubject(text: string, context: string): string {
   if (splitSubject(subject).name !== '') return subject
   throw new RegistryError('invalidSubject', 'The subject name is empty.')
 }
+
+/** For a new subject. Beside the subject that was meant, its schemas would escape the compatibility check. */
+export function requireTrimmedName(subject: string): void {
+  const { name } = splitSubject(subject)
+  if (name === name.trim()) return
+  throw new RegistryError('invalidSubject', `The subject name ${JSON.stringify(name)} begins or ends with white space.`)
+}

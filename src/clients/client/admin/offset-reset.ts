@@ -82,6 +82,10 @@ const STREAMS_HARM =
   'a streams group keeps its state stores and internal topics, so records that it reads again are counted again; ' +
   "to reset the state too, use Kafka's kafka-streams-application-reset.sh and delete each instance's local state"
 
+const FUTURE_HARM = 'the time is in the future, so the group skips all records that it has not read yet'
+/** A time that is ahead by less may be the present on another machine. */
+const CLOCK_SKEW_MS = 60_000
+
 /** Changes nothing until `commit`. Throws ActiveGroupError, the errors above, Failure, KafkaError or RequestError. */
 export async function planOffsetReset(
   cluster: Cluster,
@@ -99,10 +103,8 @@ export async function planOffsetReset(
   const stored = isShare && group === undefined ? [] : await fetchGroupOffsets(cluster, groupId, isShare, named)
   const current = stored.filter(({ offset }) => offset !== null)
   const partitions = named ?? (await filterExistingPartitions(cluster, current))
-  const logs = await lookup.logOffsets(
-    partitions,
-    typeof to === 'object' && 'timestampMs' in to ? to.timestampMs : undefined,
-  )
+  const timestampMs = typeof to === 'object' && 'timestampMs' in to ? to.timestampMs : undefined
+  const logs = await lookup.logOffsets(partitions, timestampMs)
   const [before, wanted] = [current, listed ?? []].map(
     (list) => new Map(list.map((at) => [clientPartitionKey(at), at.offset])),
   )
@@ -130,7 +132,9 @@ export async function planOffsetReset(
   }
   const isStateful = group?.type === 'streams' && (group.internalTopics ?? []).length > 0
   const movesBack = offsets.some((planned) => planned.from !== null && planned.to < planned.from)
-  return { group, offsets, harm: isStateful && movesBack ? STREAMS_HARM : undefined, commit }
+  const isFuture = timestampMs !== undefined && timestampMs > cluster.env.clock.nowMs() + CLOCK_SKEW_MS
+  const skipsAll = isFuture && offsets.some((planned) => planned.to === planned.end && planned.from !== planned.end)
+  return { group, offsets, harm: isStateful && movesBack ? STREAMS_HARM : skipsAll ? FUTURE_HARM : undefined, commit }
 }
 
 /** Returns each partition once. Throws UnknownPartitionsError for listed partitions, even if their topic is missing. */

@@ -1,5 +1,6 @@
 // Admin client for client quotas: lists and alters them (KIP-546).
 
+import { userNameProblem } from '#foundation/security/user-names.ts'
 import { alterClientQuotas } from '#foundation/protocol/messages/alter-client-quotas.ts'
 import { describeClientQuotas } from '#foundation/protocol/messages/describe-client-quotas.ts'
 import { type QuotaEntity, quotaEntityKey } from '#foundation/security/client-quota.ts'
@@ -31,6 +32,17 @@ export function listQuotas(cluster: Cluster): Promise<ListedQuotas[]> {
 export async function findQuotas(cluster: Cluster, entity: QuotaEntity): Promise<ListedQuotas | undefined> {
   const key = quotaEntityKey(entity)
   return (await listQuotas(cluster)).find((quotas) => quotaEntityKey(quotas.entity) === key)
+}
+
+/** Why the change would create quotas that no client matches, if it would. Throws KafkaError, RequestError. */
+export async function newQuotaProblem(
+  cluster: Cluster,
+  entity: QuotaEntity,
+  changes: Readonly<Record<string, number | null>>,
+): Promise<string | undefined> {
+  const problem = userNameProblem(entity.user ?? '')
+  if (problem === undefined || Object.values(changes).every((value) => value === null)) return undefined
+  return (await findQuotas(cluster, entity)) === undefined ? problem : undefined
 }
 
 export function removeQuotas(cluster: Cluster, { entity, values }: ListedQuotas): Promise<void> {

@@ -75,6 +75,7 @@ test('an incomplete or invalid ACL is rejected with a hint at the right options'
     'add --user a --deny read --topic * --prefix': /would match no topic/,
     'add --user a --deny read --group billing*': /billing\* is not a wildcard[^]*no ACL was added.*--force/,
     'add --user sso:* --deny read --topic t': /User:sso:\* is not a wildcard/,
+    'add --user User:a --allow read --topic t': /two types of principal/,
     'add --user User:a --deny read --topic t': /two types of principal/,
     'add --user a --allow read --topic t --host 10.1.2.3/8': /would allow its whole subnet/,
     'remove --yes': /select the ACLs/,
@@ -86,9 +87,8 @@ test('an incomplete or invalid ACL is rejected with a hint at the right options'
 })
 
 test('a name that is probably a mistake is added with a warning', async () => {
-  const { code, said } = await run('acl add --user User:carol --allow read --group billing*')
+  const { code, said } = await run('acl add --user carol --allow read --group billing*')
   assert.equal(code, 0)
-  assert.match(said, /warning: the principal is User:User:carol/)
   assert.match(said, /warning: \* in billing\* is not a wildcard/)
 })
 

@@ -78,7 +78,7 @@ export function resetOffsetsCommand(getContext: () => CliContext): Command {
     .option('--share', 'if the group does not exist, create a share group')
     .option('--dry-run', 'only show the new offsets (the default)')
     .option('--execute', 'commit the new offsets')
-    .option('-y, --yes', 'confirm that a stateful streams group reads records again')
+    .option('-y, --yes', 'confirm a time in the future, or that a stateful streams group reads records again')
     .option('--json', 'print one JSON object')
     .addHelpText('after', helpEnd)
     .action(async (groupId: string, options: Flags, self: Command) => {
@@ -106,7 +106,7 @@ export function resetOffsetsCommand(getContext: () => CliContext): Command {
         if (harm !== undefined) {
           context.say(`warning: ${harm}`)
           if (options.execute === true && options.yes !== true) {
-            const question = 'Read the records again with the present state?'
+            const question = 'Reset the offsets anyway?'
             await confirm(context, { question, command: self, nothing: 'nothing was changed', ifUnanswered: 'stops' })
           }
         }

@@ -7,6 +7,7 @@ import {
   alterQuotas,
   type ListedQuotas,
   listQuotas,
+  newQuotaProblem,
   findQuotas,
   quotaEntityAsJson,
   quotaEntityFromJson,
@@ -93,7 +94,11 @@ function set(getContext: () => CliContext): Command {
       throw usageError(`give at least one quota: ${OPTIONS.map((option) => `--${option}`).join(', ')}`)
     }
     const context = getContext()
-    await withCluster(context, options, (cluster) => alterQuotas(cluster, entity, changes))
+    await withCluster(context, options, async (cluster) => {
+      const problem = await newQuotaProblem(cluster, entity, changes)
+      if (problem !== undefined) throw usageError(problem)
+      await alterQuotas(cluster, entity, changes)
+    })
     context.say(`changed the quotas of ${nameOf(entity)}`)
   })
 }

@@ -7,6 +7,7 @@ import { listUsers, removeUser, setPassword, findUser } from '#clients/client/ad
 import { hostPort } from '#foundation/base/hosts.ts'
 import { type AclBinding, ACL_WILDCARD } from '#foundation/security/acls/acl-binding.ts'
 import { DiskError } from '#foundation/env/disk.ts'
+import { userNameProblem } from '#foundation/security/user-names.ts'
 import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
 import { protocolUsesTls } from '#foundation/security/security-protocol.ts'
 import { plural } from '#commands/cli-common/terminal/amounts.ts'
@@ -86,7 +87,7 @@ function add(getContext: () => CliContext): Command {
       checkNewAcls(rules, (text) => context.say(text))
       const { clientFiles: directory } = options
       if (directory !== undefined) checkFileName(name)
-      await confirmReplacement(context, name, options, self)
+      await checkName(context, name, options, self)
       const password = await passwordFor(name, options, context)
       if (directory !== undefined && /\p{Cc}/u.test(password)) {
         throw usageError('--client-files: the password must not contain line breaks, tabs or other control characters')
@@ -105,10 +106,13 @@ function add(getContext: () => CliContext): Command {
     })
 }
 
-/** Throws if the user exists, unless the replacement of its password is confirmed. */
-async function confirmReplacement(context: CliContext, name: string, options: Add, self: Command): Promise<void> {
-  if (options.replace === true) return
-  if ((await withCluster(context, options, (cluster) => findUser(cluster, name))) === undefined) return
+/** Throws if the name is a mistake for a new user, or if the user exists and a new password is not confirmed. */
+async function checkName(context: CliContext, name: string, options: Add, self: Command): Promise<void> {
+  const problem = userNameProblem(name)
+  if (options.replace === true && problem === undefined) return
+  const exists = (await withCluster(context, options, (cluster) => findUser(cluster, name))) !== undefined
+  if (!exists && problem !== undefined) throw usageError(problem)
+  if (!exists || options.replace === true) return
   const nothing = `nothing was changed; to add only ACLs, use ${suggestedCommand(context, options, 'acl add --user', name)}`
   if (context.ask === undefined) {
     throw usageError(`user ${name} exists; --replace sets a new password and disconnects its clients\n${nothing}`)

@@ -1,6 +1,6 @@
-// Detects ACLs that probably leave more access than their author means: a Deny that misses its target, and an Allow for
-// more hosts than it names. Unlike those of `unmatchable-acl.ts`, they can be right, so Chronik's tools store them with
-// consent. The Kafka protocol accepts them, as Kafka does.
+// Detects ACLs that probably do not do what their author means: one for a mistyped principal, a Deny that misses its target,
+// and an Allow for more hosts than it names. Unlike those of `unmatchable-acl.ts`, they can be right, so Chronik's tools
+// store them with consent. The Kafka protocol accepts them, as Kafka does.
 
 import { principalWarning, type UserGroupNames } from '../identity/user-group-names.ts'
 import { ACL_WILDCARD, type AclBinding, PatternType, Permission } from './acl-binding.ts'
@@ -14,12 +14,13 @@ export interface KnownPrincipals {
 /** Why the ACL needs consent, if it does. Without `known`, the principal is judged only by its form. */
 export function riskyAclProblem(acl: AclBinding, known: KnownPrincipals | undefined): string | undefined {
   const { principal, host, resourceName: name, patternType } = acl
+  if (/^(User|Group):(User|Group|Webhook):/.test(principal)) return `${principal} names two types of principal`
+  if (/^(User|Group):\s|\s$/.test(principal))
+    return `the name in ${JSON.stringify(principal)} begins or ends with white space`
   if (acl.permission !== Permission.deny) {
     if (parseSubnet(host)?.hasHostBits !== true) return undefined
     return `${host} would allow its whole subnet; give the subnet's own address, or leave out the prefix length`
   }
-  if (/^(User|Group):(User|Group|Webhook):/.test(principal))
-    return `the Deny for ${principal} names two types of principal`
   if (principal.includes(ACL_WILDCARD) && principal !== `User:${ACL_WILDCARD}`)
     return `* in ${principal} is not a wildcard; deny each user, or a group`
   if (name.includes(ACL_WILDCARD) && (name !== ACL_WILDCARD || patternType === PatternType.prefixed)) {

@@ -10,7 +10,7 @@ import { SCHEMA_ID_MAX, type SchemaContent, type SubjectVersion } from '../model
 import { nextSchemaId } from '../state/ids.ts'
 import type { RegistryRecord } from '../state/records.ts'
 import { estimateRegistryEntryBytes, type RegistryTable } from '../state/table.ts'
-import { contextOfSubject, DEFAULT_CONTEXT, GLOBAL_CONTEXT } from '../subjects.ts'
+import { contextOfSubject, requireTrimmedName, DEFAULT_CONTEXT, GLOBAL_CONTEXT } from '../subjects.ts'
 import { requireCheckable } from './checkable.ts'
 import { LATEST_VERSION, type RegistryCommand, type RegistryResult } from './commands.ts'
 import {
@@ -81,7 +81,10 @@ export async function decideRegister(
     throw new RegistryError('invalidSubject', `The context ${GLOBAL_CONTEXT} has no subjects.`)
   }
   // An import must be able to copy all that its source has.
-  if (isNew && !isImport) await requireCheckable(context, version)
+  if (isNew && !isImport) {
+    if (context.table.versions(subject).length === 0) requireTrimmedName(subject)
+    await requireCheckable(context, version)
+  }
   const records = isNew ? recordsOfVersion(context, version) : []
   return { records, result: { registered: await applySchemaOutputFormat(context, version, command.format), isNew } }
 }

@@ -213,7 +213,7 @@ export async function hasSubject(
 const sharedLookup = <Result>({ lookups }: ApiContext, key: string, lookUp: () => Promise<Result>): Promise<Result> =>
   lookups === undefined ? lookUp() : lookups.share(key, lookUp)
 
-function takesPlainJson({ controller }: ApiContext, topic: string): boolean {
+export function takesPlainJson({ controller }: ApiContext, topic: string): boolean {
   const image = controller.image.topics.get(topic)
   return image !== undefined && controller.topicConfigs(image)[PLAIN_JSON_SUBJECT_CONFIG] !== ''
 }

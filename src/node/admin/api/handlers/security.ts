@@ -3,9 +3,16 @@
 import { assert } from '#foundation/base/assert.ts'
 import { addAcls, findAcls, removeAcls, aclAsJson } from '#clients/client/admin/acls.ts'
 import { openCopyWarnings } from '#clients/client/admin/open-copies.ts'
-import { alterQuotas, listQuotas, quotaEntityAsJson, quotaEntityFromJson } from '#clients/client/admin/quotas.ts'
+import {
+  alterQuotas,
+  listQuotas,
+  newQuotaProblem,
+  quotaEntityAsJson,
+  quotaEntityFromJson,
+} from '#clients/client/admin/quotas.ts'
 import { listUsers, removeUser, setPassword, findUser } from '#clients/client/admin/users.ts'
 import { knownPrincipalsAt, principalWarningsAt } from '#kafka/controller/metadata/principal-warnings.ts'
+import { userNameProblem } from '#foundation/security/user-names.ts'
 import { riskyAclProblem } from '#foundation/security/acls/risky-acl.ts'
 import {
   type AclBinding,
@@ -35,6 +42,8 @@ export const securityHandlers: Handlers<Operations> = {
     if (name === ACL_WILDCARD) {
       throw new ApiError('BAD_REQUEST', 'in ACLs, * means every user; choose another name')
     }
+    const problem = userNameProblem(name)
+    if (problem !== undefined) throw new ApiError('BAD_REQUEST', problem)
     if (await hasUser(context, name)) {
       throw new ApiError('DUPLICATE_RESOURCE', `user ${name} already exists`, { status: 409 })
     }
@@ -86,6 +95,8 @@ export const securityHandlers: Handlers<Operations> = {
       throw new ApiError('BAD_REQUEST', '"values" is empty; name at least one quota')
     }
     checkUnicode(entity)
+    const problem = await newQuotaProblem(kafka.cluster, quotaEntityFromJson(entity), values)
+    if (problem !== undefined) throw new ApiError('BAD_REQUEST', problem)
     await alterQuotas(kafka.cluster, quotaEntityFromJson(entity), values)
   },
 }

@@ -29,6 +29,7 @@ import {
   votingReplicas,
 } from '../../cluster-admin.ts'
 import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
+import { takesPlainJson } from '../record-encoding.ts'
 import { ApiError } from '../../errors.ts'
 import { ElectionGrace } from '../../survival/election-grace.ts'
 import { requireCreateOnTopic } from '../access.ts'
@@ -263,7 +264,8 @@ async function detailOf(context: ApiContext, name: string, may: IsAuthorized): P
   const isThere = topic.tiered || partitions.some(({ tier }) => tier !== null)
   const tier = isThere ? tierTotals(partitions) : null
   const index = hasKeyIndex(context.controller.image.topics.get(name)?.configs) && { hasKeyIndex: true as const }
-  return { ...row, configs, ...index, ...relativesOf(context, name, may), tier, partitionsDetail: partitions }
+  const plain = takesPlainJson(context, name) && { takesPlainJson: true as const }
+  return { ...row, configs, ...index, ...plain, ...relativesOf(context, name, may), tier, partitionsDetail: partitions }
 }
 
 /**

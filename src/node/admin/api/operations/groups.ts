@@ -282,7 +282,7 @@ export const groupOperations = {
     details:
       'For a share group this sets the start offsets, and discards the acknowledgements, delivery counts and totals ' +
       'of those partitions. A group that does not exist is created as a classic group. Moving a stateful streams ' +
-      'group back needs `consent`.',
+      'group back needs `consent`, and so does a time in the future that skips records.',
     body: z.strictObject({
       topic: textField(),
       to: withDescription(

@@ -68,6 +68,10 @@ const topicDetail = namedSchema(
     ...topicRow,
     configs: withDescription('The configs that are overridden for this topic.', z.record(z.string(), z.string())),
     hasKeyIndex: withDescription('Present if keys can be looked up.', z.optional(z.literal(true))),
+    takesPlainJson: withDescription(
+      'Present if the values are JSON without a schema id, as `chronik.value.schema.subject` says.',
+      z.optional(z.literal(true)),
+    ),
     companions: withDescription(
       "The topic's schedule, dead-letter and redrive topics, which its deletion leaves behind; absent if it has none.",
       z.optional(
