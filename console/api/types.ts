@@ -27,7 +27,7 @@ export type TopicDetail = Answer<'topic'>
 export type PartitionDetail = TopicDetail['partitionsDetail'][number]
 
 export type ConfigEntry = Answer<'configs'>['configs'][number]
-export type ConfigChange = BodyOf<Operations['changeTopicConfigs']>
+export type ConfigChange = BodyOf<Operations['changeConfigs']>
 
 export type RecordPage = Answer<'records'>
 export type RecordRow = RecordPage['records'][number]

@@ -28,8 +28,8 @@ export class LiveCluster {
   /** The error that explains why the cluster state is unavailable. */
   readonly problem = new Observable<ApiError | undefined>(undefined)
   readonly history = new Observable<StatsByNode>(new Map())
-  /** Oldest first. */
-  readonly events = new Observable<readonly ClusterEvent[]>([])
+  /** Oldest first. Undefined until the first ones have arrived. */
+  readonly events = new Observable<readonly ClusterEvent[] | undefined>(undefined)
   readonly #api: Api
 
   constructor(api: Api) {
@@ -82,7 +82,7 @@ export class LiveCluster {
       this.#api.get('/events', { limit: EVENTS_KEPT }, signal),
     ])
     this.history.set(statsByNode(history))
-    this.events.set(merged(events, this.events.value))
+    this.events.set(merged(events, this.events.value ?? []))
   }
 
   async #read(answer: Response): Promise<void> {
@@ -100,7 +100,7 @@ export class LiveCluster {
       const events = arrived
         .filter(({ event }) => event === 'event')
         .map(({ data }) => JSON.parse(data) as ClusterEvent)
-      if (events.length > 0) this.events.set(merged(this.events.value, events))
+      if (events.length > 0) this.events.set(merged(this.events.value ?? [], events))
     }
   }
 

@@ -87,6 +87,15 @@ test('a time is read as local time, and an incomplete time starts at the beginni
   }
 })
 
+test('a list that starts at a time is extended backwards, also across pages without a match', async () => {
+  const pages = [page(5), { ...page(4), older: '0:4' }, { ...page(), older: '0:2' }, page(0, 1)]
+  const { asked, reader: found } = reader({ from: 'time', at: '1798033569' }, pages)
+  await found.more()
+  for (let i = 0; i < 2; i++) await found.earlier()
+  assert.deepEqual([offsets(found), found.state.value.hasEarlier], [[0, 1, 4, 5], false])
+  assert.partialDeepStrictEqual(asked, [{}, { until: 1_798_033_569_000 }, { before: '0:4' }, { before: '0:2' }])
+})
+
 test('the newest records come first, and paging stops at the end', async () => {
   const newest = reader({ from: 'newest' }, [{ records: [record(1), record(2)], atEnd: true }])
   await newest.reader.more()
@@ -136,7 +145,7 @@ test('a live list has no gap: what is left out can be read as older records', as
   const many = (from: number, length: number) => page(...Array.from({ length }, (_, i) => from + i))
   const { asked, reader: live } = reader({ from: 'newest' }, [
     page(1),
-    many(2, 201),
+    many(2, 501),
     { ...page(300), older: '0:300' },
     page(),
     many(301, 200),
@@ -146,7 +155,7 @@ test('a live list has no gap: what is left out can be read as older records', as
   ])
   await live.more()
   for (let i = 0; i < 2; i++) await live.listen(SHOWN)
-  assert.deepEqual([offsets(live), live.state.value.hasMore], [[300], true])
+  assert.deepEqual([offsets(live), live.state.value.hasMore, live.state.value.hasSkipped], [[300], true, true])
   for (let i = 0; i < 3; i++) await live.listen(SHOWN)
   assert.equal(offsets(live).at(-1), 301)
   await live.more()

@@ -37,6 +37,10 @@ export interface RecordListState extends ScanCounts {
   readonly busy: boolean
   /** The topic has records beyond the end of the list, which `more` reads. */
   readonly hasMore: boolean
+  /** A list that starts at a time may have records before it, which `earlier` reads. */
+  readonly hasEarlier: boolean
+  /** True once the list has jumped to the newest records because too many arrived, until older ones are read. */
+  readonly hasSkipped: boolean
   readonly error: ApiError | undefined
   /** True if following is paused. No records are added, so the rows do not move while the user reads. */
   readonly paused: boolean
@@ -64,9 +68,9 @@ interface Tail {
 const PAGE_ROWS = 50
 /** How many of the newest records to scan when a filter is set. */
 const FILTERED_ROWS = 500
-/** Beyond this many records a second, the list skips to the newest instead of reading them all. */
-const FOLLOWED_MAX = { rows: 200, scanned: 20_000 }
 const ROWS_KEPT = 500
+/** Beyond this many records a second, the list skips to the newest instead of reading them all. */
+const FOLLOWED_MAX = { rows: ROWS_KEPT, scanned: 20_000 }
 const GAPS_KEPT = 5
 const SECOND_MS = 1000
 /**
@@ -93,6 +97,8 @@ export class RecordReader {
     records: [],
     busy: true,
     hasMore: false,
+    hasEarlier: false,
+    hasSkipped: false,
     ...EMPTY_SCAN_COUNTS,
     error: undefined,
     paused: false,
@@ -101,8 +107,11 @@ export class RecordReader {
   })
   readonly #api: Pick<Api, 'get' | 'stream'>
   readonly #search: RecordSearch
+  readonly #start: Start
   readonly #gone = new AbortController()
   #next: string | undefined
+  /** The cursor of the records before a list that starts at a time, once some of them have been read. */
+  #earlier: string | undefined
   #held = false
   #mustRestart = false
   /**
@@ -114,6 +123,8 @@ export class RecordReader {
   constructor(api: Pick<Api, 'get' | 'stream'>, search: RecordSearch) {
     this.#api = api
     this.#search = search
+    this.#start = startOf(search)
+    this.#change({ hasEarlier: this.#start.time !== undefined })
   }
 
   stop(): void {
@@ -130,6 +141,24 @@ export class RecordReader {
       if (this.#search.from !== 'newest') await this.#readForwards()
       else if (this.#tail === undefined) this.#restart(await this.#askNewest())
       else await this.#readOlder(this.#tail)
+    })
+    this.#change({ busy: false })
+  }
+
+  /** Extends a list that starts at a time at its beginning. */
+  async earlier(): Promise<void> {
+    this.#change({ busy: true, error: undefined })
+    await this.#reporting(async () => {
+      for (let isDone = false; !isDone;) {
+        const page = await this.#askNewest(this.#earlier)
+        if (!page.atEnd) throw new ApiError(0, 'INCOMPLETE', INCOMPLETE)
+        this.#earlier = page.older ?? undefined
+        this.#count(page)
+        this.#noteGaps(page)
+        const { records } = this.state.value
+        this.#change({ records: [...unseen(page.records, records), ...records], hasEarlier: page.older !== null })
+        isDone = page.older === null || page.records.length > 0
+      }
     })
     this.#change({ busy: false })
   }
@@ -180,6 +209,7 @@ export class RecordReader {
             rate.rows += update.page.records.length
             rate.scanned += update.page.scanned
             this.#mustRestart = rate.rows > FOLLOWED_MAX.rows || rate.scanned > FOLLOWED_MAX.scanned
+            if (this.#mustRestart) this.#change({ hasSkipped: true })
           }
           if (!this.#mustRestart) this.#apply(update)
           if (this.#mustRestart) return false
@@ -208,7 +238,7 @@ export class RecordReader {
 
   async #readForwards(): Promise<void> {
     for (;;) {
-      const start = this.#next === undefined ? this.#firstStart() : { from: this.#next }
+      const start = this.#next === undefined ? this.#start : { from: this.#next }
       const page = await this.#ask({ ...start, limit: PAGE_ROWS })
       this.#next = page.next
       this.#count(page)
@@ -218,20 +248,12 @@ export class RecordReader {
     }
   }
 
-  #firstStart(): Start {
-    const { partition, from, at } = this.#search
-    if (from === 'offset' && at !== '') return { partition, offset: at }
-    const time = from === 'time' ? parseLocalTime(at) : undefined
-    if (time?.ok === true) return { partition, time: Math.max(0, time.timeMs) }
-    return { partition, offset: 0 }
-  }
-
   /**
    * Appends older records to the list. Pauses live updates first, because new records would push the older ones out
    * again.
    */
   async #readOlder(start: Tail): Promise<void> {
-    this.pause(true)
+    this.#change({ paused: true, hasSkipped: false })
     let tail = start
     while (tail.older !== null && tail.records.length === start.records.length) {
       const page = await this.#askNewest(tail.older)
@@ -247,11 +269,15 @@ export class RecordReader {
   }
 
   /**
-   * Fetches the newest records. If the node's scan stops before reaching the newest record, retries with a smaller
+   * Fetches the newest records, or those before a cursor or the search's time. If the node's scan stops before reaching the newest record, retries with a smaller
    * count.
    */
   async #askNewest(before?: string): Promise<RecordPage> {
-    const place = before === undefined ? { partition: this.#search.partition } : { before }
+    const { time } = this.#start
+    const place =
+      before === undefined
+        ? { partition: this.#search.partition, ...(time !== undefined && { until: time }) }
+        : { before }
     let latest = isFiltered(this.#search) ? FILTERED_ROWS : PAGE_ROWS
     for (;;) {
       const page = await this.#ask({ ...place, latest })
@@ -313,6 +339,14 @@ export class RecordReader {
   #change(some: Partial<RecordListState>): void {
     this.state.set({ ...this.state.value, ...some })
   }
+}
+
+/** Where a list that is read forwards begins. */
+function startOf({ partition, from, at }: RecordSearch): Start {
+  if (from === 'offset' && at !== '') return { partition, offset: at }
+  const time = from === 'time' ? parseLocalTime(at) : undefined
+  if (time?.ok === true) return { partition, time: Math.max(0, time.timeMs) }
+  return { partition, offset: 0 }
 }
 
 const INCOMPLETE = 'Not every partition could be read in time. Try again, or select one partition.'

@@ -35,21 +35,26 @@ export function DebouncedSearch(props: {
   return <SearchField label={props.label} value={typed} onChange={setTyped} />
 }
 
-export function DebouncedInput(props: {
+interface FilterInputProps {
   readonly label: string
   readonly hint?: string
   readonly type: 'text' | 'number'
   readonly value: string
-  readonly done: (value: string) => void
-}) {
-  const [typed, setTyped] = useDebouncedInput(props.value, props.done)
+}
+
+export function DebouncedInput({ done, ...props }: FilterInputProps & { readonly done: (value: string) => void }) {
+  const [typed, setTyped] = useDebouncedInput(props.value, done)
+  return <FilterInput {...props} value={typed} onInput={setTyped} />
+}
+
+export function FilterInput(props: FilterInputProps & { readonly onInput: (value: string) => void }) {
   const common = {
     class: 'typed',
     'aria-label': props.label,
     placeholder: props.hint ?? props.label,
     spellcheck: false,
-    value: typed,
-    onInput: (event: { readonly currentTarget: HTMLInputElement }) => setTyped(event.currentTarget.value),
+    value: props.value,
+    onInput: (event: { readonly currentTarget: HTMLInputElement }) => props.onInput(event.currentTarget.value),
   }
   if (props.type === 'number') return <input type="number" min={0} {...common} />
   return <input type="text" {...common} />

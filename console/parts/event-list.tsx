@@ -8,11 +8,14 @@ import { foldEvents, type ShownEvent } from '../words/event-folding.ts'
 import { count, formatDateTime, formatDateToSecond } from '../words/format.ts'
 import { ClientSuppliedName } from './name.tsx'
 
-/** Oldest first. */
-export function useShownEvents({ isFolded = true } = {}): readonly ShownEvent[] {
+/** Oldest first. Undefined while they are not known. */
+export function useShownEvents({ isFolded = true } = {}): readonly ShownEvent[] | undefined {
   const { live } = useApp()
   const [events, cluster] = [useObservable(live.events), useObservable(live.cluster)]
-  return useMemo(() => (isFolded ? foldEvents(events, cluster?.nodes ?? []) : events), [events, cluster, isFolded])
+  return useMemo(
+    () => (isFolded && events ? foldEvents(events, cluster?.nodes ?? []) : events),
+    [events, cluster, isFolded],
+  )
 }
 
 export function EventList(props: { readonly events: readonly ShownEvent[] }) {

@@ -4,6 +4,7 @@
 import type { RecordRow } from '../api/types.ts'
 import type { RecordSearch } from '../live/records.ts'
 import { useApiQuery } from '../live/use-api-query.ts'
+import { useTopic } from '../live/use-topic.ts'
 import { Panel } from './page.tsx'
 import { RecordTable } from './record-table.tsx'
 import { WarningBanner } from './state.tsx'
@@ -17,8 +18,7 @@ interface LatestOfKeyProps {
 }
 
 export function LatestOfKey(props: LatestOfKeyProps) {
-  const name = props.search.topic
-  const { data } = useApiQuery(`key index of ${name}`, (api, signal) => api.get('/topics/{name}', { name }, signal))
+  const { data } = useTopic(props.search.topic)
   if (data === undefined) return null
   return (
     <div class="latest-of-key">

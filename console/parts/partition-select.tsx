@@ -1,6 +1,6 @@
 // Selects one partition of a topic, or none in particular.
 
-import { useApiQuery } from '../live/use-api-query.ts'
+import { useTopic } from '../live/use-topic.ts'
 
 interface Props {
   /** The label of the empty choice. */
@@ -10,7 +10,7 @@ interface Props {
 }
 
 export function PartitionSelect({ topic: name, ...props }: Props & { readonly topic: string }) {
-  const topic = useApiQuery(`topic ${name}`, (api, signal) => api.get('/topics/{name}', { name }, signal))
+  const topic = useTopic(name)
   return <PartitionOptions count={topic.data?.partitions ?? 0} {...props} />
 }
 

@@ -20,10 +20,12 @@ type Encoding = 'schema' | PrimitiveFormat
 
 /** The encoding that a topic's keys or values appear to use. */
 interface Expected {
-  /** The subject named after the topic, or else the subject of the topic's newest message. */
+  /** The subject named after the topic, or else that of its newest message. None if its config asks for plain JSON. */
   readonly subject: string | undefined
   /** The Protobuf message type of the topic's newest message. */
   readonly message: string | undefined
+  /** Whether there are messages, and the newest are all text without a schema id. */
+  readonly isPlain: boolean
   readonly binaryFormats: readonly PrimitiveFormat[]
   /** False if the registry or the topic could not be read. */
   readonly isComplete: boolean
@@ -95,28 +97,32 @@ export async function expectedOf(
   const unknown = (error: unknown): undefined => {
     if (!(error instanceof ApiError) && !signal.aborted) throw error
   }
-  const [subjects, page] = await Promise.all([
+  const [subjects, page, detail] = await Promise.all([
     api.registry<string[]>('/subjects', { subjectPrefix: `${topic}-` }, signal).catch(unknown),
     api.get('/topics/{name}/records', { name: topic, latest: SAMPLE, decode: 'true' }, signal).catch(unknown),
+    api.get('/topics/{name}', { name: topic }, signal).catch(unknown),
   ])
   const records = page?.records ?? []
   const of = (part: KeyOrValue): Expected => {
     const newest = records.map((record) => record[`${part}Decoded`]).findLast((decoded) => decoded?.json !== undefined)
+    const subject = subjects?.find((name) => name === `${topic}-${part}`) ?? newest?.subject
+    const given = records.filter((record) => record[part] !== null)
     return {
-      subject: subjects?.find((name) => name === `${topic}-${part}`) ?? newest?.subject,
+      subject: part === 'value' && detail?.takesPlainJson ? undefined : subject,
+      isPlain: given.length > 0 && given.every((record) => 'text' in record[part]! && !record[`${part}Decoded`]),
       message: newest?.message,
       binaryFormats: guessSerializerFormats(records, part),
-      isComplete: subjects !== undefined && page !== undefined,
+      isComplete: subjects !== undefined && page !== undefined && detail !== undefined,
     }
   }
   return { key: of('key'), value: of('value') }
 }
 
 /**
- * The initial encoding: the format selected in the message list, else the topic's schema if there is one, else text.
+ * The initial encoding: the format selected in the message list, else the topic's schema if its messages use one, else text.
  */
 function defaultEncoding(search: RecordSearch, part: KeyOrValue, expected: Expected | undefined): Encoding {
-  return search[`${part}Format`] || (expected?.subject === undefined ? 'string' : 'schema')
+  return search[`${part}Format`] || (expected?.subject === undefined || expected.isPlain ? 'string' : 'schema')
 }
 
 /**
@@ -161,8 +167,17 @@ function EncodingWarning(props: {
   readonly encoding: Encoding
 }) {
   const { part, expected, encoding } = props
-  if (expected === undefined || encoding === 'schema') return null
-  const { subject, binaryFormats, isComplete } = expected
+  if (expected === undefined) return null
+  const { subject, isPlain, binaryFormats, isComplete } = expected
+  if (subject !== undefined && isPlain) {
+    return (
+      <WarningBanner>
+        The subject {subject} exists, but this topic's newest {part}s are text without a schema id.
+        {encoding === 'schema' && ' Its consumers may fail on the five bytes that the schema id adds.'}
+      </WarningBanner>
+    )
+  }
+  if (encoding === 'schema') return null
   if (subject !== undefined) {
     return (
       <WarningBanner>

@@ -1,9 +1,10 @@
 // Sets, changes and removes the quotas of one entity.
 
 import { useState } from 'preact/hooks'
+import { type Api, ApiError } from '../api/client.ts'
 import type { QuotaRow } from '../api/types.ts'
 import { useApp } from '../live/app.ts'
-import { QUOTA_ENTITY_LABELS, entityText, type EntityType, QUOTA_TYPES } from '../words/quota.ts'
+import { QUOTA_ENTITY_LABELS, entityText, type EntityType, QUOTA_TYPES, quotaText } from '../words/quota.ts'
 import { Field, FormDialog } from './dialog.tsx'
 
 type Entity = QuotaRow['entity']
@@ -33,7 +34,13 @@ export function QuotaDialog({ existing, onDone, onClose }: DialogProps & { reado
     if (text === undefined || (text === '' && existing?.values[name] === undefined)) return []
     return [[name, text === '' ? null : Number(text)]]
   })
-  const act = async (): Promise<void> => {
+  const act = async (consent: boolean): Promise<void> => {
+    if (existing === undefined && !consent)
+      await refuseReplacement(
+        api,
+        entity,
+        changes.map(([name]) => name),
+      )
     await api.send('PATCH', '/quotas', { entity, values: Object.fromEntries(changes) })
     done.say(`Saved the quotas of ${entityText(entity)}.`)
     onDone()
@@ -45,6 +52,7 @@ export function QuotaDialog({ existing, onDone, onClose }: DialogProps & { reado
       wide
       ready={changes.length > 0}
       act={act}
+      input={JSON.stringify([entity, changes])}
       onClose={onClose}
     >
       {existing === undefined && <EntityChoice entity={entity} onChange={setEntity} />}
@@ -64,6 +72,16 @@ export function QuotaDialog({ existing, onDone, onClose }: DialogProps & { reado
       </div>
     </FormDialog>
   )
+}
+
+/** Throws ApiError, which asks for consent, if the entity already has one of these quotas. */
+async function refuseReplacement(api: Api, entity: Entity, names: readonly string[]): Promise<void> {
+  const { quotas } = await api.get('/quotas', {})
+  const { values = {} } = quotas.find((row) => entityText(row.entity) === entityText(entity)) ?? {}
+  const replaced = QUOTA_TYPES.filter(({ name }) => names.includes(name) && name in values)
+  if (replaced.length === 0) return
+  const texts = replaced.map((type) => `${type.label.toLowerCase()} ${quotaText(type, values[type.name])}`)
+  throw new ApiError(409, 'CONSENT_REQUIRED', `This replaces a quota of ${entityText(entity)}: ${texts.join(', ')}.`)
 }
 
 function EntityChoice({ entity, onChange }: { readonly entity: Entity; readonly onChange: (entity: Entity) => void }) {

@@ -3,15 +3,13 @@
 import { href } from '../live/route.ts'
 import { useApiQuery } from '../live/use-api-query.ts'
 import { bytes, count, duration, UNKNOWN } from '../words/format.ts'
-import { type PartitionReassignmentRow, formatReassignmentProgress } from '../words/moves.ts'
+import { type PartitionReassignmentRow, formatReassignmentProgress, METADATA_TOPIC } from '../words/moves.ts'
 import { ClientSuppliedName } from './name.tsx'
 import { Panel } from './page.tsx'
 import { ErrorPanel } from './state.tsx'
 
 const SHOWN = 20
 const EVERY_MS = 2000
-/** The metadata log has no topic page to link to. */
-const METADATA_TOPIC = '__cluster_metadata'
 
 export function Reassignments() {
   const { data, error } = useApiQuery(

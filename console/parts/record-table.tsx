@@ -112,8 +112,7 @@ function Time({ record }: { readonly record: RecordRow }) {
   const [date, time] = formatDateTime(atMs).slice(0, -zone.length).split(' ')
   return (
     <>
-      <span class="day">{date} </span>
-      {time}
+      {date} {time}
       <span class="zone quiet">{zone}</span>
     </>
   )

@@ -46,15 +46,16 @@ export function RegisterSchemaDialog(props: {
   const [draft, setDraft] = useState(props.start)
   // The mode is read once the subject is typed in full, because each denied request is logged.
   const [entered, setEntered] = useState(draft.subject)
-  const mode = useRegistryMode(entered === draft.subject ? entered : '')
   const [checked, setChecked] = useState<{ readonly draft: SchemaDraft; readonly verdict?: Verdict }>()
   const change = (changed: Partial<SchemaDraft>): void => setDraft({ ...draft, ...changed })
-  const { subject } = draft
+  // A subject that the dialog was opened for exists, whatever its spelling.
+  const subject = props.start.subject || draft.subject.trim()
+  const mode = useRegistryMode(entered === draft.subject ? subject : '')
   const isFilled = subject !== '' && draft.schema.trim() !== ''
   const check = async (form: HTMLFormElement | null): Promise<void> => {
     if (form?.reportValidity() === false) return
     setChecked({ draft })
-    const verdict = await checkSchema(api, draft)
+    const verdict = await checkSchema(api, { ...draft, subject })
     setChecked((now) => (now?.draft === draft ? { draft, verdict } : now))
   }
   const register = async (): Promise<void> => {
@@ -90,7 +91,7 @@ export function RegisterSchemaDialog(props: {
               autofocus
               autocomplete="off"
               spellcheck={false}
-              value={subject}
+              value={draft.subject}
               onInput={(event) => change({ subject: event.currentTarget.value })}
               onBlur={(event) => setEntered(event.currentTarget.value)}
             />

@@ -13,12 +13,15 @@ import { OffsetInput, type OffsetResetSelection, OffsetResetTable } from './rese
 import { WarningBanner } from './state.tsx'
 import { TimeInput } from './time-input.tsx'
 
-type Target = 'earliest' | 'latest' | 'time' | 'offset'
+/** Empty until the user has chosen one, because each can lose or repeat messages. */
+type Target = '' | 'earliest' | 'latest' | 'time' | 'offset'
 
 /** The target of the reset. `time` and `offset` hold the raw input text. */
 interface Goal {
   readonly target: Target
   readonly time: string
+  /** Parsed as it is typed, so that a relative time is the same in the dry run and in the reset. */
+  readonly timeMs?: number | undefined
   readonly offset: string
 }
 
@@ -28,6 +31,17 @@ const ALL_PARTITIONS: OffsetResetSelection = { excluded: new Set(), offsets: new
 function onlyPartition({ offsets }: GroupDetail, { topic, partition }: GroupOffset): OffsetResetSelection {
   const others = offsets.filter((row) => row.topic === topic && row.partition !== partition)
   return { offsets: new Map([[partition, '']]), excluded: new Set(others.map((row) => row.partition)) }
+}
+
+/** The topic that the user most likely came for: that of a stuck partition, or else of the one with the most lag. */
+function worstTopic({ offsets }: GroupDetail): string | undefined {
+  const isStuck = ({ status }: GroupOffset): number => Number(status === 'stuck')
+  return offsets.toSorted((a, b) => isStuck(b) - isStuck(a) || (b.lag ?? 0) - (a.lag ?? 0))[0]?.topic
+}
+
+function timeMsOf(text: string): number | undefined {
+  const time = parseLocalTime(text)
+  return time.ok ? time.timeMs : undefined
 }
 
 export function ResetOffsets(props: {
@@ -40,12 +54,8 @@ export function ResetOffsets(props: {
   const { group, skipped, onDone, onClose } = props
   const { api, done } = useApp()
   const topics = [...new Set(group.offsets.map(({ topic }) => topic))]
-  const [topic, setTopic] = useState(skipped?.topic ?? topics[0] ?? '')
-  const [goal, setGoal] = useState<Goal>({
-    target: skipped === undefined ? 'earliest' : 'offset',
-    time: '',
-    offset: '',
-  })
+  const [topic, setTopic] = useState(skipped?.topic ?? worstTopic(group) ?? '')
+  const [goal, setGoal] = useState<Goal>({ target: skipped === undefined ? '' : 'offset', time: '', offset: '' })
   const [choice, setChoice] = useState(skipped === undefined ? ALL_PARTITIONS : onlyPartition(group, skipped))
   const detail = useApiQuery(
     `topic ${topic}`,
@@ -53,7 +63,6 @@ export function ResetOffsets(props: {
     REFRESH_MS,
   )
   const partitions = detail.data?.partitionsDetail ?? []
-  // Memoized, so that a relative time is the same in the dry run and in the reset.
   const reset = useMemo(
     () => (group.members > 0 ? undefined : resetOf({ ...goal, topic, choice, partitionCount: partitions.length })),
     [goal, topic, choice, partitions.length, group.members],
@@ -64,6 +73,8 @@ export function ResetOffsets(props: {
   )
   const act = async (consent: boolean): Promise<void> => {
     if (reset === undefined) return
+    // Fails if the group has been deleted meanwhile, which the reset would create again.
+    await api.get('/groups/{id}', { id: group.id })
     const { offsets } = await api.send('POST', '/groups/{id}/offsets', { id: group.id, ...reset, consent })
     done.say(`Reset the offsets of ${pluralize(offsets.length, 'partition')} of ${topic}.`)
     onDone()
@@ -114,7 +125,11 @@ export function ResetOffsets(props: {
           totals of these partitions start from zero.
         </p>
       )}
-      {problem !== undefined && <p class="problem">{problem.message}</p>}
+      {problem !== undefined && (
+        <p class="problem" role="status">
+          {problem.message}
+        </p>
+      )}
     </FormDialog>
   )
 }
@@ -149,6 +164,9 @@ function TargetFields({ goal, onChange }: { readonly goal: Goal; readonly onChan
     <>
       <Field label="Reset to">
         <select value={target} onChange={(event) => onChange({ ...goal, target: event.currentTarget.value as Target })}>
+          <option value="" disabled>
+            Select a target
+          </option>
           <option value="earliest">Earliest: consume everything again</option>
           <option value="latest">Latest: skip all existing messages</option>
           <option value="time">Timestamp: the first message at or after it</option>
@@ -157,7 +175,7 @@ function TargetFields({ goal, onChange }: { readonly goal: Goal; readonly onChan
       </Field>
       {target === 'time' && (
         <Field label="Time">
-          <TimeInput value={time} onInput={(text) => onChange({ ...goal, time: text })} />
+          <TimeInput value={time} onInput={(text) => onChange({ ...goal, time: text, timeMs: timeMsOf(text) })} />
         </Field>
       )}
       {target === 'offset' && (
@@ -183,12 +201,9 @@ function resetOf(
   const { topic, target, choice, partitionCount } = form
   const all = Array.from({ length: partitionCount }, (_, partition) => partition)
   const partitions = all.filter((partition) => !choice.excluded.has(partition))
-  if (partitions.length === 0) return undefined
+  if (target === '' || partitions.length === 0) return undefined
   const scope = partitions.length === all.length ? { topic } : { topic, partitions }
-  if (target === 'time') {
-    const time = parseLocalTime(form.time)
-    return time.ok ? { ...scope, to: { time: time.timeMs } } : undefined
-  }
+  if (target === 'time') return form.timeMs === undefined ? undefined : { ...scope, to: { time: form.timeMs } }
   if (target !== 'offset') return { ...scope, to: target }
   const typed = partitions
     .map((partition) => ({ partition, text: choice.offsets.get(partition) || form.offset }))

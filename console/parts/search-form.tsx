@@ -4,7 +4,7 @@ import { useRef, useState } from 'preact/hooks'
 import { RECORD_FILTERS, type RecordSearch } from '../live/records.ts'
 import { href } from '../live/route.ts'
 import { parseLocalTime } from '../words/when.ts'
-import { DebouncedInput, useDebouncedInput } from './debounced-input.tsx'
+import { DebouncedInput, FilterInput, useDebouncedInput } from './debounced-input.tsx'
 import { activeFilterGroups, FILTER_GROUPS, type FilterGroup, MoreFilters } from './more-filters.tsx'
 import { PartitionSelect } from './partition-select.tsx'
 import { Search as SearchField } from './search.tsx'
@@ -16,6 +16,7 @@ export function SearchForm(props: {
 }) {
   const { search, find } = props
   const [text, setText] = useDebouncedInput(search.contains, (contains) => find({ contains }))
+  const [key, setKey] = useDebouncedInput(search.key, (typed) => find({ key: typed }))
   const [isExpanded, setExpanded] = useState(false)
   // A group stays after its last field is emptied, because the user may be about to type again.
   const inUse = useRef(new Set<FilterGroup>())
@@ -54,12 +55,9 @@ export function SearchForm(props: {
           value={search.partition}
           onChange={(partition) => find({ partition })}
         />
-        <DebouncedInput label="Key" type="text" value={search.key} done={(key) => find({ key })} />
+        <FilterInput label="Key" type="text" value={key} onInput={setKey} />
         <SearchField label="Find text in messages" value={text} onChange={setText} />
-        <a
-          class="button"
-          href={href(['messages', search.topic, 'search'], { words: text, partition: search.partition })}
-        >
+        <a class="button" href={wholeTopicHref({ ...search, key, contains: text })}>
           Search whole topic
         </a>
         <button type="button" aria-expanded={isExpanded} aria-controls="more-filters" onClick={toggle}>
@@ -74,6 +72,21 @@ export function SearchForm(props: {
       />
     </>
   )
+}
+
+/** The search of the whole topic has no filters, so it looks for the key and the header value as text. */
+function wholeTopicHref({
+  topic,
+  key,
+  headerValue,
+  contains,
+  partition,
+  keyFormat,
+  valueFormat,
+}: RecordSearch): string {
+  const phrases = [key, headerValue].map((text) => (/\s/.test(text) ? `"${text}"` : text))
+  const words = [...phrases, contains].filter((text) => text !== '').join(' ')
+  return href(['messages', topic, 'search'], { words, partition, keyFormat, valueFormat })
 }
 
 /** A time field that triggers the search once its text is a valid time. */

@@ -67,6 +67,10 @@ export function QueryResultView<T>(props: {
     )
   }
   if (error !== undefined && error.status !== 401) return <ErrorPanel error={error} again={again} />
+  return <Loading />
+}
+
+export function Loading() {
   return (
     <p class="loading" role="status">
       Loading…

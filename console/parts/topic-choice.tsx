@@ -1,7 +1,7 @@
 // A topic picker with search.
 
 import { useState } from 'preact/hooks'
-import { useApiQuery } from '../live/use-api-query.ts'
+import { RARE_CHANGES_MS, useApiQuery } from '../live/use-api-query.ts'
 import { bytes, count, pluralize } from '../words/format.ts'
 import { Search } from './search.tsx'
 import { EmptyPlaceholder, QueryResultView } from './state.tsx'
@@ -10,7 +10,11 @@ const SHOWN = 50
 
 export function TopicPicker({ choose }: { readonly choose: (name: string) => void }) {
   const [search, setSearch] = useState('')
-  const topics = useApiQuery(`choice ${search}`, (api, signal) => api.get('/topics', { search, limit: SHOWN }, signal))
+  const topics = useApiQuery(
+    `choice ${search}`,
+    (api, signal) => api.get('/topics', { search, limit: SHOWN }, signal),
+    RARE_CHANGES_MS,
+  )
   return (
     <>
       <p class="lead">Select a topic.</p>

@@ -5,19 +5,17 @@ import { messageOfError } from '#foundation/base/error-text.ts'
 import type { TopicDetail } from '../api/types.ts'
 import { useApp } from '../live/app.ts'
 import { href } from '../live/route.ts'
-import { useApiQuery } from '../live/use-api-query.ts'
+import type { ApiQueryResult } from '../live/use-api-query.ts'
+import { useTopic } from '../live/use-topic.ts'
 import { bytes, pluralize } from '../words/format.ts'
 import { Field, FormDialog } from './dialog.tsx'
-import { WarningBanner } from './state.tsx'
+import { UnknownNotice, WarningBanner } from './state.tsx'
 
 const REFRESH_MS = 2000
 
-const useTopic = (name: string) =>
-  useApiQuery(`contents ${name}`, (api, signal) => api.get('/topics/{name}', { name }, signal), REFRESH_MS).data
-
 /** Says how much a deletion takes and from whom, or that the cluster will refuse it. */
-function TopicContents({ data }: { readonly data: TopicDetail | undefined }) {
-  if (data === undefined) return null
+function TopicContents({ topic: { data, error } }: { readonly topic: ApiQueryResult<TopicDetail> }) {
+  if (data === undefined) return <UnknownNotice what="what the topic holds" error={error} />
   if (data.protection !== undefined)
     return <WarningBanner>The cluster will refuse this, because {data.protection}.</WarningBanner>
   return (
@@ -44,7 +42,7 @@ export function DeleteTopic({ name, onClose }: { readonly name: string; readonly
   const { api, done } = useApp()
   const [typed, setTyped] = useState('')
   const [chosen, setChosen] = useState<readonly string[]>([])
-  const data = useTopic(name)
+  const described = useTopic(name, REFRESH_MS)
   const act = async (consent: boolean): Promise<void> => {
     // The topic goes first, so that the broker does not create its dead-letter topic again.
     await api.send('DELETE', '/topics/{name}', { name, consent })
@@ -68,8 +66,8 @@ export function DeleteTopic({ name, onClose }: { readonly name: string; readonly
       onClose={onClose}
     >
       <p>The topic and all its messages are deleted from every node. This cannot be undone.</p>
-      <TopicContents data={data} />
-      {data?.companions?.map(({ topic, role, owner, contents, shared }) =>
+      <TopicContents topic={described} />
+      {described.data?.companions?.map(({ topic, role, owner, contents, shared }) =>
         role === 'schedule' && owner === name ? (
           <p key={topic}>
             {topic} is emptied, which deletes {contents}.
@@ -105,7 +103,7 @@ export function PurgeTopicDialog(props: {
 }) {
   const { name, onDone, onClose } = props
   const { api, done } = useApp()
-  const data = useTopic(name)
+  const described = useTopic(name, REFRESH_MS)
   const act = async (consent: boolean): Promise<void> => {
     await api.send('DELETE', '/topics/{name}/records', { name, consent })
     done.say(`Deleted all messages of ${name}.`)
@@ -123,7 +121,7 @@ export function PurgeTopicDialog(props: {
         All current messages are deleted from every node. This cannot be undone. The topic, its configs and its
         committed offsets are kept.
       </p>
-      <TopicContents data={data} />
+      <TopicContents topic={described} />
     </FormDialog>
   )
 }

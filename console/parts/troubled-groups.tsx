@@ -14,7 +14,7 @@ import { escapeInvisibleCharacters } from '../words/visible.ts'
 import { ProblemMark } from './group-progress.tsx'
 import { ClientSuppliedName } from './name.tsx'
 import { Panel } from './page.tsx'
-import { WarningBanner } from './state.tsx'
+import { UnknownNotice, WarningBanner } from './state.tsx'
 
 const REFRESH_MS = 15_000
 const GROUPS_MAX = 5
@@ -25,7 +25,7 @@ const urgencyOf = ({ status }: GroupVerdict): number =>
 
 export function TroubledGroups() {
   const { data, error } = useApiQuery('groups', fetchAllGroups, REFRESH_MS)
-  if (error !== undefined) return <WarningBanner>The status of the groups is unknown: {error.message}</WarningBanner>
+  if (error !== undefined) return <UnknownNotice what="the status of the groups" error={error} />
   if (data === undefined) return null
   const groups = data.groups
     .filter(needsAttention)

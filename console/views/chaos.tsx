@@ -5,7 +5,7 @@ import { ApiError, expandPath } from '../api/client.ts'
 import type { ChaosReport } from '../api/types.ts'
 import { useApp } from '../live/app.ts'
 import { download } from '../live/download.ts'
-import { useApiQuery } from '../live/use-api-query.ts'
+import { RARE_CHANGES_MS, useApiQuery } from '../live/use-api-query.ts'
 import { Page } from '../parts/page.tsx'
 import { type Column, SortedTable } from '../parts/sorting.tsx'
 import { EmptyPlaceholder, QueryResultView } from '../parts/state.tsx'
@@ -38,7 +38,7 @@ const columns: readonly Column<ChaosReport>[] = [
 ]
 
 export function Chaos() {
-  const reports = useApiQuery('chaos', (api, signal) => api.get('/chaos', {}, signal))
+  const reports = useApiQuery('chaos', (api, signal) => api.get('/chaos', {}, signal), RARE_CHANGES_MS)
   return (
     <Page title="Chaos reports">
       <p class="lead">

@@ -4,9 +4,11 @@ import { useState } from 'preact/hooks'
 import type { ClusterEvent } from '../api/types.ts'
 import { changeQuery } from '../live/route.ts'
 import { EventList, useShownEvents } from '../parts/event-list.tsx'
+import { LiveResultView } from '../parts/live-result.tsx'
 import { Page, Panel } from '../parts/page.tsx'
 import { Search } from '../parts/search.tsx'
 import { EmptyPlaceholder } from '../parts/state.tsx'
+import type { ShownEvent } from '../words/event-folding.ts'
 import { count, formatDay } from '../words/format.ts'
 import type { ViewProps } from './views.ts'
 
@@ -27,16 +29,10 @@ const kinds: Readonly<Record<string, string>> = {
 }
 
 export function Events({ query }: ViewProps) {
-  const [shown, setShown] = useState(SHOWN)
   const { kind = '', level = '', search = '' } = query
   // A search finds every node's own report.
   const events = useShownEvents({ isFolded: search === '' })
   const find = (changed: Record<string, string>): void => changeQuery(['events'], changed)
-  const found = events
-    .filter((event) => kind === '' || event.kind === kind)
-    .filter((event) => level === '' || event.level !== 'info')
-    .filter((event) => textOf(event).includes(search.toLowerCase()))
-    .toReversed()
   return (
     <Page title="Events">
       <div class="tools">
@@ -58,6 +54,21 @@ export function Events({ query }: ViewProps) {
           Only warnings and errors
         </label>
       </div>
+      <LiveResultView data={events}>{(all) => <Found events={all} query={query} />}</LiveResultView>
+    </Page>
+  )
+}
+
+function Found({ events, query }: { readonly events: readonly ShownEvent[] } & Pick<ViewProps, 'query'>) {
+  const [shown, setShown] = useState(SHOWN)
+  const { kind = '', level = '', search = '' } = query
+  const found = events
+    .filter((event) => kind === '' || event.kind === kind)
+    .filter((event) => level === '' || event.level !== 'info')
+    .filter((event) => textOf(event).includes(search.toLowerCase()))
+    .toReversed()
+  return (
+    <>
       {found.length === 0 && (
         <EmptyPlaceholder title={events.length === 0 ? 'No events yet' : 'No event matches'}>
           Each node keeps its recent events in memory until it restarts.
@@ -76,7 +87,7 @@ export function Events({ query }: ViewProps) {
           <span>{count(found.length - shown)} more</span>
         </nav>
       )}
-    </Page>
+    </>
   )
 }
 

@@ -6,11 +6,13 @@ import { useApp } from '../live/app.ts'
 import { href } from '../live/route.ts'
 import { useObservable } from '../live/use-observable.ts'
 import { EventList, useShownEvents } from '../parts/event-list.tsx'
+import { LiveResultView } from '../parts/live-result.tsx'
 import { NodeCards } from '../parts/machine-card.tsx'
+import { OfflineTopics } from '../parts/offline-topics.tsx'
 import { Page, Panel } from '../parts/page.tsx'
 import { TopicsWithFindings } from '../parts/payload-findings.tsx'
 import { Reassignments } from '../parts/reassignments.tsx'
-import { EmptyPlaceholder, ErrorPanel } from '../parts/state.tsx'
+import { EmptyPlaceholder } from '../parts/state.tsx'
 import { TrafficCharts } from '../parts/traffic.tsx'
 import { TroubledGroups } from '../parts/troubled-groups.tsx'
 import { pluralize } from '../words/format.ts'
@@ -19,31 +21,26 @@ import { clusterProblems, dependsOnRack, summarizeHealth } from '../words/quorum
 const EVENTS_SHOWN = 6
 
 export function Overview() {
-  const { live } = useApp()
-  const cluster = useObservable(live.cluster)
-  const problem = useObservable(live.problem)
-  const connection = useObservable(live.connection)
-  if (cluster === undefined) {
-    return (
-      <Page title="Overview">
-        {problem !== undefined && problem.status !== 401 ? (
-          <ErrorPanel error={problem} />
-        ) : (
-          <p class="loading">Loading…</p>
-        )}
-      </Page>
-    )
-  }
+  const cluster = useObservable(useApp().live.cluster)
   return (
     <Page title="Overview">
-      {connection !== 'lost' && <TroubledGroups />}
-      {connection !== 'lost' && <TopicsWithFindings />}
-      {connection !== 'lost' && <State cluster={cluster} />}
-      <NodeCards cluster={cluster} isStale={connection === 'lost'} />
-      {connection !== 'lost' && isChanging(cluster) && <Reassignments />}
+      <LiveResultView data={cluster}>{(data) => <Cluster cluster={data} />}</LiveResultView>
+    </Page>
+  )
+}
+
+function Cluster({ cluster }: { readonly cluster: ClusterStatus }) {
+  const isStale = useObservable(useApp().live.connection) === 'lost'
+  return (
+    <>
+      {!isStale && <TroubledGroups />}
+      {!isStale && <TopicsWithFindings />}
+      {!isStale && <State cluster={cluster} />}
+      <NodeCards cluster={cluster} isStale={isStale} />
+      {!isStale && isChanging(cluster) && <Reassignments />}
       <TrafficCharts nodes={cluster.nodes} />
       <Latest />
-    </Page>
+    </>
   )
 }
 
@@ -55,11 +52,12 @@ function State({ cluster }: { readonly cluster: ClusterStatus }) {
   const racks = rackSurvivalSentences(cluster)
   const [assurances, rackWarnings] = dependsOnRack(cluster) ? [[], racks] : [racks, []]
   const troubles = [...clusterProblems(cluster), ...rackWarnings]
-  const { topics, total } = cluster.partitions
+  const { topics, total, offline } = cluster.partitions
   return (
     <section class={`verdict ${mood}`} aria-label="State of the cluster">
       <p class="headline">{headline}</p>
       <p class="detail">{detail}</p>
+      {offline > 0 && <OfflineTopics />}
       {assurances.map((sentence) => (
         <p class="detail" key={sentence}>
           {sentence}
@@ -84,13 +82,17 @@ function Latest() {
   const events = useShownEvents()
   return (
     <Panel title="Latest events" note={<a href={href(['events'])}>All events</a>}>
-      {events.length === 0 ? (
-        <EmptyPlaceholder title="No events yet">
-          Elections, restarts and topic changes are listed here.
-        </EmptyPlaceholder>
-      ) : (
-        <EventList events={events.slice(-EVENTS_SHOWN).toReversed()} />
-      )}
+      <LiveResultView data={events}>
+        {(all) =>
+          all.length === 0 ? (
+            <EmptyPlaceholder title="No events yet">
+              Elections, restarts and topic changes are listed here.
+            </EmptyPlaceholder>
+          ) : (
+            <EventList events={all.slice(-EVENTS_SHOWN).toReversed()} />
+          )
+        }
+      </LiveResultView>
     </Panel>
   )
 }

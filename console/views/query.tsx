@@ -40,6 +40,8 @@ const presentation: Presentation = {
   ),
 }
 
+const TOPICS_REFRESH_MS = 30_000
+
 export function Query({ query }: ViewProps) {
   return (
     <Page title="Query">
@@ -58,7 +60,11 @@ interface Draft {
 function Workbench({ formats, ...inUrl }: Draft & { readonly formats: RecordFormats }) {
   const session = useSqlSession()
   const run = useObservable(session.run)
-  const topics = useApiQuery<TopicList>('topics', (api, signal, meanwhile) => loadAllTopics(api, {}, signal, meanwhile))
+  const topics = useApiQuery<TopicList>(
+    'topics',
+    (api, signal, meanwhile) => loadAllTopics(api, {}, signal, meanwhile),
+    TOPICS_REFRESH_MS,
+  )
   const editor = useRef<Editor>(undefined)
   const [draft, edit] = useDraft(inUrl, (sql) => editor.current?.setText(sql))
   const start = (): void => {

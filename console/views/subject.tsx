@@ -59,7 +59,11 @@ export function Subject({ subject, query }: { readonly subject: string } & Pick<
                 value={version}
                 onChange={(event) => choose({ version: event.currentTarget.value, against: '' })}
               >
-                {!all.includes(version) && <option value={version}>Version {version} (deleted)</option>}
+                {!all.includes(version) && (
+                  <option value={version}>
+                    Version {query['version']} {both.data !== undefined && '(deleted)'}
+                  </option>
+                )}
                 {all.toReversed().map((number) => (
                   <option key={number} value={number}>
                     Version {number}
@@ -122,9 +126,11 @@ function Actions(props: {
   }
   return (
     <>
-      <button {...deletion} onClick={() => setDeleting({ version, isSoftDeleted: !versions.includes(version) })}>
-        Delete version {version}
-      </button>
+      {(versions.includes(version) || shown !== undefined) && (
+        <button {...deletion} onClick={() => setDeleting({ version, isSoftDeleted: !versions.includes(version) })}>
+          Delete version {version}
+        </button>
+      )}
       <button {...deletion} onClick={() => setDeleting({ version: undefined, isSoftDeleted: false })}>
         Delete subject
       </button>

@@ -4,7 +4,8 @@ import { useState } from 'preact/hooks'
 import type { ConfigChange, PartitionDetail } from '../api/types.ts'
 import { useApp } from '../live/app.ts'
 import { href } from '../live/route.ts'
-import { useApiQuery } from '../live/use-api-query.ts'
+import { RARE_CHANGES_MS, useApiQuery } from '../live/use-api-query.ts'
+import { useTopic } from '../live/use-topic.ts'
 import { ConfigTable } from '../parts/config-table.tsx'
 import { GroupTable } from '../parts/group-list.tsx'
 import { BlockedPartitionsPanel } from '../parts/held-back.tsx'
@@ -27,7 +28,7 @@ const READERS_AGAIN_MS = 10_000
 const READERS_SHOWN = 100
 
 export function Topic({ name }: { readonly name: string; readonly query: unknown }) {
-  const topic = useApiQuery(`topic ${name}`, (api, signal) => api.get('/topics/{name}', { name }, signal), REFRESH_MS)
+  const topic = useTopic(name, REFRESH_MS)
   const [dialog, setDialog] = useState<'grow' | 'empty' | 'delete' | undefined>(undefined)
   const close = (): void => setDialog(undefined)
   const isMissing = topic.data === undefined && topic.error?.status === 404
@@ -65,7 +66,7 @@ export function Topic({ name }: { readonly name: string; readonly query: unknown
       ))}
       {topic.data && <Rates topic={name} />}
       {topic.data && <BlockedPartitionsPanel topic={name} />}
-      {topic.data && <PayloadPanel topic={name} />}
+      {topic.data && <PayloadPanel topic={topic.data} />}
       <QueryResultView answer={topic}>
         {(detail) => (
           <Panel
@@ -153,8 +154,10 @@ function Readers({ topic }: { readonly topic: string }) {
 
 function Settings({ topic }: { readonly topic: string }) {
   const { api, done } = useApp()
-  const configs = useApiQuery(`configs of ${topic}`, (asked, signal) =>
-    asked.get('/topics/{name}/configs', { name: topic }, signal),
+  const configs = useApiQuery(
+    `configs of ${topic}`,
+    (asked, signal) => asked.get('/topics/{name}/configs', { name: topic }, signal),
+    RARE_CHANGES_MS,
   )
   const preview = (changes: ConfigChange) =>
     api.send('PATCH', '/topics/{name}/configs', { name: topic, ...changes, dryRun: true })

@@ -3,6 +3,7 @@
 import { csvTextCell, csvUntypedCell, csvValueCell } from '#foundation/base/text/csv-cell.ts'
 import type { KeyOrValueData, RecordRow } from '../api/types.ts'
 import { bytesOf } from './data.ts'
+import { DEFAULT_FIELDS, type FieldCell, fieldCells, formatFieldList } from './record-fields.ts'
 
 type Part = 'key' | 'value'
 
@@ -70,31 +71,38 @@ function base64Of(data: NonNullable<KeyOrValueData>): string {
   return btoa(Array.from(bytesOf(data), (byte) => String.fromCharCode(byte)).join(''))
 }
 
-const COLUMNS = 'topic,partition,offset,timestamp,key,value,headers,key_encoding,value_encoding'
+const PLACE_COLUMNS = ['topic', 'partition', 'offset', 'timestamp']
+const WHOLE_COLUMNS = ['key', 'value', 'headers', 'key_encoding', 'value_encoding']
 /** Without a BOM, Excel does not read the file as UTF-8. */
 export const BYTE_ORDER_MARK = '\ufeff'
 
 /**
- * Formats records as RFC 4180 CSV. The encoding columns hold `text`, `base64`, `null`, `json` (decoded by a schema) or
- * a format name.
+ * Formats records as RFC 4180 CSV, with a column for each of the chosen fields. With the default fields, the records are
+ * whole, and the encoding columns hold `text`, `base64`, `null`, `json` (decoded by a schema) or a format name.
  */
-export function csvLines(topic: string, records: readonly RecordRow[]): string[] {
-  const rows = records.map((record) => {
-    const { partition, offset, headers } = record
-    const [key, value] = [cellOf(record, 'key'), cellOf(record, 'value')]
-    return [
-      csvUntypedCell(topic),
-      partition,
-      offset,
-      timeCell(record),
-      contentCell(key),
-      contentCell(value),
-      csvTextCell(headers.length === 0 ? '' : JSON.stringify(headersField(headers))),
-      key.encoding,
-      value.encoding,
-    ]
-  })
-  return [`${BYTE_ORDER_MARK}${COLUMNS}\r\n`, ...rows.map((cells) => `${cells.join(',')}\r\n`)]
+export function csvLines(topic: string, records: readonly RecordRow[], fields = DEFAULT_FIELDS): string[] {
+  const isWhole = formatFieldList(fields) === ''
+  const columns = [...PLACE_COLUMNS, ...(isWhole ? WHOLE_COLUMNS : fields.map(csvTextCell))]
+  const rows = records.map((record) => [
+    csvUntypedCell(topic),
+    record.partition,
+    record.offset,
+    timeCell(record),
+    ...(isWhole ? wholeCells(record) : fieldCells(record, fields).map(chosenCell)),
+  ])
+  return [`${BYTE_ORDER_MARK}${columns.join()}\r\n`, ...rows.map((cells) => `${cells.join()}\r\n`)]
+}
+
+function wholeCells(record: RecordRow): string[] {
+  const [key, value] = [cellOf(record, 'key'), cellOf(record, 'value')]
+  const headers = record.headers.length === 0 ? '' : JSON.stringify(headersField(record.headers))
+  return [contentCell(key), contentCell(value), csvTextCell(headers), key.encoding, value.encoding]
+}
+
+/** A field that is absent or null is an empty cell without quotes. */
+function chosenCell(cell: FieldCell): string {
+  if ('note' in cell) return ''
+  return csvUntypedCell('text' in cell.data ? cell.data.text : cell.data.base64)
 }
 
 function cellOf(record: RecordRow, part: Part): { readonly content: string; readonly encoding: string } {

@@ -3,6 +3,9 @@
 import type { Reassignments } from '../api/types.ts'
 import { bytes, bytesPerSecond, count, duration, pluralize } from './format.ts'
 
+/** The metadata log has no topic page to link to. */
+export const METADATA_TOPIC = '__cluster_metadata'
+
 export type PartitionReassignmentRow = Reassignments['moves'][number]
 
 export function formatReassignmentProgress(progress: Reassignments['progress']): string {

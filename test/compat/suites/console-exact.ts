@@ -107,8 +107,8 @@ async function filterAndExport(bench: ConsoleFixture): Promise<void> {
     ],
     'the JSON lines',
   )
-  const [, first = '', ...rest] = await exported('CSV')
-  check(first.includes(`,"'=1+1",`) && rest.length === 1, `the CSV has ${first}`)
+  const [, , oldest = '', ...rest] = await exported('CSV')
+  check(oldest.includes(`,"'=1+1",`) && rest.length === 0, `the CSV has ${oldest}`)
 }
 
 async function oddNames(console: ConsolePage): Promise<void> {
@@ -155,6 +155,7 @@ async function resetPartitions(console: ConsolePage): Promise<void> {
     )
   }
   await console.press('Reset offsets')
+  await page.getByLabel('Reset to').selectOption('earliest')
   await page.getByLabel('Partition 1', { exact: true }).uncheck()
   await resetTo(['0', '–', '0'], [0, 3, 0])
   await console.press('Reset offsets')

@@ -113,6 +113,7 @@ async function queue(console: ConsolePage, client: Cluster): Promise<void> {
     await worker.close()
   }
   await console.press('Reset offsets')
+  await page.getByLabel('Reset to').selectOption('earliest')
   await console.shows('is delivered again, including accepted ones')
   await console.press(/^Reset$/)
   await totals([6, 0, 0, 0, 0, 0, 0])

@@ -192,6 +192,7 @@ async function groups({ console, cluster }: ConsoleFixture): Promise<void> {
     },
   )
   await console.press('Reset offsets')
+  await console.page.getByLabel('Reset to').selectOption('earliest')
   await console.same(
     'the dry run',
     () => console.rows('New offsets'),

@@ -8,20 +8,24 @@ import { openBrowser } from '../../../harness/browser.ts'
 import { equal } from '../clients/host.ts'
 import { ConsolePage } from '../console-page.ts'
 import type { SuiteContext, Suite, Test } from '../suite.ts'
+import { accessibilityTests } from './console-accessibility.ts'
 import { encodingTests } from './console-encodings.ts'
 import { dataFidelityTests } from './console-exact.ts'
 import { failureTests } from './console-failures.ts'
+import { formTests } from './console-forms.ts'
 import { icebergTests } from './console-iceberg.ts'
 import { jobTests } from './console-jobs.ts'
 import { layoutTests } from './console-layout.ts'
 import { linkTests } from './console-links.ts'
 import { pushTests } from './console-push.ts'
+import { listTests } from './console-lists.ts'
 import { queryTests } from './console-query.ts'
 import { readingTests } from './console-reading.ts'
 import { resendTests } from './console-resend.ts'
 import { schemaTests } from './console-schemas.ts'
 import { searchTests } from './console-search.ts'
 import { securityTests } from './console-security.ts'
+import { conditionTests } from './console-conditions.ts'
 import { tailTests } from './console-tail.ts'
 import { timingTests } from './console-timing.ts'
 import { transactionTests } from './console-transactions.ts'
@@ -64,7 +68,11 @@ export const consoleSuite: Suite = {
       icebergTests,
       securityTests,
       timingTests,
+      listTests,
+      formTests,
+      accessibilityTests,
       tailTests,
+      conditionTests,
       failureTests,
     ]
       .flatMap((tests) => tests(bench))
