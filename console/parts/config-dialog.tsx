@@ -33,7 +33,9 @@ export function ConfigDialog(props: ConfigEditing & { readonly config: ConfigEnt
   const place = node === undefined ? '' : isForNode ? ` on node ${node.id}` : ' on all nodes'
   const summary = reset
     ? `Removes the value ${shown(config.value)}${place}, so that the inherited one or the default applies.`
-    : `Changes ${shown(config.value)} to ${shown(value)}${place}.`
+    : value === config.value
+      ? `Sets ${shown(value)}${place}, also if the default changes.`
+      : `Changes ${shown(config.value)} to ${shown(value)}${place}.`
   // `FormDialog` closes after its action, unless that has raised a question.
   const isAsking = useRef(false)
   const act = async (): Promise<void> => {

@@ -5,7 +5,7 @@ import assert from 'node:assert/strict'
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { userInfo } from 'node:os'
 import { after, before, test } from 'node:test'
-import type { Browser } from 'playwright-core'
+import type { Browser, Page } from 'playwright-core'
 import { openBrowser, openPage } from '../../harness/browser.ts'
 import { install, NGINX } from '../../harness/install/provide.ts'
 import { ROOT } from '../../harness/paths.ts'
@@ -87,6 +87,15 @@ async function logIn(user: string, returnTo: string) {
   return { cookie: jar.header }
 }
 
+async function logInAtProvider(page: Page, user: string): Promise<void> {
+  const click = (name: string) => page.getByRole('button', { name, exact: true }).click()
+  await click('Log in with single sign-on')
+  await page.fill('[name=login]', user)
+  await page.fill('[name=password]', 'any')
+  await click('Sign-in')
+  await click('Continue')
+}
+
 /** The number of groups that each node reports. */
 async function groupCounts(site: string, headers: Record<string, string>): Promise<unknown[]> {
   const counts = []
@@ -143,17 +152,41 @@ test("the manual's site passes a bearer token with 200 groups, a long URL and a 
 test('in a browser, a superuser with 200 groups logs in, and the overview is live', async () => {
   const { page } = await openPage(browser)
   page.setDefaultTimeout(HANG_MS)
-  const click = (name: string) => page.getByRole('button', { name, exact: true }).click()
   await page.goto(sites.defaults)
-  await click('Log in with single sign-on')
-  await page.fill('[name=login]', 'rootOfMany')
-  await page.fill('[name=password]', 'any')
-  await click('Sign-in')
-  await click('Continue')
+  await logInAtProvider(page, 'rootOfMany')
   await page.locator('.who', { hasText: 'sso:rootOfMany' }).waitFor()
   await page.getByText(/^Live from node \d/).waitFor()
-  await click('Log out')
+  await page.getByRole('button', { name: 'Log out' }).click()
   await page.getByRole('button', { name: 'Log in with single sign-on' }).waitFor()
+})
+
+test("in a browser, a topic's live view follows new messages through a rolling restart", async () => {
+  const { page } = await openPage(browser)
+  page.setDefaultTimeout(HANG_MS)
+  const headers = { ...bearer(await sso.provider.token('root')), 'content-type': 'application/json' }
+  const post = async (path: string, body: object): Promise<void> => {
+    const response = await fetch(`${sites.defaults}/api/v1${path}`, {
+      method: 'POST',
+      headers,
+      body: JSON.stringify(body),
+    })
+    assert.ok(response.ok, await response.text())
+  }
+  await post('/topics', { name: 'followed', partitions: 1 })
+  await page.goto(`${sites.defaults}/#/messages/followed`)
+  await logInAtProvider(page, 'root')
+  await page.locator('.live-mark').waitFor()
+  await post('/topics/followed/records', { value: 'before the restarts' })
+  await page.getByText('before the restarts').waitFor()
+  await page.getByRole('button', { name: 'Produce message' }).click()
+  await page.getByRole('textbox', { name: 'Value', exact: true }).fill('typed before them')
+  for (const i of sso.nodes.keys()) await sso.restart(i)
+  await post('/topics/followed/records', { value: 'after the restarts' })
+  await page.getByText('after the restarts').waitFor()
+  await page.getByRole('button', { name: 'Produce', exact: true }).click()
+  await page.getByRole('cell', { name: 'typed before them' }).waitFor()
+  assert.equal(new URL(page.url()).origin, sites.defaults)
+  await page.close()
 })
 
 test('in a browser, a password works at an address that the node was not told of', async () => {

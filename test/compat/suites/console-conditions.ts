@@ -18,7 +18,7 @@ export function conditionTests(bench: ConsoleFixture): readonly Test[] {
     ownPageTest(bench, 'conditions: pages load in a background tab', backgroundTab),
     { name: 'conditions: a user with few ACLs', run: () => fewAcls(bench), timeoutMs: 120_000 },
     { name: 'conditions: a machine with shards', run: () => shards(bench), timeoutMs: 120_000 },
-    ownPageTest(bench, 'conditions: a dialog outlasts the restart of its node', restartedNode, OUTAGE),
+    { name: 'conditions: a dialog outlasts the restart of its node', run: () => restartedNode(bench) },
     ownPageTest(bench, 'conditions: the overview names a topic that is offline', offlineTopic, OUTAGE),
     ownPageTest(
       bench,
@@ -37,7 +37,7 @@ async function backgroundTab(console: ConsolePage): Promise<void> {
   await createTopic(console, 'background', ['seen'])
   await console.page.addInitScript(HIDE)
   const pages = {
-    query: 'Column types',
+    query: /^Run/,
     configs: 'broker.rack',
     'topics/background': /^Show \d+ defaults$/,
     'messages/background': 'seen',
@@ -134,7 +134,7 @@ async function shards({ open, directory }: ConsoleFixture): Promise<void> {
   }
 }
 
-async function restartedNode(console: ConsolePage, { cluster }: ConsoleFixture): Promise<void> {
+async function restartedNode({ console, cluster }: ConsoleFixture): Promise<void> {
   await createTopic(console, 'patient')
   await console.go('messages/patient')
   await console.shows('Live from node 1')
@@ -142,7 +142,7 @@ async function restartedNode(console: ConsolePage, { cluster }: ConsoleFixture):
   await console.fill('Value', 'typed with care')
   // The console probes the other nodes just before it would switch, so after the second round it has stayed once.
   const probed = () =>
-    console.page.waitForEvent('requestfinished', (request) => request.url().endsWith(`${cluster.httpPort(2)}/livez`))
+    console.page.waitForEvent('request', (request) => request.url().endsWith(`${cluster.httpPort(2)}/livez`))
   await cluster.kill(1)
   try {
     await probed()
@@ -154,6 +154,7 @@ async function restartedNode(console: ConsolePage, { cluster }: ConsoleFixture):
   await console.page.getByText('The dialog keeps your input').waitFor({ state: 'detached' })
   await console.submit('Produce')
   await showsValues(console, ['typed with care'])
+  equal(console.complaints(OUTAGE.expected), [], 'complaints of the page')
 }
 
 async function offlineTopic(console: ConsolePage, { cluster }: ConsoleFixture): Promise<void> {
@@ -216,8 +217,8 @@ async function agreement(console: ConsolePage, { cluster }: ConsoleFixture): Pro
       async () =>
         (await console.rows('Offsets')).map((cells) => cells.slice(2, 5).map((cell) => Number.parseInt(cell))),
       async () => {
-        const [group] = await commandJson<Pick<GroupDetail, 'offsets'>>(bootstrap, 'group describe agreeing')
-        return group!.offsets.map(({ committed, end, lag }) => [committed, end, lag])
+        const [group] = await commandJson<{ progress: GroupDetail['offsets'] }>(bootstrap, 'group describe agreeing')
+        return group!.progress.map(({ committed, end, lag }) => [committed, end, lag])
       },
     )
     await console.go('configs')

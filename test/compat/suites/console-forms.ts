@@ -235,7 +235,7 @@ async function futureTime(console: ConsolePage, { cluster }: ConsoleFixture): Pr
   await resetToTime(console, 'early', '2099-01-01')
   await console.press(/^Reset$/)
   await console.shows('the time is in the future')
-  const command = `group reset-offsets early --to-datetime 2099-01-01 --execute --bootstrap ${cluster.bootstrap()}`
+  const command = `group reset-offsets early --topic early-b --to-datetime 2099-01-01 --execute --bootstrap ${cluster.bootstrap()}`
   const said = await runOrThrow(CHRONIK, command.split(' ')).then(() => '', String)
   check(said.includes('the time is in the future'), `the command said: ${said}`)
   equal(await committedOf(console, 'early'), [2, 0], 'the offsets before the consent')

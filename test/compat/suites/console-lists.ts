@@ -121,8 +121,7 @@ async function lostResponse(console: ConsolePage): Promise<void> {
   await console.press('Delete messages')
   const errorPage = { status: 502, contentType: 'text/html', body: '<html><h1>Bad Gateway</h1></html>' }
   await page.route('**/doubtful/records*', (route) => route.fulfill(errorPage), { times: 1 })
-  await page.getByRole('dialog').getByRole('textbox').fill('doubtful')
-  await page.keyboard.press('Enter')
+  await console.press('Delete permanently')
   const problem = await page.getByRole('dialog').getByRole('alert').innerText()
   check(/^The change may have been made.*status 502/.test(problem), problem)
 }

@@ -86,6 +86,7 @@ test('configs and modes take effect', async () => {
   assert.equal(await api.error('GET /mode/a'), 40409)
   assert.deepEqual(await api.ok('GET /mode/:.eu:a'), { mode: 'READONLY' })
   assert.equal(await api.error('POST /subjects/:.__GLOBAL:a/versions', V1), 42208)
+  assert.equal(await api.error('POST /subjects/a%20/versions', V1), 42208)
 
   await api.ok('PUT /config/:.__GLOBAL:', { compatibility: 'NONE', normalize: true })
   assert.equal(await versionOf(api, BREAKING), 2)

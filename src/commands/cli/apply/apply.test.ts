@@ -227,6 +227,8 @@ acls:
     return (await cluster.settle(describeRequester(client).finally(() => client.close()))).superusers
   }
   assert.deepEqual([await superusersSeenBy('ops'), await superusersSeenBy('leaver')], ['User:admin', undefined])
+  await refuses('users: { "User:bob": { passwordEnv: FIRST } }', /without User:, as in bob/)
+  await refuses('quotas: [{ user: "User:bob", config: { producer_byte_rate: 1 } }]', /without User:, as in bob/)
   await refuses('users: { ops: {}, leaver: {} }', /without User:admin, no superuser/, '--prune users', 'ops')
   assert.match(await applies('users: { ops: {}, admin: {} }', '--prune users', 'ops'), /^applied 1 change$/)
   await applies('acls: [{ principal: User:ops, allow: describeConfigs, cluster: true }]')

@@ -14,6 +14,7 @@ test('quotas are set, listed and removed, for a single entity and as the default
     return `${code} ${out}${said}`
   }
   assert.match(await saysOf('quota list'), /^0 no quotas match/)
+  assert.match(await saysOf('quota set --user User:alice --produce 5MB'), /^2 .*without User:, as in alice/)
   assert.equal(
     await saysOf('quota set --user alice --produce 5MB --requests 12.5'),
     '0 changed the quotas of user alice',

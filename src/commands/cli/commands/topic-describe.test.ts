@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { asLeaderEpoch, asOffset } from '#foundation/base/brand.ts'
+import { topicConfigs } from '#foundation/base/config/topic/topic-configs.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { DescribeLogDirsHandler } from '#kafka/broker/handlers/describe-log-dirs.ts'
 import { openRig, type Rig } from '#kafka/broker/testing/rig.ts'
@@ -59,4 +60,13 @@ test("only a missing ACL leaves out a tiered topic's sizes", async (t) => {
   errorCode = ErrorCode.UNKNOWN_SERVER_ERROR
   assert.match((await run('topic describe tiered --json')).said, /sizes of partitions/)
   assert.match((await run('topic describe plain')).out, /\nsize +not shown/)
+})
+
+test('--configs lists every config with its default and meaning, also those that Kafka lacks', async () => {
+  const { out } = await run('topic describe tiered --configs')
+  assert.match(out, /^chronik\.value\.payload\.validation=off {2}\(default; values: off, warn, reject\)\n {4}Whether /m)
+  assert.match(out, /^remote\.storage\.enable=true {2}\(set for the topic; default: false\)$/m)
+  const lines = (await run('topic describe plain --configs --json')).out.trimEnd().split('\n')
+  const names = lines.map((line) => (JSON.parse(line) as { name: string }).name)
+  assert.deepEqual(names, Object.keys(topicConfigs).toSorted())
 })

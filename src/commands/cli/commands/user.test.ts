@@ -20,6 +20,8 @@ test('users are added, listed, given another password, and deleted', async (t) =
   assert.equal(await saysOf('user add alice', { secrets: ['a', 'a'] }), '0 added alice')
   assert.match(await saysOf('user add bob', { secrets: ['a', 'b'] }), /^1 .*do not match/)
   assert.match(await saysOf('user add bob', { secrets: [''] }), /^1 .*is empty/)
+  assert.match(await saysOf('user add User:bob --replace'), /^2 .*without User:, as in bob/)
+  assert.match(await saysOf(['user', 'add', 'bob ']), /^2 .*white space/)
   assert.match(await saysOf('user add bob'), /^2 .*--password-file/)
   const input = ['from input\n']
   assert.equal(await saysOf('user add bob --password-file -', { input }), '0 added bob')
