@@ -39,7 +39,7 @@ export function RecordList(props: {
     void reader.more().then(() => (newest ? reader.follow(document) : undefined))
     return () => reader.stop()
   }, [])
-  if (error !== undefined && records.length === 0) {
+  if (error !== undefined && records.length === 0 && !isChoosing) {
     return <ErrorPanel error={error} again={() => void reader.more()} />
   }
   return (

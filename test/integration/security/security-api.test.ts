@@ -2,6 +2,8 @@
 
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
+import { alterQuotas } from '#clients/client/admin/quotas.ts'
+import { Cluster } from '#clients/client/cluster.ts'
 import { type OperationName, operations } from '#node/admin/api/operations.ts'
 import { ApiCaller } from '#node/admin/testing/call-api.ts'
 import { createLogger } from '#foundation/env/node/logger.ts'
@@ -136,6 +138,37 @@ test('quotas are set and removed by entity, all or none', async () => {
   await api.call('changeQuotas', change({ request_percentage: null, consumer_byte_rate: null }))
   assert.deepEqual((await api.call('quotas')).quotas, [])
   assert.equal(audited('quota.alter', 'dave'), 3)
+})
+
+test('a name that no client would have is refused, unless its quota exists', async (t) => {
+  const quota = (rate: number | null) => ({
+    body: { entity: { user: 'User:erin' }, values: { producer_byte_rate: rate } },
+  })
+  const acl = {
+    principal: 'User:erin',
+    host: '*',
+    permission: 'allow',
+    operation: 'read',
+    resource: 'group',
+    name: 'g',
+    prefix: false,
+  }
+  for (const [operation, input] of [
+    ['changeQuotas', quota(1)],
+    ['createUser', { body: { name: 'erin ', password: 'e' } }],
+    ['createAcl', { body: { acl: { ...acl, principal: 'User:User:erin' } } }],
+    ['createAcl', { body: { acl: { ...acl, principal: 'User: erin' } } }],
+    ['createAcl', { body: { acl: { ...acl, name: 'g ' } } }],
+  ] as const) {
+    assert.equal((await api.refused(operation, input)).status, 400, JSON.stringify(input))
+  }
+  const login = { mechanism: 'SCRAM-SHA-256', user: 'admin', password: 'first' } as const
+  const [host = '', port] = node.bootstrap.split(':')
+  const client = new Cluster(nodeEnv(), { bootstrap: [{ host, port: Number(port) }], login })
+  t.after(() => client.close())
+  await alterQuotas(client, { user: 'User:erin' }, { producer_byte_rate: 1 })
+  for (const rate of [2, null]) await api.call('changeQuotas', quota(rate))
+  assert.deepEqual((await api.call('quotas')).quotas, [])
 })
 
 test('each route needs the ACL that its Kafka API needs', async () => {

@@ -1,4 +1,4 @@
-// Detects ACLs that probably do not do what their author means: one for a mistyped principal, a Deny that misses its target,
+// Detects ACLs that probably do not do what their author means: one with a mistyped name, a Deny that misses its target,
 // and an Allow for more hosts than it names. Unlike those of `unmatchable-acl.ts`, they can be right, so Chronik's tools
 // store them with consent. The Kafka protocol accepts them, as Kafka does.
 
@@ -15,8 +15,8 @@ export interface KnownPrincipals {
 export function riskyAclProblem(acl: AclBinding, known: KnownPrincipals | undefined): string | undefined {
   const { principal, host, resourceName: name, patternType } = acl
   if (/^(User|Group):(User|Group|Webhook):/.test(principal)) return `${principal} names two types of principal`
-  if (/^(User|Group):\s|\s$/.test(principal))
-    return `the name in ${JSON.stringify(principal)} begins or ends with white space`
+  const padded = [principal.slice(principal.indexOf(':') + 1), name].find((text) => text !== text.trim())
+  if (padded !== undefined) return `the name ${JSON.stringify(padded)} begins or ends with white space`
   if (acl.permission !== Permission.deny) {
     if (parseSubnet(host)?.hasHostBits !== true) return undefined
     return `${host} would allow its whole subnet; give the subnet's own address, or leave out the prefix length`
