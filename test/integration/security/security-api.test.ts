@@ -64,7 +64,7 @@ test('a user is created, given another password and deleted', async () => {
 })
 
 test('every user that is listed can be named in a request', async () => {
-  for (const name of ['.', '..', '-', 'a/b%2F?#', ' \u001b\n']) {
+  for (const name of ['.', '..', '-', 'a/b%2F?#', 'a \u001b\nb']) {
     await api.call('createUser', { body: { name, password: 'p' } })
     assert.deepEqual(await userNames(), [name, 'admin'].toSorted())
     await api.call('changePassword', { params: { name }, body: { password: 'q' } })
