@@ -10,6 +10,8 @@ import { Notice } from './live/notice.ts'
 import { applyTheme } from './live/theme.ts'
 import { Shell } from './shell.tsx'
 
+const SESSION_WAIT_MS = 2000
+
 applyTheme()
 const api = new Api()
 const login = new Login(api)
@@ -19,7 +21,7 @@ const arrival = takeFailoverNotice()
 const root = document.getElementById('app')
 if (root === null) throw new Error('the page has no place for the console')
 // Load the session first, because every view's requests would fail if a login is required.
-await login.loadSession()
+await Promise.race([login.awaitSession(), new Promise((resolve) => setTimeout(resolve, SESSION_WAIT_MS))])
 render(
   <AppContext.Provider value={{ api, login, live, done }}>
     <Shell />

@@ -7,6 +7,7 @@ import type { ConsoleSession } from './types.ts'
 
 /** Set by a logout, so that the provider's own session doesn't let the next person in as the same user. */
 const LOGGED_OUT_KEY = 'chronik.loggedOut'
+const RETRY_MS = 2000
 
 export class Login {
   /** The current session. Undefined until the node has reported it. */
@@ -19,22 +20,31 @@ export class Login {
     this.#api = api
   }
 
-  /**
-   * Loads the current session. Ignores a node that does not respond, because the next API request will show the error.
-   */
-  async loadSession(): Promise<void> {
+  /** Loads the session however long the node takes. A refusal is ignored, because the next request shows it too. */
+  async awaitSession(): Promise<void> {
+    for (;;) {
+      try {
+        return await this.#loadSession()
+      } catch (error) {
+        if (!(error instanceof ApiError)) throw error
+        if (!error.isOutage) return undefined
+      }
+      await new Promise((resolve) => setTimeout(resolve, RETRY_MS))
+    }
+  }
+
+  /** Throws `ApiError`. */
+  async #loadSession(): Promise<void> {
     try {
-      const who = await this.#api.get('/session', {}, AbortSignal.timeout(2000))
+      const who = await this.#api.get('/session', {})
       this.who.set(who)
       if (who.by === 'session') localStorage.removeItem(LOGGED_OUT_KEY)
       this.#shown ??= who.principal ?? undefined
       this.#api.locked.set(who.principal === null)
     } catch (error) {
-      if (error instanceof ApiError && error.status === 401 && this.#api.hasToken) {
-        this.#api.forgetToken()
-        return this.loadSession()
-      }
-      if (!(error instanceof ApiError) && !(error instanceof DOMException)) throw error
+      if (!(error instanceof ApiError && error.status === 401 && this.#api.hasToken)) throw error
+      this.#api.forgetToken()
+      await this.#loadSession()
     }
   }
 
@@ -43,7 +53,7 @@ export class Login {
     this.#api.forgetToken()
     await this.#api.send('POST', '/session', { user, password })
     if (this.#shown !== undefined && this.#shown !== `User:${user}`) location.reload()
-    else await this.loadSession()
+    else await this.#loadSession()
   }
 
   /** Leaves the page for the identity provider, which sends the browser back to the same view. Throws `ApiError`. */
@@ -63,7 +73,7 @@ export class Login {
 
   async useToken(token: string): Promise<void> {
     this.#api.useToken(token)
-    await this.loadSession()
+    await this.#loadSession()
   }
 }
 

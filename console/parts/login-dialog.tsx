@@ -48,8 +48,8 @@ export function LoginDialog({ onClose, continues }: { readonly onClose?: () => v
   const dialog = useRef<HTMLDialogElement>(null)
   useEffect(() => {
     dialog.current?.showModal()
-    // Reload the session, because the node may not have reported its login methods when the page loaded.
-    void login.loadSession()
+    // The node's login methods may have changed since the page loaded.
+    void login.awaitSession()
     if (continues && way === 'oidc') void submit()
   }, [])
   const submit = async (): Promise<void> => {

@@ -1,6 +1,7 @@
 // The console under the conditions that its users have: a background tab, few ACLs, shards, and nodes that fail.
 
 import path from 'node:path'
+import { sleep } from '#commands/testbed/processes/process.ts'
 import { ChronikServer } from '#commands/testbed/processes/server.ts'
 import { freePorts } from '#foundation/env/node/testing/free-ports.ts'
 import type { ConfigEntry, GroupDetail, TopicDetail } from '../../../console/api/types.ts'
@@ -80,6 +81,11 @@ function fewAcls(bench: ConsoleFixture): Promise<void> {
       prefix: false,
     }
     await post('/acls', { acl: { ...acl, operation: 'read' } })
+    // A slow node's login methods are still found out.
+    await page.route('**/api/v1/session', (route) => sleep(2500).then(() => route.continue()))
+    await page.reload()
+    await page.getByLabel('Password').waitFor()
+    await page.unrouteAll({ behavior: 'wait' })
     await console.fill('User', 'ann')
     await console.fill('Password', 'secret')
     await console.submit('Log in')
