@@ -6,7 +6,7 @@ export interface EndpointHttpOptions {
   /** An `http:` or `https:` URL. */
   readonly url: string
   readonly timeoutMs: number
-  /** Why no connection may go to this IP address, if so. It is asked for every address, at each new connection. */
+  /** Why no connection may go to this IP address, if so. It is asked for every address of each lookup. */
   readonly refusalOf: (address: string) => string | undefined
   /** The PEM CA certificates that verify the server. Default: the well-known public CAs. */
   readonly authorities?: Uint8Array | undefined

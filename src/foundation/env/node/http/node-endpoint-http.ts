@@ -59,12 +59,13 @@ export function openNodeEndpointHttp(
     names,
     timeoutMs,
   }
+  // Node looks up no IP literal.
+  const literalRefusal = isIP(host) > 0 ? refusalOf(host) : undefined
   let isClosed = false
   return {
     async post(headers, body) {
       if (isClosed) throw new NetError('ECONNRESET', 'the client is closed')
-      // Node looks up no IP literal.
-      if (isIP(host) > 0) check(host)
+      if (literalRefusal !== undefined) throw new NetError('EACCES', literalRefusal)
       const sent = { ...headers, host: url.host, 'content-length': body.length }
       return exchange({ ...route, headers: sent, body, bytesMax: RESPONSE_BYTES_MAX, truncatesBody: true })
     },
