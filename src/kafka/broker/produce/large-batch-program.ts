@@ -1,5 +1,6 @@
 // The entry point of the thread that prepares large batches (see `WorkerProgram`).
 
+import { freeBuffer } from '#foundation/base/free-buffer.ts'
 import type { RelieveHeap, WorkerHandler } from '#foundation/env/workers.ts'
 import type { ValidBatch } from '#foundation/records/validate.ts'
 import { type BatchConfigs, prepareBatch } from '#kafka/partition/prepare-batch.ts'
@@ -35,8 +36,10 @@ export function runLargeBatchJob(job: LargeBatchJob): LargeBatchResult {
 export function loadWorkerHandler(relieveHeap?: RelieveHeap): Promise<WorkerHandler<LargeBatchJob, LargeBatchResult>> {
   return Promise.resolve(async (job) => {
     const result = runLargeBatchJob(job)
-    // An idle thread would keep the job's buffers. Its heap is small, so this takes a few milliseconds.
-    relieveHeap?.(true)
+    // An idle thread would keep the job's buffers. Validation alone frees what it has decompressed.
+    const isUnchanged = result.kind === 'prepared' && (result.repaired ?? result.recompressed) === undefined
+    freeBuffer(job.records)
+    relieveHeap?.(!isUnchanged)
     return result
   })
 }

@@ -1,6 +1,7 @@
 // The work of a payload thread: decompresses batches, finds each record's schema id, and checks its payload. It reads a
 // batch as leniently as the broker's repair does, so it sees the keys and values that would be stored.
 
+import { freeBuffer } from '#foundation/base/free-buffer.ts'
 import type { RelieveHeap } from '#foundation/env/workers.ts'
 import { SMALL_BATCH_BYTES_MAX } from '#foundation/records/expected-size.ts'
 import { BadBatchError, openRecordCursor, OversizedBatchError } from '#foundation/records/read.ts'
@@ -180,7 +181,9 @@ function openAndCheck(batch: BatchToCheck, schemas: JobSchemas): { result: Batch
     if (error instanceof OversizedBatchError && bytesMax < batch.uncompressedBytesMax) throw new LargeCheck()
     return { result: { kind: 'unreadable', message: error.message }, bytes: bytesMax }
   }
-  return { result: checkBatch(batch, cursor, schemas), bytes: cursor.bytes.length }
+  const checked = { result: checkBatch(batch, cursor, schemas), bytes: cursor.bytes.length }
+  if (batch.mayBeLarge && cursor.bytes.buffer !== batch.bytes.buffer) freeBuffer(cursor.bytes)
+  return checked
 }
 
 function checkBatch(batch: BatchToCheck, cursor: RecordCursor, schemas: JobSchemas): BatchResult {

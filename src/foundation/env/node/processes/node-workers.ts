@@ -26,7 +26,8 @@ function createHeapRelief() {
       collect = require('node:vm').runInNewContext('globalThis.gc')
       v8.setFlagsFromString('--no-expose-gc')
     }
-    collect?.()
+    // Only this flavor gives the heap's free pages back to the operating system.
+    collect?.({ type: 'major', execution: 'sync', flavor: isForced ? 'last-resort' : 'regular' })
     liveBytes = v8.getHeapStatistics().used_heap_size
   }
 }
