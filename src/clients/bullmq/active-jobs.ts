@@ -10,6 +10,7 @@ import { UnrecoverableError } from '#clients/queue/errors.ts'
 import { jobIdOfRecord, textHeadersOf } from '#clients/queue/job-record.ts'
 import { fitsAcknowledgement, jobValueJsonOf } from '#clients/queue/outcomes/event-writer.ts'
 import { errorOf } from '#clients/queue/thrown-values.ts'
+import type { Timer } from '#foundation/env/env.ts'
 import { Deliveries, type Delivery } from './deliveries.ts'
 import { bullIdOf, BULLMQ_HEADER, jobJsonOf, type JobNotes, keepOf } from './job-form.ts'
 import { deleteLastingNotes, writeNotes } from './job-notes.ts'
@@ -17,6 +18,8 @@ import type { QueueStore } from './queue-store.ts'
 import { missingLock, unsupported } from './refusals.ts'
 import type { BullClassOptions, BullEvent, BullJobOptions, JobJson, NextJob } from './types.ts'
 
+const LOCK_MS = 30_000
+const LOCK_CHECK_MS_MIN = 50
 const STALLED_TOO_OFTEN = 'job stalled more than allowable limit'
 /** Further attempts are released as unattempted, so that the brokers' limit never ends a job that BullMQ retries. */
 const COUNTED_DELIVERIES_MAX = JOB_ATTEMPTS_MAX / 2
@@ -31,6 +34,8 @@ export interface ActiveJob {
   readonly json: JobJson
   notes: JobNotes
   hasLastingNotes: boolean
+  /** On the monotonic clock: when BullMQ's lock ends, unless it renews it. */
+  lockedUntilMs: number
   /** The write of the notes that say it has started. It never rejects. */
   readonly started: Promise<void>
 }
@@ -67,6 +72,7 @@ export class ActiveJobs {
   /** By id. An id has several if a job was delivered again after its lock was lost. */
   readonly #jobs = new Map<string, ActiveJob[]>()
   #stalled: string[] = []
+  #lockCheck: Timer | undefined
 
   constructor(store: QueueStore, options: BullClassOptions) {
     this.#store = store
@@ -90,7 +96,7 @@ export class ActiveJobs {
   }
 
   start(delivery: Delivery | undefined, token: string): NextJob {
-    if (delivery === undefined) return []
+    if (delivery === undefined || this.deliveries.isClosed) return []
     const { record, notes: earlier } = delivery
     const { name, maxStalledCount = 1, removeOnComplete, removeOnFail } = this.#options
     const jobId = bullIdOf(jobIdOfRecord(record))
@@ -123,12 +129,29 @@ export class ActiveJobs {
     if (earlier?.dueMs !== undefined) events.unshift({ event: 'waiting', jobId, prev: 'delayed' })
     if (stalls > 0) events.unshift({ event: 'stalled', jobId }, { event: 'waiting', jobId, prev: 'active' })
     if (stalls > 0 && this.#stalled.length < JOB_ATTEMPTS_MAX) this.#stalled.push(jobId)
+    const lockedUntilMs = this.#store.env.clock.monotonicMs() + this.#lockMs
     const hasLastingNotes = earlier !== undefined
     const started = this.#store.inBackground(
       writeNotes(this.#store, record, notes, { isLasting: hasLastingNotes, events }),
     )
-    this.#jobs.getOrInsert(jobId, []).push({ owner: this, record, token, json, notes, hasLastingNotes, started })
+    this.#jobs
+      .getOrInsert(jobId, [])
+      .push({ owner: this, record, token, json, notes, hasLastingNotes, started, lockedUntilMs })
+    this.#watchLocks([])
     return [json, jobId, 0, 0]
+  }
+
+  /** The brokers' lock is renewed in the background. Returns whether it holds. */
+  renew(job: ActiveJob, durationMs: number): boolean {
+    job.lockedUntilMs = this.#store.env.clock.monotonicMs() + durationMs
+    return !this.deliveries.isLost(job.record)
+  }
+
+  /** Hands back the jobs that are still running, and leaves the group. */
+  close(): Promise<void> {
+    this.#lockCheck?.cancel()
+    this.#jobs.clear()
+    return this.deliveries.close()
   }
 
   async complete(job: ActiveJob, result: unknown, fetchesNext: boolean): Promise<NextJob | undefined> {
@@ -196,6 +219,29 @@ export class ActiveJobs {
     job.hasLastingNotes = true
     await writeNotes(this.#store, job.record, notes, { isLasting: true })
     job.notes = { ...job.notes, ...changes }
+  }
+
+  get #lockMs(): number {
+    return this.#options.lockDuration ?? LOCK_MS
+  }
+
+  /**
+   * A job stalls if BullMQ has stopped renewing its lock, as after a `DelayedError` without `moveToDelayed`. That takes two
+   * checks, so that the renewals that a blocked event loop has held up come first.
+   */
+  #watchLocks(expired: readonly ActiveJob[]): void {
+    const { clock, timers } = this.#store.env
+    if (this.isIdle) return
+    this.#lockCheck ??= timers.after(Math.max(LOCK_CHECK_MS_MIN, this.#lockMs / 2), () => {
+      this.#lockCheck = undefined
+      const [earlier, nowMs] = [new Set(expired), clock.monotonicMs()]
+      const jobs = [...this.#jobs.values()].flat().filter((job) => job.lockedUntilMs < nowMs)
+      for (const job of jobs.filter((one) => earlier.has(one))) {
+        this.#forget(job)
+        void this.deliveries.consumer.acknowledge(job.record, 'release', { waitMs: 0 })
+      }
+      this.#watchLocks(jobs)
+    })
   }
 
   async #noteEnd(job: ActiveJob, changes: JobNotes, events: BullEvent[]): Promise<void> {

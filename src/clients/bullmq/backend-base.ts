@@ -270,7 +270,7 @@ export class BackendBase extends MissingFeatures {
 
   async #close(force: boolean): Promise<void> {
     this.#stream?.close()
-    await this.active?.deliveries.close()
+    await this.active?.close()
     await this.store.close(!force && this.#stream === undefined)
     this.emit('close')
   }

@@ -132,14 +132,13 @@ export class ChronikBackend extends BackendBase {
     return this.active?.takeStalled() ?? []
   }
 
-  /** Locks are renewed in the background, so this only reports whether the lock holds. */
-  async extendLock(id: string, token: string): Promise<number> {
+  async extendLock(id: string, token: string, durationMs: number): Promise<number> {
     const job = this.#running(id).find((running) => running.token === token)
-    return job === undefined || job.owner.deliveries.isLost(job.record) ? 0 : 1
+    return job?.owner.renew(job, durationMs) === true ? 1 : 0
   }
 
-  async extendLocks(ids: string[], tokens: string[]): Promise<string[]> {
-    const held = await Promise.all(ids.map((id, i) => this.extendLock(id, tokens[i]!)))
+  async extendLocks(ids: string[], tokens: string[], durationMs: number): Promise<string[]> {
+    const held = await Promise.all(ids.map((id, i) => this.extendLock(id, tokens[i]!, durationMs)))
     return ids.filter((_, i) => held[i] === 0)
   }
 

@@ -64,8 +64,12 @@ export class Deliveries {
     return this.#consumer!
   }
 
+  get isClosed(): boolean {
+    return this.#stopping.signal.aborted
+  }
+
   isLost(record: ShareConsumerRecord): boolean {
-    return this.#lost.has(record) || this.#stopping.signal.aborted
+    return this.#lost.has(record) || this.isClosed
   }
 
   setUp(): Promise<ShareConsumer> {

@@ -26,6 +26,7 @@ export interface BullClassOptions {
   readonly name?: string
   readonly limiter?: { readonly max: number; readonly duration: number }
   readonly maxStalledCount?: number
+  readonly lockDuration?: number
   readonly removeOnComplete?: KeepJobs
   readonly removeOnFail?: KeepJobs
   readonly metrics?: { readonly maxDataPoints?: number }

@@ -46,6 +46,20 @@ simulated('a retry waits as long as BullMQ says, and another worker gets its att
   await assert.rejects(backend.updateData({ id }, ' '.repeat(2 ** 20)), /the limit is 1048576/)
 })
 
+simulated('a job whose lock BullMQ does not renew stalls, and fails if that happens twice', async (t) => {
+  const { backend, add, take } = open(t, 'stalls', { lockDuration: 1000 })
+  const id = await add(1)
+  await take()
+  await backend.extendLock(id, 't', 5000)
+  await app.sleep(4000)
+  assert.equal(await take(), undefined)
+  for (const deferredFailure of [undefined, 'job stalled more than allowable limit']) {
+    await app.sleep(3000)
+    const job = await take()
+    assert.deepEqual([job?.id, job?.attemptsMade, job?.deferredFailure], [id, 0, deferredFailure])
+  }
+})
+
 simulated('a jobId is taken until its finished job is removed, also by a later job', async (t) => {
   const { backend, add, take, complete } = open(t, 'ids')
   await add(1, { jobId: 'a' })
