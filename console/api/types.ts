@@ -41,13 +41,10 @@ export type GroupMember = GroupDetail['memberList'][number]
 export type GroupOffset = GroupDetail['offsets'][number]
 export type ShareGroupCounts = NonNullable<GroupDetail['queue']>
 
-export type DeadLetters = Answer<'deadLetters'>
-export type DeadLetterRow = DeadLetters['letters'][number]
-export type JobSummary = Answer<'getJobs'>['jobs'][number]
 export type RedrivePreview = Answer<'redrive'>
 export type QueueRow = Answer<'listQueues'>['queues'][number]
-export type ListedJob = Answer<'listJobs'>['jobs'][number]
-export type ScheduleRow = Answer<'schedules'>['schedules'][number]
+export type QueueStatus = Answer<'queueStatus'>
+export type QueueJob = QueueStatus['blocking'][number]
 
 export type IcebergStatus = Answer<'icebergStatus'>
 export type LinkedTopicPage = Answer<'links'>

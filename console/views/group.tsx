@@ -14,8 +14,8 @@ import { progressColumns, ProgressProblems } from '../parts/group-progress.tsx'
 import { GroupState } from '../parts/group-state.tsx'
 import { ClientSuppliedName } from '../parts/name.tsx'
 import { Page, Panel } from '../parts/page.tsx'
-import { QueueJobs } from '../parts/queue/queue-jobs.tsx'
-import { shareGroupColumns } from '../parts/queue/totals.tsx'
+import { QueueTable, useQueueStatuses } from '../parts/queue/queue-table.tsx'
+import { DroppedJobsWarning, shareGroupColumns } from '../parts/queue/share-group.tsx'
 import { ResetOffsets } from '../parts/reset-offsets.tsx'
 import { type Column, SortedTable } from '../parts/sorting.tsx'
 import { WarningBanner, EmptyPlaceholder, QueryResultView } from '../parts/state.tsx'
@@ -69,6 +69,9 @@ function About({ group, onSkip }: { readonly group: GroupDetail; readonly onSkip
   const { id, type, members, memberList, offsets, protocol, queue } = group
   const clients = new Map(memberList.map((member) => [member.id, member.clientId]))
   const offsetsName = queue === null ? 'committed offsets' : 'start offsets'
+  const topics = queue === null ? [] : [...new Set(offsets.map(({ topic }) => topic))]
+  const queues = topics.map((topic) => ({ topic, group: id, verdict: group }))
+  const statuses = useQueueStatuses(queues)
   return (
     <>
       <p class="lead">
@@ -88,7 +91,12 @@ function About({ group, onSkip }: { readonly group: GroupDetail; readonly onSkip
       )}
       <ProgressProblems group={group} onSkip={onSkip} />
       <UncommittedNote group={group} />
-      {queue !== null && <QueueJobs group={group} queue={queue} />}
+      {queue !== null && <DroppedJobsWarning totals={queue} />}
+      {queues.length > 0 && (
+        <Panel title="Queues" note="each queue's page has its jobs and its settings">
+          <QueueTable queues={queues} statuses={statuses.data} />
+        </Panel>
+      )}
       <LagChart group={group} />
       <TopicLags offsets={offsets} />
       <Panel title="Offsets">
@@ -104,7 +112,14 @@ function About({ group, onSkip }: { readonly group: GroupDetail; readonly onSkip
         )}
       </Panel>
       {memberList.length > 0 && <GroupMembers members={memberList} />}
-      {type !== 'classic' && <GroupConfigs id={id} type={type} />}
+      {type !== 'classic' && (
+        <GroupConfigs
+          id={id}
+          type={type}
+          statuses={[...(statuses.data?.byKey.values() ?? [])]}
+          onChanged={statuses.again}
+        />
+      )}
     </>
   )
 }

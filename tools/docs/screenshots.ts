@@ -80,7 +80,7 @@ const pictures: readonly Picture[] = [
     },
   },
   { name: 'console-acls', place: 'acls', height: 780 },
-  { name: 'console-queue', place: 'groups/mailers', prepare: fillQueue },
+  { name: 'console-queue', place: 'queues/emails', height: 960, prepare: fillQueue },
 ]
 
 /** Enables an authorizer for the ACL screenshot. The clients do not authenticate, so the anonymous user is made a super user. */
@@ -125,20 +125,35 @@ async function addDeadLetter(http: string): Promise<void> {
 
 async function fillQueue(http: string): Promise<void> {
   const job = (n: number) => ({
-    key: `customer-${n}`,
-    value: JSON.stringify({ to: `user${n}@example.com`, template: 'welcome' }),
+    key: `customer-${n % 23}`,
+    value: JSON.stringify({ to: `user${n % 23}@example.com`, template: 'welcome' }),
   })
-  await call(http, '/topics', { name: 'emails', partitions: 1 })
-  await call(http, '/topics', { name: 'dlq.emails', configs: { 'errors.deadletterqueue.group.enable': 'true' } })
-  const set = { 'errors.deadletterqueue.topic.name': 'dlq.emails', 'errors.deadletterqueue.copy.record.enable': 'true' }
-  await call(http, '/groups/mailers/configs', { set }, 'PATCH')
-  await call(http, '/topics/emails/records/batch', { records: Array.from({ length: 140 }, (_, n) => job(n)) })
+  const configs = {
+    'chronik.queue.enable': 'true',
+    'chronik.share.ordering': 'key',
+    'chronik.queue.backoff.ms': '600000',
+    'chronik.queue.attempts': '10',
+  }
+  await call(http, '/topics', { name: 'emails', partitions: 1, configs })
+  await call(http, '/topics/emails/records/batch', { records: Array.from({ length: 142 }, (_, n) => job(n)) })
   const { records } = await call<{ records: { receipt: string }[] }>(http, '/groups/mailers/receive', {
     topic: 'emails',
     limit: 11,
     waitMs: 20_000,
   })
-  await call(http, '/groups/mailers/acknowledge', { reject: records.slice(0, 3).map(({ receipt }) => receipt) })
+  const receipts = records.map(({ receipt }) => receipt)
+  const errors = [
+    '550 no such mailbox',
+    'TypeError: template is not a function\n    at render (mail.js:41:9)',
+    '550 no such mailbox',
+    '452 mailbox is full',
+    '421 too many connections',
+  ]
+  await call(http, '/groups/mailers/acknowledge', {
+    reject: receipts.slice(0, 3),
+    release: receipts.slice(3, 5),
+    errors: Object.fromEntries(errors.map((error, i) => [receipts[i], error])),
+  })
   for (const n of [17, 42, 58])
     await call(http, '/topics/emails/schedules', { id: `reminder-${n}`, delayMs: n * 600_000, ...job(n) })
 }

@@ -1,7 +1,8 @@
 // The cells that the tables of jobs share.
 
-import type { DeadLetterRow, KeyOrValueData } from '../../api/types.ts'
+import type { KeyOrValueData } from '../../api/types.ts'
 import { previewKeyOrValue } from '../../words/data.ts'
+import { count } from '../../words/format.ts'
 import { escapeInvisibleCharacters } from '../../words/visible.ts'
 import type { Column } from '../sorting.tsx'
 import { WarningBanner } from '../state.tsx'
@@ -9,20 +10,23 @@ import { WarningBanner } from '../state.tsx'
 export function JobWarnings({ warnings }: { readonly warnings: readonly string[] }) {
   return (
     <>
-      {warnings.map((warning) => (
+      {[...new Set(warnings)].map((warning) => (
         <WarningBanner key={warning}>{escapeInvisibleCharacters(warning).replace(/\.?$/, '.')}</WarningBanner>
       ))}
     </>
   )
 }
 
+/** A count that may be a lower bound. */
+export const atLeast = (value: number | null | undefined, isExact: boolean): string =>
+  count(value) + (isExact || typeof value !== 'number' ? '' : '+')
+
 export const excerptOf = (data: KeyOrValueData): string =>
   data === null ? '' : escapeInvisibleCharacters(previewKeyOrValue(data))
 
-export function bytesColumn<T>(title: string, dataOf: (row: T) => KeyOrValueData, minor = false): Column<T> {
+export function bytesColumn<T>(title: string, dataOf: (row: T) => KeyOrValueData): Column<T> {
   return {
     title,
-    minor,
     value: (row) => excerptOf(dataOf(row)),
     show: (row) => {
       const data = dataOf(row)
@@ -36,9 +40,20 @@ export function bytesColumn<T>(title: string, dataOf: (row: T) => KeyOrValueData
   }
 }
 
-export const deadLetterKey = ({ partition, offset }: DeadLetterRow): string => `${partition}@${offset}`
-
-export const originalColumn = bytesColumn<DeadLetterRow>(
-  'Original',
-  ({ original }) => original && { text: `${original.topic}-${original.partition}@${original.offset}` },
-)
+/** An error of several lines, such as a stack trace, shows its first line and unfolds the others. */
+export function JobError({ error }: { readonly error: string | undefined }) {
+  if (error === undefined) return <span class="job-error quiet">none recorded</span>
+  const [first, ...rest] = error
+    .trim()
+    .split(/\r?\n/)
+    .map((line) => escapeInvisibleCharacters(line.replaceAll('\t', '  ')))
+  if (rest.length === 0) return <bdi class="job-error">{first}</bdi>
+  return (
+    <details class="job-error">
+      <summary>
+        <bdi>{first}</bdi>
+      </summary>
+      <pre>{rest.join('\n')}</pre>
+    </details>
+  )
+}

@@ -1,160 +1,338 @@
-// Tests a queue's page in the console: its four counts, cancelling a scheduled job, and redriving dead jobs after a preview.
+// Tests the pages of queues in the console: their counts, settings, blocked keys and actions. The command line is the
+// judge of every count and setting.
 
+import { execFile } from 'node:child_process'
+import { promisify } from 'node:util'
+import type { QueueStatus, TopicDetail } from '../../../console/api/types.ts'
+import { CHRONIK } from '../../../harness/paths.ts'
 import { check, equal } from '../clients/host.ts'
 import type { ConsolePage } from '../console-page.ts'
 import type { Test } from '../suite.ts'
 import type { ConsoleFixture } from './console.ts'
 
 const MARKUP = '<img src=x onerror=alert(1)>'
+const HOUR_MS = 3_600_000
+const COUNTED = ['waiting', 'active', 'retrying', 'scheduled', 'repeating', 'dead'] as const
+const ORDERED = { 'chronik.share.ordering': 'key', 'chronik.queue.backoff.ms': `${HOUR_MS}` }
+const OWN_OPTIONS = [
+  { key: 'chronik-attempts', value: '500' },
+  { key: 'chronik-backoff', value: `fixed:${24 * HOUR_MS}` },
+]
 
-export function jobTests({ console }: ConsoleFixture): readonly Test[] {
-  return [
-    { name: 'jobs: waiting, active, scheduled and dead, with cancel and redrive', run: () => jobs(console) },
-    { name: 'queues: active, retrying and repeating jobs, and the errors of dead ones', run: () => queues(console) },
-    { name: 'queues: completed jobs with their results', run: () => results(console) },
-  ]
+export function jobTests(fixture: ConsoleFixture): readonly Test[] {
+  return Object.entries({
+    "counts equal the command line's through a redrive, a cancellation and a failover": counts,
+    'the settings that apply, and where each comes from': settings,
+    'blocked keys, with their errors': blockedKeys,
+    'a key is released although its job has its own options': release,
+    'one dead job is redriven, errors of several lines unfold, and scheduled jobs have values': oneDeadJob,
+    'priorities, progress, results and the pause': results,
+    "with the keyboard alone, at a phone's width": keyboardOnPhone,
+  }).map(([name, run]) => ({ name: `queues: ${name}`, run: () => run(fixture) }))
 }
 
-/** Leaves two waiting jobs, one active, two scheduled and three dead. */
-async function fillQueue(console: ConsolePage): Promise<void> {
-  await console.api('/topics', 'POST', { name: 'emails', partitions: 1 })
-  await console.api('/topics', 'POST', {
-    name: 'dlq.emails',
-    configs: { 'errors.deadletterqueue.group.enable': 'true' },
-  })
-  await console.api('/groups/mailers/configs', 'PATCH', {
-    set: {
-      'errors.deadletterqueue.topic.name': 'dlq.emails',
-      'errors.deadletterqueue.copy.record.enable': 'true',
-      'share.record.lock.duration.ms': '60000',
-    },
-  })
-  const records = [MARKUP, 'b@example.com', 'c@example.com', 'd', 'e', 'f'].map((to, n) => ({
-    key: `user-${n}`,
-    value: JSON.stringify({ n, to }),
-  }))
-  await console.api('/topics/emails/records/batch', 'POST', { records })
-  const received = await console.api<{ records: { receipt: string }[] }>('/groups/mailers/receive', 'POST', {
-    topic: 'emails',
-    limit: 4,
-    waitMs: 20_000,
-  })
-  await console.api('/groups/mailers/acknowledge', 'POST', {
-    reject: received.records.slice(0, 3).map(({ receipt }) => receipt),
-  })
-  await console.api('/topics/emails/schedules', 'POST', {
-    id: `${MARKUP}\u202e`,
-    delayMs: 3_600_000,
-    key: 'user-7',
-    value: '{}',
-  })
-  await console.api('/topics/emails/schedules', 'POST', { id: { base64: '/wA=' }, delayMs: 7_200_000, value: '{}' })
+/** A queue and its workers, which use the HTTP API. */
+class TestQueue {
+  readonly #fixture: ConsoleFixture
+  readonly name: string
+  readonly group: string
+
+  constructor(fixture: ConsoleFixture, name: string) {
+    this.#fixture = fixture
+    this.name = name
+    this.group = `${name}-workers`
+  }
+
+  #post<T>(path: string, body: object): Promise<T> {
+    return this.#fixture.console.api<T>(path, 'POST', body)
+  }
+
+  async create(configs: object, records: readonly object[]): Promise<this> {
+    await this.#post('/topics', {
+      name: this.name,
+      partitions: 1,
+      configs: { 'chronik.queue.enable': 'true', ...configs },
+    })
+    await this.#fixture.console.api(`/groups/${this.group}/configs`, 'PATCH', {
+      set: { 'share.record.lock.duration.ms': '60000' },
+    })
+    await this.#post(`/topics/${this.name}/records/batch`, { records })
+    return this
+  }
+
+  /** Returns the receipts. */
+  async receive(limit: number): Promise<string[]> {
+    const request = { topic: this.name, limit, waitMs: 20_000 }
+    const { records } = await this.#post<{ records: { receipt: string }[] }>(`/groups/${this.group}/receive`, request)
+    equal(records.length, limit, 'the received jobs')
+    return records.map(({ receipt }) => receipt)
+  }
+
+  acknowledge(body: object): Promise<void> {
+    return this.#post(`/groups/${this.group}/acknowledge`, body)
+  }
+
+  /** Fails the next jobs, each with its error. */
+  async fail(how: 'release' | 'reject', errors: readonly string[]): Promise<void> {
+    const receipts = await this.receive(errors.length)
+    await this.acknowledge({
+      [how]: receipts,
+      errors: Object.fromEntries(receipts.map((receipt, i) => [receipt, errors[i]])),
+    })
+  }
+
+  schedule(job: object): Promise<void> {
+    return this.#post(`/topics/${this.name}/schedules`, { delayMs: HOUR_MS, value: '{}', ...job })
+  }
+
+  async byCommandLine(): Promise<QueueStatus> {
+    const { host, port } = this.#fixture.cluster.kafka.get(1)!
+    const words = ['queue', 'describe', this.name, '--group', this.group, '--json', '--bootstrap', `${host}:${port}`]
+    return JSON.parse((await promisify(execFile)(CHRONIK, words)).stdout) as QueueStatus
+  }
 }
 
-async function jobs(console: ConsolePage): Promise<void> {
-  const { page } = console
-  const totals = (wanted: readonly number[]) =>
-    console.same(
-      'waiting, active, scheduled, dead',
-      async () => (await page.locator('.totals strong').allInnerTexts()).slice(0, 4).map(Number),
-      async () => wanted,
-    )
-  await fillQueue(console)
-  await console.go('groups/mailers')
-  await totals([2, 1, 2, 3])
-  check((await console.rows('Scheduled jobs'))[0]![1]!.startsWith(MARKUP), 'the id is not shown as text')
-  check(
-    (await console.rows('Dead jobs')).some((cells) => cells[3]!.includes(MARKUP)),
-    'the value is not shown as text',
+const jobsOf = (keys: string, more: object = {}) =>
+  Array.from(keys, (key, n) => ({ key, value: `{"n":${n}}`, ...more }))
+
+/** Waits until the table has these cells in the named columns. */
+async function showsRows(
+  console: ConsolePage,
+  table: string,
+  titles: readonly string[],
+  wanted: readonly string[],
+): Promise<void> {
+  const seen = async (): Promise<string[]> => {
+    const rows = console.page.getByRole('table', { name: table, exact: true }).locator('tbody tr')
+    const cellsOf = titles.map((title) => rows.locator(`td[data-title="${title}"]`).allInnerTexts())
+    const columns = await Promise.all(cellsOf)
+    return columns[0]!.map((_, row) => columns.map((cells) => cells[row]?.replaceAll('\n', ' ').trim()).join(' | '))
+  }
+  await console.same(table, seen, async () => wanted)
+}
+
+const openState = (console: ConsolePage, title: string): Promise<void> =>
+  console.page.getByRole('navigation', { name: 'States' }).getByRole('link', { name: title }).click()
+
+async function act(console: ConsolePage, button: string, submit: string, notice: string | RegExp): Promise<void> {
+  await console.page.getByRole('button', { name: button, exact: true }).first().click()
+  await console.submit(submit)
+  await console.shows(notice)
+}
+
+async function counts(fixture: ConsoleFixture): Promise<void> {
+  const { console, cluster } = fixture
+  const queue = await new TestQueue(fixture, 'emails').create(
+    { 'chronik.queue.backoff.ms': `${HOUR_MS}` },
+    jobsOf('abcdefg'),
   )
-  equal(await page.locator('main img').count(), 0, 'elements from markup')
+  await queue.fail('reject', ['x', 'y', 'z'])
+  await queue.fail('release', ['later', 'later'])
+  for (const id of ['s1', 's2', 's3', { base64: '/wA=' }]) await queue.schedule({ id })
+  const agree = async (wanted: readonly number[]): Promise<void> => {
+    const row = wanted.toSpliced(COUNTED.indexOf('repeating'), 1).join(' | ')
+    for (const place of ['queues?search=emails', `groups/${queue.group}`]) {
+      await console.go(place)
+      await showsRows(console, 'Queues', ['Waiting', 'Active', 'Retrying', 'Scheduled', 'Dead'], [row])
+    }
+    await console.page.getByRole('table', { name: 'Queues' }).getByRole('link', { name: 'emails', exact: true }).click()
+    const shown = async () => (await console.page.locator('.queue-states strong').allInnerTexts()).map(Number)
+    await console.same('the counts', shown, async () => wanted)
+    const { counts: printed } = await queue.byCommandLine()
+    equal(
+      COUNTED.map((state) => printed[state]),
+      wanted,
+      "the command line's counts",
+    )
+  }
+  await agree([2, 0, 2, 4, 0, 3])
 
-  await console.press(/^Cancel: ff 00/i)
-  await console.submit('Cancel the job')
-  await console.shows(/Job ff 00 is cancelled\./i)
-  await totals([2, 1, 1, 3])
-  await console.fill('Job ID', 'absent')
-  await page.keyboard.press('Enter')
-  await console.shows('No pending job has this ID')
-
-  await console.press('Redrive')
+  await console.press('Redrive all')
   await console.shows('3 jobs will be sent.')
   await console.fill('Only where', 'n>0')
-  const dialog = page.getByRole('dialog')
+  const dialog = console.page.getByRole('dialog')
   check(await dialog.getByRole('button', { name: 'Redrive' }).isDisabled(), 'a redrive is offered without its preview')
   await dialog.getByRole('button', { name: 'Preview' }).click()
   await console.shows('2 jobs will be sent. 1 job does not meet the condition.')
-  await totals([2, 1, 1, 3])
   await console.submit('Redrive')
   await console.shows('Redrove 2 jobs.')
-  await totals([4, 1, 1, 1])
+  await act(console, 'Redrive all', 'Redrive', 'Redrove 1 job.')
+  await console.shows('No dead jobs')
+  await openState(console, 'Scheduled')
+  await act(console, 'Cancel: ff 00', 'Cancel the job', /Job ff 00 is cancelled\./i)
+  await openState(console, 'Retrying')
+  await act(console, 'Cancel: 0:3', 'Cancel the job', 'Job 0:3 is cancelled.')
+  await agree([5, 0, 1, 3, 0, 0])
+
+  const { leader } = (await console.api<TopicDetail>('/topics/emails')).partitionsDetail[0]!
+  await console.go('')
+  await cluster.kill(leader!)
+  await cluster.start(leader!)
+  await agree([5, 0, 1, 3, 0, 0])
+  await showsRows(console, 'Retrying jobs', ['Job', 'Attempts', 'Error'], ['0:4 | 1 | later'])
+  equal(console.complaints(/net::ERR_|50[34]/), [], 'complaints of the page')
 }
 
-async function queues(console: ConsolePage): Promise<void> {
-  const configs = { 'chronik.queue.enable': 'true', 'chronik.queue.backoff.ms': '60000' }
-  for (const name of ['hooks', 'unread']) {
-    await console.api('/topics', 'POST', { name, partitions: 1, configs })
-    await console.api(`/topics/${name}/records/batch`, 'POST', {
-      records: ['runs', 'waits', 'dies'].map((value) => ({ value })),
-    })
-  }
-  const request = { topic: 'hooks', limit: 3, waitMs: 20_000 }
-  const { records } = await console.api<{ records: { receipt: string }[] }>('/groups/callers/receive', 'POST', request)
-  const [, waits, dies] = records.map(({ receipt }) => receipt)
-  await console.api('/groups/callers/acknowledge', 'POST', {
-    release: [waits],
-    reject: [dies],
-    errors: { [dies!]: MARKUP },
-  })
-  await console.api('/topics/hooks/schedules', 'POST', {
-    id: 'yearly',
-    value: '{}',
-    repeat: { pattern: '0 9 29 2 *', tz: 'Asia/Tokyo' },
-  })
-  const shows = (label: string, from: number, to: number, wanted: readonly string[]) =>
-    console.same(
-      label,
-      async () => (await console.rows(label)).map((cells) => cells.slice(from, to).join(' ')),
-      async () => wanted,
-    )
-  await console.go('queues')
-  await shows('Queues', 0, 3, ['hooks callers 0', 'unread none 3'])
-  await console.page.getByRole('row', { name: 'hooks' }).locator('.mark').waitFor()
-  await console.page.getByRole('link', { name: 'hooks' }).click()
-  await shows('Active jobs', 0, 3, ['hooks-0@0 runs 1'])
-  await shows('Retrying jobs', 0, 3, ['hooks-0@1 waits 1'])
-  await shows('Repeating jobs', 1, 4, ['yearly hooks 0 9 29 2 * (Asia/Tokyo)'])
-  await shows('Dead jobs', 3, 6, [`dies 1 ${MARKUP}`])
-  const { page } = console
-  for (const [action, state] of [
-    ['Pause', 'paused'],
-    ['Resume', 'running'],
-  ] as const) {
-    await page.getByRole('button', { name: action, exact: true }).click()
-    await page.getByRole('button', { name: `${action} the queue` }).click()
-    await shows('Groups', 6, 7, [state])
-  }
-  await page.getByRole('row', { name: 'hooks-0@0' }).getByRole('button', { name: 'Cancel' }).click()
-  await page.getByRole('button', { name: 'Cancel the job' }).click()
-  await page.getByText('No active jobs').waitFor()
-}
-
-async function results(console: ConsolePage): Promise<void> {
-  const configs = { 'chronik.queue.enable': 'true', 'chronik.queue.results': 'true' }
-  await console.api('/topics', 'POST', { name: 'reports', partitions: 1, configs })
-  await console.api('/topics', 'POST', {
-    name: 'dlq.reports',
-    configs: { 'errors.deadletterqueue.group.enable': 'true' },
-  })
-  await console.api('/topics/reports/records/batch', 'POST', { records: [{ value: '1' }] })
-  const request = { topic: 'reports', waitMs: 20_000 }
-  const { records } = await console.api<{ records: { receipt: string }[] }>('/groups/reports/receive', 'POST', request)
-  const { receipt } = records[0]!
-  await console.api('/groups/reports/acknowledge', 'POST', { accept: [receipt], results: { [receipt]: [MARKUP] } })
-  await console.go('queues/reports')
+async function settings(fixture: ConsoleFixture): Promise<void> {
+  const { console } = fixture
+  const configs = { 'chronik.queue.backoff.ms': '600000', 'chronik.queue.attempts': '100' }
+  const queue = await new TestQueue(fixture, 'tuned').create(configs, jobsOf('a'))
+  await queue.receive(1)
+  await console.go(`groups/${queue.group}`)
+  const valueOf = (name: string) =>
+    console.page
+      .locator('.configs li', { has: console.page.getByText(name, { exact: true }) })
+      .locator('.value strong')
+      .innerText()
+  const names = ['chronik.share.retry.backoff.ms', 'share.delivery.count.limit', 'errors.deadletterqueue.topic.name']
   await console.same(
-    'Completed jobs',
-    async () => (await console.rows('Completed jobs')).map((cells) => cells.slice(0, 3).join(' ')),
-    async () => [`0:0 ["${MARKUP}"] 1`],
+    "the group's configs",
+    () => Promise.all(names.map(valueOf)),
+    async () => ['600000', '100', 'dlq.tuned'],
   )
+
+  const agree = async (first: readonly string[]): Promise<void> => {
+    const printed = (await queue.byCommandLine()).settings.map(({ name, value, source, config }) =>
+      [name, ['', '-1'].includes(value) ? 'none' : value, source, config].join(' '),
+    )
+    const shown = async () =>
+      (await console.rows('Settings')).map(([name, value, source, config]) =>
+        [name, value!.split(' ')[0], source!.replace('the ', ''), config].join(' '),
+      )
+    await console.same('the settings', shown, async () => printed)
+    equal(printed.slice(0, first.length), first, 'the first settings')
+  }
+  await console.go('queues/tuned')
+  await agree(['attempts 100 topic chronik.queue.attempts', 'back-off 600000 topic chronik.queue.backoff.ms'])
+  await console.api(`/groups/${queue.group}/configs`, 'PATCH', { set: { 'share.delivery.count.limit': '3' } })
+  await agree(['attempts 3 group share.delivery.count.limit'])
+}
+
+async function blockedKeys(fixture: ConsoleFixture): Promise<void> {
+  const { console } = fixture
+  const queue = await new TestQueue(fixture, 'ledger').create(ORDERED, jobsOf('abcabbc'))
+  await queue.fail('release', ['account a is frozen', MARKUP])
+  for (let i = 0; i < 2; i++) await queue.acknowledge({ accept: await queue.receive(1) })
+  await console.go('queues?search=ledger')
+  await showsRows(console, 'Queues', ['Status'], ['2 keys blocked'])
+  await console.go('queues/ledger')
+  const wanted = [`b | 2 | 0:1 | ${MARKUP}`, 'a | 1 | 0:0 | account a is frozen']
+  await showsRows(console, 'Blocked keys', ['Key', 'Jobs behind', 'Blocked by', 'Error'], wanted)
+  equal(await console.page.locator('main :is(img, .mark.good)').count(), 0, 'elements from markup, and green marks')
+  const printed = (await queue.byCommandLine()).blocking.map(({ key, behind, id, error }) =>
+    [key !== null && 'text' in key && key.text, behind, id, error].join(' | '),
+  )
+  equal(printed, wanted, "the command line's blocked keys")
+}
+
+async function release(fixture: ConsoleFixture): Promise<void> {
+  const { console } = fixture
+  const queue = await new TestQueue(fixture, 'stubborn').create(ORDERED, jobsOf('abab', { headers: OWN_OPTIONS }))
+  await queue.fail('release', ['bad data', 'an outage'])
+  await console.go('queues/stubborn')
+  await act(console, 'Give up: 0:0', 'Give up', 'Job 0:0 is given up.')
+  await queue.acknowledge({ accept: await queue.receive(1) })
+  await act(console, 'Retry now: 0:1', 'Retry now', 'Job 0:1 is due now.')
+  for (let i = 0; i < 2; i++) await queue.acknowledge({ accept: await queue.receive(1) })
+  await console.page.getByRole('table', { name: 'Blocked keys' }).waitFor({ state: 'detached' })
+  await openState(console, 'Dead')
+  await showsRows(console, 'Dead jobs', ['Job', 'Key', 'Error'], ['0:0 | a | Given up by an operator: bad data'])
+}
+
+async function oneDeadJob(fixture: ConsoleFixture): Promise<void> {
+  const { console } = fixture
+  const queue = await new TestQueue(fixture, 'hooks').create({}, [{ value: 'same' }, { value: 'same' }])
+  await queue.fail('reject', ['Error: refused\n    at send (hook.js:7)\n    at run (worker.js:9)', 'other'])
+  await queue.schedule({ id: `${MARKUP}\u202e`, value: 'a reminder' })
+  await queue.schedule({ id: 'yearly', delayMs: undefined, repeat: { pattern: '0 9 29 2 *', tz: 'Asia/Tokyo' } })
+  await console.go('queues/hooks')
+  await showsRows(
+    console,
+    'Dead jobs',
+    ['Job', 'Value', 'Error'],
+    ['0:0 | same | Error: refused', '0:1 | same | other'],
+  )
+  await console.page.getByText('Error: refused').click()
+  equal(
+    await console.page.locator('.job-error pre').innerText(),
+    '    at send (hook.js:7)\n    at run (worker.js:9)',
+    'the trace',
+  )
+  await act(console, 'Redrive: 0:1', 'Redrive', 'Redrove 1 job.')
+  await showsRows(console, 'Dead jobs', ['Job'], ['0:0'])
+  await openState(console, 'Waiting')
+  await showsRows(console, 'Waiting jobs', ['Job', 'Value'], ['0:2 | same'])
+  await openState(console, 'Repeating')
+  await showsRows(console, 'Repeating jobs', ['Job', 'Repeats'], ['yearly | 0 9 29 2 * (Asia/Tokyo)'])
+  await console.page.getByRole('link', { name: /^Scheduled/ }).click()
+  await showsRows(console, 'Scheduled jobs', ['Value'], ['a reminder', '{}'])
+  equal(await console.page.locator('main img').count(), 0, 'elements from markup')
+  await console.fill('Job ID', 'absent')
+  await console.page.keyboard.press('Enter')
+  await console.shows('No pending job has this ID')
+}
+
+async function results(fixture: ConsoleFixture): Promise<void> {
+  const { console } = fixture
+  const urgent = { value: 'urgent', headers: [{ key: 'chronik-priority', value: '7' }] }
+  const queue = await new TestQueue(fixture, 'reports').create({ 'chronik.queue.results': 'true' }, [
+    ...jobsOf('ab'),
+    urgent,
+  ])
+  const [done] = await queue.receive(2)
+  await queue.acknowledge({ accept: [done], results: { [done!]: [MARKUP] } })
+  await console.go('queues/reports?state=completed')
+  await showsRows(console, 'Completed jobs', ['Job', 'Result', 'Attempts'], [`0:0 | ["${MARKUP}"] | 1`])
+  await console.api(`/groups/${queue.group}/jobs/progress`, 'POST', {
+    topic: 'reports',
+    partition: 0,
+    offset: 1,
+    progress: 40,
+  })
+  await openState(console, 'Waiting')
+  await showsRows(console, 'Waiting jobs', ['Value', 'Priority'], ['urgent | 7'])
+  await openState(console, 'Active')
+  await showsRows(console, 'Active jobs', ['Job', 'Progress'], ['0:1 | 40'])
+  await act(console, 'Cancel: 0:1', 'Cancel the job', 'No active jobs')
+  await act(console, 'Pause', 'Pause the queue', 'This queue is paused, so its workers get no jobs.')
+  equal((await queue.byCommandLine()).paused, true, 'the pause on the command line')
+  await act(console, 'Resume', 'Resume the queue', 'Queue reports is resumed.')
+}
+
+async function keyboardOnPhone(fixture: ConsoleFixture): Promise<void> {
+  const queue = await new TestQueue(fixture, 'pocket').create(ORDERED, jobsOf('aa'))
+  await queue.fail('release', [`a long error ${'x'.repeat(200)}`])
+  const phone = await fixture.open(fixture.cluster.httpPort(1), { viewport: { width: 360, height: 740 } })
+  const { page } = phone
+  const enter = async (name: RegExp): Promise<void> => {
+    const focused = () => page.evaluate('document.activeElement.ariaLabel ?? document.activeElement.innerText')
+    for (let presses = 0; !name.test(String(await focused())); presses++) {
+      check(presses < 80, `the Tab key does not reach ${name}`)
+      await page.keyboard.press('Tab')
+    }
+    await page.keyboard.press('Enter')
+  }
+  const overflows = () =>
+    page.evaluate(
+      `[document.documentElement, ...document.querySelectorAll('.scroll, main')].some((e) => e.scrollWidth > e.clientWidth)`,
+    )
+  try {
+    await phone.go('queues/pocket')
+    await page.getByRole('table', { name: 'Retrying jobs' }).waitFor()
+    equal(await overflows(), false, 'scrolling sideways')
+    await enter(/^Give up: 0:0$/)
+    await page.getByRole('dialog').waitFor()
+    await enter(/^Give up$/)
+    await phone.shows('Job 0:0 is given up.')
+    await enter(/^Dead\s/)
+    await page.getByRole('table', { name: 'Dead jobs' }).waitFor()
+    equal(await overflows(), false, 'scrolling sideways')
+    await enter(/^Redrive: 0:0$/)
+    await phone.shows('1 job will be sent.')
+    await enter(/^Redrive$/)
+    await phone.shows('No dead jobs')
+    equal(phone.complaints(), [], 'complaints of the page')
+  } finally {
+    await page.close()
+  }
 }
