@@ -7,6 +7,7 @@ import { BODY_VALUES_MAX, PRODUCE_BODY_BYTES_MAX, PRODUCE_RECORDS_MAX } from '#n
 import { JOB_WAITS_MAX } from '#node/admin/queues/limits.ts'
 import { ApiCaller } from '#node/admin/testing/call-api.ts'
 import { eventually } from '#foundation/env/node/testing/event-loop.ts'
+import { Deadline } from '#foundation/env/retry.ts'
 import type { Authorizer } from '#foundation/security/acls/authorizer.ts'
 import { LagMonitor } from '#kafka/lag/lag-monitor.ts'
 import { Chronik } from '#node/server/chronik.ts'
@@ -348,6 +349,30 @@ test('a receive gets only the heads of an ordered topic, and the group and the r
     [1],
   )
   assert.match((await api.call('redrive', { params, body: {} })).warnings.join(), /ordered by key/)
+})
+
+test("a queue's status leaves out what the caller may not read, and a search for an id has a time limit", async (t) => {
+  const [name, topic, group] = ['shown', 'shown', 'shown-workers']
+  const configs = { 'chronik.queue.enable': 'true', 'chronik.queue.backoff.ms': '600000' }
+  await api.call('createTopic', { body: { name, partitions: 1, configs } })
+  await add(name, [{ value: 'secret' }])
+  const { receipt } = (await receive(name, { waitMs: 10_000 }))[0]!
+  const job = asGroup(topic, { topic, partition: 0, offset: 0 })
+  assert.equal((await api.call('retryJob', job)).result, 'active')
+  await api.call('acknowledge', asGroup(topic, { release: [receipt] }))
+  assert.equal((await api.call('giveUpJob', job)).result, 'done')
+  const status = () => api.call('queueStatus', { params: { name }, query: { group, jobs: 'dead' } })
+  await eventually(async () => (await status()).counts.dead === 1)
+  denied = 'dlq.shown'
+  const partial = await status()
+  denied = ''
+  assert.deepEqual([partial.counts.dead, partial.counts.retrying, partial.jobs], [null, 0, null])
+  assert.match(partial.warnings.join(), /^The dead jobs are unknown: /)
+
+  const lookUp = async () => (await api.refused('getJob', { params: { name, job: 'absent' }, query: { group } })).status
+  assert.equal(await lookUp(), 404)
+  t.mock.getter(Deadline.prototype, 'isExpired', () => true)
+  assert.equal(await lookUp(), 504)
 })
 
 test('priorities, the pause and cancellations bind HTTP workers', async () => {
