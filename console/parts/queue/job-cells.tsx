@@ -46,7 +46,7 @@ export function JobError({ error }: { readonly error: string | undefined }) {
   const [first, ...rest] = error
     .trim()
     .split(/\r?\n/)
-    .map((line) => escapeInvisibleCharacters(line.replaceAll('\t', '  ')))
+    .map((line) => line.replaceAll(/[^ \t]+/g, escapeInvisibleCharacters))
   if (rest.length === 0) return <bdi class="job-error">{first}</bdi>
   return (
     <details class="job-error">

@@ -4,7 +4,7 @@ import type { QueueState } from '#foundation/base/features/queue-states.ts'
 import { repeatText } from '#foundation/base/text/repeat-text.ts'
 import type { QueueJob, QueueStatus } from '../../api/types.ts'
 import { href } from '../../live/route.ts'
-import { formatDateTime, formatDateToSecond } from '../../words/format.ts'
+import { formatDateTime, formatDateToSecond, formatDay, formatZonedTime } from '../../words/format.ts'
 import { escapeInvisibleCharacters } from '../../words/visible.ts'
 import { actionsColumn } from '../row-actions.tsx'
 import { type Column, SortedTable } from '../sorting.tsx'
@@ -27,11 +27,15 @@ export const jobLabelOf = ({ id, schedule }: QueueJob): string =>
   excerptOf(schedule?.id && 'base64' in schedule.id ? schedule.id : { text: id })
 
 const textColumn = (title: string, textOf: (job: QueueJob) => string | undefined): Column<QueueJob> =>
-  bytesColumn(title, (job) => ({ text: textOf(job) ?? '' }))
+  bytesColumn(title, (job) => (textOf(job) ? { text: textOf(job)! } : null))
 const timeColumn = (title: string): Column<QueueJob> => ({
   title,
   value: (job) => job.timeMs,
-  show: (job) => <span class="job-time">{formatDateToSecond(job.timeMs)}</span>,
+  show: (job) => (
+    <span class="job-time">
+      {(formatDay(job.timeMs) === formatDay(Date.now()) ? formatZonedTime : formatDateToSecond)(job.timeMs)}
+    </span>
+  ),
 })
 
 const KEY = bytesColumn<QueueJob>('Key', (job) => job.key)
@@ -93,6 +97,7 @@ function jobColumn(topic: string): Column<QueueJob> {
 function blockedKeyColumns({ topic, hasReadAllKeys }: QueueStatus): Column<QueueJob>[] {
   const waits = { retrying: undefined, active: 'running', failing: 'never; it waits for its dead letter' }
   return [
+    // A copy, because this column is not optional.
     { ...KEY },
     {
       title: 'Jobs behind',

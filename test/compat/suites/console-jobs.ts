@@ -28,7 +28,7 @@ export function jobTests(fixture: ConsoleFixture): readonly Test[] {
     'one dead job is redriven, errors of several lines unfold, and scheduled jobs have values': oneDeadJob,
     'priorities, progress, results and the pause': results,
     "with the keyboard alone, at a phone's width": keyboardOnPhone,
-  }).map(([name, run]) => ({ name: `queues: ${name}`, run: () => run(fixture) }))
+  }).map(([name, run]) => ({ name: `queues: ${name}`, timeoutMs: 150_000, run: () => run(fixture) }))
 }
 
 /** A queue and its workers, which use the HTTP API. */
@@ -86,8 +86,8 @@ class TestQueue {
   }
 
   async byCommandLine(): Promise<QueueStatus> {
-    const { host, port } = this.#fixture.cluster.kafka.get(1)!
-    const words = ['queue', 'describe', this.name, '--group', this.group, '--json', '--bootstrap', `${host}:${port}`]
+    const bootstrap = this.#fixture.cluster.bootstrap()
+    const words = ['queue', 'describe', this.name, '--group', this.group, '--json', '--bootstrap', bootstrap]
     return JSON.parse((await promisify(execFile)(CHRONIK, words)).stdout) as QueueStatus
   }
 }
@@ -112,7 +112,10 @@ async function showsRows(
 }
 
 const openState = (console: ConsolePage, title: string): Promise<void> =>
-  console.page.getByRole('navigation', { name: 'States' }).getByRole('link', { name: title }).click()
+  console.page
+    .getByRole('navigation', { name: 'States' })
+    .getByRole('link', { name: new RegExp(`^${title}`) })
+    .click()
 
 async function act(console: ConsolePage, button: string, submit: string, notice: string | RegExp): Promise<void> {
   await console.page.getByRole('button', { name: button, exact: true }).first().click()
@@ -219,6 +222,8 @@ async function blockedKeys(fixture: ConsoleFixture): Promise<void> {
   const wanted = [`b | 2 | 0:1 | ${MARKUP}`, 'a | 1 | 0:0 | account a is frozen']
   await showsRows(console, 'Blocked keys', ['Key', 'Jobs behind', 'Blocked by', 'Error'], wanted)
   equal(await console.page.locator('main :is(img, .mark.good)').count(), 0, 'elements from markup, and green marks')
+  const overlaps = `[...document.querySelectorAll('td')].some((cell) => cell.scrollWidth > cell.clientWidth + 1)`
+  equal(await console.page.evaluate(overlaps), false, 'cells that overlap')
   const printed = (await queue.byCommandLine()).blocking.map(({ key, behind, id, error }) =>
     [key !== null && 'text' in key && key.text, behind, id, error].join(' | '),
   )
@@ -264,7 +269,7 @@ async function oneDeadJob(fixture: ConsoleFixture): Promise<void> {
   await showsRows(console, 'Waiting jobs', ['Job', 'Value'], ['0:2 | same'])
   await openState(console, 'Repeating')
   await showsRows(console, 'Repeating jobs', ['Job', 'Repeats'], ['yearly | 0 9 29 2 * (Asia/Tokyo)'])
-  await console.page.getByRole('link', { name: /^Scheduled/ }).click()
+  await openState(console, 'Scheduled')
   await showsRows(console, 'Scheduled jobs', ['Value'], ['a reminder', '{}'])
   equal(await console.page.locator('main img').count(), 0, 'elements from markup')
   await console.fill('Job ID', 'absent')

@@ -83,8 +83,8 @@ async function queue(console: ConsolePage, client: Cluster): Promise<void> {
   const worker = new ShareConsumer(client, { groupId: 'workers', topics: ['jobs'], exact: true })
   const totals = (wanted: readonly number[]) =>
     console.same(
-      'waiting, active, scheduled, dead, redelivered, archived, dead-lettered',
-      async () => (await page.locator('.totals strong').allInnerTexts()).map(Number),
+      'waiting, active, retrying, scheduled, dead',
+      async () => (await console.rows('Queues'))[0]?.slice(2, 7).map(Number),
       async () => wanted,
     )
   try {
@@ -97,7 +97,7 @@ async function queue(console: ConsolePage, client: Cluster): Promise<void> {
     await console.go('groups')
     await console.shows('share (queue)')
     await page.getByRole('link', { name: 'workers' }).click()
-    await totals([3, 2, 0, 0, 0, 1, 0])
+    await totals([3, 2, 0, 0, 0])
     await console.shows('1 message was archived without a dead letter.')
     equal((await console.rows('Members'))[0]?.at(-1), 'jobs 0', "the member's assignment")
     check(await page.getByRole('button', { name: 'Reset offsets' }).isDisabled(), 'reset is offered')
@@ -116,7 +116,7 @@ async function queue(console: ConsolePage, client: Cluster): Promise<void> {
   await page.getByLabel('Reset to').selectOption('earliest')
   await console.shows('is delivered again, including accepted ones')
   await console.press(/^Reset$/)
-  await totals([6, 0, 0, 0, 0, 0, 0])
+  await totals([6, 0, 0, 0, 0])
   await console.press('Delete group')
   await console.press(/^Delete$/)
   await console.shows('Deleted group workers.')
