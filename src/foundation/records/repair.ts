@@ -81,14 +81,23 @@ function repairedPayload(batch: Uint8Array, bytesMax: number): Uint8Array | type
   const strict = decompress(codec, sent, bytesMax)
   const payload = strict.kind === 'corrupt' ? decompress(codec, sent, bytesMax, 'lenient') : strict
   if (payload.kind !== 'ok') return payload.kind === 'too-large' ? TOO_LARGE : undefined
-  const records = renumbered(payload.bytes, header.recordCountAt(batch, 0))
+  const count = header.recordCountAt(batch, 0)
+  const records = areWellFormed(payload.bytes, count) ? payload.bytes : renumbered(payload.bytes, count)
   const isSame = strict.kind === 'ok' && records !== undefined && Buffer.compare(records, payload.bytes) === 0
   if (codec === 'none') return isSame ? sent : records
-  freeBuffer(payload.bytes)
+  if (records !== payload.bytes) freeBuffer(payload.bytes)
   if (records === undefined) return undefined
   const repaired = isSame ? sent : compress(codec, records)
   freeBuffer(records)
   return repaired
+}
+
+/** Such records are not re-encoded, which would take their memory a second time. */
+function areWellFormed(payload: Uint8Array, count: number): boolean {
+  const cursor = new RecordCursor(payload, 0, payload.length)
+  let index = 0
+  while (cursor.next()) if (cursor.offsetDelta !== index++) return false
+  return count > 0 && index === count && cursor.fault === undefined && cursor.at === payload.length
 }
 
 /**

@@ -25,13 +25,6 @@ const BUDGET_CHECK_MS = 1_000
 /** More than a node without data needs to start, and less than the heap at which V8 runs its second full GC. */
 const LARGE_HEAP_BYTES = 40 * 1024 * 1024
 const HEAP_CHECK_MS = 50
-/** A buffer is copied several times on its way to the log and to a thread. */
-const COPIES_MAX = 8
-const LARGE_BUFFER_BYTES = 4 * 1024 * 1024
-
-/** Set while `fitHeapToBudget` runs. */
-let fitted: { readonly budgetBytes: number; liveBufferBytes: number } | undefined
-let collect: NodeJS.GCFunction | undefined
 
 export const FLAGS = [
   // Without this flag, every dozen or so megabytes of buffers trigger a full GC, costing over half of a busy node's CPU
@@ -102,7 +95,6 @@ export function fitHeapToBudget(budgetBytes: number): () => void {
   let current = GROWTH_PERCENT.usual
   let cpuBefore = process.cpuUsage()
   let busyChecks = 0
-  fitted = { budgetBytes, liveBufferBytes: 0 }
   const timer = realTime
     .setInterval(() => {
       const { user, system } = process.cpuUsage(cpuBefore)
@@ -121,31 +113,7 @@ export function fitHeapToBudget(budgetBytes: number): () => void {
       current = percent
     }, BUDGET_CHECK_MS)
     .unref()
-  return () => {
-    fitted = undefined
-    realTime.clearInterval(timer)
-  }
-}
-
-/**
- * Call before taking a buffer whose size a client has chosen. V8 collects incrementally, and so too late for the garbage
- * of a few large ones. Near the budget, this collects at once, if buffers have grown enough to be worth the pause.
- */
-export function makeRoomForBuffer(bytes: number): void {
-  if (bytes < LARGE_BUFFER_BYTES || fitted === undefined) return
-  if (residentBytes() + COPIES_MAX * bytes <= fitted.budgetBytes) return
-  const v8 = process.getBuiltinModule('node:v8')
-  const { used_heap_size: heapBytes, external_memory: bufferBytes } = v8.getHeapStatistics()
-  fitted.liveBufferBytes = Math.min(fitted.liveBufferBytes, bufferBytes)
-  if (bufferBytes - fitted.liveBufferBytes < heapBytes / 2) return
-  // The flag belongs to the whole process. If another thread resets it meanwhile, the next call tries again.
-  if (collect === undefined) {
-    v8.setFlagsFromString('--expose-gc')
-    collect = process.getBuiltinModule('node:vm').runInNewContext('globalThis.gc') as NodeJS.GCFunction | undefined
-    v8.setFlagsFromString('--no-expose-gc')
-  }
-  collect?.()
-  fitted.liveBufferBytes = Math.min(bufferBytes, v8.getHeapStatistics().external_memory)
+  return () => realTime.clearInterval(timer)
 }
 
 /** Calls `callback` when this process has accepted `count` more connections. Returns a function that stops counting. */
