@@ -78,6 +78,7 @@ const sharedWithBrowsers: readonly string[] = [
   'src/foundation/base/features/survival-text.ts',
   'src/foundation/base/features/group-progress.ts',
   'src/foundation/base/features/payload-findings.ts',
+  'src/foundation/base/features/push-terms.ts',
   'src/foundation/base/features/group-config-types.ts',
   'src/foundation/base/features/topic-lag.ts',
   'src/foundation/base/error-text.ts',

@@ -26,6 +26,8 @@ export interface HttpListenOptions {
  */
 export interface HttpMemory {
   readonly bytesMax: number
+  /** That of the whole node. Near it, garbage is collected before a large body is taken. */
+  readonly budgetBytes?: number
   /** Called once, with a function that returns the bytes in use. */
   track(usedBytes: () => number): void
   /** Called when a connection is closed because its client does not read. */

@@ -209,7 +209,8 @@ function checkPayload(bytes: Uint8Array, rules: ValidationRules): ValidBatch | I
   return inspectDecompressed(codec, compressed, rules.uncompressedBytesMax, (payload) => {
     if (payload.kind === 'corrupt') return invalid('INVALID_RECORD', payload.message)
     if (payload.kind === 'too-large') {
-      const message = `the batch decompresses to more than ${rules.uncompressedBytesMax} bytes: send smaller batches, or raise max.message.bytes`
+      const advice = 'send smaller batches, or raise max.message.bytes'
+      const message = `the batch decompresses to more than ${rules.uncompressedBytesMax} bytes: ${advice}`
       return { ...invalid('MESSAGE_TOO_LARGE', message), decompressesTooFar: true }
     }
     return (

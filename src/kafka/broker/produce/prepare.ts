@@ -1,5 +1,5 @@
 // What a Produce request may have to wait for before its batches are appended: partitions that are opening or loading
-// their producer state, the thread of large batches, the schema registry, the jobs that hold unique ids, and the transaction coordinator. The
+// their producer state, large batches, the schema registry, the jobs that hold unique ids, and the transaction coordinator. The
 // connection starts no later request meanwhile, so that a producer's pipelined batches keep their order.
 
 import type { CheckedIds } from '#foundation/base/features/unique-job-terms.ts'

@@ -22,7 +22,8 @@ const CHECKED = { kind: 'checked', records: 1, invalid: 0, errors: [], last: und
 /**
  * A batch's value says what its check does: `cpu MS`, `starve MS`, `allocate`, `garbage`, which only fills a used heap,
  * or `schemas`, which needs 30 schemas that each take a second to compile. With `record BYTES`, it does so in record 7, and
- * with `records`, it moves from record to record. `accumulate` fills the heap unless one record is checked alone. `large` needs much memory.
+ * with `records`, it moves from record to record. `accumulate` fills the heap unless one record is checked alone.
+ * `large` needs much memory.
  */
 function open() {
   const time = new FakeClock()

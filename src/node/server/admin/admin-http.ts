@@ -139,6 +139,7 @@ export class AdminHttp {
     const tls = certificates.http && { ...certificates.http.tls, onRefused: refusalLog(env) }
     const memory: HttpMemory = {
       bytesMax: parts.memory.bytesOf('http') / (registryAddress === undefined ? 1 : 2),
+      budgetBytes: parts.memory.bytes,
       track: (usedBytes) => parts.memory.track('http', usedBytes),
       onEvicted: () => evictions++,
     }

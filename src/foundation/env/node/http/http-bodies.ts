@@ -9,7 +9,7 @@ import {
   type HttpListenOptions,
   type HttpResponse,
 } from '../../http.ts'
-import { makeRoomForBuffer } from '../host/garbage-collector.ts'
+import { BufferCollector } from '../host/buffer-collector.ts'
 
 const DEFAULT_RULES: Required<BodyRules> = {
   bytesMax: HTTP_BODY_BYTES_MAX,
@@ -34,8 +34,10 @@ export class RequestBodies {
   readonly #held = new Map<IncomingMessage, number>()
   #heldBytes = 0
   readonly #heldBytesMax: number
+  readonly #collector: BufferCollector
 
-  constructor(rules: HttpListenOptions['bodyRules'], heldBytesMax = Infinity) {
+  constructor(rules: HttpListenOptions['bodyRules'], heldBytesMax = Infinity, budgetBytes = Infinity) {
+    this.#collector = new BufferCollector(budgetBytes)
     this.#rules = rules
     this.#heldBytesMax = Math.min(HTTP_LARGE_BODIES_BYTES_MAX, heldBytesMax)
   }
@@ -71,7 +73,7 @@ export class RequestBodies {
       let whole: Buffer | undefined
       const keep = (chunk: Buffer): void => {
         if (whole === undefined && bytes > CHUNKED_BYTES_MAX && Number(length) <= bytesMax) {
-          makeRoomForBuffer(Number(length))
+          this.#collector.makeRoomFor(Number(length))
           // The operating system provides its pages only as they are written.
           whole = Buffer.allocUnsafeSlow(Number(length))
           let at = 0
@@ -116,7 +118,7 @@ export class RequestBodies {
     const isHeld =
       charged <= (this.#held.get(request) ?? 0) ||
       this.#hold(request, charged, Math.max(charged, this.rulesOf(path).bytesMax))
-    if (isHeld) makeRoomForBuffer(bytes)
+    if (isHeld) this.#collector.makeRoomFor(bytes)
     return isHeld
   }
 

@@ -71,7 +71,7 @@ export class NodeHttp implements Http {
   ): Promise<NetListener> {
     // Use `getBuiltinModule`, because an `import` would also load Node's WebSocket client, which costs 10 MB of memory.
     const { createServer } = process.getBuiltinModule('node:http')
-    const bodies = new RequestBodies(bodyRules, memory?.bytesMax)
+    const bodies = new RequestBodies(bodyRules, memory?.bytesMax, memory?.budgetBytes)
     const unsent = memory && new UnsentBodies(memory)
     const pipelined = new PipelinedRequests()
     const idle = new IdleConnections(realTime.monotonicMs)
