@@ -1,8 +1,9 @@
 // Measures `chronik/queue` on one node beside BullMQ on Redis: adding jobs, processing a backlog with a handler that does nothing, and
-// adding each job once the last has reached its handler.
+// adding each job once the last has reached its handler. A job with an id has a random `jobId`.
 // The systems take turns in each round, after two rounds that warm them. Exits with 1 if a bar is missed.
-//   node bench/jobs.ts [--rounds 3] [--seconds 1] [--only chronik] [--action add-to-handler]
+//   node bench/jobs.ts [--rounds 3] [--seconds 1] [--only chronik] [--action add-to-handler,add-with-id] [--concurrency 50]
 
+import { randomUUID } from 'node:crypto'
 import { mkdtempSync, rmSync } from 'node:fs'
 import path from 'node:path'
 import { sampleProcess } from '../harness/process-sample.ts'
@@ -14,12 +15,16 @@ import { describeHardware, formatMachineStatus } from './machine.ts'
 
 /** A bar is how many times the rate of BullMQ with `appendfsync always` Chronik must reach. */
 const WORKLOADS = [
-  { action: 'add', concurrency: 1, bar: undefined },
+  { action: 'add', concurrency: 1, bar: 0.6 },
   { action: 'add', concurrency: 100, bar: undefined },
+  { action: 'add-with-id', concurrency: 1, bar: 0.6 },
+  { action: 'add-with-id', concurrency: 50, bar: 1.2 },
   { action: 'process', concurrency: 1, bar: 1 },
   { action: 'process', concurrency: 100, bar: 2 },
   { action: 'add-to-handler', concurrency: 1, bar: 0.6 },
   { action: 'add-to-handler', concurrency: 50, bar: 3 },
+  { action: 'add-to-handler-with-id', concurrency: 1, bar: 0.5 },
+  { action: 'add-to-handler-with-id', concurrency: 50, bar: 2 },
 ] as const
 const JOBS_MIN = 1000
 /** The first round only finds the rate. The second is longer than the others, for the JIT compiler. */
@@ -47,11 +52,16 @@ const { values } = parseProgramArguments(import.meta.filename, {
     seconds: { type: 'string', default: '1' },
     only: { type: 'string', default: '' },
     action: { type: 'string' },
+    concurrency: { type: 'string' },
   },
 })
 const rounds = wholeNumberOf('--rounds', values.rounds)
 const seconds = wholeNumberOf('--seconds', values.seconds)
-const workloads = WORKLOADS.filter(({ action }) => action === (values.action ?? action))
+const workloads = WORKLOADS.filter(
+  ({ action, concurrency }) =>
+    (values.action?.split(',').includes(action) ?? true) &&
+    `${concurrency}` === (values.concurrency ?? `${concurrency}`),
+)
 
 /** Adds `count` jobs, with `concurrency` calls in progress. */
 async function addJobs(add: (data: object) => Promise<unknown>, count: number, concurrency: number): Promise<void> {
@@ -108,12 +118,14 @@ async function measure({ system, action, concurrency, measurements }: Series): P
     JOBS_MAX,
     Math.max(JOBS_MIN, Math.round((previous?.perSecond ?? 0) * (WARMING_SECONDS[measurements.length] ?? seconds))),
   )
-  const queue = await system.openQueue(`${action}-${concurrency}-${measurements.length}`)
+  const opened = await system.openQueue(`${action}-${concurrency}-${measurements.length}`)
+  const addWithId = (data: object) => opened.add(data, { jobId: randomUUID() })
+  const queue = action.endsWith('-with-id') ? { ...opened, add: addWithId } : opened
   try {
-    if (action === 'add-to-handler') return await measureAddToHandler(system, queue, count, concurrency)
+    if (action.startsWith('add-to-handler')) return await measureAddToHandler(system, queue, count, concurrency)
     let stop = startMeasuring(system)
-    await addJobs(queue.add, count, action === 'add' ? concurrency : BACKLOG_CONCURRENCY)
-    if (action === 'add') return stop(count)
+    await addJobs(queue.add, count, action === 'process' ? BACKLOG_CONCURRENCY : concurrency)
+    if (action !== 'process') return stop(count)
     // The time runs from the first job, so that it leaves out the worker's start, until the last completion is confirmed.
     const { promise, resolve, reject } = Promise.withResolvers<Measurement>()
     let [started, completed] = [0, 0]

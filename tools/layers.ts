@@ -8,6 +8,7 @@ export const areas: Readonly<Record<string, readonly (readonly string[])[]>> = {
   kafka: [
     ['partition', 'controller', 'groups', 'transactions', 'share', 'schedule', 'schema-registry', 'tiering'],
     ['lag', 'key-index'],
+    ['deduplication'],
     ['broker'],
   ],
   'side-processes': [['cluster-reader', 'query', 'push'], ['backup', 'iceberg'], ['restore'], ['link']],

@@ -22,7 +22,7 @@ export interface JobWork {
 }
 
 export interface OpenJobQueue {
-  readonly add: (data: object) => Promise<unknown>
+  readonly add: (data: object, options?: { readonly jobId: string }) => Promise<unknown>
   work(work: JobWork): void
   /** Also closes the worker. */
   close(): Promise<void>
@@ -45,7 +45,10 @@ interface BullMq {
   Queue: new (
     name: string,
     options: object,
-  ) => Closable & { add(name: string, data: object): Promise<unknown>; waitUntilReady(): Promise<unknown> }
+  ) => Closable & {
+    add(name: string, data: object, options?: object): Promise<unknown>
+    waitUntilReady(): Promise<unknown>
+  }
   Worker: new (name: string, handler: () => Promise<void>, options: object) => AnyWorker
 }
 
@@ -78,7 +81,7 @@ export async function startChronikQueue(directory: string): Promise<JobSystem> {
       const queue = new Queue(name, { bootstrap })
       await queue.waitUntilReady()
       return opened(
-        (data) => queue.add(data),
+        (data, options) => queue.add(data, options),
         ({ handler, concurrency }) => new Worker(name, handler, { bootstrap, concurrency }) as AnyWorker,
         () => queue.close(),
       )
@@ -105,7 +108,7 @@ export async function startBullMq(directory: string, { fsyncs }: { readonly fsyn
       const queue = new Queue(name, { connection })
       await queue.waitUntilReady()
       return opened(
-        (data) => queue.add('mail', data),
+        (data, options) => queue.add('mail', data, options),
         ({ handler, concurrency }) => new Worker(name, handler, { connection, concurrency }),
         () => queue.close(),
       )

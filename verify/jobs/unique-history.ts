@@ -8,7 +8,7 @@ export interface UniqueAdd {
   readonly sentMs: number
   /** Unset if the call has failed, whether or not it added the job. */
   ackedMs?: number
-  /** Set once a worker has received the job: the offset of its schedule, which orders the jobs of an id. */
+  /** Set once a worker has received the job: a number that orders the jobs of an id. */
   order?: number
   firstSeenMs?: number
   /** When the last request began that delivered the job. */

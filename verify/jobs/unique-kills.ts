@@ -7,7 +7,6 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { loadBuiltLibrary } from '../../harness/built-library.ts'
 import { parseProgramArguments, wholeNumberOf } from '../../harness/command-line.ts'
 import { waitFor } from '../../harness/wait.ts'
-import { SCHEDULE_SOURCE_HEADER } from '#foundation/base/features/schedule-terms.ts'
 import { type Job, Queue, QueueError, Worker } from '#clients/queue/library.ts'
 import { checkUniqueHistory, type UniqueAdd } from './unique-history.ts'
 
@@ -31,7 +30,9 @@ let finished = 0
 async function add(queue: Queue<number>): Promise<void> {
   const call: UniqueAdd = { token: `${adds.length}`, id: ID, sentMs: now() }
   try {
-    await queue.add(adds.push(call) - 1, { deduplication: { id: ID } })
+    // Every fourth job passes through the schedule topic, which shares the id.
+    const data = adds.push(call) - 1
+    await queue.add(data, { deduplication: { id: ID }, delay: data % 4 === 0 ? 1 : 0 })
     call.ackedMs = now()
   } catch (error) {
     if (!(error instanceof QueueError) || !['unavailable', 'unknown-outcome'].includes(error.code)) throw error
@@ -47,9 +48,9 @@ async function produce(producer: number): Promise<void> {
 }
 
 /** Every third job fails once, and every seventh for good. */
-async function run({ data, headers, attemptsMade }: Job<number>): Promise<void> {
+async function run({ data, offset, attemptsMade }: Job<number>): Promise<void> {
   const job = adds[data]!
-  job.order = Number(headers[SCHEDULE_SOURCE_HEADER]!.split('/').at(-1))
+  job.order = offset
   job.firstSeenMs ??= now()
   job.lastAskedMs = now()
   await sleep((data * 37) % 150)
@@ -79,7 +80,9 @@ for (let kill = 0; kill < kills; kill++) {
 }
 stop.abort()
 await Promise.all([producing, ...followUps])
-await waitFor('the last job ends', 120_000, async () => ['completed', 'failed'].includes(await own.getJobState(ID)))
+await waitFor('the last job ends', 120_000, async () =>
+  Object.values(await own.getJobCounts('delayed', 'waiting', 'active')).every((count) => count === 0),
+)
 await Promise.all(workers.map((worker) => worker.close()))
 
 const { overlaps, drops, jobs, afterFinish } = checkUniqueHistory(adds)

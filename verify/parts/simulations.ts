@@ -99,6 +99,13 @@ const PROFILES: readonly Profile[] = [
     fixed: [slot(10, sim('--mode unique-jobs --bugs --recorded'))],
   },
   {
+    name: 'job-ids',
+    what: 'ids that are checked where a job is appended, under faults in the simulation',
+    seeds: 15,
+    budgetSeconds: 30,
+    fixed: [slot(20, sim('--mode job-ids --bugs --recorded'))],
+  },
+  {
     name: 'key-order-simulation',
     what: "each key's order in a share group under faults, upgrades, failovers and restores in the simulation",
     mode: 'key-order',

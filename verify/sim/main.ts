@@ -11,7 +11,7 @@
 //                 recovery (an exactly-once pipeline with a backup, a link and Iceberg tables), jobs (queues, retries and locks),
 //                 limits (a queue's rate and concurrency), streams (the tasks of a streams group), validation (its thread),
 //                 compaction (little memory, expiring producers), expiry (transactional ids at their limit), unique-jobs, key-order,
-//                 job-controls (priorities, the pause and cancellations), job-results (one outcome for each job),
+//                 job-controls (priorities, the pause and cancellations), job-results (one outcome for each job), job-ids,
 //                 payloads (their validation, with slow threads and changing configs), keys (lookups, with damaged indexes),
 //                 racks (recovery with leader racks, and copies that read from a follower),
 //                 rollback (a node returns from a disk snapshot), no-rollback (the same faults without that),
@@ -25,7 +25,7 @@
 //   --features L  run these features (a,b,c) under the faults of the profile (default: combined): membership, transactions, transfers,
 //                 consumers, queues, jobs, limits, registry, responses, schedules, operators, backup, iceberg, iceberg-takeover, link,
 //                 replication, tiering, streams, unique-jobs, key-order, job-controls, payloads, validation, shards, cells, sick,
-//                 job-results, distance, racks, scale, keys
+//                 job-results, job-ids, distance, racks, scale, keys
 //   --nodes N     that many nodes (default: as many as --bug needs, or as the seed draws, mostly 3)
 //   --builds B    one: today's build on every node; two: the last release on some
 //                 (default: as the seed draws, mostly one)

@@ -9,6 +9,7 @@ import { distance } from './features/distance/feature.ts'
 import { expiry } from './features/expiry/feature.ts'
 import { iceberg, icebergTakeover } from './features/iceberg/feature.ts'
 import { jobControls } from './features/job-controls/feature.ts'
+import { jobIds } from './features/job-ids/feature.ts'
 import { jobResults } from './features/job-results/feature.ts'
 import { jobs } from './features/jobs/feature.ts'
 import { keyOrder } from './features/key-order/feature.ts'
@@ -54,6 +55,7 @@ export const FEATURES: readonly Feature[] = [
   streams,
   jobs,
   uniqueJobs,
+  jobIds,
   keyOrder,
   jobControls,
   jobResults,
@@ -159,6 +161,7 @@ export const PROFILES = {
     features: [uniqueJobs],
     unreached: ['trims', 'delayed requests', 'tiered segments'],
   },
+  'job-ids': { faults: 'aimed', features: [jobIds], unreached: ['trims', 'delayed requests', 'tiered segments'] },
   'key-order': { faults: 'aimed', features: [keyOrder] },
   'job-controls': {
     faults: 'aimed',

@@ -3,6 +3,7 @@
 // stay until it is redriven. Jobs that every share group has skipped through `share.auto.offset.reset` stay too.
 
 import { fetchAllGroupOffsets } from '#clients/client/admin/all-offsets.ts'
+import { describeJobIds } from '#clients/client/admin/job-ids.ts'
 import { deleteRecordsBefore, describeTopics } from '#clients/client/admin/topics.ts'
 import { throwIfError } from '#clients/client/client-error.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
@@ -104,6 +105,9 @@ export async function deleteFinishedJobs(
         keptFrom[partition]!,
         await firstWithHeaders(cluster, { topic, partition }, doubtful[partition]!),
       )
+      // A job's record holds its deduplication id until the TTL ends.
+      const ids = await describeJobIds(cluster, { topic, partition, below: keptFrom[partition] })
+      if (ids !== undefined) keptFrom[partition] = ids.expiredBelow
     }
   }
   const cuts = partitions

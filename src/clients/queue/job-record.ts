@@ -1,7 +1,7 @@
 // Converts between jobs and records: builds the record that `Queue.add` writes, and the job that a worker gets.
 //
-// A plain job goes straight to the queue's topic. A job with a time or an id goes to the queue's schedule topic. An
-// *immediate* job is due at once, and takes that way only to be deduplicated.
+// A job with a time goes to the queue's schedule topic, and an *immediate* job straight to the queue. An immediate job
+// with an id is built as a schedule too, because not every topic checks ids (`id-route.ts`).
 
 // oxlint-disable-next-line no-restricted-imports -- a hash is a pure function
 import { createHash } from 'node:crypto'
@@ -28,7 +28,7 @@ import { JOB_ID_PREFIX, jobIdOf, type JobPlace } from '#foundation/base/features
 import { sentPatternOf } from '#foundation/base/features/cron-days.ts'
 import { NAME_HEADER } from '#foundation/base/features/scheduler-form.ts'
 import { UNIQUE_GROUP_HEADER, UNIQUE_JOB_ID_HEADER } from '#foundation/base/features/unique-job-terms.ts'
-import { timingHeaders } from '#clients/client/admin/schedule-records.ts'
+import { isImmediate, timingHeaders } from '#clients/client/admin/schedule-records.ts'
 import type { ClientEnv } from '#clients/client/client-env.ts'
 import type { ShareConsumerRecord } from '#clients/client/share/share-consumer.ts'
 import { idempotencyKeyOf } from '#foundation/records/idempotency-key.ts'
@@ -41,7 +41,7 @@ import { ATTEMPT_OPTIONS, type AttemptSettings, attemptSettingsOf, optionsArgume
 import type { Job } from './types.ts'
 
 /** What the sender must know about a job. With `uniqueId`, the job holds an id until its group has finished it. */
-type JobFeature = 'retries' | 'priority' | 'repeat' | 'uniqueId'
+type JobFeature = 'retries' | 'priority' | 'repeat' | 'uniqueId' | 'immediate' | 'releasesId'
 
 export interface JobRecord {
   readonly key: Uint8Array | null
@@ -121,6 +121,7 @@ export function jobRecordOf(
     headers.push(headerOf(DEDUPLICATION_BY_KEY_HEADER, 'true'))
   }
   if (key !== undefined) headers.push(headerOf(TARGET_KEY_HEADER, key))
+  if (isImmediate(timing)) features.push('immediate')
   const { jobId = defaultScheduleId(env, timing, value, { name: fields['name'], key }) } = timing
   const prefix = bullMq !== undefined && timing.repeat === undefined ? JOB_ID_PREFIX : ''
   let stored = cancellationOf(jobId, timing.dueMs === undefined ? '' : prefix)
@@ -131,7 +132,7 @@ export function jobRecordOf(
   }
   if (defaults.group !== undefined && features.includes('uniqueId'))
     headers.push(headerOf(UNIQUE_GROUP_HEADER, defaults.group))
-  return { ...stored, value, headers, features }
+  return { key: stored.key, value, headers, scheduleId: stored.scheduleId, features }
 }
 
 const randomIdOf = (env: ClientEnv): string => Buffer.from(env.random.bytes(RANDOM_ID_BYTES)).toString('hex')
@@ -168,7 +169,7 @@ export const scheduleKeyOfJob = (id: unknown, isLikeBullMq: boolean): Uint8Array
 /** The record that ends a deduplication window. Throws TypeError. */
 export function deduplicationEndOf(deduplicationId: unknown): JobRecord {
   const id = deduplicationIdArgument(deduplicationId)
-  return { ...cancellationOf(id), headers: [headerOf(DEDUPLICATION_ID_HEADER, id)], features: [] }
+  return { ...cancellationOf(id), headers: [headerOf(DEDUPLICATION_ID_HEADER, id)], features: ['releasesId'] }
 }
 
 /** The tombstone that cancels a scheduled job. Throws TypeError. */

@@ -16,9 +16,11 @@ export interface JobRemoval {
   /** The key that a delayed job with this id has in the schedule topic. */
   readonly scheduleKey: Uint8Array
   readonly includesActive: boolean
+  /** A delayed job had the id, so it names no position, even if it has that form. */
+  readonly wasScheduled?: boolean
 }
 
-/** A job with a unique id passes through the schedule topic, usually within milliseconds of its `add`. */
+/** A due job leaves the schedule topic, usually within milliseconds. */
 const ARRIVAL = { delay: { firstMs: 5, maxMs: 500 }, timeoutMs: 5000 }
 
 /** Whether it has cancelled a job. Undefined if one is still on its way from the schedule topic. */
@@ -31,7 +33,7 @@ export async function removeDueJob(of: QueueOfGroup, removal: JobRemoval): Promi
 
 async function tryRemoval(
   of: QueueOfGroup,
-  { id, scheduleKey, includesActive }: JobRemoval,
+  { id, scheduleKey, includesActive, wasScheduled }: JobRemoval,
 ): Promise<boolean | undefined> {
   const { cluster, topic, group: groupId } = of
   // In the order in which a job moves, so that it is not missed.
@@ -42,7 +44,7 @@ async function tryRemoval(
   if (other !== undefined)
     throw new QueueError('refused', `group ${other} reads ${topic}, but ${groupId} does not. Name the workers' group.`)
   const search = new JobSearch(cluster, id, await storedRangesOf(cluster, topic))
-  await search.readNamedOffset()
+  await search.lookUp({ mayBePosition: wasScheduled !== true && (state ?? dueKey) === undefined })
   await search.readBackTo((partition) => group.find((own) => own.partitionIndex === partition)?.startOffset ?? 0)
   const job = search.newest && { topic, groupId, partition: search.newest.partition, offset: search.newest.offset }
   if (job !== undefined && isJobUnfinished(await describeJob(cluster, job)))

@@ -1,8 +1,9 @@
-// Searches a queue's topic for the newest record with a job id. No index maps ids to offsets, so it reads each
-// partition backwards from its end. A program can use an id again, so the search also reports where it may have missed
-// a newer record. Throws KafkaError, RequestError.
+// Searches a queue's topic for the newest record with a job id. It asks each partition's index of ids, and
+// where that can't tell, reads the partition backwards from its end. A program can use an id again, so the search
+// also reports where it may have missed a newer record. Throws KafkaError, RequestError.
 
 import { jobPlaceOfId } from '#foundation/base/features/job-ids.ts'
+import { describeJobIds } from '#clients/client/admin/job-ids.ts'
 import { describeTopics } from '#clients/client/admin/topics.ts'
 import { KafkaError } from '#clients/client/client-error.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
@@ -29,6 +30,7 @@ export class JobSearch {
   newest: StoredJob | undefined
   readonly #cluster: Cluster
   readonly #id: string
+  readonly #ranges: readonly StoredJobRange[]
   /** The unread offsets of each partition in which the id has not been found. */
   readonly #unread: Map<number, StoredJobRange>
   readonly #onRecord: (() => void) | undefined
@@ -38,13 +40,37 @@ export class JobSearch {
     this.#onRecord = onRecord
     this.#cluster = cluster
     this.#id = id
+    this.#ranges = ranges
     this.#unread = new Map(ranges.map((range) => [range.partition, range]))
   }
 
+  /** Reads the records that the indexes point to. A program's own id goes before a job's partition and offset. */
+  async lookUp({ mayBePosition = true } = {}): Promise<void> {
+    // An occurrence is indexed under its scheduler's id.
+    if (!this.#id.startsWith('repeat:'))
+      await Promise.all(Array.from(this.#unread.values(), (range) => this.#readIndexed(range)))
+    if (this.newest === undefined && mayBePosition) await this.#readNamedOffset()
+  }
+
+  async #readIndexed(range: StoredJobRange): Promise<void> {
+    const { topic, partition, from } = range
+    const { offset } = (await describeJobIds(this.#cluster, { topic, partition, jobId: this.#id })) ?? {}
+    if (offset === undefined) return
+    const found = offset < from ? undefined : await this.#lastIn({ ...range, from: offset, to: offset + 1 })
+    this.#onRead({ ...range, to: Math.max(from, offset) }, found)
+  }
+
+  /** `unread` is what is left of the partition. */
+  #onRead(unread: StoredJobRange, found: StoredJob | undefined): void {
+    if (found === undefined) this.#unread.set(unread.partition, unread)
+    else this.#unread.delete(unread.partition)
+    if (found !== undefined && found.timestampMs >= (this.newest?.timestampMs ?? -Infinity)) this.newest = found
+  }
+
   /** If the id has the form `partition:offset`, reads that record. Finding the job there ends the search. */
-  async readNamedOffset(): Promise<void> {
+  async #readNamedOffset(): Promise<void> {
     const { partition = -1, offset = -1 } = jobPlaceOfId(this.#id) ?? {}
-    const range = this.#unread.get(partition)
+    const range = this.#ranges.find((stored) => stored.partition === partition)
     if (range === undefined || offset < range.from || offset >= range.to) return
     this.newest = await this.#lastIn({ ...range, from: offset, to: offset + 1 })
     if (this.newest !== undefined) this.#unread.clear()
@@ -57,9 +83,7 @@ export class JobSearch {
       let found: StoredJob | undefined
       for (let [to, step] = [range.to, STEP.first]; to > floor && found === undefined; to -= step, step *= STEP.growth)
         found = await this.#lastIn({ ...range, from: Math.max(floor, to - step), to })
-      if (found === undefined) this.#unread.set(partition, { ...range, to: Math.min(range.to, floor) })
-      else this.#unread.delete(partition)
-      if (found !== undefined && found.timestampMs >= (this.newest?.timestampMs ?? -Infinity)) this.newest = found
+      this.#onRead({ ...range, to: Math.min(range.to, floor) }, found)
     }
   }
 

@@ -17,6 +17,7 @@ import {
   scheduleTopicOf,
 } from '#foundation/base/features/schedule-terms.ts'
 import { isJobUnfinished, type UnfinishedProgress } from '#foundation/base/features/unique-job-terms.ts'
+import { describeJobIds } from '#clients/client/admin/job-ids.ts'
 import { describeJob, findScheduledJobs } from '#clients/client/admin/jobs.ts'
 import { describeScheduleTopic, findScheduleTopic, listSchedules } from '#clients/client/admin/schedules.ts'
 import type { DeadLetterOrigin } from '#clients/client/redrive/dead-letter.ts'
@@ -31,6 +32,7 @@ import { utf8TextOf } from './job-data.ts'
 import { jobIdOfRecord, textHeadersOf } from './job-record.ts'
 import { JobSearch, type StoredJob, storedJobsIn, storedRangesOf } from './job-search.ts'
 import { LostFailures } from './lost-failures.ts'
+import { topicExists } from './topic-setup.ts'
 import type { JobStateOfId } from './types.ts'
 
 /** How far the search goes back beyond the group's oldest unfinished job, if it meets no trace of the id. */
@@ -66,7 +68,7 @@ async function stateOfId(of: QueueOfGroup, id: string, scheduleKey: Uint8Array):
   if (scheduled !== undefined) return scheduled
   const group = await groupProgressOf(of)
   const search = new JobSearch(of.cluster, id, await storedRangesOf(of.cluster, of.topic))
-  await search.readNamedOffset()
+  await search.lookUp()
   await search.readBackTo((partition) => (progressIn(group, partition)?.startOffset ?? 0) - FINISHED_JOBS_SEARCHED_MAX)
   const foundHeaders = (): readonly RecordHeader[] => search.newest?.headers ?? []
   if (dueKey !== undefined && textHeadersOf(foundHeaders())[SCHEDULE_ID_HEADER] !== dueKey) return 'waiting'
@@ -93,6 +95,21 @@ const progressIn = (group: GroupProgress, partition: number): GroupProgress[numb
 function hasReusableId(headers: readonly RecordHeader[]): boolean {
   const texts = textHeadersOf(headers)
   return SCHEDULE_ID_HEADER in texts && !(REPEAT_COUNT_HEADER in texts)
+}
+
+/** Whether an unfinished job holds the id, or is pending under it. It reads no backlog. */
+export async function isJobIdInUse(of: QueueOfGroup, id: string, key: Uint8Array): Promise<boolean> {
+  const { cluster, topic, group: groupId } = of
+  if ((await findInSchedules(of, id, key)).state !== undefined) return true
+  if (cluster.topic(topic) === undefined && !(await topicExists(cluster, topic))) return false
+  const isUsedIn = async (partition: number): Promise<boolean> => {
+    const offset = (await describeJobIds(cluster, { topic, partition, jobId: id }))?.offset ?? -1
+    if (offset < 0 || !isJobUnfinished(await describeJob(cluster, { topic, partition, offset, groupId }))) return false
+    const [job] = await Array.fromAsync(storedJobsIn(cluster, { topic, partition, from: offset, to: offset + 1 }))
+    return job !== undefined && !job.isUndecided && jobIdOfRecord(job) === id
+  }
+  const partitions = cluster.topic(topic)?.partitions ?? []
+  return (await Promise.all(partitions.map((_, partition) => isUsedIn(partition)))).includes(true)
 }
 
 export async function findInSchedules(of: QueueOfGroup, id: string, key: Uint8Array): Promise<ScheduledJobs> {
@@ -164,19 +181,23 @@ async function includesLastDeletedJob(of: QueueOfGroup, failures: readonly DeadL
 async function stateOfDeletedJob(of: QueueOfGroup, failures: readonly DeadLetter[]): Promise<JobStateOfId> {
   const [last] = failures.toSorted((a, b) => b.timestampMs - a.timestampMs)
   if (last === undefined) return 'unknown'
-  const job = { headers: last.origin.copy?.headers ?? [], timestampMs: last.timestampMs }
+  const job = { ...last.origin, headers: last.origin.copy?.headers ?? [], timestampMs: last.timestampMs }
   return (await seemsLastWithId(of, idOf(last.origin), job)) ? 'failed' : 'unknown'
 }
 
 /**
- * For a queue that has deleted later jobs. A job with a reusable id comes through the schedule topic, so a later one
- * leaves its record or its tombstone there. Compaction removes both in the end, so true is no proof.
+ * For a queue that has deleted later jobs. A later job with the id leaves an entry in the index of ids, or its record
+ * or tombstone in the schedule topic. All of them are removed in the end, so true is no proof.
  */
 async function seemsLastWithId(
   of: QueueOfGroup,
   id: string,
-  job: Pick<StoredJob, 'headers' | 'timestampMs'>,
+  job: Pick<StoredJob, 'partition' | 'offset' | 'headers' | 'timestampMs'>,
 ): Promise<boolean> {
+  for (const { from, to: _to, ...place } of await storedRangesOf(of.cluster, of.topic)) {
+    const indexed = (await describeJobIds(of.cluster, { ...place, jobId: id }))?.offset ?? -1
+    if (indexed < from && indexed > (place.partition === job.partition ? job.offset : -1)) return false
+  }
   const [, partition, offset] = (textHeadersOf(job.headers)[SCHEDULE_SOURCE_HEADER] ?? '').split('/').map(Number)
   const topic = await findScheduleTopic(of.cluster, of.topic)
   for (const range of topic === undefined ? [] : await storedRangesOf(of.cluster, topic)) {

@@ -1,6 +1,8 @@
 // Writes the records of a `Queue`: sets up its topics, bounds the memory of unacknowledged jobs, and keeps the calls in order.
 
+import { jobIdOfSchedule } from '#foundation/base/features/job-ids.ts'
 import { BATCH_PATTERNS_MAX, scheduleTopicOf } from '#foundation/base/features/schedule-terms.ts'
+import { directRecordOf } from '#clients/client/admin/schedule-records.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
 import { type ProducedRecordMetadata, ProduceError } from '#clients/client/producer/produce-batch.ts'
 import { Producer } from '#clients/client/producer/producer.ts'
@@ -8,10 +10,11 @@ import { retryKafkaRequest } from '#clients/client/retrying.ts'
 import { Condition } from '#foundation/env/condition.ts'
 import { Limiter } from '#foundation/env/limiter.ts'
 import { isMissingAcl, QueueError, toQueueError, withSecurityHint } from './errors.ts'
+import { IdRoute } from './id-route.ts'
 import { IdTurns } from './id-turns.ts'
 import { type JobRecord, jobRecordBytes, RELEASE_HEADERS } from './job-record.ts'
 import type { QueueSettings } from './options.ts'
-import type { Sending, Setup, TopicKind } from './sending.ts'
+import type { Sending, Setup, TopicKind, Writing } from './sending.ts'
 import { SerializerCalls } from './serializers.ts'
 import {
   ensureJobTopic,
@@ -38,6 +41,7 @@ export class JobWriter {
   /** Keeps a batch within the leader's limit on cron patterns. */
   readonly #repeating = new Limiter(BATCH_PATTERNS_MAX)
   readonly #turns = new IdTurns()
+  readonly #route: IdRoute
   /** Resolves once the removals and the admissions of all calls so far have ended. */
   #barrier: Promise<unknown> = Promise.resolve()
   #producer: Producer | undefined
@@ -57,6 +61,7 @@ export class JobWriter {
     this.#settings = settings
     this.#cluster = cluster
     this.#warn = warn
+    this.#route = new IdRoute(cluster, topic)
     this.#onUniqueId = onUniqueId
     this.#serializing =
       serializer && new SerializerCalls(cluster.env.timers, serializer, topic, cluster.requestTimeoutMs)
@@ -72,9 +77,9 @@ export class JobWriter {
     let bytes = this.#reserve(JOB_OVERHEAD_BYTES + jobRecordBytes(record))
     try {
       const serialized = this.#serializing && (await this.#serializing.inTurn(job))
-      if (serialized === undefined) return await this.#write(record, sending)
+      if (serialized === undefined) return await this.#dispatch(record, sending)
       bytes += this.#reserve(jobRecordBytes(serialized), bytes)
-      return await this.#write({ ...record, value: serialized.value }, sending, serialized.headers)
+      return await this.#dispatch({ ...record, value: serialized.value }, sending, serialized.headers)
     } finally {
       this.#bufferedBytes -= bytes
       if (this.#bufferedBytes === 0) this.#drained.wake()
@@ -95,9 +100,32 @@ export class JobWriter {
     return bytes
   }
 
+  #dispatch(record: JobRecord, sending: Sending, headers?: JobRecord['headers']): Promise<ProducedRecordMetadata> {
+    const { value, features, scheduleId } = record
+    const route = this.#route
+    if (!features.includes('immediate')) {
+      const write = () => this.#write(record, sending, headers)
+      return scheduleId === undefined && route.hasWaitingJobs ? route.inTurn(undefined, write) : write()
+    }
+    const choice = route.isDirect(() => this.setUp('jobs'))
+    const ready = Promise.all([choice, sending.admission, this.#barrier]).catch((cause: unknown) => {
+      // The topic may have been deleted, so the next call sets it up again.
+      this.#setups.delete('jobs')
+      throw toQueueError(cause, `Write on topic ${this.#name}`)
+    })
+    const write = ([isDirect]: Awaited<typeof ready>) => {
+      const direct = isDirect && directRecordOf(this.#name, jobIdOfSchedule(scheduleId!), record)
+      const sent = direct
+        ? { key: direct.key, headers: direct.headers, value, features, scheduleId: undefined }
+        : record
+      return this.#write(sent, { hasWaited: true }, headers)
+    }
+    return route.track(route.inTurn(ready, write))
+  }
+
   async #write(
     { key, value, headers: own, scheduleId, features }: JobRecord,
-    { revise, removal, admission }: Sending,
+    { revise, removal, admission, hasWaited }: Writing,
     serializerHeaders: JobRecord['headers'] = [],
   ): Promise<ProducedRecordMetadata> {
     const headers = serializerHeaders.length === 0 ? own : [...own, ...serializerHeaders]
@@ -107,10 +135,12 @@ export class JobWriter {
     const timestampMs = features.includes('repeat') ? this.#cluster.env.clock.nowMs() : undefined
     const setup = this.setUp(kind)
     const turn = scheduleId === undefined ? undefined : this.#turns.take(scheduleId, revise !== undefined)
-    const awaited = removal === undefined ? admission : turn!.ended
-    if (awaited !== undefined) this.#barrier = Promise.allSettled([this.#barrier, awaited]).then(() => undefined)
     // Removals don't wait for each other, so that they share requests.
-    const barrier = removal === undefined ? this.#barrier : undefined
+    const barrier = removal === undefined && hasWaited !== true ? this.#barrier : undefined
+    const freesIds = removal !== undefined || features.includes('releasesId')
+    const added = freesIds ? this.#route.whenAdded() : undefined
+    const awaited = freesIds ? turn!.ended : admission
+    if (awaited !== undefined) this.#barrier = Promise.allSettled([this.#barrier, awaited]).then(() => undefined)
     try {
       const ready = await setup
       let problem = features.includes('retries') ? jobRetriesProblem(this.#name, ready) : undefined
@@ -121,7 +151,7 @@ export class JobWriter {
         throw new QueueError('unsupported', problem)
       }
       const write = async (): Promise<ProducedRecordMetadata> => {
-        await Promise.all([barrier, admission])
+        await Promise.all([barrier, admission, added])
         if (turn?.earlier !== undefined) await turn.earlier
         const final = revise === undefined ? headers : [...(await revise(scheduleId!)).headers, ...serializerHeaders]
         const send = (some: JobRecord['headers']) =>
@@ -132,7 +162,7 @@ export class JobWriter {
       // While repeating jobs wait for their turn, other schedules must not overtake them.
       const mustWait = kind === 'schedules' && (features.includes('repeat') || !this.#repeating.hasFreeSlot)
       const stored = await (kind === 'jobs'
-        ? ready.producer.send({ topic, key, value, headers })
+        ? ready.producer.send({ topic, key, value, headers, mayBeDuplicate: true })
         : mustWait
           ? this.#repeating.within(write)
           : write())

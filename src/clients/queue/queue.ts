@@ -242,7 +242,7 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
     const afterwards = async (): Promise<void> => {
       const scheduled = resultOf()
       if (scheduled === 'cancelled') return void (result = true)
-      const removal = { id, scheduleKey: place.id, includesActive }
+      const removal = { id, scheduleKey: place.id, includesActive, wasScheduled: scheduled === 'was-due' }
       const isRemoved = await this.#lookingUp.within(() => this.#removeDue(removal, scheduled))
       result = isRemoved === false && scheduled !== 'not-pending' ? undefined : isRemoved
     }

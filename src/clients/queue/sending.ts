@@ -27,6 +27,9 @@ export interface Sending {
   readonly admission?: Promise<void> | undefined
 }
 
+/** `hasWaited` is set if the record has already waited for the earlier calls. */
+export type Writing = Sending & { readonly hasWaited?: boolean }
+
 export interface Setup extends JobTopic {
   readonly producer: Producer
   /** Why a job must have no priority. */

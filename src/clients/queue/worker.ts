@@ -9,7 +9,7 @@
 import { EventEmitter } from 'node:events'
 import { integerArgument, objectArgument, optionalIntegerArgument, refuseArgument } from '#foundation/base/arguments.ts'
 import { JOB_CANCELLED_MESSAGE } from '#foundation/base/features/queue-terms.ts'
-import { scheduleTopicOf, SCHEDULING_HEADERS } from '#foundation/base/features/schedule-terms.ts'
+import { SCHEDULE_ID_HEADER, scheduleTopicOf, SCHEDULING_HEADERS } from '#foundation/base/features/schedule-terms.ts'
 import { describeJob } from '#clients/client/admin/jobs.ts'
 import { isTransient } from '#clients/client/client-error.ts'
 import { Cluster } from '#clients/client/cluster.ts'
@@ -443,5 +443,6 @@ const isCancellation = (outcome: AcknowledgeOutcome): boolean =>
 
 function schedulingHeaderOf(record: ShareConsumerRecord): string | undefined {
   const headers = textHeadersOf(record.headers)
-  return SCHEDULING_HEADERS.find((name) => name in headers)
+  // A job with a schedule id has been through a schedule topic, or a check of its ids.
+  return SCHEDULE_ID_HEADER in headers ? undefined : SCHEDULING_HEADERS.find((name) => name in headers)
 }

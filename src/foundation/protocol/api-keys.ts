@@ -141,6 +141,7 @@ export const REVOCATION_API_KEYS = {
 
 /** Unlisted too. */
 export const JOB_API_KEYS = {
+  DescribeJobIds: { key: 25_024, flexibleSince: 0 },
   FindScheduledJobs: { key: 25_015, flexibleSince: 0 },
   DescribeJob: { key: 25_016, flexibleSince: 0 },
   CancelJob: { key: 25_020, flexibleSince: 0 },

@@ -17,7 +17,7 @@ import type { LogRecord } from './read.ts'
 import type { RecordHeader } from './record-cursor.ts'
 
 /** Carries the origin of a record that Chronik writes again: as a dead letter, in a redrive, or as a lost schedule. */
-const ORIGIN_HEADER = 'chronik-origin'
+export const ORIGIN_HEADER = 'chronik-origin'
 
 const OWN_PREFIX = Buffer.from('chronik-')
 const [ORIGIN, SOURCE, ID, DUE, REPEAT_COUNT] = [

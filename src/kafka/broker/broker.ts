@@ -25,6 +25,7 @@ import type { TransactionCoordinator } from '#kafka/transactions/transaction-coo
 import type { ShareManager } from '#kafka/share/share.ts'
 import type { LagMonitor, LagMonitorOptions } from '#kafka/lag/lag-monitor.ts'
 import { PartitionActivity } from '#kafka/lag/partition-activity.ts'
+import { activeFeatureLevelOf } from '#kafka/controller/metadata/metadata-image.ts'
 import { KeyIndexes } from '#kafka/key-index/key-indexes.ts'
 import { RECORD_KEY_INDEX } from '#kafka/key-index/ports.ts'
 import { keyLookupApi } from './api-tables/key-lookup.ts'
@@ -36,6 +37,7 @@ import { cutApi } from './api-tables/transaction.ts'
 import { icebergApis } from './api-tables/iceberg.ts'
 import { linkApis } from './api-tables/link.ts'
 import { revocationApis } from './api-tables/revocations.ts'
+import { jobIdsApi } from './api-tables/job-ids.ts'
 import { jobApis } from './api-tables/jobs.ts'
 import { scheduleApis } from './api-tables/schedules.ts'
 import { ClientListener } from './connection/client-listener.ts'
@@ -49,6 +51,7 @@ import { FetchSessions } from './fetch/fetch-sessions.ts'
 import { BrokerLoggers } from './handlers/broker-loggers.ts'
 import { ProduceHandler } from './handlers/produce.ts'
 import { Housekeeping } from './housekeeping.ts'
+import { deletableJobsOf, idIndexOf, openDeduplicationService } from './open-deduplication.ts'
 import type { ListenerEncryption } from './listener-encryption.ts'
 import { LeaderBalancer } from './leader-balancer.ts'
 import { declarePartitionMetrics } from './partition-metrics.ts'
@@ -263,6 +266,8 @@ export class Broker {
     this.#stopListening = this.#services.controller.onChange((change) => {
       this.#services.fetchSessions.onMetadataChanged()
       this.registry.findings.prune()
+      if (activeFeatureLevelOf(change.image) !== activeFeatureLevelOf(change.before))
+        for (const partition of this.partitions.all()) this.#services.keyIndexes.configure(partition)
       if (change.brokerConfigsChanged) this.#housekeeping.configsChanged()
       // A restore from a backup can leave orphans: open transactions that no coordinator knows.
       if (completesTopicRestore(change)) this.transactions.checkLocalOrphans()
@@ -387,6 +392,7 @@ function allApis(
     ...linkApis(services),
     ...scheduleApis(services),
     ...jobApis(services),
+    jobIdsApi(services),
     ...revocationApis(services),
     ...icebergApis(services, options.runsOnCopy),
     cutApi(services),
@@ -401,7 +407,7 @@ function openReplicas(options: BrokerOptions) {
   const { env, host, controller: metadata, memory } = options
   const { producerMemory, producerIdThrottle } = openProducerMemory(options)
   const activity = new PartitionActivity(env, host, lagBytesMaxOf(memory.bytes).appendTimes)
-  const keyIndexes = new KeyIndexes({ ...options, definitions: [RECORD_KEY_INDEX] })
+  const keyIndexes = new KeyIndexes({ ...options, definitions: [RECORD_KEY_INDEX, idIndexOf(metadata)] })
   const partitions = new Partitions({
     ...options,
     nodeId: asNodeId(options.nodeId),
@@ -426,6 +432,9 @@ function openServices(
   const registry = openSchemaRegistryService({ ...options, partitions, largeBatches })
   const traffic = new TrafficMeter(env.clock, options.memory.bytes)
   const share = createShareManager({ ...options, ...waits, partitions, cluster, traffic })
+  const scheduler = openScheduleService({ ...options, ...waits, partitions, cluster, registry, share, traffic })
+  const metadataBarrier = createMetadataBarrier(options)
+  const deduplication = openDeduplicationService({ ...options, ...opened, metadataBarrier, share, scheduler })
   return {
     env,
     authorizer,
@@ -434,7 +443,7 @@ function openServices(
     },
     host,
     controller,
-    metadataBarrier: createMetadataBarrier(options),
+    metadataBarrier,
     groups,
     transactions: openTransactionCoordinator({ ...options, partitions, producerIds }),
     partitions,
@@ -445,7 +454,9 @@ function openServices(
     share,
     registry,
     largeBatches,
-    scheduler: openScheduleService({ ...options, ...waits, partitions, cluster, registry, share, traffic }),
+    scheduler,
+    deduplication,
+    deletableJobs: deletableJobsOf({ share, partitions, deduplication }),
     fetchSessions: new FetchSessions({
       clock: env.clock,
       timers: env.timers,

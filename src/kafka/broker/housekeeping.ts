@@ -53,8 +53,8 @@ interface HousekeepingServices {
     | 'producer.id.expiration.check.interval.ms'
   >
   readonly partitions: { all(): Iterable<MaintainedPartition> }
-  /** Tells which records all share groups have finished. Retention deletes no others from a queue topic. */
-  readonly share?: FinishedJobsSource
+  /** Tells which jobs are finished and hold no id. Retention deletes no others from a queue topic. */
+  readonly deletableJobs?: FinishedJobsSource
   readonly host: Pick<ReplicatedLogHost, 'storageFull' | 'peerStorageFull' | 'isShortOfDisk'>
 }
 
@@ -150,7 +150,9 @@ export class Housekeeping {
   }
 
   #applyRetention(): Promise<void> {
-    return this.#forEachPartition(this.#retaining, (partition) => partition.applyRetention(this.#services.share))
+    return this.#forEachPartition(this.#retaining, (partition) =>
+      partition.applyRetention(this.#services.deletableJobs),
+    )
   }
 
   async #freeDiskSpace(): Promise<void> {
@@ -163,7 +165,7 @@ export class Housekeeping {
     // retention check.
     if (!this.#services.host.isShortOfDisk([])) return
     await this.#forEachPartition(this.#retaining, async (partition) => {
-      if (partition.heldMs !== undefined) await partition.applyRetention(this.#services.share)
+      if (partition.heldMs !== undefined) await partition.applyRetention(this.#services.deletableJobs)
     })
   }
 

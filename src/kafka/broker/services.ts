@@ -5,6 +5,8 @@ import type { MetadataView } from '#kafka/controller/metadata/metadata-view.ts'
 import type { Env } from '#foundation/env/env.ts'
 import type { GroupApi, GroupCoordinatorControl } from '#kafka/groups/group-api.ts'
 import type { GroupCoordinator } from '#kafka/groups/group-coordinator.ts'
+import type { DeduplicationService } from '#kafka/deduplication/deduplication-service.ts'
+import type { FinishedJobsSource } from '#kafka/partition/retention/holds.ts'
 import type { KeyIndexes } from '#kafka/key-index/key-indexes.ts'
 import type { ScheduleService } from '#kafka/schedule/schedule-service.ts'
 import type { RegistryService } from '#kafka/schema-registry/registry-service.ts'
@@ -51,6 +53,9 @@ export interface Services {
   /** Delivers scheduled records to their target topics when they are due. */
   readonly scheduler: ScheduleService
   readonly largeBatches: LargeBatches
+  /** Checks the ids of jobs and webhook deliveries. */
+  readonly deduplication: DeduplicationService
+  readonly deletableJobs: FinishedJobsSource
   readonly fetchSessions: FetchSessions
   readonly producerIds: ProducerIds
   readonly producerIdThrottle: ProducerIdThrottle

@@ -21,8 +21,6 @@ import { DamagedRunError, type RunSpan } from './runs/run-format.ts'
 import { RunSet } from './runs/run-set.ts'
 import { UnstableKeys } from './unstable-keys.ts'
 
-/** New records wait this long, unless a lookup needs them, so that many commits share one read. */
-const FOLLOW_DELAY_MS = 10
 const READ_BYTES = { following: 64 * 1024, building: 512 * 1024 }
 /** The delay before a failed step is repeated, which gives a repair time to finish. */
 const RETRY_MS = 500
@@ -95,6 +93,17 @@ export class KeyIndex {
     return this.#indexedTo
   }
 
+  /** The offset up to which the index follows the log. Undefined while the transactions are being loaded. */
+  get end(): number | undefined {
+    const { log, stable } = this.replica
+    return this.definition.ignoresTransactions ? log.highWatermark : stable.readableEnd
+  }
+
+  get isEmpty(): boolean {
+    const inMemory = this.#table.size + (this.#frozen?.table.size ?? 0)
+    return inMemory === 0 && this.#runs.runs.every(({ facts }) => facts.entries === 0)
+  }
+
   get diskBytes(): number {
     return this.#runs.runs.reduce((sum, { bytes }) => sum + bytes, 0)
   }
@@ -107,7 +116,7 @@ export class KeyIndex {
   onProgress(): void {
     this.#progress.wake()
     if (this.#isFollowing || this.#isClosed) return
-    this.#followTimer ??= this.services.env.timers.after(FOLLOW_DELAY_MS, () => this.#follow())
+    this.#followTimer ??= this.services.env.timers.after(this.definition.followDelayMs, () => this.#follow())
   }
 
   onTruncated(offset: number): void {
@@ -166,6 +175,13 @@ export class KeyIndex {
     })
   }
 
+  /** True only if the index has no entry for the key. It asks only what is in memory. */
+  lacks(digest: Int32Array): boolean {
+    if ((this.#table.find(digest) ?? this.#frozen?.table.find(digest)) !== undefined) return false
+    for (const run of this.#runs.runs) if (!run.lacks(digest)) return false
+    return true
+  }
+
   /** Discards all entries, because one of them disagrees with the log. */
   rebuild(reason: string): void {
     this.#reportRebuild(reason)
@@ -221,7 +237,7 @@ export class KeyIndex {
       this.#isPurgeDue = false
       this.#runs.purge()
     }
-    const end = this.replica.stable.readableEnd
+    const end = this.end
     if (end === undefined) return () => this.#loadTransactions()
     if (this.#indexedTo >= end) return undefined
     const scan = (): Promise<void> => this.#scan(turns)
@@ -272,7 +288,7 @@ export class KeyIndex {
 
   async #scan(turns: Turns): Promise<void> {
     const { replica, definition, generation } = this
-    const [from, below] = [this.#indexedTo, replica.stable.readableEnd ?? 0]
+    const [from, below] = [this.#indexedTo, this.end ?? 0]
     if (this.#isClosed || from >= below || from < replica.log.logStart) return
     const sink: KeySink = {
       skipsAborted: true,

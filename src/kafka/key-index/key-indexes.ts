@@ -173,7 +173,7 @@ export class KeyIndexes {
     byTopic(
       'chronik_key_index_lag_offsets',
       "The offsets below the last stable offset that the key indexes of this node's replicas have not read",
-      ({ replica: { stable, log }, indexedTo }) => Math.max(0, (stable.readableEnd ?? log.highWatermark) - indexedTo),
+      ({ replica, end, indexedTo }) => Math.max(0, (end ?? replica.log.highWatermark) - indexedTo),
     )
     byTopic('chronik_key_index_disk_bytes', "The size of this node's key indexes on disk", ({ diskBytes }) => diskBytes)
     metrics.read(

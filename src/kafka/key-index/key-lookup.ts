@@ -158,8 +158,8 @@ export class KeyLookup {
     })
     if (batch === undefined) return 'removed'
     const cursor = openRecordCursor(batch, 0, STORED_UNCOMPRESSED_BYTES_MAX)
-    const key = cursor.next() ? definition.keyOf(cursor) : null
-    if (key === null || Buffer.compare(key, this.#request.key) !== 0) return 'another-key'
+    const keys = cursor.next() ? definition.keysOf(cursor) : []
+    if (!keys.some((key) => Buffer.compare(key, this.#request.key) === 0)) return 'another-key'
     const timestampMs = appendTimeAt(batch, 0) ?? recordTimestamp(cursor, baseTimestampAt(batch, 0), batch, 0)
     return { kind: 'found', batch, offset, timestampMs }
   }

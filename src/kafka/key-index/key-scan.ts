@@ -45,7 +45,8 @@ export async function scanIndexKeys(scan: IndexScan, sink: KeySink): Promise<'fu
   try {
     if (!sink.isCurrent()) return 'read'
     if (read.next <= from) throw new Error(`there is nothing to read at offset ${from}, below ${scan.below}`)
-    const aborted = new AbortedBatchFilter(sink.skipsAborted ? await replica.stable.abortedOf(from, read) : [])
+    const skipsAborted = sink.skipsAborted && !scan.definition.ignoresTransactions
+    const aborted = new AbortedBatchFilter(skipsAborted ? await replica.stable.abortedOf(from, read) : [])
     let next: number = from
     for (const chunk of read.chunks) {
       for (const at of header.batchPositionsIn(chunk)) {
@@ -77,11 +78,12 @@ function scanBatch(bytes: Uint8Array, at: number, { definition, from }: IndexSca
     for (let delta = -1; cursor.next(); records++) {
       delta = clampRecordOffsetDelta(cursor, records, delta, bytes, at)
       const offset = baseOffset + delta
-      const key = offset < from ? null : definition.keyOf(cursor)
-      if (key === null) continue
-      writeIndexDigest(key, entry)
-      setEntryOffset(entry, 0, offset, cursor.valueBytes < 0)
-      if (!sink.put(entry)) return offset
+      if (offset < from) continue
+      for (const key of definition.keysOf(cursor)) {
+        writeIndexDigest(key, entry)
+        setEntryOffset(entry, 0, offset, cursor.valueBytes < 0)
+        if (!sink.put(entry)) return offset
+      }
     }
     checkAllRecordsRead(cursor, records, bytes, at)
   } catch (error) {

@@ -4,24 +4,29 @@ import type { Env } from '#foundation/env/env.ts'
 import type { Limiter } from '#foundation/env/limiter.ts'
 import type { QuietLog } from '#foundation/env/quiet-log.ts'
 import type { RecordCursor } from '#foundation/records/record-cursor.ts'
-import { partAt } from '#foundation/records/read.ts'
 import type { Partition } from '#kafka/partition/partition.ts'
 import type { KeyTableMemory } from './key-table.ts'
 import type { RunDirectoryServices } from './runs/run-directory.ts'
 
 export interface KeyIndexDefinition {
-  /** Names the index's directory. It must change whenever `keyOf` changes, because stored runs are reused. */
+  /** Names the index's directory. It must change whenever `keysOf` changes, because stored runs are reused. */
   readonly name: string
   /** Whether the replica has this index now. */
   isEnabled(replica: IndexedReplica): boolean
-  /** The key under which the cursor's current record is indexed, or null to leave the record out. */
-  keyOf(record: RecordCursor): Uint8Array | null
+  /** The keys under which the cursor's current record is indexed, at most two. */
+  keysOf(record: RecordCursor): readonly Uint8Array[]
+  /** Indexes aborted and undecided records too, and so follows the high watermark instead of the last stable offset. */
+  readonly ignoresTransactions: boolean
+  /** New records wait this long, unless a lookup needs them, so that many commits share one read. */
+  readonly followDelayMs: number
 }
 
 export const RECORD_KEY_INDEX: KeyIndexDefinition = {
   name: 'key',
   isEnabled: ({ config }) => config['chronik.key.index'],
-  keyOf: ({ bytes, keyAt, keyBytes }) => partAt(bytes, keyAt, keyBytes),
+  keysOf: ({ bytes, keyAt, keyBytes }) => (keyBytes < 0 ? [] : [bytes.subarray(keyAt, keyAt + keyBytes)]),
+  ignoresTransactions: false,
+  followDelayMs: 10,
 }
 
 export type IndexedReplica = Pick<

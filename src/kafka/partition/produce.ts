@@ -3,7 +3,7 @@
 
 import { isRestoring, effectiveMinIsr, type TopicConfigs } from '#foundation/base/config/topic/topic-configs.ts'
 import type { Offset } from '#foundation/base/brand.ts'
-import type { CheckedIds } from '#foundation/base/features/unique-job-terms.ts'
+import type { CheckedIds, QueueIdVerdicts } from '#foundation/base/features/unique-job-terms.ts'
 import type { Position } from '#foundation/base/position.ts'
 import { majorityOf } from '#foundation/base/voter-set.ts'
 import type { Logger } from '#foundation/env/env.ts'
@@ -69,8 +69,25 @@ export interface ProduceRequest {
   readonly level?: number
   /** For a schedule topic: which of the batch's deduplication ids are already in use. */
   readonly ids?: CheckedIds | undefined
+  /** For a schedule topic: which of them a job in its target holds. */
+  readonly queueIds?: QueueIdVerdicts | undefined
+  /** For a topic that checks ids, if the batch may have some. */
+  readonly admitIds?: IdAdmission | undefined
   /** The result if the batch passes the checks of its format and sequence. So the retry of a stored batch still succeeds. */
   readonly refusal?: ProduceRefused | undefined
+}
+
+/**
+ * Decides on the ids of a valid batch that is no retry, in the step that appends it. With `needsAppendTime`, the batch gets
+ * the leader's timestamp, from which a TTL counts.
+ */
+export type IdAdmission = (
+  batch: Uint8Array,
+) => ProduceRefused | { readonly kind: 'admitted'; readonly needsAppendTime: boolean }
+
+export interface RefusedRecord extends RecordError {
+  /** Set for a duplicate: the position of its original in the batch, or `DUPLICATE_OF_STORED`. */
+  readonly duplicateOf?: number
 }
 
 /** The hooks of a schedule topic, whose records the leader delivers to another topic when they are due. */
@@ -81,7 +98,7 @@ export interface PartitionSchedules extends BatchRewriter {
    * For a valid batch that is not a duplicate. Returns the batch to append, which may be a new one with the same
    * sequences.
    */
-  admit(batch: Uint8Array, ids?: CheckedIds): Uint8Array | Omit<ProduceRefused, 'kind'>
+  admit(batch: Uint8Array, ids?: CheckedIds, queueIds?: QueueIdVerdicts): Uint8Array | Omit<ProduceRefused, 'kind'>
   close(): void
 }
 
@@ -101,7 +118,7 @@ export interface ProduceRefused {
   readonly kind: 'refused'
   readonly error: ErrorCode
   readonly message: string | null
-  readonly recordErrors: readonly RecordError[]
+  readonly recordErrors: readonly RefusedRecord[]
 }
 
 /** The batch was appended, or is a duplicate of one in the log. `onProduceCommitOutcome` reports the commit outcome. */
@@ -159,11 +176,15 @@ export function appendProducedBatch(target: ProduceTarget, request: ProduceReque
   if (result.kind === 'refused' && records !== null && records.length >= BATCH_HEADER_BYTES) {
     const { error } = result
     if (RETRIABLE.has(error)) target.producers.sequences.onRejected(records, error)
-    else if (willBeSplit(error, records)) target.producers.sequences.onRejected(records, undefined)
+    // The producer sends the records that are no duplicates again, and its later batches must not overtake them.
+    else if (willBeSplit(error, records) || result.recordErrors.some(isDuplicate))
+      target.producers.sequences.onRejected(records, undefined)
     else if (error === ErrorCode.INVALID_RECORD) target.producers.sequences.onInvalid(records)
   }
   return result
 }
+
+const isDuplicate = ({ duplicateOf }: RefusedRecord): boolean => duplicateOf !== undefined
 
 /**
  * Whether the producer will retry this rejected batch as smaller ones. The Java producer does so, keeping the original
@@ -215,12 +236,14 @@ function checkJobs(target: ProduceTarget, records: Uint8Array, { level }: Produc
   return recordErrors[0] && { ...refused(ErrorCode.INVALID_RECORD, recordErrors[0].message), recordErrors }
 }
 
-function admitAndAppend(target: ProduceTarget, batch: NewBatch, { ids }: ProduceRequest, nowMs: number): ProduceResult {
+function admitAndAppend(target: ProduceTarget, batch: NewBatch, request: ProduceRequest, nowMs: number): ProduceResult {
   if (target.schedules === undefined) {
-    const problem = checkMisplacedSchedules(target, batch.records)
-    return problem === undefined ? append(target, batch, nowMs) : refused(ErrorCode.INVALID_RECORD, problem)
+    const problem = checkMisplacedSchedules(target, batch.records, request.admitIds !== undefined)
+    if (problem !== undefined) return refused(ErrorCode.INVALID_RECORD, problem)
+    const admission = request.admitIds?.(batch.records)
+    return admission?.kind === 'refused' ? admission : append(target, batch, nowMs, admission?.needsAppendTime)
   }
-  const records = target.schedules.admit(batch.records, ids)
+  const records = target.schedules.admit(batch.records, request.ids, request.queueIds)
   if ('error' in records) return { kind: 'refused', ...records }
   if (records === batch.records) return append(target, batch, nowMs)
   const valid = { ...batch.valid, maxTimestampRight: true }
@@ -335,9 +358,9 @@ function checkTransaction(
   return refused(ErrorCode.INVALID_TXN_STATE, message)
 }
 
-function append(target: ProduceTarget, batch: NewBatch, nowMs: number): ProduceResult {
+function append(target: ProduceTarget, batch: NewBatch, nowMs: number, needsAppendTime = false): ProduceResult {
   const { records, valid, voters } = batch
-  const appendTime = target.config['message.timestamp.type'] === 'LogAppendTime'
+  const appendTime = needsAppendTime || target.config['message.timestamp.type'] === 'LogAppendTime'
   stamp(batch, appendTime ? nowMs : undefined)
   const result = target.log.append(records)
   if (result.kind === 'rejected') return refused(rejectionErrorCode(result.reason))

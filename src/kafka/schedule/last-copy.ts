@@ -30,6 +30,7 @@ const COPIES_PER_CALL_MAX = 100
 export interface LastCopy {
   readonly partition: number
   readonly offset: number
+  /** -1 for a job that was added to the queue directly. */
   readonly dueMs: number
 }
 
@@ -48,7 +49,7 @@ export function lastCopyRecordOf(id: Uint8Array, copy: LastCopy, nextMs: number)
 }
 
 export function lastCopyIn({ headers }: ScheduleRecord): LastCopy | undefined {
-  const match = /^(\d{1,9}) (\d{1,15}) (\d{1,15})$/.exec(new ScheduleHeaders(headers).text(PLACE_HEADER) ?? '')
+  const match = /^(\d{1,9}) (\d{1,15}) (\d{1,15}|-1)$/.exec(new ScheduleHeaders(headers).text(PLACE_HEADER) ?? '')
   return match === null ? undefined : { partition: Number(match[1]), offset: Number(match[2]), dueMs: Number(match[3]) }
 }
 

@@ -15,7 +15,7 @@ import {
   SCHEDULE_TARGET_CONFIG,
   TARGET_KEY_HEADER,
 } from '#foundation/base/features/schedule-terms.ts'
-import { UNIQUE_JOB_ID_HEADER } from '#foundation/base/features/unique-job-terms.ts'
+import { ID_OF_DELAYED_JOB, UNIQUE_JOB_ID_HEADER } from '#foundation/base/features/unique-job-terms.ts'
 import { partitionOfKey } from '#foundation/records/partitioner.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import {
@@ -46,7 +46,7 @@ import {
   type ScheduleRecord,
   targetKeyOf,
 } from './schedule-record.ts'
-import { ID_OF_DELAYED_JOB, type ResolverRules, ScheduleResolver } from './schedule-resolver.ts'
+import { type ResolverRules, ScheduleResolver } from './schedule-resolver.ts'
 import { withSentDigest } from './sent-digest.ts'
 import { digestOfId } from './schedule-ref.ts'
 
@@ -98,6 +98,9 @@ const OCCURRENCE_BYTES_MAX = 256
 
 const recordsIn = (batch: Uint8Array, bytesMax = STORED_UNCOMPRESSED_BYTES_MAX): Iterable<LogRecord> =>
   recordsOf(batch, 0, bytesMax, BATCH_PARTS_MAX)
+/** The leader stores a duplicate as a tombstone, and the release of a queued job's id with a value. */
+const isSchedule = (sent: ScheduleRecord, stored: ScheduleRecord): boolean =>
+  sent.value !== null && stored.value !== null
 const invalid = (message: string): RecordProblem => ({ error: ErrorCode.INVALID_RECORD, message })
 
 /** `batch` must be a valid record batch. */
@@ -118,7 +121,7 @@ export function checkSchedules(batch: Uint8Array, rules: ScheduleRules): Checked
       } else {
         // A resolved record keeps a hash of what was sent, by which any leader recognizes the producer's retry.
         if (checked !== record) resolved.set(index, withSentDigest(checked, record))
-        if (checked.value !== null) schedules++
+        if (isSchedule(record, checked)) schedules++
         resolver.onStored(checked)
       }
       index++
@@ -174,7 +177,7 @@ function checkRecord(
   if (problem !== undefined) return problem
   try {
     const stored = headers === undefined ? record : resolver.resolve(record, headers)
-    return stored.value === null ? stored : (copyProblem(stored, rules) ?? stored)
+    return isSchedule(record, stored) ? (copyProblem(stored, rules) ?? stored) : stored
   } catch (error) {
     if (error instanceof InvalidScheduleError) return invalid(error.message)
     throw error

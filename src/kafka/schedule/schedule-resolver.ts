@@ -23,8 +23,14 @@ import {
   SCHEDULE_ID_BYTES_MAX,
 } from '#foundation/base/features/schedule-terms.ts'
 import {
+  ID_OF_DELAYED_JOB,
   type IdHolder,
+  type IdKind,
+  type IdName,
+  idNameOf,
   isJobUnfinished,
+  type QueueIdVerdicts,
+  UNIQUE_GROUP_BYTES_MAX,
   UNIQUE_GROUP_HEADER,
   UNIQUE_JOB_ID_HEADER,
   UNIQUE_WINDOWS_HEADER,
@@ -35,6 +41,7 @@ import { DROPPED_DUPLICATE, deduplicationKeyOf, deduplicationTombstoneOf } from 
 import { lastCopyKeyOf } from './last-copy.ts'
 import { formatOpenWindows, isOpenEnded, jobIdKeyOf, openEndAfter, openWindowsOf } from './open-windows.ts'
 import type { ScheduleReplica } from './ports.ts'
+import { releaseRecordOf } from './released-ids.ts'
 import { firstOccurrence, occurrenceHeaders, repeatRuleOf } from './repeat-rule.ts'
 import { InvalidScheduleError, ScheduleHeaders } from './schedule-headers.ts'
 import type { ScheduleIndex } from './schedule-index.ts'
@@ -57,6 +64,8 @@ export interface ResolverRules {
   readonly ended: { untilMs: number }
   /** The holders of the batch's open-ended windows, from a check that began after its arrival. */
   readonly holders?: ReadonlyMap<string, IdHolder> | undefined
+  /** Which of the batch's ids a job in the target holds. Undefined if the target checks no ids. */
+  readonly queueIds?: QueueIdVerdicts | undefined
 }
 
 type ProducedSchedule = ScheduleRecord & { readonly timestampMs: number }
@@ -94,13 +103,8 @@ export const WITHOUT_LEADER_HEADERS = {
   [UNIQUE_WINDOWS_HEADER]: undefined,
   [RECEIPT_HEADER_NAME]: undefined,
 }
-/** The limit of a share group's id. */
-const GROUP_ID_BYTES_MAX = 1000
 /** Each deduplication window that a batch opens and ends moves the open ends a millisecond ahead of the clock. */
 const ENDS_AHEAD_MS_MAX = 60_000
-
-export const ID_OF_DELAYED_JOB =
-  'a delayed job has this job id; remove it first, or replace it with a job that has a time, such as at: new Date()'
 
 const isRuleHeader = (name: string): boolean => /^chronik-(repeat|dedup)/.test(name) || OF_UNIQUE_JOBS.includes(name)
 
@@ -126,6 +130,8 @@ export class ScheduleResolver {
   readonly #stored: ScheduleRecord[] = []
   readonly #newest = new Map<string, ScheduleRecord>()
   readonly #patterns = new Set<string>()
+  /** The ids of queued jobs that this batch has released. */
+  readonly #releasedIds = new Set<IdName>()
 
   constructor(rules: ResolverRules, isTransactional: boolean) {
     this.#rules = rules
@@ -292,18 +298,20 @@ export class ScheduleResolver {
     const jobId = headers.has(UNIQUE_JOB_ID_HEADER)
       ? this.#idIn(headers, UNIQUE_JOB_ID_HEADER, SCHEDULE_ID_BYTES_MAX)
       : undefined
-    const key =
+    const id =
       headers.has(DEDUPLICATION_ID_HEADER) || headers.has(DEDUPLICATION_TTL_HEADER)
-        ? deduplicationKeyOf(this.#idIn(headers, DEDUPLICATION_ID_HEADER, DEDUPLICATION_ID_BYTES_MAX))
+        ? this.#idIn(headers, DEDUPLICATION_ID_HEADER, DEDUPLICATION_ID_BYTES_MAX)
         : undefined
+    const key = id && deduplicationKeyOf(id)
     const ttlMs = headers.integer(DEDUPLICATION_TTL_HEADER, 1, replica.config[SCHEDULE_DELAY_MAX_CONFIG])
     if (record.value === null) {
-      if (ttlMs === undefined && jobId === undefined) return this.#endWindow(key!)
+      if (ttlMs === undefined && jobId === undefined) return this.#releaseInQueue(id!) ?? this.#endWindow(key!)
       throw new InvalidScheduleError('a null value ends a window, so it must not have a TTL or a job id')
     }
     const groupId = this.#groupOf(headers)
     const jobKey = jobId && jobIdKeyOf(jobId)
     if ((jobKey && this.#isTaken(jobKey)) || (key && this.#isTaken(key))) return this.#dropped()
+    if (this.#isTakenInQueue('job', jobId) || this.#isTakenInQueue('deduplication', id)) return this.#dropped()
     // A delayed job that has not taken its id as unique must not silently drop this job, so refuse it.
     if (jobId !== undefined && this.#certainlyWaiting(jobId)?.repeats === false)
       throw new InvalidScheduleError(ID_OF_DELAYED_JOB)
@@ -317,6 +325,24 @@ export class ScheduleResolver {
       [UNIQUE_GROUP_HEADER]: groupId,
     })
     return this.#asOpener({ ...record, headers: stored }, window ? [...ofJobId, window] : ofJobId)
+  }
+
+  #isTakenInQueue(kind: IdKind, id: Uint8Array | undefined): boolean {
+    const { queueIds } = this.#rules
+    if (id === undefined || queueIds === undefined) return false
+    const name = idNameOf(kind, latin1Of(id))
+    const verdict = queueIds.verdictOf(name)
+    this.isUndecided ||= verdict === 'undecided'
+    return verdict === 'taken' && !this.#releasedIds.has(name)
+  }
+
+  /** Undefined unless a job in the target holds the deduplication id. */
+  #releaseInQueue(id: Uint8Array): ScheduleRecord | undefined {
+    if (!this.#isTakenInQueue('deduplication', id)) return undefined
+    const name = idNameOf('deduplication', latin1Of(id))
+    this.#releasedIds.add(name)
+    this.counts.newWindows++
+    return releaseRecordOf(this.#rules.queueIds!.holderOf(name)!, this.#rules.nowMs)
   }
 
   #isTaken(key: Uint8Array): boolean {
@@ -368,9 +394,9 @@ export class ScheduleResolver {
   }
 
   #groupOf(headers: ScheduleHeaders): string | undefined {
-    if ((headers.bytes(UNIQUE_GROUP_HEADER)?.length ?? 0) <= GROUP_ID_BYTES_MAX)
+    if ((headers.bytes(UNIQUE_GROUP_HEADER)?.length ?? 0) <= UNIQUE_GROUP_BYTES_MAX)
       return headers.text(UNIQUE_GROUP_HEADER)
-    throw new InvalidScheduleError(`header ${UNIQUE_GROUP_HEADER} may have at most ${GROUP_ID_BYTES_MAX} bytes`)
+    throw new InvalidScheduleError(`header ${UNIQUE_GROUP_HEADER} may have at most ${UNIQUE_GROUP_BYTES_MAX} bytes`)
   }
 
   #idIn(headers: ScheduleHeaders, name: string, bytesMax: number): Uint8Array {

@@ -72,6 +72,10 @@ export class ScheduleService {
     return partition
   }
 
+  get clocks(): PeerStatus {
+    return this.#services.peers
+  }
+
   get(replica: ScheduleReplica): ScheduledPartition | undefined {
     return this.#partitions.get(replica)
   }

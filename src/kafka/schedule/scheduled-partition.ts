@@ -11,7 +11,15 @@ import {
   type ScheduleState,
 } from '#foundation/base/features/schedule-terms.ts'
 import { NAME_HEADER, schedulerFormOf } from '#foundation/base/features/scheduler-form.ts'
-import type { CheckedIds, JobProgress } from '#foundation/base/features/unique-job-terms.ts'
+import {
+  type CheckedIds,
+  idKindOf,
+  type IdName,
+  isJobUnfinished,
+  type JobProgress,
+  type QueuedIdHolder,
+  type QueueIdVerdicts,
+} from '#foundation/base/features/unique-job-terms.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '#foundation/protocol/message.ts'
 import type { describeSchedulesApi } from '#foundation/protocol/messages/schedules.ts'
@@ -24,6 +32,7 @@ import type { ListedSchedule } from './listed-schedule.ts'
 import { isOpenEnded, jobIdKeyOf, deduplicationWakeMsOf } from './open-windows.ts'
 import type { ScheduleReplica } from './ports.ts'
 import { readSchedules, type ScheduleRead } from './read-schedules.ts'
+import { releaseKeyOf } from './released-ids.ts'
 import { RewrittenBatch } from './rewritten-batch.ts'
 import { checkSchedules, growthBy, restsOnIndex, type ScheduleRefusal } from './schedule-check.ts'
 import { ScheduleDelivery } from './schedule-delivery.ts'
@@ -56,7 +65,8 @@ const SKEWED: ScheduleRefusal = { ...LOADING, message: "the leader's clock is no
 const UNDECIDED: ScheduleRefusal = {
   ...LOADING,
   message:
-    "it is not known whether the job that holds an id has finished, because the target's leader or a share coordinator did not respond",
+    'it is not known whether the job that holds an id has finished, because another job with it is being added, ' +
+    'or a leader of the target or a share coordinator did not respond',
 }
 
 export class ScheduledPartition {
@@ -157,7 +167,7 @@ export class ScheduledPartition {
   }
 
   /** Leader only. Returns what to append for a producer's valid batch. The caller must append it without yielding. */
-  admit(produced: Uint8Array, ids?: CheckedIds): Uint8Array | ScheduleRefusal {
+  admit(produced: Uint8Array, ids?: CheckedIds, queueIds?: QueueIdVerdicts): Uint8Array | ScheduleRefusal {
     const { replica, index, windows } = this
     const { cluster, env, cron, peers } = this.#options.services
     const checked = checkSchedules(produced, {
@@ -171,12 +181,13 @@ export class ScheduledPartition {
       owners: this.#owners,
       ended: this.#ended,
       holders: ids !== undefined && ids.leaderEpoch === this.#tracker.leaderEpoch ? ids.holders : undefined,
+      queueIds,
     })
     // A refusal that rests on the index is valid only once the leader has loaded its whole log.
     if ('error' in checked) return restsOnIndex(checked) && this.#tracker.leaderEpoch === undefined ? LOADING : checked
     const { batch, schedules, duplicates, newWindows, endedRules, hasUsedIndex } = checked
     // `endedRules` counts the repeating schedules that have no due time left.
-    const onlyCancels = schedules + duplicates + endedRules === 0
+    const onlyCancels = schedules + duplicates + endedRules + newWindows === 0
     if ((hasUsedIndex || !onlyCancels) && this.#tracker.leaderEpoch === undefined) return LOADING
     if (checked.isUndecided) return UNDECIDED
     if (onlyCancels) return batch
@@ -190,6 +201,38 @@ export class ScheduledPartition {
     }
     const message = `${limit}; new ids are refused until some are delivered or cancelled`
     return { error: ErrorCode.POLICY_VIOLATION, message, recordErrors: [] }
+  }
+
+  /**
+   * Leader only, and valid with a read barrier. Tells a partition of the target which of its ids a window holds, and which
+   * of its holders a producer has released (law R22). Undefined if that is not known.
+   */
+  async windowsOf(ids: readonly IdName[], queued: readonly QueuedIdHolder[], waitMs: number) {
+    const { index, windows } = this
+    const { log } = this.replica
+    const { env, peers } = this.#options.services
+    if (!(await this.#tracker.caughtUp(waitMs)) || this.#tracker.leaderEpoch === undefined) return undefined
+    const nowMs = env.clock.nowMs()
+    const areReleased = queued.map((holder) => windows.newestOf(digestOfId(releaseKeyOf(holder))) !== undefined)
+    const isDelayed = (id: IdName): boolean => {
+      const digest = digestOfId(Buffer.from(id.slice(1), 'latin1'))
+      return (index.newestOf(digest)?.dueMs ?? 0) > nowMs && !index.isTentative(digest) && !index.repeats(digest)
+    }
+    const delayed = index.size === 0 ? [] : ids.filter((id) => idKindOf(id) === 'job' && isDelayed(id))
+    const held = (windows.size === 0 ? [] : ids).flatMap((id) => {
+      const keyOf = idKindOf(id) === 'job' ? jobIdKeyOf : deduplicationKeyOf
+      const digest = digestOfId(keyOf(Buffer.from(id.slice(1), 'latin1')))
+      const untilMs = windows.newestOf(digest)?.dueMs ?? 0
+      return untilMs > nowMs ? [{ id, digest, isOpen: isOpenEnded(untilMs) }] : []
+    })
+    if (held.length + delayed.length === 0) return { taken: [], delayed, areReleased }
+    const holders = await this.#holders.find(held.filter(({ isOpen }) => isOpen).map(({ digest }) => digest))
+    if (holders.values().some(({ progress }) => progress === undefined)) return undefined
+    const isClockSound = peers.agreesWithLastSamples(log.voterSet) || (await peers.check(log.voterSet)) === 'agrees'
+    // The indexes include records that are not committed yet.
+    if (!isClockSound || (await log.whenCommitted(log.logEnd)).kind !== 'committed') return undefined
+    const taken = held.filter(({ digest, isOpen }) => !isOpen || isJobUnfinished(holders.get(digest.join())!.progress!))
+    return { taken: taken.map(({ id }) => id), delayed, areReleased }
   }
 
   /** For telling whether a batch with known sequences is a retry, if the leader has stored it in another form. */

@@ -50,6 +50,8 @@ export const RpcMethodId = {
   LAG_PROBE: 41,
   TRAFFIC: 42,
   ACCEPT_LOSS_WITH_FLOORS: 43,
+  FIND_ID_HOLDERS: 44,
+  FIND_ID_WINDOWS: 45,
 } as const
 
 /** The RPCs that `replication/` serves. A defect in their handlers stops the node (decision 0145). */

@@ -4,6 +4,8 @@ import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { gzipSync } from 'node:zlib'
 import { addAcls } from '#clients/client/admin/acls.ts'
+import { alterConfig } from '#clients/client/admin/configs.ts'
+import { increasePartitionCount } from '#clients/client/admin/topics.ts'
 import { setPassword } from '#clients/client/admin/users.ts'
 import { createCommandRunner } from '#commands/cli/testing/run-command.ts'
 import { AdminClient } from '#commands/cli-common/connect/admin-client.ts'
@@ -393,4 +395,24 @@ test('a deletion and a prune say that a secret is lost', async () => {
   assert.match([...plan.warnings].join('|'), /^deleting lost-2 ends its webhook secret[^|]*$/)
   assert.match((await run('topic delete lost-1 --yes')).said, /deleting lost-1 ends its webhook secret/)
   assert.equal((await run('topic delete lost-3 --yes')).said, 'deleted lost-3')
+})
+
+test("a topic that deduplicates stores each delivery once, whichever partition a sender's retry reaches", async () => {
+  for (const scheme of WEBHOOK_SCHEMES) {
+    const topic = `once-${scheme}`
+    await createWithSecret(topic, scheme)
+    await increasePartitionCount(node.client, topic, 8)
+    await alterConfig(node.client, { type: 'topic', name: topic }, { 'chronik.webhook.deduplication.ms': '259200000' })
+    const replies = [await deliver(topic, FIRST, { scheme }), await deliver(topic, FIRST, { scheme })]
+    assert.deepEqual(
+      replies.map(({ status, stored, text }) => [status, stored, text.includes('"duplicates":1')]),
+      [
+        [201, 1, false],
+        [201, 0, true],
+      ],
+    )
+  }
+  const headers = { 'content-type': 'application/x-ndjson', 'x-github-delivery': 'lines' }
+  const post = async (body: string) => (await deliver('once-github', FIRST, { headers, body })).stored
+  assert.deepEqual([await post('{}\n{}'), await post('{}\n{}\n{}')], [2, 1])
 })

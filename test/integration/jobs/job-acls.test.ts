@@ -8,6 +8,7 @@ import { createTopic } from '#clients/client/admin/topics.ts'
 import { lookUpKey } from '#clients/client/key-lookup.ts'
 import { jobEventsTopicConfigs } from '#foundation/base/features/job-events.ts'
 import { actOnJob, describeShareSettings, listStartedJobs } from '#clients/client/admin/job-actions.ts'
+import { describeJobIds } from '#clients/client/admin/job-ids.ts'
 import { cancelJob, describeJob, findScheduledJobs } from '#clients/client/admin/jobs.ts'
 import { fetchSchedulerForm } from '#clients/client/admin/schedules.ts'
 import { Producer } from '#clients/client/producer/producer.ts'
@@ -37,7 +38,12 @@ async function open(name: string) {
     return app.settle(addAcls(app.admin, [{ ...pattern, ...rule }]))
   }
   const writer = app.queue(name)
-  await app.settle(writer.add(1, { jobId: 'a' }).then(() => writer.close()))
+  await app.settle(
+    writer
+      .add(1, { jobId: 'a' })
+      .then(() => writer.removeDeduplicationKey('none'))
+      .then(() => writer.close()),
+  )
   for (const topic of [name, `${name}-scheduled`]) await allow('all', 'topic', topic, 'User:other')
   await allow('all', 'group', name, 'User:other')
   return { app, allow }
@@ -59,7 +65,7 @@ test("a queue's limits need only the ACLs of its configs", async () => {
 
 test('a producer that may not describe its group adds unique jobs, and is told what it cannot check', async () => {
   const { app, allow } = await open('blind')
-  for (const topic of ['blind', 'blind-scheduled']) await allow('write', 'topic', topic)
+  await allow('write', 'topic', 'blind')
   const queue = app.queue('blind')
   await app.settle(queue.add(2, { jobId: 'b' }).then(() => queue.close()))
   assert.equal(app.count(/can't check that group blind.*ACL Describe on the group/), 1)
@@ -115,7 +121,7 @@ test('a stored scheduler keeps its meaning with Write alone, which reveals no jo
   await app.settle(queue.close())
 })
 
-test('DescribeJob and FindScheduledJobs each need their ACLs on the group and on the topics', async () => {
+test('DescribeJob, DescribeJobIds and FindScheduledJobs each need their ACLs on the group and on the topics', async () => {
   const { app, allow } = await open('q')
   const [place, id] = [{ partition: 0, groupId: 'q' }, Buffer.from('a')]
   const describe = () => app.settle(describeJob(app.admin, { ...place, topic: 'q', offset: 0 }))
@@ -132,7 +138,11 @@ test('DescribeJob and FindScheduledJobs each need their ACLs on the group and on
   assert.equal(await describe(), 'waiting')
   await assert.rejects(find(), { error: 'TOPIC_AUTHORIZATION_FAILED' })
   await allow('read', 'topic', 'q-scheduled')
-  assert.equal((await find())[0]?.progress, 'waiting')
+  assert.deepEqual(await find(), [])
+  const lookUp = () => app.settle(describeJobIds(app.admin, { topic: 'q', partition: 0, jobId: 'a' }))
+  await assert.rejects(lookUp(), { error: 'TOPIC_AUTHORIZATION_FAILED' })
+  await allow('read', 'topic', 'q')
+  assert.equal((await lookUp())?.offset, 0)
 })
 
 test("a cancellation needs a worker's ACLs, and a pause needs AlterConfigs", async () => {

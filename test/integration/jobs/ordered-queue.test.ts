@@ -92,9 +92,3 @@ test('a queue that cannot be ordered takes no job', async (t) => {
   )
   assert.throws(() => app.queue('typo', { ordering: true as never }), /ordering must be 'key'/)
 })
-
-test('a job whose id would let later ones overtake it is refused', async () => {
-  const queue = app.queue('ids', { ordering: 'key' })
-  await assert.rejects(app.settle(queue.add(1, { key: 'a', jobId: 'one' })), { code: 'refused', message: /order/ })
-  await app.settle(Promise.all([queue.add(2, { jobId: 'two' }), queue.add(3, { key: 'a', delay: 100 }), queue.close()]))
-})

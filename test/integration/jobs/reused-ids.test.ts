@@ -11,6 +11,7 @@ import { UnrecoverableError } from '#clients/queue/errors.ts'
 import { FINISHED_JOBS_SEARCHED_MAX } from '#clients/queue/job-state.ts'
 import type { Job, JobOptions } from '#clients/queue/types.ts'
 import { partitionOfKey } from '#foundation/records/partitioner.ts'
+import { scheduleConfigs } from '#node/server/testing/schedules.ts'
 import { SimCluster } from '#node/server/testing/sim-cluster.ts'
 import { App, CONFIG, numbers } from './app.ts'
 
@@ -129,7 +130,10 @@ test('a job whose id was used once keeps its state when the queue deletes other 
 
 test('a newer job counts behind an open transaction, and in a paused schedule topic', async () => {
   const { queue, worker, run, states, close } = await open('hidden')
-  const add = (id: string) => queue.add('good', { deduplication: { id, ttl: 100 } })
+  // Only a schedule topic can take such a TTL, so these jobs pass through it.
+  const configs = { ...scheduleConfigs('hidden'), 'chronik.schedule.delay.max.ms': `${500 * 86_400_000}` }
+  await app.cluster.create('hidden-scheduled', { partitions: 1, configs })
+  const add = (id: string) => queue.add('good', { deduplication: { id, ttl: 400 * 86_400_000 } })
   for (const jobId of ['behind', 'paused', 'unlisted']) await run('bad', { jobId })
   await app.settle(worker.close())
   const producer = new TransactionalProducer(app.admin, { transactionalId: 'hidden' })

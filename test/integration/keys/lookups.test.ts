@@ -128,8 +128,8 @@ test('a lookup waits for an open transaction only if its key is behind it, up to
 
 test('an index may take its keys from any part of a record', async (context) => {
   lowerIndexLimits(context)
-  context.mock.method(RECORD_KEY_INDEX, 'keyOf', ({ bytes, valueAt, valueBytes }: RecordCursor) =>
-    valueBytes < 2 ? null : bytes.subarray(valueAt + 1, valueAt + valueBytes),
+  context.mock.method(RECORD_KEY_INDEX, 'keysOf', ({ bytes, valueAt, valueBytes }: RecordCursor) =>
+    valueBytes < 2 ? [] : [bytes.subarray(valueAt + 1, valueAt + valueBytes)],
   )
   const topic = await open()
   await topic.write([...numberedKeys(20, 'a'), ['k', 'b3'], ['k', '']])

@@ -148,6 +148,9 @@ test('keyless copies of two alternating targets use all partitions, and an ordin
   assert.deepEqual([(await copies('a', 0)).length, (await copies('b', 0)).length], [1, 1])
   await assert.rejects(send(to('automatic')), /automatic-scheduled is not a schedule topic/)
   await cluster.create('queue', { configs: { 'chronik.queue.enable': 'true' } })
-  await assert.rejects(send({ ...deduplicatedOf('a', 'a', 1), topic: 'queue' }), /such as queue-scheduled/)
+  await assert.rejects(
+    send({ ...scheduleWith('a', { 'repeat-every': 1000 }), topic: 'queue' }),
+    /such as queue-scheduled/,
+  )
   await assert.rejects(send({ ...scheduleWith('a', { timeout: '5s' }), topic: 'queue' }), /number of milliseconds/)
 })

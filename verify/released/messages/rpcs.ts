@@ -53,6 +53,7 @@ import {
   ORPHAN_CHECK_RPC,
 } from '#kafka/transactions/rpc/messages.ts'
 import { LAG_PROBE_RPC } from '#kafka/lag/probe-rpc.ts'
+import { ID_EXCHANGES } from './ids.ts'
 import { LOSS_EXCHANGES } from './losses.ts'
 import * as today from '../formats/all.ts'
 import { plain } from '../formats/format.ts'
@@ -404,6 +405,7 @@ export const rpcSamples: readonly (readonly [name: string, WireMessageSample])[]
     { topicId: sharePartition.topicId, partition: 2, batch: Uint8Array.of(1), search: { fromOffset: 7, sinceMs: 9 } },
     { errorCode: 0, errorMessage: null, baseOffset: -1, searched: null },
   ),
+  ...ID_EXCHANGES,
   exchange(SCHEDULE_STATUS_RPC, null, { nowMs: 1_801_396_800_000, isFull: true }),
   exchange(
     SCHEDULE_COPY_RPC,

@@ -1,6 +1,7 @@
 // The records that schedule and cancel a delivery, for the command line, the HTTP API and `chronik/queue`.
 
 import { sentPatternOf } from '#foundation/base/features/cron-days.ts'
+import { JOB_ID_PREFIX } from '#foundation/base/features/job-ids.ts'
 import {
   DEDUPLICATION_ID_HEADER,
   DEDUPLICATION_TTL_HEADER,
@@ -8,8 +9,10 @@ import {
   REPEAT_HEADERS,
   type RepeatRule,
   SCHEDULE_ID_BYTES_MAX,
+  SCHEDULE_ID_HEADER,
   TARGET_KEY_HEADER,
 } from '#foundation/base/features/schedule-terms.ts'
+import { DEDUPLICATION_TTL_MS_MAX } from '#foundation/base/features/unique-job-terms.ts'
 import type { Random } from '#foundation/env/env.ts'
 import { raceTimeout } from '#foundation/env/retry.ts'
 import { ClientError, isRequestFailure } from '../client-error.ts'
@@ -19,6 +22,9 @@ import type { ProducerRecord } from '../producer/record-partitioner.ts'
 import { listSchedules } from './schedules.ts'
 
 const LOOKUP_MS_MAX = 1_000
+const TARGET_KEY = Buffer.from(TARGET_KEY_HEADER)
+const SCHEDULE_ID = Buffer.from(SCHEDULE_ID_HEADER)
+const JOB_ID_START = Buffer.from(JOB_ID_PREFIX)
 
 export interface SchedulePlace {
   /** The schedule topic. */
@@ -77,6 +83,23 @@ export function scheduleRecordOf(
   if (reserved !== undefined) throw new ClientError('invalid', `the record already has the header ${reserved}`)
   const added = [...times, ...(key === null ? [] : [{ key: Buffer.from(TARGET_KEY_HEADER), value: key }])]
   return { ...cancellationRecordOf(place), value, headers: [...headers, ...added] }
+}
+
+/** Whether a topic that checks ids takes such a record itself. Only a schedule topic can be configured for a longer TTL. */
+export const isImmediate = ({ dueMs, repeat, deduplication }: ScheduleTiming): boolean =>
+  (dueMs ?? repeat) === undefined && (deduplication?.ttlMs ?? 0) <= DEDUPLICATION_TTL_MS_MAX
+
+/** Turns an immediate schedule into the record that `topic` takes itself. Workers of every release read the id's header. */
+export function directRecordOf(
+  topic: string,
+  jobId: string | Uint8Array,
+  { value, headers = [] }: Pick<ProducerRecord, 'value' | 'headers'>,
+) {
+  const targetKey = headers.find(({ key }) => key.length === TARGET_KEY.length && TARGET_KEY.equals(key))
+  const id = typeof jobId === 'string' ? Buffer.from(JOB_ID_PREFIX + jobId) : Buffer.concat([JOB_ID_START, jobId])
+  const kept = headers.filter((header) => header !== targetKey)
+  kept.push({ key: SCHEDULE_ID, value: id })
+  return { topic, key: targetKey?.value ?? null, value, headers: kept, mayBeDuplicate: true }
 }
 
 /** With `was-due`, the record may have been delivered. `unknown`: it is not known whether it was pending. */

@@ -1,5 +1,6 @@
 // A producer's batch: the records of one partition that are sent, retried, acknowledged or failed together.
 
+import { DUPLICATE_OF_STORED } from '#foundation/base/features/unique-job-terms.ts'
 import type { ErrorName } from '#foundation/protocol/error-codes.ts'
 import { NO_SEQUENCE } from '#foundation/records/batch-header.ts'
 import { BatchBuilder, type BatchOptions } from '#foundation/records/build.ts'
@@ -14,6 +15,8 @@ export interface ProducedRecordMetadata {
   readonly offset: number
   /** The broker's timestamp under LogAppendTime, and otherwise the record's own. */
   readonly timestampMs: number
+  /** The record was not stored, because a committed record holds its id. It has no offset. */
+  readonly isDuplicate?: true
 }
 
 /**
@@ -69,6 +72,8 @@ export class ProduceBatch {
   #bytes: Uint8Array | undefined
   /** The batch's records in order, by their indexes in their submissions. */
   readonly #runs: { readonly submission: Submission; readonly indexes: number[] }[] = []
+  /** The records that are not sent, because one of this batch has their id. `after` records precede each. */
+  readonly #repeats: (SubmissionRange & { readonly after: number })[] = []
   #count = 0
   #settled = false
 
@@ -93,11 +98,24 @@ export class ProduceBatch {
   }
 
   get submissions(): Submission[] {
-    return this.#runs.map(({ submission }) => submission)
+    return [...this.#runs, ...this.#repeats].map(({ submission }) => submission)
   }
 
   /** Gives the records back to their submissions, so that other batches can take them. Returns one range for each. */
   unpack(): SubmissionRange[] {
+    return this.#unpackAll().map(({ range }) => range)
+  }
+
+  /** `index` is undefined for a repeat, which keeps its place among the others. */
+  #unpackAll(): { readonly range: SubmissionRange; readonly index?: number }[] {
+    const repeats = Map.groupBy(this.#repeats, ({ after }) => after - 1)
+    return this.#unpackSent().flatMap((range, index) => [
+      { range, index },
+      ...(repeats.get(index) ?? []).map((repeat) => ({ range: repeat })),
+    ])
+  }
+
+  #unpackSent(): SubmissionRange[] {
     this.seal({})
     const reader = new RecordReader(this.sealedBytes, 0, this.#uncompressedBytes)
     return this.#runs.flatMap(({ submission, indexes }) =>
@@ -149,7 +167,7 @@ export class ProduceBatch {
 
   /** Splits a sealed batch that is too large for the topic into two batches that replace it. */
   split(): ProduceBatch[] {
-    const half = Math.ceil(this.count / 2)
+    const half = Math.ceil((this.count + this.#repeats.length) / 2)
     const parts = [0, half].map((from) => {
       const part = new ProduceBatch({ ...this, ordinal: this.ordinal + from / RECORDS_MAX })
       part.attempts = this.attempts
@@ -161,20 +179,36 @@ export class ProduceBatch {
 
   /**
    * Fails the records of a refused batch for which `problemOf` has a message, and returns a batch of the others.
-   * Returns this batch, unchanged, if there is no such record.
+   * Returns this batch, unchanged, if there is no such record. A record in `duplicates` is settled as one, once its original
+   * is stored.
    */
   without(
     problemOf: (index: number, isTombstone: boolean) => string | undefined,
     error: ErrorName | undefined,
+    duplicates?: ReadonlyMap<number, number>,
   ): ProduceBatch {
     const rest = new ProduceBatch(this)
     rest.attempts = this.attempts
-    for (const [i, { submission, from }] of this.unpack().entries()) {
-      const problem = problemOf(i, submission.recordAt(from).value === null)
+    let isChanged = false
+    for (const { range, index } of this.#unpackAll()) {
+      const { submission, from } = range
+      const problem = index === undefined ? undefined : problemOf(index, submission.recordAt(from).value === null)
+      const original = index === undefined ? undefined : duplicates?.get(index)
+      isChanged ||= problem !== undefined
       if (problem === undefined) rest.append(submission, from)
-      else submission.fail(new ProduceError('refused', problem, error), from)
+      else if (original === DUPLICATE_OF_STORED) this.#settleDuplicate(range)
+      else if (original !== undefined) rest.#repeats.push({ ...range, after: rest.count })
+      else submission.fail(new ProduceError(this.uncertain ? 'unknown' : 'refused', problem, error), from)
     }
-    return rest.count === this.count ? this : rest
+    return isChanged ? rest : this
+  }
+
+  #settleDuplicate({ submission, from }: SubmissionRange): void {
+    if (!submission.mayBeDuplicate) {
+      const message = `${this.topic}-${this.partition}: another record holds its id (headers chronik-deduplication-*)`
+      return submission.fail(new ProduceError(this.uncertain ? 'unknown' : 'refused', message, 'INVALID_RECORD'), from)
+    }
+    submission.succeed([from], { partition: this.partition, firstOffset: -1, logAppendTimeMs: -1, isDuplicate: true })
   }
 
   succeed(baseOffset: number, logAppendTimeMs: number): void {
@@ -185,6 +219,7 @@ export class ProduceBatch {
       submission.succeed(indexes, { partition: this.partition, firstOffset, logAppendTimeMs })
       if (baseOffset >= 0) firstOffset += indexes.length
     }
+    for (const repeat of this.#repeats) this.#settleDuplicate(repeat)
   }
 
   /**
@@ -196,5 +231,6 @@ export class ProduceBatch {
     this.#settled = true
     const failure = new ProduceError(this.uncertain ? 'unknown' : 'refused', message, error)
     for (const { submission, indexes } of this.#runs) submission.failAll(failure, indexes)
+    for (const { submission, from } of this.#repeats) submission.fail(failure, from)
   }
 }

@@ -32,6 +32,8 @@ export type SendOutcome =
       readonly error: ErrorName | undefined
       /** The records that the broker named as the cause, by their index in the batch (KIP-467). */
       readonly recordErrors?: ReadonlyMap<number, string>
+      /** Those of them whose id is taken, with the index of their original or `DUPLICATE_OF_STORED`. */
+      readonly duplicates?: ReadonlyMap<number, number>
     }
 
 type Settle = (batch: ProduceBatch, outcome: SendOutcome) => void
@@ -264,7 +266,12 @@ function outcomeOf(batch: ProduceBatch, answer: PartitionAnswer | undefined, isC
         ({ batchIndex, batchIndexErrorMessage: own }) =>
           [batchIndex, own === null ? message : `${where}: ${error}: ${own}`] as const,
       )
-      return { kind: 'fail', uncertain: verdict.uncertain, message, error, recordErrors: new Map(named) }
+      const duplicates = new Map(
+        answer.recordErrors.flatMap(({ batchIndex, duplicateOf }) =>
+          duplicateOf === -1 ? [] : [[batchIndex, duplicateOf] as const],
+        ),
+      )
+      return { kind: 'fail', uncertain: verdict.uncertain, message, error, recordErrors: new Map(named), duplicates }
     }
   }
 }

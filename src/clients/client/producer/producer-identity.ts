@@ -9,6 +9,7 @@ import { type ProducerOptions, retryBackoffOf } from './producer-options.ts'
 
 /** InitProducerId requires this field, but brokers ignore it without a transactional id. */
 const TRANSACTION_TIMEOUT_MS = 60_000
+const PRODUCER_EPOCH_MAX = 32_766
 
 export interface ProducerIdEvents {
   /** Called when an id was obtained, or when it is time to retry. */
@@ -40,6 +41,17 @@ export class ProducerIdSource {
   /** Discards the identity if it is the current one, because its sequence has a gap or the broker rejected it. */
   invalidate(identity: ProducerIdentity | undefined): void {
     if (identity !== undefined && identity === this.#current) this.#current = undefined
+  }
+
+  /** Like `invalidate`, but goes on with the next epoch (KIP-360), which needs no request and no new state in a broker. */
+  bumpEpoch(identity: ProducerIdentity | undefined): void {
+    if (identity === undefined || identity !== this.#current) return
+    const producerEpoch = identity.producerEpoch + 1
+    this.#current = producerEpoch > PRODUCER_EPOCH_MAX ? undefined : { ...identity, producerEpoch }
+  }
+
+  isBumped(identity: ProducerIdentity | undefined): boolean {
+    return identity !== undefined && identity !== this.#current && identity.producerId === this.#current?.producerId
   }
 
   /** Discards the identity, so that every partition begins at sequence 0 again. */

@@ -322,6 +322,10 @@ export class Producer {
         // A failed batch leaves a gap in its sequence, so later batches need a new producer id.
         batch.uncertain ||= outcome.uncertain
         queue.remove(batch)
+        if (outcome.duplicates?.size) {
+          this.#settleDuplicates(queue, batch, outcome)
+          break
+        }
         this.#identity.invalidate(batch.identity)
         if (batch.count === 1 || batch.uncertain) batch.fail(outcome.message, outcome.error)
         else if (outcome.error === 'MESSAGE_TOO_LARGE' && !outcome.recordErrors?.size) this.#split(queue, batch)
@@ -329,6 +333,17 @@ export class Producer {
         break
     }
     this.#pumpLater()
+  }
+
+  /** The broker has refused the batch because some ids are taken. The other records are sent again (law R22.2). */
+  #settleDuplicates(queue: ProduceQueue, batch: ProduceBatch, outcome: SendOutcome & { kind: 'fail' }): void {
+    const { message, error, recordErrors, duplicates } = outcome
+    this.#identity.bumpEpoch(batch.identity)
+    const rest = batch.without((index) => recordErrors?.get(index), error, duplicates)
+    // An earlier attempt may still be on its way, and be appended if those ids are free by then.
+    rest.uncertain = batch.uncertain
+    if (rest.uncertain) rest.fail(message, error)
+    else if (rest.count > 0) queue.requeue(rest, 0)
   }
 
   /**
@@ -369,6 +384,8 @@ export class Producer {
    * it may already have been written or belongs to a transaction.
    */
   #settleSequence(queue: ProduceQueue, batch: ProduceBatch, message: string, error: ErrorName): void {
+    // It has followed a batch with duplicates, which is no failure.
+    if (!batch.uncertain && this.#identity.isBumped(batch.identity)) return queue.requeue(batch, 0)
     if (queue.hasEarlier(batch)) {
       this.#retry(queue, batch)
       return

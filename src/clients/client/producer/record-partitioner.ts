@@ -25,6 +25,11 @@ export interface ProducerRecord {
   readonly headers?: readonly RecordHeader[]
   /** Defaults to the current time. */
   readonly timestampMs?: number | undefined
+  /**
+   * If its id is taken, the record succeeds with `isDuplicate`. Otherwise it is refused, so that a program that copies
+   * records with their headers loses none unnoticed. The records of one call must agree on it.
+   */
+  readonly mayBeDuplicate?: boolean
 }
 
 export interface RecordPartitionerCallbacks {

@@ -33,6 +33,8 @@ export interface StoredRun {
   readonly firstOffset: number
   /** -1 unless the broker has set the timestamps. */
   readonly logAppendTimeMs: number
+  /** The records were not stored, because other records hold their ids. */
+  readonly isDuplicate?: true
 }
 
 export class Submission {
@@ -43,6 +45,7 @@ export class Submission {
   readonly deadlineMs: number
   /** Whether a record leaves the choice of its partition to the producer. */
   readonly needsPartitioner: boolean
+  readonly mayBeDuplicate: boolean
   readonly #options: SubmissionOptions
   /** Only those that are in no batch, because objects that live until their acknowledgement are costly to collect. */
   readonly #records: (ProducerRecord | undefined)[]
@@ -55,7 +58,7 @@ export class Submission {
 
   /** There is at least one record, and all are for the same topic. */
   constructor(records: readonly ProducerRecord[], options: SubmissionOptions) {
-    const { topic, topicId } = records[0]!
+    const { topic, topicId, mayBeDuplicate = false } = records[0]!
     let [withPartition, withTimestamp] = [0, 0]
     for (const record of records) {
       assert(record.topic === topic && record.topicId === topicId, 'a submission has one topic')
@@ -68,6 +71,7 @@ export class Submission {
     this.ordinal = options.ordinal
     this.deadlineMs = options.deadlineMs
     this.needsPartitioner = withPartition < records.length
+    this.mayBeDuplicate = mayBeDuplicate
     this.#options = options
     this.#records = records.slice()
     this.#partitions = withPartition > 0 ? records.map(({ partition }) => partition) : undefined
@@ -132,6 +136,7 @@ export class Submission {
         const index = indexes[i]!
         const timestampMs = logAppendTimeMs < 0 ? this.timestampOf(index) : logAppendTimeMs
         outcomes[index] = { topic, partition, offset: firstOffset < 0 ? -1 : firstOffset + i, timestampMs }
+        if (result.isDuplicate) outcomes[index] = { ...outcomes[index], isDuplicate: true }
       }
     }
     return outcomes

@@ -76,8 +76,11 @@ export async function findJobAgain(
   const found = await findJob(of, job.id, scheduleKey)
   const source = textHeadersOf(found?.stored?.headers ?? [])[SCHEDULE_SOURCE_HEADER] ?? ''
   const [, partition, offset = Infinity] = source.split('/').map(Number)
-  // The removal of a schedule uncovers the copy of an earlier one with the same id.
-  const isEarlier = partition === job.schedulePartition && offset < job.record.offset
+  // The removal of a schedule uncovers an earlier job with the same id: a copy, or one that was added directly.
+  const isEarlier =
+    source === ''
+      ? (found?.stored?.timestampMs ?? Infinity) <= job.record.timestampMs
+      : partition === job.schedulePartition && offset < job.record.offset
   return isEarlier ? undefined : found
 }
 
@@ -97,14 +100,18 @@ export function awaitJobEnd(
 }
 
 async function jobOfId(of: QueueOfGroup, id: string, scheduleKey: Uint8Array): Promise<FoundJob | undefined> {
-  const place = jobPlaceOfId(id)
-  const atPlace = place && (await jobAt(of, place, id))
+  const search = async (): Promise<JobSearch> => {
+    const begun = new JobSearch(of.cluster, id, await storedRangesOf(of.cluster, of.topic), of.onSearch)
+    await begun.lookUp()
+    return begun
+  }
+  const atPlace = jobPlaceOfId(id) && (await search()).newest
   if (atPlace !== undefined) return describeStoredJob(of, atPlace)
   const { state, stateKey, dueKey } = await findInSchedules(of, id, scheduleKey)
   const key = state === 'active' ? undefined : (stateKey ?? (dueKey === undefined ? undefined : Buffer.from(dueKey)))
   const scheduled = key && (await findScheduledJob(of, key))
   if (scheduled !== undefined && state !== undefined) return { ...scheduled, state }
-  const stored = await newestInQueue(of, id)
+  const stored = await newestInQueue(of, id, await search())
   // A due schedule stays listed for a moment after its copy is in the queue.
   if (scheduled !== undefined && textHeadersOf(stored?.headers ?? [])[SCHEDULE_ID_HEADER] !== dueKey) return scheduled
   return stored && describeStoredJob(of, stored)
@@ -145,10 +152,9 @@ export async function readScheduledJobs(
  * The events topic names the last job with an id to get an outcome. That finds a job far behind the group, but a newer
  * one may have finished before it, or have no outcome.
  */
-async function newestInQueue(of: QueueOfGroup, id: string): Promise<StoredJob | undefined> {
+async function newestInQueue(of: QueueOfGroup, id: string, search: JobSearch): Promise<StoredJob | undefined> {
   const group = await groupProgressOf(of)
   const startOf = (partition: number): number => group.find((own) => own.partitionIndex === partition)?.startOffset ?? 0
-  const search = new JobSearch(of.cluster, id, await storedRangesOf(of.cluster, of.topic), of.onSearch)
   await search.readBackTo((partition) => startOf(partition) - FINISHED_JOBS_SEARCHED_MAX)
   const { hasEventsTopic } = await describeResults(of)
   const named = hasEventsTopic ? await latestEventRecord(of, jobPointerKeyOf(of.group, id)) : undefined

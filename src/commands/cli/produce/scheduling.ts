@@ -1,11 +1,18 @@
 // `chronik produce --delay`, `--at`, `--every`, `--cron` and `--deduplicate`: turns each record into a schedule for its
-// topic.
+// topic. A queue takes a deduplicated record without a time itself.
 
 import { Failure, usageError } from '#foundation/base/failure.ts'
 import { parseDuration } from '#foundation/base/text/point-in-time.ts'
 import { repeatText } from '#foundation/base/text/repeat-text.ts'
 import { type RepeatRule, scheduleTopicOf, SCHEDULING_HEADERS } from '#foundation/base/features/schedule-terms.ts'
-import { randomScheduleId, scheduleRecordOf, type ScheduleTiming } from '#clients/client/admin/schedule-records.ts'
+import { describeJobIds } from '#clients/client/admin/job-ids.ts'
+import {
+  directRecordOf,
+  isImmediate,
+  randomScheduleId,
+  scheduleRecordOf,
+  type ScheduleTiming,
+} from '#clients/client/admin/schedule-records.ts'
 import { noDeliveryWarning } from '#clients/client/admin/schedule-warnings.ts'
 import { describeScheduleTopic, ensureScheduleTopic, listScheduleTopics } from '#clients/client/admin/schedules.ts'
 import { ClientError } from '#clients/client/client-error.ts'
@@ -25,6 +32,7 @@ export interface SchedulingOptions {
   readonly id?: string
   readonly keyAsId?: boolean
   readonly partition?: string
+  readonly acks?: string
 }
 
 export const isScheduling = ({ delay, at, every, cron, deduplicate }: SchedulingOptions): boolean =>
@@ -61,6 +69,7 @@ export class InputScheduler {
   readonly #repeat: RepeatRule | undefined
   readonly #ttlMs: number | undefined
   #topic: string
+  #isDirect = false
 
   private constructor(context: CliContext, options: SchedulingOptions, target: string) {
     const { clock } = context.env
@@ -125,6 +134,10 @@ export class InputScheduler {
     const known = await listScheduleTopics(cluster)
     const isScheduleTopic = known.some(({ topic }) => topic === this.#target)
     await cluster.refresh([this.#target], { autoCreate: true })
+    // With acks=0, the producer would not learn that a duplicate has had its batch refused.
+    const mayBeDirect = !isScheduleTopic && this.#options.acks !== '0' && isImmediate(this.#timingOf(new Uint8Array(0)))
+    this.#isDirect = mayBeDirect && (await describeJobIds(cluster, { topic: this.#target, partition: 0 })) !== undefined
+    if (this.#isDirect) return
     this.#topic = isScheduleTopic ? this.#target : await ensureScheduleTopic(cluster, this.#target)
     if (known.some(({ topic, isPaused }) => topic === this.#topic && isPaused)) {
       this.#context.say(`warning: ${noDeliveryWarning(this.#topic, 'paused')}`)
@@ -136,7 +149,7 @@ export class InputScheduler {
    * the records.
    */
   async confirm(cluster: Cluster): Promise<void> {
-    await describeScheduleTopic(cluster, this.#topic)
+    if (!this.#isDirect) await describeScheduleTopic(cluster, this.#topic)
   }
 
   /** Returns a function for one pass over the input, which throws Failure for a record that cannot be scheduled. */
@@ -159,7 +172,8 @@ export class InputScheduler {
       // replace one that is still pending.
       const scheduleId = this.#ttlMs === undefined ? id : randomScheduleId(this.#context.env.random)
       try {
-        return scheduleRecordOf({ topic: this.#topic, id: scheduleId }, this.#timingOf(id), record)
+        const schedule = scheduleRecordOf({ topic: this.#topic, id: scheduleId }, this.#timingOf(id), record)
+        return this.#isDirect ? directRecordOf(this.#target, id, schedule) : schedule
       } catch (error) {
         throw error instanceof ClientError ? wrong(error.message) : error
       }

@@ -1,7 +1,6 @@
-// The headers and types of unique jobs, which clients and nodes share (decision 0171). A unique job takes an id until a
-// share group has finished it, and the broker drops further jobs with that id meanwhile. That period is the id's
-// deduplication window. The job is first stored as a schedule in the queue's schedule topic, and stays pending there
-// until the leader has copied it to the queue.
+// The headers and types of unique jobs, which clients and nodes share (decisions 0171 and 0252). A unique job takes
+// an id until a share group has finished it, and the broker stores no further job with that id meanwhile. An immediate
+// job holds its ids by its record in the queue, and a delayed one by deduplication windows in the schedule topic.
 
 /**
  * A schedule is dropped while an unfinished job has this id. Its value is the key that a delayed job with that id has.
@@ -14,6 +13,47 @@ export const UNIQUE_GROUP_HEADER = 'chronik-unique-group'
  * id header gives.
  */
 export const UNIQUE_WINDOWS_HEADER = 'chronik-unique-windows'
+
+/** The limit of a share group's id. */
+export const UNIQUE_GROUP_BYTES_MAX = 1000
+/** The longest TTL of an id that a record in a queue takes: 366 days. */
+export const DEDUPLICATION_TTL_MS_MAX = 366 * 86_400_000
+
+export const ID_OF_DELAYED_JOB =
+  'a delayed job has this job id; remove it first, or replace it with a job that has a time, such as at: new Date()'
+
+/** Deduplication ids and job ids are separate sets. */
+export type IdKind = 'deduplication' | 'job'
+/** A letter for an id's kind, followed by its bytes in latin1. Indexes and releases store it. */
+export type IdName = string
+
+export const idNameOf = (kind: IdKind, latin1: string): IdName => (kind === 'job' ? 'j' : 'd') + latin1
+export const idKindOf = (id: IdName): IdKind => (id.startsWith('j') ? 'job' : 'deduplication')
+
+/** In a refusal, the original of a duplicate is committed. Any other value is the original's position in the batch. */
+export const DUPLICATE_OF_STORED = -2
+/** The `untilMs` of an id without a TTL. */
+export const UNTIL_FINISHED = -1
+
+/** A record of a queue that has taken an id. */
+export interface QueuedIdHolder {
+  readonly id: IdName
+  readonly partition: number
+  readonly offset: number
+  readonly timestampMs: number
+  readonly untilMs: number
+  /** The share group that must finish the job, or '' for any. */
+  readonly groupId: string
+}
+
+/** With `delayed`, a delayed job has the job id without holding it. */
+export type IdVerdict = 'free' | 'taken' | 'delayed' | 'undecided'
+
+/** What a check that began after a batch's arrival has found out about its ids. */
+export interface QueueIdVerdicts {
+  verdictOf(id: IdName): IdVerdict
+  holderOf(id: IdName): QueuedIdHolder | undefined
+}
 
 /**
  * How far a share group has got with a job. A `failed` one still waits for its dead letter, and then becomes `finished`

@@ -19,8 +19,10 @@ import {
   findScheduledJobsApi,
   listStartedJobsApi,
 } from './jobs.ts'
+import { describeJobIdsApi } from './job-ids.ts'
 import { listGroups } from './list-groups.ts'
 import { lookUpKeyApi } from './look-up-key.ts'
+import { produce } from './produce.ts'
 import { listRevocationsApi, reinstateUserApi, revokeUserApi } from './revocations.ts'
 import { describeSchedulesApi } from './schedules.ts'
 import { shareAcknowledge } from './share-acknowledge.ts'
@@ -250,6 +252,12 @@ pin(listStartedJobsApi.response, 0, {
 const shareSettings = [{ name: 'n', value: 'v', source: 'topic', config: 'c', groupConfig: 'g' }]
 pin(describeShareSettingsApi.request, 0, { topic: 't', groupId: 'g' })
 pin(describeShareSettingsApi.response, 0, { ...jobStatus, isQueue: true, isPaused: false, settings: shareSettings })
+
+pin(describeJobIdsApi.request, 0, { topic: 't', partition: 1, jobId: 'j', below: 7 })
+pin(describeJobIdsApi.response, 0, { ...jobStatus, checksIds: true, offset: 3, expiredBelow: 4 })
+const duplicates = [-2, 0].map((duplicateOf, i) => ({ batchIndex: i + 1, duplicateOf }))
+const withDuplicates = { index: 1, errorCode: 87, baseOffset: -1, recordErrors: duplicates }
+pin(produce.response, 13, { responses: [{ topicId, partitionResponses: [withDuplicates] }] }, ' with duplicates')
 
 pin(lookUpKeyApi.request, 0, {
   topic: 't',

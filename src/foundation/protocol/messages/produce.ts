@@ -27,6 +27,8 @@ const topicProduceData = struct([
 const batchIndexAndErrorMessage = struct([
   field('batchIndex', int32),
   field('batchIndexErrorMessage', nullable(string), { default: null }),
+  /** A Chronik extension for a record whose id is taken: its original's index in the batch, or -2 if that is stored. */
+  field('duplicateOf', int32, { since: 9, tag: 10_000, default: -1, ignorable: true }),
 ])
 
 export const leaderIdAndEpoch = struct([

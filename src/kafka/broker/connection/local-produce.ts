@@ -177,6 +177,7 @@ function decodedFormOf(response: HandlerResponse, { version, denials }: ProduceC
         recordErrors: (partition.recordErrors ?? []).map((error) => ({
           batchIndex: error.batchIndex,
           batchIndexErrorMessage: error.batchIndexErrorMessage ?? null,
+          duplicateOf: error.duplicateOf ?? -1,
         })),
         currentLeader: {
           leaderId: partition.currentLeader?.leaderId ?? -1,

@@ -95,7 +95,8 @@ export class ProduceHandler implements ApiHandler<Request, Response> {
     // Look up and authorize the topics.
     operation.resolve()
     this.#shared.services.largeBatches.mark(operation.batches)
-    if (!operation.batches.some(mayWaitBeforeAppend)) return this.#append(operation)
+    if (!operation.batches.some((batch) => mayWaitBeforeAppend(this.#shared.services, batch)))
+      return this.#append(operation)
     // Copy the records out of the request's frame before they wait.
     if (!context.ownsRecords) for (const batch of operation.batches) batch.ownRecords()
     return prepareProduce(this.#shared, operation, transactionalId ?? '', (prepared) =>

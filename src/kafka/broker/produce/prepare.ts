@@ -11,6 +11,7 @@ import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
 import { allowsOnCluster, withoutDenialLogging } from '#foundation/security/acls/authorizer.ts'
 import { localCommitTimeoutMs, withTimeout } from '../handlers/with-timeout.ts'
 import type { Services } from '../services.ts'
+import { IdChecks, mayNeedIdCheck } from './id-checks.ts'
 import { isTransactionalBatch, ProduceTransactionVerifier } from './joins.ts'
 import { mayRejectPayloads, PayloadChecks } from './payloads.ts'
 import type { ProduceEntry } from './produce-entry.ts'
@@ -22,10 +23,16 @@ import { mayBeAppended, SchemaIdChecks, validatesSchemaIds } from './schema-ids.
 export const isTransactionalProduceEntry = ({ isRestore, records }: ProduceEntry): boolean =>
   !isRestore && isTransactionalBatch(records)
 
-export function mayWaitBeforeAppend(batch: ProduceEntry): boolean {
-  const { target } = batch
+export function mayWaitBeforeAppend(services: Services, batch: ProduceEntry): boolean {
+  const { target, records } = batch
   if (typeof target === 'number') return target === ErrorCode.NOT_LEADER_OR_FOLLOWER
-  if (batch.isLarge || target.schedules !== undefined || mayRejectPayloads(target)) return true
+  if (
+    batch.isLarge ||
+    target.schedules !== undefined ||
+    mayRejectPayloads(target) ||
+    mayNeedIdCheck(services, target, records)
+  )
+    return true
   return lacksProducerState(target, batch) || validatesSchemaIds(target.config) || isTransactionalProduceEntry(batch)
 }
 
@@ -58,19 +65,30 @@ export function prepareProduce<Result>(
     const largeAnswered = services.largeBatches.begin(operation, localCommitTimeoutMs(timeoutMs))
     const payloads = checkPayloads(services, operation)
     const { ids, answered } = checkUniqueIds(services, operation) ?? {}
-    const answers = [checks?.answered, targetChecks?.answered, payloads?.answered, largeAnswered, answered].filter(
-      (answer) => answer !== undefined,
-    )
-    return after(answers.length > 1 ? Promise.all(answers) : answers[0], localCommitTimeoutMs(timeoutMs), () => {
-      const joins = new ProduceTransactionVerifier(services.transactions, { transactionalId, version: context.version })
-      for (const { target, records, isRestore } of batches) {
-        if (typeof target === 'number' || isRestore) continue
-        if (isTransactionalBatch(records)) joins.begin(target, records)
-      }
-      return after(joins.answered, localCommitTimeoutMs(timeoutMs), () =>
-        append({ joins, checks, targetChecks, payloads, ids }),
-      )
-    })
+    const idChecks = IdChecks.begin(services, operation)
+    const answers = [
+      checks?.answered,
+      targetChecks?.answered,
+      payloads?.answered,
+      largeAnswered,
+      answered,
+      idChecks?.answered,
+    ].filter((answer) => answer !== undefined)
+    const proceed = () =>
+      after(answers.length > 1 ? Promise.all(answers) : answers[0], localCommitTimeoutMs(timeoutMs), () => {
+        const joins = new ProduceTransactionVerifier(services.transactions, {
+          transactionalId,
+          version: context.version,
+        })
+        for (const { target, records, isRestore } of batches) {
+          if (typeof target === 'number' || isRestore) continue
+          if (isTransactionalBatch(records)) joins.begin(target, records)
+        }
+        return after(joins.answered, localCommitTimeoutMs(timeoutMs), () =>
+          append({ joins, checks, targetChecks, payloads, ids, idChecks }),
+        )
+      })
+    return idChecks === undefined ? proceed() : idChecks.until(proceed)
   })
 }
 

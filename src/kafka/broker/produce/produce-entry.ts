@@ -27,6 +27,7 @@ export interface ProduceTopic {
 interface RecordError {
   readonly batchIndex: number
   readonly batchIndexErrorMessage: string | null
+  readonly duplicateOf: number
 }
 
 const ADMIN_CLIENT_ID = '__admin_client'

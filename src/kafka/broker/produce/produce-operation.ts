@@ -28,6 +28,7 @@ import type { LoadWaits } from '../load-waits.ts'
 import type { Services } from '../services.ts'
 import { DUPLICATE_REFUSALS, type DuplicateChecks } from './duplicate-checks.ts'
 import type { ProduceHoldQueues } from './holds.ts'
+import { type IdChecks, mayNeedIdCheck } from './id-checks.ts'
 import { PRODUCE_TRANSACTION_V2_SINCE, type ProduceTransactionVerifier } from './joins.ts'
 import {
   countPayloadRefusal,
@@ -62,6 +63,7 @@ export interface PreAppendCheckResults {
   readonly payloads?: PayloadChecks | undefined
   /** For each batch of scheduled records, which of its deduplication ids are already in use. */
   readonly ids?: WeakMap<Uint8Array, CheckedIds> | undefined
+  readonly idChecks?: IdChecks | undefined
 }
 
 const ZSTD_SINCE = 7
@@ -187,6 +189,10 @@ export class ProduceOperation {
     const refusal = mayRejectPayloads(partition)
       ? payloadRefusal(services, partition, records, this.#prepared?.payloads)
       : undefined
+    const idCheck = this.#prepared?.idChecks?.of(partition, records)
+    // Without preparation, the batch has no ids.
+    const mayHaveIds =
+      idCheck !== undefined || (this.#prepared !== undefined && mayNeedIdCheck(services, partition, records))
     const result =
       (partition.schedules &&
         scheduleTargetRefusal(services, this.context, partition, records, this.#prepared?.targetChecks)) ??
@@ -205,6 +211,8 @@ export class ProduceOperation {
         host: services.host,
         level: activeFeatureLevelOf(services.controller.image),
         ids: records === null ? undefined : this.#prepared?.ids?.get(records),
+        queueIds: mayHaveIds && partition.schedules ? services.deduplication.verdictsOf(idCheck) : undefined,
+        admitIds: mayHaveIds && !partition.schedules ? services.deduplication.admissionOf(idCheck) : undefined,
         refusal,
       })
     if (result === refusal) countPayloadRefusal(services, partition, refusal)
@@ -248,9 +256,10 @@ export class ProduceOperation {
     const { log } = partition
     const batch = this.batches[i]!
     if (result.kind === 'refused') {
-      batch.recordErrors = result.recordErrors.map(({ index, message }) => ({
+      batch.recordErrors = result.recordErrors.map(({ index, message, duplicateOf = -1 }) => ({
         batchIndex: index,
         batchIndexErrorMessage: message,
+        duplicateOf,
       }))
       return this.#reject(batch, result.error, result.message)
     }

@@ -53,6 +53,14 @@ export class IndexRun {
     return format.runBytesOf(this.facts.entries)
   }
 
+  /** True only if the run has no entry for the key. It reads nothing, so it needs the section's filter in the cache. */
+  lacks(digest: Int32Array): boolean {
+    const section = floorDigestIndex(this.#fences, KEY_DIGEST_WORDS, this.#sections.length, digest)
+    if (section < 0) return true
+    const summary = this.#storage.summaries.get(this.#sections[section]!)
+    return summary !== undefined && !format.passesRunFilter(summary, digest)
+  }
+
   /** The offset of the key's entry. */
   async find(digest: Int32Array): Promise<number | undefined> {
     const section = floorDigestIndex(this.#fences, KEY_DIGEST_WORDS, this.#sections.length, digest)

@@ -1,6 +1,11 @@
 // Chooses the HTTP headers that become an event's record headers. It copies only what is listed here or asked for, so
 // no credential reaches a topic's readers, and no signature with which they could replay a request.
 
+import {
+  DEDUPLICATION_ID_BYTES_MAX,
+  DEDUPLICATION_ID_HEADER,
+  DEDUPLICATION_TTL_HEADER,
+} from '#foundation/base/features/schedule-terms.ts'
 import type { HttpRequest } from '#foundation/env/http.ts'
 import type { RecordHeader } from '#foundation/records/record-cursor.ts'
 import { standardWebhookHeader, webhookSchemeOf } from '#foundation/security/webhooks/webhook-signatures.ts'
@@ -13,6 +18,8 @@ type Headers = HttpRequest['headers']
 /** The record header with the sender's id of a delivery, whatever the scheme. A sender's retry has the same id. */
 export const DELIVERY_ID_HEADER = 'webhook-id'
 const DELIVERY_ID_KEY = Buffer.from(DELIVERY_ID_HEADER)
+const DEDUPLICATION_ID_KEY = Buffer.from(DEDUPLICATION_ID_HEADER)
+const TTL_KEY = Buffer.from(DEDUPLICATION_TTL_HEADER)
 const CONTENT_TYPE_KEY = Buffer.from('content-type')
 
 const HEADER_NAME = /^[!#$%&'*+.^_`|~0-9a-z-]+$/
@@ -77,5 +84,12 @@ export const withLineId = (headers: readonly RecordHeader[], line: number): Reco
       ? { key, value: Buffer.concat([value, Buffer.from(`#${line}`)]) }
       : { key, value },
   )
+
+/** Lets the event take its delivery's id for `ttlMs`. One without a usable id is always stored. */
+export function withDeduplication(headers: readonly RecordHeader[], ttlMs: number): readonly RecordHeader[] {
+  const id = headers.find(({ key }) => DELIVERY_ID_KEY.equals(key))?.value
+  if (!id?.length || id.length > DEDUPLICATION_ID_BYTES_MAX) return headers
+  return [...headers, { key: DEDUPLICATION_ID_KEY, value: id }, { key: TTL_KEY, value: Buffer.from(String(ttlMs)) }]
+}
 
 const bad = (message: string): ApiError => new ApiError('BAD_REQUEST', message)

@@ -18,7 +18,7 @@ import {
   STRUCTURED_CONTENT_TYPE,
   structuredCloudEventKey,
 } from './cloud-events.ts'
-import { headerBytes, recordHeadersOf, storableHeaderName, withLineId } from './event-headers.ts'
+import { headerBytes, recordHeadersOf, storableHeaderName, withDeduplication, withLineId } from './event-headers.ts'
 import { BOM_BYTES, isJsonSpace, jsonAtPointer, stepsOfJsonPointer, startsWithBom } from './json-pointer.ts'
 
 export interface EventOptions {
@@ -35,6 +35,8 @@ export interface PostTarget {
   readonly topicId: string
   /** The topic's `max.message.bytes`. */
   readonly recordBytesMax: number
+  /** The topic's `chronik.webhook.deduplication.ms`. */
+  readonly deduplicationMs?: number
 }
 
 export interface PostedEvent extends Pick<PostTarget, 'topic' | 'topicId'> {
@@ -64,7 +66,7 @@ export interface PostedEvents {
 export async function postedEventsOf(
   body: PostedBody,
   options: EventOptions,
-  { topic, topicId, recordBytesMax }: PostTarget,
+  { topic, topicId, recordBytesMax, deduplicationMs = 0 }: PostTarget,
   turns: Turns,
 ): Promise<PostedEvents> {
   const chosen = options.headers?.split(',').map(storableHeaderName) ?? []
@@ -78,8 +80,9 @@ export async function postedEventsOf(
     if (events.length === EVENT_LINES_MAX) throw tooLarge(`the body has more than ${EVENT_LINES_MAX} events`)
     if (turns.spend(value.length / STEP_BYTES)) await turns.take(0)
     const line = lines?.line
-    const ownHeaders = isSigned && events.length > 0 ? withLineId(headers, line!) : headers
-    const event = { topic, topicId, line, key: keyOf(value, line), value, headers: ownHeaders }
+    const withId = isSigned && events.length > 0 ? withLineId(headers, line!) : headers
+    const ownHeaders = isSigned && deduplicationMs > 0 ? withDeduplication(withId, deduplicationMs) : withId
+    const event = { topic, topicId, line, key: keyOf(value, line), value, headers: ownHeaders, mayBeDuplicate: true }
     events.push(event)
     recordsBytes += contentBytes(event)
     if (recordsBytes > RECORDS_BYTES_MAX && lines !== undefined) {

@@ -221,6 +221,7 @@ export const topicPolicies = {
   // A prune must not open a topic to unsigned posts or to replays.
   'chronik.webhook.signature.required': WEBHOOK,
   'chronik.webhook.parameters': WEBHOOK,
+  'chronik.webhook.deduplication.ms': { ...PLAIN, level: FeatureLevel.JOB_ACTIONS },
 
   // Each cluster builds its own index, and decides whether it wants one.
   'chronik.key.index': { ...PLAIN, level: FeatureLevel.KEYS_AND_JOBS, link: 'once' },

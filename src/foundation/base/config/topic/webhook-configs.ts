@@ -1,7 +1,8 @@
 // What a topic remembers of its webhook apart from the secret (decision 0222). As configs, these reach a restored, linked
 // or exported copy of the topic, which the secret does not.
 
-import { booleanConfig, stringConfig } from '../definition.ts'
+import { DEDUPLICATION_TTL_MS_MAX } from '../../features/unique-job-terms.ts'
+import { booleanConfig, longConfig, stringConfig } from '../definition.ts'
 
 export const SIGNATURE_REQUIRED_CONFIG = 'chronik.webhook.signature.required'
 export const WEBHOOK_PARAMETERS_CONFIG = 'chronik.webhook.parameters'
@@ -40,5 +41,13 @@ export const webhookTopicConfigs = {
     documentation:
       'The key and headers of signed posts, as a query string such as `keyPointer=/customer`, or `none`. If it is ' +
       'empty, the next signed post sets it from its URL. A signed post with other parameters is refused.',
+  }),
+  'chronik.webhook.deduplication.ms': longConfig({
+    default: 0,
+    min: 0,
+    max: DEDUPLICATION_TTL_MS_MAX,
+    documentation:
+      'For this long after a signed delivery, or until its record is deleted, the events route acknowledges further ' +
+      'deliveries with its `webhook-id` without storing them. With 0, it stores all.',
   }),
 }

@@ -58,7 +58,8 @@ export const postEventHandlers: Handlers<typeof postEventOperations> = {
     if ((webhooks.has(topicId) || configs[SIGNATURE_REQUIRED_CONFIG]) && visit.who.by === 'nothing') {
       throw new ApiError('UNAUTHORIZED', webhooks.has(topicId) ? SIGN : SET_SECRET)
     }
-    const target = { topic, topicId, recordBytesMax: configs['max.message.bytes'] }
+    const deduplicationMs = configs['chronik.webhook.deduplication.ms']
+    const target = { topic, topicId, recordBytesMax: configs['max.message.bytes'], deduplicationMs }
     const isSigned = requester !== undefined && isWebhookPrincipal(requester.principal)
     const parameters = isSigned
       ? await pinnedParameters(context, image, { ...query, cloudEvents: isMappedCloudEvent(body.headers) })
@@ -71,15 +72,16 @@ export const postEventHandlers: Handlers<typeof postEventOperations> = {
     requireLogin(visit)
     const results = await sendEvents(context, events, target.recordBytesMax)
     const records: Pick<ProducedRecordMetadata, 'partition' | 'offset'>[] = []
-    let storedBytes = bytes
+    let [storedBytes, stored] = [bytes, 0]
     for (let i = 0; i < results.length; i++) {
       const result = results[i]!
-      if (result instanceof ProduceError) storedBytes -= contentBytes(events[i]!)
-      else records.push({ partition: result.partition, offset: result.offset })
+      if (result instanceof ProduceError || result.isDuplicate) storedBytes -= contentBytes(events[i]!)
+      else stored++
+      if (!(result instanceof ProduceError)) records.push({ partition: result.partition, offset: result.offset })
     }
-    context.traffic.ofCaller(requester).produced(topic, { bytes: storedBytes, records: records.length })
+    context.traffic.ofCaller(requester).produced(topic, { bytes: storedBytes, records: stored })
     if (records.length < events.length) throw failureOfEvents(events, results)
-    return { stored: records.length, records }
+    return stored === records.length ? { stored, records } : { stored, duplicates: records.length - stored, records }
   },
 
   webhooks: async (_input, context, may) => {

@@ -3,7 +3,14 @@
 
 import { scheduleTargetOf } from '#foundation/base/config/topic/schedule-configs.ts'
 import { parseDeliverAt, SCHEDULE_PAUSED_CONFIG, scheduleTopicOf } from '#foundation/base/features/schedule-terms.ts'
-import { cancelSchedule, randomScheduleId, scheduleRecordOf } from '#clients/client/admin/schedule-records.ts'
+import { describeJobIds } from '#clients/client/admin/job-ids.ts'
+import {
+  cancelSchedule,
+  directRecordOf,
+  isImmediate,
+  randomScheduleId,
+  scheduleRecordOf,
+} from '#clients/client/admin/schedule-records.ts'
 import { noDeliveryWarning, scheduleWarnings } from '#clients/client/admin/schedule-warnings.ts'
 import { ensureScheduleTopic, listSchedules } from '#clients/client/admin/schedules.ts'
 import { Turns } from '#foundation/env/turns.ts'
@@ -82,6 +89,14 @@ export const scheduleHandlers: Handlers<Operations> = {
     const id = body.id === undefined ? randomScheduleId(cluster.env.random) : idOf(body.id)
     const encoder = new RecordEncoder(context, requester, target, body)
     const record = scheduleRecordOf({ topic, id }, timing, await encoder.encode(body))
+    // An id of the caller's replaces a pending schedule, which only the schedule topic can do.
+    const mayBeDirect = name === target && body.id === undefined && isImmediate(timing)
+    if (mayBeDirect && (await describeJobIds(cluster, { topic: target, partition: 0 })) !== undefined) {
+      const direct = directRecordOf(target, id, record)
+      if (!(await producer.send(direct)).isDuplicate)
+        context.traffic.ofCaller(requester).produced(target, { bytes: contentBytes(direct), records: 1 })
+      return { topic: target, id: bytesJson(id) }
+    }
     if (!exists) await ensureScheduleTopic(cluster, target)
     await producer.send(record)
     context.traffic.ofCaller(requester).produced(topic, { bytes: contentBytes(record), records: 1 })

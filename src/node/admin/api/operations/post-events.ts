@@ -65,8 +65,9 @@ export const postEventOperations = {
     }),
     answer: z.strictObject({
       stored: integerField(),
+      duplicates: withDescription('Present if an earlier delivery has stored some events.', z.optional(integerField())),
       records: withDescription(
-        'One for each event, in order.',
+        'One for each event, in order. A duplicate has the offset -1.',
         z.array(z.strictObject({ partition: nodeIdOrPartitionField(), offset: z.int() })),
       ),
     }),

@@ -117,7 +117,8 @@ export const scheduleOperations = {
         z.optional(z.strictObject(repeatFields())),
       ),
       deduplication: withDescription(
-        'Drops the record if one with this id was accepted within its `ttlMs`. Without a time, it is due now.',
+        'Drops the record if one with this id was accepted within its `ttlMs`. Without a time, it is due now; ' +
+          'a queue then takes it directly, unless it has an `id`.',
         z.optional(z.strictObject({ id: textField(DEDUPLICATION_ID_BYTES_MAX), ttlMs: integerField(1, 10 ** 14) })),
       ),
       ...requestRecordFields,
