@@ -269,8 +269,8 @@ export class RecordReader {
   }
 
   /**
-   * Fetches the newest records, or those before a cursor or the search's time. If the node's scan stops before reaching the newest record, retries with a smaller
-   * count.
+   * Fetches the newest records, or those before a cursor or the search's time. If the node's scan stops before reaching
+   * the newest record, retries with a smaller count.
    */
   async #askNewest(before?: string): Promise<RecordPage> {
     const { time } = this.#start
