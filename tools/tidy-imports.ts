@@ -77,6 +77,8 @@ const sharedWithBrowsers: readonly string[] = [
   'src/foundation/base/features/machine-text.ts',
   'src/foundation/base/features/survival-text.ts',
   'src/foundation/base/features/group-progress.ts',
+  'src/foundation/base/features/job-actions.ts',
+  'src/foundation/base/features/queue-states.ts',
   'src/foundation/base/features/payload-findings.ts',
   'src/foundation/base/features/push-terms.ts',
   'src/foundation/base/features/group-config-types.ts',

@@ -11,11 +11,16 @@ const QUEUE = '--partitions 1 --config chronik.queue.enable=true'
 const STUBBORN = { attempts: 50, backoff: { type: 'fixed', delay: 86_400_000 } } as const
 const NO_JOBS = { waiting: 0, active: 0, retrying: 0, failing: 0, scheduled: 0, repeating: 0, dead: 0, blockedKeys: 0 }
 
+const logged: string[] = []
 let app: App
 let cli: SimulatedCliRunner
 
 before(async () => {
-  const cluster = SimCluster.off({ nodes: 3, config: { ...CONFIG, 'transaction.state.log.num.partitions': '1' } })
+  const cluster = SimCluster.off({
+    nodes: 3,
+    config: { ...CONFIG, 'transaction.state.log.num.partitions': '1' },
+    log: (line) => logged.push(line),
+  })
   await cluster.boot(...cluster.ids)
   app = new App(cluster)
   cli = new SimulatedCliRunner(cluster)
@@ -57,6 +62,8 @@ test('blocked keys show their errors without a worker, and are released whatever
   assert.match((await cli.run('queue retry keyed 0:1 --group other')).said, /does not read this partition/)
   await cli.out('queue give-up keyed 0:0')
   await cli.out('queue retry keyed 0:1')
+  const audited = logged.flatMap((line) => /jobs=(\S+).* action=(job\.\S+)/.exec(line)?.slice(1).join(' ') ?? [])
+  assert.deepEqual(audited, ['0:0 job.give-up', '0:1 job.retry'])
   await crashLeader('keyed')
   assert.deepEqual((await app.runJobs('keyed', 4)).toSorted(), [1, 3, 4, 5])
   assert.partialDeepStrictEqual(await describe('keyed --jobs dead'), {

@@ -14,7 +14,7 @@ import { askLeader } from './jobs.ts'
 import { callController } from './topics.ts'
 
 type JobLists = Readonly<Record<'active' | 'retrying' | 'blocking', readonly StartedJob[]>>
-export type StartedJobs = Omit<ResponseOf<typeof listStartedJobsApi>, keyof JobLists> & JobLists
+export type StartedJobsResponse = Omit<ResponseOf<typeof listStartedJobsApi>, keyof JobLists> & JobLists
 
 export interface ShareSettings {
   readonly isQueue: boolean
@@ -35,9 +35,9 @@ export async function actOnJob(
 export async function listStartedJobs(
   cluster: Cluster,
   request: RequestOf<typeof listStartedJobsApi>,
-): Promise<StartedJobs> {
+): Promise<StartedJobsResponse> {
   const ask = (leader: BrokerConnection) => requireSupport(leader).request(listStartedJobsApi, () => request)
-  return (await askLeader(cluster, request, ask)) as StartedJobs
+  return (await askLeader(cluster, request, ask)) as StartedJobsResponse
 }
 
 /** The group need not exist. */

@@ -8,7 +8,7 @@ import type { ShareSetting } from '#foundation/base/config/topic/share-settings.
 import { messageOfError } from '#foundation/base/error-text.ts'
 import { jobEventsTopicOf } from '#foundation/base/features/job-events.ts'
 import { deadLetterWarning, type QueueState, unfinishedCountsOf } from '#foundation/base/features/queue-states.ts'
-import { describeShareSettings, listStartedJobs, type StartedJobs } from '#clients/client/admin/job-actions.ts'
+import { describeShareSettings, listStartedJobs, type StartedJobsResponse } from '#clients/client/admin/job-actions.ts'
 import { scheduleWarnings } from '#clients/client/admin/schedule-warnings.ts'
 import { listSchedules, listScheduleTopics } from '#clients/client/admin/schedules.ts'
 import { describeTopics } from '#clients/client/admin/topics.ts'
@@ -23,7 +23,7 @@ import {
   deadJobOf,
   type PlacedJob,
   readCompletedJobs,
-  readScheduledJobs,
+  readNextScheduledJobs,
   readStartedJobs,
   readWaitingJobs,
   withProgress,
@@ -69,7 +69,7 @@ export interface QueueStatusOptions {
 }
 
 type Progress = Awaited<ReturnType<typeof groupProgressOf>>
-type PartitionJobs = StartedJobs & { readonly partition: number }
+type PartitionJobs = StartedJobsResponse & { readonly partition: number }
 
 const CONCURRENT_PARTITIONS = 8
 
@@ -182,7 +182,7 @@ class StatusReader {
     const { jobs, limit, id } = this.#options
     const page = { limit, id, onlyRepeating: jobs === 'repeating' }
     const lists = schedules.map(async ({ topic }) =>
-      this.#readable(topic, () => readScheduledJobs(this.#of, topic, page)),
+      this.#readable(topic, () => readNextScheduledJobs(this.#of, topic, page)),
     )
     return (await Promise.all(lists))
       .flat()

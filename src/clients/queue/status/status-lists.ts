@@ -92,7 +92,7 @@ export async function readCompletedJobs(of: QueueOfGroup, limit: number): Promis
 }
 
 /** The next ones of a schedule topic. With `id`, only the job or the scheduler that has it. */
-export async function readScheduledJobs(
+export async function readNextScheduledJobs(
   { cluster }: QueueOfGroup,
   topic: string,
   { id, ...page }: { readonly limit: number; readonly onlyRepeating: boolean; readonly id?: string | undefined },

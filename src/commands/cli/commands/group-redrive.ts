@@ -148,14 +148,8 @@ async function redrive(
   const values = new Map(Array.from(configs, ([name, { value }]) => [name, value]))
   const all = own === undefined ? [] : await deadLetterTopicsFor(cluster, groupId, values)
   const ofQueues = all.filter((name) => name !== own)
-  const ofQueue = options.queue && !options.from ? await deadLetterTopicOfSource(cluster, groupId, options.queue) : ''
   const deadLetterTopic =
-    options.from ??
-    (ofQueue
-      ? await onlyExistingTopic(cluster, [ofQueue])
-      : ofQueues.length === 0
-        ? own
-        : await onlyExistingTopic(cluster, all))
+    options.from ?? (ofQueues.length === 0 ? own : await chooseDeadLetterTopic(cluster, groupId, all, options.queue))
   if (!deadLetterTopic && ofQueues.length > 0) {
     context.say(`group ${escapeControlCharacters(groupId)} has no dead letters`)
     return { failed: 0 }
@@ -242,9 +236,15 @@ async function shareGroupConfigs(cluster: Cluster, name: string, options: Flags)
 }
 
 /** A queue's dead-letter topic exists from its first dead letter on. */
-async function onlyExistingTopic(cluster: Cluster, names: readonly string[]): Promise<string | undefined> {
+async function chooseDeadLetterTopic(
+  cluster: Cluster,
+  groupId: string,
+  all: readonly string[],
+  queue: string | undefined,
+): Promise<string | undefined> {
+  const ofQueue = queue && (await deadLetterTopicOfSource(cluster, groupId, queue))
   const existing: string[] = []
-  for (const name of names) {
+  for (const name of ofQueue ? [ofQueue] : all) {
     try {
       await describeTopics(cluster, [name])
       existing.push(name)

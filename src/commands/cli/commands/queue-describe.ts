@@ -14,9 +14,9 @@ import { statusJsonOf } from '#clients/queue/status/status-json.ts'
 import type { CliContext } from '#commands/cli-common/cli-context.ts'
 import { alignTableRows, textTable } from '#commands/cli-common/terminal/text-table.ts'
 import { bytesJson } from '#node/admin/api/record-json.ts'
-import { jobCommand, type JobOptions, jsonText, withQueue } from './queue-jobs.ts'
+import { jobCommand, type JobCommandOptions, jsonText, withQueue } from './queue-jobs.ts'
 
-interface Flags extends JobOptions {
+interface Flags extends JobCommandOptions {
   readonly jobs?: QueueState
   readonly limit: string
   readonly json?: boolean

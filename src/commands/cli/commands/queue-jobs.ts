@@ -21,11 +21,11 @@ import { textTable } from '#commands/cli-common/terminal/text-table.ts'
 
 const NOT_FOUND_EXIT_CODE = 3
 
-export interface JobOptions extends KafkaConnectionOptions {
+export interface JobCommandOptions extends KafkaConnectionOptions {
   readonly group?: string
 }
 
-interface ListOptions extends JobOptions {
+interface ListOptions extends JobCommandOptions {
   readonly state?: ListedState
   readonly limit: string
   readonly json?: boolean
@@ -51,7 +51,7 @@ export function getJobCommand(getContext: () => CliContext): Command {
     .argument('<job>', "the job's id, which is PARTITION:OFFSET unless it has another")
     .option('--wait', 'wait until the job has finished')
     .addHelpText('after', getHelp)
-    .action(async (topic: string, id: string, options: JobOptions & { readonly wait?: boolean }) => {
+    .action(async (topic: string, id: string, options: JobCommandOptions & { readonly wait?: boolean }) => {
       const context = getContext()
       const job = await withQueue(context, topic, options, (of) =>
         options.wait ? awaitJobEnd(of, id, {}) : findJob(of, id),
@@ -92,7 +92,7 @@ export function listJobsCommand(getContext: () => CliContext): Command {
 export function withQueue<T>(
   context: CliContext,
   topic: string,
-  options: JobOptions,
+  options: JobCommandOptions,
   use: (of: QueueOfGroup) => Promise<T>,
 ): Promise<T> {
   return withCluster(context, options, async (cluster) => {

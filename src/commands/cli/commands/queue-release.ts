@@ -9,7 +9,7 @@ import { actOnJob } from '#clients/client/admin/job-actions.ts'
 import { describeTopics } from '#clients/client/admin/topics.ts'
 import type { CliContext } from '#commands/cli-common/cli-context.ts'
 import { plural } from '#commands/cli-common/terminal/amounts.ts'
-import { jobCommand, type JobOptions, withQueue } from './queue-jobs.ts'
+import { jobCommand, type JobCommandOptions, withQueue } from './queue-jobs.ts'
 
 export function retryJobsCommand(getContext: () => CliContext): Command {
   return actionCommand(getContext, 'retry').description('Ends the back-off of retrying jobs.')
@@ -35,7 +35,11 @@ function actionCommand(getContext: () => CliContext, action: JobAction): Command
     .argument('<jobs...>', 'PARTITION:OFFSET of each job')
     .addHelpText('after', '\nExits with 1 if a job was in another state.')
     .action(
-      async (topic: string, jobs: readonly string[], options: JobOptions & { readonly includeActive?: boolean }) => {
+      async (
+        topic: string,
+        jobs: readonly string[],
+        options: JobCommandOptions & { readonly includeActive?: boolean },
+      ) => {
         const context = getContext()
         const places = jobs.map(parseJobPlace)
         let missed = 0
