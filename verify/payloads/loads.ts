@@ -28,7 +28,7 @@ export interface Batch {
 
 export interface Post {
   readonly topic: string
-  readonly body: Uint8Array
+  readonly body: Buffer<ArrayBuffer>
   readonly headers: Readonly<Record<string, string>>
   readonly expected: number
 }
@@ -52,13 +52,13 @@ function unusualBatch(codec: Codec, encode: (records: Uint8Array) => Uint8Array)
   return { topic: 'plain', bytes, expected: ErrorCode.NONE }
 }
 
-const jsonString = (bytes: number): Buffer => Buffer.from(JSON.stringify('x'.repeat(bytes)))
-const denseJson = (bytes: number): Buffer => Buffer.from(`[${'{},'.repeat(bytes / 3)}{}]`)
+const jsonString = (bytes: number) => Buffer.from(JSON.stringify('x'.repeat(bytes)))
+const denseJson = (bytes: number) => Buffer.from(`[${'{},'.repeat(bytes / 3)}{}]`)
 const framed = (id: number, ...parts: Uint8Array[]): Buffer => Buffer.concat([Uint8Array.of(0, 0, 0, 0, id), ...parts])
 /** `item` repeated to nearly the limit. */
 const filled = (item: Uint8Array): Buffer => Buffer.alloc(NEAR_LIMIT_BYTES - (NEAR_LIMIT_BYTES % item.length), item)
 
-function githubPost(topic: string, body: Buffer, expected: number): Post {
+function githubPost(topic: string, body: Buffer<ArrayBuffer>, expected: number): Post {
   const signature = `sha256=${createHmac('sha256', GITHUB_SECRET).update(body).digest('hex')}`
   const headers = { 'content-type': 'application/json', 'x-hub-signature-256': signature, 'x-github-delivery': '1' }
   return { topic, body, headers, expected }
