@@ -5,6 +5,7 @@ import { toQueueError, QueueError } from '#clients/queue/errors.ts'
 import type { QueueEnv } from '#clients/queue/queue-env.ts'
 import { isRequestFailure } from '#clients/client/client-error.ts'
 import { ProduceError } from '#clients/client/producer/produce-batch.ts'
+import { Limiter } from '#foundation/env/limiter.ts'
 import { Deadline } from '#foundation/env/retry.ts'
 import { ActiveJobs } from './active-jobs.ts'
 import { EventStream, type StreamEntry } from './event-stream.ts'
@@ -48,6 +49,8 @@ export class BackendBase extends MissingFeatures {
   protected readonly logs: JobLogs
   /** @internal Only a worker has them. */
   protected readonly active: ActiveJobs | undefined
+  /** @internal A `Queue` writes its meta when it is constructed, without waiting for that. */
+  protected readonly metaTurns = new Limiter(1)
   readonly #name: string
   readonly #prefix: string
   readonly #stream: EventStream | undefined
@@ -186,7 +189,7 @@ export class BackendBase extends MissingFeatures {
   }
 
   getQueueMeta(): Promise<Record<string, string>> {
-    return this.call(() => readMeta(this.store))
+    return this.call(() => this.metaTurns.within(() => readMeta(this.store)))
   }
 
   async getQueueMetaFields(fields: string[]): Promise<(string | null)[]> {

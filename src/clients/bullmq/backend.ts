@@ -324,12 +324,12 @@ export class ChronikBackend extends BackendBase {
   }
 
   async setQueueMeta(values: Record<string, string | number>): Promise<number> {
-    await this.call(() => changeMeta(this.store, values))
+    await this.#changeMeta(values)
     return Object.keys(values).length
   }
 
   async removeQueueMetaFields(fields: string[]): Promise<number> {
-    await this.call(() => changeMeta(this.store, Object.fromEntries(fields.map((field) => [field, null]))))
+    await this.#changeMeta(Object.fromEntries(fields.map((field) => [field, null])))
     return fields.length
   }
 
@@ -351,6 +351,10 @@ export class ChronikBackend extends BackendBase {
 
   get #nowMs(): number {
     return Math.floor(this.store.env.clock.nowMs())
+  }
+
+  #changeMeta(changes: Record<string, string | number | null>): Promise<void> {
+    return this.call(() => this.metaTurns.within(() => changeMeta(this.store, changes)))
   }
 
   #running(id: string): ActiveJob[] {
