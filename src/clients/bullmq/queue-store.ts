@@ -84,11 +84,12 @@ export class QueueStore implements QueueOfGroup {
 
   /** The same queue in `chronik/queue`, which adds the jobs. Its data is JSON text. */
   get queue(): JobQueue<string> {
-    return (this.#queue ??= new JobQueue(this.env, this.topic, {
-      ...this.options,
-      group: this.group,
-      compatibility: 'bullmq',
-    }))
+    return (this.#queue ??= new JobQueue(
+      this.env,
+      this.topic,
+      { ...this.options, group: this.group },
+      { separatesIds: true },
+    ))
   }
 
   /** Creates the topics that are missing. */

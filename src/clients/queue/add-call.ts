@@ -6,14 +6,14 @@ import type { JobOptions } from './types.ts'
 
 /** Throws TypeError if the call may be BullMQ's. */
 export function checkAddCall(
-  { encoding, isEncodingGiven, isLikeBullMq }: QueueSettings,
+  { encoding, isEncodingGiven }: QueueSettings,
   data: unknown,
   options: JobOptions | undefined,
   excess: readonly unknown[],
 ): void {
   if (excess.length > 0) throw new TypeError(`add got a third argument (${ADD_USAGE})`)
   if (typeof data !== 'string' || encoding !== 'json') return
-  const needsObject = isLikeBullMq || options?.name !== undefined
+  const needsObject = options?.name !== undefined
   if (!needsObject && (options === undefined || isEncodingGiven)) return
   const advice = `wrap it in an object${needsObject ? '' : ", or give the Queue encoding: 'json'"}`
   throw new TypeError(

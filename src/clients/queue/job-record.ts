@@ -16,7 +16,6 @@ import {
   TIMEOUT_HEADER,
 } from '#foundation/base/features/queue-terms.ts'
 import {
-  DEDUPLICATION_BY_KEY_HEADER,
   DEDUPLICATION_ID_HEADER,
   DEDUPLICATION_RELEASE_HEADER,
   REPEAT_COUNT_HEADER,
@@ -33,7 +32,6 @@ import type { ClientEnv } from '#clients/client/client-env.ts'
 import type { ShareConsumerRecord } from '#clients/client/share/share-consumer.ts'
 import { idempotencyKeyOf } from '#foundation/records/idempotency-key.ts'
 import type { RecordHeader } from '#foundation/records/record-cursor.ts'
-import { type BullMqCall, bullMqTimingOf } from './bullmq-meanings.ts'
 import { UnrecoverableError } from './errors.ts'
 import { utf8TextOf } from './job-data.ts'
 import { deduplicationIdArgument, type JobTiming, jobTimingOf } from './job-timing.ts'
@@ -70,7 +68,7 @@ export function jobRecordBytes({
 }
 
 /**
- * Checks the options of `add`. With `bullMq`, they have BullMQ's meanings. `value` is null if a serializer gives it
+ * Checks the options of `add`. `JobQueue` explains `separatesIds`. `value` is null if a serializer gives it
  * later. Throws TypeError.
  */
 export function jobRecordOf(
@@ -78,7 +76,7 @@ export function jobRecordOf(
   value: Uint8Array | null,
   options: unknown,
   defaults: AttemptSettings & { readonly group?: string } = {},
-  bullMq?: Omit<BullMqCall, 'fields'>,
+  separatesIds = false,
 ): JobRecord {
   const fields = addOptionsOf(options)
   const key = fields['key'] === undefined ? undefined : textArgument('key', fields['key'], { mayBeEmpty: true })
@@ -103,8 +101,7 @@ export function jobRecordOf(
     headers.push(headerOf(PRIORITY_HEADER, String(priority)))
     features.push('priority')
   }
-  const requested = jobTimingOf(env.clock, fields)
-  const timing = requested && bullMq ? bullMqTimingOf(requested, { ...bullMq, fields }) : requested
+  const timing = jobTimingOf(env.clock, fields, separatesIds)
   if (timing === undefined) {
     return { key: key === undefined ? null : Buffer.from(key), value, headers, scheduleId: undefined, features }
   }
@@ -113,17 +110,13 @@ export function jobRecordOf(
   const { repeat } = timing
   // Only the header gets the normalized pattern. A default id hashes the original, so that it is the same in every
   // release.
-  const sent = repeat?.pattern === undefined ? undefined : sentPatternOf(repeat.pattern, bullMq !== undefined)
+  const sent = repeat?.pattern === undefined ? undefined : sentPatternOf(repeat.pattern, false)
   if (sent?.problem !== undefined) throw new TypeError(sent.problem)
   headers.push(...timingHeaders(sent ? { ...timing, repeat: { ...repeat, pattern: sent.pattern } } : timing))
-  // The broker drops such a job if the stored one with its id is next due at the same time.
-  if (timing.yieldsToPending === true) {
-    headers.push(headerOf(DEDUPLICATION_BY_KEY_HEADER, 'true'))
-  }
   if (key !== undefined) headers.push(headerOf(TARGET_KEY_HEADER, key))
   if (isImmediate(timing)) features.push('immediate')
   const { jobId = defaultScheduleId(env, timing, value, { name: fields['name'], key }) } = timing
-  const prefix = bullMq !== undefined && timing.repeat === undefined ? JOB_ID_PREFIX : ''
+  const prefix = separatesIds && timing.repeat === undefined ? JOB_ID_PREFIX : ''
   let stored = cancellationOf(jobId, timing.dueMs === undefined ? '' : prefix)
   if (timing.hasUniqueJobId === true) {
     features.push('uniqueId')
@@ -163,8 +156,8 @@ function defaultScheduleId(
 }
 
 /** The key that a delayed job with this id has in the schedule topic. Throws TypeError. */
-export const scheduleKeyOfJob = (id: unknown, isLikeBullMq: boolean): Uint8Array =>
-  Buffer.from((isLikeBullMq ? JOB_ID_PREFIX : '') + textArgument("the job's id", id))
+export const scheduleKeyOfJob = (id: unknown, separatesIds = false): Uint8Array =>
+  Buffer.from((separatesIds ? JOB_ID_PREFIX : '') + textArgument("the job's id", id))
 
 /** The record that ends a deduplication window. Throws TypeError. */
 export function deduplicationEndOf(deduplicationId: unknown): JobRecord {

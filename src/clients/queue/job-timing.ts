@@ -19,8 +19,6 @@ export interface JobTiming extends ScheduleTiming {
   readonly deduplication?: { readonly id: string; readonly ttlMs?: number }
   /** The job is dropped while an unfinished one has its `jobId`. */
   readonly hasUniqueJobId?: boolean
-  /** The broker drops this repeating job if the stored one with its id is next due at the same time. */
-  readonly yieldsToPending?: boolean
 }
 
 const REPEAT_OPTIONS = [
@@ -37,8 +35,18 @@ const REPEAT_OPTIONS = [
 /** The schedule topic's own limit is lower, unless it was raised. */
 const DURATION_MS_MAX = 1e14
 
-/** Undefined for a job that goes straight to the queue. */
-export function jobTimingOf(clock: Clock, fields: Record<string, unknown>): JobTiming | undefined {
+/** Undefined for a job that goes straight to the queue. With `holdsJobId`, a delayed job holds its `jobId` too. */
+export function jobTimingOf(clock: Clock, fields: Record<string, unknown>, holdsJobId = false): JobTiming | undefined {
+  const timing = requestedTimingOf(clock, fields)
+  if (!holdsJobId || timing === undefined || timing.repeat !== undefined || fields['jobId'] === undefined) return timing
+  return {
+    ...timing,
+    dueMs: (timing.dueMs ?? 0) > Math.ceil(clock.nowMs()) ? timing.dueMs : undefined,
+    hasUniqueJobId: true,
+  }
+}
+
+function requestedTimingOf(clock: Clock, fields: Record<string, unknown>): JobTiming | undefined {
   const { jobId, repeat, deduplication, delay } = fields
   const dueMs = dueMsOf(clock, fields)
   if (repeat !== undefined) {

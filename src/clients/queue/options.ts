@@ -38,7 +38,6 @@ export interface CommonQueueSettings {
   readonly isEncodingGiven: boolean
   readonly serializer: JobSerializer | undefined
   readonly deserializer: JobDeserializer | undefined
-  readonly isLikeBullMq: boolean
   /** It includes the configs that the options `ordering` and `results` stand for. */
   readonly topicConfig: Readonly<Record<string, string>>
 }
@@ -82,11 +81,11 @@ const COMMON = [
   'topicConfig',
   'ordering',
   'results',
-  'compatibility',
 ]
 const REPLACEMENTS: ReadonlyMap<string, string> = new Map([
   ['connection', "use bootstrap, such as 'localhost:9092'"],
   ['brokers', 'use bootstrap'],
+  ['compatibility', 'use BullMQ itself, with the backend chronik/bullmq'],
   ['ssl', 'use tls'],
   ['attempts', 'it is an option of add, of defaultJobOptions and of Worker'],
   ['backoff', 'it is an option of add, of defaultJobOptions and of Worker'],
@@ -158,8 +157,7 @@ export function workerSettingsOf(name: unknown, options: unknown): WorkerSetting
   const known = [...COMMON, 'group', 'concurrency', 'limiter', 'attempts', 'backoff', 'jobTimeout', 'deadLetterTopic']
   const fields = optionsArgument('the options of Worker', options, known)
   const common = commonSettingsOf(name, fields)
-  const { group = common.topic, deadLetterTopic: letters } = fields
-  const { attempts = common.isLikeBullMq ? 1 : undefined, backoff = common.isLikeBullMq ? 0 : undefined } = fields
+  const { group = common.topic, deadLetterTopic: letters, attempts, backoff } = fields
   if (letters === common.topic) throw new TypeError("deadLetterTopic must not be the queue's own topic")
   return {
     ...common,
@@ -202,7 +200,7 @@ export function commonSettingsOf(
   fields: Record<string, unknown>,
   noun = "the queue's name",
 ): CommonQueueSettings {
-  const { encoding = 'json', clientId = 'chronik-queue', compatibility, ordering, results = false } = fields
+  const { encoding = 'json', clientId = 'chronik-queue', ordering, results = false } = fields
   if (typeof results !== 'boolean') refuseArgument('results', results, 'true or false')
   if (ordering !== undefined && ordering !== 'key') refuseArgument('ordering', ordering, "'key'")
   const topicConfig = configArgument('topicConfig', fields['topicConfig'])
@@ -210,10 +208,7 @@ export function commonSettingsOf(
     throw new TypeError(`ordering contradicts ${SHARE_ORDERING_CONFIG} in topicConfig; leave one of them out`)
   if (results && (topicConfig[QUEUE_RESULTS_CONFIG] ?? 'true') !== 'true')
     throw new TypeError(`results contradicts ${QUEUE_RESULTS_CONFIG} in topicConfig; leave one of them out`)
-  if (compatibility !== undefined && compatibility !== 'bullmq')
-    refuseArgument('compatibility', compatibility, "'bullmq'")
   return {
-    isLikeBullMq: compatibility === 'bullmq',
     topic: topicArgument(noun, name),
     connection: {
       bootstrap: bootstrapOf(fields['bootstrap']),

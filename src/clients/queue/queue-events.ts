@@ -10,7 +10,6 @@ import { TIMER_MS_MAX } from '#foundation/env/env.ts'
 import { retry } from '#foundation/env/retry.ts'
 import { QueueError, toQueueError, withSecurityHint } from './errors.ts'
 import type { QueueOfGroup } from './job-counts.ts'
-import { scheduleKeyOfJob } from './job-record.ts'
 import { queueEventsSettingsOf, textArgument } from './options.ts'
 import { JobEventFeed } from './outcomes/event-feed.ts'
 import { withReturnValue } from './outcomes/job-lookup.ts'
@@ -42,12 +41,12 @@ export class JobQueueEvents<Result = unknown> extends EventEmitter<QueueEventsEv
 
   constructor(env: QueueEnv, name: string, options: QueueEventsOptions) {
     super()
-    const { connection, group, isLikeBullMq } = queueEventsSettingsOf(name, options)
+    const { connection, group } = queueEventsSettingsOf(name, options)
     this.name = name
     this.#env = env
     this.#of = { cluster: new Cluster(env, connection), topic: name, group }
     this.#feed = new JobEventFeed(this.#of)
-    this.#waits = new JobWaits(this.#of, (id) => scheduleKeyOfJob(id, isLikeBullMq))
+    this.#waits = new JobWaits(this.#of)
     ;(this as EventEmitter).on('newListener', (event: string) => {
       if (MISSING_EVENTS.has(event))
         throw new TypeError(`QueueEvents has no event ${event}, only completed, failed, progress and removed`)

@@ -1,7 +1,4 @@
 // The producing side of a job queue, with an API like BullMQ's.
-//
-// With `isLikeBullMq` (the option `compatibility: 'bullmq'`), the calls that have BullMQ's names also have its meanings
-// and defaults.
 
 // oxlint-disable-next-line no-restricted-imports -- the public interface is an EventEmitter, which does no I/O
 import { EventEmitter } from 'node:events'
@@ -33,7 +30,6 @@ import { findJobState } from './job-state.ts'
 import { JOB_OVERHEAD_BYTES, JobWriter } from './job-writer.ts'
 import { QueueLimits } from './limits.ts'
 import { MarkerWatch } from './marker-watch.ts'
-import { addedJobDescriptorsOf, declareMissingMembers, warnOfMissingMembers } from './missing-members.ts'
 import { ATTEMPT_OPTIONS, optionsArgument, type QueueSettings, queueSettingsOf, textArgument } from './options.ts'
 import { listedStatesArgument, listJobsByState } from './outcomes/job-lists.ts'
 import { findJob } from './outcomes/job-lookup.ts'
@@ -66,10 +62,6 @@ const LOOKUPS = { countMax: 64, waitMsMax: 5000 }
 type RemoveOptions = { readonly keepDeduplication?: boolean | undefined }
 
 export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
-  static {
-    declareMissingMembers('queue', this.prototype)
-  }
-
   readonly name: string
   readonly #env: QueueEnv
   readonly #settings: QueueSettings
@@ -79,16 +71,21 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
   readonly #writer: JobWriter
   readonly #watch: GroupWatch
   readonly #markers: MarkerWatch
+  readonly #separatesIds: boolean
   readonly #sharedIds: SharedIds
   readonly #warnings = new Set<string>()
   readonly #bulks = new Set<Promise<unknown>>()
   readonly #retrying = new Limiter(1)
   readonly #lookingUp = new Limiter(LOOKUPS.countMax)
-  readonly #missingOfAdded = addedJobDescriptorsOf((message) => this.#warn(message))
   #closing: Promise<void> | undefined
 
-  constructor(env: QueueEnv, name: string, options: QueueOptions) {
+  /**
+   * `separatesIds` is for BullMQ's backend. A delayed job then holds its `jobId` like any other, and can have that of a
+   * scheduler. A scheduler replaces another whatever that has stored.
+   */
+  constructor(env: QueueEnv, name: string, options: QueueOptions, { separatesIds = false } = {}) {
     super()
+    this.#separatesIds = separatesIds
     this.#env = env
     this.#settings = queueSettingsOf(name, options)
     this.#cluster = new Cluster(env, this.#settings.connection)
@@ -100,7 +97,6 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
     this.#writer = new JobWriter(context, this.#settings, () => this.#watch.onUse({ holdsId: true }))
     this.#sharedIds = new SharedIds(this.#cluster, name)
     this.name = name
-    warnOfMissingMembers('queue', this as EventEmitter, (message) => this.#warn(message))
   }
 
   /**
@@ -128,37 +124,26 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
 
   /** Throws TypeError. */
   #check(data: Data, options: JobOptions | undefined, upsert?: Upsert): CheckedJob<Data> {
-    const isUpsert = upsert !== undefined
-    const { encoding, defaults, isLikeBullMq } = this.#settings
-    const value = this.#settings.serializer === undefined ? encodeJobData(data, encoding) : null
-    const recordBeside = (existing?: JobScheduler): JobRecord => {
-      const timeZone = (isLikeBullMq && options?.repeat !== undefined && this.#env.timeZone?.()) || 'UTC'
-      const call = isLikeBullMq ? { isUpsert, existing, timeZone, nowMs: this.#env.clock.nowMs() } : undefined
-      return jobRecordOf(this.#env, value, options, defaults, call)
-    }
-    const record = recordBeside()
-    const repeat = options?.repeat
+    const { encoding, defaults, serializer } = this.#settings
+    const value = serializer === undefined ? encodeJobData(data, encoding) : null
+    const record = jobRecordOf(this.#env, value, options, defaults, this.#separatesIds)
     let revise: Revision | undefined
-    if (isLikeBullMq && repeat?.every !== undefined && (isUpsert || repeat.key !== undefined))
-      revise = async (id) => recordBeside(await this.#schedulerOf(id))
-    else if (!isLikeBullMq && repeat !== undefined) {
+    if (options?.repeat !== undefined && !this.#separatesIds) {
       const source = { cluster: this.#cluster, queue: this.name, schedulerOf: (id: string) => this.#schedulerOf(id) }
-      revise = schedulerRevision(source, record, options!, upsert)
+      revise = schedulerRevision(source, record, options, upsert)
     }
     return { bytes: JOB_OVERHEAD_BYTES + jobRecordBytes(record), send: () => this.#add(data, record, revise) }
   }
 
   async #add(data: Data, record: JobRecord, revision: Revision | undefined): Promise<AddedJob<Data>> {
-    const { isLikeBullMq } = this.#settings
-    const revise = isLikeBullMq ? revision : this.#sharedIds.guard(record, revision)
+    const revise = this.#separatesIds ? revision : this.#sharedIds.guard(record, revision)
     const admission =
       record.features.includes('uniqueId') && !this.#settings.isGroupGiven ? this.#watch.admitUniqueId() : undefined
     const stored = await this.#writer.send(record, { revise, admission, job: { data } })
-    const added = asAwaitable({
+    return asAwaitable({
       id: record.scheduleId === undefined ? jobIdAt(stored) : jobIdOfSchedule(record.scheduleId),
       data,
     })
-    return isLikeBullMq ? Object.defineProperties(added, this.#missingOfAdded) : added
   }
 
   /** Calls that replace or remove a scheduler give no deserializer, so that they work even if its data can't be read. */
@@ -197,7 +182,7 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
   }
 
   /** The schedulers from index `start` to `end` inclusive, by their next due time. An `end` of -1 is the last. */
-  async getJobSchedulers(start = 0, end = -1, ascending = !this.#settings.isLikeBullMq): Promise<JobScheduler<Data>[]> {
+  async getJobSchedulers(start = 0, end = -1, ascending = true): Promise<JobScheduler<Data>[]> {
     this.#refuseIfClosed()
     const range = [integerArgument('start', start), integerArgument('end', end, -1) + 1 || Infinity] as const
     return findJobSchedulers(this.#cluster, this.#settings, {
@@ -214,8 +199,7 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
    * Removes the job with this id if it is delayed, waiting, or waiting for a retry. Resolves with true if that job will
    * not run again, and with false if it is running, has finished or does not exist. Undefined means that the job was
    * just due, or could not be looked up, as without the Read ACL; it is removed unless it has reached the queue.
-   * A deduplication id with a `ttl` stays taken, unless the job is delayed and `keepDeduplication` is false,
-   * which is the default with `compatibility: 'bullmq'`.
+   * A deduplication id with a `ttl` stays taken, unless the job is delayed and `keepDeduplication` is false.
    */
   remove(jobId: string, options?: RemoveOptions): Promise<boolean | undefined> {
     return this.#remove(jobId, options, false)
@@ -227,11 +211,10 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
   }
 
   async #remove(id: string, options: RemoveOptions | undefined, includesActive: boolean): Promise<boolean | undefined> {
-    const { isLikeBullMq } = this.#settings
     // As a callback of `map`, it gets an index.
     const keeps: unknown = typeof options === 'object' ? options?.keepDeduplication : undefined
     if (keeps !== undefined && typeof keeps !== 'boolean') refuseArgument('keepDeduplication', keeps, 'true or false')
-    const cancellation = cancellationOf(id, isLikeBullMq ? JOB_ID_PREFIX : '')
+    const cancellation = cancellationOf(id, this.#separatesIds ? JOB_ID_PREFIX : '')
     const place = { topic: scheduleTopicOf(this.name), id: cancellation.key! }
     let resultOf!: () => CancelResult
     let result: boolean | undefined
@@ -246,7 +229,7 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
       const isRemoved = await this.#lookingUp.within(() => this.#removeDue(removal, scheduled))
       result = isRemoved === false && scheduled !== 'not-pending' ? undefined : isRemoved
     }
-    await this.#send(cancellation, { revise, removal: { releasesWindow: !(keeps ?? !isLikeBullMq), afterwards } })
+    await this.#send(cancellation, { revise, removal: { releasesWindow: keeps === false, afterwards } })
     return result
   }
 
@@ -294,14 +277,14 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
    * The state of the newest job with this id. For one that holds no unique id, it reads the queue's topic from the end.
    */
   async getJobState(id: string): Promise<JobStateOfId> {
-    const key = scheduleKeyOfJob(id, this.#settings.isLikeBullMq)
+    const key = scheduleKeyOfJob(id, this.#separatesIds)
     if (await this.#isMissing()) return 'unknown'
     return this.#withGroup('getJobState', (of) => findJobState(of, id, key))
   }
 
   /** The newest job with this id. Undefined if it was removed, or if the queue has none. */
   async getJob(id: string): Promise<JobSnapshot<Data> | undefined> {
-    const key = scheduleKeyOfJob(id, this.#settings.isLikeBullMq)
+    const key = scheduleKeyOfJob(id, this.#separatesIds)
     if (await this.#isMissing()) return undefined
     const found = await this.#withGroup('getJob', (of) => findJob(of, id, key))
     return found && snapshotOf(found, this.#settings)

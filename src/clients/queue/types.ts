@@ -66,11 +66,6 @@ export interface CommonQueueOptions {
   /** How long a request is retried while the cluster is unavailable. Default: 30,000. */
   readonly timeout?: number | undefined
   /**
-   * With `bullmq`, the calls and options that have BullMQ's names also have its meanings and defaults. Give it to the
-   * Queue and the Worker.
-   */
-  readonly compatibility?: 'bullmq' | undefined
-  /**
    * With `key`, a job starts only after all earlier jobs with its `key` have finished. It is a config of the topic,
    * which this client sets if it is missing. Chronik only.
    */
@@ -331,7 +326,7 @@ export interface WorkerCloseOptions {
 
 /** Without a listener, `error` and `warning` become warnings of the process. */
 export interface QueueEventMap {
-  /** Jobs may be held up, a check lacks an ACL, or the program uses a member of BullMQ that the library lacks. */
+  /** Jobs may be held up, or a check lacks an ACL. */
   warning: [message: string]
   /** After this object's `pause` and `resume`. */
   paused: []

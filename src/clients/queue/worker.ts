@@ -1,9 +1,6 @@
 // The consuming side of a job queue. A worker is a member of a share group (KIP-932) that runs a handler for each job,
 // and then accepts, releases or rejects its record. It stops only when it is closed. Any other failure is reported as
 // an event, and retried.
-//
-// `isLikeBullMq` is the option `compatibility: 'bullmq'`, with which the worker follows the BullMQ library where the
-// two differ.
 
 // oxlint-disable-next-line no-restricted-imports -- the public interface is an EventEmitter, which does no I/O
 import { EventEmitter } from 'node:events'
@@ -23,7 +20,6 @@ import { hasWaitingJobs } from './job-counts.ts'
 import { jobIdOfRecord, recordOfJob, textHeadersOf } from './job-record.ts'
 import { type JobRun, JobRunner } from './job-runner.ts'
 import { requireLimitSupport } from './limits.ts'
-import { declareMissingMembers, jobPrototypeOf, warnOfMissingMembers } from './missing-members.ts'
 import { refuseCompanionTopic } from './name-collisions.ts'
 import { type WorkerSettings, workerSettingsOf } from './options.ts'
 import { OutageReports } from './outage-reports.ts'
@@ -47,10 +43,6 @@ const TOPIC_CHECK_INTERVAL_MS = 10_000
 type EndedRun<Data, Result> = Exclude<JobRun<Data, Result>, { kind: 'abandoned' }>
 
 export class JobWorker<Data = unknown, Result = unknown> extends EventEmitter<WorkerEventMap<Data, Result>> {
-  static {
-    declareMissingMembers('worker', this.prototype)
-  }
-
   readonly name: string
   readonly #env: QueueEnv
   readonly #settings: WorkerSettings
@@ -65,10 +57,7 @@ export class JobWorker<Data = unknown, Result = unknown> extends EventEmitter<Wo
   #closing: Promise<void> | undefined
   /** Resolves when `close` stops waiting for jobs. */
   readonly #closed = Promise.withResolvers<void>()
-  readonly #jobPrototype = jobPrototypeOf(
-    (message) => this.#warn(message),
-    (job, progress) => this.#updateProgress(job as Job<Data>, progress),
-  )
+  readonly #jobPrototype = jobPrototypeOf((job, progress) => this.#updateProgress(job as Job<Data>, progress))
   /** Undefined until a job has a result or progress to store. */
   #reports: JobReports | undefined
   #concurrency: number
@@ -87,11 +76,7 @@ export class JobWorker<Data = unknown, Result = unknown> extends EventEmitter<Wo
     this.#env = env
     this.#settings = workerSettingsOf(name, options)
     this.#concurrency = this.#settings.concurrency
-    // BullMQ passes a lock's token as the second argument, and the signal as the third.
-    const call: JobHandler<Data, Result> = this.#settings.isLikeBullMq
-      ? (job, signal) => Reflect.apply(handler, undefined, [job, signal, signal]) as Result
-      : handler
-    this.#runner = new JobRunner(env, this.#settings, call, {
+    this.#runner = new JobRunner(env, this.#settings, handler, {
       onBusy: () => this.#loop?.renewIfDue(),
       onStart: (job) => {
         Object.setPrototypeOf(job, this.#jobPrototype)
@@ -101,7 +86,6 @@ export class JobWorker<Data = unknown, Result = unknown> extends EventEmitter<Wo
     this.#cluster = new Cluster(env, this.#settings.connection)
     this.#backoff = { firstMs: 250, maxMs: 5000, jitter: narrowJitter(env.random) }
     this.name = name
-    warnOfMissingMembers('worker', this as EventEmitter, (message) => this.#warn(message))
     this.#run().catch((error: unknown) => this.#report(error))
   }
 
@@ -163,8 +147,7 @@ export class JobWorker<Data = unknown, Result = unknown> extends EventEmitter<Wo
   async close(options?: WorkerCloseOptions | boolean): Promise<void> {
     const closeOptions = typeof options === 'boolean' ? { timeout: options ? 0 : undefined } : options
     const { timeout } = objectArgument('the options of close', closeOptions, ['timeout'])
-    const timeoutMs =
-      optionalIntegerArgument('timeout', timeout) ?? (this.#settings.isLikeBullMq ? undefined : CLOSE_TIMEOUT_MS)
+    const timeoutMs = optionalIntegerArgument('timeout', timeout) ?? CLOSE_TIMEOUT_MS
     const isFirst = !this.#stopping.signal.aborted
     this.#stopping.abort()
     this.#loop?.stop()
@@ -172,7 +155,7 @@ export class JobWorker<Data = unknown, Result = unknown> extends EventEmitter<Wo
     // Each call has its own deadline, so that a second signal can hurry a shutdown.
     if (this.#loop !== undefined && this.#closing === undefined) {
       const idle = Promise.race([this.#loop.whenIdle(), this.#closed.promise])
-      await (timeoutMs === undefined ? idle : raceTimeout(this.#env.timers, idle, timeoutMs))
+      await raceTimeout(this.#env.timers, idle, timeoutMs)
     }
     await (this.#closing ??= this.#disconnect())
   }
@@ -301,9 +284,6 @@ export class JobWorker<Data = unknown, Result = unknown> extends EventEmitter<Wo
     // `close` has handed the job back meanwhile.
     if (this.#closing !== undefined && record.storesResult) return
     const { job } = run
-    // In BullMQ's events, the attempt that has just ended counts.
-    // The handler may have frozen or changed the job, so nothing below relies on it.
-    if (this.#settings.isLikeBullMq) Reflect.defineProperty(job, 'attemptsMade', { value: record.deliveryCount })
     if (header !== undefined) this.#warnOfIgnoredSchedule(header)
     const reportCancellation = (): void => {
       const error = new QueueError(
@@ -436,6 +416,15 @@ export class JobWorker<Data = unknown, Result = unknown> extends EventEmitter<Wo
     this.#warnings.add(message)
     this.#notify(() => this.emit('warning', message) || this.#env.warn(message))
   }
+}
+
+/** The members are not enumerable, because programs log and compare their jobs. */
+function jobPrototypeOf(update: (job: object, progress: unknown) => Promise<void>): object {
+  function updateProgress(this: object, progress: unknown): Promise<void> {
+    return update(this, progress)
+  }
+  const member = (value: unknown): PropertyDescriptor => ({ value, writable: true, configurable: true })
+  return Object.defineProperties({}, { progress: member(0), updateProgress: member(updateProgress) })
 }
 
 const isCancellation = (outcome: AcknowledgeOutcome): boolean =>

@@ -19,6 +19,8 @@ export const CONFIG = {
   'group.share.min.record.lock.duration.ms': '1000',
 }
 
+export type AppQueueOptions = Partial<QueueOptions> & { readonly separatesIds?: boolean }
+
 /** Until the test ends, clients take every broker for Apache Kafka. */
 export function poseAsKafka(t: TestContext): void {
   t.mock.getter(BrokerConnection.prototype, 'isChronik', () => false)
@@ -40,8 +42,8 @@ export class App {
     this.admin = cluster.client(host === 'app' ? undefined : env)
   }
 
-  queue(name: string, options: Partial<QueueOptions> = {}): JobQueue {
-    return new JobQueue(this.#env, name, { bootstrap: this.#bootstrap, encoding: 'json', ...options })
+  queue(name: string, { separatesIds, ...options }: AppQueueOptions = {}): JobQueue {
+    return new JobQueue(this.#env, name, { bootstrap: this.#bootstrap, encoding: 'json', ...options }, { separatesIds })
   }
 
   queueEvents(name: string, options: Partial<QueueEventsOptions> = {}): JobQueueEvents {

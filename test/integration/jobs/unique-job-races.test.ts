@@ -4,17 +4,17 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { alterConfig } from '#clients/client/admin/configs.ts'
 import { UnrecoverableError } from '#clients/queue/errors.ts'
-import type { Job, JobOptions, QueueOptions } from '#clients/queue/types.ts'
+import type { Job, JobOptions } from '#clients/queue/types.ts'
 import { cancellationOf, readCopies } from '#node/server/testing/schedules.ts'
 import { SimCluster } from '#node/server/testing/sim-cluster.ts'
 import { initTransactionalProducer } from '#node/server/testing/transaction-script.ts'
-import { App, CONFIG, numbers } from './app.ts'
+import { App, type AppQueueOptions, CONFIG, numbers } from './app.ts'
 
 const ONCE = { deduplication: { id: 'a' } }
 const config = { ...CONFIG, 'transaction.state.log.num.partitions': '1' }
 let shared: Promise<App> | undefined
 
-async function open(name: string, options: Partial<QueueOptions> = {}) {
+async function open(name: string, options: AppQueueOptions = {}) {
   const app = await (shared ??= SimCluster.start({ nodes: 1, config }).then((cluster) => new App(cluster)))
   const queue = app.queue(name, options)
   const add = (data: string, given?: JobOptions) => app.settle(queue.add(data, given))
@@ -39,7 +39,7 @@ async function open(name: string, options: Partial<QueueOptions> = {}) {
 }
 
 test('a job that is removed and added concurrently during its delivery runs once', async () => {
-  const { app, queue } = await open('batched', { compatibility: 'bullmq', encoding: 'text' })
+  const { app, queue } = await open('batched', { separatesIds: true, encoding: 'text' })
   for (const waitMs of numbers(40).map((i) => 15 + i / 4)) {
     const jobId = `${waitMs}`
     const race = () => app.sleep(waitMs).then(() => Promise.all([queue.remove(jobId), queue.add(jobId, { jobId })]))
@@ -77,7 +77,7 @@ test('before it is applied, a scheduler keeps no job out, and a delayed job has 
 })
 
 test("before it is applied, a job's two windows keep their own ends", async () => {
-  const { app, queue, add, stored, holdBack } = await open('two-ends', { compatibility: 'bullmq', encoding: 'text' })
+  const { app, queue, add, stored, holdBack } = await open('two-ends', { separatesIds: true, encoding: 'text' })
   const brief = { deduplication: { id: 'a', ttl: 1 } }
   await add('first', brief)
   await app.cluster.pass(100)

@@ -7,16 +7,16 @@ import { deleteRecordsBefore, deleteTopic } from '#clients/client/admin/topics.t
 import { UnrecoverableError } from '#clients/queue/errors.ts'
 import { ABANDONED_AFTER_MS } from '#clients/queue/group-watch.ts'
 import { FINISHED_JOBS_SEARCHED_MAX } from '#clients/queue/job-state.ts'
-import type { Job, JobOptions, QueueOptions } from '#clients/queue/types.ts'
+import type { Job, JobOptions } from '#clients/queue/types.ts'
 import { readCopies } from '#node/server/testing/schedules.ts'
 import { SimCluster } from '#node/server/testing/sim-cluster.ts'
-import { App, CONFIG, numbers, poseAsKafka } from './app.ts'
+import { App, type AppQueueOptions, CONFIG, numbers, poseAsKafka } from './app.ts'
 
 const ONCE = { deduplication: { id: 'a' } }
 const config = { ...CONFIG, 'transaction.state.log.num.partitions': '1' }
 let shared: Promise<App> | undefined
 
-async function open(name: string, options: Partial<QueueOptions> = {}) {
+async function open(name: string, options: AppQueueOptions = {}) {
   const app = await (shared ??= SimCluster.start({ nodes: 1, config }).then((cluster) => new App(cluster)))
   const queue = app.queue(name, options)
   return {
@@ -67,7 +67,7 @@ test('an id is taken while its job waits, runs or awaits a retry, and is free in
 })
 
 test('a delayed job holds its ids until it is removed, and a dropped job takes none', async () => {
-  const { app, queue, add, stateOf, stored } = await open('delayed', { compatibility: 'bullmq', encoding: 'text' })
+  const { app, queue, add, stateOf, stored } = await open('delayed', { separatesIds: true, encoding: 'text' })
   const both = { ...ONCE, jobId: 'j', delay: 100_000 }
   await add('removed', both)
   await app.cluster.pass(3000)
@@ -86,7 +86,7 @@ test('a delayed job holds its ids until it is removed, and a dropped job takes n
 })
 
 test('a job that is removed during its delivery either never runs, or keeps its id', async () => {
-  const { app, queue, add, stored } = await open('raced', { compatibility: 'bullmq', encoding: 'text' })
+  const { app, queue, add, stored } = await open('raced', { separatesIds: true, encoding: 'text' })
   await add('never', { delay: 1e9 })
   for (const waitMs of numbers(40).map((i) => 15 + i / 4)) {
     const jobId = `${waitMs}`

@@ -14,7 +14,6 @@ before(async () => {
   app = new App(await SimCluster.start({ nodes: 1, config: CONFIG }))
 })
 
-const BULLMQ = { compatibility: 'bullmq' } as const
 const DAY_MS = 86_400_000
 
 function withEvents(worker: JobWorker): JobWorker {
@@ -30,7 +29,7 @@ test('concurrency can be lowered during a long poll, and raised again', async ()
     await app.sleep(1000)
     running--
   }
-  const worker = withEvents(app.worker('imports', handler, { concurrency: 8, ...BULLMQ }))
+  const worker = withEvents(app.worker('imports', handler, { concurrency: 8 }))
   const queue = app.queue('imports')
   await app.settle(queue.waitUntilReady())
   await app.until(/^drained/)
@@ -50,7 +49,7 @@ test('concurrency can be lowered during a long poll, and raised again', async ()
 
 test('the events of a worker come in order, and a paused one holds no job', async () => {
   await app.add('steps', 1)
-  const worker = withEvents(app.worker('steps', ({ attemptsMade }) => assert.equal(attemptsMade, 0), BULLMQ))
+  const worker = withEvents(app.worker('steps', ({ attemptsMade }) => assert.equal(attemptsMade, 0)))
   await app.until(/^drained/)
   await app.settle(worker.pause())
   await app.add('steps', 2)
@@ -76,36 +75,13 @@ test('a queue whose jobs wait for the rate limit is not drained', async () => {
   await app.settle(worker.close())
 })
 
-test("a missing member warns once, and remains a program's to test for or to assign", async () => {
-  await app.add('missing', 1, 2)
-  const handler = (job: object, ...signals: unknown[]): void => {
-    assert.equal(Reflect.get(job, 'log'), undefined)
-    assert.throws(() => Reflect.get(job, 'returnvalue'), /job\.returnvalue is missing/)
-    assert.ok(signals[1] instanceof AbortSignal)
-  }
-  const worker = Object.assign(app.worker('missing', handler, BULLMQ), { id: 'own' })
-  worker.on('stalled' as 'drained', () => {})
-  await app.until(/^completed/, 2)
-  assert.deepEqual(
-    [worker.id, app.count(/job\.log is missing/), app.count(/event stalled is missing/), app.events.length],
-    ['own', 1, 1, 4],
-  )
-  const queue = app.queue('missing', BULLMQ)
-  assert.throws(() => queue.on('waiting' as 'warning', () => {}), /event waiting is missing/)
-  assert.equal(Reflect.get(await app.settle(queue.add(3)), 'getState'), undefined)
-  assert.equal(app.count(/job\.getState is missing/), 1)
-  await app.settle(Promise.all([queue.close(), worker.close()]))
-})
-
 test("add refuses BullMQ's order of arguments", async () => {
   const add = (options: object, ...call: [unknown, object?]) => {
     const queue = app.queue('signups', { encoding: undefined, ...options })
     return app.settle(queue.add(...call).finally(() => queue.close()))
   }
   const refusal = { name: 'TypeError', message: /looks like BullMQ's add\(name, data\)/ }
-  for (const options of [{}, BULLMQ, { ...BULLMQ, encoding: 'json' }])
-    for (const data of [{ jobId: 'a' }, { key: 'k' }, {}]) await assert.rejects(add(options, 'welcome', data), refusal)
-  await assert.rejects(add(BULLMQ, 'welcome'), refusal)
+  for (const data of [{ jobId: 'a' }, { key: 'k' }, {}]) await assert.rejects(add({}, 'welcome', data), refusal)
   await add({}, 'alone')
   for (const encoding of ['json', 'text']) await add({ encoding }, encoding, { key: 'k' })
   assert.deepEqual(await app.values('signups'), ['"alone"', '"json"', 'text'])
@@ -133,7 +109,7 @@ test('whatever a handler throws or does to its job, the job fails and the next o
     Object.freeze(Object.assign(job, { headers: null }))
     if (index < values.length) throw values[index]
   }
-  const worker = app.worker('odd', handler, BULLMQ).removeAllListeners('failed').removeAllListeners('error')
+  const worker = app.worker('odd', handler).removeAllListeners('failed').removeAllListeners('error')
   worker.on('failed', ({ data }) => {
     app.events.push('dead')
     throw values[data as number]
@@ -164,7 +140,7 @@ test("another queue's schedule topic is refused, even if it replaces the topic o
 
 test("a redrive topic is refused, and so is a new queue with a companion's name", async () => {
   await app.add('mails', 1)
-  const failing = app.worker('mails', () => assert.fail('no'), BULLMQ)
+  const failing = app.worker('mails', () => assert.fail('no'))
   await app.until(/^dead/)
   const mails = app.queue('mails')
   await app.settle(failing.close())

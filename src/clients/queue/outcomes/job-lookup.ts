@@ -67,13 +67,9 @@ export function findJob(
 }
 
 /** Finds the same job, or one that has replaced it in the schedule topic. Undefined if it was removed. */
-export async function findJobAgain(
-  of: QueueOfGroup,
-  job: FoundJob,
-  scheduleKey?: Uint8Array,
-): Promise<FoundJob | undefined> {
+export async function findJobAgain(of: QueueOfGroup, job: FoundJob): Promise<FoundJob | undefined> {
   if (job.stored !== undefined) return needingAcls(lookupAclsOf(of), describeStoredJob(of, job.stored))
-  const found = await findJob(of, job.id, scheduleKey)
+  const found = await findJob(of, job.id)
   const source = textHeadersOf(found?.stored?.headers ?? [])[SCHEDULE_SOURCE_HEADER] ?? ''
   const [, partition, offset = Infinity] = source.split('/').map(Number)
   // The removal of a schedule uncovers an earlier job with the same id: a copy, or one that was added directly.

@@ -25,14 +25,12 @@ interface Wait {
 
 export class JobWaits {
   readonly #of: QueueOfGroup
-  readonly #scheduleKeyOf: (id: string) => Uint8Array
   readonly #waits = new Map<string, Set<Wait>>()
   readonly #lookups = new Limiter(CONCURRENT_LOOKUPS)
   #storesResults = false
 
-  constructor(of: QueueOfGroup, scheduleKeyOf: (id: string) => Uint8Array) {
+  constructor(of: QueueOfGroup) {
     this.#of = of
-    this.#scheduleKeyOf = scheduleKeyOf
   }
 
   /** Resolves with the job's result, or rejects with QueueError. Once `ready` has resolved, `onEvent` must get all events. */
@@ -102,8 +100,7 @@ export class JobWaits {
         'unsupported',
         `waiting for a job needs the option results, or ${QUEUE_RESULTS_CONFIG}=true on topic ${of.topic}`,
       )
-    const key = this.#scheduleKeyOf(id)
-    const job = await (wait.job === undefined ? findJob(of, id, key) : findJobAgain(of, wait.job, key))
+    const job = await (wait.job === undefined ? findJob(of, id) : findJobAgain(of, wait.job))
     if (job === undefined && wait.job !== undefined) return settle(wait, { event: 'removed' })
     if (job === undefined)
       throw new QueueError('not-found', `queue ${of.topic} has no job ${id}; it may have been removed`)
