@@ -1,7 +1,7 @@
-// Measures `chronik/queue` on one node beside BullMQ on Redis: adding jobs, processing a backlog with a handler that does nothing, and
-// adding each job once the last has reached its handler. A job with an id has a random `jobId`.
+// Measures `chronik/queue` and BullMQ on one node, beside BullMQ on Redis: adding jobs, processing a backlog with a handler that does
+// nothing, and adding each job once the last has reached its handler. A job with an id has a random `jobId`.
 // The systems take turns in each round, after two rounds that warm them. Exits with 1 if a bar is missed.
-//   node bench/jobs.ts [--rounds 3] [--seconds 1] [--only chronik] [--action add-to-handler,add-with-id] [--concurrency 50]
+//   node bench/jobs.ts [--rounds 3] [--seconds 1] [--only backend,redis-always] [--action add-to-handler,add-with-id] [--concurrency 50]
 
 import { randomUUID } from 'node:crypto'
 import { mkdtempSync, rmSync } from 'node:fs'
@@ -10,7 +10,13 @@ import { sampleProcess } from '../harness/process-sample.ts'
 import { parseProgramArguments, wholeNumberOf } from '../harness/command-line.ts'
 import { cachePath } from '../harness/paths.ts'
 import { median } from './figures.ts'
-import { type JobSystem, type OpenJobQueue, startBullMq, startChronikQueue } from './jobs/systems.ts'
+import {
+  type JobSystem,
+  type OpenJobQueue,
+  startBullMq,
+  startBullMqOnChronik,
+  startChronikQueue,
+} from './jobs/systems.ts'
 import { describeHardware, formatMachineStatus } from './machine.ts'
 
 /** A bar is how many times the rate of BullMQ with `appendfsync always` Chronik must reach. */
@@ -178,8 +184,10 @@ try {
     chronik: () => startChronikQueue(path.join(directory, 'chronik')),
     'redis-always': () => startBullMq(path.join(directory, 'redis-always'), { fsyncs: true }),
     'redis-default': () => startBullMq(path.join(directory, 'redis-default'), { fsyncs: false }),
+    backend: () => startBullMqOnChronik(path.join(directory, 'backend')),
   }
-  for (const [name, start] of Object.entries(starts)) if (name.includes(values.only)) systems.push(await start())
+  for (const [name, start] of Object.entries(starts))
+    if (values.only.split(',').some((part) => name.includes(part))) systems.push(await start())
   const all = workloads.flatMap(({ action, concurrency }) =>
     systems.map((system): Series => ({ system, action, concurrency, measurements: [] })),
   )

@@ -2,16 +2,16 @@
 
 import type { EventEmitter } from 'node:events'
 import { mkdirSync } from 'node:fs'
-import { createRequire } from 'node:module'
 import path from 'node:path'
 import { loadBuiltLibrary } from '../../harness/built-library.ts'
+import { installBullMq } from '../../harness/install/bullmq.ts'
 import { cacheDirectory } from '../../harness/install/cache.ts'
-import { installFromConda, installFromNpm, throwIfInstallFailed } from '../../harness/install/provide.ts'
+import { installFromConda, throwIfInstallFailed } from '../../harness/install/provide.ts'
 import { Program } from '../../harness/program.ts'
 import { ChronikServer } from '#commands/testbed/processes/server.ts'
 import { freePorts } from '#foundation/env/node/testing/free-ports.ts'
 
-const BULLMQ = ['bullmq@6.9.14', 'ioredis@6.2.0']
+const IOREDIS = 'ioredis@6.2.0'
 const REDIS_VERSION = '8.8.0'
 
 export interface JobWork {
@@ -89,12 +89,31 @@ export async function startChronikQueue(directory: string): Promise<JobSystem> {
   }
 }
 
+export async function startBullMqOnChronik(directory: string): Promise<JobSystem> {
+  const { Queue, Worker } = (await loadBullMq()).withBackend((await loadBuiltLibrary('bullmq')).createChronikBackend)
+  const server = new ChronikServer({ directory, port: await freePorts(2) })
+  await server.start()
+  const openQueue = (name: string) => openBullMqQueue({ Queue, Worker }, name, { bootstrap: server.bootstrap })
+  return { name: 'BullMQ on Chronik', serverPid: server.pid!, stop: () => server.kill(), openQueue }
+}
+
+const loadBullMq = async (): Promise<BullMq & { withBackend(factory: unknown): BullMq }> =>
+  (await installBullMq('bullmq', [IOREDIS]))('bullmq')
+
+async function openBullMqQueue({ Queue, Worker }: BullMq, name: string, connection: object): Promise<OpenJobQueue> {
+  const queue = new Queue(name, { connection })
+  await queue.waitUntilReady()
+  return opened(
+    (data, options) => queue.add('mail', data, options),
+    ({ handler, concurrency }) => new Worker(name, handler, { connection, concurrency }),
+    () => queue.close(),
+  )
+}
+
 export async function startBullMq(directory: string, { fsyncs }: { readonly fsyncs: boolean }): Promise<JobSystem> {
   const redis = path.join(cacheDirectory, `redis-${REDIS_VERSION}`)
   throwIfInstallFailed(await installFromConda(redis, [`redis-server=${REDIS_VERSION}`]))
-  const { Queue, Worker } = createRequire(path.join(await installFromNpm('bullmq', BULLMQ), 'bench.js'))(
-    'bullmq',
-  ) as BullMq
+  const bullMq = await loadBullMq()
   const connection = { host: '127.0.0.1', port: await freePorts(1) }
   const durability = fsyncs ? ['--appendonly', 'yes', '--appendfsync', 'always'] : []
   const flags = ['--bind', connection.host, '--port', `${connection.port}`, '--dir', directory, ...durability]
@@ -104,14 +123,6 @@ export async function startBullMq(directory: string, { fsyncs }: { readonly fsyn
     name: fsyncs ? 'BullMQ, Redis with fsync' : 'BullMQ, default Redis',
     serverPid: server.pid,
     stop: () => server.kill(),
-    async openQueue(name) {
-      const queue = new Queue(name, { connection })
-      await queue.waitUntilReady()
-      return opened(
-        (data, options) => queue.add('mail', data, options),
-        ({ handler, concurrency }) => new Worker(name, handler, { connection, concurrency }),
-        () => queue.close(),
-      )
-    },
+    openQueue: (name) => openBullMqQueue(bullMq, name, connection),
   }
 }

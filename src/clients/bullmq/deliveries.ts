@@ -7,7 +7,7 @@ import { prepareWorkerGroup } from '#clients/queue/group-setup.ts'
 import { hasWaitingJobs } from '#clients/queue/job-counts.ts'
 import { type WorkerSettings, workerSettingsOf } from '#clients/queue/options.ts'
 import { OutageReports } from '#clients/queue/outage-reports.ts'
-import { backoffMs, Deadline, raceTimeout, sleepFor } from '#foundation/env/retry.ts'
+import { backoffMs, Deadline, poll, raceTimeout, sleepFor } from '#foundation/env/retry.ts'
 import { nextTurn } from '#foundation/env/turns.ts'
 import type { JobNotes } from './job-form.ts'
 import { LastingNotes } from './job-notes.ts'
@@ -159,9 +159,12 @@ export class Deliveries {
       onLockLost: (record) => void this.#lost.add(record),
       onRetry: (error) => void (outages.isReportDue(error) && onError(error)),
     })
-    if (this.#stopping.signal.aborted) this.#consumer.abort()
-    else await this.#consumer.join()
-    return this.#consumer
+    const [consumer, { signal }] = [this.#consumer, this.#stopping]
+    // A program may add a job as soon as its worker is ready, and expect it to start at once.
+    const isAssigned = () => consumer.join().then(() => consumer.assignment.length > 0)
+    if (signal.aborted) consumer.abort()
+    else await poll(env, { delay: PATIENCE.retryMs, timeoutMs: PATIENCE.timeoutMs, signal }, isAssigned)
+    return consumer
   }
 
   #request(waits: boolean): { promise: Promise<Delivery | undefined>; request: Request } {

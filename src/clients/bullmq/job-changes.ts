@@ -18,7 +18,7 @@ import type { BullEvent, BullState } from './types.ts'
 
 /** Longer than the requests that replace a job take. */
 const SPARE_DELAY_MS = 5 * 60_000
-const CONCURRENT_CHANGES = 16
+const CONCURRENT_CHANGES = 64
 
 export interface JobChange {
   readonly notes: JobNotes

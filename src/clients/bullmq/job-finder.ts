@@ -8,6 +8,7 @@ import {
   SCHEDULE_ID_HEADER,
 } from '#foundation/base/features/schedule-terms.ts'
 import { JOB_RUN_LENGTH_MAX, type UnfinishedProgress } from '#foundation/base/features/unique-job-terms.ts'
+import { describeJobIds } from '#clients/client/admin/job-ids.ts'
 import { describeJobRun } from '#clients/client/admin/jobs.ts'
 import { findScheduleTopic, listSchedules, type PendingSchedule } from '#clients/client/admin/schedules.ts'
 import { QueueError } from '#clients/queue/errors.ts'
@@ -83,7 +84,7 @@ export class JobFinder {
 
   async find(id: string): Promise<BullJob | undefined> {
     const place = placeOfBullId(id)
-    const first = place && (await this.#jobAt(place, place.id))
+    const first = place === undefined ? await this.#unfinishedInQueue(id) : await this.#jobAt(place, place.id)
     if (first !== undefined) return first
     const next = await this.#schedulers.nextJob(id)
     if (next !== undefined) return { json: next, state: 'delayed', notes: {}, found: undefined }
@@ -102,11 +103,7 @@ export class JobFinder {
           notes: {},
           found: { id, state: 'waiting', record, stored: record },
         }
-      if (place !== undefined) {
-        const range = { topic: this.#store.topic, partition: place.partition, from: place.offset, to: place.offset + 1 }
-        const [stored] = await Array.fromAsync(storedJobsIn(this.#store.cluster, range))
-        return this.#joined(stored && (await describeStoredJob(this.#store, stored)))
-      }
+      if (place !== undefined) return this.#storedAt(place)
       const [scheduled] = schedule === undefined ? [] : await readScheduledJobs(this.#store, [schedule])
       return scheduled === undefined ? this.find(id) : this.#joined(scheduled)
     })
@@ -160,13 +157,16 @@ export class JobFinder {
     await this.#settle(...states)
     if (!states.every(isFinishedState))
       Object.assign(counts, await this.#store.queue.getJobCounts('waiting', 'active', 'delayed'))
-    const due = counts.delayed === 0 ? 0 : Math.min(counts.delayed, (await this.#dueRetries()).length)
+    const retries = counts.delayed === 0 ? [] : await this.#dueRetries()
+    const due = Math.min(counts.delayed, retries.length)
     counts.delayed -= due
     counts.waiting += due
     if (states.includes('delayed') && counts.delayed > 0 && counts.waiting > 0)
       counts.delayed = Math.max(0, counts.delayed - (await this.waitingJobsOfSchedulers()).size)
     if (counts.waiting > 0 && (states.includes('waiting') || states.includes('prioritized'))) {
-      counts.prioritized = Math.min(counts.waiting, (await this.list('prioritized', { mayCut: true })).length)
+      let prioritized = retries.filter(({ state }) => state === 'prioritized').length
+      for await (const job of this.#unfinished('waiting', true)) if (job !== 'more' && job.priority) prioritized++
+      counts.prioritized = Math.min(counts.waiting, prioritized)
       counts.waiting -= counts.prioritized
     }
     for (const state of states.filter(isFinishedState)) counts[state] = (await this.#finished[state].current()).size
@@ -254,6 +254,21 @@ export class JobFinder {
         return ending.length === 0
       })
     }
+  }
+
+  /** A shortcut. Such a job holds its id, so no newer one has it. */
+  async #unfinishedInQueue(id: string): Promise<BullJob | undefined> {
+    const { cluster, topic } = this.#store
+    const offset = (await describeJobIds(cluster, { topic, partition: 0, jobId: id }))?.offset ?? -1
+    const job = offset < 0 ? undefined : await this.#storedAt({ partition: 0, offset })
+    return job?.json.id === id && !isFinishedState(job.state) ? job : undefined
+  }
+
+  /** The place must be below the partition's end. */
+  async #storedAt({ partition, offset }: JobPlace): Promise<BullJob | undefined> {
+    const { cluster, topic } = this.#store
+    const [stored] = await Array.fromAsync(storedJobsIn(cluster, { topic, partition, from: offset, to: offset + 1 }))
+    return this.#joined(stored && (await describeStoredJob(this.#store, stored)))
   }
 
   async #jobAt(place: JobPlace, chronikId: string): Promise<BullJob | undefined> {

@@ -42,7 +42,7 @@ simulated('a retry waits as long as BullMQ says, and another worker gets its att
   assert.deepEqual(await backend.getCounts(['waiting', 'delayed']), [1, 0])
   const expected = { id, data: '{"step":2}', attemptsMade: 1, attemptsStarted: 2, stalledCounter: 0 }
   assert.partialDeepStrictEqual(await other.take(), { ...expected, failedReason: 'busy' })
-  await assert.rejects(backend.moveToDelayed(id, 0, 31 * 86_400_000, 't', { skipAttempt: true }), /30 days/)
+  await assert.rejects(other.backend.moveToDelayed(id, 0, 31 * 86_400_000, 't', { skipAttempt: true }), /30 days/)
   await assert.rejects(backend.updateData({ id }, ' '.repeat(2 ** 20)), /the limit is 1048576/)
 })
 

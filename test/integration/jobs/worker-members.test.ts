@@ -109,7 +109,7 @@ test('whatever a handler throws or does to its job, the job fails and the next o
     Object.freeze(Object.assign(job, { headers: null }))
     if (index < values.length) throw values[index]
   }
-  const worker = app.worker('odd', handler).removeAllListeners('failed').removeAllListeners('error')
+  const worker = app.worker('odd', handler, { attempts: 1 }).removeAllListeners('failed').removeAllListeners('error')
   worker.on('failed', ({ data }) => {
     app.events.push('dead')
     throw values[data as number]

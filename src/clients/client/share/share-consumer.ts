@@ -108,9 +108,9 @@ export class ShareConsumer {
     return this.#assignment
   }
 
-  /** The first `poll` does this too. */
+  /** Takes up the current assignment, as `poll` does. */
   async join(): Promise<void> {
-    this.#assignment = await this.#member.join()
+    if (!this.#member.isStable) this.#assignment = await this.#member.join()
   }
 
   /**

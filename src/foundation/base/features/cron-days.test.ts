@@ -19,5 +19,5 @@ test("a field that matches every day is refused unless it begins with a star, an
 
 test('a pattern with only one meaning is sent as it is', () => {
   for (const pattern of ['@daily', '0 9 */1 * *', '0 0 9 1/1 * ?', '0 9 1-31 * 0-7', ' 0  9 13 * FRI', '*/1 FRI'])
-    for (const isLikeBullMq of [false, true]) assert.deepEqual(sentPatternOf(pattern, isLikeBullMq), { pattern })
+    for (const rewritesAll of [false, true]) assert.deepEqual(sentPatternOf(pattern, rewritesAll), { pattern })
 })

@@ -13,7 +13,7 @@ export interface SentPattern {
   readonly problem?: string
 }
 
-export function sentPatternOf(pattern: string, isLikeBullMq: boolean): SentPattern {
+export function sentPatternOf(pattern: string, rewritesAll: boolean): SentPattern {
   const fields = pattern.trim().split(/\s+/)
   if (fields.length < 5 || [DAY, WEEKDAY].some(({ index }) => /^[*?]$/.test(fields.at(index)!))) return { pattern }
   const [open, other] = [DAY, WEEKDAY].filter(({ index, matchesAll }) => matchesAll.test(fields.at(index)!))
@@ -21,7 +21,7 @@ export function sentPatternOf(pattern: string, isLikeBullMq: boolean): SentPatte
   const rewritten = fields.with(open.index, '*').join(' ')
   const written = fields.at(open.index)!
   // Cron itself takes a field that begins with a star for unrestricted.
-  if (isLikeBullMq || written.startsWith('*')) return { pattern: rewritten }
+  if (rewritesAll || written.startsWith('*')) return { pattern: rewritten }
   const deciding = open === DAY ? 'weekday' : 'day'
   const advice = `write * instead to let the ${deciding} decide, or * for both to run daily`
   return { pattern, problem: `${written} would make "${pattern}" run daily, whatever its ${deciding}; ${advice}` }
