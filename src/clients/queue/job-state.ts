@@ -7,7 +7,7 @@
 //
 // Throws QueueError, or an error of the client.
 
-import { jobIdOfSchedule } from '#foundation/base/features/job-ids.ts'
+import { jobIdOfSchedule, type JobPlace } from '#foundation/base/features/job-ids.ts'
 import { EARLIER_FAILURES_HEADER, parseFailureHistory } from '#foundation/base/features/failure-history.ts'
 import {
   REPEAT_COUNT_HEADER,
@@ -192,7 +192,7 @@ async function stateOfDeletedJob(of: QueueOfGroup, failures: readonly DeadLetter
 async function seemsLastWithId(
   of: QueueOfGroup,
   id: string,
-  job: Pick<StoredJob, 'partition' | 'offset' | 'headers' | 'timestampMs'>,
+  job: JobPlace & Pick<StoredJob, 'headers' | 'timestampMs'>,
 ): Promise<boolean> {
   for (const { from, to: _to, ...place } of await storedRangesOf(of.cluster, of.topic)) {
     const indexed = (await describeJobIds(of.cluster, { ...place, jobId: id }))?.offset ?? -1
