@@ -1,6 +1,7 @@
 // Implements BullMQ 6's `IQueueBackend`: the calls that change a queue. Each `Queue`, `Worker` and `QueueEvents` has its
 // own backend. The names and the results of the methods are BullMQ's.
 
+import { QueueError } from '#clients/queue/errors.ts'
 import { jobValueJsonOf } from '#clients/queue/outcomes/event-writer.ts'
 import type { QueueEnv } from '#clients/queue/queue-env.ts'
 import type { ActiveJob, ActiveJobs, AttemptFailure } from './active-jobs.ts'
@@ -21,6 +22,7 @@ type Retry = { readonly resetAttemptsMade?: boolean; readonly resetAttemptsStart
 
 /** The token with which BullMQ moves a job whoever has its lock. */
 const ANY_TOKEN = '0'
+const REMOVAL_ATTEMPTS = 5
 
 /** The workers of this process by queue, because the `Job` of a `Queue` can end or change a job that one is running. */
 export type LocalWorkers = Map<string, Set<ActiveJobs>>
@@ -282,7 +284,8 @@ export class ChronikBackend extends BackendBase {
   /** 0 if the job is running. */
   remove(id: string): Promise<number> {
     return this.call(async () => {
-      for (;;) {
+      // It looks again if the job has moved on meanwhile.
+      for (let attempt = 0; attempt < REMOVAL_ATTEMPTS; attempt++) {
         const job = await this.finder.find(id)
         if (job?.state === 'active') return 0
         const schedulerId = job?.json.repeatJobKey
@@ -290,6 +293,7 @@ export class ChronikBackend extends BackendBase {
           throw ownedByScheduler(id, 'removeJob')
         if (job === undefined || (await this.#remove(job, true))) return 1
       }
+      throw new QueueError('refused', `job ${id} could not be removed`)
     })
   }
 

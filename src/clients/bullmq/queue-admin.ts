@@ -1,7 +1,6 @@
 // What applies to a whole BullMQ queue: its pause, its limits, its workers and its deletion. BullMQ keeps the first two in
 // a hash that it calls the queue's meta.
 
-import { defaultDeadLetterTopic, redriveTopicOf } from '#foundation/base/features/queue-terms.ts'
 import { memberHostOf } from '#clients/client/admin/group-descriptions.ts'
 import { deleteGroup, findGroup } from '#clients/client/admin/groups.ts'
 import { findScheduleTopic } from '#clients/client/admin/schedules.ts'
@@ -61,13 +60,12 @@ export async function listWorkers({ cluster, group }: QueueStore, workerName: st
     .join('\n')
 }
 
-/** Deletes the queue with all its jobs. A dead-letter topic that is not its default one may serve other queues, and stays. */
+/** Deletes the queue with all its jobs. Its dead-letter topic may serve other queues, and stays. */
 export async function obliterate(store: QueueStore, force: boolean): Promise<void> {
   const { cluster, topic, group, topics } = store
   const progress = await groupProgressOf(store)
   if (!force && progress.some(({ inFlight }) => inFlight > 0))
     throw new Error('Cannot obliterate queue with active jobs')
-  const letters = defaultDeadLetterTopic(topic)
   const remove = async (name: string | undefined) =>
     name &&
     needingAcls(
@@ -78,7 +76,7 @@ export async function obliterate(store: QueueStore, force: boolean): Promise<voi
   try {
     // The queue goes first, so that its deletion protection also covers the others.
     await remove(topic)
-    await Promise.all([schedules, topics.history, topics.notes, letters, redriveTopicOf(letters)].map(remove))
+    await Promise.all([schedules, topics.history, topics.notes].map(remove))
     if ((await findGroup(cluster, group))?.members.length === 0)
       await needingAcls(`Delete on group ${group}`, succeedsUnless('NON_EMPTY_GROUP', deleteGroup(cluster, group)))
   } finally {

@@ -7,7 +7,11 @@
 // The methods reject with QueueError, or an error of the client.
 
 import { derivedTopicName } from '#foundation/base/derived-topic-name.ts'
-import { jobEventsTopicConfigs, jobEventsTopicOf } from '#foundation/base/features/job-events.ts'
+import {
+  jobEventsTopicConfigs,
+  jobEventsTopicOf,
+  TAKES_JOB_EVENTS_CONFIG,
+} from '#foundation/base/features/job-events.ts'
 import { CHRONIK_FEATURE_NAME, FeatureLevel } from '#foundation/base/format-level.ts'
 import { fetchFeaturesAt } from '#clients/client/admin/feature-level.ts'
 import { Cluster } from '#clients/client/cluster.ts'
@@ -27,8 +31,9 @@ import { parsedObjectOf } from './job-form.ts'
 import type { BullEvent } from './types.ts'
 
 const EVENTS_KEY = 'bullmq/events'
+const KEY_INDEX = 'chronik.key.index'
 const NOTES_TOPIC_CONFIGS = {
-  'chronik.key.index': 'true',
+  [KEY_INDEX]: 'true',
   'cleanup.policy': 'compact',
   'max.message.bytes': jobEventsTopicConfigs('')['max.message.bytes']!,
   // A starting worker reads the whole topic, and only closed segments are compacted.
@@ -163,10 +168,24 @@ export class QueueStore implements QueueOfGroup {
     const jobTopic = await ensureJobTopic({ cluster, warn: this.env.warn }, this.#settings, this.#operation)
     const retentionMs = (await topicConfigsOf(cluster, topic))?.values['retention.ms'] ?? '-1'
     await Promise.all([
-      createIfMissing(cluster, topics.history, () => jobEventsTopicConfigs(retentionMs), 'Write'),
-      createIfMissing(cluster, topics.notes, () => NOTES_TOPIC_CONFIGS, 'Write'),
+      this.#ensureTopic(topics.history, jobEventsTopicConfigs(retentionMs), [TAKES_JOB_EVENTS_CONFIG, KEY_INDEX]),
+      this.#ensureTopic(topics.notes, NOTES_TOPIC_CONFIGS, [KEY_INDEX, 'cleanup.policy']),
     ])
     return jobTopic
+  }
+
+  /** An existing topic must have the `required` configs. It may otherwise hold other data, which `obliterate` would delete. */
+  async #ensureTopic(name: string, configs: Record<string, string>, required: readonly string[]): Promise<void> {
+    if (await createIfMissing(this.cluster, name, () => configs, 'Write')) return
+    const stored = (await topicConfigsOf(this.cluster, name))?.values
+    if (stored === undefined)
+      throw new QueueError('unauthorized', `this client needs the ACL DescribeConfigs on topic ${name}`)
+    const other = required.find((config) => stored[config] !== configs[config])
+    if (other === undefined) return
+    throw new QueueError(
+      'refused',
+      `queue ${this.topic} needs topic ${name} for itself, but that lacks ${other}=${configs[other]}`,
+    )
   }
 
   /** An earlier broker would ignore the wait that a release names. */

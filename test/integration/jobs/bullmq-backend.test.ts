@@ -101,6 +101,16 @@ simulated(
   },
 )
 
+simulated("another queue's topic is not taken for a companion, and so is not obliterated", async (t) => {
+  await using other = app.queue('taken-bullmq-notes')
+  await other.add(1)
+  await assert.rejects(
+    open(t, 'taken').backend.obliterate({ force: true }),
+    /needs topic taken-bullmq-notes for itself/,
+  )
+  assert.deepEqual(await other.getJobCounts('waiting'), { waiting: 1 })
+})
+
 simulated('what Chronik lacks is refused by name', async (t) => {
   const { backend, add } = open(t, 'refusals')
   await assert.rejects(add(1, { lifo: true }), { code: 'unsupported', message: /lifo/ })

@@ -1,5 +1,5 @@
-// Runs the NestJS example of docs/guides/bullmq.md against a real node. Its processor must run a job that fails once,
-// its listener must get the result, and the application must exit when it is closed.
+// Runs the examples of docs/guides/bullmq.md against a real node. The NestJS application's processor must run a job that
+// fails once, its listener must get the result, and it must exit when it is closed.
 //   node verify/jobs/bullmq/nestjs.ts
 
 import assert from 'node:assert/strict'
@@ -70,26 +70,33 @@ parseProgramArguments(import.meta.filename, { options: {} })
 const directory = await installFromNpm('nestjs', [BULLMQ, ...NESTJS])
 await using cluster = await (await loadBuiltLibrary('testing')).startCluster()
 const guide = readFileSync(path.join(ROOT, 'docs/guides/bullmq.md'), 'utf8')
-const example = /^```ts\n(\/\/ queues\.module\.ts\n[^]*?)^```/m.exec(guide)![1]!
-const outfile = path.join(directory, 'application.mjs')
-await build({
-  stdin: { contents: example.replace('localhost:9092', cluster.bootstrap) + APPLICATION, loader: 'ts' },
-  tsconfigRaw: { compilerOptions: { experimentalDecorators: true } },
-  bundle: true,
-  format: 'esm',
-  plugins: [
-    {
-      name: 'installed packages',
-      setup: (plugin) =>
-        plugin.onResolve({ filter: /./ }, ({ path: name }) => ({
-          path: name === 'chronik/bullmq' ? createRequire(import.meta.url).resolve(name) : name,
-          external: true,
-        })),
-    },
-  ],
-  outfile,
-})
-const application = new Program(process.execPath, [outfile], { timeout: 120_000 })
+
+async function start(language: string, rest = ''): Promise<Program> {
+  const example = new RegExp(`^\`\`\`${language}\n([^]*?)^\`\`\``, 'm').exec(guide)![1]!
+  const outfile = path.join(directory, `example-${language}.mjs`)
+  await build({
+    stdin: { contents: example.replace('localhost:9092', cluster.bootstrap) + rest, loader: 'ts' },
+    tsconfigRaw: { compilerOptions: { experimentalDecorators: true } },
+    bundle: true,
+    format: 'esm',
+    plugins: [
+      {
+        name: 'installed packages',
+        setup: (plugin) =>
+          plugin.onResolve({ filter: /./ }, ({ path: name }) => ({
+            path: name === 'chronik/bullmq' ? createRequire(import.meta.url).resolve(name) : name,
+            external: true,
+          })),
+      },
+    ],
+    outfile,
+  })
+  return new Program(process.execPath, [outfile], { timeout: 120_000 })
+}
+
+const plain = await start('js')
+assert.deepEqual([await plain.ended, plain.output], [{ code: 0, signal: null }, 'sent to ada@example.com\n'])
+const application = await start('ts', APPLICATION)
 await application.says(/attempt 1: busy\nprogress 50\nsent welcome to ada@example.com/)
 application.signal('SIGTERM')
 assert.deepEqual(await application.ended, { code: 0, signal: null }, application.output)
