@@ -102,7 +102,7 @@ export const EXPECTED_BUG_FINDINGS: Partial<Record<ProfileName, Readonly<Record<
     'cancel-spares-priorities': from(1, 'redelivered'),
     'cancel-spares-retries': from(1, 'redelivered'),
     'cancellation-forgotten': from(1, 'wrong-job-state'),
-    'early-retry-forgotten': from(1, 'record-stuck'),
+    'early-retry-forgotten': from(4, 'record-stuck'),
     'give-up-spares-locks': from(1, 'finished-twice', 'redelivered'),
   },
   keys: {

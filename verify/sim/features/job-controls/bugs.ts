@@ -49,7 +49,8 @@ export const JOB_CONTROL_BUGS: readonly Bug[] = [
   {
     name: 'early-retry-forgotten',
     what: "R9.28: the end of a job's back-off is not stored",
-    ...FAILOVERS,
+    nodes: 3,
+    needs: { ...FAILOVERS.needs, moments: ['retry done'] },
     plant: () =>
       replaceMethod(PendingChanges.prototype, 'add', (_self, original, [batch]) =>
         batch.retryAtMs === RETRY_NOW_MS ? undefined : original(batch),

@@ -38,7 +38,7 @@ const NEVER = {
 export const jobControls: Feature = {
   name: 'job-controls',
   bugs: JOB_CONTROL_BUGS,
-  moments: ['add', 'add done'],
+  moments: ['add', 'add done', 'retry done'],
   counters: [
     'jobs that overtook others',
     'pauses',
@@ -154,7 +154,7 @@ class ControlledWorkload implements FeatureHooks {
       timestampMs: Math.floor(client.env.clock.nowMs()),
       headers: [
         ...(priority === 0 ? [] : [{ key: Buffer.from(PRIORITY_HEADER), value: Buffer.from(`${priority}`) }]),
-        ...(chance.chance(0.3) ? [LONG_BACKOFF] : []),
+        ...(chance.chance(0.5) ? [LONG_BACKOFF] : []),
       ],
     }))
     const { outcome, response } = await client.call(produce, {
@@ -204,6 +204,7 @@ class ControlledWorkload implements FeatureHooks {
         // An earlier leader may have listed a back-off that it never stored.
         if (this.#epoch(client) === epoch) this.#endedBackoffs.add(backoff)
         world.count('jobs retried early')
+        world.reach('retry done', cluster.topic(TOPIC)?.partitions[0]?.leader ?? -1)
       }
     }
   }
