@@ -141,6 +141,7 @@ export const LONG_TESTS: readonly string[] = [
   'test/integration/jobs/serializers.test.ts',
   'test/integration/jobs/job-results.test.ts',
   'test/integration/jobs/unique-job-races.test.ts',
+  'test/integration/jobs/job-ids.test.ts',
   'test/integration/jobs/unique-jobs.test.ts',
   'test/integration/keys/index-files.test.ts',
   'test/integration/jobs/waiting-count.test.ts',

@@ -130,6 +130,18 @@ export const EXPECTED_BUG_FINDINGS: Partial<Record<ProfileName, Readonly<Record<
     'overdue-result-lost': from(1, 'stuck'),
     'duplicate-counted': from(1, 'wrong-finding'),
   },
+  'job-ids': {
+    'duplicate-of-uncommitted-job': from(1, 'job-not-unique'),
+    'duplicate-of-unsent-job': from(2, 'job-dropped'),
+    'unknown-progress-drops-queued-job': from(1, 'job-dropped'),
+    'release-ignored': from(1, 'job-dropped'),
+    'windows-ignored': from(1, 'job-not-unique'),
+    'claims-ignored': from(1, 'job-not-unique'),
+    'overtaken-check-counts': from(1, 'job-not-unique'),
+    'recent-ids-forgotten': from(1, 'job-not-unique'),
+    'id-check-before-catch-up': from(2, 'job-not-unique'),
+    'uncached-filter-means-absent': from(1, 'job-not-unique'),
+  },
   'unique-jobs': {
     'retry-frees-id': from(1, 'job-not-unique'),
     'unknown-progress-frees-id': from(1, 'job-not-unique'),

@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import { before, test } from 'node:test'
 import { alterConfig } from '#clients/client/admin/configs.ts'
 import { deleteRecordsBefore, increasePartitionCount } from '#clients/client/admin/topics.ts'
+import { SimulatedCliRunner } from '#commands/cli/testing/sim-commands.ts'
 import { ProduceError } from '#clients/client/producer/produce-batch.ts'
 import { Producer } from '#clients/client/producer/producer.ts'
 import { TransactionalProducer } from '#clients/client/transactions/transactional-producer.ts'
@@ -11,6 +12,7 @@ import { storedJobsIn, storedRangesOf } from '#clients/queue/job-search.ts'
 import { topicExists } from '#clients/queue/topic-setup.ts'
 import type { JobOptions, QueueOptions } from '#clients/queue/types.ts'
 import { DEDUPLICATION_TTL_MS_MAX } from '#foundation/base/features/unique-job-terms.ts'
+import { FeatureLevel, SUPPORTED_FEATURE_LEVELS } from '#foundation/base/format-level.ts'
 import { BATCH_IDS_MAX } from '#kafka/deduplication/deduplication-service.ts'
 import { SimCluster } from '#node/server/testing/sim-cluster.ts'
 import { App, CONFIG, numbers } from './app.ts'
@@ -23,18 +25,19 @@ before(async () => {
 
 const timed = (id: string, ttl = 3_600_000): JobOptions => ({ deduplication: { id, ttl } })
 
+async function valuesOf({ admin }: App, name: string): Promise<string> {
+  const values: string[] = []
+  for (const range of await storedRangesOf(admin, name))
+    for await (const { value } of storedJobsIn(admin, range)) values.push(Buffer.from(value!).toString())
+  return values.join(' ')
+}
+
 function open(name: string, options: Partial<QueueOptions> = {}) {
   const queue = app.queue(name, { encoding: 'text', ...options })
-  const read = async (): Promise<string> => {
-    const values: string[] = []
-    for (const range of await storedRangesOf(app.admin, name))
-      for await (const { value } of storedJobsIn(app.admin, range)) values.push(Buffer.from(value!).toString())
-    return values.join(' ')
-  }
   return {
     queue,
     add: (data: string, given?: JobOptions) => app.settle(queue.add(data, given)),
-    stored: () => app.settle(read()),
+    stored: () => app.settle(valuesOf(app, name)),
     close: () => app.settle(queue.close()),
   }
 }
@@ -144,6 +147,40 @@ test('a topic without the queue property still deduplicates, through its schedul
   for (const data of ['a', 'x']) await add(data, timed('a'))
   await app.cluster.pass(100)
   assert.equal(await stored(), 'a')
+  await close()
+})
+
+test('the ids that were taken below feature level 39 stay taken, and a running Queue then adds directly', async () => {
+  const cluster = SimCluster.off({ nodes: 1, config: CONFIG })
+  cluster.levels.set(1, { ...SUPPORTED_FEATURE_LEVELS, max: FeatureLevel.JOB_ACTIONS - 1 })
+  await cluster.boot(1)
+  const early = new App(cluster)
+  const queue = early.queue('early', { encoding: 'text', ordering: 'key' })
+  const ids = [timed('a'), { jobId: 'b' }]
+  for (const options of ids) await early.settle(queue.add('old', options))
+  const addKeyed = (data: string, options: JobOptions) => early.settle(queue.add(data, { ...options, key: 'k' }))
+  await assert.rejects(addKeyed('x', timed('c')), /a later job could overtake/)
+  await cluster.stop(1)
+  cluster.levels.delete(1)
+  await cluster.boot(1)
+  await cluster.settle(cluster.node(1).admin.upgrade({ dryRun: false }))
+  await cluster.pass(15_000)
+  await early.settle(queue.add('x', ids[0]))
+  await cluster.pass(100)
+  for (const options of ids) await addKeyed('x', options)
+  await addKeyed('new', timed('c'))
+  assert.equal(await early.settle(valuesOf(early, 'early')), 'old old new')
+  assert.equal(await early.settle(queue.getJobState('b')), 'waiting')
+  await early.settle(queue.close())
+})
+
+test('chronik produce --deduplicate adds directly, and shares its ids with the library', async () => {
+  const { add, stored, close } = open('typed', { ordering: 'key' })
+  await add('first', timed('a'))
+  await new SimulatedCliRunner(app.cluster).run('produce typed --deduplicate 1h --key-as-id -k :', {
+    input: 'a:x\nb:second\nb:x\nc:third\n',
+  })
+  assert.equal(await stored(), 'first second third')
   await close()
 })
 
