@@ -75,7 +75,7 @@ const STEADY_PLAN = {
   systems: 'chronik,release,kafka,bare',
   rounds: 5,
   configs: STEADY_BROKER_CONFIGS,
-  warmUpSeconds: { runMax: 35, workloadMin: 10 },
+  warmUpSeconds: { runMax: 30, workloadMin: 10 },
   passesPerNodeMin: 5,
 }
 const plan = given.steady ? STEADY_PLAN : PINNED_PLAN

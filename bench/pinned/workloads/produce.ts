@@ -28,19 +28,23 @@ const CODEC_TITLES = {
   gzip: 'gzip',
 } satisfies Record<Codec, string>
 
-/** Starts one connection for each partition, which sends full batches, and stops after `bytesOf` if that is given. */
-export async function produceFullBatches(
-  load: Load,
-  codec: Codec,
-  options: Pick<ClosedLoopOptions, 'count' | 'acknowledged'> & { readonly bytesOf?: (partition: number) => number },
-): Promise<void> {
+type BatchLoopOptions = Pick<ClosedLoopOptions, 'count' | 'acknowledged'>
+
+/** Starts one connection for each partition, which sends full batches. */
+export async function produceFullBatches(load: Load, codec: Codec, options: BatchLoopOptions): Promise<void> {
   const batches = await fullBatches(codec)
-  for (const index of load.target.leaderPorts.keys()) {
-    const requests = batches.map((records, i) => encodeProduce(load.target, i, [{ index, records }]))
-    const bytes = options.bytesOf?.(index) ?? Infinity
-    const count = Math.ceil(bytes / batches[0]!.length)
-    produceInClosedLoop(load, load.connect(index), { count, ...options, requests, inFlight: IN_FLIGHT })
-  }
+  for (const index of load.target.leaderPorts.keys()) prepareProducer(load, index, batches)(options)
+}
+
+/** Connects and encodes the requests. The returned function starts sending them, and may be called again. */
+export function prepareProducer(
+  load: Load,
+  index: number,
+  batches: readonly Uint8Array[],
+): (options: BatchLoopOptions) => void {
+  const connection = load.connect(index)
+  const requests = batches.map((records, i) => encodeProduce(load.target, i, [{ index, records }]))
+  return (options) => produceInClosedLoop(load, connection, { ...options, requests, inFlight: IN_FLIGHT })
 }
 
 export const batchWorkload = (codec: Codec): PinnedWorkload => ({

@@ -5,8 +5,8 @@ import { findOffsets } from '#clients/client/partition-offsets.ts'
 import { runOrThrow, sleep } from '#commands/testbed/processes/process.ts'
 import type { Codec } from '#foundation/records/codecs.ts'
 import { waitFor } from '../../../harness/wait.ts'
-import { EVENTS_PER_BATCH } from '../generator/events.ts'
-import { batchWorkload, produceFullBatches } from './produce.ts'
+import { EVENTS_PER_BATCH, fullBatches } from '../generator/events.ts'
+import { batchWorkload, prepareProducer } from './produce.ts'
 import type { Pass, PinnedWorkload } from './workload.ts'
 
 const MIB = 1024 * 1024
@@ -14,7 +14,7 @@ export const STEADY_SEGMENT_BYTES = 32 * MIB
 /** A segment is deleted once the next one has this size, so a replica rarely has more than two. */
 const RETENTION_BYTES = MIB
 export const STEADY_BROKER_CONFIGS = ['log.retention.check.interval.ms=250']
-const WAIT_MS_MAX = 60_000
+const WAIT_MS_MAX = 120_000
 
 export const steadyWorkload = (codec: Codec): PinnedWorkload => ({
   ...batchWorkload(codec),
@@ -23,10 +23,17 @@ export const steadyWorkload = (codec: Codec): PinnedWorkload => ({
   topicConfigs: { 'segment.bytes': String(STEADY_SEGMENT_BYTES), 'retention.bytes': String(RETENTION_BYTES) },
   async run(pass) {
     const { load } = pass
-    await fillUnevenly(pass, codec)
+    const batches = await fullBatches(codec)
+    const producers = load.target.leaderPorts.map((_, index) => prepareProducer(load, index, batches))
+    // Fill each partition's segment to another level, so that segments are deleted at an even rate from the round's start.
+    for (const [index, start] of producers.entries()) {
+      const bytes = 2 * RETENTION_BYTES + (STEADY_SEGMENT_BYTES * (index + 1)) / producers.length
+      start({ count: Math.ceil(bytes / batches[0]!.length), acknowledged() {} })
+    }
+    await waitFor('the first segments', WAIT_MS_MAX, () => load.outstanding === 0, 10)
     await runOrThrow('sync', [])
     const { completed, seconds, cpuSeconds } = await pass.measure(async () => {
-      await produceFullBatches(load, codec, { acknowledged: () => (load.completed += EVENTS_PER_BATCH) })
+      for (const start of producers) start({ acknowledged: () => (load.completed += EVENTS_PER_BATCH) })
       await sleep(pass.seconds * 1000)
       await load.drain()
       await runOrThrow('sync', [])
@@ -35,14 +42,6 @@ export const steadyWorkload = (codec: Codec): PinnedWorkload => ({
     return { recordsPerSecond: completed / seconds, serverCpuUsPerRecord: (cpuSeconds * 1e6) / completed }
   },
 })
-
-/** Fills each partition's segment to another level, so that segments are deleted at an even rate from the round's start. */
-async function fillUnevenly({ load }: Pass, codec: Codec): Promise<void> {
-  const partitions = load.target.leaderPorts.length
-  const bytesOf = (partition: number) => 2 * RETENTION_BYTES + (STEADY_SEGMENT_BYTES * (partition + 1)) / partitions
-  await produceFullBatches(load, codec, { bytesOf, acknowledged() {} })
-  await waitFor('the first segments', WAIT_MS_MAX, () => load.outstanding === 0, 10)
-}
 
 /** The last partition was filled beyond its first segment, so even a short round must see that deleted. */
 async function checkRetention(pass: Pass): Promise<void> {
