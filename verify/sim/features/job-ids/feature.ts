@@ -122,9 +122,9 @@ class JobIdWorkload implements FeatureHooks {
     )
   }
 
-  disturb(): Promise<void> {
+  disturb(): void {
     const chance = this.#world.simulation.chance.split('faults of the index of ids')
-    return this.#faults.run(this.#world.spec.needs.indexFaults ?? (chance.chance(0.5) ? INDEX_FAULTS : []))
+    void this.#faults.run(this.#world.spec.needs.indexFaults ?? (chance.chance(0.5) ? INDEX_FAULTS : []))
   }
 
   async check(): Promise<void> {
