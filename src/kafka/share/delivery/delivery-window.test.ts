@@ -91,6 +91,22 @@ test('a release that names its wait overrides the back-off, and an unattempted o
   assert.match(parseAcknowledgements([batch], { mayRenew: false, needsLock: false }) as string, /must wait at most/)
 })
 
+test('the next leader continues the wait of an unattempted release, which has the count of the last one', () => {
+  const window = windowOf()
+  const updates = [10, 100_000].map((waitMs, i) => {
+    acquire(window, 1, { ms: 10 * i })
+    const release = { firstOffset: 0, lastOffset: 0, type: RELEASE, isUnattempted: true, waitMs }
+    assert.equal(window.acknowledge('m', [release], at(10 * i)), undefined)
+    return window.takeUpdate()
+  })
+  for (const order of [updates, updates.toReversed()]) {
+    const stored = order.reduce((state, update) => mergeDeliveryProgress(state, update), EMPTY)
+    const next = new DeliveryWindow(packed(stored), RULES, at(20))
+    assert.equal(text(acquire(next, 1, { ms: 100_009 })), '')
+    assert.equal(text(acquire(next, 1, { ms: 100_010 })), '0-0#2')
+  }
+})
+
 test('below the start offset, an acknowledgement is ignored, or refused if it needs its lock', () => {
   const window = windowOf()
   acquire(window, 10)

@@ -173,7 +173,9 @@ export function mergeStateBatches(
     if (a === undefined && b === undefined) return merged
     at = Math.max(at, Math.min(a?.firstOffset ?? Infinity, b?.firstOffset ?? Infinity))
     const lastOffset = Math.min(lastUnchanged(a, at), lastUnchanged(b, at))
-    const winner = rankAt(a, at) >= rankAt(b, at) ? a! : b!
+    // An unattempted release keeps the delivery count, so of two waits with one count, the later one is the newer.
+    const lead = rankAt(a, at) - rankAt(b, at) || a!.retryAtMs - b!.retryAtMs
+    const winner = lead >= 0 ? a! : b!
     const isWhole = winner.firstOffset === at && winner.lastOffset === lastOffset
     appendBatch(merged, isWhole ? winner : { ...winner, firstOffset: at, lastOffset })
     at = lastOffset + 1
