@@ -69,7 +69,7 @@ export function deletableJobsOf(
     async finishedBelow(of, expired) {
       const finished = await services.share.finishedBelow(of, expired)
       const partition = services.partitions.getById(of.topicId, of.partition)
-      return (partition && (await services.deduplication.expiredBelow(partition, finished))) ?? 0
+      return partition === undefined ? 0 : (await services.deduplication.expiredBelow(partition, finished)).offset
     },
   }
 }

@@ -17,6 +17,7 @@ import type { ScheduledPartition } from '#kafka/schedule/scheduled-partition.ts'
 import type { RpcTransport } from '#log/peers/rpc.ts'
 import { admitIds, IDS_UNDECIDED, refusalOfIds } from './id-admission.ts'
 import { IdCheck } from './id-check.ts'
+import type { ExpiredIds } from './id-expiry.ts'
 import { IdLeader } from './id-leader.ts'
 import { FIND_ID_HOLDERS_RPC, FIND_ID_WINDOWS_RPC } from './id-rpc.ts'
 import { PartitionIds, type RecentIdMemory } from './partition-ids.ts'
@@ -136,10 +137,10 @@ export class DeduplicationService {
     return (await leader?.confirm()) ? leader!.ids?.offsetOfJob(jobId, this.#deadline()) : undefined
   }
 
-  /** See `PartitionIds.expiredBelow`. */
-  async expiredBelow(partition: Partition, below: number): Promise<number | undefined> {
-    if (!this.checksIds(partition) || below <= partition.log.logStart) return below
-    return this.#leaderOf(partition)?.ids?.expiredBelow(below, this.#options.env.clock.nowMs(), this.#deadline())
+  /** See `IdExpiry.expiredBelow`. */
+  async expiredBelow(partition: Partition, below: number): Promise<ExpiredIds> {
+    if (!this.checksIds(partition) || below <= partition.log.logStart) return { offset: below, isFinal: true }
+    return this.#leaderOf(partition)?.ids?.expiry.expiredBelow(below, ID_CHECK_MS_MAX) ?? { offset: 0, isFinal: false }
   }
 
   #deadline(): Deadline {

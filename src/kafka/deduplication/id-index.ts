@@ -80,18 +80,20 @@ export function holdersIn(batch: Uint8Array, partition: number, records?: Iterab
   return holders
 }
 
-/** The holders in one read of the committed log, and the offset after it. Fails as reads of the log do. */
+/**
+ * The holders in one read of the committed log, and the offset after it. `isTimedOnly` leaves out the batches in which no
+ * TTL counts. Fails as reads of the log do.
+ */
 export async function readHolders(
   replica: IndexedReplica,
-  from: number,
-  maxBytes: number,
+  { from, maxBytes, isTimedOnly = false }: { from: number; maxBytes: number; isTimedOnly?: boolean },
 ): Promise<{ readonly holders: QueuedIdHolder[]; readonly next: number }> {
   const read = await readLocalOrRemote(replica, { from: asOffset(from), below: replica.log.highWatermark, maxBytes })
   try {
     const holders = read.chunks.flatMap((chunk) =>
-      [...header.batchPositionsIn(chunk)].flatMap((at) =>
-        holdersIn(chunk.subarray(at, at + header.batchBytesAt(chunk, at)), replica.index),
-      ),
+      [...header.batchPositionsIn(chunk)]
+        .filter((at) => !isTimedOnly || appendTimeAt(chunk, at) !== undefined)
+        .flatMap((at) => holdersIn(chunk.subarray(at, at + header.batchBytesAt(chunk, at)), replica.index)),
     )
     return { holders, next: read.next }
   } finally {

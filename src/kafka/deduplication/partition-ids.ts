@@ -14,11 +14,11 @@ import type { KeyIndex } from '#kafka/key-index/key-index.ts'
 import { isReadFailure } from '#kafka/partition/errors.ts'
 import { ObjectStoreError } from '#foundation/objects/object-store.ts'
 import type { IdClaims } from './id-claims.ts'
+import { IdExpiry } from './id-expiry.ts'
 import { holdersIn, indexKeyOfId, indexKeysOfJob, readHolders } from './id-index.ts'
 
 /** What a remembered id takes beyond its text. */
 const HOLDER_BYTES = 200
-const SCAN_BYTES = 512 * 1024
 
 /** The memory of the recent ids of all partitions of a node. */
 export interface RecentIdMemory {
@@ -37,6 +37,7 @@ function unlessUnreadable(error: unknown): undefined {
 /** It serves one leader epoch. */
 export class PartitionIds {
   readonly index: KeyIndex
+  readonly expiry: IdExpiry
   readonly #claims: IdClaims
   readonly #memory: RecentIdMemory
   readonly #stopObserving: () => void
@@ -44,13 +45,12 @@ export class PartitionIds {
   readonly #recent = new Map<IdName, QueuedIdHolder>()
   #from: number
   #expected: { readonly batch: Uint8Array; readonly records: readonly BatchRecordIds[] } | undefined
-  /** No record below `offset` holds an id by its TTL, and the one at `offset` does until `untilMs`. */
-  #expired = { offset: 0, untilMs: 0 }
   #isClosed = false
 
   constructor(index: KeyIndex, claims: IdClaims, memory: RecentIdMemory) {
     const { log } = index.replica
     this.index = index
+    this.expiry = new IdExpiry(index)
     this.#claims = claims
     this.#memory = memory
     this.#from = log.logEnd.offset
@@ -60,6 +60,7 @@ export class PartitionIds {
   close(): void {
     this.#isClosed = true
     this.#stopObserving()
+    this.expiry.close()
     this.#forgetBelow(Infinity)
   }
 
@@ -109,29 +110,6 @@ export class PartitionIds {
     return Math.max(...offsets.map((offset) => (typeof offset === 'number' ? offset : -1)))
   }
 
-  /**
-   * The first offset whose record holds an id by a TTL that lasts beyond `nowMs`, at most `below`. Undefined if the deadline
-   * ends the search, which the next call continues.
-   */
-  async expiredBelow(below: number, nowMs: number, deadline: Deadline): Promise<number | undefined> {
-    const { index } = this
-    const { log } = index.replica
-    const end = Math.min(below, log.highWatermark)
-    await this.#reach(() => end, deadline)
-    if (index.hasReached(end) && index.isEmpty) return below
-    if (this.#expired.offset < log.logStart) this.#expired = { offset: log.logStart, untilMs: 0 }
-    while (this.#expired.untilMs <= nowMs && this.#expired.offset < end) {
-      const from = this.#expired.offset
-      const read = deadline.isExpired
-        ? undefined
-        : await readHolders(index.replica, from, SCAN_BYTES).catch(unlessUnreadable)
-      if (read === undefined || read.next <= from) return undefined
-      const held = read.holders.find(({ offset, untilMs }) => offset >= from && untilMs > nowMs)
-      this.#expired = held ?? { offset: read.next, untilMs: 0 }
-    }
-    return Math.min(below, this.#expired.offset)
-  }
-
   #reach(offset: () => number, deadline: Deadline): Promise<void> {
     return this.index.reach(offset, () => this.#isClosed, deadline)
   }
@@ -151,7 +129,7 @@ export class PartitionIds {
       if (offset < replica.log.logStart) continue
       if (offset >= read.next) {
         const limiter = index.services.limiters[offset < replica.log.localStart ? 'remoteReads' : 'localReads']
-        const { holders: all, next } = await limiter.within(() => readHolders(replica, offset, 1))
+        const { holders: all, next } = await limiter.within(() => readHolders(replica, { from: offset, maxBytes: 1 }))
         read = { next, holders: new Map(all.map((holder) => [`${holder.offset} ${holder.id}`, holder])) }
       }
       // Without that record, as after compaction, the id is free.

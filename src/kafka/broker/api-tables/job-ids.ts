@@ -30,9 +30,9 @@ export function jobIdsApi(services: Services): ServedApi {
       if (!partition.isLeader) return failed(ErrorCode.NOT_LEADER_OR_FOLLOWER)
       if (!deduplication.checksIds(partition)) return { ...unchecked, expiredBelow: below }
       const offset = jobId === null ? -1 : await deduplication.offsetOfJob(partition, jobId)
-      const expiredBelow = below <= 0 ? 0 : await deduplication.expiredBelow(partition, below)
-      if (offset === undefined || expiredBelow === undefined) return failed(ErrorCode.OFFSET_NOT_AVAILABLE, NOT_READ)
-      return { ...unchecked, checksIds: true, offset, expiredBelow }
+      const expired = await deduplication.expiredBelow(partition, Math.max(0, below))
+      if (offset === undefined || !expired.isFinal) return failed(ErrorCode.OFFSET_NOT_AVAILABLE, NOT_READ)
+      return { ...unchecked, checksIds: true, offset, expiredBelow: expired.offset }
     },
   }
   return defineServedApi(describeJobIdsApi, 'keep-repeats', handler, { each: { topic: [describe, read] } })
