@@ -1,5 +1,6 @@
 // Reads the ids that a record takes when it is appended (law R22 in docs/laws.md): a deduplication id, a job id, or both.
 
+import { REDRIVEN_FROM_HEADER } from '#foundation/base/features/queue-terms.ts'
 import {
   DEDUPLICATION_ID_BYTES_MAX,
   DEDUPLICATION_ID_HEADER,
@@ -46,8 +47,9 @@ const NAMES = [
   UNIQUE_GROUP_HEADER,
   ORIGIN_HEADER,
   SCHEDULE_ID_HEADER,
+  REDRIVEN_FROM_HEADER,
 ].map((name) => Buffer.from(name))
-const [ID, JOB_ID, TTL, GROUP, ORIGIN, SCHEDULE_ID] = [0, 1, 2, 3, 4, 5]
+const [ID, JOB_ID, TTL, GROUP, ORIGIN, SCHEDULE_ID, REDRIVEN_FROM] = [0, 1, 2, 3, 4, 5, 6]
 const COMMON_PREFIX = Buffer.from('chronik-deduplication-')
 const TTL_DIGITS_MAX = 15
 
@@ -81,7 +83,9 @@ export class RecordIdReader {
     for (let i = 0; i < lengths.length; i++) lengths[i] = -1
     this.#cursor.visitHeaders(this.#visit)
     const hasTtl = lengths[TTL]! >= 0
-    if (lengths[ORIGIN]! >= 0 || (lengths[ID]! < 0 && lengths[JOB_ID]! < 0 && !hasTtl)) return undefined
+    // A redrive has no origin if it copies another system's dead letter, or is by a client of 0.8.0.
+    const isRewritten = lengths[ORIGIN]! >= 0 || lengths[REDRIVEN_FROM]! >= 0
+    if (isRewritten || (lengths[ID]! < 0 && lengths[JOB_ID]! < 0 && !hasTtl)) return undefined
     const deduplicationId = this.#idOf('deduplication', ID, DEDUPLICATION_ID_BYTES_MAX)
     const jobId = this.#idOf('job', JOB_ID, SCHEDULE_ID_BYTES_MAX)
     const ttl = this.#textOf(TTL, 'latin1', TTL_DIGITS_MAX)

@@ -1,7 +1,7 @@
 // Turns a record into the request of a Standard Webhook.
 
-import { REDRIVEN_FROM_HEADER } from '#clients/client/redrive/redrive.ts'
 import type { ConsumedRecord } from '#clients/client/consumer/fetched-batch.ts'
+import { REDRIVEN_FROM_HEADER } from '#foundation/base/features/queue-terms.ts'
 import { idempotencyKeyOf } from '#foundation/records/idempotency-key.ts'
 import { standardWebhookHeaders } from '#foundation/security/webhooks/webhook-signatures.ts'
 import { type EndpointSettings, pushDeadLetterTopicOf } from './endpoint-settings.ts'

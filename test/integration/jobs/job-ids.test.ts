@@ -15,6 +15,7 @@ import { DEDUPLICATION_TTL_MS_MAX } from '#foundation/base/features/unique-job-t
 import { FeatureLevel, SUPPORTED_FEATURE_LEVELS } from '#foundation/base/format-level.ts'
 import { BATCH_IDS_MAX } from '#kafka/deduplication/deduplication-service.ts'
 import { SimCluster } from '#node/server/testing/sim-cluster.ts'
+import { lowerIndexLimits } from '../keys/keyed-topic.ts'
 import { App, CONFIG, numbers } from './app.ts'
 
 let app: App
@@ -116,6 +117,43 @@ test('clean and retention keep a job until the TTL of its id has ended, and Dele
   await app.settle(deleteRecordsBefore(app.admin, [{ topic: 'kept', partition: 0, offset: 3 }]))
   await add('again', timed('c'))
   assert.equal(await stored(), 'again')
+  await close()
+})
+
+test('retention and clean free a nearly full disk, which has stopped the index', async (context) => {
+  lowerIndexLimits(context)
+  const config = { ...CONFIG, 'log.retention.check.interval.ms': '1000' }
+  const filling = new App(await SimCluster.start({ nodes: 1, config }))
+  const { files } = filling.cluster.host(1)
+  // The disk is large, and has a little less than two reserves left.
+  files.usedBytes += 2 ** 32
+  files.capacityBytes = files.usedBytes + 500 * 2 ** 20
+  const queue = filling.queue('filling', { encoding: 'text' })
+  const addAndRun = async (count: number): Promise<void> => {
+    await filling.settle(Promise.all(numbers(count).map((i) => queue.add(`${i}`, { delay: 1 }))))
+    await filling.runJobs('filling', count, { encoding: 'text' })
+  }
+  await addAndRun(40)
+  await filling.settle(alterConfig(filling.admin, { type: 'topic', name: 'filling' }, { 'retention.ms': '1' }))
+  await filling.cluster.pass(10_000)
+  assert.equal(await filling.settle(valuesOf(filling, 'filling')), '')
+  await filling.settle(alterConfig(filling.admin, { type: 'topic', name: 'filling' }, { 'retention.ms': '-1' }))
+  await addAndRun(40)
+  assert.equal(await filling.settle(queue.clean(0)), 40)
+  await filling.settle(queue.close())
+})
+
+test('a redriven job takes no id, even without the header of its origin', async () => {
+  const { add, stored, close } = open('redriven')
+  await add('failed', timed('a'))
+  const transactional = new TransactionalProducer(app.admin, { transactionalId: 'redrive' })
+  await app.settle(transactional.init().then(() => transactional.begin()))
+  const texts = { 'deduplication-id': 'a', 'deduplication-ttl': 3_600_000, 'redriven-from': 'dlq.redriven/0/0' }
+  await app.settle(transactional.send(recordOf('redriven', 'again', texts)))
+  await app.settle(transactional.commit())
+  transactional.close()
+  await add('x', timed('a'))
+  assert.equal(await stored(), 'failed again')
   await close()
 })
 

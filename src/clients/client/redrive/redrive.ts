@@ -8,7 +8,7 @@
 import { DELIVER_AT_HEADER } from '#foundation/base/features/schedule-terms.ts'
 import { messageOfError } from '#foundation/base/error-text.ts'
 import { jobIdAt, type JobPlace } from '#foundation/base/features/job-ids.ts'
-import { redriveTopicOf, retryHeaderProblem } from '#foundation/base/features/queue-terms.ts'
+import { REDRIVEN_FROM_HEADER, redriveTopicOf, retryHeaderProblem } from '#foundation/base/features/queue-terms.ts'
 import { contentBytes } from '#foundation/records/content-bytes.ts'
 import { findTopicReaders } from '../admin/topic-readers.ts'
 import { describeTopics } from '../admin/topics.ts'
@@ -23,9 +23,6 @@ import { RecreatedTopicCheck } from './recreated-topic.ts'
 import { RedriveProgress, type ScannedOffset } from './redrive-progress.ts'
 import { RedriveWriter } from './redrive-writer.ts'
 import { RenamedQueueCheck } from './renamed-queue.ts'
-
-/** On a redriven record: `topic/partition/offset` of its dead letter. */
-export const REDRIVEN_FROM_HEADER = 'chronik-redriven-from'
 
 /** One id for all groups of a dead-letter topic, so that its progress topic has a single writer. */
 export const transactionalIdOf = (deadLetterTopic: string): string => `chronik-redrive-${deadLetterTopic}`

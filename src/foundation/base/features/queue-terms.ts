@@ -106,6 +106,9 @@ export const NEEDS_JOBS_LEVEL = `needs ${CHRONIK_FEATURE_NAME} ${FeatureLevel.KE
 export const defaultDeadLetterTopic = (queue: string, prefix = ''): string =>
   derivedTopicName((prefix || DEAD_LETTER_PREFIX_DEFAULT) + queue, '')
 
+/** On a redriven record: `topic/partition/offset` of its dead letter. */
+export const REDRIVEN_FROM_HEADER = 'chronik-redriven-from'
+
 /** Limits a batch of dead letters, because batches share the inter-node connection that carries Raft votes. */
 export const DEAD_LETTER_BYTES_MAX = 8 * 1024 * 1024
 
