@@ -100,7 +100,9 @@ export const queueListHandlers: Handlers<Operations> = {
       if (count < 0 || jobs === undefined)
         response.warnings.push(`The leader of partition ${partition} did not list its jobs.`)
       response.count += Math.max(0, count)
-      for (const job of jobs ?? []) response.jobs.push({ ...job, partition, memberId: job.memberId || null })
+      // A local leader also returns each job's error, which needs Read on the topic.
+      for (const { offset, deliveryCount, dueAtMs, memberId } of jobs ?? [])
+        response.jobs.push({ partition, offset, deliveryCount, dueAtMs, memberId: memberId || null })
     }
     return response
   },
