@@ -351,7 +351,7 @@ test('a receive gets only the heads of an ordered topic, and the group and the r
   assert.match((await api.call('redrive', { params, body: {} })).warnings.join(), /ordered by key/)
 })
 
-test("a queue's status leaves out what the caller may not read, and a search for an id has a time limit", async (t) => {
+test("a queue's status leaves out what the caller may not read, and a search for jobs has a time limit", async (t) => {
   const [name, topic, group] = ['shown', 'shown', 'shown-workers']
   const configs = { 'chronik.queue.enable': 'true', 'chronik.queue.backoff.ms': '600000' }
   await api.call('createTopic', { body: { name, partitions: 1, configs } })
@@ -369,10 +369,11 @@ test("a queue's status leaves out what the caller may not read, and a search for
   assert.deepEqual([partial.counts.dead, partial.counts.retrying, partial.jobs], [null, 0, null])
   assert.match(partial.warnings.join(), /^The dead jobs are unknown: /)
 
-  const lookUp = async () => (await api.refused('getJob', { params: { name, job: 'absent' }, query: { group } })).status
-  assert.equal(await lookUp(), 404)
+  await add(name, [{ value: 'waits' }])
+  const search = { params: { name }, query: { group, state: 'waiting' } }
+  assert.equal((await api.call('getJobs', search)).jobs.length, 1)
   t.mock.getter(Deadline.prototype, 'isExpired', () => true)
-  assert.equal(await lookUp(), 504)
+  assert.equal((await api.refused('getJobs', search)).status, 504)
 })
 
 test('priorities, the pause and cancellations bind HTTP workers', async () => {
