@@ -131,6 +131,7 @@ test('the library contains nothing of the broker, and loads no package but the c
   const modules = new Set([...code.matchAll(/^\/\/ src\/[^/]+\/([^/]+)\//gm)].map(([, name]) => name))
   assert.deepEqual([...modules].toSorted(), [
     'base',
+    'bullmq',
     'client',
     'env',
     'protocol',

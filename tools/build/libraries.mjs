@@ -3,14 +3,17 @@
 // `exports` and `typesVersions` of package.json, and one in tsconfig.build.json. Plain JavaScript, like its caller tools/build/bundle.mjs.
 
 import { readFileSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { join, posix } from 'node:path'
 
-/** `source` is bundled into `dist/lib/NAME.cjs`. It can't use top-level await. `types` replaces it as the source of the declarations. */
+/**
+ * `source` is bundled into `dist/lib/NAME.cjs`. It can't use top-level await. `types` replaces it as the source of the declarations.
+ * With `within`, it is mostly another library's code, and goes into that one's file, as its property NAME.
+ */
 export const LIBRARIES = [
   { name: 'chronik', source: 'src/node/server/embedded/library.ts', types: 'src/node/server/chronik.ts' },
   { name: 'testing', source: 'src/commands/test-cluster/start-cluster.ts' },
   { name: 'queue', source: 'src/clients/queue/library.ts' },
-  { name: 'bullmq', source: 'src/clients/bullmq/library.ts' },
+  { name: 'bullmq', source: 'src/clients/bullmq/library.ts', within: 'queue' },
   { name: 'keys', source: 'src/clients/keys/library.ts' },
 ]
 
@@ -25,6 +28,19 @@ const BANNER =
 function makeBundleable(file) {
   const code = readFileSync(file, 'utf8')
   writeFileSync(file, code.replaceAll(/\brequire\(("node:[\w/]+")\)/g, 'process.getBuiltinModule($1)'))
+}
+
+const withGuests = {
+  name: 'libraries within others',
+  setup(plugin) {
+    for (const { name, source, within } of LIBRARIES.filter((library) => library.within)) {
+      const host = LIBRARIES.find((library) => library.name === within).source
+      plugin.onLoad({ filter: new RegExp(`${host.replaceAll('/', '.')}$`) }, ({ path }) => {
+        const guest = JSON.stringify(posix.relative(posix.dirname(host), source))
+        return { contents: `${readFileSync(path, 'utf8')}\nexport * as ${name} from ${guest}\n`, loader: 'ts' }
+      })
+    }
+  },
 }
 
 export async function bundleLibraries(build, outDir, external) {
@@ -42,7 +58,11 @@ export async function bundleLibraries(build, outDir, external) {
   }
   await build({
     ...options,
-    entryPoints: [...options.entryPoints, KERBEROS_HELPER],
+    entryPoints: [
+      ...LIBRARIES.filter(({ within }) => !within).map(({ name, source }) => ({ in: source, out: name })),
+      KERBEROS_HELPER,
+    ],
+    plugins: [withGuests],
     format: 'cjs',
     outExtension: { '.js': '.cjs' },
     define: {
@@ -52,10 +72,12 @@ export async function bundleLibraries(build, outDir, external) {
     },
     banner: { js: BANNER },
   })
-  for (const name of ['queue', 'bullmq', 'keys']) makeBundleable(join(outDir, 'lib', `${name}.cjs`))
+  for (const name of ['queue', 'keys']) makeBundleable(join(outDir, 'lib', `${name}.cjs`))
   // esbuild lists the exports only of an ES module.
   const { metafile } = await build({ ...options, format: 'esm', write: false, metafile: true })
-  for (const { name, source } of LIBRARIES) {
+  for (const { name, source, within } of LIBRARIES) {
+    if (within)
+      writeFileSync(join(outDir, 'lib', `${name}.cjs`), `module.exports = require('./${within}.cjs').${name}\n`)
     const { exports } = Object.values(metafile.outputs).find(({ entryPoint }) => entryPoint === source)
     const code = `import library from './${name}.cjs'\nexport const { ${exports.join(', ')} } = library\n`
     writeFileSync(join(outDir, 'lib', `${name}.mjs`), code)

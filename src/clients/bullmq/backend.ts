@@ -267,7 +267,7 @@ export class ChronikBackend extends BackendBase {
   }
 
   /** Each of the next two does all the work, and so returns the cursor 0. */
-  async retryFinishedJobs(state: FinishedState = 'failed', _count?: number, beforeMs = this.#nowMs): Promise<number> {
+  async retryFinishedJobs(state: FinishedState = 'failed', _count?: number, beforeMs = Infinity): Promise<number> {
     await this.call(() => this.#changes.forEach([state], { beforeMs }, (job) => this.#retry(job, {})))
     return 0
   }
@@ -302,7 +302,9 @@ export class ChronikBackend extends BackendBase {
     return this.#untilNone(states, async (job) => job.json.repeatJobKey === undefined && this.#remove(job, false), true)
   }
 
-  cleanJobsByState(type: string, beforeMs: number, limit?: number): Promise<string[]> {
+  cleanJobsByState(type: string, givenMs: number, limit?: number): Promise<string[]> {
+    // Without a grace, all jobs go. An outcome has the time of its publication, which follows its worker's event.
+    const beforeMs = givenMs >= this.#nowMs - 1 ? Infinity : givenMs
     const state = stateOf(type)
     return this.call(async () => {
       // As in BullMQ, a job with a lock stays.
