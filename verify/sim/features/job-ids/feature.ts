@@ -100,7 +100,13 @@ class JobIdWorkload implements FeatureHooks {
     for (let number = 0; number < 4; number++) {
       const run = async (client: Client): Promise<void> => {
         const deliveryTimeoutMs = client.chance.pick([300, 5000])
-        const options = { lingerMs: 0, deliveryTimeoutMs, isolatesRefusals: true, autoCreateTopics: false }
+        const options = {
+          lingerMs: 0,
+          deliveryTimeoutMs,
+          requestTimeoutMs: 5000,
+          isolatesRefusals: true,
+          autoCreateTopics: false,
+        }
         const sender = { client, number, producer: new Producer(client.cluster, options) }
         while (world.isFaulty) {
           await (number === 0 ? this.#addAroundRelease(sender) : this.#addSome(sender))
