@@ -307,10 +307,12 @@ export class ChronikBackend extends BackendBase {
     const beforeMs = givenMs >= this.#nowMs - 1 ? Infinity : givenMs
     const state = stateOf(type)
     return this.call(async () => {
-      // As in BullMQ, a job with a lock stays.
+      // As in BullMQ, a job with a lock stays, and so does a scheduler's unfinished job.
       const states = state === undefined || state === 'active' ? [] : [state]
-      const ids = await this.#changes.forEach(states, { beforeMs, limit: limit || Infinity, omitsData: true }, (job) =>
-        this.#remove(job, false),
+      const ids = await this.#changes.forEach(
+        states,
+        { beforeMs, limit: limit || Infinity, omitsData: true },
+        async (job) => (isFinishedState(job.state) || job.json.repeatJobKey === undefined) && this.#remove(job, false),
       )
       await this.store.publish({ event: 'cleaned', count: ids.length })
       return ids
