@@ -17,7 +17,6 @@ const GROWTH_BYTES_MAX = 5
  * The minimum size of a record: one byte each for length, attributes, timestamp, offset, key, value and header count.
  */
 const RECORD_BYTES_MIN = 7
-const TOO_LARGE = Symbol('the records exceed the limit')
 
 /**
  * Validates a produced batch, repairing it first if necessary. Returns the validation result with the batch that it
@@ -32,12 +31,11 @@ export function validateOrRepairBatch(
     return { records: sent, valid }
   const records = repairedBatch(sent, rules)
   if (records === undefined) return { records: sent, valid }
-  if (records === TOO_LARGE) return { records: sent, valid: { ...valid, decompressesTooFar: true } }
   return { records, valid: validateProducedBatch(records, rules) }
 }
 
 /** Returns undefined if the batch is corrupt or has nothing to repair. */
-function repairedBatch(sent: Uint8Array, rules: ValidationRules): Uint8Array | typeof TOO_LARGE | undefined {
+function repairedBatch(sent: Uint8Array, rules: ValidationRules): Uint8Array | undefined {
   const length = header.completeBatchSizeAt(sent, 0)
   if (length === undefined || length > rules.batchBytesMax) return undefined
   // Do not repair by dropping a truncated second batch, as Kafka does, because that would acknowledge records that were
@@ -48,7 +46,7 @@ function repairedBatch(sent: Uint8Array, rules: ValidationRules): Uint8Array | t
   // Verify the original CRC first, because the repair computes a new CRC that would hide any corruption.
   if (crc32c(batch.subarray(header.ATTRIBUTES_FIELD_POS)) !== header.crcAt(batch, 0)) return undefined
   const payload = repairedPayload(batch, rules.uncompressedBytesMax)
-  if (payload === undefined || payload === TOO_LARGE) return payload
+  if (payload === undefined) return undefined
   const repaired = assembleBatchWithCrc(repairedHead(batch, rules), payload)
   return Buffer.compare(repaired, sent) === 0 ? undefined : repaired
 }
@@ -74,13 +72,13 @@ function repairedHead(batch: Uint8Array, { timestampType }: ValidationRules): Ui
 /**
  * Returns the repaired records, compressed with the batch's original codec, or undefined if they cannot be repaired.
  */
-function repairedPayload(batch: Uint8Array, bytesMax: number): Uint8Array | typeof TOO_LARGE | undefined {
+function repairedPayload(batch: Uint8Array, bytesMax: number): Uint8Array | undefined {
   const codec = codecOf(header.codecIdAt(batch, 0))
   if (codec === undefined) return undefined
   const sent = batch.subarray(header.BATCH_HEADER_BYTES)
   const strict = decompress(codec, sent, bytesMax)
   const payload = strict.kind === 'corrupt' ? decompress(codec, sent, bytesMax, 'lenient') : strict
-  if (payload.kind !== 'ok') return payload.kind === 'too-large' ? TOO_LARGE : undefined
+  if (payload.kind !== 'ok') return undefined
   const count = header.recordCountAt(batch, 0)
   const records = areWellFormed(payload.bytes, count) ? payload.bytes : renumbered(payload.bytes, count)
   const isSame = strict.kind === 'ok' && records !== undefined && Buffer.compare(records, payload.bytes) === 0

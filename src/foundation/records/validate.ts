@@ -6,7 +6,7 @@
 import { assert } from '#foundation/base/assert.ts'
 import { crc32c } from '#foundation/base/crc32c.ts'
 import * as header from './batch-header.ts'
-import { codecOf, inspectDecompressed, inspectIfSmall, type Codec } from './codecs.ts'
+import { codecOf, decompress, inspectDecompressed, inspectIfSmall, type Codec } from './codecs.ts'
 import { RecordCursor } from './record-cursor.ts'
 import { canAddTimestampExactly, recordTimestamp } from './timestamps.ts'
 
@@ -104,6 +104,30 @@ export function summarizeCompressedBatch(bytes: Uint8Array): RecordsSummary | un
     const summary = summarizeRecords(new RecordCursor(payload, 0, payload.length), bytes)
     return 'kind' in summary ? undefined : summary
   })
+}
+
+/**
+ * Decompresses a batch as its validation and repair would. Returns undefined if that takes more than `bytesMax`. A
+ * malformed batch has no summary, and one that can't be decompressed counts as `bytesMax`.
+ */
+export function measureCompressedBatch(
+  bytes: Uint8Array,
+  bytesMax: number,
+): { readonly bytes: number; readonly summary?: RecordsSummary } | undefined {
+  const codec = codecOf(header.codecIdAt(bytes, 0))
+  if (codec === undefined) return { bytes: 0 }
+  const length = header.completeBatchSizeAt(bytes, 0)
+  if (length === undefined) return { bytes: 0 }
+  const compressed = bytes.subarray(header.BATCH_HEADER_BYTES, length)
+  const strict = inspectDecompressed(codec, compressed, bytesMax, (payload) => {
+    if (payload.kind !== 'ok') return payload.kind
+    const summary = summarizeRecords(new RecordCursor(payload.bytes, 0, payload.bytes.length), bytes)
+    return 'kind' in summary ? { bytes: payload.bytes.length } : { bytes: summary.bytes, summary }
+  })
+  if (strict !== 'corrupt') return strict === 'too-large' ? undefined : strict
+  const lenient = decompress(codec, compressed, bytesMax, 'lenient')
+  if (lenient.kind === 'too-large') return undefined
+  return { bytes: lenient.kind === 'ok' ? lenient.bytes.length : bytesMax }
 }
 
 /** Checks that the input is exactly one complete v2 batch with a valid CRC. */

@@ -37,8 +37,6 @@ export interface PrepareOptions {
   /** zstd needs Produce v7 (KIP-110). */
   readonly zstdAllowed: boolean
   readonly summaries?: BatchSummaries | undefined
-  /** Replaces the topic's limit on the decompressed size. */
-  readonly uncompressedBytesMax?: number | undefined
 }
 
 export interface PreparedBatch {
@@ -50,19 +48,15 @@ export interface PreparedBatch {
   readonly valid: ValidBatch
 }
 
-export type PrepareResult = PreparedBatch | (ProduceRefused & { readonly decompressesTooFar?: true | undefined })
-
 export function prepareBatch(
   sent: Uint8Array,
   config: BatchConfigs,
   options: PrepareOptions,
   nowMs: number,
-): PrepareResult {
+): PreparedBatch | ProduceRefused {
   const { records, valid } = validateOrRepairBatch(sent, rulesFor(config, options, nowMs))
   if (valid.kind === 'invalid') {
-    const { message, recordErrors, decompressesTooFar } = valid
-    const refusal = { kind: 'refused', error: ErrorCode[valid.error], message, recordErrors } as const
-    return decompressesTooFar ? { ...refusal, decompressesTooFar } : refusal
+    return { kind: 'refused', error: ErrorCode[valid.error], message: valid.message, recordErrors: valid.recordErrors }
   }
   const stored = withTopicCompression(records, valid, config)
   return sizeProblem(stored, config) ?? { kind: 'prepared', records, stored, valid }
@@ -76,7 +70,7 @@ function rulesFor(config: BatchConfigs, options: PrepareOptions, nowMs: number):
     timestampAfterMaxMs: config['message.timestamp.after.max.ms'],
     batchBytesMax: Math.min(config['max.message.bytes'], BATCH_BYTES_MAX),
     // A batch that the topic would accept uncompressed is also accepted compressed.
-    uncompressedBytesMax: options.uncompressedBytesMax ?? Math.max(UNCOMPRESSED_BYTES_MAX, config['max.message.bytes']),
+    uncompressedBytesMax: Math.max(UNCOMPRESSED_BYTES_MAX, config['max.message.bytes']),
     decompressedRecordBytesMax: config['max.decompressed.message.bytes'],
     keyRequired: config['cleanup.policy'].includes('compact'),
     zstdAllowed: options.zstdAllowed,

@@ -55,7 +55,7 @@ export class ProduceHandler implements ApiHandler<Request, Response> {
     '**Rejected, unlike in Kafka:** a producer id above 2^53, a batch that decompresses to more than both 64 MiB ' +
       'and `max.message.bytes`, and a truncated second batch, which Kafka discards silently.',
     '**A batch that decompresses to more than 8 MiB** waits for a thread, and gets `NOT_ENOUGH_REPLICAS` if its turn ' +
-      'does not come in time. So does the first attempt of one whose framing understates that size.',
+      'does not come in time. With `acks=0`, it waits however long that takes.',
     '**Timestamps** beyond ±2^53 reach consumers unchanged, but retention and ListOffsets use the nearest value ' +
       'within that range.',
     '**`chronik restore`** sends the start offset of the batches that it restores in a Chronik-specific tagged ' +
@@ -94,7 +94,9 @@ export class ProduceHandler implements ApiHandler<Request, Response> {
     if (isKeyed) context.onKeyedProduce?.()
     // Look up and authorize the topics.
     operation.resolve()
-    this.#shared.services.largeBatches.mark(operation.batches)
+    // A quota on request time would not see the time of another thread.
+    const summaries = context.charge?.countsTime === true ? undefined : context.summaries
+    this.#shared.services.largeBatches.mark(operation.batches, summaries)
     if (!operation.batches.some((batch) => mayWaitBeforeAppend(this.#shared.services, batch)))
       return this.#append(operation)
     // Copy the records out of the request's frame before they wait.

@@ -7,8 +7,9 @@ import type { Env } from '#foundation/env/env.ts'
 import { QuietLog } from '#foundation/env/quiet-log.ts'
 import { WorkerQueue } from '#foundation/env/worker-queue.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
-import { BATCH_HEADER_BYTES, crcAt } from '#foundation/records/batch-header.ts'
+import { BATCH_HEADER_BYTES, codecIdAt } from '#foundation/records/batch-header.ts'
 import { expectedDecompressedBytes, SMALL_BATCH_BYTES_MAX } from '#foundation/records/expected-size.ts'
+import { type BatchSummaries, measureCompressedBatch } from '#foundation/records/validate.ts'
 import { principalText } from '#foundation/security/identity/principal.ts'
 import { type BatchConfigs, batchConfigsOf, prepareBatch } from '#kafka/partition/prepare-batch.ts'
 import type { ProduceRefused } from '#kafka/partition/produce.ts'
@@ -20,7 +21,6 @@ import { mayBeAppended } from './schema-ids.ts'
 
 /** The event loop decompresses this much for one request. Its further compressed batches count as large. */
 const REQUEST_BYTES_MAX = 32 * 1024 * 1024
-const UNDERSTATED_MAX = 1000
 const THREAD = { heapMegabytesMax: 256, timeoutMs: 600_000, idleMs: 30_000, lengthMax: 1, sizeMax: 1 }
 const LOG_INTERVAL_MS = 60_000
 const loadProgram = () => import('./large-batch-program.ts')
@@ -32,6 +32,7 @@ const NOT_PREPARED: ProduceRefused = {
   message: 'the batch is large when decompressed, and could not be validated yet',
   recordErrors: [],
 }
+const UNPREPARED = { configs: '', result: NOT_PREPARED }
 
 /** Who shares a thread's time with whom. */
 export const senderOf = ({ principal, clientHost, clientId }: ProduceContext): string =>
@@ -47,8 +48,7 @@ export class LargeBatches {
   readonly #thread: WorkerQueue<LargeBatchJob, LargeBatchResult>
   /** By the batch's bytes, with the configs that the result is valid for. */
   readonly #results = new WeakMap<Uint8Array, { readonly configs: string; readonly result: LargeBatchResult }>()
-  /** The CRCs of the latest batches that were larger than their framing said, so that their retries count as large. */
-  readonly #understated = new Set<number>()
+  #isClosed = false
 
   constructor(env: Env) {
     this.#env = env
@@ -56,15 +56,24 @@ export class LargeBatches {
     this.#thread = new WorkerQueue(env, { program: loadProgram, ...THREAD })
   }
 
-  /** Sets `isLarge` on the batches of a request. */
-  mark(batches: readonly ProduceEntry[]): void {
+  /**
+   * Sets `isLarge` on the batches of a request. The framing of one may understate its size, so the others are decompressed
+   * here, while the request can still wait. They keep a `summary`, which saves their append that work.
+   */
+  mark(batches: readonly ProduceEntry[], summaries?: BatchSummaries): void {
     let bytesLeft = REQUEST_BYTES_MAX
     for (const batch of batches) {
-      const { records } = batch
-      if (records === null || records.length < BATCH_HEADER_BYTES || batch.isRestore) continue
-      const bytes = expectedDecompressedBytes(records)
-      batch.isLarge = bytes > Math.min(SMALL_BATCH_BYTES_MAX, bytesLeft) || this.#understated.has(crcAt(records, 0))
-      if (!batch.isLarge) bytesLeft -= bytes
+      const { records, target } = batch
+      if (records === null || records.length < BATCH_HEADER_BYTES || codecIdAt(records, 0) === 0 || batch.isRestore)
+        continue
+      const bytesMax = Math.min(SMALL_BATCH_BYTES_MAX, bytesLeft)
+      batch.isLarge = bytesMax <= 0 || expectedDecompressedBytes(records) > bytesMax
+      if (batch.isLarge || (typeof target === 'number' && target !== ErrorCode.NOT_LEADER_OR_FOLLOWER)) continue
+      const summary = summaries?.summaryOf(records)
+      const measured = summary ? { bytes: summary.bytes, summary } : measureCompressedBatch(records, bytesMax)
+      batch.summary = measured?.summary
+      batch.isLarge = measured === undefined
+      bytesLeft -= measured?.bytes ?? bytesMax
     }
   }
 
@@ -74,7 +83,7 @@ export class LargeBatches {
     const { batches, context, zstdAllowed } = operation
     const untilMs = this.#env.clock.monotonicMs() + waitMs
     const large = batches.filter(({ isLarge }) => isLarge)
-    for (const { records } of large) this.#results.set(records!, { configs: '', result: NOT_PREPARED })
+    for (const { records } of large) this.#results.set(records!, UNPREPARED)
     return (async () => {
       for (const batch of large) {
         await this.turns.run(senderOf(context), async () => {
@@ -92,25 +101,19 @@ export class LargeBatches {
     })()
   }
 
-  /** `prepareBatch` for the event loop, which never decompresses a large batch. */
-  readonly prepare: typeof prepareBatch = (sent, config, { zstdAllowed, summaries }, nowMs) => {
+  /** `prepareBatch` for the event loop. It decompresses a large batch only if the topic's configs have just changed. */
+  readonly prepare: typeof prepareBatch = (sent, config, options, nowMs) => {
     const known = this.#results.get(sent)
-    if (known !== undefined) {
-      const { configs, result } = known
-      if (configs !== keyOf(config)) return NOT_PREPARED
-      if (result.kind === 'refused') return result
-      const records = result.repaired ?? sent
-      return { kind: 'prepared', records, stored: result.recompressed ?? records, valid: result.valid }
-    }
-    const uncompressedBytesMax = Math.max(SMALL_BATCH_BYTES_MAX, sent.length)
-    const result = prepareBatch(sent, config, { zstdAllowed, summaries, uncompressedBytesMax }, nowMs)
-    if (result.kind === 'prepared' || !result.decompressesTooFar) return result
-    this.#understated.add(crcAt(sent, 0))
-    if (this.#understated.size > UNDERSTATED_MAX) this.#understated.delete(this.#understated.values().next().value!)
-    return NOT_PREPARED
+    if (known === UNPREPARED) return NOT_PREPARED
+    if (known === undefined || known.configs !== keyOf(config)) return prepareBatch(sent, config, options, nowMs)
+    const { result } = known
+    if (result.kind === 'refused') return result
+    const records = result.repaired ?? sent
+    return { kind: 'prepared', records, stored: result.recompressed ?? records, valid: result.valid }
   }
 
   close(): Promise<void> {
+    this.#isClosed = true
     return this.#thread.close()
   }
 
@@ -118,7 +121,7 @@ export class LargeBatches {
     try {
       const outcome = await this.#thread.run(job, 1)
       if (outcome.kind === 'done') return outcome.response
-      if (outcome.kind === 'stopped') return NOT_PREPARED
+      if (this.#isClosed) return NOT_PREPARED
       throw new Error(`the outcome was ${outcome.kind}`)
     } catch (error) {
       const message = 'the thread for large batches failed, so the event loop validates a large batch'

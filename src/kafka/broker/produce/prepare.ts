@@ -59,10 +59,20 @@ export function prepareProduce<Result>(
       return proceed()
     })
   }
-  return after(whenLoaded(shared, batches), timeoutMs, () => {
+  // With acks=0, an error would lose the batch, so its turn has no deadline. It comes first, so that the checks are recent.
+  const afterLarge = (proceed: Next) => () => {
+    const prepared = operation.acks === 0 ? services.largeBatches.begin(operation, Infinity) : undefined
+    if (prepared === undefined) return proceed()
+    return prepared.then(() => {
+      operation.resolve()
+      return proceed()
+    })
+  }
+  const checkAndAppend: Next = () => {
     const checks = checkSchemaIds(services, batches)
     const targetChecks = checkTargetSchemaIds(services, operation)
-    const largeAnswered = services.largeBatches.begin(operation, localCommitTimeoutMs(timeoutMs))
+    const largeAnswered =
+      operation.acks === 0 ? undefined : services.largeBatches.begin(operation, localCommitTimeoutMs(timeoutMs))
     const payloads = checkPayloads(services, operation)
     const { ids, answered } = checkUniqueIds(services, operation) ?? {}
     const idChecks = IdChecks.begin(services, operation)
@@ -89,7 +99,8 @@ export function prepareProduce<Result>(
         )
       })
     return idChecks === undefined ? proceed() : idChecks.until(proceed)
-  })
+  }
+  return after(whenLoaded(shared, batches), timeoutMs, afterLarge(checkAndAppend))
 }
 
 /**

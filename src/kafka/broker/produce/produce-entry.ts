@@ -8,6 +8,7 @@ import type { Partition } from '#kafka/partition/partition.ts'
 import { ErrorCode, errorMessage } from '#foundation/protocol/error-codes.ts'
 import type { RequestOf } from '#foundation/protocol/message.ts'
 import type { produce } from '#foundation/protocol/messages/produce.ts'
+import type { RecordsSummary } from '#foundation/records/validate.ts'
 import { allowsOnCluster } from '#foundation/security/acls/authorizer.ts'
 import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
 import type { KnownLeader } from '../cluster-view.ts'
@@ -50,6 +51,8 @@ export class ProduceEntry {
 
   /** Set by `LargeBatches` if its thread is to prepare the batch. */
   isLarge = false
+  /** Of a compressed batch that is not large, if its records are well-formed. */
+  summary: RecordsSummary | undefined
 
   /** REQUEST_TIMED_OUT until the outcome is known (law R9 in docs/laws.md). */
   errorCode: ErrorCode = ErrorCode.REQUEST_TIMED_OUT

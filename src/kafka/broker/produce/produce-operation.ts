@@ -184,7 +184,8 @@ export class ProduceOperation {
   }
 
   #produce(i: number, partition: Partition, records: Uint8Array | null): void {
-    const { version, charge, summaries } = this.context
+    const { version } = this.context
+    const { summary } = this.batches[i]!
     const { services } = this.#shared
     const refusal = mayRejectPayloads(partition)
       ? payloadRefusal(services, partition, records, this.#prepared?.payloads)
@@ -205,8 +206,7 @@ export class ProduceOperation {
         inSyncReplicas: this.#inSyncCount(partition),
         zstdAllowed: this.zstdAllowed,
         prepare: services.largeBatches.prepare,
-        // A quota on request time would not see the time of another thread.
-        summaries: charge?.countsTime === true ? undefined : summaries,
+        summaries: summary && { summaryOf: (batch) => (batch === records ? summary : undefined) },
         throttle: this,
         host: services.host,
         level: activeFeatureLevelOf(services.controller.image),
