@@ -9,6 +9,8 @@ export interface Column<T> {
   readonly title: string
   /** The sort key. Absent for a column of links or buttons. */
   readonly value?: (row: T) => string | number | null
+  /** Whether a column without a sort key shows its title. */
+  readonly isTitled?: boolean
   readonly show?: (row: T) => ComponentChildren
   readonly number?: boolean
   /** Whether to hide the column on narrow screens. */
@@ -83,7 +85,7 @@ function Heading<T>(props: {
   if (column.value === undefined)
     return (
       <th>
-        <span class="hidden">{column.title}</span>
+        <span class={column.isTitled === true ? undefined : 'hidden'}>{column.title}</span>
       </th>
     )
   const chosen = order.column === index

@@ -11,7 +11,7 @@ import { Page } from '../parts/page.tsx'
 import { Search } from '../parts/search.tsx'
 import { type Column, SortedTable } from '../parts/sorting.tsx'
 import { EmptyPlaceholder, QueryResultView, WarningBanner } from '../parts/state.tsx'
-import { count, duration, formatDateTime, UNKNOWN } from '../words/format.ts'
+import { count, duration, formatDateTime, formatDateToSecond, UNKNOWN } from '../words/format.ts'
 import { escapeInvisibleCharacters } from '../words/visible.ts'
 import type { ViewProps } from './views.ts'
 
@@ -43,7 +43,7 @@ const COLUMNS: readonly Column<GroupRow>[] = [
     number: true,
     minor: true,
   },
-  { title: 'Last error', show: (group) => <LastError endpoint={nameOf(group)} /> },
+  { title: 'Last error', isTitled: true, show: (group) => <LastError endpoint={nameOf(group)} /> },
 ]
 
 export function PushEndpoints({ query: { search = '' } }: ViewProps) {
@@ -85,12 +85,15 @@ function LastError({ endpoint }: { readonly endpoint: string }) {
       }),
     REFRESH_MS,
   )
-  if (data === undefined) return <span title={error?.message}>{error && 'not readable'}</span>
-  if (data === null) return <>none reported</>
+  if (data === undefined) return <span title={error?.message}>{error && `${PUSH_ERRORS_TOPIC} is not readable`}</span>
+  if (data === null) return <span class="quiet">no error reported</span>
   const text = data.value !== null && 'text' in data.value ? data.value.text : ''
   return (
     <>
-      {formatDateTime(data.timestampMs)}: <bdi class="job-error">{escapeInvisibleCharacters(text)}</bdi>
+      <bdi class="job-error">{escapeInvisibleCharacters(text)}</bdi>
+      <time class="quiet" dateTime={new Date(data.timestampMs).toISOString()} title={formatDateTime(data.timestampMs)}>
+        {formatDateToSecond(data.timestampMs)}
+      </time>
     </>
   )
 }

@@ -27,14 +27,19 @@ async function endpointsShown({ console, cluster }: ConsoleFixture): Promise<voi
     console.same(
       'the endpoints',
       async () =>
-        (await console.rows('Push endpoints')).map((row) => [...row.slice(0, 3), row[4]?.replace(/^.*\d: /, '')]),
+        (await console.rows('Push endpoints')).map((row) => [
+          ...row.slice(0, 3),
+          row[4]?.replace(/\d{4}-\d\d-\d\d .*$/, ''),
+        ]),
       async () => [
         ['down', processes, '3', 'the endpoint responded with status 503'],
-        ['up', processes, '0', 'none reported'],
+        ['up', processes, '0', 'no error reported'],
       ],
     )
   try {
     await shows('1')
+    await console.page.setViewportSize({ width: 400, height: 700 })
+    await console.page.screenshot({ path: '/tmp/p2-push2.png' })
     await pusher.stop()
     await shows('none')
   } finally {
