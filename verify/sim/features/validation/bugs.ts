@@ -1,6 +1,8 @@
 // Planted bugs of the validation thread.
 
+import { WorkerQueue } from '#foundation/env/worker-queue.ts'
 import { EarlyValidation } from '#kafka/broker/connection/early-validation.ts'
+import type { LargeBatchJob } from '#kafka/broker/produce/large-batch-program.ts'
 import type { Bug } from '../../world/bug.ts'
 import { replaceMethod } from '../../world/replace.ts'
 
@@ -24,6 +26,15 @@ export const VALIDATION_BUGS: readonly Bug[] = [
       replaceMethod(EarlyValidation.prototype, 'summaryOf', (_self, summaryOf, args) => {
         const summary = summaryOf(...args)
         return summary && { ...summary, isKeyMissing: false }
+      }),
+  },
+  {
+    name: 'large-batch-without-rules',
+    what: "the thread for large batches does not get the topic's cleanup.policy",
+    plant: () =>
+      replaceMethod(WorkerQueue.prototype, 'run', (_self, run, [request, ...rest]) => {
+        const job = request as Partial<LargeBatchJob>
+        return run(job.config ? { ...job, config: { ...job.config, 'cleanup.policy': ['delete'] } } : job, ...rest)
       }),
   },
   {

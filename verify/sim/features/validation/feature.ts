@@ -6,6 +6,7 @@ import { SharedTasks } from '#foundation/env/shared-tasks.ts'
 import { APIS } from '#foundation/protocol/apis.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { EarlyValidation } from '#kafka/broker/connection/early-validation.ts'
+import { LargeBatches } from '#kafka/broker/produce/large-batches.ts'
 import { type SampleBatch, sampleBatches, STRICT_TOPIC_CONFIGS } from '#kafka/broker/testing/compressed-batches.ts'
 import { type Client, ignoreTransientError } from '../../client/client.ts'
 import { NODE_PORT, nodeHost } from '../../cluster/node.ts'
@@ -17,6 +18,7 @@ import { VALIDATION_BUGS } from './bugs.ts'
 const TOPIC = 'validated'
 const PARTITIONS = 2
 const PRODUCERS_PER_NODE = 2
+const LARGE_CHANCE = 0.05
 const SETTLE_MS = 3_000
 /** The errors of validation. Any other comes from a fault. */
 const VERDICTS: ReadonlySet<number> = new Set([ErrorCode.NONE, ErrorCode.INVALID_RECORD, ErrorCode.INVALID_TIMESTAMP])
@@ -27,7 +29,14 @@ export const validation: Feature = {
   name: 'validation',
   bugs: VALIDATION_BUGS,
   moments: ['pipeline'],
-  counters: ['summarized batches', 'waits for the thread', 'tasks taken back', 'accepted batches', 'refused batches'],
+  counters: [
+    'summarized batches',
+    'waits for the thread',
+    'tasks taken back',
+    'accepted batches',
+    'refused batches',
+    'large batches',
+  ],
   needs: { tiers: false },
   create(world) {
     const chance = world.simulation.chance.split('spare cores')
@@ -35,6 +44,7 @@ export const validation: Feature = {
       host.spareCore = { stepMsMax: chance.pick([0.01, 0.5, 5, 30]), deathChance: chance.pick([0, 0.002, 0.01]) }
     }
     countPaths(world)
+    treatSomeBatchesAsLarge(world)
     const samples = sampleBatches(chance)
     const producers: Promise<void>[] = []
     return {
@@ -55,6 +65,21 @@ export const validation: Feature = {
       },
     }
   },
+}
+
+/** Real ones would make a run slow. */
+function treatSomeBatchesAsLarge(world: World): void {
+  const chance = world.simulation.chance.split('large batches')
+  world.instrument(
+    replaceMethod(LargeBatches.prototype, 'mark', (_self, mark, args) => {
+      mark(...args)
+      for (const batch of args[0]) {
+        if (batch.topic !== TOPIC || !chance.chance(LARGE_CHANCE)) continue
+        batch.isLarge = true
+        world.count('large batches')
+      }
+    }),
+  )
 }
 
 function countPaths(world: World): void {
