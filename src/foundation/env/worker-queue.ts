@@ -29,6 +29,8 @@ export interface RequestLimits {
   readonly timeoutMsMin?: number
   /** Returns the step that the thread is in. It needs `cpuTime`. */
   readonly currentStep?: (() => WorkerStep | undefined) | undefined
+  /** See `WorkerThread.run`. */
+  readonly transfer?: readonly ArrayBuffer[]
 }
 
 export type QueuedOutcome<Response> =
@@ -99,7 +101,8 @@ export class WorkerQueue<Request, Response> {
     return result
   }
 
-  async #execute(request: Request, { timeoutMsMin = 0, currentStep }: RequestLimits): Promise<QueuedOutcome<Response>> {
+  async #execute(request: Request, limits: RequestLimits): Promise<QueuedOutcome<Response>> {
+    const { timeoutMsMin = 0, currentStep, transfer } = limits
     const { cpuTime } = this.#options
     const startMs = this.#thread === undefined ? (cpuTime?.startMs ?? 0) : 0
     const timeoutMs = Math.max(this.#options.timeoutMs, timeoutMsMin, startMs)
@@ -117,7 +120,7 @@ export class WorkerQueue<Request, Response> {
         : this.#afterCpuTime(this.#thread, timeoutMs, currentStep, expire, timeout.reject)
     let outcome: QueuedOutcome<Response> | undefined
     try {
-      outcome = await Promise.race([this.#thread.run(request), timeout.promise])
+      outcome = await Promise.race([this.#thread.run(request, transfer), timeout.promise])
       return outcome
     } finally {
       timer.cancel()

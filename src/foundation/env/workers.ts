@@ -29,9 +29,9 @@ export type WorkerOutcome<Response> =
 export interface WorkerThread<Request, Response> {
   /**
    * One request at a time. Rejects if the handler throws. After any outcome but `done`, the thread accepts no more
-   * requests.
+   * requests. The request's buffers in `transfer` move to the thread, instead of being copied twice.
    */
-  run(request: Request): Promise<WorkerOutcome<Response>>
+  run(request: Request, transfer?: readonly ArrayBuffer[]): Promise<WorkerOutcome<Response>>
   /** The CPU time that the thread has used so far. Undefined if it has ended. The simulator's threads have none. */
   cpuMs?(): Promise<number | undefined>
   /** Interrupts a running request, whose outcome is then `stopped`. Idempotent. */

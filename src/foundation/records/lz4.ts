@@ -54,6 +54,11 @@ export function lz4Decompress(
   const frame = strictness === 'strict' ? declared : { ...declared, contentBytes: undefined }
   if (frame.contentBytes !== undefined && frame.contentBytes > maxBytes) throw outputTooLargeFault(maxBytes)
   let out = scratch?.output ?? new Uint8Array(firstCapacity(frame, bytes.length, maxBytes))
+  // Filling the reused memory first would keep its pages resident, in a thread that has no other use for them.
+  if (scratch !== undefined && Math.min(maxBytes, bytes.length * EXPANSION_MAX) > out.length) {
+    const expected = expectedBytes(bytes, frame)
+    if (expected > out.length) out = scratch.large.grow(out.subarray(0, 0), 0, expected, maxBytes)
+  }
   let written = 0
   let at = frame.at
   let hadEmptyBlock = false

@@ -80,6 +80,6 @@ export interface RequestContext extends Requester {
 /** What the Produce handler needs of a request's context. A request of the node's own HTTP API has no connection. */
 export type ProduceContext = Requester &
   Pick<RequestContext, 'version' | 'clientId' | 'charge' | 'onKeyedProduce' | 'summaries'> & {
-    /** The batches are not part of a frame that will be reused. */
-    readonly ownsRecords?: true
+    /** The batches stay as they are while they wait, unlike a frame, but must be copied to be appended. */
+    readonly lendsRecords?: true
   }

@@ -3,6 +3,7 @@
 
 import { isRestoring, effectiveMinIsr, type TopicConfigs } from '#foundation/base/config/topic/topic-configs.ts'
 import type { Offset } from '#foundation/base/brand.ts'
+import { copyOf } from '#foundation/base/copy-bytes.ts'
 import type { CheckedIds, QueueIdVerdicts } from '#foundation/base/features/unique-job-terms.ts'
 import type { Position } from '#foundation/base/position.ts'
 import { majorityOf } from '#foundation/base/voter-set.ts'
@@ -42,6 +43,8 @@ export type TransactionVerificationResult =
 export interface ProduceRequest {
   /** Modified in place: base offset and leader epoch are written into it. Null or empty is rejected. */
   readonly records: Uint8Array | null
+  /** `records` is then neither modified nor kept: a valid batch is copied. */
+  readonly isBorrowed?: boolean | undefined
   /** -1, 0 or 1. */
   readonly acks: number
   /** How many replicas are in sync now, for min.insync.replicas. */
@@ -214,7 +217,7 @@ function validateAndAppend(target: ProduceTarget, request: ProduceRequest, nowMs
   if (prepared.kind === 'refused') return prepared
   const { records, stored, valid } = prepared
   const voters = request.acks === -1 ? votersBeyondMajority(target) : undefined
-  const batch = { records: stored, valid, voters }
+  const batch = { records: request.isBorrowed && stored === request.records ? copyOf(stored) : stored, valid, voters }
   return (
     checkProducer(target, batch, request) ??
     request.refusal ??

@@ -10,11 +10,11 @@ export function simWorkers(host: Pick<Host, 'compute'>): Workers {
       let handler: WorkerHandler<Request, Response> | undefined
       let stopped = false
       return {
-        async run(request) {
+        async run(request, transfer = []) {
           if (stopped) return { kind: 'stopped' }
           const response = await host.compute(async () => {
             handler ??= await program.loadWorkerHandler()
-            return structuredClone(await handler(structuredClone(request)))
+            return structuredClone(await handler(structuredClone(request, { transfer: [...transfer] })))
           })
           return stopped ? { kind: 'stopped' } : { kind: 'done', response }
         },

@@ -8,6 +8,8 @@ import { SCRATCH_OUTPUT_BYTES } from './block-decoders.ts'
 const SLACK_BYTES = 4 * 1024 * 1024
 /** The operating system provides pages only once they are used, so a buffer that is too large costs nothing. */
 const GROWTH = 9
+/** glibc maps a buffer of this size on its own, and unmaps it when it is freed. It keeps the pages of smaller ones. */
+const MAPPED_BYTES = 32 * 1024 * 1024
 
 export class LargeOutputs {
   readonly #buffers: Uint8Array<ArrayBuffer>[] = []
@@ -15,7 +17,9 @@ export class LargeOutputs {
   /** Returns a buffer of `needed` to `bytesMax` bytes that begins with `written`, which it may free. */
   grow(written: Uint8Array, needed: number, expected: number, bytesMax: number): Uint8Array<ArrayBuffer> {
     const wanted = expected + SLACK_BYTES >= needed && expected > 0 ? expected + SLACK_BYTES : GROWTH * written.length
-    const grown = new Uint8Array(Math.min(bytesMax, Math.max(needed, wanted, SCRATCH_OUTPUT_BYTES)))
+    const length = Math.min(bytesMax, Math.max(needed, wanted, SCRATCH_OUTPUT_BYTES))
+    const capacity = length > SCRATCH_OUTPUT_BYTES + 1 ? Math.max(length, MAPPED_BYTES) : length
+    const grown = new Uint8Array(new ArrayBuffer(capacity), 0, length)
     grown.set(written)
     this.free()
     this.#buffers.push(grown)

@@ -6,9 +6,11 @@ import { ANONYMOUS } from '#foundation/security/identity/principal.ts'
 import { RequestDeadlineTimer } from '../deadlines.ts'
 import { AcceptedRequest } from '../handler.ts'
 import type { ProduceHandler } from '../handlers/produce.ts'
+import { batchOf, fetchValues, openBrokerRigForTest } from '../testing/requests.ts'
 import { type LocalProduceParts, LocalProduceSession } from './local-produce.ts'
 
 const WAIT_MS_MAX = 7_000
+const REQUESTER = { principal: ANONYMOUS, clientHost: '', listener: '' }
 const NEVER_COMMITTED = new AcceptedRequest<never>(() => {})
 
 /** `handle` gets the one byte of each request's batch. */
@@ -23,11 +25,7 @@ function openSession(handle: (batch: Uint8Array) => ReturnType<ProduceHandler['h
   const session = new LocalProduceSession(parts as unknown as LocalProduceParts, 'test')
   const send = async (records: Uint8Array): Promise<string> => {
     const request = { timeoutMs: 5_000, topicData: [{ topicId: 'id', partitionData: [{ index: 0, records }] }] }
-    const { responses } = await session.produce(
-      request,
-      { principal: ANONYMOUS, clientHost: '', listener: '' },
-      WAIT_MS_MAX,
-    )
+    const { responses } = await session.produce(request, REQUESTER, WAIT_MS_MAX)
     return errorName(responses[0]!.partitionResponses[0]!.errorCode)
   }
   return { simulation, cluster, send }
@@ -57,12 +55,23 @@ test('stale metadata authorizes nothing', async () => {
   assert.equal(await simulation.settle(send(Uint8Array.of(1))), 'NOT_LEADER_OR_FOLLOWER')
 })
 
-test("a handler that throws gives an unknown outcome, and can't change the producer's batch", async () => {
-  const { simulation, send } = openSession((batch) => {
-    batch.fill(0)
+test('a handler that throws gives an unknown outcome', async () => {
+  const { simulation, send } = openSession(() => {
     throw new Error('planned')
   })
   simulation.defects.expect(/failed unexpectedly/)
-  const batch = Uint8Array.of(1)
-  assert.deepEqual([await simulation.settle(send(batch)), batch[0]], ['UNKNOWN_SERVER_ERROR', 1])
+  assert.equal(await simulation.settle(send(Uint8Array.of(1))), 'UNKNOWN_SERVER_ERROR')
+})
+
+test("the log neither changes nor keeps the producer's batch", async (t) => {
+  const rig = await openBrokerRigForTest(t)
+  await rig.createTopic('topic', { configs: { 'message.timestamp.type': 'LogAppendTime' } })
+  const { topicId } = rig.broker.partitions.get('topic', 0)!
+  const session = rig.broker.openLocalProduce('test')
+  const records = batchOf(['a'])
+  const request = { timeoutMs: 5_000, topicData: [{ topicId, partitionData: [{ index: 0, records }] }] }
+  for (let i = 0; i < 2; i++) await session.produce(request, REQUESTER, WAIT_MS_MAX)
+  assert.deepEqual(records, batchOf(['a']))
+  records.fill(0)
+  assert.deepEqual(await fetchValues(await rig.connect(), 'topic', 0), ['0:a', '1:a'])
 })

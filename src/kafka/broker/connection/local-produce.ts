@@ -2,7 +2,6 @@
 // the place of a connection and the dispatcher, and has no rule of its own about what may be written.
 
 import { assert } from '#foundation/base/assert.ts'
-import { copyOf } from '#foundation/base/copy-bytes.ts'
 import { stackOfError } from '#foundation/base/error-text.ts'
 import { ScheduledClient } from '#foundation/env/scheduler/client-shares.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
@@ -26,7 +25,10 @@ export interface LocalProduceParts {
   readonly listener: string
 }
 
-/** A request with `acks=all`, outside a transaction. Its batches stay the caller's, and are not modified. */
+/**
+ * A request with `acks=all`, outside a transaction. Its batches stay the caller's, and are not modified.
+ * The caller may change one only after a response that proves that it was not appended.
+ */
 export interface LocalProduceRequest {
   readonly timeoutMs: number
   readonly topicData: readonly {
@@ -120,7 +122,7 @@ export class LocalProduceSession {
     const onAccepted = (handled: HandlerOutcome<HandlerResponse> | AcceptedRequest<HandlerResponse>): void =>
       handled instanceof AcceptedRequest ? handled.onceCompleted(complete, fail) : complete(handled)
     try {
-      const handled = handler.handle({ ...context, ownsRecords: true }, ownRequestOf(request))
+      const handled = handler.handle({ ...context, lendsRecords: true }, handlerRequestOf(request))
       counted?.accepted()
       if (!(handled instanceof Promise)) return onAccepted(handled)
       this.#awaitsAppend = true
@@ -134,8 +136,8 @@ export class LocalProduceSession {
   }
 }
 
-/** Copies the batches, because the leader stamps them in place, and a retry must send what the first attempt did. */
-function ownRequestOf({ timeoutMs, topicData }: LocalProduceRequest): Request {
+/** Each attempt gets its own view of a batch, because verdicts are kept by identity. */
+function handlerRequestOf({ timeoutMs, topicData }: LocalProduceRequest): Request {
   return {
     transactionalId: null,
     acks: -1,
@@ -143,7 +145,7 @@ function ownRequestOf({ timeoutMs, topicData }: LocalProduceRequest): Request {
     topicData: topicData.map(({ topicId, partitionData }) => ({
       name: '',
       topicId,
-      partitionData: partitionData.map(({ index, records }) => ({ index, records: copyOf(records), restoreAt: -1 })),
+      partitionData: partitionData.map(({ index, records }) => ({ index, records: records.subarray(), restoreAt: -1 })),
     })),
   }
 }

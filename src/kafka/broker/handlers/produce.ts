@@ -100,7 +100,7 @@ export class ProduceHandler implements ApiHandler<Request, Response> {
     if (!operation.batches.some((batch) => mayWaitBeforeAppend(this.#shared.services, batch)))
       return this.#append(operation)
     // Copy the records out of the request's frame before they wait.
-    if (!context.ownsRecords) for (const batch of operation.batches) batch.ownRecords()
+    if (!context.lendsRecords) for (const batch of operation.batches) batch.ownRecords()
     return prepareProduce(this.#shared, operation, transactionalId ?? '', (prepared) =>
       this.#append(operation, prepared),
     )

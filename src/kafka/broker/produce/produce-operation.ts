@@ -200,6 +200,7 @@ export class ProduceOperation {
       schemaIdValidationError(partition, records, this.#prepared?.checks) ??
       partition.produce({
         records,
+        isBorrowed: this.context.lendsRecords,
         join: this.#prepared?.joins?.of(partition),
         hasEpochPerTransaction: version >= PRODUCE_TRANSACTION_V2_SINCE,
         acks: this.acks,

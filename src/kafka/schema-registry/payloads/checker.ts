@@ -38,6 +38,9 @@ const MESSAGE_CHARACTERS_MAX = 400
 const MESSAGE_CHARACTERS_PER_BYTE = 4
 /** The heap is relieved after this many bytes of payloads, so that the garbage of earlier records fails no batch. */
 const RELIEF_BYTES = 64 * 1024
+/** Node keeps the text of such a payload outside the heap, where only a forced relief frees it. */
+const LONG_TEXT_BYTES = 1_000_000
+const LONG_TEXTS_BYTES_MAX = 8 * MIB
 /** A JSON payload is large if parsing it takes more than this part of the heap. */
 const SMALL_PARSE_FRACTION = 1 / 4
 
@@ -71,6 +74,8 @@ export class PayloadChecker {
   #characters = 0
   readonly #relieveHeap: RelieveHeap | undefined
   #bytesSinceRelief = 0
+  /** Of the batch's payloads since the last forced relief. */
+  #longTextBytes = 0
   /** Of the batch that is being checked. */
   #mayBeLarge = false
 
@@ -120,6 +125,7 @@ export class PayloadChecker {
 
   #checkOne(batch: BatchToCheck, schemas: JobSchemas): BatchResult {
     this.#mayBeLarge = batch.mayBeLarge === true
+    this.#longTextBytes = 0
     const { result, bytes } = openAndCheck(batch, schemas)
     // An idle thread would keep the garbage of a large batch, while another thread takes the memory for the next one.
     if (bytes >= RELIEF_BYTES || this.#mayBeLarge) this.#relieveHeap?.(this.#mayBeLarge)
@@ -132,8 +138,11 @@ export class PayloadChecker {
         this.#bytesSinceRelief += payload.length
         if (this.#bytesSinceRelief >= RELIEF_BYTES) {
           this.#bytesSinceRelief = 0
-          this.#relieveHeap?.()
+          const isForced = this.#longTextBytes >= LONG_TEXTS_BYTES_MAX
+          this.#relieveHeap?.(isForced)
+          if (isForced) this.#longTextBytes = 0
         }
+        if (payload.length >= LONG_TEXT_BYTES) this.#longTextBytes += payload.length
         return codec.check(payload)
       },
     }

@@ -256,10 +256,15 @@ export class PayloadThreads {
     // A job on the slow thread has one batch.
     const progress = lane === this.#slow ? newCheckProgress() : undefined
     const currentStep = progress && (() => recordStepOf(progress))
-    const batches = checks.map(({ batch, isLarge }) => ({ ...batch, progress, onlyIndex, mayBeLarge: isLarge }))
     let compilingSinceMs: number | undefined
     for (;;) {
-      const outcome = await thread.run({ job: 'check', batches }, 1, { currentStep })
+      const transfer: ArrayBuffer[] = []
+      const batches = checks.map(({ batch, isLarge }) => {
+        const copy = isLarge ? new Uint8Array(batch.bytes) : undefined
+        if (copy !== undefined) transfer.push(copy.buffer)
+        return { ...batch, bytes: copy ?? batch.bytes, progress, onlyIndex, mayBeLarge: isLarge }
+      })
+      const outcome = await thread.run({ job: 'check', batches }, 1, { currentStep, transfer })
       if (outcome.kind !== 'done') return { ...outcome, index: progress && markedRecord(progress)?.index }
       const { response } = outcome
       if (response.kind === 'results' || response.kind === 'large') return response

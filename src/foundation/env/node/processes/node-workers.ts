@@ -90,10 +90,10 @@ class NodeWorkerThread<Request, Response> implements WorkerThread<Request, Respo
     })
   }
 
-  async run(request: Request): Promise<WorkerOutcome<Response>> {
+  async run(request: Request, transfer?: readonly ArrayBuffer[]): Promise<WorkerOutcome<Response>> {
     assert(this.#running === undefined, 'a worker thread runs one request at a time')
     if (this.#ended) return { kind: 'stopped' }
-    this.#worker.postMessage(request)
+    this.#worker.postMessage(request, transfer)
     this.#running = Promise.withResolvers()
     this.#heapCheck = realTime.setInterval(() => void this.#checkHeap(), HEAP_CHECK_MS)
     return this.#running.promise
