@@ -69,7 +69,8 @@ export class LocalProduceSession {
     const { principal, clientHost, via = 'http' } = requester
     const version = produce.maxVersion
     // The HTTP API has charged the caller's quotas.
-    const context = { principal, clientHost, via, listener, version, clientId: this.#clientId, charge: undefined }
+    const caller = { principal, clientHost, via, listener, clientId: this.#clientId, charge: undefined }
+    const context: ProduceContext = { ...caller, version, lendsRecords: true }
     let bytes = 0
     for (const { partitionData } of request.topicData) for (const { records } of partitionData) bytes += records.length
     return new Promise((resolve) => {
@@ -122,7 +123,7 @@ export class LocalProduceSession {
     const onAccepted = (handled: HandlerOutcome<HandlerResponse> | AcceptedRequest<HandlerResponse>): void =>
       handled instanceof AcceptedRequest ? handled.onceCompleted(complete, fail) : complete(handled)
     try {
-      const handled = handler.handle({ ...context, lendsRecords: true }, handlerRequestOf(request))
+      const handled = handler.handle(context, handlerRequestOf(request))
       counted?.accepted()
       if (!(handled instanceof Promise)) return onAccepted(handled)
       this.#awaitsAppend = true
