@@ -119,8 +119,11 @@ test('a wide tail keeps one fetch session while other tails come, and reads on a
   const events = await tail(1)
   const expected: string[] = []
   for (let i = 0; i < 60; i++) {
-    // A new partition makes the node give up its waiting fetch.
-    if (i >= 40 && i < 43) await tail(1, { partition: String(i - 40) }, 'other')
+    // A new partition makes the node give up its waiting fetch. Right after a write, no fetch waits yet.
+    if (i >= 40 && i < 43) {
+      await cluster.pass(100)
+      await tail(1, { partition: String(i - 40) }, 'other')
+    }
     if (i === 50) {
       assert.ok(admit.mock.callCount() > 1)
       assert.equal((admit.mock.calls[0]!.this as FetchSessions).size, 1)
