@@ -199,7 +199,7 @@ const SIGNATURES = {
 const REFUSALS = {
   name: 'chronik_webhook_refusals_total',
   help:
-    'Posts to a topic with a webhook secret that got an error, by reason: signature (expired or stale), denied, ' +
-    'content, unavailable, or unverified (not signed with the secret)',
+    'Refused posts to a topic with a webhook secret, by reason: unverified, signature (expired or stale), denied, ' +
+    'content or unavailable',
   labels: ['reason'],
 }
