@@ -12,7 +12,7 @@ import { fitsAcknowledgement, jobValueJsonOf } from '#clients/queue/outcomes/eve
 import { errorOf } from '#clients/queue/thrown-values.ts'
 import type { Timer } from '#foundation/env/env.ts'
 import { Deliveries, type Delivery } from './deliveries.ts'
-import { bullIdOf, BULLMQ_HEADER, jobJsonOf, type JobNotes, keepOf } from './job-form.ts'
+import { bullIdOf, BULLMQ_HEADER, isJson, jobJsonOf, type JobNotes, keepOf } from './job-form.ts'
 import { deleteLastingNotes, writeNotes } from './job-notes.ts'
 import type { QueueStore } from './queue-store.ts'
 import { missingLock, unsupported } from './refusals.ts'
@@ -53,15 +53,6 @@ function notesOfFailure({ failedReason, stacktrace }: AttemptFailure): JobNotes 
   return {
     failedReason: String(failedReason ?? '').slice(0, FAILURE_LENGTH_MAX),
     stacktrace: JSON.stringify(newest.reverse()),
-  }
-}
-
-function isJson(text: string): boolean {
-  try {
-    JSON.parse(text)
-    return true
-  } catch {
-    return false
   }
 }
 

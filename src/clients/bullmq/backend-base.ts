@@ -10,6 +10,7 @@ import { Deadline } from '#foundation/env/retry.ts'
 import { ActiveJobs } from './active-jobs.ts'
 import { EventStream, type StreamEntry } from './event-stream.ts'
 import { type BullJob, JobFinder, type ListedJob, redisRangeOf } from './job-finder.ts'
+import { isJson } from './job-form.ts'
 import { JobLogs } from './job-logs.ts'
 import { MissingFeatures } from './missing-features.ts'
 import { listWorkers, readMeta } from './queue-admin.ts'
@@ -89,10 +90,13 @@ export class BackendBase extends MissingFeatures {
     if (this.active?.isIdle === false) return
     // Only a `FlowProducer` has no name. Bull Board and NestJS create one that they may never use.
     if (this.#name === '') return
-    await this.call<unknown>(
-      () =>
-        this.#stream?.start(this.#lastEventId) ?? this.active?.deliveries.setUp() ?? this.store.queue.waitUntilReady(),
-    )
+    // BullMQ's constructors call this. Closing does not wait for it, which would take the whole timeout in an outage.
+    await this.#onceSetUp<unknown>(() => {
+      this.#refuseIfClosed()
+      return (
+        this.#stream?.start(this.#lastEventId) ?? this.active?.deliveries.setUp() ?? this.store.queue.waitUntilReady()
+      )
+    })
   }
 
   close(force = false): Promise<void> {
@@ -119,7 +123,9 @@ export class BackendBase extends MissingFeatures {
   async getJobData(id: string): Promise<JobJson | undefined> {
     const listed = this.#listed.get(id)
     this.#listed.delete(id)
-    return (await this.call(() => (listed === undefined ? this.finder.find(id) : this.finder.findListed(listed))))?.json
+    const job = await this.call(() => (listed === undefined ? this.finder.find(id) : this.finder.findListed(listed)))
+    // BullMQ parses the data, so one such record of another producer would make a whole list fail.
+    return job === undefined || isJson(job.json.data) ? job?.json : { ...job.json, data: JSON.stringify(job.json.data) }
   }
 
   async getState(id: string): Promise<BullState | 'unknown'> {
@@ -262,13 +268,22 @@ export class BackendBase extends MissingFeatures {
 
   /** @internal Runs the work once the queue is set up. Closing waits for it, and for the calls that it leads to. */
   protected call<T>(work: () => T | Promise<T>): Promise<T> {
-    if (this.closing !== undefined) return Promise.reject(new QueueError('closed', `queue ${this.#name} is closed`))
-    const working = this.store.setUp().then(work)
-    return this.store.track(working).catch((error: unknown) => {
+    return this.store.track(this.#onceSetUp(work))
+  }
+
+  async #onceSetUp<T>(work: () => T | Promise<T>): Promise<T> {
+    this.#refuseIfClosed()
+    try {
+      return await this.store.setUp().then(work)
+    } catch (error) {
       const isOfCluster = isRequestFailure(error) || error instanceof ProduceError
       if (isOfCluster || (error instanceof QueueError && error.code === 'unavailable')) this.store.forgetSetup()
       throw isOfCluster ? toQueueError(error) : error
-    })
+    }
+  }
+
+  #refuseIfClosed(): void {
+    if (this.closing !== undefined) throw new QueueError('closed', `queue ${this.#name} is closed`)
   }
 
   async #close(force: boolean): Promise<void> {

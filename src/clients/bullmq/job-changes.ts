@@ -3,6 +3,7 @@
 // The brokers take a job's priority and due time from its record, so to change them the job is added again under its
 // id. While it has no record, a delayed spare copy stands in for it. A crash can make it run twice, but can't lose it.
 
+import { jobIdAt } from '#foundation/base/features/job-ids.ts'
 import { scheduleTopicOf } from '#foundation/base/features/schedule-terms.ts'
 import { cancelJob } from '#clients/client/admin/jobs.ts'
 import { ensureScheduledJobTopic } from '#clients/queue/topic-setup.ts'
@@ -73,9 +74,11 @@ export class JobChanges {
     const { data = json.data, priority = json.priority, ...notes } = { ...carried, ...change.notes }
     const dueMs = change.dueMs ?? found.dueMs ?? job.notes.dueMs ?? 0
     const options = addOptionsOf(json, { opts, timestamp: json.timestamp, notes }, priority)
-    const add = () => queue.add(data, { ...options, jobId: json.id, at: dueMs > env.clock.nowMs() ? dueMs : undefined })
+    const add = (deduplication?: { id: string; ttl: number }) =>
+      queue.add(data, { ...options, jobId: json.id, at: dueMs > env.clock.nowMs() ? dueMs : undefined, deduplication })
     if (isFinishedState(state)) {
-      await add()
+      // Another client may be retrying the same outcome, and its copy may even have finished and freed the job's id.
+      await add({ id: `bullmq-retry/${jobIdAt(found.stored!)}/${found.stored!.timestampMs}`, ttl: SPARE_DELAY_MS })
       return this.remove(job, { isReported: false })
     }
     const spareId = `deduplicated:${randomIdOf(env)}:${json.id}`

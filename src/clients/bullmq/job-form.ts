@@ -76,6 +76,15 @@ export function envelopeOf(headers: Readonly<Record<string, string>>): JobEnvelo
   }
 }
 
+export function isJson(text: string): boolean {
+  try {
+    JSON.parse(text)
+    return true
+  } catch {
+    return false
+  }
+}
+
 /** Undefined unless the text is a JSON object. */
 export function parsedObjectOf(text: string): object | undefined {
   if (!text.startsWith('{')) return undefined

@@ -3,6 +3,10 @@
 import assert from 'node:assert/strict'
 import { before, test, type TestContext } from 'node:test'
 import { ChronikBackend } from '#clients/bullmq/backend.ts'
+import { JobChanges } from '#clients/bullmq/job-changes.ts'
+import { JobFinder } from '#clients/bullmq/job-finder.ts'
+import { QueueStore } from '#clients/bullmq/queue-store.ts'
+import { JobSchedulers } from '#clients/bullmq/schedulers.ts'
 import type { BullClassOptions, BullJobOptions, JobJson } from '#clients/bullmq/types.ts'
 import type { QueueEnv } from '#clients/queue/queue-env.ts'
 import { SimCluster } from '#node/server/testing/sim-cluster.ts'
@@ -15,8 +19,10 @@ before(async () => {
   env = { ...app.cluster.simulation.host('bullmq').boot(), warn: assert.fail }
 })
 
+const connectionOf = () => ({ bootstrap: `${app.cluster.hostPrefix}-1:9092` })
+
 function open(t: TestContext, name: string, options: Partial<BullClassOptions> = {}) {
-  const connection = { bootstrap: `${app.cluster.hostPrefix}-1:9092` }
+  const connection = connectionOf()
   const backend = new ChronikBackend(env, name, { connection, ...options }, { withBlockingConnection: true })
   t.after(() => app.settle(backend.close()))
   const add = (data: unknown, opts: BullJobOptions = {}) => {
@@ -109,6 +115,42 @@ simulated("another queue's topic is not taken for a companion, and so is not obl
     /needs topic taken-bullmq-notes for itself/,
   )
   assert.deepEqual(await other.getJobCounts('waiting'), { waiting: 1 })
+})
+
+simulated('of two retries of one failure, the later one adds no job, even if the first has run', async (t) => {
+  const { backend, add, take } = open(t, 'twice')
+  const fail = async () => backend.moveToFailed((await take())!, 'no', undefined, 't', false)
+  const id = await add(1)
+  await fail()
+  await app.sleep(1000)
+  const store = new QueueStore(env, 'twice', connectionOf(), 'Write', assert.ifError)
+  t.after(() => app.settle(store.close(true)))
+  const finder = new JobFinder(store, new JobSchedulers(store))
+  const found = await finder.find(id)
+  await backend.retryFinishedJob({ id }, 'failed')
+  await fail()
+  await app.sleep(1000)
+  await new JobChanges(store, finder).tryToReplace(found!, { dueMs: 0, notes: {} }, 'reprocessJob')
+  assert.deepEqual(await backend.getCounts(['waiting', 'failed']), [0, 1])
+  await backend.retryFinishedJob({ id }, 'failed')
+  assert.partialDeepStrictEqual(await take(), { id, attemptsMade: 2 })
+})
+
+simulated("another producer's record that is not JSON fails, and is listed with its text as data", async (t) => {
+  const { backend, take } = open(t, 'foreign')
+  await using queue = app.queue('foreign', { encoding: 'text' })
+  await queue.add('not json')
+  assert.equal((await backend.getJobData('1'))?.data, '"not json"')
+  assert.match((await take())!.deferredFailure!, /not JSON/)
+})
+
+simulated('closing does not wait for a cluster that was never reached', async (t) => {
+  const { backend } = open(t, 'away', { connection: { bootstrap: `${app.cluster.hostPrefix}-1:1` } })
+  const ready = assert.rejects(backend.waitUntilReady())
+  await app.sleep(1000)
+  const startMs = env.clock.monotonicMs()
+  await Promise.all([backend.close(), ready])
+  assert.ok(env.clock.monotonicMs() - startMs < 2000)
 })
 
 simulated('what Chronik lacks is refused by name', async (t) => {
