@@ -79,6 +79,9 @@ test('records survive a kill and restart of all nodes', async () => {
   }
   await run(['topic', 'create', 'orders', '--replication-factor', '3'])
   await run(['produce', 'orders'], 'one\ntwo\n')
+  await tell(dev, 'kill', '2')
+  await tell(dev, 'pause', 'all')
+  await tell(dev, 'resume', 'all')
   await tell(dev, 'kill', 'all')
   assert.deepEqual(await pids(dev), [])
   await tell(dev, 'restart', 'all')

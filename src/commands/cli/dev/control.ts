@@ -29,7 +29,7 @@ export interface DevStatus {
   readonly icebergWriter: DevWriterStatus
 }
 
-/** A request to the supervisor. `nodes: 'all'` selects every node. */
+/** A request to the supervisor. `nodes: 'all'` selects every node that the action would change. */
 export type SupervisorControlRequest =
   | { readonly action: 'status' }
   | { readonly action: DevAction; readonly nodes: readonly number[] | 'all' }
@@ -78,6 +78,17 @@ function requestOf(request: HttpRequest, token: string): SupervisorControlReques
   return { action, nodes }
 }
 
+/** For `all`: the nodes that the action would change. If there are none, it fails for each node. */
+function nodeIdsFor(action: DevAction, nodes: readonly { readonly status: DevNodeStatus }[]): number[] {
+  const all = nodes.map(({ status }) => status)
+  const wanted = all.filter(({ state }) => {
+    if (action === 'restart') return true
+    if (action === 'resume') return state === 'paused'
+    return state !== 'killed' && state !== 'stopped' && (action !== 'pause' || state !== 'paused')
+  })
+  return (wanted.length > 0 ? wanted : all).map(({ nodeId }) => nodeId)
+}
+
 async function perform(
   asked: SupervisorControlRequest,
   { cluster, writer, supervisor }: Parameters<typeof startSupervisorControlServer>[1],
@@ -86,7 +97,7 @@ async function perform(
     return { status: { supervisor, nodes: await cluster.report(), icebergWriter: writer.status } }
   }
   const { action, nodes } = asked
-  const ids = nodes === 'all' ? cluster.nodes.map(({ layout }) => layout.nodeId) : nodes
+  const ids = nodes === 'all' ? nodeIdsFor(action, cluster.nodes) : nodes
   return { nodes: await cluster.act(action, ids) }
 }
 
