@@ -33,8 +33,8 @@ export class MissingFeatures extends EventEmitter {
   }
 
   /** The brokers hold jobs back without telling a client for how long. */
-  async getRateLimitTtl(): Promise<number> {
-    return 0
+  getRateLimitTtl(): Promise<never> {
+    return refuse('getRateLimitTtl')
   }
 
   async removeUnprocessedChildren(): Promise<void> {}

@@ -51,12 +51,17 @@ export async function changeMeta(
   if (JSON.stringify(meta) !== JSON.stringify(stored)) await store.write('notes', META_KEY, meta)
 }
 
-/** The group's members, as Redis lists its clients. BullMQ takes those for workers whose name begins with `workerName`. */
+/**
+ * The group's members, as Redis lists its clients. BullMQ takes those for workers whose name begins with `workerName`.
+ * `getQueueEvents` filters the same list, so it can't be made to throw. As for a Redis that lists no clients, it gets one
+ * entry that says so.
+ */
 export async function listWorkers({ cluster, group }: QueueStore, workerName: string): Promise<string> {
   const members = (await needingAcls(`Describe on group ${group}`, findGroup(cluster, group)))?.members ?? []
   const nameOf = (clientId: string): string => (clientId.startsWith(`${workerName}:w:`) ? clientId : workerName)
   return members
     .map((member) => `id=${member.memberId} addr=${memberHostOf(member)} name=${nameOf(member.clientId)}`)
+    .concat(`unsupported=getQueueEvents name=${workerName}:qe`)
     .join('\n')
 }
 

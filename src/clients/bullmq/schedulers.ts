@@ -5,6 +5,7 @@ import { sentPatternOf } from '#foundation/base/features/cron-days.ts'
 import { REPEAT_EVERY_MS_MIN } from '#foundation/base/features/schedule-terms.ts'
 import { findScheduleTopic, listSchedules } from '#clients/client/admin/schedules.ts'
 import type { JobScheduler, RepeatOptions } from '#clients/queue/types.ts'
+import { poll } from '#foundation/env/retry.ts'
 import { BULLMQ_HEADER, envelopeOf, type JobEnvelope } from './job-form.ts'
 import type { QueueStore } from './queue-store.ts'
 import { unsupported } from './refusals.ts'
@@ -23,6 +24,12 @@ export interface SchedulerUpsert {
 }
 
 type Scheduler = JobScheduler<string>
+
+/** The brokers count a scheduler's jobs from its last upsert, and BullMQ from its first. */
+type SchedulerEnvelope = JobEnvelope & { readonly earlierCount?: number | undefined }
+
+/** How long `promote` waits for the brokers to add the job. */
+const PROMOTION = { delay: { firstMs: 2, maxMs: 100 }, timeoutMs: 5000 }
 
 const nextJobIdOf = ({ key, next }: Pick<Scheduler, 'key' | 'next'>): string => `repeat:${key}:${next}`
 
@@ -69,10 +76,14 @@ function patternOf({ times, nextMs, nowMs }: SchedulerUpsert, timeZone: string):
   return [{ ...rule, ...(startDate > nowMs && { startDate: startDate + 1 }) }, nextMs!]
 }
 
-const envelopeOfScheduler = ({ template }: Scheduler): JobEnvelope => {
+const envelopeOfScheduler = ({ template }: Scheduler): SchedulerEnvelope => {
   const { headers = {}, ...own } = template?.opts ?? {}
   return BULLMQ_HEADER in headers ? envelopeOf(headers) : { opts: own as BullJobOptions }
 }
+
+/** The jobs that it has added. */
+const addedCountOf = (scheduler: Scheduler): number =>
+  (envelopeOfScheduler(scheduler).earlierCount ?? 0) + scheduler.iterationCount - 1
 
 export class JobSchedulers {
   readonly #store: QueueStore
@@ -89,7 +100,8 @@ export class JobSchedulers {
     const [rule, firstMs] = times.every ? intervalOf(call, existing) : patternOf(call, env.timeZone?.() ?? 'UTC')
     if (existing !== undefined && (existing.every !== rule.every || existing.pattern !== rule.pattern)) await onChange()
     const offset = times.offset || (times.every ? firstMs % times.every : 0)
-    const envelope: JobEnvelope = { opts: template, repeat: { ...times, offset } }
+    const earlierCount = (existing && addedCountOf(existing)) || undefined
+    const envelope: SchedulerEnvelope = { opts: template, repeat: { ...times, offset }, earlierCount }
     const opts = { priority: template.priority, headers: { [BULLMQ_HEADER]: JSON.stringify(envelope) } }
     // As in BullMQ, no jobs pile up while no worker runs.
     const repeat = { ...rule, limit: times.limit, endDate: times.endDate, skipIfWaiting: true }
@@ -99,25 +111,43 @@ export class JobSchedulers {
     return [jobId, delay]
   }
 
-  /** Adds the next job now. An interval then counts from now, and a pattern keeps its times. */
+  /** Adds the next job now. An interval then counts from now, and a pattern skips the time of that job. */
   async promote(id: string): Promise<boolean> {
-    const { queue } = this.#store
-    const scheduler = await queue.getJobScheduler(id)
-    if (scheduler === undefined) return false
-    const { name, template, every, pattern, tz, limit, endDate, iterationCount } = scheduler
-    const repeat = { every, pattern, tz, endDate, limit: limit && limit - iterationCount + 1 }
-    const options = { ...repeat, immediately: true, skipIfWaiting: true }
-    await queue.upsertJobScheduler(id, options, { name, data: '{}', ...template })
+    const { queue, env } = this.#store
+    const promoted = await queue.getJobScheduler(id)
+    if (promoted === undefined) return false
+    await this.#rewrite(promoted, { immediately: true })
+    const promotedMs = env.clock.nowMs()
+    if (promoted.pattern === undefined || promoted.next <= promotedMs) return true
+    const until = (one: Scheduler | undefined): boolean => one === undefined || one.next > promotedMs
+    const later = await poll(env, { ...PROMOTION, until }, () => queue.getJobScheduler(id))
+    // Without proof that the job was added, the time is not skipped.
+    if (later?.next !== promoted.next || addedCountOf(later) <= addedCountOf(promoted)) return true
+    if (later.next >= (later.endDate ?? Infinity)) await queue.removeJobScheduler(id)
+    else await this.#rewrite(later, { startDate: later.next + 1 })
     return true
+  }
+
+  /** Moves the next job, and keeps the count and what is left of the limit. */
+  async #rewrite(scheduler: Scheduler, first: Pick<RepeatOptions, 'immediately' | 'startDate'>): Promise<void> {
+    const { key, name, template, every, pattern, tz, limit, endDate, iterationCount } = scheduler
+    const repeat = { every, pattern, tz, endDate, limit: limit && limit - iterationCount + 1, skipIfWaiting: true }
+    const { headers = {} } = template?.opts ?? {}
+    const envelope = JSON.stringify({ ...envelopeOfScheduler(scheduler), earlierCount: addedCountOf(scheduler) })
+    const opts = {
+      ...template?.opts,
+      headers: { ...headers, ...(BULLMQ_HEADER in headers && { [BULLMQ_HEADER]: envelope }) },
+    }
+    await this.#store.queue.upsertJobScheduler(key, { ...repeat, ...first }, { name, data: '{}', ...template, opts })
   }
 
   /** In the form of BullMQ's hash in Redis. Undefined if there is no such scheduler. */
   async describe(id: string): Promise<{ fields: Record<string, string>; next: number } | undefined> {
     const scheduler = await this.#store.queue.getJobScheduler(id)
     if (scheduler === undefined) return undefined
-    const { name = id, next, iterationCount: ic, template, every, pattern, tz, limit, startDate, endDate } = scheduler
+    const { name = id, next, template, every, pattern, tz, limit, startDate, endDate } = scheduler
     const { opts, repeat = { every, pattern, tz, limit, startDate, endDate } } = envelopeOfScheduler(scheduler)
-    const all = { ...repeat, name, ic, data: template?.data, opts: JSON.stringify(opts) }
+    const all = { ...repeat, name, ic: addedCountOf(scheduler) + 1, data: template?.data, opts: JSON.stringify(opts) }
     const given = Object.entries(all).filter(
       ([field, value]) => (value ?? undefined) !== undefined && (value !== '{}' || field === 'name'),
     )

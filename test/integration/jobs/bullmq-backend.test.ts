@@ -107,6 +107,24 @@ simulated(
   },
 )
 
+simulated("promoting a pattern's next job skips its time, and an upsert keeps the count", async (t) => {
+  const { backend, take } = open(t, 'promoted')
+  const times = { name: 'n', pattern: '0 3 * * *', tz: 'UTC' }
+  const upsert = () =>
+    backend.addJobScheduler('s', env.clock.nowMs() + 1, '{}', {}, times, { timestamp: env.clock.nowMs() })
+  const read = async () => [
+    (await backend.getJobSchedulerData('s'))['ic'],
+    Number((await backend.getJobScheduler('s'))[1]),
+  ]
+  await upsert()
+  const [, nextMs] = await read()
+  await backend.promote(`repeat:s:${nextMs}`)
+  assert.deepEqual([(await take())?.repeatJobKey, await take()], ['s', undefined])
+  assert.deepEqual(await read(), ['2', Number(nextMs) + 86_400_000])
+  await upsert()
+  assert.equal((await read())[0], '2')
+})
+
 simulated("another queue's topic is not taken for a companion, and so is not obliterated", async (t) => {
   await using other = app.queue('taken-bullmq-notes')
   await other.add(1)
@@ -158,6 +176,8 @@ simulated('what Chronik lacks is refused by name', async (t) => {
   await assert.rejects(add(1, { lifo: true }), { code: 'unsupported', message: /lifo/ })
   await assert.rejects(add(1, { parent: { id: 'p', queue: 'q' } }), /flows/)
   await assert.rejects(backend.addFlow(), /flows/)
+  await assert.rejects(backend.getRateLimitTtl(), { code: 'unsupported', message: /getRateLimitTtl/ })
+  assert.deepEqual(await backend.getClientList(), [`unsupported=getQueueEvents name=${backend.clientName(':qe')}`])
   assert.throws(() => open(t, 'q', { metrics: { maxDataPoints: 1 } }), /metrics/)
   assert.throws(() => open(t, 'q', { settings: { repeatStrategy: () => 0 } }), /repeatStrategy/)
   assert.throws(() => open(t, 'q', { connection: { host: 'redis' } as never }), /must name a broker/)
