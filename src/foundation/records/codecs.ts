@@ -72,6 +72,8 @@ const DEFLATE_STREAMS: ZlibStreamFormat = {
   decodeFirst: (input, maxBytes) => inflated(inflateRawSync(input, smallChunkOptions(input, maxBytes))),
 }
 
+const SMALL_GZIP_BYTES_MAX = 256 * 1024
+
 const GZIP_MEMBERS: ZlibStreamFormat = {
   create: createGunzip,
   finish: constants.Z_FINISH,
@@ -219,17 +221,20 @@ function wholeStreams(
 ): Uint8Array {
   const whole = codec === 'gzip' ? wholeGzip : wholeZstd
   if (scratch === undefined) return whole(bytes, maxBytes)
-  if (maxBytes <= SCRATCH_OUTPUT_BYTES) return scratch.tryDecode(codec, bytes, maxBytes) ?? whole(bytes, maxBytes)
+  if (maxBytes < SCRATCH_OUTPUT_BYTES) return scratch.tryDecode(codec, bytes, maxBytes) ?? whole(bytes, maxBytes)
   const expectedBytes = codec === 'gzip' ? gzipExpectedBytes(bytes) : zstdExpectedBytes(bytes)
   if (expectedBytes <= SCRATCH_OUTPUT_BYTES) {
     try {
-      return scratch.tryDecode(codec, bytes, maxBytes) ?? whole(bytes, SCRATCH_OUTPUT_BYTES)
+      // Well-formed gzip gets past the reused decoder only if it is large, and `whole` would leave that much garbage.
+      const wholeBytesMax = codec === 'gzip' ? SMALL_GZIP_BYTES_MAX : SCRATCH_OUTPUT_BYTES
+      return scratch.tryDecode(codec, bytes, maxBytes) ?? whole(bytes, wholeBytesMax)
     } catch (error) {
       if (faultOf(error, codec).kind !== 'too-large') throw error
     }
   }
   const format = codec === 'gzip' ? GZIP_MEMBERS : ZSTD_FRAMES
-  const decoder = new ConcatenatedStreamDecoder(format, maxBytes, { outputs: scratch.large, expectedBytes })
+  const large = { outputs: scratch.large, expectedBytes: Math.max(expectedBytes, SCRATCH_OUTPUT_BYTES + 1) }
+  const decoder = new ConcatenatedStreamDecoder(format, maxBytes, large)
   try {
     if (codec === 'zstd') decodeZstdFrames(decoder, bytes, 0)
     else if (decoder.decode(bytes, 0) !== bytes.length) throw extraGzipBytesFault()

@@ -18,8 +18,7 @@ export class LargeOutputs {
   grow(written: Uint8Array, needed: number, expected: number, bytesMax: number): Uint8Array<ArrayBuffer> {
     const wanted = expected + SLACK_BYTES >= needed && expected > 0 ? expected + SLACK_BYTES : GROWTH * written.length
     const length = Math.min(bytesMax, Math.max(needed, wanted, SCRATCH_OUTPUT_BYTES))
-    const capacity = length > SCRATCH_OUTPUT_BYTES + 1 ? Math.max(length, MAPPED_BYTES) : length
-    const grown = new Uint8Array(new ArrayBuffer(capacity), 0, length)
+    const grown = new Uint8Array(new ArrayBuffer(Math.max(length, MAPPED_BYTES)), 0, length)
     grown.set(written)
     this.free()
     this.#buffers.push(grown)
