@@ -12,7 +12,7 @@ import { fitsAcknowledgement, jobValueJsonOf } from '#clients/queue/outcomes/eve
 import { errorOf } from '#clients/queue/thrown-values.ts'
 import type { Timer } from '#foundation/env/env.ts'
 import { Deliveries, type Delivery } from './deliveries.ts'
-import { bullIdOf, BULLMQ_HEADER, isJson, jobJsonOf, type JobNotes, keepOf } from './job-form.ts'
+import { bullIdOf, BULLMQ_HEADER, parsesAsJson, jobJsonOf, type JobNotes, keepOf } from './job-form.ts'
 import { deleteLastingNotes, writeNotes } from './job-notes.ts'
 import type { QueueStore } from './queue-store.ts'
 import { missingLock, unsupported } from './refusals.ts'
@@ -115,7 +115,7 @@ export class ActiveJobs {
     if (stalls > 0 && start.stalledCounter > maxStalledCount && json.repeatJobKey === undefined)
       json.deferredFailure = STALLED_TOO_OFTEN
     // BullMQ would throw while it parses the data, and never end the job.
-    if (!isJson(json.data)) Object.assign(json, { data: '{}', deferredFailure: "the record's value is not JSON" })
+    if (!parsesAsJson(json.data)) Object.assign(json, { data: '{}', deferredFailure: "the record's value is not JSON" })
     const events: BullEvent[] = [{ event: 'active', jobId, prev: 'waiting' }]
     if (earlier?.dueMs !== undefined) events.unshift({ event: 'waiting', jobId, prev: 'delayed' })
     if (stalls > 0) events.unshift({ event: 'stalled', jobId }, { event: 'waiting', jobId, prev: 'active' })

@@ -10,7 +10,7 @@ import { Deadline } from '#foundation/env/retry.ts'
 import { ActiveJobs } from './active-jobs.ts'
 import { EventStream, type StreamEntry } from './event-stream.ts'
 import { type BullJob, JobFinder, type ListedJob, redisRangeOf } from './job-finder.ts'
-import { isJson } from './job-form.ts'
+import { parsesAsJson } from './job-form.ts'
 import { JobLogs } from './job-logs.ts'
 import { MissingFeatures } from './missing-features.ts'
 import { listWorkers, readMeta } from './queue-admin.ts'
@@ -125,7 +125,9 @@ export class BackendBase extends MissingFeatures {
     this.#listed.delete(id)
     const job = await this.call(() => (listed === undefined ? this.finder.find(id) : this.finder.findListed(listed)))
     // BullMQ parses the data, so one such record of another producer would make a whole list fail.
-    return job === undefined || isJson(job.json.data) ? job?.json : { ...job.json, data: JSON.stringify(job.json.data) }
+    return job === undefined || parsesAsJson(job.json.data)
+      ? job?.json
+      : { ...job.json, data: JSON.stringify(job.json.data) }
   }
 
   async getState(id: string): Promise<BullState | 'unknown'> {

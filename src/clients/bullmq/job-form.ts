@@ -76,7 +76,7 @@ export function envelopeOf(headers: Readonly<Record<string, string>>): JobEnvelo
   }
 }
 
-export function isJson(text: string): boolean {
+export function parsesAsJson(text: string): boolean {
   try {
     JSON.parse(text)
     return true
