@@ -244,6 +244,7 @@ const JOB_CHECKS = [
   'verify/jobs/bullmq/nestjs.ts',
   'verify/jobs/bullmq/bull-board.ts',
   'verify/jobs/bullmq/kills.ts --kills 10',
+  'verify/jobs/bullmq/limits.ts',
   'verify/jobs/limits.ts',
   'verify/jobs/deduplication-kills.ts --kills 8',
   'verify/jobs/unique-kills.ts --kills 6',
