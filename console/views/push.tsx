@@ -32,7 +32,7 @@ const COLUMNS: readonly Column<GroupRow>[] = [
   {
     title: 'Processes',
     value: ({ members }) => members,
-    show: ({ members }) => (members > 0 ? count(members) : <span class="mark bad">none</span>),
+    show: ({ members }) => (members === 0 ? <span class="mark bad">none</span> : count(members)),
     number: true,
   },
   { title: 'Backlog', value: ({ lag }) => lag, show: ({ lag }) => count(lag), number: true },
