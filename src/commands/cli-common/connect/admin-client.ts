@@ -20,7 +20,7 @@ import {
   CLUSTER_HTTP_ENV_VAR,
   TOKEN_FILE_ENV_VAR,
 } from './access-variables.ts'
-import { LOGIN_HINT, oauthRefusalText } from './admin-credentials.ts'
+import { anonymousRefusalText, oauthRefusalText } from './admin-credentials.ts'
 import type { KafkaConnectionOptions } from './cluster-access.ts'
 import { tlsErrorHint } from './cluster-errors.ts'
 import { type CallLimits, hedgedCalls } from './hedged-calls.ts'
@@ -450,7 +450,7 @@ function explained(
   }
   if (code === 'UNAUTHORIZED' && oauthHeaders !== undefined) return oauthRefusalText(message)
   if (kerberosHeaders !== undefined) return message
-  return code === 'UNAUTHORIZED' && headers?.['authorization'] === undefined ? LOGIN_HINT : message
+  return code === 'UNAUTHORIZED' && headers?.['authorization'] === undefined ? anonymousRefusalText(message) : message
 }
 
 /** Whether the node lacks the requested API path. All Chronik versions use the same error message for that. */

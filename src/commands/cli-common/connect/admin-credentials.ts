@@ -93,9 +93,18 @@ export async function resolveHttpCredentials(
 const basic = ({ user, password }: PasswordLogin): string =>
   `Basic ${Buffer.from(`${user}:${password}`).toString('base64')}`
 
-export const LOGIN_HINT =
-  'the HTTP API requires authentication; give a token with --token-file, or sasl.username and ' +
+const HOW_TO_LOG_IN =
+  'give a token with --token-file, or sasl.username and ' +
   `sasl.password with --command-config ($${COMMAND_CONFIG_ENV_VAR}), or run "chronik login" with the same addresses`
+
+export const LOGIN_HINT = `the HTTP API requires authentication; ${HOW_TO_LOG_IN}`
+
+/** Explains a 401 to a command without credentials. Even an open cluster refuses an anonymous backup its secrets. */
+export const anonymousRefusalText = (message: string): string =>
+  message.startsWith('secrets require authentication')
+    ? `only a backup that logs in gets the users' credentials; ${HOW_TO_LOG_IN}. ` +
+      'To leave them out, give --without-credentials instead of --key-file'
+    : LOGIN_HINT
 
 /**
  * Explains a 401 to a command that has an OAuth token. The node asks for credentials only if it did not get the token.

@@ -172,6 +172,21 @@ test('a user without the DescribeConfigs ACL is refused only if the Iceberg ware
   assert.deepEqual([inside.code, /overlaps the Iceberg warehouse/.test(inside.said)], [2, true], inside.said)
 })
 
+test('an anonymous backup of an open cluster with users is told how to get or omit their credentials', async (t) => {
+  const open = await Chronik.start({
+    http: { host: '127.0.0.1', port: 0 },
+    firstUser: { name: 'ada', password: 'secret' },
+  })
+  t.after(() => open.stop())
+  const store = join(directory.path, 'of-open')
+  mkdirSync(store)
+  const backUp = (option: string) => createCommandRunner(open.bootstrap)(`backup --store ${store} --once ${option}`)
+  const refused = await backUp(`--key-file ${directory.path}/key`)
+  assert.equal(refused.code, 1)
+  assert.match(refused.said, /only a backup that logs in gets the users' credentials; .* --without-credentials/)
+  assert.equal((await backUp('--without-credentials')).code, 0)
+})
+
 test('a single run waits out an election at its start, and fails when it is stopped early', async () => {
   let refusals = 0
   const error = { code: 'NO_LEADER', message: 'no active controller' }
