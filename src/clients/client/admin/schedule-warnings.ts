@@ -12,7 +12,8 @@ const STATES: Readonly<Record<Exclude<SchedulePartitionState, 'active'>, string>
 }
 
 export const noDeliveryWarning = (topic: string, state: keyof typeof STATES): string =>
-  `${topic} does not deliver, because ${STATES[state]}`
+  `${topic} does not deliver, because ${STATES[state]}` +
+  (state === 'paused' ? `; "chronik topic alter ${topic} --reset-config ${SCHEDULE_PAUSED_CONFIG}" resumes it` : '')
 
 export function scheduleWarnings({ topic, partitions }: Pick<ScheduleList, 'topic' | 'partitions'>): string[] {
   const warnings = partitions.flatMap(({ partition, state, heldBackFrom, problem }) => [

@@ -58,7 +58,7 @@ test('records are scheduled, listed, replaced, cancelled and delivered', async (
   await cli.out('topic alter mail-scheduled --config chronik.schedule.paused=true')
   assert.match(
     (await cli.run('produce mail --delay 1s', { input: 'x' })).said,
-    /warning: mail-scheduled does not deliver/,
+    /warning: mail-scheduled does not deliver, .*"chronik topic alter mail-scheduled --reset-config chronik.schedule.paused"/,
   )
 
   // The schedule topic is deleted before the second line, and then also replaced by an ordinary topic.
