@@ -120,6 +120,23 @@ test('the list is frozen while the pointer is over it, and no record is lost', a
   assert.deepEqual([offsets(live.reader).length, live.reader.state.value.waiting], [6, 0])
 })
 
+test('after a burst, a frozen list gives its count of new records as a lower bound', async () => {
+  const burst = page(...Array.from({ length: 501 }, (_, i) => 3 + i))
+  const { reader: live } = reader({ from: 'newest' }, [
+    page(1),
+    page(2),
+    burst,
+    { ...page(503), older: '0:503' },
+    page(),
+  ])
+  await live.more()
+  live.hold(true)
+  await live.listen(SHOWN)
+  assert.partialDeepStrictEqual(live.state.value, { waiting: 1, isWaitingPartial: false })
+  for (let i = 0; i < 2; i++) await live.listen(SHOWN)
+  assert.partialDeepStrictEqual(live.state.value, { waiting: 1, isWaitingPartial: true })
+})
+
 test('records that did not fit the first page are announced, and can be read', async () => {
   const pages = [{ ...page(4, 5), older: '0:4' }, { ...page(), older: '0:2' }, page(0, 1)]
   const { asked, reader: found } = reader({ from: 'newest' }, pages)

@@ -46,6 +46,8 @@ export interface RecordListState extends ScanCounts {
   readonly paused: boolean
   /** The number of new records that are not shown yet because `hold` has frozen the list. */
   readonly waiting: number
+  /** Whether more than `waiting` may have arrived, because the newest records no longer reach the listed ones. */
+  readonly isWaitingPartial: boolean
   /** The latest gaps that the node has reported, oldest first. */
   readonly gaps: readonly RecordGap[]
 }
@@ -103,6 +105,7 @@ export class RecordReader {
     error: undefined,
     paused: false,
     waiting: 0,
+    isWaitingPartial: false,
     gaps: [],
   })
   readonly #api: Pick<Api, 'get' | 'stream'>
@@ -297,8 +300,9 @@ export class RecordReader {
   #keep(tail: Tail): void {
     this.#tail = tail
     const shown = this.state.value.records
-    if (!this.#held || shown.length === 0) this.#show(tail)
-    else this.#change({ waiting: unseen(tail.records, shown).length })
+    if (!this.#held || shown.length === 0) return this.#show(tail)
+    const waiting = unseen(tail.records, shown).length
+    this.#change({ waiting, isWaitingPartial: waiting === tail.records.length && tail.older !== null })
   }
 
   #show({ records, older }: Tail): void {

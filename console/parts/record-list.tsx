@@ -28,7 +28,7 @@ export function RecordList(props: {
   const { api } = useApp()
   const reader = useMemo(() => new RecordReader(api, search), [])
   const reading = useObservable(reader.state)
-  const { busy, scanned, field, error, paused, waiting } = reading
+  const { busy, scanned, field, error, paused, waiting, isWaitingPartial } = reading
   const topic = useTopic(search.topic)
   const records = useMemo(() => stillStored(reading.records, topic), [reading.records, topic.data, topic.error])
   const hasMore = reading.hasMore && (records.length > 0 || topic.data?.records !== 0)
@@ -58,7 +58,8 @@ export function RecordList(props: {
           {pluralize(records.length, 'message')}
           {filtered && ` found in ${count(scanned)} scanned`}
           {hasMore && (filtered ? `; ${rest} ones are not searched yet` : `; the topic has ${rest} ones`)}
-          {waiting > 0 && `; ${count(waiting)} new, shown when the pointer leaves the list`}
+          {waiting > 0 &&
+            `; ${isWaitingPartial ? 'at least ' : ''}${count(waiting)} new, shown when the pointer leaves the list`}
           {busy && ' …'}
         </span>
         {records.length > 0 && (
