@@ -4,7 +4,8 @@ import { type GroupVerdict, severityOf } from '#foundation/base/features/group-p
 import type { QueueStatus } from '../../api/types.ts'
 import { href } from '../../live/route.ts'
 import { type ApiQueryResult, settled, useApiQuery } from '../../live/use-api-query.ts'
-import { count, pluralize, UNKNOWN } from '../../words/format.ts'
+import { count, UNKNOWN } from '../../words/format.ts'
+import { queueMarksOf } from '../../words/queue-marks.ts'
 import { ProgressMark } from '../group-progress.tsx'
 import { ClientSuppliedName } from '../name.tsx'
 import { type Column, SortedTable } from '../sorting.tsx'
@@ -53,15 +54,8 @@ export function useQueueStatuses(queues: readonly QueueAndGroup[]): ApiQueryResu
   )
 }
 
-/** A group keeps up, and so is `ok`, although its queue is paused or some keys are blocked. */
 export function QueueMark({ status, verdict }: Pick<Row, 'status' | 'verdict'>) {
-  const blockedKeys = status?.counts.blockedKeys
-  const troubles = [
-    ...(status?.paused ? ['paused'] : []),
-    ...(blockedKeys ? [`${pluralize(blockedKeys, 'key')} blocked`] : []),
-  ]
-  const showsVerdict =
-    verdict !== undefined && (verdict.status !== 'ok' || (troubles.length === 0 && blockedKeys === 0))
+  const { troubles, shownVerdict } = queueMarksOf(status?.paused === true, status?.counts.blockedKeys, verdict)
   return (
     <span class="queue-mark">
       {troubles.map((trouble) => (
@@ -69,7 +63,7 @@ export function QueueMark({ status, verdict }: Pick<Row, 'status' | 'verdict'>) 
           {trouble}
         </span>
       ))}
-      {showsVerdict ? <ProgressMark verdict={verdict} /> : troubles.length === 0 && UNKNOWN}
+      {shownVerdict ? <ProgressMark verdict={shownVerdict} /> : troubles.length === 0 && UNKNOWN}
     </span>
   )
 }
