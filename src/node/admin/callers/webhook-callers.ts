@@ -83,7 +83,7 @@ export class WebhookCallers {
     this.#refusals.of(reason).add()
     // The audit log has the cause of a wrong signature.
     if (status === 401) return
-    const fields = { topic, status, response: response.slice(0, LOGGED_RESPONSE_LENGTH_MAX) }
+    const fields = { topic, status, response: response.slice(0, LOGGED_RESPONSE_LENGTH_MAX).trimEnd() }
     this.#refusalLog.write('warn', `${topic} ${status}`, 'a webhook delivery was refused', fields)
   }
 
