@@ -21,11 +21,11 @@ export function Queues({ path: [topic], query }: ViewProps) {
   const verdicts = new Map(groups.error ? [] : groups.data?.groups.map((group) => [group.id, group]))
   const queue = list.data?.queues.find((listed) => listed.topic === topic)
   const groupIds = queue?.groups.map(({ groupId }) => groupId) ?? []
-  // While the list lacks its groups, the page stays with the group that it shows.
-  const chosen = useRef<string>(undefined)
-  chosen.current = query.group ?? chosen.current ?? (groupIds.includes(topic!) ? topic : groupIds[0])
+  // While the list lacks its groups, the page stays with the default group that it has chosen.
+  const defaultGroup = useRef<string>(undefined)
+  defaultGroup.current ??= groupIds.includes(topic!) ? topic : groupIds[0]
   if (topic !== undefined && (list.data !== undefined || query.group !== undefined)) {
-    const group = chosen.current ?? topic
+    const group = query.group ?? defaultGroup.current ?? topic
     return <QueuePage topic={topic} group={group} queue={queue} verdict={verdicts.get(group)} query={query} />
   }
   const { search = '' } = query
