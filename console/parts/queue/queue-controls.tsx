@@ -7,6 +7,7 @@ import type { QueueJob, QueueStatus } from '../../api/types.ts'
 import { useApp } from '../../live/app.ts'
 import { formatDateTime } from '../../words/format.ts'
 import { FormDialog } from '../dialog.tsx'
+import { excerptOf } from './job-cells.tsx'
 import { type JobActionName, jobLabelOf } from './job-table.tsx'
 
 const CANCEL_OUTCOMES = {
@@ -95,7 +96,7 @@ function questionOf(action: Exclude<JobActionName, 'Redrive'>, job: QueueJob, { 
     title: `Cancel job ${label}?`,
     submit: 'Cancel the job',
     effect: schedule
-      ? `It is due at ${formatDateTime(job.timeMs)}. No group of ${topic} will get it${schedule.repeat ? ', and it will not repeat' : ''}.`
+      ? `It ${job.key === null ? '' : `has the key ${excerptOf(job.key)}, and `}is due at ${formatDateTime(job.timeMs)}. No group of ${topic} will get it${schedule.repeat ? ', and it will not repeat' : ''}.`
       : 'This group will not get it again, and writes no dead letter. A worker that is running it may still finish its work.',
     send: async (api) => CANCEL_OUTCOMES[(await cancel(api)).result],
   }

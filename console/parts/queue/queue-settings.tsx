@@ -1,5 +1,7 @@
 // The settings that apply to a share group in one topic, each with a link to where it is set.
 
+import { PUSH_GROUP_PREFIX } from '#foundation/base/features/push-terms.ts'
+import { settingText } from '#foundation/base/features/queue-states.ts'
 import type { QueueStatus } from '../../api/types.ts'
 import { href } from '../../live/route.ts'
 import { formatConfigValue } from '../../words/amount.ts'
@@ -12,10 +14,9 @@ type Setting = QueueStatus['settings'][number]
 const SOURCES = { group: 'the group', topic: 'the topic', default: 'default' }
 
 function valueText({ config, value }: Setting): string {
-  if (value === '' || value === '-1') return 'none'
-  const amount = formatConfigValue({ name: config, value })
-  if (config.endsWith('.ms')) return amount === undefined ? `${value} ms` : `${value} ms (${amount})`
-  return value
+  const text = settingText({ config, value })
+  const duration = text.endsWith(' ms') ? formatConfigValue({ name: config, value }) : undefined
+  return duration === undefined ? text : `${text} (${duration})`
 }
 
 export function QueueSettings({ status: { topic, group, settings } }: { readonly status: QueueStatus }) {
@@ -33,8 +34,11 @@ export function QueueSettings({ status: { topic, group, settings } }: { readonly
       ),
     },
   ]
+  const note = group.startsWith(PUSH_GROUP_PREFIX)
+    ? 'a push endpoint takes its attempts, back-off and rate from its file instead'
+    : "a job's or a worker's own attempts and back-off override these"
   return (
-    <Panel title="Settings" note="a job's or a worker's own attempts and back-off override these">
+    <Panel title="Settings" note={note}>
       {settings.length === 0 ? (
         <EmptyPlaceholder title="The settings are unknown">
           They need the DescribeConfigs ACL on the topic and on the group.

@@ -22,7 +22,8 @@ const OWN_OPTIONS = [
 export function jobTests(fixture: ConsoleFixture): readonly Test[] {
   return Object.entries({
     "counts equal the command line's through a redrive, a cancellation and a failover": counts,
-    'the settings that apply, and where each comes from': settings,
+    "the settings that apply, and where each comes from, equal the command line's through a failover": settings,
+    'the Back button returns to the group that was shown': otherGroup,
     'blocked keys, with their errors': blockedKeys,
     'a key is released although its job has its own options': release,
     'one dead job is redriven, errors of several lines unfold, and scheduled jobs have values': oneDeadJob,
@@ -86,9 +87,19 @@ class TestQueue {
   }
 
   async byCommandLine(): Promise<QueueStatus> {
+    return JSON.parse(await this.#describe('--json')) as QueueStatus
+  }
+
+  /** The cells of the table of settings that the command line prints. */
+  async printedSettings(): Promise<string[][]> {
+    const [, ...rows] = (await this.#describe()).split('\n\n')[1]!.trim().split('\n')
+    return rows.map((row) => row.split(/ {2,}/))
+  }
+
+  async #describe(...options: string[]): Promise<string> {
     const bootstrap = this.#fixture.cluster.bootstrap()
-    const words = ['queue', 'describe', this.name, '--group', this.group, '--json', '--bootstrap', bootstrap]
-    return JSON.parse((await promisify(execFile)(CHRONIK, words)).stdout) as QueueStatus
+    const words = ['queue', 'describe', this.name, '--group', this.group, ...options, '--bootstrap', bootstrap]
+    return (await promisify(execFile)(CHRONIK, words)).stdout
   }
 }
 
@@ -177,7 +188,7 @@ async function counts(fixture: ConsoleFixture): Promise<void> {
 }
 
 async function settings(fixture: ConsoleFixture): Promise<void> {
-  const { console } = fixture
+  const { console, cluster } = fixture
   const configs = { 'chronik.queue.backoff.ms': '600000', 'chronik.queue.attempts': '100' }
   const queue = await new TestQueue(fixture, 'tuned').create(configs, jobsOf('a'))
   await queue.receive(1)
@@ -194,21 +205,62 @@ async function settings(fixture: ConsoleFixture): Promise<void> {
     async () => ['600000', '100', 'dlq.tuned'],
   )
 
-  const agree = async (first: readonly string[]): Promise<void> => {
-    const printed = (await queue.byCommandLine()).settings.map(({ name, value, source, config }) =>
-      [name, ['', '-1'].includes(value) ? 'none' : value, source, config].join(' '),
-    )
+  const agree = async (attempts: string, backoffMs: number, tab = console): Promise<void> => {
+    const printed = async () => (await queue.printedSettings()).map((cells) => cells.join(' | '))
     const shown = async () =>
-      (await console.rows('Settings')).map(([name, value, source, config]) =>
-        [name, value!.split(' ')[0], source!.replace('the ', ''), config].join(' '),
+      (await tab.rows('Settings')).map(([name, value, source, config]) =>
+        [name, value!.replace(/ \(.*/, ''), source!.replace('the ', ''), config].join(' | '),
       )
-    await console.same('the settings', shown, async () => printed)
-    equal(printed.slice(0, first.length), first, 'the first settings')
+    const first = [`attempts | ${attempts}`, `back-off | ${backoffMs} ms | topic | chronik.queue.backoff.ms`]
+    await tab.same(
+      'the first settings',
+      async () => (await shown()).slice(0, first.length),
+      async () => first,
+    )
+    await tab.same('the settings', shown, printed)
   }
   await console.go('queues/tuned')
-  await agree(['attempts 100 topic chronik.queue.attempts', 'back-off 600000 topic chronik.queue.backoff.ms'])
+  await agree('100 | topic | chronik.queue.attempts', 600_000)
   await console.api(`/groups/${queue.group}/configs`, 'PATCH', { set: { 'share.delivery.count.limit': '3' } })
-  await agree(['attempts 3 group share.delivery.count.limit'])
+  const ofGroup = '3 | group | share.delivery.count.limit'
+  await agree(ofGroup, 600_000)
+
+  // A setting changes while the queue's leader is down, so that node returns with a stale one.
+  const { leader } = (await console.api<TopicDetail>('/topics/tuned')).partitionsDetail[0]!
+  const survivor = await fixture.open(cluster.httpPort(leader === 1 ? 2 : 1))
+  await survivor.go('queues/tuned')
+  await console.go('')
+  await cluster.kill(leader!)
+  try {
+    const change = ['topic', 'alter', 'tuned', '--config', 'chronik.queue.backoff.ms=700000']
+    await promisify(execFile)(CHRONIK, [...change, '--bootstrap', cluster.bootstrap()])
+    await agree(ofGroup, 700_000, survivor)
+  } finally {
+    await survivor.page.close()
+    await cluster.start(leader!)
+  }
+  const returned = await fixture.open(cluster.httpPort(leader!))
+  try {
+    await returned.go('queues/tuned')
+    await agree(ofGroup, 700_000, returned)
+  } finally {
+    await returned.page.close()
+  }
+  equal(console.complaints(/net::ERR_|50[34]/), [], 'complaints of the page')
+}
+
+async function otherGroup(fixture: ConsoleFixture): Promise<void> {
+  const { console } = fixture
+  const queue = await new TestQueue(fixture, 'fanout').create({}, jobsOf('abc'))
+  await queue.acknowledge({ accept: await queue.receive(2) })
+  const shows = (waiting: readonly string[]) => showsRows(console, 'Waiting jobs', ['Job'], waiting)
+  await console.go('queues/fanout?state=waiting')
+  await shows(['0:2'])
+  await console.page.evaluate(`location.hash += '&group=push.other'`)
+  await shows(['0:2', '0:1', '0:0'])
+  await console.shows('a push endpoint takes its attempts, back-off and rate from its file instead')
+  await console.page.goBack()
+  await shows(['0:2'])
 }
 
 async function blockedKeys(fixture: ConsoleFixture): Promise<void> {
@@ -249,7 +301,12 @@ async function oneDeadJob(fixture: ConsoleFixture): Promise<void> {
   const queue = await new TestQueue(fixture, 'hooks').create({}, [{ value: 'same' }, { value: 'same' }])
   await queue.fail('reject', ['Error: refused\n    at send (hook.js:7)\n    at run (worker.js:9)', 'other'])
   await queue.schedule({ id: `${MARKUP}\u202e`, value: 'a reminder' })
-  await queue.schedule({ id: 'yearly', delayMs: undefined, repeat: { pattern: '0 9 29 2 *', tz: 'Asia/Tokyo' } })
+  await queue.schedule({
+    id: 'yearly',
+    key: 'ada',
+    delayMs: undefined,
+    repeat: { pattern: '0 9 29 2 *', tz: 'Asia/Tokyo' },
+  })
   await console.go('queues/hooks')
   await showsRows(
     console,
@@ -269,6 +326,9 @@ async function oneDeadJob(fixture: ConsoleFixture): Promise<void> {
   await showsRows(console, 'Waiting jobs', ['Job', 'Value'], ['0:2 | same'])
   await openState(console, 'Repeating')
   await showsRows(console, 'Repeating jobs', ['Job', 'Repeats'], ['yearly | 0 9 29 2 * (Asia/Tokyo)'])
+  await console.page.getByRole('button', { name: 'Cancel: yearly' }).click()
+  await console.shows(/It has the key ada, and is due at/)
+  await console.page.keyboard.press('Escape')
   await openState(console, 'Scheduled')
   await showsRows(console, 'Scheduled jobs', ['Value'], ['a reminder', '{}'])
   equal(await console.page.locator('main img').count(), 0, 'elements from markup')

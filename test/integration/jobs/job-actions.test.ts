@@ -54,7 +54,9 @@ test('blocked keys show their errors without a worker, and are released whatever
     hasReadAllKeys: true,
     jobs: [{ id: '0:5' }, { id: '0:4' }, { id: '0:3' }],
   })
-  assert.match(await cli.out('queue describe keyed'), /^a +2 +0:0 +retrying +1 .* bad 0$/m)
+  const printed = await cli.out('queue describe keyed')
+  assert.match(printed, /^a +2 +0:0 +retrying +1 .* bad 0$/m)
+  assert.match(printed, /^lock duration +\d+ ms .*^concurrency limit +none /ms)
 
   const refused = await cli.run('queue give-up keyed 0:3 0:2 0:99')
   assert.equal(refused.code, 1)

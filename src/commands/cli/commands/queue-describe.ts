@@ -2,7 +2,7 @@
 
 import { type Command, Option } from 'commander'
 import { Failure, usageError } from '#foundation/base/failure.ts'
-import { QUEUE_STATES, type QueueState, STATUS_JOBS_MAX } from '#foundation/base/features/queue-states.ts'
+import { QUEUE_STATES, type QueueState, settingText, STATUS_JOBS_MAX } from '#foundation/base/features/queue-states.ts'
 import { parseWholeNumber } from '#foundation/base/parse-options.ts'
 import { textWithEscapedBytes } from '#foundation/base/text/escaped-bytes.ts'
 import { escapeControlCharacters } from '#foundation/base/text/visible-text.ts'
@@ -65,7 +65,7 @@ function statusText(status: QueueStatus): string {
     ]),
     ['blocked keys', atLeast(blockedKeys, status.hasReadAllKeys)],
   ]
-  const settingRows = settings.map(({ name, value, source, config }) => [name, value || 'none', source, config])
+  const settingRows = settings.map((setting) => [setting.name, settingText(setting), setting.source, setting.config])
   const keyRows = blocking.map((job) => [
     bytesText(job.key),
     atLeast(job.behind!, status.hasReadAllKeys),

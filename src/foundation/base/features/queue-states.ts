@@ -17,3 +17,9 @@ export function unfinishedCountsOf(figures: Readonly<Record<'lag' | 'active' | '
 
 export const deadLetterWarning = (group: string, error: string): string =>
   `Group ${group} can't write its dead letters or outcomes: ${error}`
+
+/** The value of a queue's setting, as the console and the command line show it. */
+export function settingText({ config, value }: { readonly config: string; readonly value: string }): string {
+  if (value === '' || value === '-1') return 'none'
+  return config.endsWith('.ms') ? `${value} ms` : value
+}
