@@ -40,7 +40,7 @@ export interface JobNotes extends Readonly<{ [Field in keyof Changeable]?: Chang
 /** The value of `BULLMQ_HEADER`. */
 export interface JobEnvelope {
   readonly opts: BullJobOptions
-  /** Undefined for a scheduler. */
+  /** Of a scheduler, that of its first job. */
   readonly timestamp?: number
   /** A scheduler's times. */
   readonly repeat?: BullRepeat
@@ -116,6 +116,7 @@ export function jobJsonOf(
   const prevMillis = Number(headers[SCHEDULE_DUE_HEADER])
   // BullMQ adds an interval's job when the previous one starts.
   const delay = times.count > 1 ? Number(repeat?.every ?? 0) : 0
+  const addedMs = times.count > 1 ? prevMillis - delay : Math.min(envelope.timestamp ?? Infinity, prevMillis)
   const job: Partial<JobJson> = {
     id,
     name: headers[NAME_HEADER] ?? '',
@@ -128,7 +129,7 @@ export function jobJsonOf(
     stalledCounter: 0,
     delay: opts.delay ?? 0,
     priority: priorityOf(headers),
-    ...(isOfScheduler && { repeatJobKey: headers[SCHEDULE_ID_HEADER]!, timestamp: prevMillis - delay }),
+    ...(isOfScheduler && { repeatJobKey: headers[SCHEDULE_ID_HEADER]!, timestamp: addedMs }),
     ...(opts.deduplication && { deduplicationId: opts.deduplication.id }),
   }
   return Object.assign(job, changed) as JobJson

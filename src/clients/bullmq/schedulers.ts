@@ -101,7 +101,7 @@ export class JobSchedulers {
     if (existing !== undefined && (existing.every !== rule.every || existing.pattern !== rule.pattern)) await onChange()
     const offset = times.offset || (times.every ? firstMs % times.every : 0)
     const earlierCount = (existing && addedCountOf(existing)) || undefined
-    const envelope: SchedulerEnvelope = { opts: template, repeat: { ...times, offset }, earlierCount }
+    const envelope: SchedulerEnvelope = { opts: template, timestamp: nowMs, repeat: { ...times, offset }, earlierCount }
     const opts = { priority: template.priority, headers: { [BULLMQ_HEADER]: JSON.stringify(envelope) } }
     // As in BullMQ, no jobs pile up while no worker runs.
     const repeat = { ...rule, limit: times.limit, endDate: times.endDate, skipIfWaiting: true }
@@ -133,7 +133,11 @@ export class JobSchedulers {
     const { key, name, template, every, pattern, tz, limit, endDate, iterationCount } = scheduler
     const repeat = { every, pattern, tz, endDate, limit: limit && limit - iterationCount + 1, skipIfWaiting: true }
     const { headers = {} } = template?.opts ?? {}
-    const envelope = JSON.stringify({ ...envelopeOfScheduler(scheduler), earlierCount: addedCountOf(scheduler) })
+    const envelope = JSON.stringify({
+      ...envelopeOfScheduler(scheduler),
+      timestamp: Math.floor(this.#store.env.clock.nowMs()),
+      earlierCount: addedCountOf(scheduler),
+    })
     const opts = {
       ...template?.opts,
       headers: { ...headers, ...(BULLMQ_HEADER in headers && { [BULLMQ_HEADER]: envelope }) },

@@ -125,6 +125,17 @@ simulated("promoting a pattern's next job skips its time, and an upsert keeps th
   assert.equal((await read())[0], '2')
 })
 
+simulated("a scheduler's first job has the time of the upsert, and the next that of the first", async (t) => {
+  const { backend, take } = open(t, 'stamped')
+  const timestamp = Math.floor(env.clock.nowMs())
+  const startDate = timestamp + 1000
+  await backend.addJobScheduler('s', 0, '{}', {}, { name: 'n', every: 1000, startDate }, { timestamp })
+  for (const expected of [timestamp, startDate]) {
+    await app.sleep(1100)
+    assert.equal((await take())?.timestamp, expected)
+  }
+})
+
 simulated("another queue's topic is not taken for a companion, and so is not obliterated", async (t) => {
   await using other = app.queue('taken-bullmq-notes')
   await other.add(1)
