@@ -38,8 +38,6 @@ async function endpointsShown({ console, cluster }: ConsoleFixture): Promise<voi
     )
   try {
     await shows('1')
-    await console.page.setViewportSize({ width: 400, height: 700 })
-    await console.page.screenshot({ path: '/tmp/p2-push2.png' })
     await pusher.stop()
     await shows('none')
   } finally {
