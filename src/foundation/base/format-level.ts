@@ -65,10 +65,7 @@ export const FeatureLevel = {
  */
 export const OLDEST_RUNNING_LEVEL = FeatureLevel.QUIET_PEERS
 
-export const SUPPORTED_FEATURE_LEVELS: FeatureLevelRange = {
-  min: OLDEST_RUNNING_LEVEL,
-  max: FeatureLevel.JOB_ACTIONS,
-}
+export const SUPPORTED_FEATURE_LEVELS: FeatureLevelRange = { min: OLDEST_RUNNING_LEVEL, max: FeatureLevel.JOB_ACTIONS }
 
 /** The feature name under which Kafka clients and tools see Chronik's feature level. */
 export const CHRONIK_FEATURE_NAME = 'chronik.version'
