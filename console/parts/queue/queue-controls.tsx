@@ -92,11 +92,12 @@ function questionOf(action: Exclude<JobActionName, 'Redrive'>, job: QueueJob, { 
     schedule
       ? api.send('POST', '/topics/{name}/schedules/cancel', { name: schedule.topic, id: schedule.id! })
       : api.send('POST', '/groups/{id}/jobs/cancel', place)
+  const keyClause = job.key === null ? '' : `has the key ${excerptOf(job.key)}, and `
   return {
     title: `Cancel job ${label}?`,
     submit: 'Cancel the job',
     effect: schedule
-      ? `It ${job.key === null ? '' : `has the key ${excerptOf(job.key)}, and `}is due at ${formatDateTime(job.timeMs)}. No group of ${topic} will get it${schedule.repeat ? ', and it will not repeat' : ''}.`
+      ? `It ${keyClause}is due at ${formatDateTime(job.timeMs)}. No group of ${topic} will get it${schedule.repeat ? ', and it will not repeat' : ''}.`
       : 'This group will not get it again, and writes no dead letter. A worker that is running it may still finish its work.',
     send: async (api) => CANCEL_OUTCOMES[(await cancel(api)).result],
   }
