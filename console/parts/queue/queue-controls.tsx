@@ -97,7 +97,8 @@ function questionOf(action: Exclude<JobActionName, 'Redrive'>, job: QueueJob, { 
     title: `Cancel job ${label}?`,
     submit: 'Cancel the job',
     effect: schedule
-      ? `It ${keyClause}is due at ${formatDateTime(job.timeMs)}. No group of ${topic} will get it${schedule.repeat ? ', and it will not repeat' : ''}.`
+      ? `It ${keyClause}is due at ${formatDateTime(job.timeMs)}. ` +
+        `No group of ${topic} will get it${schedule.repeat ? ', and it will not repeat' : ''}.`
       : 'This group will not get it again, and writes no dead letter. A worker that is running it may still finish its work.',
     send: async (api) => CANCEL_OUTCOMES[(await cancel(api)).result],
   }
