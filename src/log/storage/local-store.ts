@@ -372,6 +372,8 @@ export class LocalStore implements Store {
     await this.#maintenance.checkpoint()
     await this.#maintenance.close()
     this.#space.close()
+    // Writes to open files succeed even if the directory has been deleted, which must not pass for a clean shutdown.
+    await this.#env.disk.list(`${this.#options.directory}/journal`)
     this.#reads.close()
     await this.#files.close()
     await this.#slots.close()

@@ -44,7 +44,8 @@ test('running another build in between resets the count, whether or not it suppo
     return ms
   }
   await run(2)
-  assert.ok((await run(2)) >= 50_000)
+  // The file has whole milliseconds, and the difference of two fractional clock readings can be just short of 50,000.
+  assert.ok((await run(2)) >= 49_999)
   await run(1, { keeps: false })
   assert.ok((await run(2)) < 1_000)
   await run(1)
