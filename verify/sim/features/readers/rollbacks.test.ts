@@ -173,7 +173,9 @@ test('a partition that may have been added again on another node is reported onc
   await site.write(1, 'c', 5)
   const { values, gaps, said } = await site.read()
   assert.deepEqual([values, gaps.map(({ missed }) => missed)], [['c3', 'c4'], [{ from: 0, to: 3 }]])
-  assert.match(said.join(), /offsets 0 to 2 may now hold/)
+  // The consumer doubts all offsets below its position. That is 3 or 5, by which of the two leaders responds first.
+  assert.equal(said.length, 1)
+  assert.match(said[0]!, /offsets 0 to [24] may now hold/)
   await site.expectQuiet()
 })
 
