@@ -27,8 +27,8 @@ const VALUE = Buffer.from('{}')
 const { values } = parseProgramArguments(import.meta.filename, {
   options: { ids: { type: 'string', default: '10000000' }, 'budget-mib': { type: 'string', default: '512' } },
 })
-const ids = wholeNumberOf('--ids', values.ids)
-const budgetBytes = wholeNumberOf('--budget-mib', values['budget-mib']) * 2 ** 20
+const ids = wholeNumberOf('ids', values.ids)
+const budgetBytes = wholeNumberOf('budget-mib', values['budget-mib']) * 2 ** 20
 
 // In the checkout, because the temporary directory may be in memory.
 const directory = mkdtempSync(cachePath('bench-job-ids-'))

@@ -61,8 +61,8 @@ const { values } = parseProgramArguments(import.meta.filename, {
     concurrency: { type: 'string' },
   },
 })
-const rounds = wholeNumberOf('--rounds', values.rounds)
-const seconds = wholeNumberOf('--seconds', values.seconds)
+const rounds = wholeNumberOf('rounds', values.rounds)
+const seconds = wholeNumberOf('seconds', values.seconds)
 const workloads = WORKLOADS.filter(
   ({ action, concurrency }) =>
     (values.action?.split(',').includes(action) ?? true) &&

@@ -36,8 +36,8 @@ const { values } = parseProgramArguments(import.meta.filename, {
     lookups: { type: 'string', default: '20000' },
   },
 })
-const keys = wholeNumberOf('--keys', values.keys)
-const lookups = wholeNumberOf('--lookups', values.lookups)
+const keys = wholeNumberOf('keys', values.keys)
+const lookups = wholeNumberOf('lookups', values.lookups)
 const keyOf = (i: number): Buffer => Buffer.from(`order-${i}`)
 const valueOf = (i: number): Buffer => Buffer.from(`{"id":${i}}`.padEnd(VALUE_BYTES))
 
@@ -46,7 +46,7 @@ const directory = mkdtempSync(cachePath('bench-key-lookup-'))
 const portBase = await freePorts(PORTS_PER_CLUSTER)
 const nodes = new ClusterProcesses({
   directory,
-  nodes: wholeNumberOf('--nodes', values.nodes),
+  nodes: wholeNumberOf('nodes', values.nodes),
   portBase,
   checkout: ROOT,
 })

@@ -31,7 +31,7 @@ interface Case {
 const { values } = parseProgramArguments(import.meta.filename, {
   options: { rounds: { type: 'string', default: '5' } },
 })
-const rounds = wholeNumberOf('--rounds', values.rounds)
+const rounds = wholeNumberOf('rounds', values.rounds)
 const { Queue, Worker } = await loadBuiltLibrary('queue')
 let queues = 0
 let shareStateBytes = 0

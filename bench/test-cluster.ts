@@ -21,7 +21,7 @@ const TOPICS = { orders: 4 }
 const { values } = parseProgramArguments(import.meta.filename, {
   options: { rounds: { type: 'string', default: '5' } },
 })
-const rounds = wholeNumberOf('--rounds', values.rounds)
+const rounds = wholeNumberOf('rounds', values.rounds)
 
 const clientOf = (brokers: string[]) => new kafkajs.Kafka({ brokers, logLevel: kafkajs.logLevel.NOTHING })
 

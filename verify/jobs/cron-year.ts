@@ -40,11 +40,11 @@ print(json.dumps([times(rule['pattern'], rule['tz']) for rule in rules]))
 const { values } = parseProgramArguments(import.meta.filename, {
   options: { seed: { type: 'string', default: '1' }, days: { type: 'string', default: '365' } },
 })
-const seed = wholeNumberOf('--seed', values.seed)
+const seed = wholeNumberOf('seed', values.seed)
 const chance = new Prng(`cron year ${seed}`)
 const rules = ZONES.flatMap((tz) => PATTERNS.map((pattern) => ({ id: `${pattern} in ${tz}`, pattern, tz })))
 const startMs = SIM_EPOCH_MS + 61_000
-const endMs = startMs + wholeNumberOf('--days', values.days) * 86_400_000
+const endMs = startMs + wholeNumberOf('days', values.days) * 86_400_000
 const python = await installPythonPackages('cronsim', ['cronsim==2.9', 'tzdata'])
 const { stdout } = await runOrThrow(python, ['-c', ORACLE, JSON.stringify([rules, startMs, endMs])])
 const expected = JSON.parse(stdout.toString()) as number[][]

@@ -18,7 +18,7 @@ const ADD_EVERY_MS = 400
 const { values } = parseProgramArguments(import.meta.filename, {
   options: { kills: { type: 'string', default: '50' } },
 })
-const kills = wholeNumberOf('--kills', values.kills)
+const kills = wholeNumberOf('kills', values.kills)
 await using cluster = await (await loadBuiltLibrary('testing')).startCluster({ nodes: 3 })
 await cluster.createTopic('unique', { partitions: PARTITIONS, config: { 'chronik.queue.enable': 'true' } })
 const newIds: string[] = []

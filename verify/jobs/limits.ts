@@ -18,7 +18,7 @@ const USE_MIN = 0.8
 const { values } = parseProgramArguments(import.meta.filename, {
   options: { seconds: { type: 'string', default: '6' } },
 })
-const measuredMs = 1000 * wholeNumberOf('--seconds', values.seconds)
+const measuredMs = 1000 * wholeNumberOf('seconds', values.seconds)
 await using cluster = await (await loadBuiltLibrary('testing')).startCluster({ nodes: 3 })
 const { bootstrap } = cluster
 

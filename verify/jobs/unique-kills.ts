@@ -18,7 +18,7 @@ const VICTIMS = ['unique-scheduled', 'unique', '__share_group_state']
 const { values } = parseProgramArguments(import.meta.filename, {
   options: { kills: { type: 'string', default: '50' } },
 })
-const kills = wholeNumberOf('--kills', values.kills)
+const kills = wholeNumberOf('kills', values.kills)
 const config = { 'share.coordinator.state.topic.num.partitions': '1', 'offsets.topic.num.partitions': '1' }
 await using cluster = await (await loadBuiltLibrary('testing')).startCluster({ nodes: 3, config })
 const options = { bootstrap: cluster.bootstrap, topicConfig: { 'retention.ms': -1 } }

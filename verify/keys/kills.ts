@@ -52,7 +52,7 @@ interface Operation {
 const { values } = parseProgramArguments(import.meta.filename, {
   options: { kills: { type: 'string', default: '20' }, stale: { type: 'boolean', default: false } },
 })
-const kills = wholeNumberOf('--kills', values.kills)
+const kills = wholeNumberOf('kills', values.kills)
 const checker = await goProgram('porcupine-keys', path.join(import.meta.dirname, 'checker')).build()
 const history: Operation[] = []
 const counts = { lookups: 0, unanswered: 0, committed: 0, aborted: 0 }

@@ -17,7 +17,7 @@ const WAIT_MS = 120_000
 const { values } = parseProgramArguments(import.meta.filename, {
   options: { kills: { type: 'string', default: '20' } },
 })
-const kills = wholeNumberOf('--kills', values.kills)
+const kills = wholeNumberOf('kills', values.kills)
 const load = await installBullMq('bullmq-alone')
 const config = { 'share.coordinator.state.topic.num.partitions': '1', 'offsets.topic.num.partitions': '1' }
 await using cluster = await (await loadBuiltLibrary('testing')).startCluster({ nodes: 3, config })
