@@ -44,12 +44,7 @@ const valueOf = (i: number): Buffer => Buffer.from(`{"id":${i}}`.padEnd(VALUE_BY
 // In the checkout, because the temporary directory may be in memory.
 const directory = mkdtempSync(cachePath('bench-key-lookup-'))
 const portBase = await freePorts(PORTS_PER_CLUSTER)
-const nodes = new ClusterProcesses({
-  directory,
-  nodes: wholeNumberOf('nodes', values.nodes),
-  portBase,
-  checkout: ROOT,
-})
+const nodes = new ClusterProcesses({ directory, nodes: wholeNumberOf('nodes', values.nodes), portBase, checkout: ROOT })
 const cluster = new Cluster(nodeClientEnv(), { bootstrap: parseAddresses(nodes.bootstrap(), 'the nodes') })
 
 async function load(): Promise<void> {
