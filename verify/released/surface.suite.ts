@@ -14,6 +14,24 @@ import { buildRelease, whyReleasesMissing } from '../../harness/released/checkou
 import { LAST_RELEASE } from '../../harness/released/releases.ts'
 import { type Surface, SURFACES } from './surfaces.ts'
 
+/** BullMQ's members, which 0.8.0 declared only to warn that it lacked them. They were undefined then, too. */
+const PLACEHOLDERS = {
+  Queue: `
+    addJobLog client closing count databaseType defaultJobOptions disconnect drain exportPrometheusMetrics
+    getActive getActiveCount getCompleted getCompletedCount getCountsPerPriority getDebounceJobId
+    getDeduplicationJobId getDelayed getDelayedCount getDependencies getFailed getFailedCount getJobCountByTypes
+    getJobLogs getJobSchedulersCount getMeta getMetrics getPrioritized getPrioritizedCount getQueueEvents
+    getRanges getRateLimitTtl getRepeatableJobs getVersion getWaiting getWaitingChildren getWaitingChildrenCount
+    getWaitingCount getWorkers getWorkersCount isMaxed jobScheduler jobsOpts keys metaValues obliterate opts
+    promoteJobs qualifiedName rateLimit recordJobCountsMetric redisVersion removeDebounceKey
+    removeDeprecatedPriorityKey removeOrphanedJobs removeRateLimitKey removeRepeatable removeRepeatableByKey
+    repeat scripts toKey token trace trimEvents updateJobProgress`,
+  Worker: `
+    cancelAllJobs cancelJob client closing databaseType delay disconnect extendJobLocks getNextJob id jobScheduler
+    keys minimumBlockTimeout opts processJob qualifiedName rateLimit redisVersion repeat run scripts
+    startStalledCheckTimer toKey trace`,
+}
+
 /** The breaks whose upgrade step is in the changelog, by surface. Empty this at each release. */
 const INTENDED_BREAKS: Readonly<Record<string, readonly string[]>> = {
   'HTTP routes': [
@@ -28,6 +46,9 @@ const INTENDED_BREAKS: Readonly<Record<string, readonly string[]>> = {
     ].flatMap((response) => ['warnings', 'warnings[]'].map((field) => `gone: ${response} application/json.${field}`)),
   ],
   configs: ['gone: http.metrics, default all'],
+  'library exports': Object.entries(PLACEHOLDERS).flatMap(([owner, names]) =>
+    names.match(/\w+/g)!.map((name) => `gone: queue ${owner}#${name}`),
+  ),
 }
 
 function breaksOf(released: Surface, current: Surface): string[] {
