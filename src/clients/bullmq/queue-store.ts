@@ -13,7 +13,7 @@ import {
   TAKES_JOB_EVENTS_CONFIG,
 } from '#foundation/base/features/job-events.ts'
 import { CHRONIK_FEATURE_NAME, FeatureLevel } from '#foundation/base/format-level.ts'
-import { fetchFeaturesAt } from '#clients/client/admin/feature-level.ts'
+import { hasFeatureLevel } from '#clients/client/admin/feature-level.ts'
 import { Cluster } from '#clients/client/cluster.ts'
 import { lookUpKey } from '#clients/client/key-lookup.ts'
 import { Producer } from '#clients/client/producer/producer.ts'
@@ -190,14 +190,7 @@ export class QueueStore implements QueueOfGroup {
 
   /** An earlier broker would ignore the wait that a release names. */
   async #requireLevel(): Promise<void> {
-    const { cluster } = this
-    const level = await retryKafkaRequest(cluster, { timeoutMs: cluster.requestTimeoutMs }, async () => {
-      const connection = await cluster.anyConnection()
-      if (!connection.isChronik || connection.levelAtHandshake >= FeatureLevel.JOB_ACTIONS)
-        return connection.levelAtHandshake
-      return (await fetchFeaturesAt(connection)).get(CHRONIK_FEATURE_NAME) ?? 0
-    })
-    if (level >= FeatureLevel.JOB_ACTIONS) return
+    if (await hasFeatureLevel(this.cluster, FeatureLevel.JOB_ACTIONS)) return
     const need = `Chronik with ${CHRONIK_FEATURE_NAME} ${FeatureLevel.JOB_ACTIONS}`
     throw new QueueError('unsupported', `chronik/bullmq needs ${need}: run "chronik cluster upgrade"`)
   }

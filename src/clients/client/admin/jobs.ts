@@ -4,7 +4,7 @@
 
 import { type CancelOutcome, NEEDS_JOBS_LEVEL, QUEUE_PAUSED_CONFIG } from '#foundation/base/features/queue-terms.ts'
 import type { JobProgress } from '#foundation/base/features/unique-job-terms.ts'
-import { CHRONIK_FEATURE_NAME, FeatureLevel } from '#foundation/base/format-level.ts'
+import { FeatureLevel } from '#foundation/base/format-level.ts'
 import { poll } from '#foundation/env/retry.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import type { RequestOf } from '#foundation/protocol/message.ts'
@@ -16,22 +16,14 @@ import { ServerAssignedMember } from '../consumer/server-assigned-member.ts'
 import { groupByLeader, type TopicPartition } from '../partition-offsets.ts'
 import { retryKafkaRequest } from '../retrying.ts'
 import { alterConfig } from './configs.ts'
-import { fetchFeaturesAt } from './feature-level.ts'
+import { hasFeatureLevel } from './feature-level.ts'
 import { untilLeadersAgree } from './leader-configs.ts'
 
 const JOIN_POLL_MS = 20
 
 /** Whether the cluster's feature level allows priorities, pausing a queue, and cancelling a job. */
-export async function hasJobControls(cluster: Cluster): Promise<boolean> {
-  const connection = await retryKafkaRequest(cluster, { timeoutMs: cluster.requestTimeoutMs }, () =>
-    cluster.anyConnection(),
-  )
-  if (!connection.isChronik || connection.levelAtHandshake >= FeatureLevel.KEYS_AND_JOBS) return connection.isChronik
-  const features = await retryKafkaRequest(cluster, { timeoutMs: cluster.requestTimeoutMs }, async () =>
-    fetchFeaturesAt(await cluster.anyConnection()),
-  )
-  return (features.get(CHRONIK_FEATURE_NAME) ?? 0) >= FeatureLevel.KEYS_AND_JOBS
-}
+export const hasJobControls = (cluster: Cluster): Promise<boolean> =>
+  hasFeatureLevel(cluster, FeatureLevel.KEYS_AND_JOBS)
 
 export async function requireJobControls(cluster: Cluster, what: string): Promise<void> {
   if (!(await hasJobControls(cluster)))
