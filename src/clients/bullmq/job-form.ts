@@ -14,8 +14,10 @@ import {
   SCHEDULE_ID_HEADER,
 } from '#foundation/base/features/schedule-terms.ts'
 import { NAME_HEADER } from '#foundation/base/features/scheduler-form.ts'
+import { tryParseJson } from '#foundation/base/try-parse.ts'
 import { utf8TextOf } from '#clients/queue/job-data.ts'
 import { textHeadersOf } from '#clients/queue/job-record.ts'
+import { parsePriority } from '#clients/queue/outcomes/job-snapshot.ts'
 import type { QueueEnv } from '#clients/queue/queue-env.ts'
 import type { JobOptions } from '#clients/queue/types.ts'
 import type { LogRecord } from '#foundation/records/read.ts'
@@ -71,29 +73,16 @@ export function envelopeOf(headers: Readonly<Record<string, string>>): JobEnvelo
     opts: {
       ...(ATTEMPTS_HEADER in headers && { attempts: Number(headers[ATTEMPTS_HEADER]) }),
       ...(backoff && { backoff: { type: backoff.type, delay: backoff.delayMs, jitter: backoff.jitter } }),
-      ...(PRIORITY_HEADER in headers && { priority: Number(headers[PRIORITY_HEADER]) }),
+      ...(PRIORITY_HEADER in headers && { priority: priorityOf(headers) }),
     },
   }
 }
 
-export function parsesAsJson(text: string): boolean {
-  try {
-    JSON.parse(text)
-    return true
-  } catch {
-    return false
-  }
-}
+export const parsesAsJson = (text: string): boolean => tryParseJson(text) !== undefined
 
 /** Undefined unless the text is a JSON object. */
-export function parsedObjectOf(text: string): object | undefined {
-  if (!text.startsWith('{')) return undefined
-  try {
-    return JSON.parse(text) as object
-  } catch {
-    return undefined
-  }
-}
+export const parsedObjectOf = (text: string): object | undefined =>
+  text.startsWith('{') ? (tryParseJson(text) as object | undefined) : undefined
 
 export function jobJsonOf(
   id: string,
@@ -135,7 +124,7 @@ export function jobJsonOf(
   return Object.assign(job, changed) as JobJson
 }
 
-export const priorityOf = (headers: Readonly<Record<string, string>>): number => Number(headers[PRIORITY_HEADER]) || 0
+export const priorityOf = (headers: Readonly<Record<string, string>>): number => parsePriority(headers[PRIORITY_HEADER])
 
 /** The job's option overrides the worker's. Undefined keeps all jobs. */
 export function keepOf(option: RemoveOption, ofWorker: KeepJobs | undefined): KeepJobs | undefined {

@@ -13,6 +13,13 @@ const STATUS = [
   field('errorMessage', nullable(string)),
 ] as const
 
+const JOB_OF_GROUP = [
+  field('topic', string),
+  field('partition', int32),
+  field('groupId', string),
+  field('offset', int64),
+] as const
+
 /** To the leader of a schedule topic's partition. */
 export const findScheduledJobsApi = defineApi({
   name: 'FindScheduledJobs',
@@ -35,10 +42,7 @@ export const cancelJobApi = defineApi({
   name: 'CancelJob',
   versions: [0, 0],
   request: struct([
-    field('topic', string),
-    field('partition', int32),
-    field('groupId', string),
-    field('offset', int64),
+    ...JOB_OF_GROUP,
     /** If false, a job that a worker holds is left alone. */
     field('includesActive', bool),
   ]),
@@ -51,10 +55,7 @@ export const describeJobApi = defineApi({
   name: 'DescribeJob',
   versions: [0, 0],
   request: struct([
-    field('topic', string),
-    field('partition', int32),
-    field('groupId', string),
-    field('offset', int64),
+    ...JOB_OF_GROUP,
     /** Asks for `run`, with this many offsets from `offset` on. It needs `FeatureLevel.KEYS_AND_JOBS`. */
     field('runLength', int32, { tag: 0, default: 0 }),
   ]),
@@ -104,10 +105,7 @@ export const actOnJobApi = defineApi({
   name: 'ActOnJob',
   versions: [0, 0],
   request: struct([
-    field('topic', string),
-    field('partition', int32),
-    field('groupId', string),
-    field('offset', int64),
+    ...JOB_OF_GROUP,
     /** A `JobAction`. */
     field('action', string),
     /** If false, a job that a worker holds is not given up. */
