@@ -260,10 +260,8 @@ test('a topic takes the largest payload of GitHub, and every refused delivery is
   assert.equal((await deliver('pushes', SECOND)).status, 401)
   assert.equal((await deliver('no-such-topic', SECOND)).status, 401)
   assert.deepEqual(await counted(), [content! + 1, signature!, unverified! + 2])
-  // The event log stores three like lines in 10 s and counts the rest, so these may be refusals of earlier tests.
-  const logged = (await node.api.call('events')).events.filter(({ fields }) => 'response' in fields)
-  assert.notEqual(logged.length, 0)
-  for (const { fields } of logged) assert.match(String(fields['response']), /^\{"error":.*$/)
+  const logged = node.log.lines.find(({ fields }) => fields['topic'] === 'pushes' && 'response' in fields)
+  assert.match(String(logged?.fields['response']), /^\{"error":.*\}$/)
 })
 
 test('a secret ends with its topic', async () => {

@@ -37,15 +37,15 @@ test('running another build in between resets the count, whether or not it suppo
   const run = async (max: number, { keeps = true } = {}): Promise<number> => {
     const store = await world.open(levels(max))
     const { ms } = store.levelAge
-    await world.pass(50_000)
+    // The stored count is rounded down.
+    await world.pass(50_001)
     if (keeps) await world.do(store.levelAge.persistIfDue())
     await world.do(store.close())
     world.host.kill()
     return ms
   }
   await run(2)
-  // The file has whole milliseconds, and the difference of two fractional clock readings can be just short of 50,000.
-  assert.ok((await run(2)) >= 49_999)
+  assert.ok((await run(2)) >= 50_000)
   await run(1, { keeps: false })
   assert.ok((await run(2)) < 1_000)
   await run(1)
