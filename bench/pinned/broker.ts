@@ -66,7 +66,10 @@ export class PinnedBroker implements MeasuredSystem {
         : new ClusterProcesses({
             ...place,
             ...(checkout === undefined ? {} : { checkout }),
-            settings: [...tlsListeners.flatMap((one) => ['--kafka', one]), ...configs.flatMap((one) => ['--set', one])],
+            settings: [
+              ...tlsListeners.flatMap((listener) => ['--kafka', listener]),
+              ...configs.flatMap((config) => ['--set', config]),
+            ],
           }))
   }
 

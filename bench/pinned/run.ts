@@ -16,7 +16,7 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { parseProgramArguments } from '../../harness/command-line.ts'
+import { choiceOf, parseProgramArguments } from '../../harness/command-line.ts'
 import { install } from '../../harness/install/provide.ts'
 import { ROOT } from '../../harness/paths.ts'
 import { buildRelease } from '../../harness/released/checkout.ts'
@@ -91,20 +91,17 @@ function warmUpSecondsMax(results: PinnedResults, workloadsAfter: number): numbe
 }
 
 function chosenSystems(): PinnedSystem[] {
-  return (given.systems ?? plan.systems).split(',').map((name) => {
-    const system = plan.knownSystems.find((one) => one === name)
-    if (system === undefined)
-      throw new Error(`${name}: there is no such system; there are ${plan.knownSystems.join(', ')}`)
-    return system
-  })
+  return (given.systems ?? plan.systems).split(',').map((name) => choiceOf('systems', name, plan.knownSystems))
 }
 
 function chosenWorkloads(): readonly PinnedWorkload[] {
   if (positionals.length === 0) return plan.workloads
   return positionals.map((name) => {
-    const workload = plan.workloads.find((one) => one.name === name)
+    const workload = plan.workloads.find((known) => known.name === name)
     if (workload !== undefined) return workload
-    throw new Error(`${name}: there is no such workload; there are ${plan.workloads.map((one) => one.name).join(', ')}`)
+    throw new Error(
+      `${name}: there is no such workload; there are ${plan.workloads.map((known) => known.name).join(', ')}`,
+    )
   })
 }
 
@@ -176,8 +173,10 @@ async function measureOnNodes(
     const compared = kafka instanceof PinnedBroker ? [...brokers, kafka.withFsync()] : brokers
     const measured = await tryMeasure(workload, compared, warmUpSecondsMax(results, workloads.length - i - 1))
     if (measured === undefined) continue
-    const systems = measured.map((one) =>
-      one.system === 'release' && given.baseline === undefined ? { ...one, version: LAST_RELEASE.version } : one,
+    const systems = measured.map((rounds) =>
+      rounds.system === 'release' && given.baseline === undefined
+        ? { ...rounds, version: LAST_RELEASE.version }
+        : rounds,
     )
     results[workload.name] = { ...about, systems }
     const published = { ...about, systems: systems.filter(({ system }) => isPublished(system)) }
@@ -198,9 +197,9 @@ async function main(directory: string): Promise<void> {
   if (systems.includes('kafka')) await install('java')
   console.log(formatMachineStatus())
   const results: PinnedResults = {}
-  for (const [nodes, some] of Map.groupBy(workloads, ({ isReplicated }) => (isReplicated === true ? REPLICAS : 1))) {
+  for (const [nodes, ofSize] of Map.groupBy(workloads, ({ isReplicated }) => (isReplicated === true ? REPLICAS : 1))) {
     const place = { nodes, directory: path.join(directory, `${nodes}-nodes`), cores }
-    Object.assign(results, await measureOnNodes(some, place, about))
+    Object.assign(results, await measureOnNodes(ofSize, place, about))
   }
   console.log(`\n${summaryTable(results, kind)}\n\nThe run took ${Math.round(process.uptime())} s.`)
   const failed = workloads.filter(({ name }) => results[name] === undefined)

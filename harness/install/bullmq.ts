@@ -6,7 +6,7 @@ import { installFromNpm } from './provide.ts'
 
 export const BULLMQ = 'bullmq@6.9.14'
 
-// oxlint-disable-next-line no-explicit-any -- see above
+// oxlint-disable-next-line no-explicit-any -- BullMQ is installed only when a suite runs, so its types are missing
 export type Foreign = any
 
 /** Returns a `require` that finds BullMQ and these packages. */

@@ -227,7 +227,7 @@ export class ActiveJobs {
       this.#lockCheck = undefined
       const [earlier, nowMs] = [new Set(expired), clock.monotonicMs()]
       const jobs = [...this.#jobs.values()].flat().filter((job) => job.lockedUntilMs < nowMs)
-      for (const job of jobs.filter((one) => earlier.has(one))) {
+      for (const job of jobs.filter((overdue) => earlier.has(overdue))) {
         this.#forget(job)
         void this.deliveries.consumer.acknowledge(job.record, 'release', { waitMs: 0 })
       }

@@ -112,7 +112,7 @@ export class ChronikBackend extends BackendBase {
     const { deliveries, isIdle } = this.active!
     const isPrompt = this.#hasWaited || !isIdle
     this.#hasWaited = false
-    return this.active!.start(await (isPrompt ? deliveries.take() : deliveries.takePatiently()), token)
+    return this.active!.start(await (isPrompt ? deliveries.take() : deliveries.takeWithRetries()), token)
   }
 
   async waitForJob(timeoutSeconds: number): Promise<{ member: string; score: number } | null> {

@@ -16,7 +16,7 @@ import type { BullClassOptions } from './types.ts'
 
 const LONG_POLL_MS = 500
 /** How long a request for a job goes on while jobs wait, but none is delivered, as when the group is still starting. */
-const PATIENCE = { timeoutMs: 2000, retryMs: 20 }
+const DELIVERY_RETRY = { timeoutMs: 2000, retryMs: 20 }
 const LEAVE_TIMEOUT_MS = 3000
 const RETRY_DELAY = { firstMs: 250, maxMs: 5000 }
 
@@ -88,15 +88,15 @@ export class Deliveries {
   }
 
   /** Like `take`, but an empty fetch does not count while the queue has waiting jobs. */
-  async takePatiently(): Promise<Delivery | undefined> {
+  async takeWithRetries(): Promise<Delivery | undefined> {
     const { env } = this.#store
-    const deadline = new Deadline(env.clock, PATIENCE.timeoutMs)
+    const deadline = new Deadline(env.clock, DELIVERY_RETRY.timeoutMs)
     for (;;) {
       const delivery = await this.take()
       if (delivery !== undefined || this.#isInterrupted || this.#failures > 0 || deadline.isExpired) return delivery
       // The fetches report an outage.
       if (!(await hasWaitingJobs(this.#store).catch(() => false))) return this.take()
-      await sleepFor(env.timers, PATIENCE.retryMs, this.#stopping.signal)
+      await sleepFor(env.timers, DELIVERY_RETRY.retryMs, this.#stopping.signal)
     }
   }
 
@@ -163,7 +163,7 @@ export class Deliveries {
     // A program may add a job as soon as its worker is ready, and expect it to start at once.
     const isAssigned = () => consumer.join().then(() => consumer.assignment.length > 0)
     if (signal.aborted) consumer.abort()
-    else await poll(env, { delay: PATIENCE.retryMs, timeoutMs: PATIENCE.timeoutMs, signal }, isAssigned)
+    else await poll(env, { delay: DELIVERY_RETRY.retryMs, timeoutMs: DELIVERY_RETRY.timeoutMs, signal }, isAssigned)
     return consumer
   }
 
@@ -191,7 +191,7 @@ export class Deliveries {
         const deliveries = this.#requests.size === 0 ? [] : await this.#fetch(prompt.length === 0)
         this.#failures = 0
         for (const delivery of deliveries) {
-          const request = prompt.find((one) => this.#requests.has(one)) ?? this.#requests.values().next().value
+          const request = prompt.find((open) => this.#requests.has(open)) ?? this.#requests.values().next().value
           if (request === undefined) this.handBack(delivery)
           else this.#respond(request, delivery)
         }

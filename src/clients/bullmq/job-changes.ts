@@ -108,8 +108,8 @@ export class JobChanges {
       const listed = await this.#finder.list(state, { mayCut: true })
       const jobs = isFinishedState(state) ? listed.filter(({ atMs }) => atMs! <= beforeMs) : listed
       for (let next = 0; next < jobs.length && changed.length < limit;) {
-        const some = jobs.slice(next, (next += Math.min(limit - changed.length, CONCURRENT_CHANGES)))
-        const found = await Promise.all(some.map((one) => this.#finder.findListed(one, omitsData)))
+        const portion = jobs.slice(next, (next += Math.min(limit - changed.length, CONCURRENT_CHANGES)))
+        const found = await Promise.all(portion.map((job) => this.#finder.findListed(job, omitsData)))
         const wanted = found.filter(
           (job) =>
             job?.found !== undefined &&

@@ -125,8 +125,8 @@ export class JobFinder {
     await this.#settle(state)
     if (isFinishedState(state)) {
       const all = [...(await this.#finished[state].current()).values()]
-      const some = (isAscending ? all : all.reverse()).slice(0, countMax)
-      return some.map((job) => ({ id: job.id, place: job, atMs: job.finishedMs }))
+      const page = (isAscending ? all : all.reverse()).slice(0, countMax)
+      return page.map((job) => ({ id: job.id, place: job, atMs: job.finishedMs }))
     }
     const isSorted = state === 'prioritized' || state === 'delayed'
     const jobs: ListedJob[] = []

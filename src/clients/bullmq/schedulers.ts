@@ -119,7 +119,7 @@ export class JobSchedulers {
     await this.#rewrite(promoted, { immediately: true })
     const promotedMs = env.clock.nowMs()
     if (promoted.pattern === undefined || promoted.next <= promotedMs) return true
-    const until = (one: Scheduler | undefined): boolean => one === undefined || one.next > promotedMs
+    const until = (stored: Scheduler | undefined): boolean => stored === undefined || stored.next > promotedMs
     const later = await poll(env, { ...PROMOTION, until }, () => queue.getJobScheduler(id))
     // Without proof that the job was added, the time is not skipped.
     if (later?.next !== promoted.next || addedCountOf(later) <= addedCountOf(promoted)) return true

@@ -55,7 +55,10 @@ export const FeatureLevel = {
   SAFE_DEFAULTS: 37,
   /** Topics may have a key index, and queues store more of a job's life cycle. */
   KEYS_AND_JOBS: 38,
-  /** Operators can end a job's back-off, or give the job up (decision 0255). */
+  /**
+   * Operators can end a job's back-off, or give the job up (decision 0255). A release can name its wait (decision 0250), and
+   * a queue's leaders check ids (decision 0252).
+   */
   JOB_ACTIONS: 39,
 } as const
 

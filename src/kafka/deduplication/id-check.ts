@@ -160,12 +160,12 @@ export class IdCheck implements QueueIdVerdicts {
       holders.filter(({ untilMs }) => untilMs === UNTIL_FINISHED),
       (holder) => `${holder.partition} ${allowsAnyGroup(holder)} ${holder.groupId}`,
     )
-    const ask = async (some: QueuedIdHolder[]): Promise<boolean> => {
-      const { partition, groupId } = some[0]!
-      const jobs = some.map(({ offset }) => ({ offset, id: NO_ID, dueMs: -1 }))
-      const orAnyGroup = allowsAnyGroup(some[0]!)
+    const ask = async (ofGroup: QueuedIdHolder[]): Promise<boolean> => {
+      const { partition, groupId } = ofGroup[0]!
+      const jobs = ofGroup.map(({ offset }) => ({ offset, id: NO_ID, dueMs: -1 }))
+      const orAnyGroup = allowsAnyGroup(ofGroup[0]!)
       const progress = await cluster.progressOf({ topicId, partition, groupId, orAnyGroup, jobs })
-      if (progress !== undefined) holding.push(...some.filter((_, i) => isJobUnfinished(progress[i]!)))
+      if (progress !== undefined) holding.push(...ofGroup.filter((_, i) => isJobUnfinished(progress[i]!)))
       return progress !== undefined
     }
     return (await Promise.all(Array.from(calls.values(), ask))).every(Boolean) ? holding : undefined

@@ -103,8 +103,8 @@ export async function readNextScheduledJobs(
   const contents = new Map<PendingSchedule, ReturnType<typeof contentFieldsOf>>()
   const keep = async (schedule: PendingSchedule, record: LogRecord) =>
     void contents.set(schedule, contentFieldsOf({ ...record, key: schedule.targetKey }))
-  for (const [partition, some] of Map.groupBy(schedules, (schedule) => schedule.partition))
-    await visitScheduleRecords(cluster, { topic, partition }, some, keep)
+  for (const [partition, ofPartition] of Map.groupBy(schedules, (schedule) => schedule.partition))
+    await visitScheduleRecords(cluster, { topic, partition }, ofPartition, keep)
   return schedules.map((schedule) => ({
     ...(contents.get(schedule) ?? contentFieldsOf(undefined)),
     id: jobIdOfSchedule(utf8TextOf(schedule.id)),

@@ -71,12 +71,12 @@ export class PayloadValidator {
     this.#forget(fingerprint)
     const { promise, resolve } = Promise.withResolvers<PayloadResult>()
     const { promise: abandoned, resolve: abandon } = Promise.withResolvers<void>()
-    let patience: Timer | undefined
+    let slowWaitTimer: Timer | undefined
     let isAwaited = true
     const end = (result: PayloadResult): void => {
       isAwaited = false
       deadline.cancel()
-      patience?.cancel()
+      slowWaitTimer?.cancel()
       resolve(result)
     }
     const giveUp = (): void => {
@@ -89,10 +89,10 @@ export class PayloadValidator {
     }
     const deadline = timers.after(waitMs, giveUp)
     const onSlowWait = (isWaiting: boolean): void => {
-      patience?.cancel()
+      slowWaitTimer?.cancel()
       if (!isWaiting || !isAwaited || !isRetried) return
       // The other batches of a stalled sender don't wait, so that their waits don't add up.
-      patience = timers.after(this.#stalled.has(senderKeyOf(batch)) ? 0 : LOOKUP_WAIT_MS_MAX, giveUp)
+      slowWaitTimer = timers.after(this.#stalled.has(senderKeyOf(batch)) ? 0 : LOOKUP_WAIT_MS_MAX, giveUp)
     }
     const running = this.#check(batch, { earlier: overdue?.finished, onSlowWait, abandoned })
     void running.then(({ result }) => end(result))

@@ -17,5 +17,5 @@ export const ACKNOWLEDGED_RECEIPTS_MAX = 500
 /** How long a request may wait for a job to finish, and how many may wait on a node. Each holds one of the port's connections. */
 export const JOB_WAIT_MS_MAX = 30_000
 export const JOB_WAITS_MAX = 32
-/** How long a request may search a queue for jobs, besides its wait. No index maps custom job ids to offsets. */
+/** How long a request may search a queue for jobs, besides its wait. */
 export const JOB_SEARCH_MS_MAX = 10_000
