@@ -85,14 +85,19 @@ async function start(t: TestContext, nodes = 1) {
         await cluster.pass(10_000)
       }
     },
-    /** What each reader gets from one partition, and what it reports there. */
-    async read(partition = 1) {
-      const page = await site.page(next === undefined ? { offset: '0' } : { from: next })
-      next = page.next
+    /** Polls only the consumer. */
+    async poll() {
       readerHost.resume()
       const records = []
       for (let i = 0; i < 12; i++) records.push(...(await cluster.settle(follower.poll(500))))
       readerHost.pause()
+      return records
+    },
+    /** What each reader gets from one partition, and what it reports there. */
+    async read(partition = 1) {
+      const page = await site.page(next === undefined ? { offset: '0' } : { from: next })
+      next = page.next
+      const records = await site.poll()
       const isHere = (at: { readonly partition: number }): boolean => at.partition === partition
       const values = page.records.filter(isHere).map(({ value }) => (value as { text: string }).text)
       assert.deepEqual(
@@ -170,12 +175,14 @@ test('a partition that may have been added again on another node is reported onc
   await site.read()
   await restore()
   await site.addPartition(2)
-  await site.write(1, 'c', 5)
+  // The consumer doubts all offsets below its position, so it gets no further records until it has learnt of the rollback.
+  await site.write(1, 'c', 3)
+  assert.deepEqual(await site.poll(), [])
+  await site.write(1, 'd', 2)
   const { values, gaps, said } = await site.read()
-  assert.deepEqual([values, gaps.map(({ missed }) => missed)], [['c3', 'c4'], [{ from: 0, to: 3 }]])
-  // The consumer doubts all offsets below its position. That is 3 or 5, by which of the two leaders responds first.
+  assert.deepEqual([values, gaps.map(({ missed }) => missed)], [['d0', 'd1'], [{ from: 0, to: 3 }]])
   assert.equal(said.length, 1)
-  assert.match(said[0]!, /offsets 0 to [24] may now hold/)
+  assert.match(said[0]!, /offsets 0 to 2 may now hold/)
   await site.expectQuiet()
 })
 
