@@ -13,26 +13,7 @@ const root = dirname(dirname(fileURLToPath(import.meta.url)))
 const tool = (name, path) => join(root, 'node_modules', name, path)
 
 /** The tasks that run a single program, passing it the arguments after `--`. Tasks listed in `builtFirst` trigger a build first. */
-const programs = {
-  bench: 'bench/pinned/run.ts',
-  'bench-clients': 'bench/run.ts',
-  'chaos-bugs': 'verify/chaos/bugs/main.ts',
-  compat: 'test/compat/run.ts',
-  'complete-lock': 'tools/complete-lock.ts',
-  dist: 'tools/dist/main.ts',
-  failures: 'verify/cluster/run.ts',
-  fuzz: 'verify/storage/fuzz.ts',
-  guest: 'test/guest/run.ts',
-  image: 'test/image/run.ts',
-  kill: 'verify/kill/run.ts',
-  kubernetes: 'test/kubernetes/run.ts',
-  model: 'verify/model/run.ts',
-  mutants: 'verify/mutants/main.ts',
-  screenshots: 'tools/docs/screenshots.ts',
-  sim: 'verify/sim/main.ts',
-  site: 'tools/site/main.ts',
-  verify: 'verify/main.ts',
-}
+const programs = JSON.parse(readFileSync(join(root, 'tools', 'programs.json'), 'utf8'))
 
 const builtFirst = ['bench', 'bench-clients', 'compat', 'failures', 'image', 'kill', 'screenshots']
 

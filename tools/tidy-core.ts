@@ -2,7 +2,7 @@
 // rests, and the tables in the architecture page are its only list.
 
 import { isSource, isTest } from './file-kinds.ts'
-import { importedPath, importsOf } from './imports.ts'
+import { importedPath, importsOf } from '../harness/sources/imports.ts'
 import { ARCHITECTURE, architectureSection } from './tidy-design-docs.ts'
 import type { Problem, Rule } from './tidy.ts'
 

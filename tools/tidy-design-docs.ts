@@ -2,7 +2,8 @@
 
 import { basename } from 'node:path/posix'
 import { moduleNames } from './layers.ts'
-import type { Rule, SourceFile } from './tidy.ts'
+import type { SourceFile } from '../harness/sources/imports.ts'
+import type { Rule } from './tidy.ts'
 
 export const ARCHITECTURE = 'docs/ARCHITECTURE.md'
 const INDEX = 'docs/decisions/README.md'

@@ -1,7 +1,8 @@
 // Tidy rules for the manual: links and mentions must point to existing pages, headings and code, and the index must list every page.
 
 import { dirname, join, normalize, relative } from 'node:path/posix'
-import type { Problem, Rule, SourceFile } from './tidy.ts'
+import type { SourceFile } from '../harness/sources/imports.ts'
+import type { Problem, Rule } from './tidy.ts'
 
 const INDEX = 'docs/README.md'
 /** The rules' own samples. */

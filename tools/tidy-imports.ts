@@ -1,7 +1,7 @@
 // The tidy rules on who may import whom, and how an import is written.
 
 import { isCode, isConsole, isSource, isTest } from './file-kinds.ts'
-import { importedPath, importsOf } from './imports.ts'
+import { importedPath, importsOf } from '../harness/sources/imports.ts'
 import { allowedImportsOf, allowedImportsOutsideSrc, moduleNames } from './layers.ts'
 import type { Rule } from './tidy.ts'
 

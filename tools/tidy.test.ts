@@ -5,8 +5,8 @@ import { execFileSync } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, test } from 'node:test'
-import { rules, type Problem, type SourceFile } from './tidy.ts'
-import { importsOf } from './imports.ts'
+import { rules, type Problem } from './tidy.ts'
+import { importsOf, type SourceFile } from '../harness/sources/imports.ts'
 
 const root = join(import.meta.dirname, '..')
 const isText =

@@ -3,17 +3,11 @@
 
 import { type PackageLock, missingFromLock } from './complete-lock.ts'
 import { isCode, isConsole, isSource, isTest } from './file-kinds.ts'
-import { importsOf } from './imports.ts'
+import { importsOf, type SourceFile } from '../harness/sources/imports.ts'
 import { trustedCoreRule } from './tidy-core.ts'
 import { decisionIndexRule, moduleMapRule } from './tidy-design-docs.ts'
 import { docIndexRule, docLinksRule } from './tidy-docs.ts'
 import { browserRule, foldersRule, layersRule, subpathsRule } from './tidy-imports.ts'
-
-export interface SourceFile {
-  /** Relative to the repository, with `/`. */
-  readonly path: string
-  readonly text: string
-}
 
 export interface Problem {
   readonly rule: string

@@ -5,8 +5,8 @@
 //   --release                           what a release must pass: the gate, the upgrades, the real failures and the hour's soak
 //   --rotation                          every choice that the gate takes only with some seeds, and the suites that it has no room for
 //   --sample                            what CI runs, always with the same seeds; it writes no report
-//   --nightly                           use the seed of today's date (UTC) instead of the commit's
-//   --seed N                            use this seed instead of the commit's, to repeat another commit's run; it writes no report
+//   --nightly                           use the seed of today's date (UTC) instead of the version's
+//   --seed N                            use this seed instead of the version's, to repeat another run; it writes no report
 //   --list                              print the parts and their commands, and run nothing
 //   --only TEXT                         only the commands that contain this text; may be repeated
 //   --share I/N                         only every Nth of the commands, from the Ith on
@@ -15,13 +15,13 @@
 //   --check-release                     run nothing, and fail unless this commit may be tagged (verify/releasing.md)
 //   --release-commit                    run nothing, and print the commit to tag for the version in package.json
 //
-// The seed is derived from the latest commit that changed more than Markdown, pictures and benchmark results. It decides the seeds of all
-// random searches, and which clients and scenarios the gate takes.
+// The seed is derived from the last release, so the next version keeps it through every fix. It decides the seeds of all random searches,
+// and which clients and scenarios the gate takes.
 //
-// Each result goes into the report at once, with its commit. A run skips the commands that have passed on the same sources, so repeating
-// an interrupted run resumes it. `--rotation` skips those that have passed on any commit since the last release. With uncommitted changes
-// to more than prose, nothing is recorded. A failure does not stop the run. The exit code is 0 only if no command failed. A command that
-// this machine can't run is reported with the reason, and fails only in the sample.
+// Each result goes into the report at once, with a fingerprint of its inputs: the product, and the files of its own suite. A run skips the
+// commands that have passed on the same inputs, so repeating an interrupted run resumes it, in any clone that has the report. `--rotation`
+// also skips those that have passed on any commit since the last release. A failure does not stop the run. The exit code is 0 only if no
+// command failed. A command that this machine can't run is reported with the reason, and fails only in the sample.
 
 import { existsSync, readFileSync } from 'node:fs'
 import path from 'node:path'
@@ -31,12 +31,13 @@ import { LAST_RELEASE } from '../harness/released/releases.ts'
 import { parseShare, testsOfShare } from '../harness/share.ts'
 import { VERSION } from '#foundation/base/version.ts'
 import { partsOf } from './parts.ts'
-import { Checkout, seedOfCommit, seedOfDay } from './runner/checkout.ts'
+import { Checkout } from './runner/checkout.ts'
 import { budgetSecondsOf, type Job, jobsOf, type Part, textOf, type Tier } from './runner/part.ts'
 import { frozenCommitOf, notesOfReport, problemsOfChangelog, problemsOfReport } from './runner/release-check.ts'
 import { ReportFile } from './runner/report-file.ts'
 import type { Step } from './runner/report.ts'
 import { type Finished, planOf, runInOrder, runOverlapped, summarize } from './runner/run-jobs.ts'
+import { seedAfterRelease, seedOfDay } from './runner/seed.ts'
 
 const { values: options, positionals: names } = parseProgramArguments(import.meta.filename, {
   allowPositionals: true,
@@ -60,7 +61,7 @@ const RELEASE_REPORT = path.join(ROOT, 'verify/report.md')
 
 const question = (['check-release', 'release-commit'] as const).find((name) => options[name])
 const reportFile = question === undefined ? path.resolve(options.report ?? 'verify-report.md') : RELEASE_REPORT
-const checkout = new Checkout(ROOT, reportFile)
+const checkout = new Checkout(ROOT, [reportFile, RELEASE_REPORT])
 const readChangelog = (): string => readFileSync(path.join(ROOT, 'CHANGELOG.md'), 'utf8')
 
 function chooseTier(): Tier {
@@ -77,9 +78,7 @@ function chooseSeed(): { seed: number; origin: string } {
   if (options.nightly) return { seed: seedOfDay(Date.now()), origin: "derived from today's date" }
   if (options.sample) return { seed: 1, origin: 'as always in the sample' }
   if (options.seed !== undefined) return { seed: wholeNumberOf('seed', options.seed), origin: 'from --seed' }
-  const commit = checkout.sourceCommit()
-  if (commit === undefined) return { seed: 1, origin: 'because this is no git checkout; --seed chooses another' }
-  return { seed: seedOfCommit(commit), origin: `derived from commit ${commit.slice(0, 8)}` }
+  return { seed: seedAfterRelease(LAST_RELEASE.version), origin: `as for every commit after ${LAST_RELEASE.version}` }
 }
 
 function chooseJobs(parts: readonly Part[], tier: Tier, seed: number): Job[] {
@@ -115,7 +114,7 @@ function openReport(parts: readonly Part[], seed: number): ReportFile {
     file: reportFile,
     plan: planOf(parts, seed),
     released: LAST_RELEASE.commit,
-    manualSuites: parts.filter(({ runsManual }) => runsManual).map(({ name }) => name),
+    docsReadBy: (suite) => parts.find(({ name }) => name === suite)?.docsRead,
   })
 }
 
@@ -153,7 +152,8 @@ function run(jobs: readonly Job[], parts: readonly Part[], seed: number): Promis
   if (options.seed !== undefined) return runInOrder(jobs, where)
   if (!existsSync(path.dirname(reportFile)))
     throw new UsageError(`--report: there is no folder ${path.dirname(reportFile)}`)
-  if (!checkout.hasSourcesOf('HEAD')) console.log('The sources differ from the commit, so nothing will be recorded.')
+  if (!checkout.hasSourcesOf('HEAD'))
+    console.log('There are uncommitted changes. A result that depends on them counts only for a commit that has them.')
   const report = openReport(parts, seed)
   const passOf = (step: Step) => (options.rotation ? report.passSinceReleaseOf(step) : report.passOf(step))
   return runInOrder(jobs, { ...where, report, ...(!options.again && { passOf }) })

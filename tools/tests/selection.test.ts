@@ -7,7 +7,7 @@ import { dirname, join } from 'node:path'
 import { test } from 'node:test'
 import { ROOT } from '../../harness/paths.ts'
 import { temporaryFolder } from '#foundation/env/node/testing/temporary-folder.ts'
-import { affectedBy } from './dependencies.ts'
+import { affectedBy } from '../../harness/sources/dependencies.ts'
 import { LONG_TESTS } from './long-tests.ts'
 import { selectTests, testFilesIn } from './selection.ts'
 

@@ -10,7 +10,7 @@
 import { existsSync, globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type Change, changeIn, filesIn, isRef, SelectionError } from './change.ts'
-import { affectedBy, DECLARED_PATHS } from './dependencies.ts'
+import { affectedBy, isAnalyzable } from '../../harness/sources/dependencies.ts'
 import { GATE_ONLY, LONG_TESTS, SLOWEST_TESTS } from './long-tests.ts'
 
 export interface Selection {
@@ -25,7 +25,8 @@ const CHANGED_FLAG = /^--changed(?:=(.*))?$/s
 /** The flags of Node's test runner, most of which `NODE_OPTIONS` does not allow. */
 const RUNNER_FLAG = /^--(experimental-)?test|^--watch/
 /** The files that decide how every test runs. */
-const AFFECTS_ALL = /^(package(-lock)?\.json|\.npmrc|tools\/(run|install)\.mjs|tools\/tests\/(?!.*\.test\.ts$).*)$/
+const AFFECTS_ALL =
+  /^(package(-lock)?\.json|\.npmrc|tools\/(run|install)\.mjs|(tools\/tests|harness\/sources)\/(?!.*\.test\.ts$).*)$/
 const CAUSES_SHOWN_MAX = 10
 
 export function selectTests(root: string, args: readonly string[]): Selection {
@@ -83,7 +84,7 @@ function causesOf(root: string, change: Change, tests: readonly string[]): Reado
   const common = change.paths.find((path) => AFFECTS_ALL.test(path))
   if (common !== undefined) return new Map(tests.map((path) => [path, `${common}, which affects every test`]))
   const code = filesIn(root)
-    .filter((path) => /\.(tsx?|m[jt]s|js)$/.test(path) || path in DECLARED_PATHS)
+    .filter(isAnalyzable)
     .filter((path) => existsSync(join(root, path)))
     .map((path) => ({ path, text: readFileSync(join(root, path), 'utf8') }))
   return affectedBy(change.paths, code)

@@ -27,7 +27,7 @@ import {
 import { frameworkSuiteCounts, kafkaSuiteCounts } from '../../harness/docs/kafka-suite-counts.ts'
 import { install, throwIfInstallFailed, tryInstallJava } from '../../harness/install/provide.ts'
 import { reportNotRunnable, whyNoNamespaces } from '../../harness/not-runnable.ts'
-import { ROOT } from '../../harness/paths.ts'
+import { THIS_BUILD } from '../../harness/paths.ts'
 import { parseShare, testsOfShare } from '../../harness/share.ts'
 import { whyNamedInapplicable } from './inapplicable.ts'
 import { countsOf, parseFailures, surprisesOf, verdictCountsOf } from './judge.ts'
@@ -48,7 +48,7 @@ const { values, positionals } = parseProgramArguments(import.meta.filename, {
     failed: { type: 'boolean', default: false },
     superseded: { type: 'boolean', default: false },
     system: { type: 'string', default: 'chronik' },
-    checkout: { type: 'string', default: ROOT },
+    checkout: { type: 'string', default: THIS_BUILD },
     log: { type: 'string', default: 'error' },
   },
 })

@@ -10,7 +10,7 @@ import path from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseProgramArguments, wholeNumberOf } from '../../harness/command-line.ts'
 import { goProgram } from '../../harness/install/compile.ts'
-import { cachePath, ROOT } from '../../harness/paths.ts'
+import { cachePath, THIS_BUILD } from '../../harness/paths.ts'
 import { waitFor } from '../../harness/wait.ts'
 import { createTopic } from '#clients/client/admin/topics.ts'
 import { Cluster } from '#clients/client/cluster.ts'
@@ -161,7 +161,7 @@ const nodes = new ClusterProcesses({
   directory,
   nodes: 3,
   portBase: await freePorts(PORTS_PER_CLUSTER),
-  checkout: ROOT,
+  checkout: THIS_BUILD,
   settings: SETTINGS.flatMap((setting) => ['--set', setting]),
 })
 const cluster = new Cluster(nodeClientEnv(), {

@@ -8,7 +8,6 @@ import { mavenJars, tryInstallJava, rejectionMessage } from '../../harness/insta
 import { run } from '#commands/testbed/processes/process.ts'
 import type { TlcCheck } from './model.ts'
 
-const here = import.meta.dirname
 const cache = cachePath('model')
 const libraries = path.join(cache, 'tlc')
 const jar = path.join(libraries, 'tlatools-1.1.0.jar')
@@ -34,7 +33,7 @@ export async function installTlc(): Promise<string | undefined> {
   if (noJava !== undefined) return noJava
   if (!existsSync(jar)) {
     rmSync(libraries, { recursive: true, force: true })
-    const why = await rejectionMessage(mavenJars(path.join(here, 'pom.xml'), libraries))
+    const why = await rejectionMessage(mavenJars(path.join(import.meta.dirname, 'pom.xml'), libraries))
     if (why !== undefined) return why
   }
   const found = createHash('sha256').update(readFileSync(jar)).digest('hex')

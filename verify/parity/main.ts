@@ -13,7 +13,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { choiceOf, exitOnUsageError, parseProgramArguments, UsageError } from '../../harness/command-line.ts'
-import { ROOT } from '../../harness/paths.ts'
+import { THIS_BUILD } from '../../harness/paths.ts'
 import { buildRelease } from '../../harness/released/checkout.ts'
 import { releaseOf } from '../../harness/released/releases.ts'
 import { formatSeedRange, seedRangeOf, seedsIn } from '../../harness/seed-range.ts'
@@ -45,7 +45,7 @@ const { range, systems } = exitOnUsageError(() => {
     systems: only === undefined ? SYSTEM_NAMES : [choiceOf('system', only, SYSTEM_NAMES)],
   }
 })
-const checkout = path.resolve(values.checkout ?? (values.rediscover ? buildRelease(releaseOf('0.4.0')) : ROOT))
+const checkout = path.resolve(values.checkout ?? (values.rediscover ? buildRelease(releaseOf('0.4.0')) : THIS_BUILD))
 const options = { checkout, directory: mkdtempSync(path.join(tmpdir(), 'chronik-parity-')) }
 // The nodes are killed on `exit`, which a signal alone would skip.
 for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(1))
@@ -63,7 +63,7 @@ async function compareAnswers(): Promise<Finding[]> {
 function print(findings: readonly Finding[]): void {
   const flags = [
     ...(hasFaults ? ['--faults'] : []),
-    ...(checkout === path.resolve(ROOT) ? [] : ['--checkout', checkout]),
+    ...(checkout === path.resolve(THIS_BUILD) ? [] : ['--checkout', checkout]),
   ]
   const sorted = findings.toSorted((a, b) => a.kind.localeCompare(b.kind) || a.seed - b.seed)
   for (const [kind, same] of Map.groupBy(sorted, (finding) => finding.kind)) {

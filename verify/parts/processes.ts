@@ -96,7 +96,7 @@ const CLIENTS: Part = {
     ),
   ],
   sample: [compat('kcat confluent kafka-python java acls')],
-  runsManual: true,
+  docsRead: 'examples',
 }
 
 function icebergPart(seed: number): Part {
@@ -115,7 +115,7 @@ function icebergPart(seed: number): Part {
     ],
     rotation: [compat('iceberg --only Spark')],
     sample: [],
-    runsManual: true,
+    docsRead: 'examples',
   }
 }
 
@@ -235,7 +235,7 @@ function applyPart(seed: number): Part {
     what: '`chronik apply` converges under kills, and grants nothing extra',
     gate: [slot(40, search('--seeds 10')), slot(105, bugs), slot(60, starts, search('--kafka --seeds 1'))],
     sample: [],
-    runsManual: true,
+    docsRead: 'examples',
   }
 }
 
@@ -256,7 +256,7 @@ const JOBS: Part = {
   what: 'repeating jobs over a year, deduplication and unique ids under kills, BullMQ, and jobs across a rolling restart',
   gate: [slot(50, ...JOB_CHECKS)],
   sample: [],
-  runsManual: true,
+  docsRead: 'examples',
 }
 
 const KEYS: Part = {
@@ -271,7 +271,7 @@ const SSO: Part = {
   what: 'single sign-on against Keycloak and behind nginx, with a browser and real clients',
   gate: [slot(245, node('--test --test-concurrency=1 test/sso/keycloak.suite.ts test/sso/nginx.suite.ts'))],
   sample: [],
-  runsManual: true,
+  docsRead: 'examples',
 }
 
 const kerberos = (args: string): Command => node(`verify/kerberos/${args}`)

@@ -40,7 +40,7 @@ export const shippingParts = (): Part[] => [
     what: 'package managers install it; `chronik/testing` works in three runners, `chronik/queue` too, the site in Chromium',
     gate: [slot(90, ...PACKAGE), slot(60, PACKAGE_MANAGERS)],
     sample: [],
-    runsManual: true,
+    docsRead: 'examples',
   },
   { name: 'helm', what: 'the Helm chart renders valid manifests', gate: [slot(70, ...shares(HELM, 10))], sample: [] },
   {
@@ -49,6 +49,7 @@ export const shippingParts = (): Part[] => [
     gate: [slot(150, task('image'))],
     rotation: [DEVELOPMENT_IMAGE],
     sample: [],
+    docsRead: 'examples',
   },
   {
     name: 'deployment',
@@ -65,6 +66,7 @@ export const shippingParts = (): Part[] => [
       ),
     ],
     sample: [],
+    docsRead: 'examples',
   },
   {
     name: 'workflows',
@@ -72,5 +74,6 @@ export const shippingParts = (): Part[] => [
     gate: [slot(40, WORKFLOWS)],
     sample: [WORKFLOWS],
     isCpuBound: true,
+    docsRead: 'nothing',
   },
 ]

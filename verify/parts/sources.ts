@@ -42,6 +42,7 @@ export function sourceParts(seed: number): Part[] {
       gate: [slot(80, task('lint'))],
       sample: [task('lint')],
       isCpuBound: true,
+      docsRead: 'nothing',
     },
     {
       name: 'long-tests',
@@ -92,6 +93,7 @@ export function sourceParts(seed: number): Part[] {
       // About every second sample of Raft has a mutant that hangs its tests until their timeout.
       gate: [slot(190, ...knownMutants)],
       sample: [],
+      docsRead: 'nothing',
     },
   ]
 }

@@ -3,7 +3,7 @@
 /** A program and its arguments, run in the repository's root. */
 export type Command = readonly [program: string, ...args: string[]]
 
-/** A place in the gate. The run's seed chooses one of its commands, so that different commits run different ones. */
+/** A place in the gate. The run's seed chooses one of its commands, so that different versions and nights run different ones. */
 export interface Slot {
   /** The time that the slowest choice may take on two idle 2 GHz cores, once its programs are installed. */
   readonly budgetSeconds: number
@@ -23,9 +23,12 @@ export interface Part {
   readonly sample: readonly Command[]
   /** The sample does not depend on real time, so CI runs it at a low priority beside the samples of real processes. */
   readonly isCpuBound?: true
-  /** The commands run the examples of the manual, so a changed code block invalidates their results. */
-  readonly runsManual?: true
+  /** By default, any change to a page or picture that a command can reach voids its result (inputs.ts). */
+  readonly docsRead?: DocsRead
 }
+
+/** What a part's commands read of the documentation, if not all of it. The examples are the manual's code blocks, with its headings. */
+export type DocsRead = 'examples' | 'nothing'
 
 export type Tier = 'gate' | 'release' | 'rotation' | 'sample'
 

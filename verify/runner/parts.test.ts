@@ -43,6 +43,7 @@ test('the report of one seed has a row for every command of another', () => {
   const rows = [...distinct.values()].map((step) => ({
     ...step,
     commit: 'c',
+    inputs: 'i',
     result: 'passed' as const,
     seconds: 1,
     note: '',

@@ -24,13 +24,14 @@ export function problemsOfChangelog(changelog: string, version: string, checkout
 }
 
 export function problemsOfReport(report: ReportFile, plan: Plan): string[] {
-  // A clone of the tag has only the commits of its history, so a result of any other proves nothing there.
-  const missing = plan.release.filter(
-    (step) => report.passOf(step) === undefined || report.passSinceReleaseOf(step) === undefined,
-  )
+  const missing = plan.release.filter((step) => report.passOf(step) === undefined)
   const failed = otherChoicesOf(plan).filter((step) => report.lastRunOf(step)?.result === 'failed')
   return [
-    ...listOf(`These commands have no pass on these sources. Run: ${remedy('--release')}`, missing, LISTED_STEPS_MAX),
+    ...listOf(
+      `These commands have no pass on their current inputs. Run: ${remedy('--release')}`,
+      missing,
+      LISTED_STEPS_MAX,
+    ),
     ...listOf(`The last run of these commands failed. Fix the cause, and run: ${remedy('--rotation')}`, failed),
   ]
 }

@@ -12,7 +12,10 @@ export interface Step {
 }
 
 export interface Row extends Step {
+  /** The commit that was checked out, followed by `+` if its sources had uncommitted changes. */
   readonly commit: string
+  /** The fingerprint of the files that the result depends on (inputs.ts). */
+  readonly inputs: string
   readonly result: Result
   readonly seconds: number
   /** Why the command failed, or why the machine can't run it. */
@@ -27,16 +30,16 @@ export interface Plan {
   readonly rotation: readonly Step[]
 }
 
-/** Whether a result applies to the sources that are checked out. */
+/** Whether a result applies to the files that are checked out. */
 export type IsCurrent = (row: Row) => boolean
 
 /** The time of a commit in the form of ISO 8601 and in UTC. Undefined if the checkout does not have it. */
 export type TimeOfCommit = (commit: string) => string | undefined
 
-const HEAD = ['suite', 'command', 'last ran on', 'result', 'seconds', 'note']
+const HEAD = ['suite', 'command', 'last ran on', 'result', 'seconds', 'note', 'inputs']
 const SUITES_HEAD = ['suite', 'last pass', 'commit', 'last runs of its commands']
-const FAILED_BEFORE = 'failed before on this commit: '
-const NOT_RUNNABLE_SINCE = /(; )?not runnable on \w+: .*/
+const FAILED_BEFORE = 'failed before on these inputs: '
+const NOT_RUNNABLE_SINCE = /(; )?not runnable on \S+: .*/
 
 const SECTIONS = [
   { tier: 'gate', title: 'Gate', what: '`npm run verify` runs these with this seed.' },
@@ -73,7 +76,7 @@ export function lastRowsOf({ gate, release, rotation }: Plan, rows: readonly Row
 }
 
 /**
- * Returns the rows with this result added. An earlier failure on the same sources stays visible after a pass, so that flaky tests are
+ * Returns the rows with this result added. An earlier failure on the same inputs stays visible after a pass, so that flaky tests are
  * noticed. A command that could not run keeps its last run.
  */
 export function mergeReportRow(plan: Plan, rows: readonly Row[], row: Row, isCurrent: IsCurrent): Row[] {
@@ -106,7 +109,8 @@ export function formatReport(plan: Plan, rows: readonly Row[], isCurrent: IsCurr
   ])
   const blocks = [
     '# Verification report',
-    `Written by \`npm run verify\`, with seed ${plan.seed}. A date is that of the commit on which a command ran.`,
+    `Written by \`npm run verify\`, with seed ${plan.seed}. A date is that of the commit on which a command ran. ` +
+      "A result counts while its inputs, the product and the suite's own files, are unchanged.",
     markdownTable(SUITES_HEAD, suites),
     summaryOf([...listed.values()]),
     ...sections,
@@ -124,9 +128,9 @@ function suiteCellsOf(rows: readonly (Row | undefined)[], timeOf: TimeOfCommit):
 }
 
 function cellsOf({ suite, command }: Step, row: Row | undefined, isCurrent: IsCurrent): string[] {
-  if (row === undefined) return [suite, `\`${command}\``, 'never', '', '', '']
+  if (row === undefined) return [suite, `\`${command}\``, 'never', '', '', '', '']
   const note = row.note.startsWith(FAILED_BEFORE) && !isCurrent(row) ? '' : withoutFolders(row.note)
-  return [suite, `\`${row.command}\``, row.commit, row.result, String(row.seconds), note]
+  return [suite, `\`${row.command}\``, row.commit, row.result, String(row.seconds), note, row.inputs]
 }
 
 /** The report is published, and a path means nothing on another machine. */
@@ -134,10 +138,9 @@ const withoutFolders = (text: string): string => text.replaceAll(/(?<![\w.…])\
 
 /** A sentence that accounts for each command, given its last run. */
 function countsOf(rows: readonly (Row | undefined)[], isCurrent: IsCurrent): string {
-  const commit = rows.find((row) => row !== undefined && isCurrent(row))?.commit
   const states = rows.map((row) => {
     if (row === undefined || row.result === 'not runnable') return 'never ran'
-    return isCurrent(row) ? `${row.result} on the sources of commit ${commit}` : `last ${row.result} on other sources`
+    return isCurrent(row) ? `${row.result} on the current inputs` : `last ${row.result} on other inputs`
   })
   return `Of ${rows.length} commands, ${tally(states)}.`
 }
@@ -150,9 +153,9 @@ function tally(states: readonly string[]): string {
 export function parseReport(text: string): Row[] {
   return text.split('\n').flatMap((line) => {
     const cells = line.split(/(?<!\\)\|/).map((cell) => cell.trim().replaceAll('\\|', '|'))
-    const [, suite = '', quoted = '', commit = '', outcome, seconds, note = ''] = cells
+    const [, suite = '', quoted = '', commit = '', outcome, seconds, note = '', inputs = ''] = cells
     const result = RESULTS.find((one) => one === outcome)
     if (result === undefined) return []
-    return [{ suite, command: quoted.slice(1, -1), commit, result, seconds: Number(seconds), note }]
+    return [{ suite, command: quoted.slice(1, -1), commit, result, seconds: Number(seconds), note, inputs }]
   })
 }

@@ -49,10 +49,12 @@ export async function runInOrder(
       finished.push({ ...earlier, job })
       continue
     }
-    const commit = report?.cleanCommit(step)
+    const origin = report?.originOf(step)
     const outcome = await runCommand(job.command, options)
-    if (report !== undefined && (commit === undefined || !report.record({ ...step, commit, ...outcome }))) {
-      options.output.write('This result is not in the report, because the sources differ from the commit.\n')
+    if (report !== undefined && (origin === undefined || !report.record({ ...step, ...origin, ...outcome }))) {
+      options.output.write(
+        'This result is not in the report, because its inputs changed while it ran, or this is no git checkout.\n',
+      )
     }
     finished.push({ ...outcome, job })
   }

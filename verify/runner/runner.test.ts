@@ -5,13 +5,14 @@ import { getPriority, tmpdir } from 'node:os'
 import path from 'node:path'
 import { PassThrough } from 'node:stream'
 import { test, type TestContext } from 'node:test'
-import { Checkout, seedOfCommit, seedOfDay } from './checkout.ts'
+import { Checkout } from './checkout.ts'
 import { type Command, type Job, jobsOf, type Part, slot } from './part.ts'
 import { frozenCommitOf, notesOfReport, problemsOfChangelog, problemsOfReport } from './release-check.ts'
 import { ReportFile } from './report-file.ts'
 import type { Plan, Result, Step } from './report.ts'
 import { runCommand } from './run-command.ts'
-import { runOverlapped, summarize } from './run-jobs.ts'
+import { planOf, runInOrder, runOverlapped, summarize } from './run-jobs.ts'
+import { seedAfterRelease, seedOfDay } from './seed.ts'
 
 const FIRST = { suite: 'storage', command: 'fuzz | tee' }
 const SECOND = { suite: 'image', command: 'build' }
@@ -36,74 +37,82 @@ function checkout(t: TestContext) {
   write('source', 'one')
   commit()
   const file = path.join(root, 'report.md')
-  const sources = new Checkout(root, file)
+  const sources = new Checkout(root, [file])
   const released = sources.head()!
-  const reportOf = (plan: Plan) =>
-    new ReportFile({ checkout: sources, file, plan, released, manualSuites: [SECOND.suite] })
-  const report = reportOf(PLAN)
-  const record = (step: Step, result: Result, note = '', to = report) =>
-    to.record({ ...step, commit: to.cleanCommit(step)!, result, seconds: 3, note })
-  return { root, git, sources, report, reportOf, record, write, commit, text: () => readFileSync(file, 'utf8') }
+  /** The report as a new run sees it. */
+  const reportOf = (plan: Plan = PLAN) =>
+    new ReportFile({ checkout: sources, file, plan, released, docsReadBy: () => 'examples' })
+  const record = (step: Step, result: Result, note = '', to = reportOf()) =>
+    to.record({ ...step, ...to.originOf(step)!, result, seconds: 3, note })
+  return { root, git, sources, reportOf, record, write, commit, text: () => readFileSync(file, 'utf8') }
 }
 
-test('a pass stays valid if only the report changes, but not if the sources change', (t) => {
-  const { report, record, write, commit, text } = checkout(t)
-  const verified = report.cleanCommit(FIRST)!
+test('a pass stays valid if only the report or prose changes, but not if its inputs change', (t) => {
+  const { sources, reportOf, record, write, commit, text } = checkout(t)
+  const verified = sources.head()!
   assert.ok(record(FIRST, 'passed'))
+  write('README.md', 'Prose.')
   commit()
-  assert.equal(report.passOf(FIRST)?.commit, verified)
-  assert.equal(report.passOf(SECOND), undefined)
-  assert.match(text(), new RegExp(`Of 5 commands, 4 never ran, 1 passed on the sources of commit ${verified}`))
+  assert.equal(reportOf().passOf(FIRST)?.commit, verified)
+  assert.equal(reportOf().passOf(SECOND), undefined)
+  assert.match(text(), /Of 5 commands, 4 never ran, 1 passed on the current inputs/)
 
   write('untracked', '')
-  assert.equal(report.cleanCommit(FIRST), undefined)
-  assert.equal(report.passOf(FIRST), undefined)
-  const late = { ...SECOND, commit: verified, result: 'passed', seconds: 1, note: '' } as const
-  assert.equal(report.record(late), false)
-
+  assert.equal(reportOf().passOf(FIRST), undefined)
   commit()
-  assert.equal(report.passOf(FIRST), undefined)
+  assert.equal(reportOf().passOf(FIRST), undefined)
   record(SECOND, 'not runnable', 'needs root')
-  assert.match(text(), /Of 5 commands, 4 never ran, 1 last passed on other sources/)
+  assert.match(text(), /Of 5 commands, 4 never ran, 1 last passed on other inputs/)
   assert.ok(text().includes(`| ${verified} | passed | 3 |`))
   assert.ok(text().includes('| not runnable | 3 | needs root |'))
 })
 
-test('a change to prose keeps the results and the seed; a changed example invalidates only the suites that run it', (t) => {
-  const { sources, report, record, write, commit } = checkout(t)
-  const page = (prose: string, example: string) => write('README.md', `${prose}\n\n\`\`\`sh\n${example}\n\`\`\`\n`)
-  const passes = () => [FIRST, SECOND].map((step) => report.passOf(step) !== undefined)
-  const first = sources.sourceCommit()!
-  page('Start a node.', 'chronik start')
-  commit()
-  record(FIRST, 'passed')
-  record(SECOND, 'passed')
-
-  page('Start one node.', 'chronik start')
-  write('docs/README.md', 'A page without examples.')
-  assert.deepEqual(passes(), [true, true])
-  commit()
-  assert.deepEqual(passes(), [true, true])
-
-  page('Start one node.', 'chronik strat')
-  assert.deepEqual(passes(), [true, false])
-  assert.equal(report.cleanCommit(SECOND), undefined)
-  commit()
-  assert.deepEqual(passes(), [true, false])
-  assert.equal(sources.sourceCommit(), first)
-
+test('a result of uncommitted changes counts once they are committed, and never without them', (t) => {
+  const { sources, reportOf, record, write, commit } = checkout(t)
   write('source', 'two')
   commit()
-  assert.deepEqual(passes(), [false, false])
-  assert.notEqual(seedOfCommit(sources.sourceCommit()!), seedOfCommit(first))
+  const before = sources.head()!
+  write('source', 'three')
+  record(CHOICE, 'passed')
+  write('source', 'two')
+  assert.equal(reportOf().passSinceReleaseOf(CHOICE), undefined)
+  write('source', 'three')
+  commit()
+  assert.equal(reportOf().passOf(CHOICE)?.commit, `${before}+`)
+})
+
+test('a clone without the history resumes from the committed report, and repeats only the suite that changed', async (t) => {
+  const { root, git, write, commit } = checkout(t)
+  mkdirSync(path.join(root, 'verify'))
+  const part: Part = { ...PART, gate: ['a', 'b', 'c'].map((name) => slot(5, ['sh', `verify/${name}`])) }
+  const run = async (cwd: string): Promise<string[] | null> => {
+    const file = path.join(cwd, 'report.md')
+    const options = { checkout: new Checkout(cwd, [file]), file, plan: planOf([part], 1), released: 'unknown' }
+    const report = new ReportFile({ ...options, docsReadBy: () => undefined })
+    const output = new PassThrough({ encoding: 'utf8' })
+    await runInOrder(jobsOf(part, 'gate', 1), { cwd, output, report, passOf: (step) => report.passOf(step) })
+    return (output.read() as string).match(/^ran .*|not in the report/gm)
+  }
+  write('verify/a', 'echo ran a')
+  write('verify/b', 'echo ran b')
+  write('verify/c', 'echo ran c; echo >>verify/c')
+  commit()
+  assert.deepEqual(await run(root), ['ran a', 'ran b', 'ran c', 'not in the report'])
+  write('verify/b', 'echo ran the new b')
+  write('verify/c', 'echo ran the new c')
+  commit()
+  const clone = path.join(root, '.git/clone')
+  git('clone', '-q', '--depth=1', `file://${root}`, clone)
+  assert.deepEqual(await run(clone), ['ran the new b', 'ran the new c'])
+  assert.equal(await run(clone), null)
 })
 
 test('the report lists each command of every tier once, and its summary counts all of them', (t) => {
   const { record, text } = checkout(t)
   record(FIRST, 'passed')
   record(SECOND, 'passed')
-  assert.match(text(), /Of 5 commands, 3 never ran, 2 passed on the sources of commit \w{8}\.\s+## Gate/)
-  assert.match(text(), /## Gate\s+.* Of 2 commands, 2 passed on the sources of commit \w{8}\.\n/)
+  assert.match(text(), /Of 5 commands, 3 never ran, 2 passed on the current inputs\.\s+## Gate/)
+  assert.match(text(), /## Gate\s+.* Of 2 commands, 2 passed on the current inputs\.\n/)
   assert.match(text(), /## Release[^]*--seed 7` \| never \|[^]*## Rotating choices[^]*`other client` \| never \|/)
   assert.equal(text().match(/`build`/g)?.length, 1)
 })
@@ -134,7 +143,7 @@ test('a result survives later commits, their seeds and their choices, also if th
   assert.ok(text().includes('`fuzz --from 2000500 --seeds 500` | never |'))
   assert.equal(later.passOf(search(2_000_000)), undefined)
   record(search(2_000_000), 'passed', '', later)
-  assert.match(text(), /Of 3 commands, 1 passed on the sources of .*, 1 never ran, 1 last failed on other sources/)
+  assert.match(text(), /Of 3 commands, 1 passed on the current inputs, 1 never ran, 1 last failed on other inputs/)
 })
 
 test('the report says when each suite last passed', (t) => {
@@ -148,11 +157,11 @@ test('the report says when each suite last passed', (t) => {
   assert.match(text(), /\| storage \| 2\d{3}-\d\d-\d\d \|[^]*\| image \| never \| +\| 1 failed \|/)
 })
 
-test('a release needs its own commands on its sources, refuses a failed choice, and only lists a stale one', (t) => {
-  const { root, report, record, write, commit } = checkout(t)
+test('a release needs its own commands on their inputs, refuses a failed choice, and only lists a stale one', (t) => {
+  const { root, reportOf, record, write, commit } = checkout(t)
   const commandsIn = (messages: string[]) => messages.flatMap((message) => message.match(/(?<=^ {4}\w+: ).*/gm) ?? [])
-  const refused = () => commandsIn(problemsOfReport(report, PLAN))
-  const stale = () => commandsIn(notesOfReport(report, PLAN))
+  const refused = () => commandsIn(problemsOfReport(reportOf(), PLAN))
+  const stale = () => commandsIn(notesOfReport(reportOf(), PLAN))
   record(CHOICE, 'passed')
   write('source', 'two')
   commit()
@@ -164,7 +173,7 @@ test('a release needs its own commands on its sources, refuses a failed choice, 
   write('docs/images/latency.svg', '<svg/>')
   commit()
   assert.deepEqual([refused(), stale()], [[], [RARE.command]])
-  assert.match(notesOfReport(report, PLAN).at(-1)!, /^3 of the 3 required commands have passed/)
+  assert.match(notesOfReport(reportOf(), PLAN).at(-1)!, /^3 of the 3 required commands have passed/)
   record(RARE, 'failed')
   assert.deepEqual([refused(), stale()], [[RARE.command], []])
   write('source', 'three')
@@ -193,14 +202,14 @@ test('the commit to tag is the last one with the frozen sources, also after main
   assert.equal(sources.lastWithSourcesOf(later), undefined)
 })
 
-test('a release refuses the results of a commit that a clone of the tag would not have', (t) => {
-  const { report, record, write, commit, git } = checkout(t)
+test('a release accepts the results of a commit that was rewritten', (t) => {
+  const { reportOf, record, write, commit, git } = checkout(t)
   write('source', 'two')
   commit()
-  for (const step of [CHOICE, FIRST, SECOND, HOUR]) record(step, 'passed')
-  assert.deepEqual(problemsOfReport(report, PLAN), [])
+  for (const step of [CHOICE, RARE, FIRST, SECOND, HOUR]) record(step, 'passed')
   git('commit', '--amend', '-qm', 'reworded')
-  assert.match(problemsOfReport(report, PLAN).join(), /no pass on these sources.*(\n {4}.*){3}$/)
+  assert.deepEqual(problemsOfReport(reportOf(), PLAN), [])
+  assert.doesNotMatch(notesOfReport(reportOf(), PLAN).join(), /stale/)
 })
 
 test("the changelog of a release begins with its version, and names a commit with the release's sources", (t) => {
@@ -215,17 +224,17 @@ test("the changelog of a release begins with its version, and names a commit wit
   assert.match(problems(section), /has other sources/)
 })
 
-test('a failed command runs again, and its failure stays in the report until the sources change', (t) => {
-  const { report, record, write, commit } = checkout(t)
+test('a failed command runs again, and its failure stays in the report until its inputs change', (t) => {
+  const { reportOf, record, write, commit } = checkout(t)
   record(FIRST, 'failed', 'seed 7 | lost')
-  assert.equal(report.passOf(FIRST), undefined)
+  assert.equal(reportOf().passOf(FIRST), undefined)
   record(FIRST, 'passed')
   record(FIRST, 'passed')
-  assert.equal(report.passOf(FIRST)?.note, 'failed before on this commit: seed 7 | lost')
+  assert.equal(reportOf().passOf(FIRST)?.note, 'failed before on these inputs: seed 7 | lost')
   write('source', 'two')
   commit()
   record(FIRST, 'passed')
-  assert.equal(report.passOf(FIRST)?.note, '')
+  assert.equal(reportOf().passOf(FIRST)?.note, '')
 })
 
 test('the exit code decides the result, and the last line is the reason', async () => {
@@ -256,6 +265,12 @@ test('the rotation has each choice once, and what the gate has no room for', () 
     jobs.map(({ command }) => command[0]),
     ['a', 'b', 'c', 'd'],
   )
+})
+
+test('each version has a seed of its own, above those of CI', () => {
+  const seeds = ['0.7.0', '0.8.0', '0.9.0'].map(seedAfterRelease)
+  assert.equal(new Set(seeds).size, 3)
+  for (const seed of seeds) assert.ok(seed >= 1_000_000 && seed < 2 ** 30, String(seed))
 })
 
 test('a day has one seed, far from the next, and as many days as a slot has choices take each of them', () => {

@@ -26,9 +26,7 @@ export interface ClientContext {
 const DELIVERY_MS = 300_000
 const LINGER_MS = 250
 const COMMIT_EVERY_MS = 20_000
-const PYTHONPATH = ['src/commands/testbed/clients', 'harness/iceberg']
-  .map((folder) => path.join(ROOT, folder))
-  .join(':')
+const PYTHONPATH = [path.join(ROOT, 'src/commands/testbed/clients'), path.join(ROOT, 'harness/iceberg')].join(':')
 
 export const installClientPython = async (directory: string): Promise<string> =>
   (await prepareEngine('PyIceberg', path.join(directory, 'PyIceberg'))).python

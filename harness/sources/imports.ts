@@ -2,6 +2,12 @@
 
 import { dirname, join } from 'node:path/posix'
 
+export interface SourceFile {
+  /** Relative to the repository, with `/`. */
+  readonly path: string
+  readonly text: string
+}
+
 interface Import {
   readonly specifier: string
   readonly line: number

@@ -2,17 +2,16 @@
 // which it may read or execute. Where a path is computed, the file depends on the folder that is certain, or on the whole checkout.
 
 import { dirname, join } from 'node:path/posix'
-import type { SourceFile } from '../tidy.ts'
-import { importedPath, importsOf } from '../imports.ts'
+import { importedPath, importsOf, type SourceFile } from './imports.ts'
 
 /** The path of the whole checkout. */
-const EVERYTHING = '.'
+export const EVERYTHING = '.'
 
 /** The paths that these files use, in place of those that their text suggests. They are shared, so a guess would select too much. */
 export const DECLARED_PATHS: Readonly<Record<string, readonly string[]>> = {
   // A shell script.
   'bin/chronik': ['src/commands/cli/main.ts'],
-  // These define `ROOT`, `CHRONIK` and `packageRoot()`, which count where they are used.
+  // These define `ROOT`, `THIS_BUILD`, `CHRONIK` and `packageRoot()`, which count where they are used.
   'harness/paths.ts': [],
   'src/foundation/env/node/files/package-files.ts': [],
   // Runs the built bundle, which counts where it is named.
@@ -50,6 +49,9 @@ const UNBOUNDED = [
   /(import\.meta\.resolve\(\s*['"`]|\bimport\(\s*`)#/,
 ]
 
+/** Whether `dependenciesOf` understands the file. */
+export const isAnalyzable = (path: string): boolean => /\.(tsx?|m[jt]s|js)$/.test(path) || path in DECLARED_PATHS
+
 /** The files and folders that the code uses, relative to the checkout. */
 export function dependenciesOf({ path, text }: SourceFile): string[] {
   const imported = importsOf(text)
@@ -68,7 +70,7 @@ function pathsNamedIn(text: string, folder: string): string[] {
     ...[BELOW_OWN_FOLDER, BY_URL, BY_SPECIFIER].flatMap((pattern) => find(pattern, folder)),
     ...find(BELOW_WORKING_DIRECTORY, EVERYTHING),
     ...(importsRoot ? find(BELOW_ROOT, EVERYTHING) : []),
-    ...(importsRoot && /\bCHRONIK\b/.test(code) ? ['bin/chronik'] : []),
+    ...(importsRoot && /\b(CHRONIK|THIS_BUILD)\b/.test(code) ? ['bin/chronik'] : []),
   ]
 }
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { ROOT } from '../../harness/paths.ts'
+import { ROOT } from '../paths.ts'
 import { affectedBy, DECLARED_PATHS, dependenciesOf } from './dependencies.ts'
 
 const WITH_ROOT = "import { CHRONIK, ROOT } from '../../harness/paths.ts'\n"
@@ -36,6 +36,7 @@ const CASES: readonly (readonly [string, ...string[]])[] = [
   ["throw new Error('see docs/laws.md')"],
   [`${WITH_ROOT}spawn(CHRONIK)`, 'harness/paths.ts', 'bin/chronik'],
   [`${WITH_ROOT}join(ROOT, 'docs', page), \`\${ROOT}/ops/x.yaml\``, 'harness/paths.ts', 'docs', 'ops/x.yaml'],
+  [`${WITH_ROOT}start({ checkout: THIS_BUILD })`, 'harness/paths.ts', 'bin/chronik'],
   [`${WITH_ROOT}run({ cwd: ROOT })`, 'harness/paths.ts', '.'],
 ]
 
