@@ -72,6 +72,7 @@ describe('the linter', () => {
     ...Object.fromEntries([...closed, ...foldersWithRealIo].map((at) => [`${at}/world.ts`, worldText])),
     ...Object.fromEntries(Object.entries(offences).map(([rule, text]) => [`src/foundation/base/${rule}.ts`, text])),
     'src/log/storage/world.test.ts': worldText,
+    'src/foundation/base/types.ts': 'export const a = (b: string[]): string => b[0]\n',
   }
   /** The linter's output, one diagnostic per line: `path:line:column: text [Error/plugin(rule)]`. */
   let said: readonly string[] = []
@@ -84,7 +85,7 @@ describe('the linter', () => {
     for (const name of ['.oxlintrc.jsonc', 'tsconfig.json']) cpSync(join(root, name), join(folder, name))
     symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'))
     const oxlint = join(root, 'node_modules', 'oxlint', 'bin', 'oxlint')
-    const { stdout } = spawnSync(process.execPath, [oxlint, '--type-aware', '--format', 'unix'], {
+    const { stdout } = spawnSync(process.execPath, [oxlint, '--type-aware', '--type-check', '--format', 'unix'], {
       cwd: folder,
       encoding: 'utf8',
       maxBuffer: 64 << 20,
@@ -100,6 +101,10 @@ describe('the linter', () => {
       assert.ok(reports(`src/foundation/base/${rule}.ts:`, rule), said.join('\n'))
     })
   }
+
+  test('reports type errors, with the options of tsconfig.json', () => {
+    assert.ok(reports('src/foundation/base/types.ts:', 'TS2322'), said.join('\n'))
+  })
 
   for (const at of closed) {
     test(`reports direct use of I/O, clocks and randomness in ${at}`, () => {

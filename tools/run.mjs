@@ -101,12 +101,14 @@ function isInstallInCheckout() {
 
 const codeFolders = ['src', 'console', 'harness', 'tools', 'verify', 'bench', 'test']
 
-/** The static checks. */
+/** The type checker is a Go program that keeps most of what it allocates, so it collects garbage only near this limit. */
+const CHECKER_GC = { GOGC: 'off', GOMEMLIMIT: '3GiB' }
+
+/** The static checks. The linter needs every type anyway, so it also reports the type errors, of each file in its own project. */
 const readings = [
-  ['types', [tool('typescript', 'bin/tsc'), '-p', '.']],
-  ['types of the console', [tool('typescript', 'bin/tsc'), '-p', 'console']],
-  ['types of the site', [tool('typescript', 'bin/tsc'), '-p', 'tools/site/browser']],
-  ['lint', [tool('oxlint', 'bin/oxlint'), '--type-aware', '--deny-warnings']],
+  ['types and lint', [tool('oxlint', 'bin/oxlint'), '--type-aware', '--type-check', '--deny-warnings'], CHECKER_GC],
+  // Only this checks the files of src/ that the console shares against a browser's globals.
+  ['types of the console', [tool('typescript', 'bin/tsc'), '-p', 'console', '--singleThreaded'], CHECKER_GC],
   ['format', [tool('oxfmt', 'bin/oxfmt'), '--list-different', ...codeFolders]],
 ]
 
@@ -122,10 +124,10 @@ function check(args) {
 /** Runs the steps until one fails, and prints how long each took. */
 async function inOrder(steps) {
   const lines = []
-  for (const [name, command] of steps) {
+  for (const [name, command, variables] of steps) {
     const startedMs = Date.now()
     say(name)
-    const code = await run(command)
+    const code = await run(command, variables)
     lines.push(`${code === 0 ? 'ok    ' : 'FAILED'} ${name} ${seconds(startedMs)}`)
     if (code !== 0) {
       say(lines.join('\n        '))
@@ -144,9 +146,9 @@ function become(args) {
 }
 
 /** Runs Node and forwards signals to it. Resolves to its exit code, or 128 + n if signal n killed it. */
-function run(args) {
+function run(args, variables) {
   return new Promise((resolve) => {
-    const child = spawn(process.execPath, args, { stdio: 'inherit' })
+    const child = spawn(process.execPath, args, { stdio: 'inherit', env: { ...process.env, ...variables } })
     const forward = (signal) => child.kill(signal)
     const forwarded = ['SIGINT', 'SIGTERM', 'SIGHUP']
     for (const signal of forwarded) process.on(signal, forward)
