@@ -28,6 +28,11 @@ before(async () => {
 
 const describe = async (words: string) => JSON.parse(await cli.out(`queue describe ${words} --json`))
 
+const auditedJobsOf = (queue: string): string[] =>
+  logged
+    .filter((line) => line.includes(` group=${queue} topic=${queue} `))
+    .flatMap((line) => /jobs=(\S+).* action=(job\.\S+)/.exec(line)?.slice(1).join(' ') ?? [])
+
 async function crashLeader(topic: string): Promise<void> {
   const leader = app.cluster.leaderOf(topic)!
   app.cluster.kill(leader)
@@ -64,8 +69,7 @@ test('blocked keys show their errors without a worker, and are released whatever
   assert.match((await cli.run('queue retry keyed 0:1 --group other')).said, /does not read this partition/)
   await cli.out('queue give-up keyed 0:0')
   await cli.out('queue retry keyed 0:1')
-  const audited = logged.flatMap((line) => /jobs=(\S+).* action=(job\.\S+)/.exec(line)?.slice(1).join(' ') ?? [])
-  assert.deepEqual(audited, ['0:0 job.give-up', '0:1 job.retry'])
+  assert.deepEqual(auditedJobsOf('keyed'), ['0:0 job.give-up', '0:1 job.retry'])
   await crashLeader('keyed')
   assert.deepEqual((await app.runJobs('keyed', 4)).toSorted(), [1, 3, 4, 5])
   assert.partialDeepStrictEqual(await describe('keyed --jobs dead'), {
@@ -94,6 +98,16 @@ test('a running job is given up only on request, and one dead job is redriven al
     counts: { ...NO_JOBS, waiting: 1, dead: 1 },
     jobs: [{ id: '0:0' }],
   })
+})
+
+test('a cancellation is audited once, unless it has left the job alone', async () => {
+  await app.add('stopped', 'finished')
+  await app.runJobs('stopped', 1)
+  await app.add('stopped', 'waiting')
+  assert.equal((await cli.run('queue cancel stopped 0:0 0:1 0:99')).code, 1)
+  await app.add('unread', 'waiting')
+  await cli.out('queue remove unread 0:0')
+  assert.deepEqual(['stopped', 'unread'].map(auditedJobsOf), [['0:1 job.cancel'], ['0:0 job.cancel']])
 })
 
 test('each setting names the config that gives it', async () => {

@@ -1,6 +1,7 @@
 // The handlers that tell a single job's progress in a share group, and the one that cancels a job.
 
 import { jobEventsTopicOf, QUEUE_RESULTS_CONFIG, takesJobEvents } from '#foundation/base/features/job-events.ts'
+import { jobIdAt } from '#foundation/base/features/job-ids.ts'
 import { NEEDS_JOBS_LEVEL, QUEUE_CONFIG } from '#foundation/base/features/queue-terms.ts'
 import { SCHEDULE_TARGET_CONFIG } from '#foundation/base/features/schedule-terms.ts'
 import { JOB_RUN_LENGTH_MAX } from '#foundation/base/features/unique-job-terms.ts'
@@ -13,6 +14,7 @@ import { AclOperation, AclResource } from '#foundation/security/acls/acl-operati
 import type { Requester } from '#foundation/security/acls/authorizer.ts'
 import { activeFeatureLevelOf } from '#kafka/controller/metadata/metadata-image.ts'
 import { type ApiHandler, defineServedApi, type ServedApi } from '../dispatcher.ts'
+import { auditRequestItems } from '../handlers/audit-changes.ts'
 import { findPartition } from '../handlers/find-partition.ts'
 import type { Services } from '../services.ts'
 import { jobActionApis } from './job-actions.ts'
@@ -134,9 +136,15 @@ function cancelJobHandler(services: Services): HandlerOf<typeof cancelJobApi> {
         return failed(ErrorCode.INVALID_REQUEST, `cancelling a job needs a topic with ${QUEUE_CONFIG}=true`)
       const id = { groupId, topicId: partition.topicId, partition: index }
       const outcome = await services.share.cancelJob({ ...id, offset, includesActive })
-      return typeof outcome === 'string'
-        ? { errorCode: ErrorCode.NONE, errorMessage: null, outcome }
-        : { ...outcome, outcome: '' }
+      const response =
+        typeof outcome === 'string'
+          ? { errorCode: ErrorCode.NONE, errorMessage: null, outcome }
+          : { ...outcome, outcome: '' }
+      if (outcome === 'cancelled' || typeof outcome !== 'string') {
+        const job = [jobIdAt({ partition: index, offset }), response.errorCode] as const
+        auditRequestItems(services, context, 'jobsCancelled', [job], { group: groupId, topic })
+      }
+      return response
     },
   }
 }

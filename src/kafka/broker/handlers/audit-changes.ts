@@ -23,6 +23,7 @@ const CHANGES = {
   transactionsAborted: ['transaction.abort', 'transactions aborted', 'transactions'],
   shareOffsetsReset: ['offsets.reset', 'start offsets of a share group set', 'offsets'],
   shareOffsetsDeleted: ['offsets.delete', 'offsets of a share group deleted', 'topics'],
+  jobsCancelled: ['job.cancel', 'jobs cancelled', 'jobs'],
   jobsRetried: ['job.retry', 'back-offs of jobs ended', 'jobs'],
   jobsGivenUp: ['job.give-up', 'jobs given up', 'jobs'],
   aclsCreated: ['acl.create', 'ACLs created', 'rules'],
