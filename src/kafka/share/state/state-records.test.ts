@@ -9,7 +9,7 @@ import { ProtocolError } from '#foundation/protocol/errors.ts'
 import { decodeLedger, encodeLedger } from '../limits/limit-formats.ts'
 import { exportShareState, importShareState } from './copied-state.ts'
 import { PackedBatches } from './packed-batches.ts'
-import { mergeTotals, NO_DELIVERY_TOTALS } from './share-state.ts'
+import { mergeStateBatches, mergeTotals, NO_DELIVERY_TOTALS, RETRY_NOW_MS } from './share-state.ts'
 import { decodeShareStateRecord, encodeShareStateRecord, type ShareStateRecord } from './state-records.ts'
 
 const id = { groupId: 'workers', topicId: 'AAECAwQFBgcICQoLDA0ODw', partition: 3 }
@@ -221,4 +221,14 @@ test('the completing and failing jobs of feature level 38 are unchanged, and a c
       [4, ''],
     ],
   )
+})
+
+test('the ended back-off of feature level 39 is unchanged, and still replaces the wait of its delivery', () => {
+  const waiting = { ...batch(10, 10, 0, 1_700_086_400_000), ownWaitMs: 86_400_000, error: 'busy' }
+  const ended = [{ ...waiting, retryAtMs: RETRY_NOW_MS }]
+  checkRecords('share-retry-now', [
+    { id, type: 'snapshot', value: { ...large, stateBatches: PackedBatches.of(ended) } },
+    { id, type: 'update', value: { ...update, stateBatches: ended } },
+  ])
+  assert.deepEqual(mergeStateBatches([waiting], ended, 10), ended)
 })
