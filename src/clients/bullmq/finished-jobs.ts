@@ -4,12 +4,14 @@
 
 import { parseJobEvent } from '#foundation/base/features/job-events.ts'
 import { jobIdAt, type JobPlace } from '#foundation/base/features/job-ids.ts'
+import { findOffsets } from '#clients/client/partition-offsets.ts'
 import { utf8TextOf } from '#clients/queue/job-data.ts'
-import { storedJobsIn, storedRangesOf } from '#clients/queue/job-search.ts'
+import { storedRangesOf } from '#clients/queue/job-search.ts'
 import { Limiter } from '#foundation/env/limiter.ts'
 import { bullIdOf, parsedObjectOf } from './job-form.ts'
 import { NOTES_KEY_PREFIX, type NotesRecord } from './job-notes.ts'
 import type { QueueStore } from './queue-store.ts'
+import { StoreFollower } from './store-follower.ts'
 import type { FinishedState, KeepJobs } from './types.ts'
 
 /** The most jobs of a state that are listed and counted. They are the newest. */
@@ -32,37 +34,35 @@ export class FinishedJobList {
   readonly #jobs = new Map<string, FinishedJob>()
   /** The rules of the jobs whose outcome is still to come. */
   readonly #keeps = new Map<string, KeepJobs>()
-  #topicId: string | undefined
-  #next = 0
+  readonly #follower: StoreFollower
   /** The log start offsets at the last call. */
   #starts = ''
 
   constructor(store: QueueStore, state: FinishedState) {
     this.#store = store
     this.#state = state
+    this.#follower = new StoreFollower(store.cluster, store.topics.history, {
+      apply: ({ key, value, offset, timestampMs }) =>
+        key && value && this.#apply(utf8TextOf(key), value, offset, timestampMs),
+      clear: () => {
+        this.#jobs.clear()
+        this.#keeps.clear()
+        this.#starts = ''
+      },
+      offsetsMax: state === 'completed' ? COMPLETED_RECORDS_MAX : Infinity,
+    })
   }
 
   /** By `partition:offset`, the oldest first. It is valid until the next call. */
   current(): Promise<ReadonlyMap<string, FinishedJob>> {
     return this.#reading.within(async () => {
       const { cluster, topic, topics } = this.#store
+      await this.#follower.catchUp()
       const [[history], queue] = await Promise.all([
-        storedRangesOf(cluster, topics.history),
+        findOffsets(cluster, [{ topic: topics.history, partition: 0, at: 'beginning' }]),
         storedRangesOf(cluster, topic),
       ])
-      const { from, to } = history!
-      const topicId = cluster.topic(topics.history)?.topicId
-      if (topicId !== this.#topicId || to < this.#next) {
-        this.#topicId = topicId
-        this.#next = 0
-        this.#jobs.clear()
-        this.#keeps.clear()
-      }
-      const first = Math.max(from, this.#next, this.#state === 'completed' ? to - COMPLETED_RECORDS_MAX : 0)
-      for await (const { key, value, offset, timestampMs } of storedJobsIn(cluster, { ...history!, from: first })) {
-        if (key !== null && value !== null) this.#apply(utf8TextOf(key), value, offset, timestampMs)
-        this.#next = offset + 1
-      }
+      const from = history!.offset
       const starts = [from, ...queue.map((range) => range.from)].join()
       // Retention has deleted these jobs, or their outcomes.
       for (const [place, job] of starts === this.#starts ? [] : this.#jobs)

@@ -2,11 +2,10 @@
 // next run depends on, such as its attempts and changed data, go to the notes topic too, until the job has finished.
 
 import { jobIdAt, type JobPlace } from '#foundation/base/features/job-ids.ts'
-import { findOffsets } from '#clients/client/partition-offsets.ts'
 import { utf8TextOf } from '#clients/queue/job-data.ts'
-import { storedJobsIn } from '#clients/queue/job-search.ts'
 import type { JobNotes } from './job-form.ts'
 import type { QueueStore } from './queue-store.ts'
+import { StoreFollower } from './store-follower.ts'
 import type { BullEvent } from './types.ts'
 
 export const NOTES_KEY_PREFIX = 'bullmq/job/'
@@ -50,35 +49,20 @@ export const deleteLastingNotes = (store: QueueStore, job: NotedJob): Promise<un
 export class LastingNotes {
   readonly #store: QueueStore
   readonly #keys = new Set<string>()
-  #topicId: string | undefined
-  #next = 0
+  readonly #follower: StoreFollower
 
   constructor(store: QueueStore) {
     this.#store = store
+    this.#follower = new StoreFollower(store.cluster, store.topics.notes, {
+      apply: ({ key, value }) => key && this.#keys[value === null ? 'delete' : 'add'](utf8TextOf(key)),
+      clear: () => this.#keys.clear(),
+    })
   }
 
   /** The jobs' notes as of this call. Calls must not overlap. */
   async of(jobs: readonly NotedJob[]): Promise<(JobNotes | undefined)[]> {
-    await this.#catchUp()
+    await this.#follower.catchUp()
     const read = async (key: string) => (await this.#store.read<NotesRecord>('notes', key))?.notes
     return Promise.all(jobs.map(keyOf).map(async (key) => (this.#keys.has(key) ? read(key) : undefined)))
-  }
-
-  async #catchUp(): Promise<void> {
-    const { cluster, topics } = this.#store
-    const place = { topic: topics.notes, partition: 0 }
-    const to = (await findOffsets(cluster, [{ ...place, at: 'end' }]))[0]!.offset
-    const topicId = cluster.topic(topics.notes)?.topicId
-    if (topicId !== this.#topicId || to < this.#next) {
-      this.#topicId = topicId
-      this.#next = 0
-      this.#keys.clear()
-    }
-    for await (const { key, value } of storedJobsIn(cluster, { ...place, from: this.#next, to })) {
-      if (key === null) continue
-      if (value === null) this.#keys.delete(utf8TextOf(key))
-      else this.#keys.add(utf8TextOf(key))
-    }
-    this.#next = to
   }
 }

@@ -2,37 +2,23 @@
 
 import assert from 'node:assert/strict'
 import { before, test, type TestContext } from 'node:test'
-import { ChronikBackend } from '#clients/bullmq/backend.ts'
 import { JobChanges } from '#clients/bullmq/job-changes.ts'
 import { JobFinder } from '#clients/bullmq/job-finder.ts'
 import { QueueStore } from '#clients/bullmq/queue-store.ts'
 import { JobSchedulers } from '#clients/bullmq/schedulers.ts'
-import type { BullClassOptions, BullJobOptions, JobJson } from '#clients/bullmq/types.ts'
 import type { QueueEnv } from '#clients/queue/queue-env.ts'
 import { SimCluster } from '#node/server/testing/sim-cluster.ts'
-import { App, CONFIG } from './app.ts'
+import { CONFIG } from './app.ts'
+import { BullMqApp } from './bullmq-app.ts'
 
-let app: App
+let app: BullMqApp
 let env: QueueEnv
 before(async () => {
-  app = new App(await SimCluster.start({ nodes: 1, config: CONFIG }))
-  env = { ...app.cluster.simulation.host('bullmq').boot(), warn: assert.fail }
+  app = new BullMqApp(await SimCluster.start({ nodes: 1, config: CONFIG }))
+  env = app.env
 })
 
-const connectionOf = () => ({ bootstrap: `${app.cluster.hostPrefix}-1:9092` })
-
-function open(t: TestContext, name: string, options: Partial<BullClassOptions> = {}) {
-  const connection = connectionOf()
-  const backend = new ChronikBackend(env, name, { connection, ...options }, { withBlockingConnection: true })
-  t.after(() => app.settle(backend.close()))
-  const add = (data: unknown, opts: BullJobOptions = {}) => {
-    const job = { name: 'n', data: JSON.stringify(data), opts, timestamp: Math.floor(env.clock.nowMs()) }
-    return backend.addJob(job as JobJson, opts.jobId!)
-  }
-  const take = async () => (await backend.moveToActive('t'))[0]
-  const complete = (job: JobJson | undefined) => backend.moveToCompleted(job!, null, undefined, 't', false)
-  return { backend, add, take, complete }
-}
+const open: BullMqApp['open'] = (...args) => app.open(...args)
 
 const simulated = (name: string, run: (t: TestContext) => Promise<void>): void =>
   void test(name, (t) => app.settle(run(t)))
@@ -152,7 +138,7 @@ simulated('of two retries of one failure, the later one adds no job, even if the
   const id = await add(1)
   await fail()
   await app.sleep(1000)
-  const store = new QueueStore(env, 'twice', connectionOf(), 'Write', assert.ifError)
+  const store = new QueueStore(env, 'twice', app.connection, 'Write', assert.ifError)
   t.after(() => app.settle(store.close(true)))
   const finder = new JobFinder(store, new JobSchedulers(store))
   const found = await finder.find(id)
