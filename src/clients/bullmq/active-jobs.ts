@@ -172,7 +172,7 @@ export class ActiveJobs {
     return this.#end(job, 'reject', { error }, fetchesNext)
   }
 
-  /** Makes the job wait for its next run. Without a `failure`, the run does not count as an attempt. */
+  /** Makes the job wait for its next run. Without a `failure`, the run is none of BullMQ's attempts. */
   async release(
     job: ActiveJob,
     delay: number,
@@ -180,11 +180,14 @@ export class ActiveJobs {
     fetchesNext: boolean,
   ): Promise<NextJob | undefined> {
     const { id: jobId, attemptsMade } = job.json
-    const { deliveryCount } = job.record
+    const { deliveryCount, attempts } = job.record
     if (failure === undefined && delay > JOB_BACKOFF_MS_MAX) throw unsupported('moveToDelayed by more than 30 days')
     const waitMs = Math.min(Math.max(0, Math.ceil(delay) || 0), JOB_BACKOFF_MS_MAX)
     const dueMs = waitMs === 0 ? undefined : Math.floor(this.#store.env.clock.nowMs()) + waitMs
-    const isUnattempted = failure === undefined || deliveryCount >= COUNTED_DELIVERIES_MAX
+    // Only a higher delivery count replaces a wait that an operator has ended (decision 0255). So the brokers count a
+    // delay too, unless the job has attempts of its own that this would use up.
+    const isCounted = failure !== undefined || (waitMs > 0 && attempts >= JOB_ATTEMPTS_MAX)
+    const isUnattempted = !isCounted || deliveryCount >= COUNTED_DELIVERIES_MAX
     const nextDelivery = isUnattempted ? Math.max(2, deliveryCount) : deliveryCount + 1
     const notes = {
       dueMs,

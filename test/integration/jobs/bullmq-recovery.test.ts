@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
+import { actOnJob } from '#clients/client/admin/job-actions.ts'
 import { deleteRecordsBefore, deleteTopic } from '#clients/client/admin/topics.ts'
 import { FinishedJobList } from '#clients/bullmq/finished-jobs.ts'
 import { LastingNotes, writeNotes } from '#clients/bullmq/job-notes.ts'
@@ -92,4 +93,19 @@ test('the finished jobs are read on past deleted records, and only once across a
   assert.deepEqual([kept?.offset, others], [2, []])
   await restart(app)
   assert.equal((await read())[0], kept)
+})
+
+test("a delay that follows an operator's retry outlasts the leader, and is no attempt or stall", async (t) => {
+  const app = await start()
+  const { backend, add, take } = app.open(t, 'q')
+  backend.on('error', (error) => assert.equal(error.code, 'unavailable'))
+  const delay = async () => backend.moveToDelayed((await take())!.id, 0, 20_000, 't', { skipAttempt: true })
+  await app.settle(add(1).then(delay))
+  const job = { topic: 'q', groupId: 'q', partition: 0, offset: 0, includesActive: false }
+  assert.equal(await app.settle(actOnJob(app.admin, { ...job, action: 'retry' })), 'done')
+  await app.settle(delay())
+  await restart(app)
+  assert.equal(await app.settle(take()), undefined)
+  await app.cluster.pass(20_000)
+  assert.partialDeepStrictEqual(await app.settle(take()), { attemptsMade: 0, attemptsStarted: 3, stalledCounter: 0 })
 })
