@@ -56,17 +56,15 @@ async function outputOf(program: Program): Promise<string> {
 }
 
 test("the guide's examples run, and their processes exit", async (t) => {
-  const { bootstrap, port } = await startServer(t, 'chronik')
-  const guide = readFileSync(join(ROOT, 'docs/guides/jobs.md'), 'utf8')
-    .replaceAll('localhost:9092', bootstrap)
-    .replaceAll('localhost:6092', `127.0.0.1:${port + 1}`)
+  const { bootstrap } = await startServer(t, 'chronik')
+  const guide = readFileSync(join(ROOT, 'docs/guides/jobs.md'), 'utf8').replaceAll('localhost:9092', bootstrap)
   const files = new Map(
     [...guide.matchAll(/^```js\n(\/\/ (\S+)\n[^]*?)^```/gm)].map(([, code, file]) => [file!, code!]),
   )
   const example = (file: string): Program => start(file, files.get(file)!)
   assert.deepEqual(
     [...files.keys()],
-    ['add.mjs', 'work.cjs', 'book.mjs', 'retry.mjs', 'schedule.mjs', 'repeat.mjs', 'once.mjs', 'clean.mjs'],
+    ['add.mjs', 'work.cjs', 'book.mjs', 'retry.mjs', 'schedule.mjs', 'repeat.mjs', 'unique.mjs', 'clean.mjs'],
   )
   await outputOf(example('add.mjs'))
   const worker = example('work.cjs')
@@ -74,29 +72,30 @@ test("the guide's examples run, and their processes exit", async (t) => {
   await worker.says(/gave up: no address/)
   await outputOf(example('schedule.mjs'))
   await worker.says(/sending to grace@example.com/)
-  for (const file of ['retry.mjs', 'repeat.mjs', 'once.mjs']) await outputOf(example(file))
-  for (const name of ['barbara', 'ops', 'donald']) await worker.says(new RegExp(`sending to ${name}@`))
+  for (const file of ['retry.mjs', 'repeat.mjs']) await outputOf(example(file))
+  for (const name of ['barbara', 'ops']) await worker.says(new RegExp(`sending to ${name}@`))
   worker.signal('SIGTERM')
   assert.doesNotMatch(await outputOf(worker), /alan@/)
   const shell = [...guide.matchAll(/^```sh\n([^]*?)^```/gm)].map(([, code]) => code).join('')
   const said = await outputOf(
     start('guide.sh', `set -euo pipefail\nexport CHRONIK_BOOTSTRAP=${bootstrap}\n${shell}`, 'bash'),
   )
-  assert.match(said, /"status":"done"/)
+  assert.match(said, /"to":null/)
+  assert.equal(await outputOf(example('unique.mjs')), 'waiting\nindexing 7\ncompleted\nindexing 7\n')
   assert.match(await outputOf(example('clean.mjs')), /^deleted 0 jobs/)
 })
 
-test("the guide's example of unique jobs runs each job once", async (t) => {
-  const { bootstrap } = await startServer(t, 'chronik')
-  const guide = readFileSync(join(ROOT, 'docs/guides/unique-jobs.md'), 'utf8').replaceAll('localhost:9092', bootstrap)
-  const code = /^```js\n([^]*?)^```/m.exec(guide)![1]!
-  assert.equal(await outputOf(start('unique.mjs', code)), 'waiting\nindexing 7\ncompleted\nindexing 7\n')
+test("the guide's worker over HTTP finishes its job", async (t) => {
+  const { port } = await startServer(t, 'chronik')
+  const guide = readFileSync(join(ROOT, 'docs/guides/queues.md'), 'utf8')
+  const shell = /^```sh\n(api\(\)[^]*?)^```/m.exec(guide)![1]!.replace('localhost:6092', `127.0.0.1:${port + 1}`)
+  assert.match(await outputOf(start('http.sh', `set -euo pipefail\n${shell}`, 'bash')), /"status":"done"/)
 })
 
-test("the example of the limits' guide runs", async (t) => {
+test("the guide's example of limits runs", async (t) => {
   const { bootstrap } = await startServer(t, 'chronik')
-  const guide = readFileSync(join(ROOT, 'docs/guides/job-limits.md'), 'utf8').replaceAll('localhost:9092', bootstrap)
-  const said = await outputOf(start('limits.mjs', /^```js\n([^]*?)^```/m.exec(guide)![1]!))
+  const guide = readFileSync(join(ROOT, 'docs/guides/job-controls.md'), 'utf8').replaceAll('localhost:9092', bootstrap)
+  const said = await outputOf(start('limits.mjs', /^```js\n(\/\/ limits\.mjs[^]*?)^```/m.exec(guide)![1]!))
   assert.match(said, /^5 { max: 50, duration: 1000 }\n(calling \d\n){3}$/)
   const shell = /^```sh\n([^]*?)^```/m.exec(guide)![1]!
   await outputOf(start('limits.sh', `set -euo pipefail\nexport CHRONIK_BOOTSTRAP=${bootstrap}\n${shell}`, 'bash'))

@@ -22,7 +22,7 @@ test('the page orders, pauses and cancels reports, and a killed worker leaves on
   })
   const port = await freePorts(1)
   const library = pathToFileURL(path.join(ROOT, 'src/clients/queue/library.ts')).href
-  const guide = readFileSync(path.join(ROOT, 'docs/guides/report-job.md'), 'utf8')
+  const guide = readFileSync(path.join(ROOT, 'docs/guides/job-results.md'), 'utf8')
   const [workerCode, pageCode] = Array.from(guide.matchAll(/^```js\n([^]*?)^```/gm), ([, code]) =>
     code!.replaceAll('3000', `${port}`).replace('localhost:9092', node.bootstrap).replace('chronik/queue', library),
   )

@@ -71,7 +71,7 @@ export function fixedLimitsTable(): string {
       [
         'Records of a share partition that wait for their key',
         BLOCKED_RECORDS_MAX.toLocaleString('en-US'),
-        'The leader [stops reading ahead](share-groups.md#order-by-key).',
+        'The leader [stops reading ahead](../guides/ordered-queues.md).',
       ],
       [
         'HTTP receives in progress on a node',

@@ -126,7 +126,7 @@ export const FORUM_QUESTIONS: Readonly<Record<string, string>> = {
   'Not authorized to access group': 'troubleshooting',
   'How to add a new broker to an existing Kafka cluster': 'scaling',
   'Kafka too many open files': 'alerts production',
-  'Does Kafka support priority for topic or message?': 'glossary jobs',
+  'Does Kafka support priority for topic or message?': 'job-controls',
   'Dead letter queue (DLQ) for Kafka with spring-kafka': 'queues',
   'broker may not be available': 'troubleshooting',
   'decrease partitions': 'partitions command-line',

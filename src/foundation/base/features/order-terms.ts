@@ -36,7 +36,7 @@ const REASON_TEXTS: Readonly<Record<string, readonly [state: string, advice: str
   unreadable: ['cannot be read', "check tiered storage and the leader's disk"],
 } satisfies Record<OrderBlockReason, readonly [string, string]>
 
-export const RELEASING_A_KEY = '"Releasing a key" in docs/reference/share-groups.md'
+export const RELEASING_A_KEY = '"Releasing a key" in docs/guides/ordered-queues.md'
 
 export function describeOrderBlock({ offset, reason, behind, stopsPartition }: OrderBlock): string {
   const [state, advice] = REASON_TEXTS[reason] ?? [`is unfinished (${reason})`, 'finish it']

@@ -1,5 +1,5 @@
 // The topic configs that limit how many records a share group may hold locked at once, and how many it may receive in a
-// period. Brokers and clients share their names, bounds and syntax (docs/guides/job-limits.md).
+// period. Brokers and clients share their names, bounds and syntax (docs/guides/job-controls.md).
 
 export const CONCURRENCY_LIMIT_CONFIG = 'chronik.share.concurrency.limit'
 export const RATE_LIMIT_CONFIG = 'chronik.share.rate.limit'
