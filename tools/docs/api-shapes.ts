@@ -18,6 +18,7 @@ export const REPEATED_SHAPES: Readonly<Record<string, string>> = {
   Move: 'topic partition replicas target bytes',
   PartitionState: 'partition leader leaderEpoch replicas switching reassignment isr minInSync logEnd',
   Rates: 'bytesInPerSecond recordsInPerSecond bytesOutPerSecond recordsOutPerSecond',
+  Repetition: 'everyMs pattern tz limit startMs endMs skipIfWaiting count',
   StoredRecord: 'partition offset timestampMs exactTimestamp key value headers compression keyBytes valueBytes',
   UncountedReplicas: 'nodeId fault replicas',
 }

@@ -62,7 +62,7 @@ export function apiPage(): string {
 
 const intro = [
   `Every node serves a JSON API for the whole cluster under \`${API_PATH}\` on its HTTP port (\`http\`, by default 127.0.0.1:6092).`,
-  'The [web console](../guides/console.md) uses only the HTTP API, so a program can do everything that the console does.',
+  'The [web console](../guides/console.md) uses nothing else, so a program can do everything that the console does.',
   '',
   '```sh',
   `curl 127.0.0.1:6092${API_PATH}/topics`,
@@ -79,15 +79,14 @@ const intro = [
   '  unknown. A node that is starting or has [stale metadata](../operations/health.md#stale-metadata) responds with status 503 and',
   '  `NOT_READY`; ask another node. The operations below do not list `INVALID_REQUEST`, `UNKNOWN_TOPIC_OR_PARTITION`,',
   '  `NO_LEADER` and `TIMED_OUT`.',
-  '- **Consent**: an operation with the error `CONSENT_REQUIRED` goes ahead if `consent` is true, in its body or in the query of a DELETE.',
+  '- **Consent**: an operation that [needs consent](../operations/deletion-protection.md#consent-on-other-topics) has the error `CONSENT_REQUIRED`. It goes ahead if `consent` is true, in its body or in the query of a DELETE.',
   '- **Partial failures**: a change gets a 2xx status only if all of it was done. If only part of it was, as with the error',
   '  `INCOMPLETE`, the response has the fields of the usual result beside `error`.',
   '- **Pages**: if a response has the field `next`, pass its value as the `after` parameter to get the next page; `next` is null on the',
-  '  last page. The parameter `limit` is the maximum number of entries in a response.',
+  '  last page. The parameter `limit` is the maximum number of entries in a response, and `total` counts those on all pages.',
   '- **Names** in a path are percent-encoded. A path cannot hold an empty name, `.` or `..`: for such a name, write `-` in the path and',
   '  give the name in the query, as in `/groups/-?id=..`. Any other name can be given in the query in the same way.',
-  '- A request body is limited to 64 KiB, except when producing or posting events. Unknown parameters and fields are rejected.',
-  `- \`GET ${API_PATH}/openapi.json\` returns this reference as OpenAPI.`,
+  '- Unknown parameters and fields are rejected, and a body has [size limits](configuration.md#fixed-limits).',
   '',
   'Below, `name?` is optional, `[string]` is a list of strings, and `a, b: number` are two numbers. A `map` is an object with values',
   'by name, and `...Type` stands for all fields of that [type](#schemas). A range after `string` is its length in characters.',
@@ -168,9 +167,10 @@ function sharedInputsOf(all: readonly Operation[]): SharedInputs {
   return shared
 }
 
-/** Whether the input is the usual `consent`, where the operation's errors imply it. */
+/** Whether the input is the usual `after` of pages, or the usual `consent` where the operation's errors imply it. */
 const isExplainedByIntro = (input: Input, { errors = [] }: Operation, shared: SharedInputs): boolean =>
-  input.name === 'consent' && errors.includes('CONSENT_REQUIRED') && isDeepStrictEqual(input, shared.get('consent'))
+  (input.name === 'after' || (input.name === 'consent' && errors.includes('CONSENT_REQUIRED'))) &&
+  isDeepStrictEqual(input, shared.get(input.name))
 
 function section(operation: Operation, components: Components, context: Context): string[] {
   const { method, path, summary, details, query, body, answer, text, status } = operation
@@ -236,7 +236,7 @@ function fields(
   const references = common.length > 0 ? [`[Shared ${head}s](#shared-inputs): ${namesOf(common)}.`] : []
   for (const [title, earlier] of described) {
     const repeated = own.filter((input) => earlier.some((other) => isDeepStrictEqual(other, input)))
-    if (repeated.length < REPEATED_INPUTS_MIN) continue
+    if (repeated.filter(({ description }) => description !== '').length < REPEATED_INPUTS_MIN) continue
     own = own.filter((input) => !repeated.includes(input))
     references.push(`As in [${title}](#${anchorOf(title)}): ${namesOf(repeated)}.`)
   }
@@ -280,6 +280,8 @@ const NULL_WITHOUT_LEADER =
 /** And the unit of a point in time, and what else null means. */
 const SINCE_1970 = /, in milliseconds since 1970(?=[.;])|^Milliseconds since 1970\.$/
 const NULL_IF_UNKNOWN = /(; n|\. N)ull if unknown\.$/
+/** And what `total` counts beside a page. */
+const TOTAL_OF_PAGES = /^The number of [\w ]+ on all pages\.$/
 const BASE_FIELDS_MIN = 4
 
 /** Finds the largest other named type whose fields the schema repeats exactly. */
@@ -321,6 +323,7 @@ function commentOf(name: string, { description = '' }: JsonSchema): string {
     .replace(NULL_WITHOUT_LEADER, '.')
     .replace(NULL_IF_UNKNOWN, '.')
     .replace(SINCE_1970, '')
+    .replace(TOTAL_OF_PAGES, '')
   return ['', '.', NEXT_PAGE].includes(text) || onlyRepeats(name, text) ? '' : `  // ${text}`
 }
 

@@ -85,11 +85,8 @@ function mentionOf({ long, short, description }: Option): string | undefined {
   return output === undefined ? undefined : `\`${long}\` (${output})`
 }
 
-/** Pairs an option of `chronik start` with its setting, which the configuration page explains. */
-function settingRowOf({ long, flags }: Option): { flags: string; key: string } | undefined {
-  const setting = settings.find(({ flag }) => flag !== undefined && flag.name === long)
-  return setting === undefined ? undefined : { flags, key: setting.key }
-}
+const givesSetting = ({ long }: Option): boolean =>
+  settings.some(({ flag }) => flag !== undefined && flag.name === long)
 
 interface Context {
   readonly shared: readonly OptionSet[]
@@ -118,14 +115,11 @@ function sectionOf(
   )
   const references: string[] = []
   if (name === 'chronik start') {
-    const rows = own
-      .flatMap((option) => settingRowOf(option) ?? [])
-      .map(({ flags, key }) => [`\`${flags}\``, `\`${key}\``])
+    const flags = own.filter(givesSetting).map(({ long }) => `\`${long}\``)
     references.push(
-      'Each other option gives one [setting](configuration.md):',
-      markdownTable(['Option', 'Setting'], rows),
+      `The [configuration](configuration.md) explains the options that give one setting: ${flags.join(', ')}.`,
     )
-    own = own.filter((option) => settingRowOf(option) === undefined)
+    own = own.filter((option) => !givesSetting(option))
   }
   for (const { title, options } of [...earlier, ...shared]) {
     const repeated = among(own, options)

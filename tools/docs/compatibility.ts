@@ -13,8 +13,8 @@ export function compatibilityPage(): string {
     '# Compatibility',
     '*Generated from the source code (`npm run docs`); do not edit.*',
     intro,
-    '## Delivery guarantees and the ISR',
-    guarantees,
+    '## The ISR',
+    isr,
     '## What an application may notice',
     markdownTable(['subject', 'in Chronik'], noticeable),
     furtherReading,
@@ -54,14 +54,10 @@ const intro = [
   'offsets are stored in Kafka’s formats, so Kafka’s `DumpLogSegments` can read them.',
 ].join('\n')
 
-const guarantees = [
-  '- **Exactly-once**: idempotent producers and [transactions](../guides/transactions.md) are supported.',
-  '  Two-phase commit (KIP-939), which is still unstable in Kafka 4.4, is not supported.',
-  '- **ISR**: each partition is a Raft group. A record is committed once a majority of its replicas has fsynced it, whatever',
-  '  the in-sync replica set (ISR) is, and only a replica with all committed records can be elected. The ISR is still',
-  '  reported in Metadata responses and metrics: it holds the leader and the followers that are reachable and have caught up',
-  '  within `replica.lag.time.max.ms`. With `acks=all`, `min.insync.replicas` is checked against the ISR as an additional',
-  '  condition. See [coming from Kafka](../getting-started/coming-from-kafka.md).',
+const isr = [
+  'A record is committed once [a majority has fsynced it](../concepts/guarantees.md), whatever the in-sync replica set (ISR) is. The ISR is still',
+  'reported in Metadata responses and metrics: it holds the leader and the followers that are reachable and have caught up',
+  'within `replica.lag.time.max.ms`. With `acks=all`, `min.insync.replicas` is checked against it as an additional condition.',
 ].join('\n')
 
 /** The handlers' notes that matter to an application or an admin tool. */

@@ -47,7 +47,7 @@ export function declareGroupMetrics(
     'gauge',
     {
       name: 'chronik_group_state',
-      help: 'Always 1, with the current state of the consumer group in the state label; other states have no series',
+      help: "Always 1, with the consumer group's current state",
       labels: ['group', 'state'],
     },
     function* () {

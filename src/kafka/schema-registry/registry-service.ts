@@ -54,7 +54,7 @@ export class RegistryService {
     const gauge = (name: 'subjects' | 'versions' | 'bytes', what: string): void =>
       metrics.read(
         'gauge',
-        { name: `chronik_schema_${name}`, help: `${what}; 0 on a node without a replica of the registry` },
+        { name: `chronik_schema_${name}`, help: `${what}; 0 without a replica of it` },
         () => this.#loaded?.registry.counts?.[name] ?? 0,
       )
     gauge('subjects', 'Subjects in the schema registry, including soft-deleted ones')

@@ -42,7 +42,7 @@ export class LogMetrics {
     })
     this.leaderChanges = metrics.counter({
       name: 'chronik_leader_changes_total',
-      help: 'Number of times that this node became the leader of a partition or of the metadata log',
+      help: 'How often this node became the leader of a partition or of the metadata log',
     })
   }
 }

@@ -42,9 +42,7 @@ export function declareReplicationMetrics(
     'gauge',
     {
       name: 'chronik_suspect_replicas',
-      help:
-        'Replicas on this node that may have lost data, and cannot vote until they have recovered from the other ' +
-        'replicas',
+      help: 'Replicas on this node that may have lost data, and cannot vote until they have recovered',
       labels: [],
     },
     function* () {

@@ -22,18 +22,14 @@ export class JournalMetrics {
     this.#syncs = metrics.histogram(
       {
         name: 'chronik_journal_sync_duration_seconds',
-        help:
-          'Time to write and fsync one batch of writes to the journal (the write-ahead log); every small append ' +
-          'waits for this fsync',
+        help: 'Time to write and fsync one batch of writes to the journal; every small append waits for this fsync',
       },
       SECONDS_BUCKETS,
     )
     this.#groupBytes = metrics.histogram(
       {
         name: 'chronik_journal_group_bytes',
-        help:
-          'Bytes written to the journal (the write-ahead log) per group commit, a batch of writes that share one ' +
-          'fsync',
+        help: 'Bytes written to the journal per group commit, a batch of writes that share one fsync',
       },
       BYTES_BUCKETS,
     )
@@ -41,7 +37,7 @@ export class JournalMetrics {
       'gauge',
       {
         name: 'chronik_journal_unsynced_seconds',
-        help: 'Age of the batch of writes that is being written to the journal (the write-ahead log); 0 if there is none',
+        help: 'Age of the batch of writes that is being written to the journal; 0 if there is none',
       },
       () => (this.#sinceMs === undefined ? 0 : (clock.monotonicMs() - this.#sinceMs) / 1000),
     )
@@ -67,16 +63,10 @@ export function journalMetrics({ metrics }: Pick<StoreOptions, 'metrics'>, clock
 
 export function declareStoreMetrics(metrics: Metrics, store: Store, recoveryMs: number): void {
   const read = (name: string, help: string, value: () => number): void => metrics.read('gauge', { name, help }, value)
-  read(
-    'chronik_journal_bytes',
-    'Total size of the files of the journal (the write-ahead log)',
-    () => store.stats().journalBytes,
-  )
+  read('chronik_journal_bytes', "Total size of the journal's files", () => store.stats().journalBytes)
   read('chronik_recovery_duration_seconds', 'Duration of log recovery at startup', () => recoveryMs / 1000)
   read('chronik_tail_cache_bytes', 'Memory used to cache the newest records', () => store.stats().tailCacheBytes)
-  read('chronik_storage_full', 'Whether producers are refused because the disk is full (1) or not (0)', () =>
-    store.full ? 1 : 0,
-  )
+  read('chronik_storage_full', 'Whether producers are refused because the disk is full', () => (store.full ? 1 : 0))
   metrics.readEach(
     'gauge',
     {

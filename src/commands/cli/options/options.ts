@@ -44,51 +44,44 @@ export const processSettings = {
   'http.api': enumConfig({
     default: 'loopback',
     values: ['loopback', 'all'],
-    documentation:
-      'Who may use the HTTP API (/api/v1), which can read and change everything: callers on the same machine ' +
-      '(loopback), or anyone who can reach the port (all).',
+    documentation: 'Who may use the HTTP API: callers on the same machine, or anyone who can reach the port.',
   }),
   'http.encryption': enumConfig({
     default: 'offered',
     values: ['offered', 'required'],
     documentation:
-      'With offered, the HTTP port accepts plain HTTP, and also HTTPS if ssl.keystore.location is set. A caller on ' +
-      'another machine can then authenticate only over HTTPS. With required, the HTTP port accepts only HTTPS. TLS ' +
-      'settings for the HTTP port alone are named listener.name.http.ssl.…',
+      'With offered, the HTTP port accepts plain HTTP, and HTTPS if the node has a certificate; other machines can ' +
+      'then authenticate only over HTTPS. With required, it accepts only HTTPS. Its own TLS settings are named ' +
+      'listener.name.http.ssl.…',
   }),
   'http.metrics': enumConfig({
     default: 'auto',
     values: ['auto', 'all', 'rights'],
     documentation:
-      'Who may read /metrics. With all, anyone who can reach the HTTP port may read the metrics. With rights, only ' +
-      'callers with the Describe permission on the cluster may read the metrics. With auto, a node uses rights if it ' +
-      'has an authorizer, an HTTP token, or a listener that authenticates its clients.',
+      'Who may read /metrics. With all, anyone who can reach the port. With rights, only callers with Describe on ' +
+      'the cluster. With auto, a node uses rights if it has an authorizer, an HTTP token, or a listener that ' +
+      'authenticates its clients.',
   }),
   'http.token.file': stringConfig({
     default: '',
-    documentation:
-      'A file with a bearer token that callers of /api/v1 must send, unless they authenticate as a user. If no file ' +
-      'is set, the HTTP API has no bearer token.',
+    documentation: 'A file with a bearer token that callers of /api/v1 must send, unless they authenticate as a user.',
   }),
   'first.user.file': stringConfig({
     default: '',
     documentation:
-      'A file with the name and the password of the first user, as name:password. The first user is created once, in ' +
-      'a cluster that has never had a user. If the first user is deleted, it is not created again.',
+      'A file with the first user, as name:password. It is created only in a cluster that has never had a user.',
   }),
   'chaos.reports.dir': stringConfig({
     default: '',
-    documentation:
-      'The directory from which the web console reads the reports of `chronik chaos`, with one subdirectory for each ' +
-      'run. If no directory is set, the console shows no reports.',
+    documentation: 'The directory from which the console reads the reports of `chronik chaos`.',
   }),
   raft: stringConfig({
     default: '',
     importance: 'high',
     documentation:
-      'The address (host:port) on which this node listens for the other nodes. The default is its advertised Raft ' +
-      'address. A standalone node that is started with this setting can be joined. The node waits up to a minute for ' +
-      'a host name to resolve to this machine.',
+      'The address (host:port) on which this node listens for the other nodes; by default, advertised.raft. A ' +
+      'standalone node that is started with this setting can be joined. The node waits up to a minute for a host ' +
+      'name to resolve to this machine.',
   }),
   'advertised.raft': stringConfig({
     default: '',
@@ -101,8 +94,8 @@ export const processSettings = {
     importance: 'high',
     documentation:
       'The Raft addresses (host:port) of one or more members of a running cluster. A node with an empty data ' +
-      'directory joins that cluster, which assigns its id unless node.id is set. Afterwards the node restarts ' +
-      'without these members.',
+      'directory joins that cluster, which assigns its id unless node.id is set. Later starts do not need these ' +
+      'members.',
   }),
   peers: listConfig({
     default: [],
@@ -115,23 +108,18 @@ export const processSettings = {
   'cluster.secret.file': stringConfig({
     default: '',
     importance: 'high',
-    documentation:
-      'A file that holds the secret that all nodes of the cluster share. The cluster secret is required unless all ' +
-      'nodes run on this machine.',
+    documentation: 'A file with the secret that all nodes share. It is required unless all nodes run on this machine.',
   }),
   'lost.directory': stringConfig({
     default: '',
     documentation:
-      "The id of a permanently lost data directory of this node, as given in the startup error; the node's empty " +
-      'data directory then replaces the lost one. The setting accepts a comma-separated list of ids, so that all ' +
-      'nodes can use the same value.',
+      "The id, from the startup error, of a lost data directory that this node's empty one replaces. Commas " +
+      'separate several ids, so that all nodes can use one value.',
   }),
   shards: stringConfig({
     default: '1',
     importance: 'high',
-    documentation:
-      'The number of nodes that run on this machine under one supervisor, or auto for one per core. Each shard uses ' +
-      'the Kafka and Raft ports after those of the shard before it.',
+    documentation: 'The number of nodes that run on this machine under one supervisor, or auto for one per core.',
   }),
   'port.base': intConfig({
     default: 0,
@@ -146,11 +134,7 @@ export const processSettings = {
     values: ['debug', 'info', 'warn', 'error'],
     documentation: 'The minimum level of messages that are logged.',
   }),
-  'logging.format': enumConfig({
-    default: 'text',
-    values: ['text', 'json'],
-    documentation: 'The log format: text for people, or JSON for machines.',
-  }),
+  'logging.format': enumConfig({ default: 'text', values: ['text', 'json'], documentation: 'The log format.' }),
 } satisfies ConfigTable
 
 const flags: Readonly<Record<string, SettingFlag>> = {

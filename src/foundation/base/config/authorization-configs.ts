@@ -13,9 +13,7 @@ export const authorizationConfigs = {
   'authorizer.class.name': stringConfig({
     default: '',
     importance: 'low',
-    documentation:
-      `To enforce ACLs, set this config to \`${STANDARD_AUTHORIZER}\`, the name of Kafka's authorizer. If no authorizer is ` +
-      'set, there is no authorization, so every client that can connect may do everything.',
+    documentation: `To enforce ACLs, set it to \`${STANDARD_AUTHORIZER}\`. Otherwise every client may do everything.`,
     refuse: (name) =>
       name === '' || name === STANDARD_AUTHORIZER
         ? undefined
@@ -23,23 +21,20 @@ export const authorizationConfigs = {
   }),
   'super.users': stringConfig({
     default: '',
-    documentation:
-      'The principals that are authorized for everything, regardless of ACLs, separated by `;`. Example: `User:admin`.',
+    documentation: 'The principals that are authorized for everything, separated by `;`, such as `User:admin`.',
     refuse: superusersProblem,
   }),
   'allow.everyone.if.no.acl.found': booleanConfig({
     default: false,
-    documentation:
-      'Whether the authorizer, if one is set, allows every principal every operation on a resource that has no ACL.',
+    documentation: 'Whether the authorizer allows everything on a resource that has no ACL.',
   }),
   'chronik.acl.reach': enumConfig({
     default: 'current',
     values: ['current', ...ACL_REACHES],
     dynamic: 'cluster-wide',
     documentation:
-      'What ACLs deny beyond what they name. With direct, nothing. With copies, a denial also covers the copies of a ' +
-      "topic or subject. With strict, a group's Deny also covers credentials without that group. With current, or if " +
-      'the config is deleted, the cluster keeps its reach, which is strict unless another was set. Setting it also needs ' +
-      'Alter on the cluster.',
+      'What ACLs deny beyond what they name. With direct, nothing. With copies, a denial also covers the copies of ' +
+      "a topic or subject. With strict, a group's Deny also covers credentials without that group. With current, " +
+      'or if the config is deleted, the cluster keeps its reach, which is strict unless another was set.',
   }),
 }

@@ -33,10 +33,7 @@ export function declareConnectionMetrics(
   )
   each(
     'counter',
-    {
-      name: 'chronik_connections_refused_total',
-      help: 'Connections closed immediately because a connection limit was reached',
-    },
+    { name: 'chronik_connections_refused_total', help: 'Connections refused at a connection limit' },
     (listener) => listener.refused,
   )
   each(
@@ -53,9 +50,7 @@ export function declareConnectionMetrics(
     'counter',
     {
       name: 'chronik_throttled_seconds_total',
-      help:
-        'Total time for which backpressure paused reading from client connections because an in-flight limit was ' +
-        'reached',
+      help: 'Time for which an in-flight limit paused reading from client connections',
     },
     (listener) => listener.throttledMs / 1000,
   )

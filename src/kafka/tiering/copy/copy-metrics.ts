@@ -51,21 +51,19 @@ export class TierUploadMetrics {
     }
     lag(
       'chronik_remote_copy_lag_bytes',
-      'Bytes in closed segments that are not yet uploaded to tiered storage, for the partitions that this node leads',
+      'Bytes in closed segments that are not uploaded yet, for the partitions that this node leads',
       ({ bytes }) => bytes,
     )
     lag(
       'chronik_remote_copy_lag_segments',
-      'Closed segments that are not yet uploaded to tiered storage, for the partitions that this node leads',
+      'Closed segments that are not uploaded yet, for the partitions that this node leads',
       ({ segments }) => segments,
     )
     metrics.read(
       'gauge',
       {
         name: 'chronik_remote_copy_stalled_seconds',
-        help:
-          'Time for which segments have waited for upload to tiered storage without any upload succeeding; 0 if no ' +
-          'segment is waiting',
+        help: 'How long segments have waited without any upload succeeding; 0 if none is waiting',
       },
       () => readings.stalledMs() / 1000,
     )

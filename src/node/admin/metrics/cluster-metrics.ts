@@ -46,9 +46,7 @@ export function declareClusterMetrics(metrics: Metrics, parts: ClusterMetricsOpt
     'gauge',
     {
       name: 'chronik_partitions_two_replicas',
-      help:
-        'Partitions of the cluster with replication factor 2, which tolerate no failure; 0 on all nodes but the ' +
-        'controller',
+      help: 'Partitions of the cluster with replication factor 2, which tolerate no failure; 0 except on the controller',
     },
     () => (controller.controllerId === nodeId ? findTwoVoterPartitions(controller.image).count : 0),
   )

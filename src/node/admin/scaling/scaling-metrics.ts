@@ -31,9 +31,7 @@ export function declareScalingMetrics(metrics: Metrics, parts: ScalingMetricsOpt
   const measured = new Measured(timers, async () => (metadata.controllerId === nodeId ? tracker.measure() : undefined))
   metrics.beforeReading(() => measured.refresh())
   const ofController = (name: string, help: string, read: (of: TrackedReassignments) => number) =>
-    gauge(name, `${help}; 0 on all nodes but the controller`, () =>
-      measured.value === undefined ? 0 : read(measured.value),
-    )
+    gauge(name, `${help}; 0 except on the controller`, () => (measured.value === undefined ? 0 : read(measured.value)))
   ofController('chronik_reassignments', 'Partitions that are being reassigned', ({ progress }) => progress.partitions)
   ofController(
     'chronik_reassignment_remaining_bytes',

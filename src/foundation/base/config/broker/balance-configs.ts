@@ -27,15 +27,15 @@ export const balanceConfigs = {
     dynamic: 'cluster-wide',
     documentation:
       'Whether the controller moves replicas of internal topics, and changes the metadata voters, so that they ' +
-      'survive the loss of any rack. Set it to false to assign internal topics by hand.',
+      'survive the loss of any rack.',
   }),
   'chronik.survival.priority': enumConfig({
     default: 'current',
     values: ['current', 'rack', 'nodes'],
     documentation:
-      'What the metadata log and the internal topics survive if the racks allow only one of two things, as racks a, ' +
-      'a, a, b, c do. With rack, they get three voters and survive any one rack. With nodes, they get five and ' +
-      'survive any two nodes. With current, they keep what they survive now. Set it on every node.',
+      'What the metadata log and the internal topics survive if the racks allow only one of two things, as racks ' +
+      'a, a, a, b, c do. With rack, any one rack; with nodes, any two nodes; with current, what they survive now. ' +
+      'Set it on every node.',
   }),
   'chronik.dead.node.replace.after.ms': longConfig({
     default: -1,

@@ -69,22 +69,19 @@ export const brokerConfigs = {
     default: [],
     importance: 'high',
     documentation:
-      'The addresses that the node advertises to clients, each as NAME://host:port. If the list is empty, the node ' +
-      'advertises the addresses in listeners.',
+      'The addresses that the node advertises to clients, each as NAME://host:port; by default, those in listeners.',
   }),
   'listener.security.protocol.map': listConfig({
     default: ['PLAINTEXT:PLAINTEXT', 'SSL:SSL', 'SASL_PLAINTEXT:SASL_PLAINTEXT', 'SASL_SSL:SASL_SSL'],
     importance: 'high',
     documentation:
-      'The security protocol of each listener, as NAME:PROTOCOL. A listener that is not in the map uses the security ' +
-      'protocol that it is named after, or PLAINTEXT if its name is not a protocol.',
+      'The security protocol of each listener, as NAME:PROTOCOL. Any other listener uses the protocol that it is ' +
+      'named after, or else PLAINTEXT.',
   }),
   ...tlsConfigs,
   'broker.rack': stringConfig({
     default: '',
-    documentation:
-      'The rack of this node. Replicas are spread across racks, because the nodes of one rack may fail together. An empty ' +
-      'value means that the node has no rack.',
+    documentation: 'The rack of this node. Replicas are spread across racks.',
   }),
   ...replicaSelectorConfigs,
   'num.partitions': intConfig({
@@ -100,30 +97,29 @@ export const brokerConfigs = {
   'delete.topic.enable': booleanConfig({
     default: true,
     importance: 'high',
-    documentation:
-      'Whether topics can be deleted. If topic deletion is disabled, the command line and the console cannot delete topics either.',
+    documentation: 'Whether topics can be deleted, by any client or tool.',
   }),
   'default.replication.factor': intConfig({
     default: -1,
     min: -1,
     documentation:
-      'The default replication factor of a new topic. With -1, the replication factor is three, or the number of nodes in ' +
-      'a smaller cluster.',
+      'The default replication factor of a new topic. With -1, it is three, or the number of nodes in a smaller ' +
+      'cluster.',
     refuse: AUTO_OR_POSITIVE,
   }),
   'chronik.replication.factor.raise.two': booleanConfig({
     default: false,
     documentation:
-      'Whether a new topic with replication factor 2 gets three replicas instead, if the cluster has at least three machines. Unlike in ' +
-      'Kafka, two replicas tolerate no failure. Manual assignments and existing topics are not changed. Set it on every node.',
+      'Whether a new topic with replication factor 2 gets three replicas instead, if the cluster has at least ' +
+      'three machines. Manual assignments and existing topics are not changed. Set it on every node.',
   }),
   'replica.lag.time.max.ms': longConfig({
     default: 30_000,
     min: 1,
     importance: 'high',
     documentation:
-      'A follower that has not caught up with its leader for this long is removed from the ISR. An unreachable follower is ' +
-      'removed from the ISR immediately.',
+      'A follower that has not caught up with its leader for this long leaves the ISR. An unreachable one leaves ' +
+      'it immediately.',
   }),
   'auto.leader.rebalance.enable': booleanConfig({
     default: true,
@@ -142,42 +138,39 @@ export const brokerConfigs = {
     default: 100 * MIB,
     min: 1024,
     importance: 'high',
-    documentation: 'The maximum size of a request. A request above the maximum size closes the connection.',
+    documentation: 'The maximum size of a request. A larger one closes the connection.',
   }),
   'queued.max.requests': intConfig({
     default: 16,
     min: 1,
     importance: 'high',
     documentation:
-      'The maximum number of in-flight requests per connection. When a connection reaches its limit of in-flight requests, ' +
-      'the node stops reading from the socket (backpressure), so a fast producer sends larger batches.',
+      'The maximum number of in-flight requests per connection. At the limit, the node stops reading from the ' +
+      'socket, so a fast producer sends larger batches.',
   }),
   'max.connections': intConfig({
     default: 10_000,
     min: 0,
     dynamic: 'cluster-wide',
     documentation:
-      'The maximum number of connections across all listeners. Connections beyond the limit are closed immediately. ' +
-      'A low limit on open files (ulimit -n) lowers the default.',
+      'The maximum number of connections across all listeners. Further ones are closed immediately. A low limit on ' +
+      'open files (ulimit -n) lowers the default.',
   }),
   'max.connections.per.ip': intConfig({
     default: 2 ** 31 - 1,
     min: 0,
     dynamic: 'cluster-wide',
-    documentation:
-      'The maximum number of connections from one IP address. Connections beyond the limit are closed immediately.',
+    documentation: 'The maximum number of connections from one IP address. Further ones are closed immediately.',
   }),
   'connections.max.idle.ms': longConfig({
     default: 600_000,
     min: -1,
-    documentation:
-      'A connection that is idle for this long is closed. With a negative value, idle connections are never closed.',
+    documentation: 'A connection that is idle for this long is closed. A negative value turns that off.',
   }),
   'fetch.max.bytes': intConfig({
     default: 55 * MIB,
     min: 1024,
-    documentation:
-      'The maximum size of a fetch response. The first record batch of a fetch is returned even if it exceeds the maximum size.',
+    documentation: 'The maximum size of a fetch response. The first batch is returned even if it is larger.',
   }),
   'max.incremental.fetch.session.cache.slots': intConfig({
     default: 1000,
@@ -221,8 +214,8 @@ export const brokerConfigs = {
     min: -1,
     importance: 'low',
     documentation:
-      'The memory for the state of idempotent and transactional producers, over all replicas of the node. A short-lived ' +
-      'producer takes about 13 bytes per partition, and a partition at most 128 MiB. With -1, it derives from chronik.memory.bytes.',
+      'The memory for the state of idempotent and transactional producers, over all replicas of the node. With -1, ' +
+      'it derives from chronik.memory.bytes.',
     refuse: (bytes) => (bytes === -1 || bytes >= 1024 ? undefined : 'give -1, or at least 1024'),
   }),
   'group.min.session.timeout.ms': intConfig({
@@ -249,17 +242,16 @@ export const brokerConfigs = {
     default: 50,
     min: 1,
     importance: 'high',
-    documentation:
-      'The number of partitions of __consumer_offsets. The config applies only when __consumer_offsets is created.',
+    documentation: 'The number of partitions of __consumer_offsets. It applies when the topic is created.',
   }),
   'offsets.topic.replication.factor': intConfig({
     default: -1,
     min: -1,
     importance: 'high',
     documentation:
-      'The replication factor of __consumer_offsets. A positive value applies only when the topic is created. With -1, ' +
-      'the replication factor is five, three in a cluster of three or four nodes, and otherwise the number of ' +
-      'nodes, and it follows the cluster as nodes join and leave. chronik.survival.priority may keep it at three.',
+      'The replication factor of __consumer_offsets. A positive value applies only when the topic is created. With ' +
+      '-1, it is five, three in a cluster of three or four nodes, and otherwise the number of nodes, and it ' +
+      'follows the cluster as nodes join and leave. chronik.survival.priority may keep it at three.',
     refuse: AUTO_OR_POSITIVE,
   }),
   'offset.metadata.max.bytes': intConfig({
@@ -273,8 +265,8 @@ export const brokerConfigs = {
     min: 1,
     importance: 'high',
     documentation:
-      'How long the group coordinator waits for an offset commit, or another write of consumer group state, to be ' +
-      'replicated. A write that times out may still take effect.',
+      'How long the group coordinator waits for an offset commit, or another write, to be replicated. A write that ' +
+      'times out may still take effect.',
   }),
   'offsets.retention.minutes': intConfig({
     default: 10_080,
@@ -293,9 +285,8 @@ export const brokerConfigs = {
     min: -1,
     importance: 'high',
     documentation:
-      'The memory budget, from which the sizes of caches, buffers and client state derive. The shards of a machine split it ' +
-      "evenly, and each needs at least 256 MiB. With -1, the budget is three quarters of the container's memory limit, or of " +
-      "the machine's memory.",
+      'The memory budget, from which the sizes of caches, buffers and client state derive. The shards of a machine ' +
+      "split it evenly. With -1, it is three quarters of the container's memory limit, or of the machine's memory.",
     refuse: (bytes) =>
       bytes === -1 || bytes >= MEMORY_BUDGET_BYTES_MIN
         ? undefined
@@ -305,8 +296,8 @@ export const brokerConfigs = {
     default: 128 * MIB,
     min: 1024,
     documentation:
-      'The maximum size of the in-flight requests of one connection. When a connection reaches its limit of in-flight ' +
-      'bytes, the node stops reading from the socket (backpressure).',
+      'The maximum size of the in-flight requests of one connection. At the limit, the node stops reading from the ' +
+      'socket.',
   }),
   'chronik.produce.coalesce.ms': intConfig({
     default: 15,
@@ -321,8 +312,8 @@ export const brokerConfigs = {
     default: 256 * MIB,
     min: 1024,
     documentation:
-      'The maximum size of all in-flight requests of the node. When the node reaches its limit of in-flight bytes, it ' +
-      'stops reading from client sockets (backpressure). A small chronik.memory.bytes lowers the default.',
+      'The maximum size of all in-flight requests of the node. At the limit, it stops reading from client sockets. ' +
+      'A small chronik.memory.bytes lowers the default.',
   }),
   'chronik.tail.cache.bytes': intConfig({
     default: 64 * MIB,
@@ -354,8 +345,8 @@ export const brokerConfigs = {
     default: 20 * MIB,
     min: 1,
     documentation:
-      'The number of bytes appended to the metadata log between two snapshots. The last two metadata snapshots are kept, ' +
-      'together with the metadata log after the older snapshot.',
+      'The number of bytes appended to the metadata log between two snapshots. The last two snapshots are kept, ' +
+      'with the log after the older one.',
   }),
   'chronik.metadata.snapshot.records': intConfig({
     default: 50_000,
@@ -367,9 +358,8 @@ export const brokerConfigs = {
     default: 24 * 3_600_000,
     min: -1,
     documentation:
-      'How long the cluster waits, after a rolling upgrade of all nodes, before it raises the feature level automatically. ' +
-      'Until the feature level is raised, nodes can be downgraded to the previous version. With -1, only `chronik cluster ' +
-      'upgrade` raises the feature level.',
+      'How long the cluster waits, after a rolling upgrade of all nodes, before it raises the feature level ' +
+      'automatically. With -1, only `chronik cluster upgrade` raises it.',
   }),
   'chronik.health.demotion.enable': booleanConfig({
     default: true,
@@ -388,27 +378,26 @@ export const brokerConfigs = {
     default: 100,
     min: 1,
     documentation:
-      'The duration from which an event loop delay, a journal fsync or a produce, commit or acknowledgement request counts as ' +
-      'a stall. The node counts each stall in chronik_stalls_total, and logs what it was doing meanwhile.',
+      'The duration from which an event loop delay, a journal fsync or a produce, commit or acknowledgement ' +
+      'request counts as a stall.',
   }),
   'chronik.stop.wait.ms': intConfig({
     default: 0,
     min: 0,
     documentation:
-      'How long a node keeps serving after a stop signal, waiting until it can stop without making partitions unavailable ' +
-      '(controlled shutdown). With 0, the node waits only for its peers to take over its leaderships, until none has ' +
-      'moved for 6 s, and logs which partitions go offline. With a higher value, the stop timeout of the process supervisor must be at ' +
-      'least 5 s longer than chronik.stop.wait.ms, or 25 s if the node has more than 10,000 replicas.',
+      'How long a stopping node keeps serving while partitions would be unavailable without it (controlled ' +
+      'shutdown). With 0, it waits only for its peers to take over its leaderships. With a higher value, the ' +
+      "supervisor's stop timeout must be at least 5 s longer, or 25 s if the node has more than 10,000 replicas.",
   }),
   ...foundingConfigs,
   'chronik.cluster.encryption': enumConfig({
     default: 'auto',
     values: ['auto', 'accepted', 'preferred', 'required'],
     documentation:
-      'Whether traffic between nodes uses TLS, with a key derived from the cluster secret. With `accepted`, the node uses ' +
-      'TLS only with peers that require TLS. With `preferred`, the node uses TLS with every peer that supports TLS. With ' +
-      '`required`, the node refuses unencrypted peer connections. The value `auto` means `preferred` if this node has a ' +
-      'TLS listener, and `accepted` otherwise.',
+      'Whether traffic between nodes uses TLS, with a key derived from the cluster secret. With `accepted`, the ' +
+      'node uses it only with peers that require it, and with `preferred` with all that support it. With ' +
+      '`required`, it refuses the others. `auto` means `preferred` if this node has a TLS listener, and `accepted` ' +
+      'otherwise.',
   }),
   ...authenticationConfigs,
   ...quotaConfigs,

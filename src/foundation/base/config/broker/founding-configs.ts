@@ -9,8 +9,7 @@ export const foundingConfigs = {
     values: ['allowed', 'never'],
     documentation:
       'Whether this node may found a new cluster if its data directory is empty. With `never`, it waits for the ' +
-      'members of its cluster instead, and a standalone node refuses to start. Set `never` once the cluster has ' +
-      'formed.',
+      'members of its cluster instead, and a standalone node refuses to start.',
   }),
   'chronik.founding.marker.file': stringConfig({
     default: '',

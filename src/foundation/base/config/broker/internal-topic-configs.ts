@@ -7,7 +7,7 @@ const partitions = (topic: string) =>
     default: 50,
     min: 1,
     importance: 'high',
-    documentation: `The number of partitions of ${topic}. The config applies only when ${topic} is created.`,
+    documentation: `The number of partitions of ${topic}. It applies when the topic is created.`,
   })
 
 const replicationFactor = (topic: string) =>
@@ -15,9 +15,7 @@ const replicationFactor = (topic: string) =>
     default: -1,
     min: -1,
     importance: 'high',
-    documentation:
-      `The replication factor of ${topic}. A positive value applies only when the topic is created. With -1, it follows ` +
-      'the size of the cluster, as for offsets.topic.replication.factor.',
+    documentation: `The replication factor of ${topic}. It works like offsets.topic.replication.factor.`,
     refuse: (value) =>
       value === 0 ? 'give a positive replication factor, or -1 to derive it from the cluster size' : undefined,
   })
@@ -26,7 +24,7 @@ const segmentBytes = (topic: string) =>
   intConfig({
     default: 100 * 1024 * 1024,
     min: 4096,
-    documentation: `The segment size of ${topic}. The config applies only when ${topic} is created.`,
+    documentation: `The segment size of ${topic}. It applies when the topic is created.`,
   })
 
 export const internalTopicConfigs = {

@@ -8,14 +8,13 @@ const window = (documentation: string, count: number) =>
 
 export const quotaConfigs = {
   'quota.window.num': window(
-    'The number of quota windows. A client that has been idle may use, in one burst, as much as its quota allows in ' +
-      '(quota.window.num - 1) windows.',
+    'The number of quota windows. An idle client may use the quota of all but one of them in one burst.',
     11,
   ),
   'quota.window.size.seconds': window('The length of a quota window.', 1),
   'controller.quota.window.num': window(
-    'The number of windows for `controller_mutation_rate`. A client that has been idle may create and delete, in one ' +
-      'burst, as many partitions as its quota allows in controller.quota.window.num windows.',
+    'The number of windows for `controller_mutation_rate`. An idle client may use the quota of all of them in one ' +
+      'burst.',
     11,
   ),
   'controller.quota.window.size.seconds': window('The length of a quota window.', 1),
@@ -23,14 +22,12 @@ export const quotaConfigs = {
     default: 2 ** 31 - 1,
     min: 0,
     dynamic: 'cluster-wide',
-    documentation:
-      'The maximum number of new connections that the node accepts per second. Connections that exceed the rate are ' +
-      'delayed.',
+    documentation: 'The maximum number of new connections that the node accepts per second. Further ones are delayed.',
   }),
   'chronik.acls.max': intConfig({
     default: 100_000,
     min: 1,
-    documentation: 'The maximum number of ACLs in the cluster. Every node keeps all ACLs in memory.',
+    documentation: 'The maximum number of ACLs in the cluster.',
   }),
   'chronik.quotas.max': intConfig({
     default: 100_000,

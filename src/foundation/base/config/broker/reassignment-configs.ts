@@ -41,8 +41,8 @@ export const throttledReplicasConfig = (side: Side): ConfigDefinition<readonly s
   listConfig({
     default: [],
     documentation:
-      `The replicas to which ${side}.replication.throttled.rate applies on the ${side}'s side, as a list of ` +
-      'partition:node pairs, or * for all replicas of the topic.',
+      `The replicas to which ${side}.replication.throttled.rate applies on the ${side}'s side, as partition:node ` +
+      'pairs, or * for all.',
     refuse: (items) =>
       items.join() === '*' || items.every((item) => /^(\d+:\d+)?$/.test(item))
         ? undefined

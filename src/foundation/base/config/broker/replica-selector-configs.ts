@@ -12,8 +12,7 @@ export const replicaSelectorConfigs = {
         ? undefined
         : `Chronik loads no Java classes; use ${RACK_AWARE_SELECTOR}, or an empty value to fetch from leaders only`,
     documentation:
-      'With the default, a consumer that sets `client.rack` fetches from an in-sync replica whose `broker.rack` is ' +
-      'the same. With an empty value, which is the default of Kafka, consumers fetch from leaders only. Use the same ' +
-      'value on all nodes.',
+      'With the default, a consumer with `client.rack` fetches from an in-sync replica in that rack. With an empty ' +
+      "value, Kafka's default, it fetches from leaders only. Use the same value on all nodes.",
   }),
 }

@@ -11,7 +11,7 @@ export const schemaRegistryConfigs = {
     default: '',
     documentation:
       'A host:port, such as 0.0.0.0:8081, at whose root the node serves the schema registry to any caller that ' +
-      'reaches it. The registry is always served under /schema-registry on the HTTP port too.',
+      'reaches it.',
     refuse: (value) =>
       value === '' || (parseListenHostPort(value)?.port ?? Infinity) <= 65_535
         ? undefined
@@ -21,8 +21,8 @@ export const schemaRegistryConfigs = {
     default: -1,
     min: -1,
     documentation:
-      'The replication factor of __chronik_schemas. The config applies only when that topic is created. With -1, it ' +
-      'is derived from the size of the cluster, as for offsets.topic.replication.factor.',
+      'The replication factor of __chronik_schemas. It applies when the topic is created. With -1, it is derived ' +
+      'as for offsets.topic.replication.factor.',
     refuse: (value) =>
       value === 0 ? 'give a positive replication factor, or -1 to derive it from the cluster size' : undefined,
   }),
@@ -30,8 +30,8 @@ export const schemaRegistryConfigs = {
     default: 256 * MIB,
     min: 1,
     documentation:
-      'The maximum size of the schema registry, which each of its replicas keeps in memory. A version counts as its ' +
-      'text plus about 800 bytes. Unless this config is set, the memory budget may lower the limit.',
+      'The maximum size of the schema registry, which each of its replicas keeps in memory. A version counts as ' +
+      'its text plus about 800 bytes. A small chronik.memory.bytes lowers the default.',
   }),
   'chronik.schema.registry.schema.bytes.max': intConfig({
     default: MIB,
@@ -103,8 +103,8 @@ export const schemaValidationConfigs = {
   [PLAIN_JSON_SUBJECT_CONFIG]: stringConfig({
     default: '',
     documentation:
-      'The subject whose JSON Schemas chronik.value.payload.validation applies to values without a schema id. Any of ' +
-      'its last ten live versions may match. If this config is empty, a value without an id is invalid.',
+      'The subject whose JSON Schemas chronik.value.payload.validation applies to values without a schema id. Any ' +
+      'of its last ten live versions may match. Without a subject, such values are invalid.',
     refuse: (value) =>
       /^(:\.[\w.-]{0,254}:)?(?!:[.*]|\*$)\P{Cc}{1,512}$|^$/u.test(value) && value.isWellFormed()
         ? undefined

@@ -9,15 +9,14 @@ export const sqlConfigs = {
   'chronik.sql.enable': booleanConfig({
     default: false,
     documentation:
-      "Whether the node runs queries for POST /api/v1/sql and the console's Query page. Each query runs DuckDB in a " +
-      'child process, as the same operating system user as the node. The command chronik dev turns it on. The ' +
-      'commands chronik sql and chronik search do not need it.',
+      "Whether the node runs queries for the HTTP API and the console. DuckDB then runs as the node's operating " +
+      'system user. `chronik dev` turns it on.',
   }),
   'chronik.sql.queries.max': intConfig({
     default: 2,
     min: 1,
     max: 64,
-    documentation: 'The maximum number of concurrent queries on this node. Further ones are refused with status 429.',
+    documentation: 'The maximum number of concurrent queries on this node.',
   }),
   'chronik.sql.queries.per.principal.max': intConfig({
     default: 1,
@@ -61,8 +60,7 @@ export const sqlConfigs = {
     default: 10_000,
     min: 1,
     max: 1_000_000,
-    documentation:
-      'The maximum number of rows in a result. A longer result is an error, or is truncated if the request has a limit.',
+    documentation: 'The maximum number of rows in a result.',
   }),
   'chronik.sql.result.bytes.max': intConfig({
     default: 16 * MIB,

@@ -19,9 +19,7 @@ export const tailConfigs = {
   }),
   'http.tail.origins': listConfig({
     default: [],
-    documentation:
-      'The origins of other sites whose pages may open tails, such as https://app.example.com. They get no other route, ' +
-      'and need the same credentials and ACLs as any caller.',
+    documentation: 'The origins of other sites whose pages may open tails, such as https://app.example.com.',
     refuse: (origins) =>
       origins.every(isOrigin)
         ? undefined

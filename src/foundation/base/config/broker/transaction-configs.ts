@@ -7,9 +7,7 @@ export const transactionConfigs = {
     default: 900_000,
     min: 1,
     importance: 'high',
-    documentation:
-      'The largest `transaction.timeout.ms` that a producer may ask for. An open transaction holds back ' +
-      '`read_committed` consumers for up to its timeout.',
+    documentation: 'The largest `transaction.timeout.ms` that a producer may ask for.',
   }),
   'transaction.abort.timed.out.transaction.cleanup.interval.ms': intConfig({
     default: 10_000,
@@ -51,9 +49,9 @@ export const transactionConfigs = {
     min: 1,
     dynamic: 'cluster-wide',
     documentation:
-      'The maximum number of transactional ids in the replicas of __transaction_state on this node, which keeps them ' +
-      'in memory. An id counts once for every 256 characters, rounded up. Unless this config is set, the memory ' +
-      'budget may lower the limit.',
+      'The maximum number of transactional ids in the replicas of __transaction_state on this node, which keeps ' +
+      'them in memory. An id counts once for every 256 characters, rounded up. A small chronik.memory.bytes lowers ' +
+      'the default.',
   }),
   'chronik.transaction.partitions.max': intConfig({
     default: 10_000,

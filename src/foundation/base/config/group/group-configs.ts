@@ -89,9 +89,8 @@ export const groupConfigs = {
   'errors.deadletterqueue.topic.name': stringConfig({
     default: '',
     documentation:
-      'The dead-letter topic of a share group, which receives rejected records and those that reach the delivery ' +
-      'count limit. The name must begin with errors.deadletterqueue.topic.name.prefix. If the name is empty, such ' +
-      'records are archived.',
+      'The dead-letter topic of a share group, for records that are rejected or run out of attempts. The name must ' +
+      'begin with errors.deadletterqueue.topic.name.prefix.',
   }),
   'chronik.share.dead.letter.topics': listConfig({
     default: [],
@@ -105,17 +104,15 @@ export const groupConfigs = {
   }),
   'errors.deadletterqueue.copy.record.enable': booleanConfig({
     default: false,
-    documentation:
-      'Whether a dead letter contains the key and value of the original record. Otherwise it has only headers that ' +
-      'identify the original.',
+    documentation: 'Whether a dead letter has the key and value of its record, or only headers that identify it.',
   }),
   'chronik.share.retry.backoff.ms': intConfig({
     default: 0,
     min: 0,
     max: DAY_MS,
     documentation:
-      'How long a released record waits before its second delivery. The wait doubles with each further delivery. ' +
-      'With 0, a released record is available immediately, as in Kafka.',
+      'How long a released record waits before its second delivery. The wait doubles with each further one. With ' +
+      '0, there is none, as in Kafka.',
   }),
   'chronik.share.retry.backoff.max.ms': intConfig({
     default: 60_000,

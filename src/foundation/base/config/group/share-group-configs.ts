@@ -29,7 +29,6 @@ export const shareGroupConfigs = {
   'errors.deadletterqueue.topic.name.prefix': stringConfig({
     default: 'dlq.',
     dynamic: 'cluster-wide',
-    documentation:
-      'The prefix that the name of a dead-letter topic must have. With an empty prefix, any name is allowed.',
+    documentation: 'The prefix that the name of a dead-letter topic must have. It may be empty.',
   }),
 }

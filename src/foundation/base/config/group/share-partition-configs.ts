@@ -19,23 +19,22 @@ export const sharePartitionConfigs = {
     default: -1,
     min: -1,
     documentation:
-      'The maximum number of share sessions of one principal on this node. With -1, an authenticated principal may ' +
-      'have three quarters of group.share.max.share.sessions, and User:ANONYMOUS may have all.',
+      'The maximum number of share sessions of one principal on this node. With -1, it is three quarters of ' +
+      'group.share.max.share.sessions, or all for User:ANONYMOUS.',
   }),
   'chronik.share.session.partitions.per.principal.max': intConfig({
     default: -1,
     min: -1,
     documentation:
-      'The maximum number of partitions in the share sessions of one principal on this node. With -1, an ' +
-      'authenticated principal may have three quarters of chronik.share.session.partitions.max, and User:ANONYMOUS ' +
-      'may have all.',
+      'The maximum number of partitions in the share sessions of one principal on this node. With -1, it is three ' +
+      'quarters of chronik.share.session.partitions.max, or all for User:ANONYMOUS.',
   }),
   'chronik.share.partitions.max': intConfig({
     default: 200_000,
     min: 1,
     documentation:
       'The maximum number of share partitions whose state this node coordinates. A partition counts once for each ' +
-      'share group that reads it. Unless this config is set, the memory budget may lower the limit.',
+      'share group that reads it. A small chronik.memory.bytes lowers the default.',
   }),
   'chronik.share.read.cache.bytes': intConfig({
     default: 64 * 1024 * 1024,

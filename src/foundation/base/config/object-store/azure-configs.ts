@@ -17,8 +17,8 @@ export const azureConfigs = {
   'chronik.azure.endpoint': stringConfig({
     default: '',
     documentation:
-      "The URL of the account's Blob service, if it is not `https://ACCOUNT.blob.core.windows.net`. With an `http` " +
-      'endpoint, records and a SAS token cross the network unencrypted.',
+      "The URL of the account's Blob service, if it is not `https://ACCOUNT.blob.core.windows.net`. With `http`, " +
+      'records and a SAS token cross the network unencrypted.',
     refuse: (address) =>
       address.includes('#') ? 'leave out the fragment' : webAddressProblem(address, 'https://host'),
   }),
@@ -55,7 +55,7 @@ export const azureConfigs = {
   }),
   'chronik.azure.proxy.enable': booleanConfig({
     default: false,
-    documentation: 'Whether requests to Azure honour the environment variables HTTPS_PROXY, HTTP_PROXY and NO_PROXY.',
+    documentation: 'Whether requests to Azure honour HTTPS_PROXY, HTTP_PROXY and NO_PROXY.',
   }),
   'chronik.azure.truststore.location': stringConfig({
     default: '',

@@ -28,10 +28,9 @@ export const objectStoreConfigs = {
     default: '',
     importance: 'high',
     documentation:
-      'The object store for tiered storage and backups, the same on all nodes: `s3://bucket`, `s3://bucket/prefix`, ' +
-      '`azure://container/prefix`, or `file:///path` for a directory that all nodes share. The bucket, container or ' +
-      'directory must exist. For a shared file system, name a directory below the mount point, so that nothing is ' +
-      'written while the file system is not mounted. An empty value means that the cluster has no object store.',
+      'The object store for tiered storage and backups, the same on all nodes: `s3://bucket`, ' +
+      '`s3://bucket/prefix`, `azure://container/prefix`, or `file:///path` for a directory that all nodes share. ' +
+      'It must exist.',
     refuse: (address) =>
       address === '' || parseObjectStoreUrl(address) !== undefined
         ? undefined
@@ -43,99 +42,86 @@ export const objectStoreConfigs = {
   'chronik.s3.endpoint': stringConfig({
     default: '',
     documentation:
-      'The URL of the S3 endpoint, such as `https://storage.example.org`. If no endpoint is set, the node uses the ' +
-      'AWS endpoint of the region. For Google Cloud Storage, use `https://storage.googleapis.com` with HMAC keys. ' +
-      'With an `http` endpoint, records cross the network unencrypted.',
+      'The URL of the S3 endpoint; by default, that of the AWS region. For Google Cloud Storage, use ' +
+      '`https://storage.googleapis.com` with HMAC keys. With `http`, records cross the network unencrypted.',
     refuse: endpointProblem,
   }),
   'chronik.s3.region': stringConfig({
     default: '',
-    documentation:
-      'The region of the bucket. If no region is set, the node uses us-east-1, which many S3-compatible stores accept.',
+    documentation: 'The region of the bucket; by default, us-east-1.',
     refuse: (region) => (/^[\w-]*$/.test(region) ? undefined : 'give a region such as eu-west-1'),
   }),
-  'chronik.s3.access.key.id': stringConfig({
-    default: '',
-    documentation:
-      'The access key id of static credentials. The S3 credentials need permission to list the bucket, and to get, ' +
-      'put and delete its objects.',
-  }),
+  'chronik.s3.access.key.id': stringConfig({ default: '', documentation: 'The access key id of static credentials.' }),
   'chronik.s3.secret.access.key': passwordConfig({ documentation: 'The secret access key of static credentials.' }),
   'chronik.s3.credentials.file': stringConfig({
     default: '',
     documentation:
-      'A credentials file in the format of the AWS CLI (`aws_access_key_id = …`), instead of static credentials. The ' +
-      'credentials file is reloaded every minute.',
+      'A credentials file in the format of the AWS CLI (`aws_access_key_id = …`). It is reloaded every minute.',
     refuse: absolutePathProblem,
   }),
   'chronik.s3.credentials.url': stringConfig({
     default: '',
     documentation:
-      'The URL of an endpoint that issues temporary credentials: EC2 instance metadata, an ECS task role or EKS Pod ' +
-      'Identity. If the credentials URL ends with a slash, the node first requests the name of the role from that ' +
-      'URL. Credentials are renewed before they expire. Chronik contacts no instance metadata endpoint unless ' +
-      '`chronik.s3.credentials.url` names it.',
+      'The URL of an endpoint that issues temporary credentials: EC2 instance metadata, an ECS task role or EKS ' +
+      'Pod Identity. If it ends with a slash, the node first asks it for the name of the role.',
     refuse: (address) => webAddressProblem(address, 'http://host/path'),
   }),
   'chronik.s3.credentials.token.file': stringConfig({
     default: '',
     documentation:
-      'A file whose content is sent to `chronik.s3.credentials.url` as the Authorization header. EKS Pod Identity ' +
-      'requires this token file.',
+      'A file whose content is sent to `chronik.s3.credentials.url` as the Authorization header, as EKS Pod ' +
+      'Identity requires.',
     refuse: absolutePathProblem,
   }),
   'chronik.s3.role.arn': stringConfig({
     default: '',
-    documentation:
-      'The IAM role to assume with a web identity token (IRSA on EKS), instead of static credentials. The temporary ' +
-      'credentials are renewed before they expire.',
+    documentation: 'The IAM role to assume with a web identity token (IRSA on EKS).',
     refuse: (arn) =>
       /^(arn:\S+)?$/.test(arn) ? undefined : 'give an ARN such as arn:aws:iam::123456789012:role/chronik',
   }),
   'chronik.s3.web.identity.token.file': stringConfig({
     default: '/var/run/secrets/eks.amazonaws.com/serviceaccount/token',
     documentation:
-      'The file with the web identity token for `chronik.s3.role.arn`. The token file is read whenever the ' +
-      'credentials are renewed. The variable AWS_WEB_IDENTITY_TOKEN_FILE, which EKS sets, replaces the default.',
+      'The file with the web identity token for `chronik.s3.role.arn`, read for each renewal. The variable ' +
+      'AWS_WEB_IDENTITY_TOKEN_FILE, which EKS sets, replaces the default.',
     refuse: (path) => (path === '' ? 'give an absolute path' : absolutePathProblem(path)),
   }),
   'chronik.s3.sts.endpoint': stringConfig({
     default: '',
     documentation:
-      'The URL of the STS endpoint for `chronik.s3.role.arn`. If no endpoint is set, the node uses the AWS endpoint ' +
-      'of the region. With an `http` STS endpoint, the token and the credentials cross the network unencrypted.',
+      'The URL of the STS endpoint for `chronik.s3.role.arn`; by default, that of the AWS region. With `http`, the ' +
+      'credentials cross the network unencrypted.',
     refuse: (address) => webAddressProblem(address, 'https://host'),
   }),
   'chronik.s3.proxy.enable': booleanConfig({
     default: false,
     documentation:
-      'Whether requests to S3 and STS honour the environment variables HTTPS_PROXY, HTTP_PROXY and NO_PROXY. ' +
-      'Requests to `chronik.s3.credentials.url` never use a proxy.',
+      'Whether requests to S3 and STS honour HTTPS_PROXY, HTTP_PROXY and NO_PROXY. Requests to ' +
+      '`chronik.s3.credentials.url` never use a proxy.',
   }),
   'chronik.s3.addressing': enumConfig({
     default: 'auto',
     values: ['auto', 'path', 'host'],
     documentation:
-      'Whether S3 requests are path-style (path) or virtual-hosted-style (host). With auto, requests are ' +
-      'virtual-hosted-style for AWS and path-style for other stores.',
+      'Whether S3 requests are path-style or virtual-hosted-style. `auto` means host for AWS, and path for other ' +
+      'stores.',
   }),
   'chronik.s3.checksum': enumConfig({
     default: 'auto',
     values: ['auto', 'crc32c', 'md5'],
     documentation:
       'The checksum with which the store verifies uploads. CRC-32C costs the node much less CPU time than MD5, but ' +
-      'not every store supports it. With auto, the checksum is crc32c for AWS and md5 for other stores.',
+      'not every store supports it. `auto` means crc32c for AWS, and md5 for other stores.',
   }),
   'chronik.s3.encryption': enumConfig({
     default: '',
     values: ['', 'AES256', 'aws:kms'],
     documentation:
-      'Server-side encryption of new objects: SSE-S3 (AES256) or SSE-KMS (aws:kms). If no encryption is set, the ' +
-      "bucket's default encryption applies.",
+      "Server-side encryption of new objects: SSE-S3 (AES256) or SSE-KMS (aws:kms), instead of the bucket's default.",
   }),
   'chronik.s3.encryption.key.id': stringConfig({
     default: '',
-    documentation: 'The KMS key for SSE-KMS. If no KMS key is set, the AWS managed key for S3 is used.',
+    documentation: 'The KMS key for SSE-KMS, instead of the AWS managed key.',
     refuse: (key) => (/^[\w:/-]*$/.test(key) ? undefined : 'give the id or ARN of a KMS key'),
   }),
   'chronik.s3.storage.class': stringConfig({
@@ -152,8 +138,7 @@ export const objectStoreConfigs = {
   'chronik.s3.truststore.location': stringConfig({
     default: '',
     documentation:
-      'A PEM file with the CA certificates to trust for S3 and STS. If no CA file is set, the well-known public CAs ' +
-      'are trusted. The CA file is read at startup.',
+      'A PEM file with the CA certificates to trust for S3 and STS, instead of the public CAs. It is read at startup.',
     refuse: absolutePathProblem,
   }),
   ...azureConfigs,

@@ -7,6 +7,6 @@ export const tieredUploadConfigs = {
     default: LONG_MAX,
     min: 1,
     dynamic: 'cluster-wide',
-    documentation: 'The maximum rate, in bytes per second, at which the node uploads segments to tiered storage.',
+    documentation: 'The maximum rate at which the node uploads segments to tiered storage.',
   }),
 }

@@ -42,9 +42,8 @@ export const saslConfigs = {
     dynamic: 'per-broker',
     values: SASL_MECHANISMS,
     documentation:
-      'The SASL mechanisms that clients may use. PLAIN sends the password itself, so use it with TLS. ' +
-      'OAUTHBEARER accepts the JWTs of an identity provider, and needs sasl.oauthbearer.jwks.endpoint.url. ' +
-      'GSSAPI is Kerberos, and can be listed only at startup.',
+      'The SASL mechanisms that clients may use. PLAIN sends the password itself, so use it with TLS. GSSAPI ' +
+      '(Kerberos) can be listed only at startup.',
     refuse: (mechanisms) => (mechanisms.length === 0 ? 'name at least one mechanism' : undefined),
   }),
   'sasl.server.max.receive.size': intConfig({
@@ -60,29 +59,28 @@ export const saslConfigs = {
   'connections.max.reauth.ms': longConfig({
     default: 0,
     documentation:
-      'The lifetime of a SASL session. A client that has not re-authenticated by the end of its session is ' +
-      'disconnected at its next request (KIP-368). With 0, a SASL session is limited only by the expiry of its ' +
-      'token, if it has one.',
+      'The lifetime of a SASL session. A client that has not re-authenticated by then is disconnected at its next ' +
+      "request (KIP-368). With 0, only a token's expiry ends it.",
   }),
   [JWKS_URL_CONFIG]: stringConfig({
     default: '',
     documentation:
-      "The identity provider's JSON Web Key Set (JWKS): an https URL, or a file as file:///path, which is read again " +
-      'when it changes. A plain http URL for the JWKS is accepted only if it points to this machine, since an ' +
-      'attacker who changed the response could authenticate as anybody.',
+      "The identity provider's JSON Web Key Set (JWKS): an https URL, or a file as file:///path, which is read " +
+      'again when it changes. Plain http is accepted only for this machine, because a forged response could ' +
+      'authenticate anybody.',
     refuse: (url) => (url === '' ? undefined : keysUrlProblem(url)),
   }),
   [JWKS_ACCESS_CONFIGS.tokenFile]: stringConfig({
     default: '',
     documentation:
-      'A file with a bearer token for the JWKS endpoint, such as the token of a Kubernetes service account. The ' +
-      'token file is read for each JWKS request. A listener with its own JWKS URL does not inherit the token file.',
+      'A file with a bearer token for the JWKS endpoint, such as the token of a Kubernetes service account. It is ' +
+      'read for each request. A listener with its own JWKS URL does not inherit it.',
   }),
   [JWKS_ACCESS_CONFIGS.caFile]: stringConfig({
     default: '',
     documentation:
-      'A PEM file with the CAs to trust for the JWKS endpoint, read for each request. If no CA file is set, the ' +
-      'well-known CAs of Node.js are trusted.',
+      'A PEM file with the CAs to trust for the JWKS endpoint, instead of the public CAs. It is read for each ' +
+      'request.',
   }),
   'chronik.sasl.oauthbearer.jwks.endpoint.proxy.enable': booleanConfig({
     default: false,
@@ -92,14 +90,12 @@ export const saslConfigs = {
     default: 3_600_000,
     refuse: positive,
     documentation:
-      'How often the JWKS is fetched. The JWKS is also fetched when a client presents a token that no known key has ' +
-      'signed, but at most every five seconds.',
+      'How often the JWKS is fetched. A token with an unknown key also causes a fetch, at most every five seconds.',
   }),
   'sasl.oauthbearer.jwks.endpoint.retry.backoff.ms': longConfig({
     default: 100,
     refuse: positive,
-    documentation:
-      'The wait after a failure to fetch the JWKS. The backoff doubles with each further failure to fetch the JWKS.',
+    documentation: 'The wait after a failure to fetch the JWKS. It doubles with each further failure.',
   }),
   'sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms': longConfig({
     default: 10_000,
@@ -113,8 +109,8 @@ export const saslConfigs = {
   'sasl.oauthbearer.expected.audience': listConfig({
     default: [],
     documentation:
-      'The audience (`aud`) of a token must include one of the values in this list. A listener with a JWKS needs ' +
-      'it, or chronik.oauth.client.ids.',
+      "A token's audience (`aud`) must include one of these. A listener with a JWKS needs it, or " +
+      'chronik.oauth.client.ids.',
   }),
   'sasl.oauthbearer.sub.claim.name': stringConfig({
     default: 'sub',
@@ -123,21 +119,21 @@ export const saslConfigs = {
   [GROUPS_CLAIM_CONFIG]: stringConfig({
     default: '',
     documentation:
-      "The claim of a token that lists the user's groups, which ACLs and super.users name as `Group:NAME`. Give the " +
-      "claim's name, or a JSON pointer such as `/realm_access/roles`. If no claim is set, users have no groups.",
+      "The claim of a token that lists the user's groups, which ACLs and super.users name as `Group:NAME`. Give " +
+      "the claim's name, or a JSON pointer such as `/realm_access/roles`.",
     refuse: groupsClaimProblem,
   }),
   'chronik.oauth.groups.required': booleanConfig({
     default: false,
     documentation:
-      'Whether a token without the groups claim is refused. Otherwise its user may be in any group, and is subject ' +
-      "to every group's Deny ACLs except where an ACL allows that user by name.",
+      "Whether a token without the groups claim is refused. Otherwise its user gets every group's Deny ACLs, " +
+      'except where an ACL allows that user by name.',
   }),
   [PRINCIPAL_PREFIX_CONFIG]: stringConfig({
     default: '',
     documentation:
-      'A prefix for the user and group names of tokens: with `sso:`, alice becomes `User:sso:alice`. Without a ' +
-      'prefix, a token can name a superuser or a user with a password only if chronik.oauth.shared.names allows it.',
+      'A prefix for the user and group names of tokens: with `sso:`, alice becomes `User:sso:alice`. See also ' +
+      'chronik.oauth.shared.names.',
     refuse: (prefix) => (prefix.includes(';') ? 'leave out the semicolon, which separates super.users' : undefined),
   }),
   ...oauthProviderConfigs,
@@ -155,9 +151,8 @@ export const authenticationConfigs = {
   ...httpLoginConfigs,
   'delegation.token.secret.key': passwordConfig({
     documentation:
-      'The key that signs delegation tokens, the same on all nodes. Without a secret key, delegation tokens are ' +
-      'disabled. Changing the secret key invalidates all delegation tokens. Make the secret key long and random: the ' +
-      'holder of one delegation token could guess a short key, and derive the other tokens from it.',
+      'The key that signs delegation tokens, the same on all nodes. Without it, they are disabled, and changing it ' +
+      'invalidates them. Make it long and random, or the holder of one token could guess it and derive the others.',
   }),
   'delegation.token.max.lifetime.ms': longConfig({
     default: 604_800_000,
@@ -173,9 +168,7 @@ export const authenticationConfigs = {
     default: 3_600_000,
     min: 1,
     importance: 'low',
-    documentation:
-      'How often expired delegation tokens are removed. A token is rejected as soon as it expires, even before its ' +
-      'removal.',
+    documentation: 'How often expired delegation tokens are removed. They are rejected even before that.',
   }),
   'chronik.delegation.tokens.max': intConfig({
     default: 10_000,
@@ -185,9 +178,7 @@ export const authenticationConfigs = {
   }),
   'chronik.audit.topic': stringConfig({
     default: '',
-    documentation:
-      'The topic to which the node also writes its audit log, as JSON: who changed what, and who was denied. If no ' +
-      'topic is set, the audit log is not written to a topic.',
+    documentation: 'The topic to which the node also writes its audit log, as JSON.',
     refuse: (name) =>
       /^[\w.-]{0,249}$/.test(name) && !/^\.{1,2}$/.test(name) ? undefined : 'it is not a valid topic name',
   }),

@@ -38,8 +38,7 @@ export const httpLoginConfigs = {
   'http.oauth.listener': stringConfig({
     default: '',
     documentation:
-      'The OAUTHBEARER listener whose tokens the HTTP API, the schema registry and the Iceberg catalog accept too, ' +
-      'as `Authorization: Bearer`. That listener must have an expected issuer and audience.',
+      'The OAUTHBEARER listener whose tokens the HTTP API, the schema registry and the Iceberg catalog accept too.',
   }),
   'http.kerberos': enumConfig({
     default: 'loopback',
@@ -51,9 +50,8 @@ export const httpLoginConfigs = {
   'http.oidc.client.id': stringConfig({
     default: '',
     documentation:
-      "The console's client id at the identity provider of http.oauth.listener. Setting it turns on the login " +
-      'through OpenID Connect. The client id must differ from the expected audience, unless ' +
-      'chronik.oauth.id.tokens.enable is set.',
+      "The console's client id at the identity provider of http.oauth.listener. It turns on the login through " +
+      'OpenID Connect.',
   }),
   'http.oidc.client.secret.file': stringConfig({
     default: '',
@@ -78,8 +76,8 @@ export const httpLoginConfigs = {
   'http.oidc.redirect.url': stringConfig({
     default: '',
     documentation:
-      `The address at which browsers reach the console, followed by ${OIDC_CALLBACK_PATH}. Register the same URL at the ` +
-      'identity provider. With https, the session cookies are `Secure`.',
+      `The address at which browsers reach the console, followed by ${OIDC_CALLBACK_PATH}. With https, the session ` +
+      'cookies are `Secure`.',
     refuse: (url) => (url === '' ? undefined : redirectUrlProblem(url)),
   }),
   'http.oidc.scopes': listConfig({

@@ -14,28 +14,25 @@ export const sharesName = (configs: { readonly [SHARED_NAMES_CONFIG]: readonly s
 export const oauthProviderConfigs = {
   'chronik.oauth.additional.issuers': listConfig({
     default: [],
-    documentation:
-      'Other names that the provider of sasl.oauthbearer.expected.issuer has in its tokens, such as the issuer of ' +
-      "Microsoft Entra ID's v1 tokens.",
+    documentation: 'Other names that the provider of sasl.oauthbearer.expected.issuer has in its tokens.',
   }),
   'chronik.oauth.client.ids': listConfig({
     default: [],
     documentation:
-      'A token without an audience, as Amazon Cognito issues it, is accepted if its `client_id` is in this list. ' +
-      'With a list, a token that has an audience needs one of sasl.oauthbearer.expected.audience, even if that is ' +
-      'empty.',
+      'A token without an audience is accepted if its `client_id` is in this list. With a list, a token that has ' +
+      'an audience needs one of sasl.oauthbearer.expected.audience, even if that is empty.',
   }),
   'chronik.oauth.id.tokens.enable': booleanConfig({
     default: false,
     documentation:
-      'Whether the client id of the console or of `chronik login` may be an expected audience, as Dex needs it. The ' +
-      'ID tokens of such a client then pass as access tokens, so use the client for nothing else.',
+      'Whether the client id of the console or of `chronik login` may be an expected audience. The ID tokens of ' +
+      'such a client then pass as access tokens, so use the client for nothing else.',
   }),
   'chronik.oauth.required.claims': listConfig({
     default: [],
     documentation:
-      'Claims that every token must have, each as NAME=VALUE, such as `hd=example.com` for a Google Workspace. If a ' +
-      'name is repeated, any of its values will do.',
+      'Claims that every token must have, each as NAME=VALUE, such as `hd=example.com`. If a name is repeated, any ' +
+      'of its values will do.',
     refuse: (claims) =>
       claims.every((claim) => /^[^=\s]+=\S/.test(claim)) ? undefined : 'give each claim as NAME=VALUE',
   }),

@@ -16,19 +16,17 @@ export const tlsConfigs = {
     default: '',
     importance: 'high',
     documentation:
-      'The keystore: a PEM, PKCS#12 or JKS file with the certificate chain and the private key of the node. The ' +
-      'keystore is reloaded when the file changes.',
+      "A PEM, PKCS#12 or JKS file with the node's certificate chain and private key. It is reloaded when it changes.",
   }),
   'chronik.ssl.key.location': stringConfig({
     default: '',
     documentation:
-      'A PEM file with the private key, for a keystore that holds only certificates, as with a tls.crt and tls.key ' +
-      'pair. The private key is reloaded when the file changes.',
+      'A PEM file with the private key, for a keystore that holds only certificates. It is reloaded when it changes.',
   }),
   'ssl.keystore.type': enumConfig({
     default: '',
     values: STORE_TYPES,
-    documentation: 'The format of the keystore. If no format is set, it is detected from the content of the keystore.',
+    documentation: 'The format of the keystore; by default, it is detected.',
   }),
   'ssl.keystore.password': passwordConfig({
     importance: 'high',
@@ -41,8 +39,8 @@ export const tlsConfigs = {
   'ssl.keystore.certificate.chain': passwordConfig({
     importance: 'high',
     documentation:
-      'The certificate chain in PEM, starting with the certificate of the node, instead of a keystore file. An ' +
-      'inline certificate chain requires ssl.keystore.key.',
+      "The certificate chain in PEM, starting with the node's own, instead of a keystore file. It needs " +
+      'ssl.keystore.key.',
   }),
   'ssl.keystore.key': passwordConfig({
     importance: 'high',
@@ -52,14 +50,13 @@ export const tlsConfigs = {
     default: '',
     importance: 'high',
     documentation:
-      'The truststore: a PEM, PKCS#12 or JKS file with the root or intermediate CAs of client certificates. The ' +
-      'truststore is reloaded when the file changes.',
+      'A PEM, PKCS#12 or JKS file with the root or intermediate CAs of client certificates. It is reloaded when it ' +
+      'changes.',
   }),
   'ssl.truststore.type': enumConfig({
     default: '',
     values: STORE_TYPES,
-    documentation:
-      'The format of the truststore. If no format is set, it is detected from the content of the truststore.',
+    documentation: 'The format of the truststore; by default, it is detected.',
   }),
   'ssl.truststore.password': passwordConfig({
     importance: 'high',
@@ -85,8 +82,8 @@ export const tlsConfigs = {
   'ssl.principal.mapping.rules': stringConfig({
     default: 'DEFAULT',
     documentation:
-      'Comma-separated rules that map the distinguished name of a client certificate to a user name. Each mapping ' +
-      'rule is DEFAULT or RULE:pattern/replacement/, optionally followed by L or U for lower or upper case. The ' +
-      'first mapping rule that matches applies.',
+      'Comma-separated rules that map the distinguished name of a client certificate to a user name. Each is ' +
+      'DEFAULT or RULE:pattern/replacement/, optionally followed by L or U for lower or upper case. The first ' +
+      'match applies.',
   }),
 }

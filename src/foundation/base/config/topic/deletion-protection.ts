@@ -10,9 +10,9 @@ export const deletionProtectionConfigs = {
   [PROTECTION_CONFIG]: booleanConfig({
     default: false,
     documentation:
-      'Whether the cluster refuses to delete the topic, to delete its records on request, and every change of its ' +
-      'configs or of their defaults that would delete more. Retention and compaction go on as configured. To remove ' +
-      'the protection, set it to false, and change nothing else in that request.',
+      'Whether the cluster refuses to delete the topic or its records, and any change of configs that would delete ' +
+      'more. Retention and compaction go on. To remove the protection, set it to false, and change nothing else in ' +
+      'that request.',
   }),
   [PROTECTED_DEFAULTS_CONFIG]: stringConfig({
     default: '',

@@ -17,8 +17,7 @@ export const icebergTopicConfigs = {
     values: ['off', 'raw', 'schema'],
     documentation:
       'Whether the topic is copied into an Apache Iceberg table, with one row for each committed record. With raw, ' +
-      "keys and values are binary columns. With schema, the value's fields are columns too. Setting raw or schema " +
-      'also needs the Read ACL on the topic.',
+      "keys and values are binary columns. With schema, the value's fields are columns too.",
   }),
   'chronik.iceberg.commit.ms': longConfig({
     default: 60_000,
@@ -53,8 +52,7 @@ export const icebergBrokerConfigs = {
     documentation:
       'Where new Iceberg tables are stored, the same on all nodes: `s3://bucket`, `s3://bucket/prefix`, or the ' +
       'absolute path of a directory that all nodes, writers and query engines share. Nodes only read it, with the ' +
-      '`chronik.s3.` configs. It must not overlap `chronik.object.store`. Existing tables stay where they were ' +
-      'created.',
+      '`chronik.s3.` configs. It must not overlap `chronik.object.store`.',
     refuse: (text) =>
       text === '' || warehouseUrlOf(text) !== undefined
         ? undefined

@@ -8,8 +8,7 @@ export const keyIndexTopicConfigs = {
   'chronik.key.index': booleanConfig({
     default: false,
     documentation:
-      "Whether every replica indexes the topic's keys, so that the latest record of a key can be looked up. The index " +
-      'takes about 26 bytes of disk for each key, and up to four times that while keys are overwritten.',
+      "Whether every replica indexes the topic's keys, so that the latest record of a key can be looked up.",
   }),
 }
 

@@ -9,7 +9,7 @@ export const leaderRackConfigs = {
     default: [],
     synonyms: [LEADER_RACKS_CONFIG],
     documentation:
-      'The racks that should lead the partitions, the most preferred first. Leadership moves to the first of them ' +
-      'that has a healthy in-sync replica, and otherwise to the first replica.',
+      'The racks that should lead the partitions, the most preferred first. Without a healthy in-sync replica in ' +
+      'any of them, the first replica leads.',
   }),
 }

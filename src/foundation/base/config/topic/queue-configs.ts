@@ -16,22 +16,19 @@ export const queueTopicConfigs = {
   'chronik.queue.enable': booleanConfig({
     default: false,
     documentation:
-      'Whether the topic is a job queue. Unless their own configs say otherwise, its share groups start at the first ' +
-      'record, skip aborted transactions, retry with a back-off, and write dead letters. Retention deletes only the ' +
-      'records that every share group has finished. Setting it needs the Read ACL on an existing topic, and Write on ' +
-      'an existing dead-letter topic.',
+      'Whether the topic is a job queue. By default, its share groups start at the first record, skip aborted ' +
+      'transactions, retry with a back-off, and write dead letters. Retention deletes only the records that every ' +
+      'share group has finished.',
   }),
   'chronik.queue.paused': booleanConfig({
     default: false,
-    documentation:
-      'While this is true, no share group gets a job of this queue. Running jobs go on, and jobs can be added.',
+    documentation: 'While this is true, no share group gets a job of this queue.',
   }),
   'chronik.queue.results': booleanConfig({
     default: false,
     documentation:
       "Whether this queue stores each job's result or failure reason, in the topic that has its name followed by " +
-      '-job-events. The broker creates that topic. Setting it needs the Read ACL on an existing queue, and Write on ' +
-      'an existing events topic.',
+      '-job-events. The broker creates that topic.',
   }),
   'chronik.queue.attempts': intConfig({
     default: 5,
@@ -56,8 +53,7 @@ export const queueTopicConfigs = {
     default: '',
     documentation:
       'The dead-letter topic of this queue, by default errors.deadletterqueue.topic.name.prefix followed by the ' +
-      "queue's name. The broker creates it at the first dead letter. Setting it needs the Read ACL on the queue, and " +
-      'Write on that topic.',
+      "queue's name. Setting it needs Read on the queue, and Write on that topic.",
   }),
 }
 
@@ -65,8 +61,8 @@ export const jobEventsOptInConfigs = {
   'chronik.job.events.enable': booleanConfig({
     default: false,
     documentation:
-      'Whether a topic named QUEUE-job-events takes the outcomes of that queue, and is its companion. The broker sets ' +
-      'it on the topic that it creates for chronik.queue.results.',
+      'Whether a topic named QUEUE-job-events takes the outcomes of that queue, and is its companion. The broker ' +
+      'sets it.',
   }),
 }
 

@@ -14,14 +14,13 @@ export const scheduleTopicConfigs = {
     default: '',
     documentation:
       'Makes a new topic a schedule topic, whose records are copied to this topic when they are due. It needs ' +
-      'cleanup.policy=compact, the Read ACL on the schedule topic, and the Write ACL on the target. It can be ' +
-      'changed, but neither added to an existing topic nor removed.',
+      'cleanup.policy=compact. It can be changed, but neither added to an existing topic nor removed.',
   }),
   'chronik.schedule.paused': booleanConfig({
     default: false,
     documentation:
       'Whether a schedule topic holds back its due schedules. It still accepts schedules and cancellations. ' +
-      '`chronik restore` sets it on every schedule topic that it restores.',
+      '`chronik restore` sets it.',
   }),
   'chronik.schedule.delay.max.ms': longConfig({
     default: 366 * DAY_MS,
@@ -32,9 +31,7 @@ export const scheduleTopicConfigs = {
     default: 1_000_000,
     min: 0,
     max: 20_000_000,
-    documentation:
-      'The most pending schedules in one partition of a schedule topic. Beyond it, new ids are refused, while ' +
-      'replacements and cancellations are accepted.',
+    documentation: 'The most pending schedules in one partition of a schedule topic.',
   }),
 }
 

@@ -41,18 +41,16 @@ export const topicConfigs = {
     values: ['delete', 'compact'],
     synonyms: ['log.cleanup.policy'],
     documentation:
-      'The retention policy. With delete, old segments are deleted by retention time and size. With compact, the ' +
-      'newest record of each key is kept. The delete and compact policies can be combined. With an empty policy, all ' +
-      'records are kept forever.',
+      'With delete, old segments are deleted by time and size. With compact, the newest record of each key is ' +
+      'kept. Both can be combined, and an empty policy keeps everything.',
   }),
   'compression.type': enumConfig({
     default: 'producer',
     values: ['producer', 'uncompressed', 'gzip', 'snappy', 'lz4', 'zstd'],
     synonyms: ['compression.type'],
     documentation:
-      'The codec in which batches are stored. With the value producer, batches keep the codec that the producer ' +
-      'used. With any value other than producer, the leader recompresses batches that use a different codec, which ' +
-      'costs CPU time, so set the same codec in the producers.',
+      'The codec in which batches are stored. With any value but producer, the leader recompresses batches of ' +
+      'another codec, which costs CPU time.',
   }),
   'compression.gzip.level': intConfig({
     default: -1,
@@ -85,33 +83,27 @@ export const topicConfigs = {
   'errors.deadletterqueue.group.enable': booleanConfig({
     default: false,
     documentation:
-      'Whether share groups may use this topic as their dead-letter topic. Such a topic inherits neither a retention ' +
-      'limit nor compaction from the brokers, so it keeps its records unless its own configs limit it.',
+      'Whether share groups may use this topic as their dead-letter topic. Such a topic inherits neither a ' +
+      'retention limit nor compaction from the brokers.',
   }),
   'file.delete.delay.ms': longConfig({
     default: 60_000,
     min: 0,
     synonyms: ['log.segment.delete.delay.ms'],
-    documentation:
-      'The maximum time before the file of a deleted segment is removed. Chronik removes the segment file as soon as ' +
-      'the deletion is durable.',
+    documentation: "Accepted without effect: a segment's file is removed as soon as its deletion is durable.",
   }),
   // `flush.messages` and `flush.ms` accept any value, because Chronik fsyncs every record before acknowledging it.
   'flush.messages': longConfig({
     default: LONG_MAX,
     min: 1,
     synonyms: ['log.flush.interval.messages'],
-    documentation:
-      'The maximum number of records between fsyncs. Chronik satisfies any flush interval, because it fsyncs every ' +
-      'record before acknowledging it.',
+    documentation: 'Accepted without effect: every record is fsynced before it is acknowledged.',
   }),
   'flush.ms': longConfig({
     default: LONG_MAX,
     min: 0,
     synonyms: ['log.flush.interval.ms', 'log.flush.scheduler.interval.ms'],
-    documentation:
-      'The maximum time between fsyncs. Chronik satisfies any flush interval, because it fsyncs every record before ' +
-      'acknowledging it.',
+    documentation: 'Accepted without effect: every record is fsynced before it is acknowledged.',
   }),
   'follower.replication.throttled.replicas': throttledReplicasConfig('follower'),
   'index.interval.bytes': intConfig({
@@ -195,8 +187,7 @@ export const topicConfigs = {
     min: 1,
     synonyms: ['min.insync.replicas'],
     documentation:
-      'The minimum size of the ISR for a produce request with acks=all to be accepted. If a partition has fewer ' +
-      'replicas than min.insync.replicas, all of its replicas must be in sync.',
+      'The minimum size of the ISR for acks=all. If a partition has fewer replicas, all of them must be in sync.',
   }),
   preallocate: booleanConfig({
     default: false,
@@ -237,8 +228,7 @@ export const topicConfigs = {
     default: -1,
     synonyms: ['log.retention.bytes'],
     documentation:
-      'The maximum size of a partition before its oldest segments are deleted. With a negative value, the size of a ' +
-      'partition is not limited.',
+      'The maximum size of a partition before its oldest segments are deleted. A negative value means no limit.',
   }),
   'retention.ms': longConfig({
     default: 7 * DAY_MS,
@@ -249,8 +239,8 @@ export const topicConfigs = {
       { name: 'log.retention.hours', scale: HOURS },
     ],
     documentation:
-      'How long records are retained before their segment is deleted. With -1, records are retained forever. For ' +
-      'retention, a record without a timestamp is treated as being as old as its segment file.',
+      'How long records are retained; -1 means forever. A record without a timestamp counts as being as old as its ' +
+      'segment file.',
   }),
   'segment.bytes': intConfig({
     default: 1_073_741_824,
@@ -299,24 +289,20 @@ export const topicConfigs = {
   'chronik.restored.from': stringConfig({
     default: '',
     documentation:
-      'The ids of the original topic and of the cut in the backup, which `chronik restore` sets on a topic that it ' +
-      'restores. A resumed restore finds its topics by their `chronik.restored.from`, and removes that config when ' +
-      'all topics are restored.',
+      'The ids of the original topic and of the cut in the backup, by which `chronik restore` resumes. It removes ' +
+      'the config when all topics are restored.',
   }),
   'chronik.restoring': booleanConfig({
     default: false,
     documentation:
-      'Whether `chronik restore` is restoring the topic. While a topic is being restored, no other client can write ' +
-      'to it, and retention and compaction are suspended. To use a partly restored topic as it is, delete its ' +
-      '`chronik.restoring` config.',
+      'Whether `chronik restore` is restoring the topic. Meanwhile no other client can write to it, and retention ' +
+      'and compaction are suspended. To use a partly restored topic, delete this config.',
   }),
   'chronik.acks1': enumConfig({
     default: 'majority',
     values: ['majority', 'leader'],
-    documentation:
-      'What acks=1 waits for: an fsync on a majority of the replicas. Acknowledging a write after only the leader ' +
-      'has stored it is not supported.',
-    refuse: rejectNonDefault('majority', 'acks=1 always waits for a majority in this version'),
+    documentation: 'What acks=1 waits for: an fsync on a majority of the replicas.',
+    refuse: rejectNonDefault('majority', 'a write is never acknowledged by the leader alone'),
   }),
 }
 

@@ -40,7 +40,7 @@ export const webhookTopicConfigs = {
     refuse: webhookParametersProblem,
     documentation:
       'The key and headers of signed posts, as a query string such as `keyPointer=/customer`, or `none`. If it is ' +
-      'empty, the next signed post sets it from its URL. A signed post with other parameters is refused.',
+      'empty, the next signed post sets it from its URL.',
   }),
   'chronik.webhook.deduplication.ms': longConfig({
     default: 0,

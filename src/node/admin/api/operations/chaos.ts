@@ -13,9 +13,7 @@ export const chaosOperations = {
     needs: { request: AclOperation.describe },
     subject: 'Chaos reports',
     summary: 'Lists the reports of `chronik chaos`, newest first',
-    details:
-      'The chaos reports are read from `chaos.reports.dir`, where `chronik chaos --report` creates one directory for ' +
-      'each run.',
+    details: '`chronik chaos --report` writes them to `chaos.reports.dir`.',
     answer: z.strictObject({
       directory: withDescription('Null if `chaos.reports.dir` is not set.', z.nullable(z.string())),
       reports: z.array(

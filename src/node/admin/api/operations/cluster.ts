@@ -23,10 +23,7 @@ export const PAGE_LIMIT_MAX = 5000
 
 export const partitionViewSchema = z.strictObject({
   partition: nodeIdOrPartitionField(),
-  leader: withDescription(
-    'The node id of the leader; null if no leader is known.',
-    z.nullable(nodeIdOrPartitionField()),
-  ),
+  leader: withDescription("The leader's node id; null if unknown.", z.nullable(nodeIdOrPartitionField())),
   leaderEpoch: z.int(),
   replicas: withDescription(
     'Node ids, the preferred leader first. During a reassignment: the target, then the replicas that are being removed.',
@@ -46,14 +43,8 @@ export const partitionViewSchema = z.strictObject({
     ),
   ),
   isr: withDescription('The in-sync replicas.', z.array(nodeIdOrPartitionField())),
-  minInSync: withDescription(
-    'The ISR size that `acks=all` requires: `min.insync.replicas`, or the replication factor if that is lower.',
-    integerField(),
-  ),
-  highWatermark: withDescription(
-    'The high watermark; null if the responding node holds no replica of the partition.',
-    z.nullable(integerField()),
-  ),
+  minInSync: withDescription('The ISR size that `acks=all` requires.', integerField()),
+  highWatermark: withDescription('Null if the responding node holds no replica.', z.nullable(integerField())),
   logEnd: withDescription(
     'The log end offset of the replica that reported the high watermark.',
     z.nullable(integerField()),
@@ -140,37 +131,24 @@ const node = namedSchema(
       z.boolean(),
     ),
     bootId: withDescription('Identifies the running process; null if unknown.', z.nullable(z.string())),
-    version: withDescription(
-      'The Chronik version; null if the version is unknown, or if the node runs 0.1, which does not report its version.',
-      z.optional(z.nullable(z.string())),
-    ),
-    draining: withDescription(
-      'Whether the node is being drained, so that partition leadership moves away from it.',
-      z.boolean(),
-    ),
+    version: withDescription('The Chronik version; null if unknown.', z.optional(z.nullable(z.string()))),
+    draining: withDescription('Whether leadership is kept away from the node.', z.boolean()),
     role: withDescription(
-      'Whether the node votes on the metadata or only follows it; absent from versions in which every node is a voter.',
+      'Whether the node votes on the metadata or only follows it.',
       z.optional(z.enum(['voter', 'learner'])),
     ),
     leaving: withDescription('True while the node is being removed; otherwise absent.', z.optional(z.boolean())),
     encrypted: withDescription(
-      'Whether all traffic between this node and the responding node uses TLS; absent for the responding node itself, and ' +
-        'if the two are not connected.',
+      'Whether all traffic between this node and the responding node uses TLS; absent unless the two are connected.',
       z.optional(z.boolean()),
     ),
     founders: withDescription(
-      'The number of founders with which the node would found a new cluster on an empty data directory; absent if it would not, ' +
-        'is down, or runs a version that does not report this.',
+      'The number of founders with which the node would found a new cluster on an empty data directory; absent if ' +
+        'it would not, or is down.',
       z.optional(z.int()),
     ),
-    trouble: withDescription(
-      'A human-readable reason why the responding node cannot reach this node; absent if this node is reachable or is the responding node.',
-      z.optional(z.string()),
-    ),
-    health: withDescription(
-      "The node's health verdict; absent if the node is down, or runs a version that does not report one.",
-      z.optional(health),
-    ),
+    trouble: withDescription('Why the responding node cannot reach this one.', z.optional(z.string())),
+    health: withDescription("The node's health verdict; absent if the node is down.", z.optional(health)),
     damage: withDescription(
       'Corrupt or unreadable records on the node that are not repaired yet; absent if it reports none.',
       z.optional(damage),
@@ -186,8 +164,8 @@ const node = namedSchema(
     kafka: withDescription('Addresses for Kafka clients, by listener name.', z.record(z.string(), z.string())),
     raft: z.nullable(z.string()),
     http: z.nullable(z.string()),
-    leaders: withDescription('The number of partitions that the node leads.', integerField()),
-    replicas: withDescription('The number of replicas that the node holds.', integerField()),
+    leaders: withDescription('Partitions that the node leads.', integerField()),
+    replicas: withDescription('Replicas that the node holds.', integerField()),
     behind: withDescription("How many of the node's replicas are out of sync.", integerField()),
   }),
 )
@@ -196,10 +174,7 @@ const clusterStatus = {
   clusterId: z.string(),
   nodeId: withDescription('The responding node.', nodeIdOrPartitionField()),
   controller: z.strictObject({
-    leader: withDescription(
-      'The node id of the leader; null if no leader is known.',
-      z.nullable(nodeIdOrPartitionField()),
-    ),
+    leader: withDescription("The leader's node id; null if unknown.", z.nullable(nodeIdOrPartitionField())),
     epoch: z.int(),
   }),
   nodes: z.array(node),
@@ -208,11 +183,11 @@ const clusterStatus = {
     z.optional(z.array(nodeIdOrPartitionField())),
   ),
   level: withDescription(
-    'The feature level: the version of the storage and wire formats. The feature level is raised after all nodes have been upgraded.',
+    'The feature level: the version of the storage and wire formats.',
     z.optional(
       z.strictObject({
-        inForce: withDescription('The active feature level; nodes write no format of a higher level.', integerField()),
-        known: withDescription('The highest feature level that the responding node supports.', integerField()),
+        inForce: withDescription('The active level.', integerField()),
+        known: withDescription('The highest that the responding node supports.', integerField()),
       }),
     ),
   ),
@@ -225,15 +200,12 @@ const clusterStatus = {
     z.optional(z.literal(true)),
   ),
   suspects: withDescription(
-    'Replicas on the responding node that may have lost data, and neither vote in elections nor count towards a majority ' +
-      'until they recover; absent if there are none.',
+    'Replicas on the responding node that may have lost data, and do not vote until they recover; absent if there ' +
+      'are none.',
     z.optional(
       z.strictObject({
         replicas: integerField(),
-        stuck: withDescription(
-          'How many of the replicas that may have lost data cannot recover automatically.',
-          integerField(),
-        ),
+        stuck: withDescription('Those that cannot recover automatically.', integerField()),
       }),
     ),
   ),
@@ -245,7 +217,7 @@ const clusterStatus = {
       integerField(),
     ),
     underMinInSync: withDescription('Partitions whose ISR is too small for `acks=all`.', integerField()),
-    offline: withDescription('Partitions without a leader, which serve neither reads nor writes.', integerField()),
+    offline: withDescription('Partitions without a leader.', integerField()),
     reassigning: withDescription(
       'Partitions that are being reassigned; absent if there are none.',
       z.optional(integerField()),
@@ -268,9 +240,7 @@ const clusterStatus = {
 const partitionName = { topic: textField(), partition: nodeIdOrPartitionField() }
 
 const LOSS_DETAILS =
-  'The request also works on a node that is waiting for a controller to be elected. Before a data loss can be ' +
-  'accepted, every replica of the partition must respond, because an unreachable replica may hold more records than ' +
-  'the others.'
+  'This also works without a controller. A loss can be accepted only if every replica of the partition responds.'
 
 export const clusterOperations = {
   cluster: {
@@ -283,7 +253,7 @@ export const clusterOperations = {
     details: 'With `partitions=true`, the response also holds a page of partitions, sorted by topic name.',
     query: z.strictObject({
       partitions: withDescription('Whether partitions are listed.', z._default(z.boolean(), false)),
-      topic: withDescription('Lists only the partitions of this topic.', z.optional(textField())),
+      topic: withDescription('Only this topic.', z.optional(textField())),
       ...paginationFields(PAGE_LIMIT_DEFAULT, PAGE_LIMIT_MAX),
     }),
     answer: namedSchema(
@@ -307,13 +277,12 @@ export const clusterOperations = {
     needs: { request: AclOperation.alter },
     subject: 'Cluster',
     summary: 'Transfers the leadership of a partition',
-    details: 'The node responds when the new leader has taken over, or when the transfer is known to have failed.',
+    details: 'The node responds when the transfer has succeeded or failed.',
     body: z.strictObject({
       topic: textField(),
       partition: nodeIdOrPartitionField(),
       to: withDescription(
-        'The new leader. By default, leadership moves to the preferred replica or, if that replica already leads, to the ' +
-          'most up-to-date replica.',
+        'The new leader: by default the preferred replica or, if that already leads, the most up-to-date one.',
         z.optional(nodeIdOrPartitionField()),
       ),
     }),
@@ -337,8 +306,8 @@ export const clusterOperations = {
     subject: 'Cluster',
     summary: 'Drains a node of its leaderships, or undoes the drain',
     details:
-      'The cluster metadata records that a node is drained, so the drain survives restarts. `GET /cluster` shows how ' +
-      'many partitions a drained node still leads. With shards, all nodes of its machine are drained.',
+      'The drain survives restarts. `GET /cluster` shows how many partitions a drained node still leads. With ' +
+      'shards, all nodes of its machine are drained.',
     body: z.strictObject({
       node: nodeIdOrPartitionField(),
       undo: withDescription('Lets the node lead partitions again.', z._default(z.boolean(), false)),
@@ -360,19 +329,13 @@ export const clusterOperations = {
     needs: { request: AclOperation.alter },
     subject: 'Cluster',
     summary: 'Raises the feature level to the highest that all nodes support',
-    details:
-      'Once the feature level is raised, no node can be downgraded to a version that does not support the new level. ' +
-      'If nobody requests it, the feature level is raised automatically when `chronik.upgrade.delay.ms` has passed ' +
-      'since the last node was upgraded.',
+    details: 'Afterwards, no node can be downgraded. It also happens automatically after `chronik.upgrade.delay.ms`.',
     body: z.strictObject({
       dryRun: withDescription('Only checks whether the feature level can be raised.', z._default(z.boolean(), false)),
     }),
     answer: z.strictObject({
       before: withDescription('The previous feature level.', integerField()),
-      level: withDescription(
-        'The new feature level; in a dry run, the level that the cluster could be raised to.',
-        integerField(),
-      ),
+      level: withDescription('The new feature level, or in a dry run the possible one.', integerField()),
       warnings: z.optional(withDescription('What the new level changes for clients.', z.array(z.string()))),
     }),
     errors: ['UPGRADE_BLOCKED', 'NO_LEADER', 'TIMED_OUT'],
@@ -384,24 +347,21 @@ export const clusterOperations = {
     needs: { request: AclOperation.clusterAction },
     subject: 'Cluster',
     summary: 'Returns a snapshot of the cluster metadata, for a backup',
-    details: 'The metadata snapshot has the same format in which the nodes store it.',
+    details: 'The snapshot has the format in which the nodes store it.',
     query: z.strictObject({
       after: withDescription(
         'The `offset` of an earlier response; the metadata is sent only if it has changed since.',
         z.optional(integerField()),
       ),
       secrets: withDescription(
-        'Includes the stored SCRAM credentials. Only an authenticated caller can request the credentials.',
+        'Includes the stored SCRAM credentials, for an authenticated caller.',
         z._default(z.boolean(), false),
       ),
     }),
     answer: z.strictObject({
       clusterId: z.string(),
       offset: withDescription('The metadata offset, which increases with every metadata change.', integerField()),
-      metadata: withDescription(
-        'The metadata snapshot in base64; null if the metadata has not changed.',
-        z.nullable(z.string()),
-      ),
+      metadata: withDescription('The snapshot in base64; null if it has not changed.', z.nullable(z.string())),
       secrets: z.optional(z.string()),
       revocations: withDescription(
         'A snapshot of the revoked users in base64, if there are any.',
@@ -424,8 +384,7 @@ export const clusterOperations = {
     details: LOSS_DETAILS,
     answer: z.strictObject({
       newDisks: withDescription(
-        'Nodes whose replacement disks cannot join the cluster yet, because too few intact nodes remain to confirm what the ' +
-          'lost disks held.',
+        'Nodes whose replacement disks cannot join yet, because too few intact nodes remain.',
         z.array(nodeIdOrPartitionField()),
       ),
       partitions: withDescription(
@@ -437,14 +396,14 @@ export const clusterOperations = {
               z.strictObject({
                 node: nodeIdOrPartitionField(),
                 lost: withDescription(
-                  'Whether the replica lost its data; null if the replica does not respond.',
+                  'Whether the replica lost its data; null if it does not respond.',
                   z.nullable(z.boolean()),
                 ),
                 logEnd: withDescription('The log end offset of the replica.', z.nullable(integerField())),
               }),
             ),
             why: withDescription(
-              'The reason why the data loss cannot be accepted, and what to do instead; null if the loss can be accepted.',
+              'Why the loss cannot be accepted, and what to do instead; null if it can.',
               z.nullable(z.string()),
             ),
           }),
@@ -462,11 +421,11 @@ export const clusterOperations = {
     subject: 'Cluster',
     summary: 'Accepts data loss in partitions that lost a majority of their replicas',
     details:
-      'Each partition whose data loss is accepted gets a leader again, and continues from the replica with the longest ' +
-      `log. Records that only the lost replicas held cannot be recovered by any means. ${LOSS_DETAILS}`,
+      'Each partition continues from the replica with the longest log. Records that only the lost replicas held ' +
+      `are gone for good. ${LOSS_DETAILS}`,
     body: z.strictObject({
       newDisks: withDescription(
-        'The ids of the nodes whose replacement disks are to take the place of their lost disks immediately.',
+        'The nodes whose replacement disks take the place of their lost ones at once.',
         z._default(z.array(nodeIdOrPartitionField()), []),
       ),
       partitions: z._default(z.array(z.strictObject(partitionName)), []),
@@ -476,7 +435,7 @@ export const clusterOperations = {
       partitions: z.array(
         z.strictObject({
           ...partitionName,
-          epoch: withDescription('The next leader epoch of the partition will be higher than this value.', z.int()),
+          epoch: withDescription("The partition's next leader epoch will be higher.", z.int()),
         }),
       ),
       refused: withDescription(

@@ -10,12 +10,9 @@ const configEntry = namedSchema(
   'ConfigEntry',
   z.strictObject({
     name: z.string(),
-    value: withDescription('The value of the config; null if the value is a secret.', z.nullable(z.string())),
+    value: withDescription('Null if it is a secret.', z.nullable(z.string())),
     default: withDescription('The value that applies if the config is not set anywhere.', z.nullable(z.string())),
-    source: withDescription(
-      'Where the value comes from: the default, the static config of the node, a dynamic change, or an override for the topic or group.',
-      z.enum(['default', 'static', 'dynamic', 'topic', 'group']),
-    ),
+    source: withDescription('Where the value comes from.', z.enum(['default', 'static', 'dynamic', 'topic', 'group'])),
     scope: withDescription(
       'Of a dynamic value: whether it is set for this node, or for the whole cluster.',
       z.optional(z.enum(['node', 'cluster'])),
@@ -34,10 +31,7 @@ const configEntry = namedSchema(
 const configs = z.strictObject({ configs: z.array(configEntry) })
 
 const changes = {
-  set: withDescription(
-    'The configs to set, as a map from config name to new value.',
-    z.optional(z.record(textField(), z.string())),
-  ),
+  set: withDescription('The configs to set.', z.optional(z.record(textField(), z.string()))),
   unset: withDescription('Names of configs whose override is removed.', z.optional(z.array(textField()))),
 }
 
@@ -60,8 +54,7 @@ const changedConfigs = z.strictObject({
   ),
 })
 
-const CONSENT =
-  'A change that deletes records now or within five minutes, or whose records cannot be counted, needs `consent`.'
+const CONSENT = 'A change that deletes records needs `consent`.'
 const ERRORS = ['INVALID_CONFIG', 'INVALID_REQUEST'] as const
 
 export const configOperations = {
@@ -118,10 +111,7 @@ export const configOperations = {
     subject: 'Configuration',
     summary: 'Describes the effective configs of a node',
     query: z.strictObject({
-      node: withDescription(
-        'The id of the node to describe; by default, the node that receives the request.',
-        z.optional(nodeIdOrPartitionField()),
-      ),
+      node: withDescription('By default, the responding node.', z.optional(nodeIdOrPartitionField())),
     }),
     answer: configs,
     errors: ['UNKNOWN_NODE'],
@@ -137,7 +127,7 @@ export const configOperations = {
     details: `${CONSENT} The warnings name only topics that the caller may describe.`,
     body: z.strictObject({
       node: withDescription(
-        'The id of the node to change; by default the change is cluster-wide, and applies to every node that has no value of its own.',
+        'By default, the change applies to every node that has no value of its own.',
         z.optional(nodeIdOrPartitionField()),
       ),
       ...previewedChanges,

@@ -116,18 +116,12 @@ export const deadLetterOperations = {
       from: z.string(),
       until: withDescription('The end offsets of the dead-letter topic that the request covered.', z.string()),
       isComplete: withDescription('False if the request stopped at its time limit or at a quota.', z.boolean()),
-      original: withDescription('The number of records that are sent as they were produced.', integerField()),
-      copy: withDescription("The number of records that are sent from the dead letter's copy.", integerField()),
-      duplicate: withDescription(
-        'The number of second dead letters of one failure, which are skipped.',
-        integerField(),
-      ),
-      failed: withDescription('The number of dead letters that cannot be redriven, and stay.', integerField()),
-      filtered: withDescription(
-        'The number of dead letters that do not meet the conditions, and stay.',
-        integerField(),
-      ),
-      otherGroups: withDescription('The number of dead letters of other groups.', integerField()),
+      original: withDescription('Records that are sent as they were produced.', integerField()),
+      copy: withDescription("Records that are sent from the dead letter's copy.", integerField()),
+      duplicate: withDescription('Second dead letters of one failure, which are skipped.', integerField()),
+      failed: withDescription('Dead letters that cannot be redriven, and stay.', integerField()),
+      filtered: withDescription('Dead letters that do not meet the conditions, and stay.', integerField()),
+      otherGroups: withDescription('Dead letters of other groups.', integerField()),
       letters: withDescription(
         `${SAMPLE} As many failed ones are listed besides.`,
         z.array(

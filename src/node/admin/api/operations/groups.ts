@@ -79,8 +79,7 @@ const verdict = {
   isLagSecondsLowerBound: z.boolean(),
   missedRecords: integerField(),
   skipped: withDescription(
-    'The records that the group has jumped over in the last hour although they were stored: on purpose by a `reset`, or by ' +
-      "a consumer's `auto.offset.reset`. Null if there are none.",
+    'The stored records that the group has jumped over in the last hour, if any.',
     z.nullable(
       namedSchema(
         'SkippedRecords',
@@ -115,16 +114,16 @@ const verdict = {
 const groupRow = {
   id: z.string(),
   type: withDescription(
-    'The group protocol: `classic`, `consumer` (KIP-848), `streams` (KIP-1071), or `share` for a queue (KIP-932).',
+    '`consumer` is KIP-848, and `streams` KIP-1071.',
     z.enum(['classic', 'consumer', 'share', 'streams']),
   ),
   state: z.enum(GROUP_STATES),
   protocol: withDescription('The partition assignment strategy; empty if a classic group has no members.', z.string()),
   members: integerField(),
-  coordinator: withDescription('The node id of the group coordinator.', z.nullable(nodeIdOrPartitionField())),
+  coordinator: withDescription('Its node id.', z.nullable(nodeIdOrPartitionField())),
   lag: withDescription(
-    'The sum of high watermark minus committed offset over the partitions that have one, without transaction markers and ' +
-      'aborted records. For a share group, the records that are waiting or in flight. Null if a partition leader did not respond.',
+    'The sum over the partitions with a committed offset. For a share group, the records that are waiting or in ' +
+      'flight. Null if a partition leader did not respond.',
     z.nullable(integerField()),
   ),
   ...verdict,
@@ -220,7 +219,7 @@ export const groupOperations = {
         z.optional(z.string().check(z.maxLength(249))),
       ),
       topic: withDescription(
-        'Only groups with committed offsets or assignments in this topic; with this filter, `lag` covers only this topic.',
+        'Only groups with committed offsets or assignments in this topic; `lag` then covers only it.',
         z.optional(textField()),
       ),
       ...paginationFields(100, 1000),
@@ -232,8 +231,7 @@ export const groupOperations = {
           z.strictObject({
             ...groupRow,
             members: withDescription(
-              'The number of members. If the caller has the Describe permission on the cluster but not on this group, `members` ' +
-                'and `lag` are null and `protocol` is empty.',
+              'Without Describe on this group, `members` and `lag` are null, and `protocol` is empty.',
               z.nullable(integerField()),
             ),
           }),
@@ -286,9 +284,9 @@ export const groupOperations = {
     body: z.strictObject({
       topic: textField(),
       to: withDescription(
-        'Where to reset the offsets to: the log start offset (`earliest`), the high watermark (`latest`), the first record ' +
-          'at or after a `time` (ISO 8601, or ms since 1970), one `offset`, or a list of `{partition, offset}` (`offsets`). An ' +
-          'offset outside the log is moved to the nearest end of the log.',
+        'The log start offset, the high watermark, the first record at or after a time (ISO 8601, or ms since ' +
+          '1970), one offset, or a list of `{partition, offset}`. An offset outside the log is moved to its nearest ' +
+          'end.',
         z.union([
           z.enum(['earliest', 'latest']),
           z.strictObject({ time: z.union([z.int(), textField(40)]) }),
@@ -301,7 +299,7 @@ export const groupOperations = {
         ]),
       ),
       partitions: withDescription(
-        'The partitions to reset; by default all partitions, or the partitions listed in `to.offsets`.',
+        'By default all, or those in `to.offsets`.',
         z.optional(z.array(nodeIdOrPartitionField()).check(z.minLength(1))),
       ),
       dryRun: withDescription('Returns the new offsets without committing them.', z._default(z.boolean(), false)),

@@ -82,7 +82,7 @@ export const icebergOperations = {
     subject: 'Topics',
     summary: 'Lists the Iceberg tables, and the topics that wait for one, sorted by topic',
     details: `A table needs Describe on its topic, and a writer's message about a problem needs Read. ${DELETED}`,
-    query: z.strictObject({ topic: withDescription('Only the tables of this topic name.', z.optional(textField())) }),
+    query: z.strictObject({ topic: withDescription('Only this topic.', z.optional(textField())) }),
     answer: z.strictObject({
       warehouse: optionalText(
         'Where new tables are stored. Like `writers`, it needs Describe on the cluster or on a listed table.',

@@ -38,9 +38,9 @@ export const jobOutcomeOperations = {
     path: '/queues/{name}/jobs/{job}',
     summary: 'Returns the newest job with an id, and can wait until it has finished',
     details:
-      `A job's id is its \`jobId\`, or else \`PARTITION:OFFSET\`. Progress and outcomes need \`${QUEUE_RESULTS_CONFIG}=true\`. ` +
-      `The search for a \`jobId\` ends after ${JOB_SEARCH_MS_MAX / 1000} s. ` +
-      "It also needs Read on the queue's schedule and events topics. See [results](../guides/job-results.md).",
+      "A job's id is its `jobId`, or else `PARTITION:OFFSET`. Progress and outcomes need " +
+      `\`${QUEUE_RESULTS_CONFIG}=true\`. The search for a \`jobId\` ends after ${JOB_SEARCH_MS_MAX / 1000} s. It ` +
+      "needs Read on the queue's companions too. See [results](../guides/job-results.md).",
     query: z.strictObject({
       group,
       waitMs: withDescription(
@@ -60,7 +60,7 @@ export const jobOutcomeOperations = {
     ...READING,
     path: '/queues/{name}/jobs',
     summary: "Lists a queue's jobs in one state, the newest first",
-    details: `Finished jobs need \`${QUEUE_RESULTS_CONFIG}=true\`. It also needs Read on the queue's schedule and events topics.`,
+    details: `Finished jobs need \`${QUEUE_RESULTS_CONFIG}=true\`. It needs Read on the queue's companions too.`,
     query: z.strictObject({
       state: z.enum(STATES),
       group,

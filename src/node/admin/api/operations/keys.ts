@@ -19,10 +19,7 @@ export const keyOperations = {
     needs: { named: { topic: AclOperation.read } },
     subject: 'Records',
     summary: 'Returns the latest committed record of a key',
-    details: [
-      `The topic needs \`${KEY_INDEX_CONFIG}=true\`. The status is 404 with \`KEY_NOT_FOUND\` if the key has no record or`,
-      'its latest is a tombstone, and 503 while the index is being built or an open transaction may hold the key.',
-    ].join('\n'),
+    details: `The topic needs \`${KEY_INDEX_CONFIG}=true\`. See [key lookups](../guides/key-lookup.md#answers).`,
     query: z.strictObject({
       partition: withDescription('The only partition to ask; by default, all.', z.optional(nodeIdOrPartitionField())),
       partitioner: withDescription(

@@ -74,7 +74,7 @@ export const linkOperations = {
     summary: 'Lists linked and promoted topics with their lag, sorted by name',
     query: z.strictObject({
       search: withDescription(
-        'Only topics whose names contain this text; case-insensitive.',
+        'Only topics whose name contains this text; case-insensitive.',
         z.optional(z.string().check(z.maxLength(249))),
       ),
       ...paginationFields(100, 1000),

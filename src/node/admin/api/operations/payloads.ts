@@ -23,7 +23,7 @@ export const payloadOperations = {
     needs: { each: { topic: [AclOperation.describe, AclOperation.read, AclOperation.describeConfigs] } },
     subject: 'Watching',
     summary: 'Reports what payload validation has found',
-    query: z.strictObject({ topic: withDescription('Reports only this topic.', z.optional(textField())) }),
+    query: z.strictObject({ topic: withDescription('Only this topic.', z.optional(textField())) }),
     answer: z.strictObject({
       topics: withDescription(
         'Up to 1,000 topics, with the latest findings first.',

@@ -43,9 +43,7 @@ export const postEventOperations = {
     subject: 'Records',
     summary: 'Stores a raw body or a webhook',
     details:
-      'The body, of any content type, becomes one record, or one record a line with `application/x-ndjson`. Status 201 ' +
-      'means that all of them are durable. A signature can take the place of a login, and the topic then fixes the ' +
-      'parameters. See [posting events](webhooks.md).',
+      'The body becomes one record, or one a line with `application/x-ndjson`. See [posting events](webhooks.md).',
     rawBody: true,
     query: z.strictObject({
       key: withDescription('The key of every record.', z.optional(z.string())),

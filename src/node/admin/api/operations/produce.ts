@@ -106,9 +106,9 @@ export const produceOperations = {
       ...encodingFields,
     }),
     answer: z.strictObject({
-      stored: withDescription('The number of records that are durable.', integerField()),
-      refused: withDescription('The number of records that certainly were not written.', integerField()),
-      unknown: withDescription('The number of records that may have been written.', integerField()),
+      stored: withDescription('Records that are durable.', integerField()),
+      refused: withDescription('Records that certainly were not written.', integerField()),
+      unknown: withDescription('Records that may have been written.', integerField()),
       results: withDescription(
         'One for each record, in order.',
         z.array(

@@ -30,14 +30,12 @@ export const queueOperations = {
     subject: 'Queues',
     summary: 'Receives records from a share group',
     details: [
-      'The records are locked for `lockDurationMs`, whatever becomes of the connection. Acknowledge each through any node, or it is',
-      'delivered again. A caller that disconnects before the response begins uses up no delivery attempt.',
+      'A caller that disconnects before the response begins uses up no attempt.',
       `A response holds at most ${RECEIVE_BYTES_MAX / 1024 / 1024} MiB of records, or a single larger record.`,
       'It may hold fewer than are waiting.',
       '',
-      'The first receive creates the group. Unless the group has set `share.auto.offset.reset`, it starts at the earliest record.',
-      'On a topic that is not a queue, it also gives the group a back-off and a dead-letter topic, which needs further ACLs.',
-      'See [queues over HTTP](http-queues.md).',
+      'The first receive creates the group, by default at the earliest record.',
+      'See [queues over HTTP](../guides/queues.md#workers-over-http).',
     ].join('\n'),
     body: z.strictObject({
       topic: textField(),
@@ -58,8 +56,8 @@ export const queueOperations = {
             receipt: withDescription('Names this delivery when you acknowledge it.', z.string()),
             deliveryCount: withDescription('1 for the first delivery.', integerField(1)),
             idempotencyKey: withDescription(
-              'The value to deduplicate by: the same in every delivery of this job, ' +
-                'also after a redrive, a restore or a failover, and unique within its topic.',
+              'The value to deduplicate by, which a redrive, a restore or a failover keeps. It is unique within ' +
+                'its topic.',
               z.string(),
             ),
             ...storedRecordFields,
@@ -84,7 +82,7 @@ export const queueOperations = {
     summary: 'Acknowledges received records',
     details: [
       `Takes up to ${ACKNOWLEDGED_RECEIPTS_MAX} receipts, from any receives of the group. Each succeeds or fails on its own.`,
-      'The status is 200 only if all are durable. Otherwise `error.results` has the result of each, and the status is 504 if any is',
+      'Unless all are `done`, `error.results` has the result of each, and the status is 504 if any is',
       '`unknown`, 503 if any is `unavailable`, and else 409.',
     ].join('\n'),
     body: z.strictObject({
@@ -110,8 +108,7 @@ export const queueOperations = {
         z.strictObject({
           receipt: z.string(),
           status: withDescription(
-            '`stale`: the record was already acknowledged, or its lock has ended. `unavailable`: nothing happened; try again. ' +
-              '`unknown`: it may have taken effect.',
+            '`stale`: its lock has ended. `unavailable`: try again. `unknown`: it may have taken effect.',
             z.enum(['done', 'stale', 'unavailable', 'unknown']),
           ),
           message: z.optional(z.string()),

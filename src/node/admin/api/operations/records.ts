@@ -109,29 +109,23 @@ export const recordOperations = {
     subject: 'Records',
     summary: 'Reads records of a topic, oldest first',
     details: [
-      'Give one of the parameters `offset`, `time`, `from` and `latest` as the starting point; the default is ' +
+      'Give `offset`, `time`, `from` or `latest` as the starting point; the default is ' +
         `\`latest=${RECORDS_PER_PAGE_DEFAULT}\`.`,
       'With a filter and none of them, the search goes back until it has a match, or must stop scanning.',
-      'Records read from several partitions are merged by timestamp. A record is returned if it passes every filter given.',
+      'Partitions are merged by timestamp, and a record must pass every filter.',
       '',
-      `Records are never truncated. A response holds at most ${RECORDS_RESPONSE_BYTES_MAX / MIB} MiB of records, ` +
-        `or a single larger record.`,
-      `One request stops scanning after ${SCAN_BYTES_MAX / MIB} MiB or ${SCAN_MS_MAX / 1000} seconds, whichever comes first.`,
+      `A response holds at most ${RECORDS_RESPONSE_BYTES_MAX / MIB} MiB of records, ` + `or a single larger record.`,
+      `One request stops scanning after ${SCAN_BYTES_MAX / MIB} MiB or ${SCAN_MS_MAX / 1000} seconds.`,
       `A batch with more than ${BATCH_RECORDS_AND_HEADERS_MAX} records and headers is refused with status 413; ` +
         `read it with a Kafka consumer.`,
-      'To continue reading, pass the `next` value of the response',
-      'as the `from` parameter; at the end of the topic, repeating that request returns new records. To page backwards',
-      'from the newest records, pass the `older` value of the response as the `before` parameter.',
+      'To continue, pass `next` as `from`; at the end of the topic, that returns new records. To page backwards, pass `older` as `before`.',
       '',
       'Pass `next` and `older` unchanged, to any node. They then also identify the log that their offsets refer to: a reader of',
       'all partitions gets added partitions from their beginning, and `gaps` reports deleted or lost records and a recreated topic.',
       'That identity is stored in extra pairs of the first partition. If a partition occurs more than once, its last pair counts.',
     ].join('\n'),
     query: z.strictObject({
-      partition: withDescription(
-        'The partition to read; by default, all partitions are read.',
-        z.optional(nodeIdOrPartitionField()),
-      ),
+      partition: withDescription('The partition to read; by default, all.', z.optional(nodeIdOrPartitionField())),
       offset: withDescription(
         'Start at this offset, or at the log start offset if that is higher.',
         z.optional(integerField()),
@@ -141,8 +135,8 @@ export const recordOperations = {
         z.optional(time()),
       ),
       from: withDescription(
-        'The offsets to start at, as partition:offset pairs like the `next` value of a response: `0:120,1:98`. Only the ' +
-          'partitions listed in `from` are read, unless it is the unchanged `next` of a reader of all partitions.',
+        'The offsets to start at, such as `0:120,1:98`. Only those partitions are read, unless it is the unchanged ' +
+          '`next` of a reader of all partitions.',
         z.optional(partitionOffsetsField()),
       ),
       latest: withDescription(
@@ -151,14 +145,13 @@ export const recordOperations = {
         z.optional(integerField(1, RECORDS_PER_PAGE_MAX)),
       ),
       before: withDescription(
-        'Makes `latest` return the newest records below the given offsets, which are partition:offset pairs like the `older` ' +
-          'value of a response. Only the partitions listed in `before` are read.',
+        'Makes `latest` return the newest records below these offsets, given as for `from`. Only those partitions ' +
+          'are read.',
         z.optional(partitionOffsetsField()),
       ),
       until: withDescription('Stop before the first record with this timestamp or a later one.', z.optional(time())),
       isolation: withDescription(
-        'With `read_committed`, the default, each partition ends at its last stable offset, and the records of aborted ' +
-          'transactions are skipped. `read_uncommitted` returns every record up to the high watermark.',
+        "As a consumer's `isolation.level`, but `read_committed` by default.",
         z._default(z.enum(['read_committed', 'read_uncommitted']), 'read_committed'),
       ),
       limit: withDescription(
@@ -175,7 +168,7 @@ export const recordOperations = {
       ),
       headerKey: withDescription('Only records that have a header with exactly this key.', z.optional(z.string())),
       headerValue: withDescription(
-        'Only records that have a header with exactly this value; if `headerKey` is also given, the same header must match both.',
+        'Only records that have a header with exactly this value; with `headerKey`, the same header must match both.',
         z.optional(z.string()),
       ),
       jsonPath: withDescription(
@@ -185,8 +178,8 @@ export const recordOperations = {
         z.optional(textField(1000)),
       ),
       jsonValue: withDescription(
-        'The value that the JSON field selected by `jsonPath` must have: a string, a number (compared exactly), ' +
-          '`true`, `false` or `null`. It may begin with an operator, as in `>100`; double quotes make it a plain string.',
+        'The value that this field must have: a string, a number (compared exactly), `true`, `false` or `null`. It ' +
+          'may begin with an operator, as in `>100`; double quotes make it a plain string.',
         z.optional(z.string()),
       ),
       jsonIn: withDescription(
@@ -194,8 +187,9 @@ export const recordOperations = {
         z.optional(z.enum(['value', 'key'])),
       ),
       decode: withDescription(
-        'With `true`, a key or value that names a schema of the registry also comes as `keyDecoded` or `valueDecoded`, and the ' +
-          'filters apply to its JSON. The caller needs Read on a subject that has the schema, and on the subjects that it references.',
+        'With `true`, a key or value that names a schema of the registry also comes as `keyDecoded` or ' +
+          '`valueDecoded`, and the filters apply to its JSON. That needs Read on a subject of the schema, and on its ' +
+          'references.',
         z.optional(z.enum(['true', 'false'])),
       ),
       keyFormat: primitiveFormatField(
@@ -208,18 +202,14 @@ export const recordOperations = {
     }),
     answer: z.strictObject({
       records: z.array(record),
-      next: withDescription(
-        'The next offset of each partition; pass this value as the `from` parameter to continue reading.',
-        z.string(),
-      ),
+      next: withDescription('The next offset of each partition, for `from`.', z.string()),
       older: withDescription(
-        'In a response to `latest`, the offsets to pass as the `before` parameter to get the preceding records; null if ' +
-          'there are no older records.',
+        'With `latest`: the offsets for `before`; null if there are no older records.',
         z.nullable(z.string()),
       ),
       atEnd: withDescription(
-        'Whether the scan reached the end of every partition. If `atEnd` is false in a response to `latest`, records newer ' +
-          'than the returned ones exist, so ask for fewer records.',
+        'Whether the scan reached the end of every partition. If it is false with `latest`, newer records exist, ' +
+          'so ask for fewer.',
         z.boolean(),
       ),
       scanned: withDescription('The number of records scanned.', integerField()),
@@ -232,11 +222,11 @@ export const recordOperations = {
         z.optional(z.string()),
       ),
       gaps: withDescription(
-        'What has happened to the topic since the cursor in `from` or `before` was returned. Absent if there are no gaps.',
+        'What has happened to the topic since the cursor in `from` or `before` was returned.',
         z.optional(z.array(gap)),
       ),
       undecoded: withDescription(
-        'The number of scanned records that failed to decode, so that the filters saw their raw bytes. Absent if there are none.',
+        'Scanned records that failed to decode, so that the filters saw their raw bytes. Absent if there are none.',
         z.optional(integerField()),
       ),
       untested: withDescription(

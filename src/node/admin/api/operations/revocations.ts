@@ -8,7 +8,7 @@ import { namedSchema, textField, withDescription } from '../fields.ts'
 import type { Operation } from '../operation.ts'
 
 const subject = 'Users, ACLs and quotas'
-const USER = "The user's name without `User:`, but with the identity provider's prefix, such as `sso:alice`."
+const USER = "With the provider's prefix, but without `User:`, such as `sso:alice`."
 const userBody = z.strictObject({ user: withDescription(USER, textField(ACL_NAME_LENGTH_MAX)) })
 
 const revocation = namedSchema(
@@ -38,9 +38,7 @@ export const revocationOperations = {
     needs: { request: AclOperation.alter },
     subject,
     summary: "Ends a user's sessions, connections and credentials on all nodes",
-    details:
-      "The user's password is deleted, and so are the delegation tokens that the user owns, has requested or may " +
-      'renew. OAuth tokens and client certificates that were issued until now are refused; later ones are accepted.',
+    details: 'See [revoking a user](../operations/authentication.md#revoking-a-user).',
     body: z.extend(userBody, {
       allowUnknown: withDescription(
         'Revokes the name even if it may be mistyped, because the cluster knows nothing of it.',

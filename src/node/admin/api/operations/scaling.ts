@@ -62,14 +62,14 @@ const load = namedSchema(
   'NodeLoad',
   z.strictObject({
     replicas: integerField(),
-    leaders: withDescription('The number of partitions whose preferred leader the node is.', integerField()),
+    leaders: withDescription('Partitions whose preferred leader the node is.', integerField()),
     bytes: integerField(),
   }),
 )
 
 const deniedOperations = () =>
   withDescription(
-    'The ACL operations on the cluster that the caller lacks, if any: `Alter` to carry this out, `AlterConfigs` to set a throttle.',
+    'What the caller lacks on the cluster: `Alter` to carry this out, `AlterConfigs` to set a throttle.',
     z.optional(z.array(z.enum(['Alter', 'AlterConfigs']))),
   )
 
@@ -124,10 +124,7 @@ const removal = namedSchema(
 )
 
 const machine = () =>
-  withDescription(
-    'The node is the first shard of a machine, and the request is about all of its shards.',
-    z._default(z.boolean(), false),
-  )
+  withDescription('Includes all shards of the machine whose first shard it is.', z._default(z.boolean(), false))
 
 const FAILURES = ['NO_LEADER', 'TIMED_OUT'] as const
 
@@ -142,10 +139,7 @@ export const scalingOperations = {
     details:
       'Blocked moves come first, and queued ones last. A change of the metadata voters is listed as ' +
       '`__cluster_metadata`.',
-    query: z.strictObject({
-      topic: withDescription('Lists only the partitions of this topic.', z.optional(textField())),
-      limit: limit(),
-    }),
+    query: z.strictObject({ topic: withDescription('Only this topic.', z.optional(textField())), limit: limit() }),
     answer: z.strictObject({ progress, moves: z.array(reassignment) }),
   },
   reassign: {
@@ -208,7 +202,7 @@ export const scalingOperations = {
     needs: { request: AclOperation.alter },
     subject: 'Cluster',
     summary: 'Balances the cluster',
-    details: 'The node makes a plan, starts its moves and responds with it. The request is safe to repeat.',
+    details: 'The node makes a plan and starts its moves. It is safe to repeat.',
     body: z.strictObject({ limit: limit() }),
     answer: balancePlan,
     errors: ['BALANCE_BLOCKED', 'INVALID_REPLICA_ASSIGNMENT', ...FAILURES],

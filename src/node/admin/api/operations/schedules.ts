@@ -11,8 +11,7 @@ import { integerField, jsonBytesSchema, namedSchema, nextPageField, textField, w
 import type { Operation } from '../operation.ts'
 import { encodingFields, requestBytesField, requestRecordFields } from './produce.ts'
 
-const NAME =
-  '`name` is the topic that the records are for, whose schedule topic is `NAME-scheduled`, or any schedule topic.'
+const NAME = '`name` is the target topic, or any schedule topic.'
 const WRITES = { named: { topic: AclOperation.write }, each: { topic: [AclOperation.write] } } as const
 const id = () => withDescription('A string, or `{"base64": "…"}`.', requestBytesField().def.innerType)
 

@@ -10,10 +10,7 @@ const subject = 'Users, ACLs and quotas'
 /** The same limit that the controller applies to user names. */
 const NAME_CHARACTERS_MAX = 1000
 
-const password = withDescription(
-  'The password is stored only as SCRAM credentials, and is never logged.',
-  textField(1000),
-)
+const password = withDescription('It is stored only as SCRAM credentials.', textField(1000))
 
 const keysOf = <T extends object>(table: T): (keyof T & string)[] => Object.keys(table) as (keyof T & string)[]
 
@@ -37,10 +34,7 @@ const acl = namedSchema(
 )
 
 const entityName = (what: string): z.ZodMiniOptional<z.ZodMiniNullable<z.ZodMiniString>> =>
-  withDescription(
-    `${what}; null stands for the default quota, which applies to every entity of this type that has no quota of its own.`,
-    z.optional(z.nullable(z.string())),
-  )
+  withDescription(`${what}; null means the default quota.`, z.optional(z.nullable(z.string())))
 
 const entity = namedSchema(
   'QuotaEntity',
@@ -134,8 +128,7 @@ export const securityOperations = {
     answer: z.strictObject({
       acl,
       warnings: withDescription(
-        "Present if the principal probably matches nobody, as when it lacks the identity provider's prefix, or if a Deny " +
-          'leaves a copy of its topic readable.',
+        'Present if the principal probably matches nobody, or if a Deny leaves a copy of its topic readable.',
         z.optional(z.array(z.string())),
       ),
     }),
@@ -150,9 +143,7 @@ export const securityOperations = {
     needs: { request: AclOperation.alter },
     subject,
     summary: 'Deletes an ACL',
-    details:
-      'Only the ACL that equals the given ACL in every field is deleted; `*` is not a wildcard in the request, and ' +
-      'matches only a literal `*`.',
+    details: 'Every field must be equal, so `*` matches only a literal `*`.',
     body: z.strictObject({ acl }),
     status: 204,
     errors: ['SECURITY_DISABLED', 'RESOURCE_NOT_FOUND'],
@@ -174,13 +165,11 @@ export const securityOperations = {
     needs: { request: AclOperation.alterConfigs },
     subject,
     summary: 'Sets and removes quotas of one entity, all or none',
-    details:
-      'Users and client ids can have the quotas `producer_byte_rate`, `consumer_byte_rate`, `request_percentage` and ' +
-      '`controller_mutation_rate`; IP addresses can have `connection_creation_rate`.',
+    details: "The [quotas](../operations/quotas.md) have Kafka's names.",
     body: z.strictObject({
       entity,
       values: withDescription(
-        'A map from quota name to its new value; null removes a quota. Quotas that the request does not name are kept.',
+        'The new values by quota name; null removes one, and the others are kept.',
         z.record(z.string(), z.nullable(z.number())),
       ),
     }),

@@ -9,8 +9,7 @@ const whoIsAsking = namedSchema(
   'WhoIsAsking',
   z.strictObject({
     principal: withDescription(
-      'The principal of the caller as it appears in ACLs, such as `User:alice`; null if the caller must authenticate ' +
-        'before any other request.',
+      'Such as `User:alice`; null if the caller must authenticate first.',
       z.nullable(z.string()),
     ),
     by: withDescription('How the caller authenticated.', z.enum(HTTP_AUTH_METHODS)),
@@ -42,9 +41,8 @@ export const sessionOperations = {
     subject: 'Logins',
     summary: 'Logs a browser in',
     details:
-      `A login sets a session cookie that is valid on this node for ${SESSION_HOURS_MAX} hours at most, and expires ` +
-      'earlier if the user is deleted or gets a new password. Instead of using a session cookie, programs send the user ' +
-      'name and password with each request, as `Authorization: Basic`.',
+      `The session cookie is valid on this node for ${SESSION_HOURS_MAX} hours, or until the user is deleted or ` +
+      'gets a new password. Programs send `Authorization: Basic` instead.',
     body: z.strictObject({ user: z.string(), password: z.string() }),
     status: 204,
     errors: ['UNAUTHORIZED', 'TOO_MANY_LOGINS'],
@@ -58,9 +56,8 @@ export const sessionOperations = {
     subject: 'Logins',
     summary: "Begins a browser's login through OpenID Connect",
     details:
-      'The browser continues at the returned URL, and comes back with a session that is valid on every node for one ' +
-      "hour. Instead of using a session, programs send the identity provider's access token as `Authorization: " +
-      'Bearer`.',
+      'The browser continues at the returned URL, and comes back with a session that is valid on every node for ' +
+      'one hour. Programs send an access token as `Authorization: Bearer` instead.',
     body: z.strictObject({
       returnTo: withDescription(
         'The page of the console to show afterwards, such as `/#/topics`.',

@@ -74,7 +74,7 @@ const partitionFields = () => ({ topic: z.string(), partition: nodeIdOrPartition
 const result = z.strictObject({
   columns: z.array(column),
   rows: withDescription(
-    'One array of cells for each row. Every cell is text or null, so that 64-bit integers and decimals stay exact in any JSON parser.',
+    'Cells are text, so that 64-bit integers and decimals stay exact.',
     z.array(z.array(z.nullable(z.string()))),
   ),
   truncated: withDescription('Whether `limit` cut the result short.', z.boolean()),
@@ -88,17 +88,13 @@ const result = z.strictObject({
   ),
   scannedRecords: integerField(),
   fetchedBytes: integerField(),
-  undecodableRecords: withDescription(
-    'The number of scanned records that could not be decoded. Their fields are null, and `_kafka_error` says why. ' +
-      'Such a record is an error, unless the query names that column, or shows it and has no `WHERE`.',
-    integerField(),
-  ),
+  undecodableRecords: withDescription('Their fields are null, and `_kafka_error` says why.', integerField()),
   undecodable: withDescription(
     'The first few undecodable records.',
     z.array(z.strictObject({ ...partitionFields(), offset: integerField(), error: z.string() })),
   ),
   binaryRecords: withDescription(
-    'The number of records with a binary key, value or header that the query searched or compared as text. See `warnings`.',
+    'Records with a binary key, value or header that the query searched or compared as text. See `warnings`.',
     integerField(),
   ),
   warnings: z.array(z.string()),
@@ -140,9 +136,7 @@ export const sqlOperations = {
     subject: 'SQL',
     summary: 'Runs a query over topics',
     details:
-      'The node must have `chronik.sql.enable=true`. The response is the complete result or an error; only ' +
-      '`limit` truncates. Closing the connection cancels the query. The caller needs Read on each topic, and on the ' +
-      "subjects of its schemas. Fetched bytes count against the caller's `consumer_byte_rate`. " +
+      'See [SQL on the nodes](sql.md#sql-on-the-nodes). Closing the connection cancels the query. ' +
       '`QUERY_LIMIT_EXCEEDED` has the field `limit`: `time`, `memory`, `rows` or `result`.',
     body: request,
     answer: result,
@@ -157,8 +151,8 @@ export const sqlOperations = {
     subject: 'SQL',
     summary: 'Finds the records of a topic that contain some words',
     details:
-      'It matches as `chronik search` does, and has its columns. It needs no DuckDB, and an undecodable record is no error. ' +
-      'In all else, it is a query: it needs `chronik.sql.enable=true`, and has the same ACLs, quotas and limits.',
+      'It matches as `chronik search` does, and has its columns. It needs no DuckDB, and an undecodable record is ' +
+      'no error. In all else, it is a query.',
     body: searchRequest,
     answer: result,
     errors: SCAN_ERRORS,

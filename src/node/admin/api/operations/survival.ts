@@ -81,8 +81,8 @@ export const survivalOperations = {
     subject: 'Cluster',
     summary: 'Predicts what the loss of nodes or racks would do',
     details:
-      'The request changes nothing. Without nodes and racks, it describes the present state. ' +
-      'The totals count all topics; the list has those that the caller may describe.',
+      'Without nodes and racks, it describes the present state. The totals count all topics; the list has those ' +
+      'that the caller may describe.',
     query: z.strictObject({
       nodes: withDescription('Node ids, separated by commas.', z.optional(textField())),
       racks: withDescription(

@@ -23,14 +23,7 @@ export const tailOperations = {
     needs: { named: { topic: AclOperation.read } },
     subject: 'Records',
     summary: 'Streams records of a topic as server-sent events',
-    details: [
-      'The stream starts at the end of the topic, or at `offset`, `time` or `from`. The header `Last-Event-ID` overrides these, and',
-      'resumes exactly after that event, on any node. An id is a cursor like the `next` of a page of records.',
-      '',
-      'The data of a `message` event is a Record. `ready` says that the start is fixed, `gaps` has `{"gaps": […]}` with a RecordGap for',
-      'whatever was missed, and `problem` has the `code` and `message` of an error that may pass.',
-      'If the request has `Accept: text/event-stream`, such an error is sent with status 200, so that EventSource reconnects.',
-    ].join('\n'),
+    details: 'See [live tail](tail.md) for its events, and how to resume it.',
     query: z.strictObject({
       ...shared,
       batch: withDescription(

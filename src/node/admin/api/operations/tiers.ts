@@ -8,16 +8,15 @@ import type { Operation } from '../operation.ts'
 
 const fence = z.strictObject({
   state: withDescription(
-    'In the state `open`, this node may upload and delete objects. In the state `waiting`, the node may not upload or ' +
-      'delete until the cluster has renewed its lease on the bucket after a restart. In the state `fenced`, the node may ' +
-      'not upload or delete, and `reason` says why.',
+    'This node uploads and deletes objects only while it is `open`. It is `waiting` until the cluster has renewed ' +
+      'its lease after a restart.',
     z.enum(['open', 'waiting', 'fenced']),
   ),
   reason: z.nullable(z.string()),
 })
 
 export const bucketFindings = z.strictObject({
-  damagedPartitions: withDescription('The number of partitions with missing or damaged objects.', integerField()),
+  damagedPartitions: withDescription('Partitions with missing or damaged objects.', integerField()),
   damaged: withDescription(
     'Up to ten of them, with the range that includes the affected offsets. The range excludes `to`.',
     z.array(
@@ -29,7 +28,7 @@ export const bucketFindings = z.strictObject({
       }),
     ),
   ),
-  uncheckedPartitions: withDescription('The number of partitions whose check is overdue.', integerField()),
+  uncheckedPartitions: withDescription('Partitions whose check is overdue.', integerField()),
 })
 
 export const tierOperations = {
@@ -42,9 +41,8 @@ export const tierOperations = {
     subject: 'Cluster',
     summary: 'Checks tiered storage for missing, damaged and orphaned objects',
     details:
-      'Each request checks the tiered storage of a few partitions; while that takes longer than a few seconds, the ' +
-      'response has only a `next` value to continue with. Orphaned objects are left by interrupted uploads and ' +
-      'deleted topics; nodes delete them automatically after a day.',
+      'Each request checks a few partitions. While that takes longer than a few seconds, the response has only ' +
+      '`next`.',
     body: z.strictObject({
       remove: withDescription('Whether orphaned objects are deleted.', z._default(z.boolean(), false)),
       after: withDescription(
@@ -60,8 +58,8 @@ export const tierOperations = {
       count: integerField(),
       bytes: integerField(),
       damaged: withDescription(
-        'Objects that belong to a tiered partition according to its manifest, but are missing or have the wrong size; at ' +
-          'most 100 for each partition. The offset range `from` to `to` excludes `to`.',
+        'Objects of a manifest that are missing or have the wrong size; at most 100 for each partition. `to` is ' +
+          'exclusive.',
         z.array(
           z.strictObject({
             topic: z.string(),
@@ -94,9 +92,7 @@ export const tierOperations = {
     needs: { request: AclOperation.alter },
     subject: 'Cluster',
     summary: 'Takes over the bucket for a cluster that was moved or rolled back',
-    details:
-      'After a cluster takes over the bucket, every other copy of that cluster is fenced from the bucket, and the ' +
-      'new owner may delete objects that the copies still need.',
+    details: 'Every other copy of the cluster is then fenced, and may lose objects that it still needs.',
     body: z.strictObject({}),
     answer: z.strictObject({ fence }),
     errors: ['UNREACHABLE'],

@@ -30,8 +30,8 @@ const topicRow = {
     z.nullable(integerField()),
   ),
   records: withDescription(
-    'The number of offsets in the log; a compacted topic holds fewer records than offsets. The count is null if a ' +
-      'partition leader did not respond.',
+    'The number of offsets, of which a compacted topic has more than records. The count is null if a partition ' +
+      'leader did not respond.',
     z.nullable(integerField()),
   ),
   tieredBytes: withDescription('The size of all partitions in tiered storage.', integerField()),
@@ -89,7 +89,7 @@ const topicDetail = namedSchema(
       z.optional(z.string()),
     ),
     tier: withDescription(
-      'Tiered storage totals of all partitions; null if the topic is not tiered and has no data left in tiered storage.',
+      'The totals in tiered storage; null if the topic neither is tiered nor has data there.',
       z.nullable(
         z.strictObject({
           records: withDescription('The number of offsets in tiered storage.', integerField()),
@@ -163,13 +163,10 @@ export const topicOperations = {
     subject: 'Topics',
     summary: 'Creates a topic',
     body: z.strictObject({
-      name: withDescription('A topic name consists of letters, digits, dots, underscores and hyphens.', textField()),
+      name: withDescription('Letters, digits, dots, underscores and hyphens.', textField()),
       partitions: withDescription('Default: `num.partitions`.', z.optional(integerField(1, INT32_MAX))),
       replicationFactor: withDescription('Default: `default.replication.factor`.', z.optional(integerField(1, 32_767))),
-      configs: withDescription(
-        'The topic configs, as a map from config name to value.',
-        z.optional(z.record(z.string(), z.string())),
-      ),
+      configs: withDescription('The topic configs.', z.optional(z.record(z.string(), z.string()))),
     }),
     answer: topicDetail,
     status: 201,
@@ -200,9 +197,7 @@ export const topicOperations = {
     needs: { named: { topic: AclOperation.delete } },
     subject: 'Topics',
     summary: 'Deletes a topic with all its records',
-    details:
-      'Its `companions` stay, and each needs a request of its own. The deletion needs `consent` if it takes unfinished, ' +
-      'delayed or repeating jobs or a webhook secret, or if another topic or a streams group depends on the topic.',
+    details: 'Its `companions` stay.',
     query: consentQuery,
     status: 204,
     errors: [...UNKNOWN, 'POLICY_VIOLATION', 'CONSENT_REQUIRED'],
@@ -216,9 +211,8 @@ export const topicOperations = {
     subject: 'Topics',
     summary: 'Adds partitions to a topic',
     details:
-      'After partitions are added, new records may go to a different partition than older records with the same key. ' +
-      'So the change needs `consent` if a compacted topic has records, a group has not read all keyed records, or a ' +
-      'streams group may stop.',
+      'Keys then move to other partitions, which needs `consent` if a compacted topic has records, a group has not ' +
+      'read all keyed records, or a streams group may stop.',
     body: z.strictObject({
       total: withDescription('The new total number of partitions.', integerField(1, INT32_MAX)),
       consent: consentField,
@@ -234,7 +228,7 @@ export const topicOperations = {
     needs: { named: { topic: AclOperation.delete } },
     subject: 'Topics',
     summary: 'Deletes all current records of a topic',
-    details: `The topic and its configs are kept, and new records continue from the current offsets. ${TRIM_RULES}`,
+    details: `New records continue from the current offsets. ${TRIM_RULES}`,
     query: consentQuery,
     status: 204,
     errors: [...UNKNOWN, 'POLICY_VIOLATION', 'CONSENT_REQUIRED'],

@@ -34,7 +34,7 @@ export const trafficOperations = {
     subject: 'Watching',
     summary: 'Lists the busiest topics, partitions and clients',
     query: z.strictObject({
-      topic: withDescription('Counts only this topic.', z.optional(textField())),
+      topic: withDescription('Only this topic.', z.optional(textField())),
       sort: z._default(z.enum(['bytes', 'records']), 'bytes'),
       limit: withDescription('The length of each list; default 20.', z._default(integerField(1, 1000), 20)),
     }),

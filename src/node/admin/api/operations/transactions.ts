@@ -23,7 +23,7 @@ const transactionFields = {
     "Kafka's name of the state: `Empty`, `Ongoing`, `PrepareCommit`, `PrepareAbort`, `CompleteCommit` or `CompleteAbort`.",
     z.string(),
   ),
-  coordinator: withDescription('The node id of the transaction coordinator.', nodeIdOrPartitionField()),
+  coordinator: withDescription('Its node id.', nodeIdOrPartitionField()),
   producerId: integerField(),
   producerEpoch: integerField(),
   timeoutMs: withDescription("The producer's `transaction.timeout.ms`.", integerField()),
@@ -33,7 +33,7 @@ const transactionFields = {
   ),
   openMs: withDescription('How long the transaction has been open; null if none is.', z.nullable(integerField())),
   partitions: withDescription(
-    'The number of partitions in the transaction that still need a marker, in the topics that the caller may describe.',
+    'Partitions in the transaction that still need a marker, in the topics that the caller may describe.',
     integerField(),
   ),
 }
@@ -113,12 +113,11 @@ export const transactionOperations = {
     subject: 'Transactions',
     summary: 'Aborts an open transaction in all its partitions, and fences its producer',
     details:
-      'The abort is durable when the response arrives, and the markers follow. A transaction whose commit is decided ' +
-      'cannot be aborted. The caller needs Describe on the transactional id and Alter on the cluster.',
+      'The abort is durable when the response arrives, and the markers follow. A transaction whose commit is ' +
+      'decided cannot be aborted.',
     body: z.strictObject({
       startTimeMs: withDescription(
-        'The `startTimeMs` of the transaction to abort. If the producer has begun another transaction since, the request is ' +
-          'refused. By default, whichever transaction is open is aborted.',
+        'Refuses the request unless the open transaction has this `startTimeMs`.',
         z.optional(integerField()),
       ),
     }),
@@ -141,8 +140,7 @@ export const transactionOperations = {
             lastStableOffset: integerField(),
             highWatermark: integerField(),
             openMs: withDescription(
-              'How long the transaction has been open; null if no coordinator reported it, because its coordinator is ' +
-                'unavailable or the transaction is orphaned.',
+              'How long the transaction has been open; null if it is orphaned, or its coordinator is unavailable.',
               z.nullable(integerField()),
             ),
             transaction: withDescription(

@@ -43,10 +43,7 @@ const work = namedSchema(
       'The total size of all replicas on the node. It is up to 5 s old for every 4,000 replicas.',
       integerField(),
     ),
-    leaders: withDescription(
-      'The number of partitions that the node leads. It is as old as `logBytes`.',
-      integerField(),
-    ),
+    leaders: withDescription('Partitions that the node leads. It is as old as `logBytes`.', integerField()),
     uptimeSeconds: integerField(),
   }),
 )
@@ -66,7 +63,7 @@ const nodeStats = namedSchema(
 const event = namedSchema(
   'Event',
   z.strictObject({
-    id: withDescription('The event id, which stays the same when the event repeats and its count rises.', z.string()),
+    id: withDescription('It stays the same when the event repeats.', z.string()),
     atMs: withDescription('When the event first happened, by the clock of the node.', integerField()),
     nodeId: withDescription('The node that reports the event.', nodeIdOrPartitionField()),
     level: z.enum(['info', 'warn', 'error']),
@@ -121,7 +118,7 @@ export const monitoringOperations = {
       'and a higher count.',
     query: z.strictObject({
       after: withDescription(
-        'Pass the `next` value of an earlier response to get only the events since that response.',
+        'The `next` of an earlier response.',
         z.optional(z.string().check(z.regex(/^(\d{1,10}:\d{1,15}(,\d{1,10}:\d{1,15})*)?$/))),
       ),
       limit: withDescription('The maximum number of events; default 200.', z._default(integerField(1, 3000), 200)),
@@ -142,9 +139,9 @@ export const monitoringOperations = {
     subject: 'Watching',
     summary: 'Streams statistics, events and cluster changes',
     details: [
-      'The stream has three types of server-sent events: `cluster` carries the state of the cluster, at the start and on ' +
-        'every change; `stats` carries `{"nodes": […]}` every two',
-      'seconds; `event` carries one cluster event. A client that falls behind the event stream is disconnected.',
+      'The server-sent event `cluster` carries the state of the cluster, at the start and on every change; `stats` ' +
+        'carries `{"nodes": […]}` every two',
+      'seconds; `event` carries one cluster event. A client that falls behind is disconnected.',
     ].join('\n'),
     text: 'text/event-stream',
     errors: ['TOO_MANY_STREAMS'],
