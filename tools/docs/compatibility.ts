@@ -55,8 +55,8 @@ const intro = [
 ].join('\n')
 
 const isr = [
-  'A record is committed once [a majority has fsynced it](../concepts/guarantees.md), whatever the in-sync replica set (ISR) is. The ISR is still',
-  'reported in Metadata responses and metrics: it holds the leader and the followers that are reachable and have caught up',
+  'A record is committed once [a majority has fsynced it](../concepts/guarantees.md), whatever the in-sync replica set (ISR) is.',
+  'The reported ISR holds the leader, and the followers that are reachable and have caught up',
   'within `replica.lag.time.max.ms`. With `acks=all`, `min.insync.replicas` is checked against it as an additional condition.',
 ].join('\n')
 

@@ -302,7 +302,7 @@ export const topicConfigs = {
     default: 'majority',
     values: ['majority', 'leader'],
     documentation: 'What acks=1 waits for: an fsync on a majority of the replicas.',
-    refuse: rejectNonDefault('majority', 'a write is never acknowledged by the leader alone'),
+    refuse: rejectNonDefault('majority', 'acks=1 always waits for a majority'),
   }),
 }
 
