@@ -3,8 +3,10 @@
 
 import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync } from 'node:fs'
+import http, { type IncomingMessage } from 'node:http'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
+import { text } from 'node:stream/consumers'
 import { test, type TestContext } from 'node:test'
 import { sleep } from '#commands/testbed/processes/process.ts'
 import { ChronikServer } from '#commands/testbed/processes/server.ts'
@@ -59,6 +61,12 @@ async function startNode(t: TestContext): Promise<ChronikServer> {
   return node
 }
 
+/** `fetch` would copy the body, and this process's probes would wait for that. */
+function post(port: number, { topic, headers, body }: Post): Promise<IncomingMessage> {
+  const target = { host: '127.0.0.1', port, path: `/api/v1/topics/${topic}/events`, method: 'POST', headers }
+  return new Promise((resolve, reject) => void http.request(target, resolve).on('error', reject).end(body))
+}
+
 /** Retries as a client does, until the outcome is final. */
 async function send(port: number, client: RawClient, load: Batch | Post): Promise<void> {
   const attempt = async (): Promise<boolean> => {
@@ -68,18 +76,15 @@ async function send(port: number, client: RawClient, load: Batch | Post): Promis
       assert.equal(errorCode, load.expected, errorMessage ?? 'the batch was accepted')
       return true
     }
-    const url = `http://127.0.0.1:${port + 1}/api/v1/topics/${load.topic}/events`
-    const response = await fetch(url, { method: 'POST', headers: load.headers, body: load.body }).catch(
-      (error: Error) => {
-        // A node that has no memory for the body responds and closes the connection while the body is being sent.
-        if (['EPIPE', 'ECONNRESET'].includes((error.cause as NodeJS.ErrnoException).code!)) return undefined
-        throw error
-      },
-    )
+    const response = await post(port + 1, load).catch((error: NodeJS.ErrnoException) => {
+      // A node that has no memory for the body responds and closes the connection while the body is being sent.
+      if (['EPIPE', 'ECONNRESET'].includes(error.code!)) return undefined
+      throw error
+    })
     if (response === undefined) return false
-    const text = await response.text()
-    if (response.status === 503) return false
-    assert.equal(response.status, load.expected, text.slice(0, 500))
+    const body = await text(response)
+    if (response.statusCode === 503) return false
+    assert.equal(response.statusCode, load.expected, body.slice(0, 500))
     return true
   }
   await waitFor(

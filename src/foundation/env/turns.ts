@@ -15,6 +15,15 @@ export function nextTurn(timers: Pick<Timers, 'soon'>): Promise<void> {
   return new Promise((resolve) => void timers.soon(resolve))
 }
 
+/** Work on this many bytes that can't be divided, such as hashing or copying them, is a *long step*. */
+export const LONG_STEP_BYTES = 4 * 1024 * 1024
+const REST_MS = 10
+
+/** A request takes several turns. So one turn between two long steps would make it wait for both. */
+export function restAfterLongStep(timers: Pick<Timers, 'after'>): Promise<void> {
+  return new Promise((resolve) => void timers.after(REST_MS, resolve))
+}
+
 export class Turns {
   readonly #timers: Pick<Timers, 'soon'>
   #left = STEPS_PER_TURN

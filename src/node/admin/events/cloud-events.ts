@@ -15,6 +15,7 @@ const REQUIRED_HEADERS = ['ce-id', 'ce-source', 'ce-type']
 /** Consumers parse these as URIs. */
 const URI_HEADERS = ['ce-source', 'ce-dataschema']
 const OPENING_BRACE = 0x7b
+const NO_BATCH = 'a batch of CloudEvents must be a JSON array of objects, so nothing was stored'
 
 export function cloudEventModeOf(headers: Headers): 'binary' | 'structured' | 'batch' | undefined {
   const contentType = headers['content-type'] ?? ''
@@ -42,14 +43,20 @@ export function structuredCloudEventKey(event: Uint8Array): Uint8Array | null {
   return found.kind === 'scalar' ? found.bytes : null
 }
 
-/** Returns the events of a batch, but stops after one more than `countMax`. Throws ApiError. */
-export function cloudEventsOfBatch(headers: Headers, body: Uint8Array, countMax: number): Uint8Array[] {
+/** Yields the events of a batch. Throws ApiError, perhaps after some of them. */
+export function* cloudEventsOfBatch(headers: Headers, body: Uint8Array): Generator<Uint8Array, void> {
   if (!/^application\/cloudevents-batch\+json\s*(?:;|$)/i.test(headers['content-type']!)) {
     throw new ApiError('UNSUPPORTED_MEDIA_TYPE', 'a batch of CloudEvents must be application/cloudevents-batch+json')
   }
-  const events = isUtf8(body) ? jsonArrayElements(body, countMax + 1) : undefined
-  if (events?.every((event) => event[0] === OPENING_BRACE) === true) return events
-  throw bad('a batch of CloudEvents must be a JSON array of objects, so nothing was stored')
+  if (!isUtf8(body)) throw bad(NO_BATCH)
+  try {
+    for (const event of jsonArrayElements(body)) {
+      if (event[0] !== OPENING_BRACE) throw bad(NO_BATCH)
+      yield event
+    }
+  } catch (error) {
+    throw error instanceof SyntaxError ? bad(NO_BATCH) : error
+  }
 }
 
 /** Unquotes and percent-decodes, as the HTTP binding requires. A stray `%` stays, because some SDKs do not encode. */

@@ -25,15 +25,9 @@ export function jsonAtPointer(document: Uint8Array, steps: readonly string[]): J
   }
 }
 
-/** Returns views of the first `countMax` elements, or undefined if the document is no array. */
-export function jsonArrayElements(document: Uint8Array, countMax: number): Uint8Array[] | undefined {
-  try {
-    return new Scanner(document, []).elements(countMax)
-  } catch (error) {
-    if (error instanceof SyntaxError) return undefined
-    throw error
-  }
-}
+/** Yields a view of each element. Throws SyntaxError when it reaches what makes the document no array. */
+export const jsonArrayElements = (document: Uint8Array): Generator<Uint8Array, void> =>
+  new Scanner(document, []).elements()
 
 export const startsWithBom = (bytes: Uint8Array, at = 0): boolean =>
   bytes[at] === 0xef && bytes[at + 1] === 0xbb && bytes[at + 2] === 0xbf
@@ -43,6 +37,10 @@ export const isJsonSpace = (byte: number | undefined): boolean =>
 
 const [QUOTE, COMMA, COLON, BACKSLASH] = [0x22, 0x2c, 0x3a, 0x5c]
 const [OPEN_ARRAY, CLOSE_ARRAY, OPEN_OBJECT, CLOSE_OBJECT] = [0x5b, 0x5d, 0x7b, 0x7d]
+/** How each byte changes the depth. */
+const NESTING = Int8Array.from({ length: 256 }, (_, byte) =>
+  byte === OPEN_ARRAY || byte === OPEN_OBJECT ? 1 : byte === CLOSE_ARRAY || byte === CLOSE_OBJECT ? -1 : 0,
+)
 const END = -1
 const MISSING: JsonAtPointer = { kind: 'missing' }
 const LITERAL = /^(?:true|false|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?)$/
@@ -77,15 +75,13 @@ class Scanner {
       : { kind: 'malformed' }
   }
 
-  elements(countMax: number): Uint8Array[] {
+  *elements(): Generator<Uint8Array, void> {
     if (!this.#accept(OPEN_ARRAY)) throw new SyntaxError('no array')
-    const elements: Uint8Array[] = []
-    while (elements.length === 0 ? this.#peek() !== CLOSE_ARRAY : this.#accept(COMMA)) {
+    for (let hasNext = this.#peek() !== CLOSE_ARRAY; hasNext; hasNext = this.#accept(COMMA)) {
       const { from, to } = this.#find(0)!
-      if (elements.push(this.#bytes.subarray(from, to)) === countMax) return elements
+      yield this.#bytes.subarray(from, to)
     }
     if (!this.#accept(CLOSE_ARRAY) || this.#peek() !== END) throw new SyntaxError('an unclosed array, or text after it')
-    return elements
   }
 
   /** The range includes the quotes. */
@@ -151,26 +147,11 @@ class Scanner {
       this.#at = at
       return
     }
-    let depth = 0
-    do {
-      const byte = bytes[this.#at]
-      if (byte === undefined) throw new SyntaxError('an unclosed object or array')
-      if (byte === QUOTE) this.#skipString()
-      else this.#at++
-      if (byte === OPEN_OBJECT || byte === OPEN_ARRAY) depth++
-      else if (byte === CLOSE_OBJECT || byte === CLOSE_ARRAY) depth--
-    } while (depth > 0)
+    this.#at = endOfContainer(bytes, this.#at)
   }
 
   #skipString(): void {
-    const bytes = this.#bytes
-    let at = this.#at + 1
-    for (const end = bytes.length; at < end; at++) {
-      const byte = bytes[at]
-      if (byte === BACKSLASH) at++
-      else if (byte === QUOTE) return void (this.#at = at + 1)
-    }
-    throw new SyntaxError('an unclosed string')
+    this.#at = endOfString(this.#bytes, this.#at)
   }
 
   #text(from: number, to: number): string {
@@ -196,6 +177,28 @@ class Scanner {
     }
     return END
   }
+}
+
+/** `from` is at the opening bracket. */
+function endOfContainer(bytes: Uint8Array, from: number): number {
+  let depth = 0
+  for (let at = from, end = bytes.length; at < end; at++) {
+    const byte = bytes[at]!
+    const nesting = NESTING[byte]!
+    if (byte === QUOTE) at = endOfString(bytes, at) - 1
+    else if ((depth += nesting) === 0) return at + 1
+  }
+  throw new SyntaxError('an unclosed object or array')
+}
+
+/** `from` is at the opening quote. */
+function endOfString(bytes: Uint8Array, from: number): number {
+  for (let at = from + 1, end = bytes.length; at < end; at++) {
+    const byte = bytes[at]
+    if (byte === BACKSLASH) at++
+    else if (byte === QUOTE) return at + 1
+  }
+  throw new SyntaxError('an unclosed string')
 }
 
 const endsLiteral = (byte: number): boolean =>

@@ -2,8 +2,9 @@
 // element of a batch of CloudEvents. Every check here precedes the first write, so a request that fails one stores nothing.
 
 import { isUtf8 } from 'node:buffer'
+import type { Timers } from '#foundation/env/env.ts'
 import type { HttpRequest } from '#foundation/env/http.ts'
-import { STEP_BYTES, type Turns } from '#foundation/env/turns.ts'
+import { LONG_STEP_BYTES, restAfterLongStep, STEP_BYTES, Turns } from '#foundation/env/turns.ts'
 import { decompress } from '#foundation/records/codecs.ts'
 import { contentBytes } from '#foundation/records/content-bytes.ts'
 import type { RecordHeader } from '#foundation/records/record-cursor.ts'
@@ -67,12 +68,19 @@ export async function postedEventsOf(
   body: PostedBody,
   options: EventOptions,
   { topic, topicId, recordBytesMax, deduplicationMs = 0 }: PostTarget,
-  turns: Turns,
+  timers: Timers,
 ): Promise<PostedEvents> {
   const chosen = options.headers?.split(',').map(storableHeaderName) ?? []
   const keyOf = keyFinder(options, body.headers)
   const isSigned = webhookSchemeOf(body.headers) !== undefined
-  const { bytes, contentType, lines } = contentOf(body, recordBytesMax, isSigned)
+  // Its signature has just been verified.
+  if (isSigned && body.bytes.length >= LONG_STEP_BYTES) await restAfterLongStep(timers)
+  const kind = bodyKindOf(body.headers)
+  const bytesMax = kind === 'event' ? Math.min(PRODUCE_BODY_BYTES_MAX, recordBytesMax) : PRODUCE_BODY_BYTES_MAX
+  const bytes = isGzipped(body.headers) ? await gunzippedBody(body, bytesMax, timers) : body.bytes
+  const { contentType, lines } = contentOf(kind, body.headers, bytes, isSigned)
+  if (bytes.length >= LONG_STEP_BYTES) await restAfterLongStep(timers)
+  const turns = new Turns(timers)
   const headers = recordHeadersOf(body.headers, contentType, chosen, bytes)
   const events: PostedEvent[] = []
   let recordsBytes = 0
@@ -90,6 +98,7 @@ export async function postedEventsOf(
     }
   }
   hold(body, recordsBytes + events.length * RECORD_OVERHEAD_BYTES)
+  if (recordsBytes >= LONG_STEP_BYTES) await restAfterLongStep(timers)
   return { events, bytes: recordsBytes }
 }
 
@@ -106,43 +115,54 @@ interface EventLines {
 }
 
 interface BodyContent {
-  readonly bytes: Uint8Array
   /** Of each event. */
   readonly contentType: string | undefined
   /** Absent if the body is one event. */
   readonly lines?: EventLines
 }
 
-function contentOf(body: PostedBody, recordBytesMax: number, isSigned: boolean): BodyContent {
-  const contentType = body.headers['content-type']
-  const mode = cloudEventModeOf(body.headers)
-  if (mode !== 'batch' && (mode !== undefined || !NDJSON.test(contentType ?? ''))) {
-    return { bytes: decodedBody(body, Math.min(PRODUCE_BODY_BYTES_MAX, recordBytesMax)), contentType }
-  }
-  const bytes = decodedBody(body, PRODUCE_BODY_BYTES_MAX)
-  if (mode === 'batch') {
-    const events = cloudEventsOfBatch(body.headers, bytes, EVENT_LINES_MAX)
-    const lines = { line: 0, next: (): Uint8Array | undefined => events[lines.line++] }
-    return { bytes, contentType: STRUCTURED_CONTENT_TYPE, lines }
+type BodyKind = 'event' | 'ndjson' | 'batch'
+
+function bodyKindOf(headers: HttpRequest['headers']): BodyKind {
+  const mode = cloudEventModeOf(headers)
+  if (mode === 'batch') return 'batch'
+  return mode === undefined && NDJSON.test(headers['content-type'] ?? '') ? 'ndjson' : 'event'
+}
+
+function contentOf(kind: BodyKind, headers: HttpRequest['headers'], bytes: Uint8Array, isSigned: boolean): BodyContent {
+  if (kind === 'event') return { contentType: headers['content-type'] }
+  if (kind === 'batch') {
+    const events = cloudEventsOfBatch(headers, bytes)
+    const next = (): Uint8Array | undefined => {
+      lines.line++
+      return events.next().value ?? undefined
+    }
+    const lines = { line: 0, next }
+    return { contentType: STRUCTURED_CONTENT_TYPE, lines }
   }
   requireUtf8Text(bytes)
   if (isSigned) requireJsonInFirstLine(bytes)
-  return { bytes, contentType: 'application/json', lines: new NdjsonLines(bytes) }
+  return { contentType: 'application/json', lines: new NdjsonLines(bytes) }
+}
+
+/** Throws ApiError for another encoding. */
+function isGzipped(requestHeaders: HttpRequest['headers']): boolean {
+  const encoding = (requestHeaders['content-encoding'] ?? 'identity').toLowerCase()
+  if (encoding === 'identity') return false
+  if (encoding === 'gzip' || encoding === 'x-gzip') return true
+  const headers = { 'accept-encoding': 'gzip' }
+  throw new ApiError('UNSUPPORTED_MEDIA_TYPE', 'the only supported content-encoding is gzip', { headers })
 }
 
 /** The caller is authorized by now, so no unverified body is ever decompressed. */
-function decodedBody(body: PostedBody, bytesMax: number): Uint8Array {
-  const encoding = (body.headers['content-encoding'] ?? 'identity').toLowerCase()
-  if (encoding === 'identity') return body.bytes
-  if (encoding !== 'gzip' && encoding !== 'x-gzip') {
-    const headers = { 'accept-encoding': 'gzip' }
-    throw new ApiError('UNSUPPORTED_MEDIA_TYPE', 'the only supported content-encoding is gzip', { headers })
-  }
+async function gunzippedBody(body: PostedBody, bytesMax: number, timers: Timers): Promise<Uint8Array> {
   // Memory is claimed before it is used. The size in the trailer is a guess: it may be false, or that of the last member.
   const guess =
     body.bytes.length < GZIP_SIZE_BYTES ? 0 : Buffer.from(body.bytes.subarray(-GZIP_SIZE_BYTES)).readUInt32LE()
   for (const bytes of guess < bytesMax ? [guess, bytesMax] : [bytesMax]) {
     hold(body, bytes)
+    // That may have collected garbage.
+    if (bytes >= LONG_STEP_BYTES) await restAfterLongStep(timers)
     const result = decompress('gzip', body.bytes, bytes)
     if (result.kind === 'ok') return result.bytes
     if (result.kind === 'corrupt') throw bad(`the body can't be decompressed: ${result.message}`)

@@ -73,7 +73,7 @@ export class RequestBodies {
       let whole: Buffer | undefined
       const keep = (chunk: Buffer): void => {
         if (whole === undefined && bytes > CHUNKED_BYTES_MAX && Number(length) <= bytesMax) {
-          this.#collector.makeRoomFor(Number(length))
+          this.#collector.makeRoomFor(Number(length), this.#heldBytes)
           // The operating system provides its pages only as they are written.
           whole = Buffer.allocUnsafeSlow(Number(length))
           let at = 0
@@ -115,10 +115,11 @@ export class RequestBodies {
   /** See `HttpRequest.hold`. A request that is alone may hold any amount, so that it can always succeed. */
   hold(request: IncomingMessage, path: string, bytes: number): boolean {
     const charged = bytes - HTTP_BODY_BYTES_MAX
+    const heldBytes = this.#heldBytes
     const isHeld =
       charged <= (this.#held.get(request) ?? 0) ||
       this.#hold(request, charged, Math.max(charged, this.rulesOf(path).bytesMax))
-    if (isHeld) this.#collector.makeRoomFor(bytes)
+    if (isHeld) this.#collector.makeRoomFor(bytes, heldBytes)
     return isHeld
   }
 

@@ -13,7 +13,6 @@ import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { isWebhookPrincipal } from '#foundation/security/identity/principal.ts'
 import { activeFeatureLevelOf, type TopicImage } from '#kafka/controller/metadata/metadata-image.ts'
 import type { HttpRequest } from '#foundation/env/http.ts'
-import { Turns } from '#foundation/env/turns.ts'
 import { contentBytes } from '#foundation/records/content-bytes.ts'
 import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
 import {
@@ -64,7 +63,7 @@ export const postEventHandlers: Handlers<typeof postEventOperations> = {
     const parameters = isSigned
       ? await pinnedParameters(context, image, { ...query, cloudEvents: isMappedCloudEvent(body.headers) })
       : query
-    const { events, bytes } = await postedEventsOf(body, parameters, target, new Turns(context.timers))
+    const { events, bytes } = await postedEventsOf(body, parameters, target, context.timers)
     meter.expanded(bytes - body.bytes.length)
     const { readOnly } = context.kafka
     // The producer refuses a record for any topic id but the one that it knows.
