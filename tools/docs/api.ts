@@ -93,7 +93,7 @@ const intro = [
   'by name, and `...Type` stands for all fields of that [type](#schemas). A range after `string` is its length in characters.',
   '',
   'A POST without fields takes the body `{}`, and an operation without a response returns status 204. A response omits an optional',
-  "field that has nothing to report, and its times are milliseconds since 1970. A figure that is not known is null, as a partition's",
+  "field that has nothing to report, and its times are milliseconds since 1970. What is unknown or absent is null, as a partition's",
   'offsets and sizes are if its leader did not respond.',
 ].join('\n')
 
@@ -280,7 +280,7 @@ const NULL_WITHOUT_LEADER =
   /(; n|\. N|\. The \w+ is n)ull if (the|a)( partition)? leader did not respond\.$|^Null if the leader did not respond\.$/
 /** And the unit of a point in time, and what else null means. */
 const SINCE_1970 = /, in milliseconds since 1970(?=[.;])|^Milliseconds since 1970\.$/
-const NULL_IF_UNKNOWN = /(; n|\. N)ull if unknown\.$/
+const NULL_IF_UNKNOWN = /(; n|\. N)ull if (unknown|(there (is|are|was) none)( yet)?)\.$/
 /** And what `total` counts beside a page. */
 const TOTAL_OF_PAGES = /^The number of [\w ]+ on all pages\.$/
 const BASE_FIELDS_MIN = 4
@@ -368,8 +368,8 @@ function brief(schema: JsonSchema): string {
   if (schema.const !== undefined) return String(schema.const)
   if (schema.$ref !== undefined) return describeAcceptedValues(schema)
   if (schema.properties !== undefined) {
-    const inner = Object.entries(schema.properties).map(([name, field]) => `${name}: ${brief(field)}`)
-    return `{ ${inner.join(', ')} }`
+    const inner = Object.entries(schema.properties).map(([name, field]) => `  ${name}: ${brief(field)}`)
+    return `{ ${withoutRepeatedTypes(inner).join(',').trim().replaceAll('  ', ' ')} }`
   }
   if (schema.type === 'object') return 'map'
   if (schema.type === 'integer') return 'number'

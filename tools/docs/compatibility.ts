@@ -20,11 +20,11 @@ export function compatibilityPage(): string {
     furtherReading,
     '## APIs',
     markdownTable(
-      ['key', 'API', 'versions'],
-      apis.map(({ key, name, minVersion, maxVersion, advertisedMinVersion }) => {
+      ['API', 'versions'],
+      apis.map(({ name, minVersion, maxVersion, advertisedMinVersion }) => {
         const served = minVersion === maxVersion ? String(minVersion) : `${minVersion}–${maxVersion}`
         const rejected = `${advertisedMinVersion}–${minVersion - 1} are advertised but rejected`
-        return [String(key), name, advertisedMinVersion < minVersion ? `${served}; ${rejected}` : served]
+        return [name, advertisedMinVersion < minVersion ? `${served}; ${rejected}` : served]
       }),
     ),
     '## Unsupported APIs',

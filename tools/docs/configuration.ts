@@ -47,13 +47,12 @@ export function configurationPage(): string {
 }
 
 const intro = [
-  'A node takes its settings from flags, from the environment and from a file (`--config chronik.toml` or `CHRONIK_CONFIG`). Flags',
-  'override the environment, the environment overrides the file, and the file overrides the defaults. An unknown name, an invalid value',
+  'A node takes its settings from flags, the environment and a file (`--config chronik.toml` or `CHRONIK_CONFIG`), in that',
+  'order of precedence. An unknown name, an invalid value',
   'or a value that would have no effect is rejected with the reason. Where a table gives no values, a setting takes text, or',
   '`true` and `false` if its default is one of these.',
   '',
   '- **Flags**: `--set` gives any setting by name, as in `--set log.retention.hours=24`.',
-  '  The tables show the settings with a flag of their own.',
   '- **Environment**: the variable of a setting is `CHRONIK_` followed by the name of the setting in upper case, with underscores for',
   '  dots: `CHRONIK_LOG_RETENTION_HOURS`. A leading `chronik.` is not repeated: `CHRONIK_MEMORY_BYTES`. The tables show the exceptions.',
   '  With `CHRONIK_KAFKA_ENV=true`, a node also reads',
@@ -64,17 +63,15 @@ const intro = [
   '  A list is an array, as in this example of [several listeners](../operations/tls.md#listeners).',
 ].join('\n')
 
-const topicsIntro = [
-  'Topic configs are set when a topic is created, and can be changed later. A topic without an override uses the broker default, whose',
-  'name is in the last column of the table. A broker default is set like any other broker config, and can also be changed at runtime.',
-].join('\n')
+const topicsIntro =
+  'A topic without an override uses the broker config in the last column. Both can be changed at runtime.'
 
 const groupsIntro = [
   'Group configs apply to groups of the consumer protocol, share groups and streams groups; the members of a classic group bring their own',
-  'settings. Group configs belong to a group id. They can be set before the group exists, take effect at once, and remain when the group',
-  'is deleted. Set them with `chronik group alter GROUP --config NAME=VALUE`, or with `kafka-configs.sh --entity-type groups`.',
+  'settings. They can be set before the group exists, take effect at once, and remain when the group',
+  'is deleted. Set them with `chronik group alter GROUP --config NAME=VALUE`.',
   '',
-  'Where the last column names a broker config, that config is the default, and the broker configs with `min.` and `max.` in their names',
+  'If a broker config has the same name after `group.`, it is the default, and those with `min.` and `max.` in their names',
   'are the bounds. A value outside the bounds is rejected. If the bounds change later, the nearest value within them applies.',
 ].join('\n')
 
@@ -137,7 +134,7 @@ function topicsTable(): string {
 
 function groupsTable(): string {
   return markdownTable(
-    ['name', 'default', 'values', 'meaning', 'broker default'],
+    ['name', 'default', 'values', 'meaning'],
     Object.entries(groupConfigs).map(([name, definition]) => {
       const bounds = GROUP_CONFIG_BOUNDS.get(name)
       const [min, max] = [bounds?.min, bounds?.max].map((bound) => bound && brokerConfigs[bound].default)
@@ -145,11 +142,18 @@ function groupsTable(): string {
         `\`${name}\``,
         defaultOf(definition),
         bounds === undefined ? valuesOf(definition) : `${min ?? 0}…${max ?? ''}`,
-        meaningOf(definition),
-        definition.synonyms.map((synonym) => `\`${synonym.name}\``).join(', '),
+        meaningOf(definition) + brokerDefaultOf(name, definition),
       ]
     }),
   )
+}
+
+/** Says where a group config's default comes from, unless the introduction's rule does. */
+function brokerDefaultOf(name: string, { synonyms }: AnyConfigDefinition): string {
+  return synonyms
+    .filter((synonym) => synonym.name !== `group.${name}`)
+    .map((synonym) => ` Its default is the broker's \`${synonym.name}\`.`)
+    .join('')
 }
 
 function groupBoundsTable(rows: readonly Setting[]): string {

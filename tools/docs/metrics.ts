@@ -22,7 +22,7 @@ export async function metricsPage(): Promise<string> {
         `\`${name}\``,
         type,
         labels.map((label) => `\`${label}\``).join(', '),
-        `${help.replace(/: 1 or 0| \(1 or 0\)/, '')}.`,
+        meaningOf(help),
       ]),
     ),
     `Histogram buckets: ${boundsOf(SECONDS_BUCKETS)} seconds; ${boundsOf(BYTES_BUCKETS)} bytes.`,
@@ -36,13 +36,17 @@ const intro = [
   '[security reference](security.md#metrics) says who may read the metrics.',
   '',
   '- Units are seconds and bytes. Counters end with `_total` and start at 0 when the process starts.',
-  '- A node reports metrics for every partition of which it holds a replica, so each partition appears once per replica. Values that',
-  '  only the leader knows, such as the ISR size, are reported only by the leader.',
-  '- Consumer lag is reported by the coordinator of the group, for every partition in which the group has a committed',
-  '  offset, whichever nodes hold that partition. A node exports at most `chronik.metrics.group.series.max` series for groups.',
+  '- Each replica reports the metrics of its partition, and the coordinator those of a group.',
+  '- *Leader* marks a metric that covers the partitions which the node leads, and *Controller* one that only the controller reports.',
   '- "Whether" means 1 or 0.',
   '- Time series that have no value yet are omitted.',
 ].join('\n')
+
+/** A metric's help, with the clauses that many share replaced by the introduction's marks. */
+const meaningOf = (help: string): string =>
+  `${help.replace(/: 1 or 0| \(1 or 0\)/, '')}.`
+    .replace(/,? (among|for|in) the partitions that this node leads\.$/, '. *Leader.*')
+    .replace(/; (reported by|only on) the controller\.$/, '. *Controller.*')
 
 function boundsOf({ bounds, shown }: HistogramBuckets): string {
   const text = (i: number | undefined): string => String(bounds[i ?? 0])

@@ -50,27 +50,21 @@ export const processSettings = {
     default: 'offered',
     values: ['offered', 'required'],
     documentation:
-      'With offered, the HTTP port accepts plain HTTP, and HTTPS if the node has a certificate; other machines can ' +
-      'then authenticate only over HTTPS. With required, it accepts only HTTPS. Its own TLS settings are named ' +
-      'listener.name.http.ssl.…',
+      'Whether the HTTP port offers HTTPS beside plain HTTP, if the node has a certificate, or requires it. Its ' +
+      'own TLS settings are named listener.name.http.ssl.…',
   }),
   'http.metrics': enumConfig({
     default: 'auto',
     values: ['auto', 'all', 'rights'],
     documentation:
       'Who may read /metrics. With all, anyone who can reach the port. With rights, only callers with Describe on ' +
-      'the cluster. With auto, a node uses rights if it has an authorizer, an HTTP token, or a listener that ' +
-      'authenticates its clients.',
+      'the cluster. `auto` means rights if the node authenticates or authorizes any caller.',
   }),
   'http.token.file': stringConfig({
     default: '',
     documentation: 'A file with a bearer token that callers of /api/v1 must send, unless they authenticate as a user.',
   }),
-  'first.user.file': stringConfig({
-    default: '',
-    documentation:
-      'A file with the first user, as name:password. It is created only in a cluster that has never had a user.',
-  }),
+  'first.user.file': stringConfig({ default: '', documentation: 'A file with the first user, as name:password.' }),
   'chaos.reports.dir': stringConfig({
     default: '',
     documentation: 'The directory from which the console reads the reports of `chronik chaos`.',
@@ -101,9 +95,9 @@ export const processSettings = {
     default: [],
     importance: 'high',
     documentation:
-      'The nodes that found the cluster, as id@host:port, including this one; use the same list on each of them, and ' +
-      'keep it when nodes join or leave. With join, a node that is not listed joins instead. A host name is resolved ' +
-      'for each connection.',
+      'The nodes that found the cluster, as id@host:port, including this one; the same on each, even after nodes ' +
+      'join or leave. With join, a node that is not listed joins instead. A host name is resolved for each ' +
+      'connection.',
   }),
   'cluster.secret.file': stringConfig({
     default: '',
@@ -126,8 +120,8 @@ export const processSettings = {
     min: 0,
     max: 65_000,
     documentation:
-      'The port of the Kafka listener if listeners is not set; HTTP uses the next port if http is not set, or with ' +
-      'shards the port after those of all shards. With 0, the Kafka port is 9092 and the HTTP port is 6092.',
+      "The Kafka port, unless listeners is set. HTTP uses the port after the last shard's, unless http is set. " +
+      'With 0, they are 9092 and 6092.',
   }),
   'logging.level': enumConfig({
     default: 'info',

@@ -33,8 +33,7 @@ export const authorizationConfigs = {
     values: ['current', ...ACL_REACHES],
     dynamic: 'cluster-wide',
     documentation:
-      'What ACLs deny beyond what they name. With direct, nothing. With copies, a denial also covers the copies of ' +
-      "a topic or subject. With strict, a group's Deny also covers credentials without that group. With current, " +
-      'or if the config is deleted, the cluster keeps its reach, which is strict unless another was set.',
+      'What a Deny covers beyond what it names: nothing (direct), the copies of a topic or subject, or those and ' +
+      'credentials without the denied group (strict). With current, the cluster keeps its reach, by default strict.',
   }),
 }

@@ -10,9 +10,7 @@ export const balanceConfigs = {
   'chronik.balance.enable': booleanConfig({
     default: false,
     dynamic: 'cluster-wide',
-    documentation:
-      'Whether the controller balances replicas and preferred leaders continuously, as "chronik cluster balance ' +
-      '--execute" does once.',
+    documentation: 'Whether the controller balances replicas and preferred leaders continuously.',
   }),
   'chronik.balance.interval.ms': longConfig({
     default: 300_000,
@@ -42,9 +40,8 @@ export const balanceConfigs = {
     min: -1,
     dynamic: 'cluster-wide',
     documentation:
-      'How long a node may be down before the controller rebuilds its replicas on other nodes; -1 for never. Drained ' +
-      'nodes are exempt, and nothing is replaced while more than one node and more than a fifth of the nodes are ' +
-      'down.',
+      'How long a node may be down before the controller rebuilds its replicas on other nodes; -1 for never. ' +
+      'Nothing is replaced while more than one node and more than a fifth of the nodes are down.',
     refuse: (ms) =>
       ms >= 0 && ms < REPLACE_AFTER_MS_MIN
         ? `give at least ${REPLACE_AFTER_MS_MIN}, so that a restart moves nothing, or -1 for never`

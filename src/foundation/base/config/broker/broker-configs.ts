@@ -111,7 +111,7 @@ export const brokerConfigs = {
     default: false,
     documentation:
       'Whether a new topic with replication factor 2 gets three replicas instead, if the cluster has at least ' +
-      'three machines. Manual assignments and existing topics are not changed. Set it on every node.',
+      'three machines. Manual assignments are exempt. Set it on every node.',
   }),
   'replica.lag.time.max.ms': longConfig({
     default: 30_000,
@@ -285,8 +285,8 @@ export const brokerConfigs = {
     min: -1,
     importance: 'high',
     documentation:
-      'The memory budget, from which the sizes of caches, buffers and client state derive. The shards of a machine ' +
-      "split it evenly. With -1, it is three quarters of the container's memory limit, or of the machine's memory.",
+      "The memory budget for caches, buffers and client state. With -1, it is three quarters of the container's " +
+      "memory limit, or of the machine's memory.",
     refuse: (bytes) =>
       bytes === -1 || bytes >= MEMORY_BUDGET_BYTES_MIN
         ? undefined
@@ -338,8 +338,8 @@ export const brokerConfigs = {
     min: 1,
     max: 1_000_000,
     documentation:
-      "The maximum number of partitions in the cluster. A node's memory budget also limits the replicas that new " +
-      'partitions may add to it, unless this config is set to a higher value on that node.',
+      "The maximum number of partitions in the cluster. A node's memory budget also limits its replicas, unless " +
+      'this config is set higher.',
   }),
   'metadata.log.max.record.bytes.between.snapshots': longConfig({
     default: 20 * MIB,
@@ -364,22 +364,19 @@ export const brokerConfigs = {
   'chronik.health.demotion.enable': booleanConfig({
     default: true,
     documentation:
-      'Whether a node that is much slower than its peers, or keeps failing, gives up its leaderships and reports itself as not ' +
-      'ready. With false, the cause is still reported, and a node with stale metadata still refuses clients.',
+      'Whether a slow or failing node is demoted. With false, the cause is still reported, and a node with stale ' +
+      'metadata still refuses clients.',
   }),
   'chronik.health.link.latency.ms': intConfig({
     default: 100,
     min: 1,
     documentation:
-      "The round-trip time to most other nodes from which a node is demoted, if it is also five times its peers'. Raise it on a " +
-      'node that is meant to be far from the others.',
+      "The round-trip time to most other nodes from which a node is demoted, if it is also five times its peers'.",
   }),
   'chronik.stall.threshold.ms': intConfig({
     default: 100,
     min: 1,
-    documentation:
-      'The duration from which an event loop delay, a journal fsync or a produce, commit or acknowledgement ' +
-      'request counts as a stall.',
+    documentation: 'The duration from which the flight recorder counts a delay as a stall.',
   }),
   'chronik.stop.wait.ms': intConfig({
     default: 0,
@@ -427,8 +424,8 @@ export const brokerConfigs = {
     default: 60_000,
     min: 0,
     documentation:
-      'The maximum number of series that this node exports for groups: three for each group, and one for each committed offset. ' +
-      'Groups with members are exported first, and then those that committed last.',
+      'The maximum number of series that this node exports for groups: three for each group, and one for each ' +
+      'committed offset.',
   }),
 }
 

@@ -7,9 +7,7 @@ export const foundingConfigs = {
   'chronik.founding': enumConfig({
     default: 'allowed',
     values: ['allowed', 'never'],
-    documentation:
-      'Whether this node may found a new cluster if its data directory is empty. With `never`, it waits for the ' +
-      'members of its cluster instead, and a standalone node refuses to start.',
+    documentation: 'Whether this node may found a new cluster if its data directory is empty.',
   }),
   'chronik.founding.marker.file': stringConfig({
     default: '',

@@ -31,9 +31,7 @@ export const reassignmentConfigs = {
     min: 1,
     max: 1000,
     dynamic: 'cluster-wide',
-    documentation:
-      'The maximum number of partitions that move to or from one node at a time. Further reassignments wait for ' +
-      'their turn.',
+    documentation: 'The maximum number of partitions that move to or from one node at a time.',
   }),
 }
 

@@ -86,8 +86,8 @@ const payloadValidation = (field: string) =>
     default: 'off',
     values: ['off', 'warn', 'reject'],
     documentation:
-      `Whether the broker checks each ${field} against its schema. With warn, it stores every record and counts the ` +
-      `invalid ones. With reject, an invalid ${field} fails its batch. A null ${field} is valid.`,
+      `Whether the broker checks each ${field} against its schema. With warn, it counts the invalid ones. With ` +
+      `reject, an invalid ${field} fails its batch. A null ${field} is valid.`,
   })
 
 const strategy = (field: 'key' | 'value') =>

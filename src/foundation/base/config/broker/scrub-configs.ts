@@ -10,8 +10,8 @@ export const scrubConfigs = {
     refuse: (value) =>
       value === -1 || value >= 1000 ? undefined : 'give at least 1000, or -1 to turn scheduled scrubs off',
     documentation:
-      'Each node verifies all of its stored data at least once in this time, and repairs what is damaged. With -1, ' +
-      'only `chronik cluster scrub` starts a scrub.',
+      'Each node scrubs all of its data at least once in this time. With -1, only `chronik cluster scrub` starts a ' +
+      'scrub.',
   }),
   'chronik.scrub.max.bytes.per.second': longConfig({
     default: 32 * 1024 * 1024,

@@ -50,7 +50,7 @@ export const azureConfigs = {
   }),
   'chronik.azure.authority.host': stringConfig({
     default: 'https://login.microsoftonline.com',
-    documentation: 'For workload identity: the URL of Microsoft Entra ID, which differs in the national clouds.',
+    documentation: 'For workload identity: the URL of Microsoft Entra ID.',
     refuse: (address) => (address.startsWith('https://') ? endpointProblem(address) : 'give https://host'),
   }),
   'chronik.azure.proxy.enable': booleanConfig({

@@ -62,8 +62,8 @@ export const objectStoreConfigs = {
   'chronik.s3.credentials.url': stringConfig({
     default: '',
     documentation:
-      'The URL of an endpoint that issues temporary credentials: EC2 instance metadata, an ECS task role or EKS ' +
-      'Pod Identity. If it ends with a slash, the node first asks it for the name of the role.',
+      'The URL of an endpoint that issues temporary credentials. If it ends with a slash, the node first asks it ' +
+      'for the name of the role.',
     refuse: (address) => webAddressProblem(address, 'http://host/path'),
   }),
   'chronik.s3.credentials.token.file': stringConfig({

@@ -10,8 +10,8 @@ export const tieredReadConfigs = {
     min: 1,
     dynamic: 'cluster-wide',
     documentation:
-      'The maximum time that a fetch waits for tiered storage. The response then has the data that is ready, and the ' +
-      'client fetches again. A fetch that has no records yet also waits for its own maximum wait.',
+      'The maximum time that a fetch waits for tiered storage. One without any records also waits for its own ' +
+      'maximum wait.',
   }),
   'remote.list.offsets.request.timeout.ms': longConfig({
     default: 30_000,

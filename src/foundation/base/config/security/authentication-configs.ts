@@ -125,9 +125,7 @@ export const saslConfigs = {
   }),
   'chronik.oauth.groups.required': booleanConfig({
     default: false,
-    documentation:
-      "Whether a token without the groups claim is refused. Otherwise its user gets every group's Deny ACLs, " +
-      'except where an ACL allows that user by name.',
+    documentation: 'Whether a token without the groups claim is refused.',
   }),
   [PRINCIPAL_PREFIX_CONFIG]: stringConfig({
     default: '',

@@ -50,8 +50,7 @@ export const httpLoginConfigs = {
   'http.oidc.client.id': stringConfig({
     default: '',
     documentation:
-      "The console's client id at the identity provider of http.oauth.listener. It turns on the login through " +
-      'OpenID Connect.',
+      "The console's client id at the identity provider of http.oauth.listener. It turns on single sign-on.",
   }),
   'http.oidc.client.secret.file': stringConfig({
     default: '',
@@ -69,9 +68,8 @@ export const httpLoginConfigs = {
     default: 'access',
     values: ['access', 'id'],
     documentation:
-      "The token from which the console's login takes the user and the groups. Choose `id` if the provider's access " +
-      'tokens are not JWTs, as with Google. Everybody who can log in to the client is then authenticated, whatever ' +
-      'the audience.',
+      "The token from which the console's login takes the user and the groups. With `id`, everybody who can log in " +
+      'to the client is authenticated, whatever the audience.',
   }),
   'http.oidc.redirect.url': stringConfig({
     default: '',

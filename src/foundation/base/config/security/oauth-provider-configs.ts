@@ -45,9 +45,7 @@ export const oauthProviderConfigs = {
   }),
   'chronik.oauth.application.marker': stringConfig({
     default: '',
-    documentation:
-      "A claim that applications' own tokens have, and people's tokens never, as NAME or NAME=VALUE. Without a " +
-      "marker, a token is an application's own if its subject is its client id, or if Microsoft Entra ID marks it so.",
+    documentation: "A claim that applications' own tokens have, and people's tokens never, as NAME or NAME=VALUE.",
     refuse: (marker) => (/^([^=\s]+(=\S.*)?)?$/.test(marker) ? undefined : 'give NAME or NAME=VALUE'),
   }),
   'chronik.oauth.groups.separator': enumConfig({
@@ -72,9 +70,8 @@ export const oauthProviderConfigs = {
   [SHARED_NAMES_CONFIG]: listConfig({
     default: [],
     documentation:
-      'Without chronik.oauth.principal.prefix, a node with ACLs refuses a token whose user is a superuser, has a ' +
-      "password, or is ANONYMOUS, and one whose user or group begins with another listener's prefix. This list has " +
-      'the user and group names that the provider may use nevertheless. With `*`, it may use all.',
+      'The names that a token may use without chronik.oauth.principal.prefix, although a superuser, a user with a ' +
+      "password or ANONYMOUS has them, or they begin with another listener's prefix. `*` allows all.",
   }),
 }
 

@@ -11,8 +11,7 @@ export const deletionProtectionConfigs = {
     default: false,
     documentation:
       'Whether the cluster refuses to delete the topic or its records, and any change of configs that would delete ' +
-      'more. Retention and compaction go on. To remove the protection, set it to false, and change nothing else in ' +
-      'that request.',
+      'more. Only setting it to false, alone, removes the protection.',
   }),
   [PROTECTED_DEFAULTS_CONFIG]: stringConfig({
     default: '',

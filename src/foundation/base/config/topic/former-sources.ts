@@ -12,9 +12,9 @@ export const formerSourcesConfigs = {
   [FORMER_SOURCES_CONFIG]: stringConfig({
     default: '',
     documentation:
-      'The topics, separated by commas, whose Deny ACLs still cover this topic, because it may have copies of their ' +
-      'records. The cluster adds a queue that has ACLs when it is deleted, or stops using this dead-letter topic. ' +
-      'Delete the config to end that cover.',
+      'The topics, separated by commas, whose Deny ACLs still cover this topic, because it may have copies of ' +
+      'their records. The cluster adds a queue that has ACLs when it is deleted, or stops using this dead-letter ' +
+      'topic.',
   }),
 }
 

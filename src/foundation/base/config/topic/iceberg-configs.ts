@@ -16,8 +16,8 @@ export const icebergTopicConfigs = {
     default: 'off',
     values: ['off', 'raw', 'schema'],
     documentation:
-      'Whether the topic is copied into an Apache Iceberg table, with one row for each committed record. With raw, ' +
-      "keys and values are binary columns. With schema, the value's fields are columns too.",
+      'Whether the topic is copied into an Apache Iceberg table, with one row for each committed record. With ' +
+      "schema, the value's fields are columns too.",
   }),
   'chronik.iceberg.commit.ms': longConfig({
     default: 60_000,
@@ -34,8 +34,7 @@ export const icebergTopicConfigs = {
     default: DAY_MS,
     min: 0,
     documentation:
-      "How much longer retention and compaction keep records that the topic's Iceberg table does not have yet. They " +
-      'do not wait while a disk is full.',
+      "How much longer retention and compaction keep records that the topic's Iceberg table does not have yet.",
   }),
   'chronik.iceberg.retention.ms': longConfig({
     default: -1,

@@ -9,8 +9,8 @@ export const orderingTopicConfigs = {
     default: 'none',
     values: ['none', 'key'],
     documentation:
-      'With `key`, a share group gets a record only after it has finished every earlier record with that key in ' +
-      "the partition. Such a topic can't be compacted or get further partitions.",
+      'With `key`, a share group gets a record only after it has finished every earlier one with that key in the ' +
+      'partition.',
   }),
 }
 

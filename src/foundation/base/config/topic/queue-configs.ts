@@ -16,9 +16,8 @@ export const queueTopicConfigs = {
   'chronik.queue.enable': booleanConfig({
     default: false,
     documentation:
-      'Whether the topic is a job queue. By default, its share groups start at the first record, skip aborted ' +
-      'transactions, retry with a back-off, and write dead letters. Retention deletes only the records that every ' +
-      'share group has finished.',
+      'Whether the topic is a job queue. Its share groups then get retries and dead letters, and retention keeps ' +
+      'unfinished jobs.',
   }),
   'chronik.queue.paused': booleanConfig({
     default: false,

@@ -18,9 +18,7 @@ export const scheduleTopicConfigs = {
   }),
   'chronik.schedule.paused': booleanConfig({
     default: false,
-    documentation:
-      'Whether a schedule topic holds back its due schedules. It still accepts schedules and cancellations. ' +
-      '`chronik restore` sets it.',
+    documentation: 'Whether a schedule topic holds back its due schedules. `chronik restore` sets it.',
   }),
   'chronik.schedule.delay.max.ms': longConfig({
     default: 366 * DAY_MS,

@@ -83,8 +83,7 @@ export const topicConfigs = {
   'errors.deadletterqueue.group.enable': booleanConfig({
     default: false,
     documentation:
-      'Whether share groups may use this topic as their dead-letter topic. Such a topic inherits neither a ' +
-      'retention limit nor compaction from the brokers.',
+      'Whether share groups may use this topic for dead letters. It then inherits no retention limit or compaction.',
   }),
   'file.delete.delay.ms': longConfig({
     default: 60_000,

@@ -40,7 +40,7 @@ export const webhookTopicConfigs = {
     refuse: webhookParametersProblem,
     documentation:
       'The key and headers of signed posts, as a query string such as `keyPointer=/customer`, or `none`. If it is ' +
-      'empty, the next signed post sets it from its URL.',
+      'empty, the next signed post sets it.',
   }),
   'chronik.webhook.deduplication.ms': longConfig({
     default: 0,

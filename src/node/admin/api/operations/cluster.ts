@@ -123,7 +123,7 @@ const node = namedSchema(
     nodeId: nodeIdOrPartitionField(),
     rack: z.nullable(z.string()),
     machine: withDescription(
-      'The machine of the node, named by the node id of its first shard; absent if no node of the cluster is a shard.',
+      "Its machine, named by its first shard's id; absent without shards.",
       z.optional(z.string()),
     ),
     up: withDescription(

@@ -18,10 +18,7 @@ export const DEAD_LETTERS_SHOWN_MAX = 50
 export const DEAD_LETTER_COUNT_MS_MAX = 2_000
 export const REDRIVE_MS_MAX = 10_000
 
-const from = withDescription(
-  "The dead-letter topic; by default, the group's `errors.deadletterqueue.topic.name`.",
-  z.optional(textField()),
-)
+const from = withDescription("The dead-letter topic; by default, the group's.", z.optional(textField()))
 
 const conditions = (description: string) =>
   withDescription(description, z.optional(z.array(textField(1000)).check(z.maxLength(10))))

@@ -22,10 +22,7 @@ const tableRow = namedSchema(
     name: z.string(),
     // With `raw`, keys and values are binary columns. With `schema`, the value's fields are columns too.
     mode: z.enum(['off', 'raw', 'schema']),
-    state: withDescription(
-      '`waiting` without a writer; `blocked` while the writer retries; `stopped` if the table needs an operator.',
-      z.enum(ICEBERG_STATES),
-    ),
+    state: withDescription('See `problem`.', z.enum(ICEBERG_STATES)),
     problem: withDescription(
       'Why the table is waiting, blocked or stopped.',
       z.nullable(z.strictObject({ kind: z.string(), message: z.string(), remedy: z.string() })),

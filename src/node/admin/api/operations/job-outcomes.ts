@@ -9,7 +9,7 @@ import type { Operation } from '../operation.ts'
 
 const STATES = ['waiting', 'active', 'delayed', 'completed', 'failed'] as const
 const optionalInteger = (description: string) => withDescription(description, z.optional(integerField(-1)))
-const group = withDescription("The workers' share group; by default, the queue's name.", z.optional(textField(1000)))
+const group = withDescription("By default, the queue's name.", z.optional(textField(1000)))
 
 const summaryFields = {
   id: z.string(),

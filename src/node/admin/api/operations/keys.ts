@@ -26,9 +26,9 @@ export const keyOperations = {
         "Asks only the partition that Java's default partitioner chooses.",
         z.optional(z.enum(['murmur2'])),
       ),
-      stale: flagField('With `true`, the leader neither confirms its leadership nor waits for open transactions.'),
-      base64: flagField('With `true`, the key is given in base64.'),
-      keyFormat: primitiveFormatField("Encodes the key as one of Kafka's standard serializers does."),
+      stale: flagField('The leader neither confirms its leadership nor waits for open transactions.'),
+      base64: flagField('The key is given in base64.'),
+      keyFormat: primitiveFormatField('Encodes the key.'),
       keySchema: withDescription(
         'A subject whose schema encodes the key, which is then JSON. By default, a key that is not found as text is ' +
           'encoded with the subject `TOPIC-key`, if that exists.',

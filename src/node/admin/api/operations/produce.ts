@@ -25,8 +25,8 @@ export const encodingFields = {
     z.optional(textField(1000)),
   ),
   valueFormat: primitiveFormatField(
-    "Encodes the value as one of Kafka's standard serializers does. With `string`, it is written as it is. " +
-      'Text with neither a schema nor a format is refused if the registry has the subject `TOPIC-value`.',
+    'Encodes the value. Text with neither a schema nor a format is refused if the registry has the subject ' +
+      '`TOPIC-value`.',
   ),
   keySchema: withDescription('As `valueSchema`. A string key needs no quotes.', z.optional(textField(1000))),
   keyVersion: withDescription('As `valueVersion`.', z.optional(integerField(1))),
@@ -98,7 +98,8 @@ export const produceOperations = {
       'Its status is 504 if an outcome is unknown, and 503 if a retry could store more. Send only the records that failed again.',
       `The stored records of a partition keep their order. ${SIZES}`,
       '',
-      'A key, value or header value is a string, `{"base64": "…"}`, `{"text": "…"}` or null. Give a JSON value as a string, which is',
+      'A key, value or header value is a string, `{"base64": "…"}`, `{"text": "…"}` or null. Give JSON as a ' +
+        'string, which is',
       'stored byte for byte, so that 64-bit numbers stay exact.',
     ].join('\n'),
     body: z.strictObject({

@@ -86,13 +86,11 @@ export const queueOperations = {
       '`unknown`, 503 if any is `unavailable`, and else 409.',
     ].join('\n'),
     body: z.strictObject({
-      accept: receipts('Receipts of records that are done.'),
-      release: receipts('Receipts of records to deliver again.'),
-      reject: receipts('Receipts of records that can never be processed. They go to the dead-letter topic, if any.'),
-      renew: receipts('Receipts of records whose lock starts again. The receipts stay valid.'),
-      handBack: receipts(
-        'Receipts of records that were not tried. They are available again at once, and keep the attempt.',
-      ),
+      accept: receipts('Records that are done.'),
+      release: receipts('Records to deliver again.'),
+      reject: receipts('Records that can never be processed.'),
+      renew: receipts('Records whose lock starts again, with the same receipt.'),
+      handBack: receipts('Records that were not tried, and keep the attempt.'),
       results: withDescription(
         'By receipt: the result of an accepted job, as any JSON value. The queue needs `chronik.queue.results=true`. ' +
           `Above ${INLINE_RESULT_BYTES_MAX} bytes, a result also needs Write on the queue's events topic.`,

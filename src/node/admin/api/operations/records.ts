@@ -48,7 +48,7 @@ const decoded = namedSchema(
     id: withDescription('The schema id that the record names.', z.optional(integerField())),
     guid: withDescription('The schema GUID that the record names instead of an id.', z.optional(z.string())),
     type: z.optional(z.enum(['AVRO', 'PROTOBUF', 'JSON'])),
-    format: primitiveFormatField('The format that was asked for, instead of a schema.'),
+    format: primitiveFormatField('Given instead of a schema.'),
     subject: withDescription('A subject that has the schema.', z.optional(z.string())),
     version: z.optional(integerField()),
     message: withDescription('The full name of the Protobuf message.', z.optional(z.string())),
@@ -172,9 +172,8 @@ export const recordOperations = {
         z.optional(z.string()),
       ),
       jsonPath: withDescription(
-        'Only records whose value is JSON and has a field at this path, such as `order.id`, `items[0].sku`, `["name.with.dots"]`. ' +
-          'The path `.` is the whole value, even if it is plain text. Without `jsonValue`, it may be a condition such as `total>100`, ' +
-          'with `=`, `!=`, or for numbers `<`, `<=`, `>`, `>=`.',
+        'Only records whose JSON value has a field at this path, such as `order.id`. Without `jsonValue`, it may ' +
+          'be [a condition](consume.md#selecting-records), such as `total>100`.',
         z.optional(textField(1000)),
       ),
       jsonValue: withDescription(
@@ -187,14 +186,12 @@ export const recordOperations = {
         z.optional(z.enum(['value', 'key'])),
       ),
       decode: withDescription(
-        'With `true`, a key or value that names a schema of the registry also comes as `keyDecoded` or ' +
-          '`valueDecoded`, and the filters apply to its JSON. That needs Read on a subject of the schema, and on its ' +
-          'references.',
+        'A key or value that names a schema of the registry also comes as `keyDecoded` or `valueDecoded`, and the ' +
+          'filters apply to its JSON. That needs Read on a subject of the schema, and on its references.',
         z.optional(z.enum(['true', 'false'])),
       ),
       keyFormat: primitiveFormatField(
-        "Decodes keys that one of Kafka's standard serializers wrote, as `keyDecoded`, instead of using the registry. The filters " +
-          'apply to the result. With `string`, keys are not decoded.',
+        'Decodes the keys, for the filters and `keyDecoded`, instead of using the registry.',
       ),
       valueFormat: primitiveFormatField('The same for values.'),
       // The fields that name the schema of Protobuf records without a schema id.

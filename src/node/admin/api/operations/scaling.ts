@@ -86,7 +86,7 @@ const balancePlan = namedSchema(
       z.strictObject({
         ...move(),
         reason: withDescription(
-          'The goal that the move serves. A move for `leaders` only reorders the replicas.',
+          'A move for `leaders` only reorders the replicas.',
           z.enum(['machines', 'racks', 'replicas', 'bytes', 'leaders']),
         ),
       }),

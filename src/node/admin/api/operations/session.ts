@@ -41,8 +41,8 @@ export const sessionOperations = {
     subject: 'Logins',
     summary: 'Logs a browser in',
     details:
-      `The session cookie is valid on this node for ${SESSION_HOURS_MAX} hours, or until the user is deleted or ` +
-      'gets a new password. Programs send `Authorization: Basic` instead.',
+      `The cookie is valid on this node for ${SESSION_HOURS_MAX} hours, or until the user is deleted or gets a new ` +
+      'password. Programs send `Authorization: Basic` instead.',
     body: z.strictObject({ user: z.string(), password: z.string() }),
     status: 204,
     errors: ['UNAUTHORIZED', 'TOO_MANY_LOGINS'],

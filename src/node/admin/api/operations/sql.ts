@@ -13,9 +13,7 @@ const COLUMN_OVERRIDES_MAX = 100
 const format = (description: string) => withDescription(description, z.optional(z.enum(PRIMITIVE_FORMATS)))
 
 const decodingFields = () => ({
-  keyFormat: format(
-    "Reads `_kafka_key` as one of Kafka's standard serializers wrote it, instead of using the registry.",
-  ),
+  keyFormat: format('Decodes `_kafka_key`, instead of using the registry.'),
   valueFormat: format('The same for `_kafka_value`.'),
   headerFormat: format('The same for the headers that are not text.'),
   // The fields that name the schema of Protobuf records without a schema id.
@@ -63,8 +61,8 @@ const column = z.strictObject({
   name: z.string(),
   type: withDescription("DuckDB's name of the type, such as `DECIMAL(10,2)`.", z.string()),
   kind: withDescription(
-    'How to read the cells. A `number` has all its digits, or is `NaN`, `Infinity` or `-Infinity`. A `timestamp` is ISO 8601 ' +
-      'in UTC, `binary` is base64, and `json` is the JSON text of a JSON value, list, struct or map.',
+    'A `number` has all its digits, or is `NaN`, `Infinity` or `-Infinity`. A `timestamp` is ISO 8601 in UTC, ' +
+      '`binary` is base64, and `json` is the JSON text of a JSON value, list, struct or map.',
     z.enum(['number', 'boolean', 'timestamp', 'binary', 'json', 'text']),
   ),
 })

@@ -7,7 +7,7 @@ import { TOPICS_NAMED_MAX } from '#foundation/base/features/survival-text.ts'
 import { integerField, nodeIdOrPartitionField, textField, withDescription } from '../fields.ts'
 import type { Operation } from '../operation.ts'
 
-const OFFLINE = 'Partitions that have a leader now, and are not known to keep a majority of replicas that count.'
+const OFFLINE = 'Partitions that have a leader now, but might lose their majority.'
 const UNDER_MIN = 'Partitions that would stay online, but refuse `acks=all`.'
 const NO_CONTROLLER = 'Whether there would be no controller.'
 
@@ -96,7 +96,7 @@ export const survivalOperations = {
       nodes: withDescription('The nodes that are assumed lost.', ids()),
       down: withDescription('Other nodes that are down. They are assumed to stay down.', ids()),
       machines: withDescription(
-        'The shards of every machine. Absent in a cluster without shards.',
+        'The shards of every machine. Absent without shards.',
         z.optional(z.array(z.strictObject({ machine: z.string(), nodes: ids() }))),
       ),
       staysOnline: withDescription('Whether there would be a controller, and no offline partition.', z.boolean()),

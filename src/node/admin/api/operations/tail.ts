@@ -27,8 +27,7 @@ export const tailOperations = {
     query: z.strictObject({
       ...shared,
       batch: withDescription(
-        'With `true`, a message is `{"records": […], "scanned": N}`, with the counts of the filters as in a page of records. ' +
-          'That saves an id for each record, which matters with many partitions.',
+        'A message is `{"records": […], "scanned": N}`, with the counts of the filters as in a page of records.',
         z.optional(z.boolean()),
       ),
     }),

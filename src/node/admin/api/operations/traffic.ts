@@ -47,7 +47,7 @@ export const trafficOperations = {
       consumers: z.array(clientTraffic),
       isApproximate: withDescription('Whether a node left out its least busy entries.', z.boolean()),
       machines: withDescription(
-        'All machines and shards that are counted, busiest first. Absent in a cluster without shards.',
+        'All machines and shards that are counted, busiest first. Absent without shards.',
         z.optional(
           z.array(
             z.strictObject({
