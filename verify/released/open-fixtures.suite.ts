@@ -7,11 +7,11 @@
 // directory of fixtures.
 
 import assert from 'node:assert/strict'
-import { spawnSync } from 'node:child_process'
 import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { after, describe, test } from 'node:test'
+import { cachePath } from '../../harness/paths.ts'
 import { waitFor } from '../../harness/wait.ts'
 import { compareTopicPartitions, listAllGroups } from '#clients/client/admin/groups.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
@@ -20,7 +20,7 @@ import { GroupConsumer } from '#clients/client/consumer/group-consumer.ts'
 import { commitOffsets, fetchCommitted } from '#clients/client/consumer/group-offsets.ts'
 import { OLDEST_RUNNING_LEVEL } from '#foundation/base/format-level.ts'
 import { freePorts } from '#foundation/env/node/testing/free-ports.ts'
-import { runOrThrow } from '#commands/testbed/processes/process.ts'
+import { run, runOrThrow } from '#commands/testbed/processes/process.ts'
 import { CURRENT_EXECUTABLE } from '../cluster/restarting.ts'
 import { diffFixtureRecords } from './compare.ts'
 import { describeCluster } from './describe.ts'
@@ -56,6 +56,8 @@ const ANSWER_MS_MAX = 20_000
 const KILLED_AFTER = ['the data directory was migrated', 'the cluster was migrated']
 const KILLED_WITHIN_MS = 120_000
 const SESSION_MS_MIN = 6_000
+/** A fixture's nodes wait for elections and timers three quarters of the time. */
+const OPENED_AT_ONCE = 3
 
 const opened = process.env['CHRONIK_FIXTURES'] ?? fixturesDirectory
 const kinds = readdirSync(opened).flatMap((release) =>
@@ -64,7 +66,7 @@ const kinds = readdirSync(opened).flatMap((release) =>
 const NODES_MAX = 4
 const firstPort = await freePorts(NODES_MAX * kinds.length)
 
-describe('data of released builds opens without loss', () => {
+describe('data of released builds opens without loss', { concurrency: OPENED_AT_ONCE }, () => {
   kinds.forEach((kind, i) => {
     test(kind, { timeout: 300_000 }, () => open(path.join(opened, kind), firstPort + NODES_MAX * i))
   })
@@ -85,7 +87,7 @@ async function open(directory: string, raftPort: number): Promise<void> {
     unpackFixtureDataDirs(directory, root)
     const place = { root, raftPort }
     const { stores, features } = fixture.state
-    killMigration(directory, place)
+    await killMigration(directory, place)
     const { added, endedMs } = await started(place, fixture, async (nodes) => {
       await nodes.finalize()
       if (features !== undefined) await resumeTransactionAndGroups(nodes, features, CURRENT_EXECUTABLE)
@@ -108,13 +110,14 @@ async function open(directory: string, raftPort: number): Promise<void> {
 }
 
 /** The fixtures of successive releases are killed at different steps. Those of the last release need no migration. */
-function killMigration(directory: string, { root, raftPort }: FixtureLocation): void {
+async function killMigration(directory: string, { root, raftPort }: FixtureLocation): Promise<void> {
   const index = RELEASES.findIndex(({ commit }) => directory.includes(commit.slice(0, 7)))
   if (index === -1 || RELEASES[index]!.level >= OLDEST_RUNNING_LEVEL) return
   const message = KILLED_AFTER[index % KILLED_AFTER.length]!
   const script = path.join(import.meta.dirname, 'migration/start-and-die.ts')
   const args = [script, directory, root, String(raftPort), message]
-  const { signal, stderr } = spawnSync(process.execPath, args, { timeout: KILLED_WITHIN_MS, encoding: 'utf8' })
+  const env = { NODE_COMPILE_CACHE: cachePath('compiled') }
+  const { signal, stderr } = await run(process.execPath, args, { timeoutMs: KILLED_WITHIN_MS, env })
   assert.equal(signal, 'SIGKILL', stderr)
 }
 

@@ -2,9 +2,13 @@
 //
 //   node start-and-die.ts FIXTURE ROOT RAFT_PORT MESSAGE
 
+import { flushCompileCache } from 'node:module'
 import { readFixture } from '../fixture.ts'
 import { FixtureCluster } from '../reopened.ts'
 import { storeConfigs } from '../stores.ts'
+
+// A killed process would not write the cache, and the next one would compile the whole server again.
+flushCompileCache()
 
 const [directory = '', root = '', raftPort, lastMessage] = process.argv.slice(2)
 const { state } = readFixture(directory)
