@@ -60,14 +60,16 @@ export function ProblemMark({ verdict }: { readonly verdict: GroupVerdict }) {
   return <span class={`mark ${MOODS[status]}`}>{status}</span>
 }
 
+export const lagTimeColumn: Column<GroupVerdict> = {
+  title: 'Lag in time',
+  value: (row) => row.lagSeconds,
+  show: (row) => lagTimeText(row) ?? UNKNOWN,
+  number: true,
+  minor: true,
+}
+
 export const progressColumns: readonly Column<GroupVerdict>[] = [
-  {
-    title: 'Lag in time',
-    value: (row) => row.lagSeconds,
-    show: (row) => lagTimeText(row) ?? UNKNOWN,
-    number: true,
-    minor: true,
-  },
+  lagTimeColumn,
   { title: 'Status', value: (row) => severityOf(row.status), show: (row) => <ProgressMark verdict={row} /> },
 ]
 
@@ -148,7 +150,7 @@ function Remedy({ group, row, onSkip }: ProblemProps & { readonly row: GroupOffs
     href(['messages', topic], { partition: String(partition), from: 'offset', at: String(at) })
   // Resetting a share group would deliver its finished records again, and it gives up on a failing record by itself.
   if (group.type === 'share') return <a href={from(next)}>Show the message at offset {next}</a>
-  const first = firstSuspectOffset({ committed: row.committed, oldestUnreadOffset: next })
+  const first = firstSuspectOffset({ ...row, oldestUnreadOffset: next })
   return (
     <>
       If a message blocks it, only the consumer's log says which. It can be the one at offset {next}, a later one, or

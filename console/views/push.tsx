@@ -6,12 +6,13 @@ import type { GroupRow } from '../api/types.ts'
 import { fetchAllGroups } from '../live/all-groups.ts'
 import { changeQuery, href } from '../live/route.ts'
 import { useApiQuery } from '../live/use-api-query.ts'
+import { lagTimeColumn } from '../parts/group-progress.tsx'
 import { ClientSuppliedName } from '../parts/name.tsx'
 import { Page } from '../parts/page.tsx'
 import { Search } from '../parts/search.tsx'
 import { type Column, SortedTable } from '../parts/sorting.tsx'
 import { EmptyPlaceholder, QueryResultView, WarningBanner } from '../parts/state.tsx'
-import { count, duration, formatDateTime, formatDateToSecond, UNKNOWN } from '../words/format.ts'
+import { count, formatDateTime, formatDateToSecond } from '../words/format.ts'
 import { escapeInvisibleCharacters } from '../words/visible.ts'
 import type { ViewProps } from './views.ts'
 
@@ -36,13 +37,7 @@ const COLUMNS: readonly Column<GroupRow>[] = [
     number: true,
   },
   { title: 'Backlog', value: ({ lag }) => lag, show: ({ lag }) => count(lag), number: true },
-  {
-    title: 'Oldest record',
-    value: ({ lagSeconds }) => lagSeconds,
-    show: ({ lag, lagSeconds }) => (lag === 0 ? '' : lagSeconds === null ? UNKNOWN : duration(lagSeconds * 1000)),
-    number: true,
-    minor: true,
-  },
+  lagTimeColumn,
   { title: 'Last error', isTitled: true, show: (group) => <LastError endpoint={nameOf(group)} /> },
 ]
 

@@ -30,7 +30,7 @@ const SPANS_MIN = 4
 
 interface ReplicaActivity {
   readonly timeline: AppendTimeline
-  /** Records below this offset may have reached the leader long before this replica. */
+  /** Records below this offset may have been produced long before this replica got them. */
   exactFrom: number
   skips: SkipLog | undefined
   lowestFetched: number
@@ -82,6 +82,10 @@ export class PartitionActivity implements PartitionActivityObserver {
     this.#spanBytes -= replica.timeline.bytes
     replica.timeline.add(from, Math.round(this.#secondsAt(nowMs)), last, this.#spansMax)
     this.#spanBytes += replica.timeline.bytes
+  }
+
+  onRestored(partition: Partition): void {
+    this.#stateOf(partition).exactFrom = partition.log.logEnd.offset
   }
 
   onSkipped(partition: Partition, from: number, to: number): void {

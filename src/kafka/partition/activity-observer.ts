@@ -12,6 +12,8 @@ export interface Fetcher {
 export interface PartitionActivityObserver {
   /** The offsets from `from` on were committed. It is not called again until `reportNextGrowth`. */
   onGrowth(partition: Partition, from: number): void
+  /** A restore has appended the records up to the log end. They are older than their append. */
+  onRestored(partition: Partition): void
   /** A consumer has asked for these offsets after they were deleted. */
   onSkipped(partition: Partition, from: number, to: number): void
   /** A consumer asks for this offset. */

@@ -18,6 +18,7 @@ function observedPartition() {
     activity: {
       onGrowth: (_, from) => reports.push(`grew from ${from}`),
       onSkipped: (_, from, to) => reports.push(`skipped ${from} to ${to}`),
+      onRestored: () => {},
       onReadFromStart: () => {},
       onFetch: () => {},
       onGroupLookup: () => {},

@@ -223,7 +223,9 @@ export class Partition implements LogObserver {
 
   /** Like `produce`, for batches from a restore. */
   restore(records: RestoredRecords): ProduceResult {
-    return appendRestoredBatches(this, records)
+    const result = appendRestoredBatches(this, records)
+    if (result.kind === 'accepted') this.activity?.onRestored(this)
+    return result
   }
 
   fetch(request: FetchRequest): PartitionFetchResult | Promise<PartitionFetchResult> {

@@ -111,6 +111,18 @@ test('a second cluster gets the data of the first, and existing data is not over
   assert.deepEqual([named.code, /warning: the store has newer backups than cluster: next/.test(named.said)], [0, true])
 })
 
+test('the lag in time of restored records is a lower bound', async (t) => {
+  const { atOld, atNew } = await startClusters(t)
+  for (const step of ['produce orders', 'consume orders --group billing --max 1']) await atOld(step)
+  await atOld('backup --store STORE --once --without-credentials')
+  const isLowerBound = async (): Promise<boolean> =>
+    JSON.parse((await atNew('group describe billing --json')).out).progress[0].isLagSecondsLowerBound
+  await atNew('restore --store STORE')
+  assert.equal(await isLowerBound(), true)
+  for (const step of ['consume orders --group billing --until-end', 'produce orders']) await atNew(step)
+  assert.equal(await isLowerBound(), false)
+})
+
 /** Extracts the `--at` option that the command's output suggests. */
 function suggestedAt({ said }: CommandRunResult): string {
   const [, day, time] = /--at "(\S+) (\S+[+-]\d\d:\d\d)"/.exec(said) ?? assert.fail(said)
