@@ -37,6 +37,7 @@ const BLAMELESS_CAUSES: ReadonlySet<string> = new Set([
   'failing',
   'periodic',
   'no-consumer',
+  'reset',
 ])
 
 export function ProgressMark({ verdict }: { readonly verdict: GroupVerdict }) {

@@ -24,6 +24,7 @@ export const CAUSES = {
     kind: 'left-stuck',
     message: 'it was stuck before its last member left, as a consumer does after max.poll.interval.ms',
   },
+  reset: { kind: 'reset', message: 'its offset was reset, and no consumer has joined since' },
   periodic: { kind: 'periodic', message: 'it runs periodically, and its next run is not overdue' },
   noConsumer: { kind: 'no-consumer', message: 'only a tool or a cluster link has set its offsets' },
   unsubscribed: {
@@ -47,6 +48,10 @@ export const CAUSES = {
   queueLimit: { kind: 'quota', message: "the share group's rate or concurrency limit holds records back" },
   paused: { kind: 'paused', message: 'the queue is paused: "chronik queue resume" ends that' },
 } as const satisfies Record<string, LagCause>
+
+/** These raise no alert, so no other cause may replace them. */
+export const isExpectedStop = (cause: LagCause | null): boolean =>
+  cause === CAUSES.periodic || cause === CAUSES.noConsumer
 
 /** Why a share partition's leader holds records back. */
 export const shareCause = ({ isLimited, isPaused }: ShareCounts): LagCause | null =>

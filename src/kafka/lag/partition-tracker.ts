@@ -12,7 +12,7 @@ import {
   UNKNOWN_VERDICT,
 } from '#foundation/base/features/group-progress.ts'
 import { RESTART_BACKOFF_MS_MAX } from '#kafka/groups/rebalance-log.ts'
-import { CAUSES, keyOrderCause, shareCause, transactionCause } from './causes.ts'
+import { CAUSES, isExpectedStop, keyOrderCause, shareCause, transactionCause } from './causes.ts'
 import type { TopicFacts } from './facts.ts'
 import { noteFailures, noteRetries } from './failed-jobs.ts'
 import { learnStall, overdueMsOf, STALL_MS_MIN, UNKNOWN_HABIT_MS } from './habits.ts'
@@ -108,6 +108,8 @@ export class PartitionTracker {
   #isRecord = false
   #deletedShareFrom: number | undefined
   #retryingMax: number | undefined
+  /** The offset to which the group was reset, until a member joins. */
+  #resetTo: number | undefined
   /** Whether the group was close to the log end at some time that this tracker knows of. */
   #hasKeptUp = false
   /** When the probes began to fail, and the verdict before that. */
@@ -196,6 +198,8 @@ export class PartitionTracker {
     if (!backlog.deleted) state.probeFrom = Math.max(offset, Math.min(backlog.next, backlog.end))
     else if (offset !== state.offset) state.probeFrom = offset
     this.#isRecord = backlog.isRecord === true
+    if (!facts.group.wasEmpty) this.#resetTo = undefined
+    if (position.reset?.isOfTool === true) this.#resetTo = position.reset.to
     const advance = this.#noteMove(position, backlog, waitMs, facts)
     if (share) this.#retryingMax = noteRetries(state, share, advance?.hasSucceeded ? undefined : this.#retryingMax)
     // Jobs that are being worked on or are in a back-off are not there to be read. Those that wait for their key are.
@@ -210,6 +214,7 @@ export class PartitionTracker {
 
     let [status, cause] = this.#withAlarm(this.#decide(position, backlog, facts, { unread, waitMs }), unread, facts)
     if (status === 'ok' && state.missed?.isInDoubt) [status, cause] = ['unknown', CAUSES.maybeMissed]
+    if (status === 'stopped' && offset === this.#resetTo && !isExpectedStop(cause)) cause = CAUSES.reset
     if (status !== state.status) state.statusSinceMs = nowMs
     state.status = status
     if (deleted > 0 || (this.#hasLostLately(nowMs) && status !== 'stuck'))
@@ -292,7 +297,8 @@ export class PartitionTracker {
     // The bound keeps a jump of the wall clock from making a stall longer than the one before it.
     state.stallSinceMs = isFirst ? sinceMs : Math.max(sinceMs, state.stallSinceMs + state.stallMs)
     // Compaction may have removed the commit that moved the offset, and left a later one that repeats it.
-    if (hasAdvanced || (isFirst && inheritedMs === Infinity && movedAtMs !== undefined)) state.lastAdvancedMs = atMs
+    const hasMoved = hasAdvanced || (isFirst && inheritedMs === Infinity && movedAtMs !== undefined)
+    if (hasMoved && offset !== this.#resetTo) state.lastAdvancedMs = atMs
     if (!hasAdvanced) return undefined
     // Until a group has shown how often it commits, a long stall proves nothing.
     const { assumedStallMs, hasCommitter } = facts.group

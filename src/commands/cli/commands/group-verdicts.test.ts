@@ -10,7 +10,7 @@ import { commitOffsets, NON_MEMBER_COMMITTER } from '#clients/client/consumer/gr
 import { Coordinator } from '#clients/client/coordinator.ts'
 import { ShareConsumer } from '#clients/client/share/share-consumer.ts'
 import { STANDARD_AUTHORIZER } from '#foundation/base/config/authorization-configs.ts'
-import type { PartitionVerdict } from '#foundation/base/features/group-progress.ts'
+import { firstSuspectOffset, type PartitionVerdict } from '#foundation/base/features/group-progress.ts'
 import { ACL_RESOURCES, PatternType, Permission } from '#foundation/security/acls/acl-binding.ts'
 import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
 import { SavedProgress } from '#kafka/groups/progress-records.ts'
@@ -374,4 +374,38 @@ test('a worker that rejects every job is stuck until one succeeds', async () => 
   assert.partialDeepStrictEqual(await verdictOf('workers'), { status: 'stuck', cause: { kind: 'failing' } })
   await work('accept')
   assert.partialDeepStrictEqual(await verdictOf('workers'), { status: 'ok', cause: null })
+})
+
+test('a reset is no advance, and explains a stopped group until a consumer joins', async () => {
+  const { cluster, chronik, client, produce, verdictOf, hang } = await open()
+  await produce('skip', 5)
+  const consumer = await hang('skip')
+  await cluster.pass(75_000)
+  await cluster.settle(consumer.close())
+  await cluster.pass(60_000)
+  const { cause, lastAdvancedMs } = await verdictOf('skip')
+  assert.equal(cause?.kind, 'left-stuck')
+  for (const offset of [0, 2]) {
+    await chronik.out(`group reset-offsets skip --topic skip --to-offset ${offset} --execute`)
+    await cluster.pass(30_000)
+    const stopped = { status: 'stopped', cause: { kind: 'reset' }, lastAdvancedMs }
+    assert.partialDeepStrictEqual(await verdictOf('skip'), stopped)
+  }
+  const blocked = new GroupConsumer(client, {
+    groupId: 'skip',
+    topics: ['skip'],
+    startAt: 'end',
+    autoCommitMs: undefined,
+  })
+  await cluster.settle(blocked.poll(5_000))
+  await cluster.settle(blocked.close())
+  await cluster.pass(60_000)
+  const verdict = await verdictOf('skip')
+  assert.deepEqual([verdict.status, verdict.cause], ['stopped', null])
+  assert.equal(firstSuspectOffset({ ...verdict, committed: 2, oldestUnreadOffset: 2 }), 2)
+
+  for (const offset of [0, 2])
+    await chronik.out(`group reset-offsets shared --share --topic skip --to-offset ${offset} --execute`)
+  await cluster.pass(60_000)
+  assert.partialDeepStrictEqual(await verdictOf('shared'), { status: 'stopped', cause: { kind: 'reset' } })
 })

@@ -9,9 +9,9 @@ export type ProgressStatus = (typeof PROGRESS_STATUSES)[number]
 export interface LagCause {
   /**
    * `transaction`, `quota`, `offline`, `not-ready`, `rebalancing`, `failing`, `key-order`, `paused` or `behind`. A
-   * stopped group may be `left-stuck`, `periodic` or have `no-consumer`. An unknown status is explained by `failover`,
-   * `no-commit`, `no-first-commit`, `no-advance`, `unsubscribed`, `beyond-end`, `maybe-missed`, `no-response` or
-   * `memory`. Later versions may add kinds.
+   * stopped group may be `left-stuck`, `periodic`, `reset` or have `no-consumer`. An unknown status is explained by
+   * `failover`, `no-commit`, `no-first-commit`, `no-advance`, `unsubscribed`, `beyond-end`, `maybe-missed`,
+   * `no-response` or `memory`. Later versions may add kinds.
    */
   readonly kind: string
   /** May contain text that clients have chosen. */
@@ -40,7 +40,10 @@ export interface SkippedRecords {
 export interface PartitionVerdict {
   readonly status: ProgressStatus
   readonly lagSeconds: number | null
-  /** True if the partition's leader did not see the record being appended, so that it may be older. */
+  /**
+   * True if the partition's leader did not see the record being produced, as after a restart or a restore, so
+   * that it may be older.
+   */
   readonly isLagSecondsLowerBound: boolean
   /** Unix time. Null if the coordinator has not seen the group advance. */
   readonly lastAdvancedMs: number | null
@@ -160,13 +163,17 @@ export function withVerdicts<Row extends { readonly topic: string; readonly part
 
 /**
  * The first record that may block a stuck consumer. No broker knows which one does: librdkafka can commit a record's
- * offset before the record is processed, and other clients commit only after a whole batch.
+ * offset before the record is processed, and other clients commit only after a whole batch. A record that a reset has
+ * skipped blocks nobody.
  */
 export function firstSuspectOffset(row: {
   readonly committed: number | null
   readonly oldestUnreadOffset: number
+  readonly skipped?: SkippedRecords | null
 }): number {
-  return row.committed ? row.committed - 1 : row.oldestUnreadOffset
+  const { committed, oldestUnreadOffset, skipped } = row
+  const isAtReset = skipped?.by === 'reset' && (skipped.fromOffset ?? NaN) + skipped.records === committed
+  return committed && !isAtReset ? committed - 1 : oldestUnreadOffset
 }
 
 export function secondsText(seconds: number): string {
