@@ -1,4 +1,4 @@
-// The dialog that changes one config. It says beforehand what changes and where, and asks if records could be deleted.
+// The dialog that changes one config. It says beforehand what changes and where, and asks again if the server warns of it.
 
 import { useRef, useState } from 'preact/hooks'
 import type { ConfigChange, ConfigEntry } from '../api/types.ts'
@@ -11,7 +11,7 @@ import { WarningBanner } from './state.tsx'
 const PROTECTION_CONFIGS: readonly string[] = ['chronik.deletion.protection', 'errors.deadletterqueue.topic.name']
 
 export interface ConfigEditing {
-  /** Returns what a change would delete, without making it. */
+  /** Returns the warnings of a change, without making it. */
   readonly preview?: (
     change: ConfigChange,
   ) => Promise<{ readonly warnings?: readonly string[] | undefined; readonly needsConsent?: boolean | undefined }>
@@ -51,9 +51,9 @@ export function ConfigDialog(props: ConfigEditing & { readonly config: ConfigEnt
       <FormDialog key="consent" title={`Change ${name}?`} action="Change it" danger act={confirm} onClose={onClose}>
         <p>{summary}</p>
         {warnings.map((warning) => (
-          <WarningBanner key={warning}>{warning}.</WarningBanner>
+          <WarningBanner key={warning}>{escapeInvisibleCharacters(warning)}.</WarningBanner>
         ))}
-        <p>Deleted messages cannot be brought back.</p>
+        {!name.startsWith('chronik.value.') && <p>Deleted messages cannot be brought back.</p>}
       </FormDialog>
     )
   }

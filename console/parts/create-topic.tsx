@@ -5,6 +5,7 @@ import { TWO_REPLICAS_RISK } from '#foundation/base/two-replicas.ts'
 import { invalidInputError } from '../api/client.ts'
 import { useApp } from '../live/app.ts'
 import { href } from '../live/route.ts'
+import { escapeInvisibleCharacters } from '../words/visible.ts'
 import { Field, FormDialog } from './dialog.tsx'
 import { type KeyValueEditorRow, KeyValueEditor } from './pairs.tsx'
 import { WarningBanner } from './state.tsx'
@@ -39,13 +40,13 @@ export function CreateTopic({ onClose }: { readonly onClose: () => void }) {
   const [replicas, setReplicas] = useState('')
   const [configs, setConfigs] = useState<readonly KeyValueEditorRow[]>([])
   const create = async (): Promise<void> => {
-    await api.send('POST', '/topics', {
+    const { warnings = [] } = await api.send('POST', '/topics', {
       name: name.trim(),
       ...(partitions === '' ? {} : { partitions: Number(partitions) }),
       ...(replicas === '' ? {} : { replicationFactor: Number(replicas) }),
       configs: configsOf(configs),
     })
-    done.say(`Created topic ${name.trim()}.`)
+    done.say(`${[`Created topic ${name.trim()}`, ...warnings.map(escapeInvisibleCharacters)].join('. ')}.`)
     location.hash = href(['topics', name.trim()])
   }
   return (

@@ -15,6 +15,7 @@ export function formTests(bench: ConsoleFixture): readonly Test[] {
   return [
     ownPageTest(bench, 'configs: payload validation is found and switched on', validation),
     ownPageTest(bench, 'configs: the panel of payload validation has its mode and a link', findingsPanel),
+    ownPageTest(bench, 'configs: a subject that does not exist is named before it is saved', mistypedSubject),
     ownPageTest(bench, 'configs: an edit changes the selected node, or says that it changes all', oneNode),
     ownPageTest(bench, 'configs: switching deletion protection off asks first', protection),
     ownPageTest(bench, "forms: a principal is refused as a user's name", principals, REFUSED),
@@ -25,6 +26,7 @@ export function formTests(bench: ConsoleFixture): readonly Test[] {
     ownPageTest(bench, 'reset: a relative time stays that of the preview', relativeTime),
     ownPageTest(bench, 'reset: a time in the future asks first', futureTime, REFUSED),
     ownPageTest(bench, 'reset: a deleted group is not created again', deletedGroup, REFUSED),
+    ownPageTest(bench, 'reset: afterwards, no message is blamed for a stopped group', hintAfterReset),
   ]
 }
 
@@ -69,6 +71,32 @@ async function findingsPanel(console: ConsolePage): Promise<void> {
   await showsValues(console, ['[]'])
   await console.go('schemas')
   await console.api('/topics/checked?consent=true', 'DELETE')
+}
+
+async function mistypedSubject(console: ConsolePage): Promise<void> {
+  const name = 'chronik.value.schema.subject'
+  await registerSchema(console, 'spelled', { type: 'object' })
+  await createTopic(console, 'mistyped')
+  await console.go('topics/mistyped')
+  await editConfig(console, name)
+  await console.fill('Value', 'speled')
+  await console.press(/^Save$/)
+  await console.shows(/the subject speled .* has no version/)
+  await console.submit('Cancel')
+  equal(await overridesOf(console, 'mistyped'), {}, 'the overrides after the warning')
+  await editConfig(console, name)
+  await console.fill('Value', 'spelled')
+  await console.submit('Save')
+  equal(await overridesOf(console, 'mistyped'), { [name]: 'spelled' }, 'the overrides')
+
+  await console.go('topics')
+  await console.press('Create topic')
+  await console.fill('Name', 'born-mistyped')
+  await console.press('Add config')
+  await console.fill('Name of config 1', name)
+  await console.fill('Value of config 1', 'speled')
+  await console.submit('Create')
+  await console.shows(/^Created topic born-mistyped\. .*the subject speled .* has no version/)
 }
 
 async function oneNode(console: ConsolePage, { cluster }: ConsoleFixture): Promise<void> {
@@ -241,6 +269,18 @@ async function futureTime(console: ConsolePage, { cluster }: ConsoleFixture): Pr
   equal(await committedOf(console, 'early'), [2, 0], 'the offsets before the consent')
   await console.submit('Reset anyway')
   equal(await committedOf(console, 'early'), [2, 2], 'the offsets')
+}
+
+async function hintAfterReset(console: ConsolePage, { cluster }: ConsoleFixture): Promise<void> {
+  await createTopic(console, 'poisoned', ['1', '2', '3', '4'])
+  await runOrThrow(CHRONIK, `consume poisoned --group skipper --max 1 --bootstrap ${cluster.bootstrap()}`.split(' '))
+  await console.go('groups/skipper')
+  // A group counts as stopped half a minute after its last member has left.
+  await console.page.getByRole('button', { name: 'Skip to an offset' }).click({ timeout: 90_000 })
+  await console.fill('Offset of partition 0', '2')
+  await console.submit('Reset')
+  await console.shows('its offset was reset, and no consumer has joined since')
+  equal(await console.page.getByText('If a message blocks it').count(), 0, 'the hints at a blocking message')
 }
 
 async function deletedGroup(console: ConsolePage): Promise<void> {

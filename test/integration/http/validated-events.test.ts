@@ -108,3 +108,17 @@ test('a subject that is mistyped, not JSON or deleted gets a warning', async () 
   await eventually(async () => /subject other .* has no version/.test((await cli('topic describe typo')).out))
   await eventually(async () => /topic typo is invalid: .* has no version/.test(await status()))
 })
+
+test('a mistyped subject gets a warning over HTTP too, beforehand, and while validation is off', async () => {
+  const config = 'chronik.value.schema.subject'
+  const later = /will be invalid once payload validation is on: .*subject amonts .* has no version/
+  const created = await node.api.call('createTopic', { body: { name: 'unchecked', configs: { [config]: 'amonts' } } })
+  assert.match(created.warnings?.join() ?? '', later)
+  assert.match((await cli(`topic alter unchecked -c ${config}=amonts`)).said, later)
+  const change = (body: object) => node.api.call('changeTopicConfigs', { params: { name: 'unchecked' }, body })
+  const preview = await change({ set: { 'chronik.value.payload.validation': 'warn' }, dryRun: true })
+  assert.deepEqual([preview.needsConsent, /unchecked is invalid/.test(preview.warnings?.join() ?? '')], [true, true])
+  assert.equal((await change({ set: { [config]: 'amounts' } })).warnings, undefined)
+  assert.match((await change({ set: { [config]: 'amonts' }, dryRun: true })).warnings?.join() ?? '', later)
+  assert.equal((await change({ unset: [config] })).warnings, undefined)
+})

@@ -3,7 +3,7 @@
 import { fetchSubjectWarnings } from '#clients/client/admin/payload-findings.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
 import type { CliContext } from '#commands/cli-common/cli-context.ts'
-import { PAYLOAD_CONFIGS } from '#foundation/base/features/payload-rules.ts'
+import { changesValueValidation } from '#foundation/base/features/payload-rules.ts'
 import { escapeControlCharacters } from '#foundation/base/text/visible-text.ts'
 import { unknownOnFailure } from './iceberg-warnings.ts'
 
@@ -14,7 +14,7 @@ export async function warnOfUnusableSubject(
   cluster: Cluster,
   { name, configs }: { readonly name: string; readonly configs: Readonly<Record<string, string | null>> },
 ): Promise<void> {
-  if (!PAYLOAD_CONFIGS.some((config) => config.startsWith('chronik.value.') && config in configs)) return
+  if (!changesValueValidation(configs)) return
   const warnings = await fetchSubjectWarnings(cluster, name, LOOKUP_MS_MAX).catch(unknownOnFailure)
   for (const text of warnings ?? []) context.say(`warning: ${escapeControlCharacters(text)}`)
 }

@@ -39,16 +39,26 @@ const FIELDS = ['key', 'value'] as const
 export const validatesPayloads = (config: PayloadConfigs, mode: PayloadMode): boolean =>
   config['chronik.value.payload.validation'] === mode || config['chronik.key.payload.validation'] === mode
 
-export function payloadRulesOf(topic: string, config: PayloadConfigs, mode: PayloadMode): PayloadRules {
+export const validatesValues = (config: PayloadConfigs): boolean => config['chronik.value.payload.validation'] !== 'off'
+
+/** Whether the changed configs include the mode for values, or the subject of plain JSON. */
+export const changesValueValidation = (changes: Readonly<Record<string, unknown>>): boolean =>
+  PAYLOAD_CONFIGS.some((config) => config.startsWith('chronik.value.') && config in changes)
+
+export function payloadScopeOf(topic: string, config: PayloadConfigs, field: PayloadScope['field']): PayloadScope {
   const contextName = config['confluent.schema.validation.context.name']
-  const context = contextName === 'default' ? '.' : contextName.replace(/^\.?/, '.')
-  const scopes = FIELDS.filter((field) => config[payloadValidationConfigOf(field)] === mode).map((field) => ({
-    context,
+  return {
+    context: contextName === 'default' ? '.' : contextName.replace(/^\.?/, '.'),
     topic,
     field,
     strategy: SUBJECT_NAME_STRATEGIES[config[`confluent.${field}.subject.name.strategy`]],
     plainSubject: field === 'value' ? config['chronik.value.schema.subject'] : '',
-  }))
+  }
+}
+
+export function payloadRulesOf(topic: string, config: PayloadConfigs, mode: PayloadMode): PayloadRules {
+  const fields = FIELDS.filter((field) => config[payloadValidationConfigOf(field)] === mode)
+  const scopes = fields.map((field) => payloadScopeOf(topic, config, field))
   return { scopes, key: JSON.stringify(scopes) }
 }
 
@@ -57,12 +67,18 @@ export function rejectingScopesOf(
   topic: string,
   overrides: ReadonlyMap<string, string | null>,
 ): readonly PayloadScope[] {
+  const config = payloadConfigsOf(overrides)
+  return config === undefined ? [] : payloadRulesOf(topic, config, 'reject').scopes
+}
+
+/** The configs of a topic with these overrides. Undefined if a value is invalid. */
+export function payloadConfigsOf(overrides: ReadonlyMap<string, string | null>): PayloadConfigs | undefined {
   const config: Record<string, unknown> = {}
   for (const name of PAYLOAD_CONFIGS) {
     const text = overrides.get(name) ?? null
     const parsed = text === null ? undefined : parseConfig(name, topicConfigs[name], text)
-    if (parsed?.ok === false) return []
+    if (parsed?.ok === false) return undefined
     config[name] = parsed?.value ?? topicConfigs[name].default
   }
-  return payloadRulesOf(topic, config as PayloadConfigs, 'reject').scopes
+  return config as PayloadConfigs
 }

@@ -1,6 +1,8 @@
 // The handler that tells what this node's payload validation has found.
 
+import { PLAIN_JSON_SUBJECT_CONFIG } from '#foundation/base/config/broker/schema-registry-configs.ts'
 import { latestFirst, REPORTED_TOPICS_MAX, withoutReason } from '#foundation/base/features/payload-findings.ts'
+import { validatesValues } from '#foundation/base/features/payload-rules.ts'
 import { coalesceCalls } from '../controller-waits.ts'
 import { raceTimeout } from '#foundation/env/retry.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
@@ -33,7 +35,14 @@ export function payloadFindingsApi(services: Services): ServedApi {
       // The caller may just have set a subject through another node.
       if (stepMs > 0) await raceTimeout(env.timers, catchUp(), stepMs)
       const isAsked = (topic: string): boolean => (request.topic ?? topic) === topic && may(describeConfigs, topic)
-      const subjectWarnings = stepMs > 0 ? await subjectWarningsOf(services, isAsked, stepMs) : []
+      // A report on the whole cluster leaves out the subjects that no validation uses.
+      const subjectTopics = () =>
+        [...controller.image.topics.values()]
+          .filter(({ name, configs }) => configs.has(PLAIN_JSON_SUBJECT_CONFIG) && isAsked(name))
+          .map((topic) => ({ name: topic.name, config: controller.topicConfigs(topic) }))
+          .filter(({ config }) => request.topic !== null || validatesValues(config))
+      const parts = { timers: env.timers, registry: services.registry }
+      const subjectWarnings = stepMs > 0 ? await subjectWarningsOf(parts, subjectTopics(), stepMs) : []
       const asksSubjects = request.includeSubjects && request.topic !== null && may(write, request.topic)
       const subjects = asksSubjects ? await services.registry.subjectsOf(request.topic) : []
       if (subjects === undefined) return failed(ErrorCode.LEADER_NOT_AVAILABLE)

@@ -50,7 +50,7 @@ export interface ApiContext {
   readonly cleaner: Pick<TierAdmin, 'check' | 'claim'> | undefined
   readonly kafka: LocalKafkaClient
   /** Absent only in tests. */
-  readonly registry?: Pick<RegistryService, 'resolve' | 'decode' | 'load'>
+  readonly registry?: Pick<RegistryService, 'resolve' | 'decode' | 'load' | 'plainJsonProblem'>
   /** Present in a context that the requests of one caller share. */
   readonly lookups?: TurnLookups
   /** The topics that `chronik link` copies from another cluster. */

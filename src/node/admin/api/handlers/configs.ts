@@ -10,6 +10,7 @@ import { refuseHarms } from '../consent.ts'
 import type { Handlers, ApiContext } from '../context.ts'
 import type { IsAuthorized, OperationResponse } from '../operation.ts'
 import type { configOperations } from '../operations/configs.ts'
+import { subjectWarningsOfChange } from '../subject-warnings.ts'
 
 type Configs = OperationResponse<(typeof configOperations)['configs']>
 
@@ -18,7 +19,9 @@ export const configHandlers: Handlers<typeof configOperations> = {
 
   changeTopicConfigs: async ({ params: { name }, body }, context, may) => {
     const told = await alterWithPreview(context, { type: 'topic', name }, body, may)
-    return { ...(await ofTopic(context, name)), ...told }
+    const ofSubject = await subjectWarningsOfChange(context, may, name, changesOf(body))
+    const all = ofSubject.length > 0 && { warnings: [...(told.warnings ?? []), ...ofSubject], needsConsent: true }
+    return { ...(await ofTopic(context, name)), ...told, ...all }
   },
 
   groupConfigs: ({ params: { id } }, context) => ofGroup(context, id),

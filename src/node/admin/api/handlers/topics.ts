@@ -30,6 +30,7 @@ import {
 } from '../../cluster-admin.ts'
 import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
 import { takesPlainJson } from '../record-encoding.ts'
+import { subjectWarningsOfChange } from '../subject-warnings.ts'
 import { ApiError } from '../../errors.ts'
 import { ElectionGrace } from '../../survival/election-grace.ts'
 import { requireCreateOnTopic } from '../access.ts'
@@ -91,7 +92,9 @@ export const topicHandlers: Handlers<typeof topicOperations> = {
     })
     await waitForLeaders(context, name)
     meter.mutates(partitions ?? context.admin.partitionCount(name))
-    return detailOf(context, name, may)
+    const detail = await detailOf(context, name, may)
+    const ofSubject = await subjectWarningsOfChange(context, may, name, configs ?? {})
+    return ofSubject.length === 0 ? detail : { ...detail, warnings: [...(detail.warnings ?? []), ...ofSubject] }
   },
 
   topic: ({ params: { name } }, context, may) => detailOf(context, name, may),

@@ -45,11 +45,12 @@ const previewedChanges = {
 const changedConfigs = z.strictObject({
   ...configs.shape,
   warnings: withDescription(
-    'What the change deletes, in records or bytes. Absent if it deletes no more than before.',
+    'What the change deletes, in records or bytes, and whether it leaves `chronik.value.schema.subject` unusable. ' +
+      'Absent if there is nothing to warn of.',
     z.optional(z.array(z.string())),
   ),
   needsConsent: withDescription(
-    'Present with `warnings`. Whether to ask a user first. False if the topics hold nothing that the change could delete.',
+    'Present with `warnings`. Whether to ask a user first. False if the change is harmless, because the topics hold nothing that it could delete.',
     z.optional(z.boolean()),
   ),
 })
