@@ -1,25 +1,31 @@
 // The configs of a group, without those that apply only to other types of group.
 
 import { type ConfigurableGroupType, groupTypeOfConfig } from '#foundation/base/features/group-config-types.ts'
+import { settingText, UNKNOWN_SETTING } from '#foundation/base/features/queue-states.ts'
 import type { ConfigChange, ConfigEntry, QueueStatus } from '../api/types.ts'
 import { useApp } from '../live/app.ts'
 import { useApiQuery } from '../live/use-api-query.ts'
 import { ConfigTable } from './config-table.tsx'
 import { Panel } from './page.tsx'
+import { isOption } from './queue/queue-settings.tsx'
 import { QueryResultView } from './state.tsx'
 
-/** A queue replaces the defaults of a share group's configs, so the group's own values may apply nowhere. */
+/** A queue replaces the defaults of a share group's configs, and workers override them, so the group's own values may apply nowhere. */
 function asApplied(config: ConfigEntry, statuses: readonly QueueStatus[]): ConfigEntry {
   const applied = statuses.flatMap(({ topic, settings }) =>
     settings.filter(({ groupConfig }) => groupConfig === config.name).map((setting) => ({ ...setting, topic })),
   )
   const replaced = applied.filter(({ value }) => value !== (config.value ?? ''))
   if (replaced.length === 0) return config
-  const notes = replaced.map(
-    ({ topic, value, config: from }) =>
-      `In ${topic}, ${value || 'none'} applies, ${from === config.name ? 'because it is a queue' : `from ${from}`}.`,
-  )
-  const isSameEverywhere = config.source === 'default' && applied.every(({ value }) => value === replaced[0]!.value)
+  const notes = replaced.map((setting) => {
+    const { topic, value, source, config: from } = setting
+    if (isOption(setting))
+      return `In ${topic}, the ${source}'s option ${from} applies instead: ${settingText(setting)}.`
+    return `In ${topic}, ${value || 'none'} applies, ${from === config.name ? 'because it is a queue' : `from ${from}`}.`
+  })
+  const isSameEverywhere =
+    config.source === 'default' &&
+    applied.every(({ value }) => value === replaced[0]!.value && value !== UNKNOWN_SETTING)
   return {
     ...config,
     ...(isSameEverywhere && { value: replaced[0]!.value }),

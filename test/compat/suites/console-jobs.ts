@@ -258,7 +258,7 @@ async function otherGroup(fixture: ConsoleFixture): Promise<void> {
   await shows(['0:2'])
   await console.page.evaluate(`location.hash += '&group=push.other'`)
   await shows(['0:2', '0:1', '0:0'])
-  await console.shows('a push endpoint takes its attempts, back-off and rate from its file instead')
+  await console.shows("the endpoint's file has its attempts and back-off, and no process runs it")
   await console.page.goBack()
   await shows(['0:2'])
 }

@@ -2,9 +2,11 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { describeShareSettings } from '#clients/client/admin/job-actions.ts'
 import { increasePartitionCount } from '#clients/client/admin/topics.ts'
 import { Producer } from '#clients/client/producer/producer.ts'
 import { Redrive } from '#clients/client/redrive/redrive.ts'
+import { JOB_BACKOFF_MS_MAX } from '#foundation/base/features/queue-terms.ts'
 import { Metrics } from '#foundation/base/metrics/registry.ts'
 import type { OpenEndpointHttp } from '#foundation/env/endpoint-http.ts'
 import { NetError } from '#foundation/env/network.ts'
@@ -193,4 +195,22 @@ test('every record arrives in the order of its key while a pusher and the leader
       ...([firsts, values].map((all) => all.filter((value) => value[0] === key)) as [string[], string[]]),
     )
   assert.equal(new Set(requests.map(({ id }) => id)).size, values.length)
+})
+
+test("the settings of an endpoint's group are the endpoint's, and unknown without a process", async () => {
+  const { cluster, admin, start, produce, untilDelivered } = await setUp(ORDERED, () => 200, 3)
+  const settings = async () =>
+    (await cluster.settle(describeShareSettings(admin, TOPIC, 'push.billing'))).settings
+      .filter(({ name }) => /attempts|back-off|own rate/.test(name))
+      .map(({ value, source }) => `${value} by ${source}`)
+  const { pusher } = start('pusher', [endpoint('billing', { attempts: 7, rate: 20 })])
+  await produce(['a1'])
+  await untilDelivered('billing', 1)
+  const own = ['7', '5000', `${JOB_BACKOFF_MS_MAX}`, '20 in 1000 ms'].map((value) => `${value} by endpoint`)
+  assert.deepEqual(await settings(), own)
+  cluster.kill(cluster.leaderOf(TOPIC)!)
+  await cluster.pass(20_000)
+  assert.deepEqual(await settings(), own)
+  await cluster.settle(pusher.stop())
+  assert.deepEqual(await settings(), Array(3).fill('unknown by endpoint'))
 })

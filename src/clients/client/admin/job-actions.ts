@@ -10,8 +10,8 @@ import { actOnJobApi, describeShareSettingsApi, listStartedJobsApi } from '#foun
 import { KafkaError, throwIfError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
 import type { BrokerConnection } from '../connection.ts'
+import { retryKafkaRequest } from '../retrying.ts'
 import { askLeader } from './jobs.ts'
-import { callController } from './topics.ts'
 
 type JobLists = Readonly<Record<'active' | 'retrying' | 'blocking', readonly StartedJob[]>>
 export type StartedJobsResponse = Omit<ResponseOf<typeof listStartedJobsApi>, keyof JobLists> & JobLists
@@ -40,9 +40,14 @@ export async function listStartedJobs(
   return (await askLeader(cluster, request, ask)) as StartedJobsResponse
 }
 
-/** The group need not exist. */
+/** The group need not exist. It asks a leader of the topic if there is one, because only leaders know the workers. */
 export function describeShareSettings(cluster: Cluster, topic: string, groupId: string): Promise<ShareSettings> {
-  return callController(cluster, true, async (connection) => {
+  const limits = { timeoutMs: cluster.requestTimeoutMs, final: 'UNKNOWN_TOPIC_OR_PARTITION' as const }
+  return retryKafkaRequest(cluster, limits, async () => {
+    await cluster.refresh([topic])
+    const leaders = cluster.topic(topic)?.partitions.map((_, partition) => cluster.leaderOf(topic, partition))
+    const leader = leaders?.find((known) => known !== undefined)
+    const connection = await (leader === undefined ? cluster.anyConnection() : cluster.connectionTo(leader.node))
     const response = await requireSupport(connection).request(describeShareSettingsApi, () => ({ topic, groupId }))
     throwIfError(response.errorCode, `settings of group ${groupId} in ${topic}`, response.errorMessage)
     return response as ShareSettings

@@ -18,8 +18,12 @@ export function unfinishedCountsOf(figures: Readonly<Record<'lag' | 'active' | '
 export const deadLetterWarning = (group: string, error: string): string =>
   `Group ${group} can't write its dead letters or outcomes: ${error}`
 
+/** The value of a push endpoint's option while no process runs the endpoint. */
+export const UNKNOWN_SETTING = 'unknown'
+
 /** The value of a queue's setting, as the console and the command line show it. */
-export function settingText({ config, value }: { readonly config: string; readonly value: string }): string {
+export function settingText(setting: Readonly<Record<'config' | 'groupConfig' | 'value', string>>): string {
+  const { config, groupConfig, value } = setting
   if (value === '' || value === '-1') return 'none'
-  return config.endsWith('.ms') ? `${value} ms` : value
+  return (groupConfig || config).endsWith('.ms') && value !== UNKNOWN_SETTING ? `${value} ms` : value
 }

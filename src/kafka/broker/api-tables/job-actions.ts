@@ -12,6 +12,8 @@ import { AclOperation, AclResource } from '#foundation/security/acls/acl-operati
 import { activeFeatureLevelOf } from '#kafka/controller/metadata/metadata-image.ts'
 import { SHARE_SUCCESS } from '#kafka/share/ports.ts'
 import { NO_STARTED_JOBS } from '#kafka/share/started-jobs.ts'
+import { deliveryRulesOf } from '#kafka/share/delivery/delivery-rules.ts'
+import { withWorkerOptions } from '#kafka/share/fetch/worker-settings.ts'
 import { type ApiHandler, defineServedApi, type ServedApi } from '../dispatcher.ts'
 import { auditRequestItems } from '../handlers/audit-changes.ts'
 import { findPartition } from '../handlers/find-partition.ts'
@@ -106,7 +108,9 @@ function describeShareSettingsHandler({
     settings: [],
   })
   return {
-    notes: "The settings by which a topic's leaders deliver to a share group, and the config that each comes from.",
+    notes:
+      "The settings by which a topic's leaders deliver to a share group, and where each comes from. " +
+      'They include the options of the workers that fetch from this node.',
     failed: (_request, errorCode) => failed(errorCode),
     handle(context, { topic: name, groupId }) {
       if (!authorizer.allows(context, describe, AclResource.group, groupId))
@@ -116,17 +120,20 @@ function describeShareSettingsHandler({
       const { topics, groupConfigs } = controller.image
       const topic = topics.get(name)
       if (topic === undefined) return failed(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
-      const configs = share.configsOf({ groupId, topicId: topic.id })
+      const id = { groupId, topicId: topic.id }
+      const configs = share.configsOf(id)
       const values: Readonly<Record<string, unknown>> = controller.topicConfigs(topic)
       const ofTopic = { name, overrides: topic.configs, valueOf: (config: string) => values[config] }
       const mayShow =
         authorizer.allows(context, describeConfigs, AclResource.topic, name) &&
         authorizer.allows(context, describeConfigs, AclResource.group, groupId)
+      const configured = shareSettingsOf(configs, ofTopic, groupConfigs.get(groupId) ?? new Map())
+      const workers = share.requests.sessions.fetching(id)
       return {
         ...SHARE_SUCCESS,
         isQueue: configs.queue !== undefined,
         isPaused: configs.queue?.isPaused === true,
-        settings: mayShow ? shareSettingsOf(configs, ofTopic, groupConfigs.get(groupId) ?? new Map()) : [],
+        settings: mayShow ? withWorkerOptions(configured, { groupId, rules: deliveryRulesOf(configs) }, workers) : [],
       }
     },
   }

@@ -116,11 +116,17 @@ export function configuredWaitMs(rules: ShareDeliveryConfig, deliveryCount: numb
  * The wait under a job's or worker's own back-off. Consecutive values of `seed` spread evenly over the jitter's range.
  */
 export function ownWaitMsOf(rules: ShareDeliveryConfig, own: OwnBackoff, deliveryCount: number, seed: number): number {
-  const { type, delayMs, jitter, hasConfiguredMax } = own
-  const maxMs = hasConfiguredMax ? Math.max(delayMs, rules.backoffMaxMs) : JOB_BACKOFF_MS_MAX
+  const { type, delayMs, jitter } = own
+  const maxMs = ownWaitMaxMsOf(rules, own)
   const waitMs = type === 'fixed' ? delayMs : backoffMs({ firstMs: delayMs, maxMs }, deliveryCount)
   const fraction = (Math.imul(seed, 0x9e37_79b1) >>> 0) / 2 ** 32
   return Math.ceil(waitMs * (1 - jitter * fraction))
+}
+
+/** The wait at which a job's or worker's own back-off stops doubling. */
+export function ownWaitMaxMsOf(rules: ShareDeliveryConfig, { type, delayMs, hasConfiguredMax }: OwnBackoff): number {
+  if (type === 'fixed') return delayMs
+  return hasConfiguredMax ? Math.max(delayMs, rules.backoffMaxMs) : JOB_BACKOFF_MS_MAX
 }
 
 export const isReadCommittedGroup = (configs: ShareConfigs): boolean =>

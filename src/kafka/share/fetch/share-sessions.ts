@@ -152,6 +152,13 @@ export class ShareSessions {
     return this.#all.get(sessionKey(member))
   }
 
+  /** The sessions in which a group fetches a topic from this node. It looks at every session. */
+  fetching({ groupId, topicId }: { readonly groupId: string; readonly topicId: string }): ShareSession[] {
+    return [...this.#all.values()].filter(
+      (session) => session.groupId === groupId && session.partitions.values().some((of) => of.topicId === topicId),
+    )
+  }
+
   /** Validates the request's epoch, and opens or updates the session. A rejected request changes nothing. */
   begin(request: ShareSessionRequest): ShareSession | ShareErrorStatus {
     const known = this.#all.get(sessionKey(request))

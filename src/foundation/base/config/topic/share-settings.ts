@@ -4,13 +4,15 @@
 import { DEAD_LETTER_TOPICS_CONFIG } from '../../features/queue-terms.ts'
 import { deadLetterListOf, type ShareConfigs } from './queue-configs.ts'
 
+export const SETTING_SOURCES = ['group', 'topic', 'default', 'worker', 'endpoint'] as const
+
 export interface ShareSetting {
   readonly name: string
-  /** As the config's text. Empty for none. */
+  /** As the config's text, or `UNKNOWN_SETTING` (`queue-states.ts`). Empty for none. */
   readonly value: string
-  /** Who has set `config`. A `default` is the built-in or the cluster's one. */
-  readonly source: 'group' | 'topic' | 'default'
-  /** The config that gives the value, or that would change a default. */
+  /** Who has set `config`. A `default` is the built-in or the cluster's one. An `endpoint` is a push endpoint. */
+  readonly source: (typeof SETTING_SOURCES)[number]
+  /** The config that gives the value, or that would change a default. Of a worker or an endpoint, it is an option. */
   readonly config: string
   /** The config with which the group can override it. Empty if there is none. */
   readonly groupConfig: string

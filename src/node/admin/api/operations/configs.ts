@@ -50,7 +50,8 @@ const changedConfigs = z.strictObject({
     z.optional(z.array(z.string())),
   ),
   needsConsent: withDescription(
-    'Present with `warnings`. Whether to ask a user first. False if the change is harmless, because the topics hold nothing that it could delete.',
+    'Present with `warnings`. Whether to ask a user first. False if the change is harmless, because the topics ' +
+      'hold nothing that it could delete.',
     z.optional(z.boolean()),
   ),
 })

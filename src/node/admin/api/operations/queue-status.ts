@@ -1,6 +1,7 @@
 // The operation that returns a queue's status, and those that retry or give up one of its jobs.
 
 import * as z from 'zod/mini'
+import { SETTING_SOURCES } from '#foundation/base/config/topic/share-settings.ts'
 import { JOB_ACTION_OUTCOMES } from '#foundation/base/features/job-actions.ts'
 import { JOB_EXCERPT_BYTES, QUEUE_STATES, STATUS_JOBS_MAX } from '#foundation/base/features/queue-states.ts'
 import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
@@ -53,8 +54,12 @@ const job = namedSchema(
 
 const setting = z.strictObject({
   name: z.string(),
-  value: z.string(),
-  source: withDescription('Who has set `config`.', z.enum(['group', 'topic', 'default'])),
+  value: withDescription("A push endpoint's options are `unknown` while no process runs it.", z.string()),
+  source: withDescription(
+    'Who has set `config`, which is an option if that is a worker or a push endpoint. A setting is listed several ' +
+      'times if the workers disagree.',
+    z.enum(SETTING_SOURCES),
+  ),
   config: z.string(),
   groupConfig: withDescription('The config with which the group can override it, or empty.', z.string()),
 })
