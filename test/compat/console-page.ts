@@ -71,7 +71,11 @@ export class ConsolePage {
   /** Returns the text of a table's cells, row by row. */
   async rows(table: string): Promise<string[][]> {
     const lines = this.page.getByRole('table', { name: table, exact: true }).locator('tbody tr')
-    return (await lines.allInnerTexts()).map((line) => line.split('\t').map((cell) => cell.replaceAll('\n', '')))
+    // A row that the page has removed since it was found has no tabs between its cells.
+    const texts = await lines.evaluateAll((found: { isConnected: boolean; innerText: string }[]) =>
+      found.filter((row) => row.isConnected).map((row) => row.innerText),
+    )
+    return texts.map((line) => line.split('\t').map((cell) => cell.replaceAll('\n', '')))
   }
 
   /** Presses the export button of a format, and returns the file's text. */

@@ -265,12 +265,12 @@ async function otherGroup(fixture: ConsoleFixture): Promise<void> {
 
 async function blockedKeys(fixture: ConsoleFixture): Promise<void> {
   const { console } = fixture
-  const queue = await new TestQueue(fixture, 'ledger').create(ORDERED, jobsOf('abcabbc'))
+  const queue = await new TestQueue(fixture, 'accounts').create(ORDERED, jobsOf('abcabbc'))
   await queue.fail('release', ['account a is frozen', MARKUP])
   for (let i = 0; i < 2; i++) await queue.acknowledge({ accept: await queue.receive(1) })
-  await console.go('queues?search=ledger')
+  await console.go('queues?search=accounts')
   await showsRows(console, 'Queues', ['Status'], ['2 keys blocked'])
-  await console.go('queues/ledger')
+  await console.go('queues/accounts')
   const wanted = [`b | 2 | 0:1 | ${MARKUP}`, 'a | 1 | 0:0 | account a is frozen']
   await showsRows(console, 'Blocked keys', ['Key', 'Jobs behind', 'Blocked by', 'Error'], wanted)
   equal(await console.page.locator('main :is(img, .mark.good)').count(), 0, 'elements from markup, and green marks')
@@ -365,7 +365,7 @@ async function results(fixture: ConsoleFixture): Promise<void> {
 }
 
 async function keyboardOnPhone(fixture: ConsoleFixture): Promise<void> {
-  const queue = await new TestQueue(fixture, 'pocket').create(ORDERED, jobsOf('aa'))
+  const queue = await new TestQueue(fixture, 'handheld').create(ORDERED, jobsOf('aa'))
   await queue.fail('release', [`a long error ${'x'.repeat(200)}`])
   const phone = await fixture.open(fixture.cluster.httpPort(1), { viewport: { width: 360, height: 740 } })
   const { page } = phone
@@ -382,7 +382,7 @@ async function keyboardOnPhone(fixture: ConsoleFixture): Promise<void> {
       `[document.documentElement, ...document.querySelectorAll('.scroll, main')].some((e) => e.scrollWidth > e.clientWidth)`,
     )
   try {
-    await phone.go('queues/pocket')
+    await phone.go('queues/handheld')
     await page.getByRole('table', { name: 'Retrying jobs' }).waitFor()
     equal(await overflows(), false, 'scrolling sideways')
     await enter(/^Give up: 0:0$/)
