@@ -156,8 +156,7 @@ export class ShareGroupSetup {
     if (wanted.length > 0) await alter('append', wanted)
     if (outdated.length > 0) await alter('subtract', outdated)
     this.#configs.set(DEAD_LETTER_TOPICS_CONFIG, { value: wanted.join(), isDefault: false })
-    await untilLeadersAgree(this.#cluster, this.#topic, resource, (config) => {
-      if (config.name !== DEAD_LETTER_TOPICS_CONFIG) return false
+    await untilLeadersAgree(this.#cluster, this.#topic, resource, [DEAD_LETTER_TOPICS_CONFIG], (config) => {
       const entries = config.value?.split(',') ?? []
       return wanted.length > 0 ? !entries.includes(wanted[0]!) : outdated.some((entry) => entries.includes(entry))
     })
@@ -166,8 +165,8 @@ export class ShareGroupSetup {
   async untilLeadersAgree(): Promise<void> {
     const decisive = [RESET, DEAD_LETTER_TOPIC].filter((name) => this.isSet(name))
     if (decisive.length === 0) return
-    const isStale = ({ name, isDefault }: ConfigEntry): boolean => decisive.includes(name) && isDefault
-    await untilLeadersAgree(this.#cluster, this.#topic, { type: 'group', name: this.#group }, isStale)
+    const isStale = ({ isDefault }: ConfigEntry): boolean => isDefault
+    await untilLeadersAgree(this.#cluster, this.#topic, { type: 'group', name: this.#group }, decisive, isStale)
   }
 
   knows(name: string): boolean {

@@ -106,8 +106,8 @@ export async function ensureJobTopic(
   if (isOrdered) awaited.push(SHARE_ORDERING_CONFIG)
   if (hasResults) awaited.push(QUEUE_RESULTS_CONFIG)
   if (jobTopic.isQueue === true && operation === 'Read' && QUEUE_CONFIG in stored.overrides) awaited.push(QUEUE_CONFIG)
-  const isStale = ({ name, source }: ConfigEntry): boolean => awaited.includes(name) && source !== 'topic'
-  if (awaited.length > 0) await untilLeadersAgree(cluster, topic, { type: 'topic', name: topic }, isStale)
+  const isStale = ({ source }: ConfigEntry): boolean => source !== 'topic'
+  if (awaited.length > 0) await untilLeadersAgree(cluster, topic, { type: 'topic', name: topic }, awaited, isStale)
   return jobTopic
 }
 

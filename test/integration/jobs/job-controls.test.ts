@@ -3,7 +3,9 @@
 import assert from 'node:assert/strict'
 import { before, test } from 'node:test'
 import { alterConfig } from '#clients/client/admin/configs.ts'
+import { setQueuePaused } from '#clients/client/admin/jobs.ts'
 import { createTopic } from '#clients/client/admin/topics.ts'
+import { BrokerConnection } from '#clients/client/connection.ts'
 import { AddBulkError } from '#clients/queue/add-bulk.ts'
 import { JobSearch } from '#clients/queue/job-search.ts'
 import type { JobHandler } from '#clients/queue/types.ts'
@@ -88,6 +90,21 @@ test('a pause binds all groups, outlasts a leader, and lets running jobs finish'
   await app.settle(Promise.all([queue.resume(), queue.pause(), queue.resume()]))
   await app.until(/^completed 1/, 2)
   await app.settle(Promise.all([queue.close(), ...workers.map((worker) => worker.close())]))
+})
+
+test('a pause waits for a leader that does not have the config yet', async (t) => {
+  await app.add('lagging', 1)
+  const client = app.cluster.client(app.cluster.simulation.host('pausing').boot(), { requestTimeoutMs: 1000 })
+  const { request } = BrokerConnection.prototype
+  t.mock.method(
+    BrokerConnection.prototype,
+    'request',
+    function (this: BrokerConnection, ...[api, body, options]: Parameters<typeof request>) {
+      const validated = (version: number) => ({ ...(body(version) as object), validateOnly: true })
+      return request.call(this, api, api.name === 'IncrementalAlterConfigs' ? validated : body, options)
+    },
+  )
+  await assert.rejects(app.settle(setQueuePaused(client, 'lagging', true)), /has not applied chronik.queue.paused/)
 })
 
 test('addBulk checks all jobs first, exceeds the buffer, and says what it added before a failure', async () => {

@@ -73,7 +73,7 @@ export function describeOneBroker(cluster: Cluster): Promise<ConfigEntry[]> {
 export async function describeConfigAt(
   connection: BrokerConnection,
   { type, name }: ConfigResource,
-  only?: string,
+  only?: string | readonly string[],
 ): Promise<ConfigEntry[]> {
   return (await describeSome(connection, type, [name], false, only)).flatMap(({ entries }) => entries)
 }
@@ -115,9 +115,9 @@ async function describeSome(
   type: ConfigResource['type'],
   names: readonly string[],
   returnsErrors: boolean,
-  only?: string,
+  only?: string | readonly string[],
 ): Promise<{ name: string; error: KafkaError | undefined; entries: ConfigEntry[] }[]> {
-  const configurationKeys = only === undefined ? null : [only]
+  const configurationKeys = only === undefined ? null : [only].flat()
   const { results } = await connection.request(describeConfigs, () => ({
     resources: names.map((resourceName) => ({
       resourceType: CONFIG_RESOURCE_TYPES[type],

@@ -35,12 +35,7 @@ export async function setQueuePaused(cluster: Cluster, topic: string, isPaused: 
   await requireJobControls(cluster, `the pause of queue ${topic}`)
   const resource = { type: 'topic', name: topic } as const
   await alterConfig(cluster, resource, { [QUEUE_PAUSED_CONFIG]: isPaused ? 'true' : null })
-  await untilLeadersAgree(
-    cluster,
-    topic,
-    resource,
-    ({ name, value }) => name === QUEUE_PAUSED_CONFIG && value !== `${isPaused}`,
-  )
+  await untilLeadersAgree(cluster, topic, resource, [QUEUE_PAUSED_CONFIG], ({ value }) => value !== `${isPaused}`)
 }
 
 /** If no share group reads the queue yet, this creates the group, whose state holds the cancellation. */
