@@ -58,6 +58,7 @@ export class QueueStore implements QueueOfGroup {
   readonly #pending = new Set<Promise<unknown>>()
   #queue: JobQueue<string> | undefined
   #setup: Promise<JobTopic> | undefined
+  #hasTriedToConnect = false
 
   /** Throws TypeError. */
   constructor(
@@ -101,7 +102,7 @@ export class QueueStore implements QueueOfGroup {
   setUp(): Promise<JobTopic> {
     return (this.#setup ??= this.#createTopics().catch((error: unknown) => {
       this.#setup = undefined
-      throw withSecurityHint(toQueueError(error), this.#settings.connection)
+      throw this.#setupErrorOf(error)
     }))
   }
 
@@ -164,6 +165,7 @@ export class QueueStore implements QueueOfGroup {
 
   async #createTopics(): Promise<JobTopic> {
     const { cluster, topic, topics } = this
+    if (this.#operation === 'Read' && !this.#hasTriedToConnect) void this.#tryToConnect()
     await this.#requireLevel()
     const jobTopic = await ensureJobTopic({ cluster, warn: this.env.warn }, this.#settings, this.#operation)
     const retentionMs = (await topicConfigsOf(cluster, topic))?.values['retention.ms'] ?? '-1'
@@ -172,6 +174,20 @@ export class QueueStore implements QueueOfGroup {
       this.#ensureTopic(topics.notes, NOTES_TOPIC_CONFIGS, [KEY_INDEX, 'cleanup.policy']),
     ])
     return jobTopic
+  }
+
+  /** The set-up retries until its timeout, and BullMQ's `Worker` ignores how it ends. So a wrong address is reported at once. */
+  async #tryToConnect(): Promise<void> {
+    this.#hasTriedToConnect = true
+    try {
+      await this.cluster.anyConnection()
+    } catch (error) {
+      this.onError(this.#setupErrorOf(error))
+    }
+  }
+
+  #setupErrorOf(error: unknown): QueueError {
+    return withSecurityHint(toQueueError(error), this.#settings.connection)
   }
 
   /** An existing topic must have the `required` configs. It may otherwise hold other data, which `obliterate` would delete. */

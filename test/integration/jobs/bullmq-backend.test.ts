@@ -159,10 +159,13 @@ simulated("another producer's record that is not JSON fails, and is listed with 
   assert.match((await take())!.deferredFailure!, /not JSON/)
 })
 
-simulated('closing does not wait for a cluster that was never reached', async (t) => {
+simulated('a worker reports a wrong address at once, and closing does not wait for that cluster', async (t) => {
   const { backend } = open(t, 'away', { connection: { bootstrap: `${app.cluster.hostPrefix}-1:1` } })
+  const errors: string[] = []
+  backend.on('error', ({ code, message }) => errors.push(`${code} ${message}`))
   const ready = assert.rejects(backend.waitUntilReady())
   await app.sleep(1000)
+  assert.deepEqual(errors, ['unavailable no broker is reachable: connect to node-1:1: connection refused'])
   const startMs = env.clock.monotonicMs()
   await Promise.all([backend.close(), ready])
   assert.ok(env.clock.monotonicMs() - startMs < 2000)
