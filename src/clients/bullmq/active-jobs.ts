@@ -20,6 +20,8 @@ import type { BullClassOptions, BullEvent, BullJobOptions, JobJson, NextJob } fr
 
 const LOCK_MS = 30_000
 const LOCK_CHECK_MS_MIN = 50
+/** How long the event `drained` waits to share the write of the next job's notes. */
+const DRAINED_LINGER_MS = 10
 const STALLED_TOO_OFTEN = 'job stalled more than allowable limit'
 /** Further attempts are released as unattempted, so that the brokers' limit never ends a job that BullMQ retries. */
 const COUNTED_DELIVERIES_MAX = JOB_ATTEMPTS_MAX / 2
@@ -64,6 +66,8 @@ export class ActiveJobs {
   readonly #jobs = new Map<string, ActiveJob[]>()
   #stalled: string[] = []
   #lockCheck: Timer | undefined
+  /** Defined while the event `drained` is unpublished. */
+  #drained: Timer | undefined
 
   constructor(store: QueueStore, options: BullClassOptions) {
     this.#store = store
@@ -119,6 +123,7 @@ export class ActiveJobs {
     const events: BullEvent[] = [{ event: 'active', jobId, prev: 'waiting' }]
     if (earlier?.dueMs !== undefined) events.unshift({ event: 'waiting', jobId, prev: 'delayed' })
     if (stalls > 0) events.unshift({ event: 'stalled', jobId }, { event: 'waiting', jobId, prev: 'active' })
+    if (this.#takeDrained()) events.unshift({ event: 'drained' })
     if (stalls > 0 && this.#stalled.length < JOB_ATTEMPTS_MAX) this.#stalled.push(jobId)
     const lockedUntilMs = this.#store.env.clock.monotonicMs() + this.#lockMs
     const hasLastingNotes = earlier !== undefined
@@ -141,6 +146,7 @@ export class ActiveJobs {
   /** Hands back the jobs that are still running, and leaves the group. */
   close(): Promise<void> {
     this.#lockCheck?.cancel()
+    this.#publishDrained()
     this.#jobs.clear()
     return this.deliveries.close()
   }
@@ -277,9 +283,20 @@ export class ActiveJobs {
     }
     if (action !== 'release' && job.hasLastingNotes)
       void this.#store.inBackground(deleteLastingNotes(this.#store, job.record))
-    if (action !== 'release' && fetchesNext && next === undefined && this.isIdle)
-      void this.#store.publish({ event: 'drained' })
+    if (action !== 'release' && fetchesNext && next === undefined && this.isIdle && !deliveries.isClosed)
+      this.#drained ??= this.#store.env.timers.after(DRAINED_LINGER_MS, () => this.#publishDrained())
     return fetchesNext ? this.start(next, job.token) : undefined
+  }
+
+  #takeDrained(): boolean {
+    const timer = this.#drained
+    this.#drained = undefined
+    timer?.cancel()
+    return timer !== undefined
+  }
+
+  #publishDrained(): void {
+    if (this.#takeDrained()) void this.#store.publish({ event: 'drained' })
   }
 
   #forget(job: ActiveJob): void {

@@ -4,7 +4,7 @@
 import { objectArgument } from '#foundation/base/arguments.ts'
 import { JOB_ID_PREFIX } from '#foundation/base/features/job-ids.ts'
 import { JOB_RUN_LENGTH_MAX } from '#foundation/base/features/unique-job-terms.ts'
-import { isJobIdInUse } from '#clients/queue/job-state.ts'
+import { findJobIdUse } from '#clients/queue/job-state.ts'
 import { Limiter } from '#foundation/env/limiter.ts'
 import { Deduplication } from './deduplication.ts'
 import type { JobChanges } from './job-changes.ts'
@@ -114,7 +114,12 @@ export class JobAdder {
   }
 
   async #exists(id: string): Promise<boolean> {
-    return (await isJobIdInUse(this.#store, id, Buffer.from(JOB_ID_PREFIX + id))) || this.#finder.hasFinished(id)
+    const [use, hasFinished] = await Promise.all([
+      findJobIdUse(this.#store, id, Buffer.from(JOB_ID_PREFIX + id)),
+      this.#finder.hasFinished(id),
+    ])
+    // The job may have finished between the two reads.
+    return use === 'held' || hasFinished || (use === 'free' && this.#finder.hasFinished(id))
   }
 
   async #send(job: JobJson, jobId: string | undefined, ttl?: number): Promise<string> {

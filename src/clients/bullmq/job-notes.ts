@@ -61,8 +61,10 @@ export class LastingNotes {
 
   /** The jobs' notes as of this call. Calls must not overlap. */
   async of(jobs: readonly NotedJob[]): Promise<(JobNotes | undefined)[]> {
-    await this.#follower.catchUp()
     const read = async (key: string) => (await this.#store.read<NotesRecord>('notes', key))?.notes
+    // Catching up would cost more than the one lookup that it could save.
+    if (jobs.length === 1) return [await read(keyOf(jobs[0]!))]
+    await this.#follower.catchUp()
     return Promise.all(jobs.map(keyOf).map(async (key) => (this.#keys.has(key) ? read(key) : undefined)))
   }
 }

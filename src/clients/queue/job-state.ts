@@ -19,7 +19,12 @@ import {
 import { isJobUnfinished, type UnfinishedProgress } from '#foundation/base/features/unique-job-terms.ts'
 import { describeJobIds } from '#clients/client/admin/job-ids.ts'
 import { describeJob, findScheduledJobs } from '#clients/client/admin/jobs.ts'
-import { describeScheduleTopic, findScheduleTopic, listSchedules } from '#clients/client/admin/schedules.ts'
+import {
+  describeScheduleTopicOf,
+  findScheduleTopic,
+  listSchedules,
+  type ScheduleTopic,
+} from '#clients/client/admin/schedules.ts'
 import type { DeadLetterOrigin } from '#clients/client/redrive/dead-letter.ts'
 import { RenamedQueueCheck } from '#clients/client/redrive/renamed-queue.ts'
 import type { RedriveProgress } from '#clients/client/redrive/redrive-progress.ts'
@@ -97,36 +102,61 @@ function hasReusableId(headers: readonly RecordHeader[]): boolean {
   return SCHEDULE_ID_HEADER in texts && !(REPEAT_COUNT_HEADER in texts)
 }
 
-/** Whether an unfinished job holds the id, or is pending under it. It reads no backlog. */
-export async function isJobIdInUse(of: QueueOfGroup, id: string, key: Uint8Array): Promise<boolean> {
-  const { cluster, topic, group: groupId } = of
-  if ((await findInSchedules(of, id, key)).state !== undefined) return true
-  if (cluster.topic(topic) === undefined && !(await topicExists(cluster, topic))) return false
-  const isUsedIn = async (partition: number): Promise<boolean> => {
-    const offset = (await describeJobIds(cluster, { topic, partition, jobId: id }))?.offset ?? -1
-    if (offset < 0 || !isJobUnfinished(await describeJob(cluster, { topic, partition, offset, groupId }))) return false
+/** `held`: an unfinished job holds the id, or is pending under it. `free`: a finished job may have it. `new`: no job has it. */
+export type JobIdUse = 'held' | 'free' | 'new'
+
+/** It reads no backlog. */
+export async function findJobIdUse(of: QueueOfGroup, id: string, key: Uint8Array): Promise<JobIdUse> {
+  const [schedules, use] = await Promise.all([describeScheduleTopicOf(of.cluster, of.topic), useInQueue(of, id)])
+  if (schedules === undefined || use === 'held') return use
+  // The queue is asked last, because a schedule may have moved there meanwhile.
+  return (await findUnfinishedSchedule(of, schedules, id, key)) === undefined ? useInQueue(of, id) : 'held'
+}
+
+async function useInQueue({ cluster, topic, group: groupId }: QueueOfGroup, id: string): Promise<JobIdUse> {
+  if (cluster.topic(topic) === undefined && !(await topicExists(cluster, topic))) return 'new'
+  const useIn = async (partition: number): Promise<JobIdUse> => {
+    const offset = (await describeJobIds(cluster, { topic, partition, jobId: id }))?.offset
+    if (offset === undefined) return 'free'
+    if (offset < 0) return 'new'
+    if (!isJobUnfinished(await describeJob(cluster, { topic, partition, offset, groupId }))) return 'free'
     const [job] = await Array.fromAsync(storedJobsIn(cluster, { topic, partition, from: offset, to: offset + 1 }))
-    return job !== undefined && !job.isUndecided && jobIdOfRecord(job) === id
+    return job !== undefined && !job.isUndecided && jobIdOfRecord(job) === id ? 'held' : 'free'
   }
-  const partitions = cluster.topic(topic)?.partitions ?? []
-  return (await Promise.all(partitions.map((_, partition) => isUsedIn(partition)))).includes(true)
+  const uses = await Promise.all((cluster.topic(topic)?.partitions ?? []).map((_, partition) => useIn(partition)))
+  return (['held', 'free'] as const).find((use) => uses.includes(use)) ?? 'new'
+}
+
+const isScheduleOf = (id: string, scheduleKey: Uint8Array): boolean => jobIdOfSchedule(utf8TextOf(scheduleKey)) === id
+
+async function findUnfinishedSchedule(
+  { cluster, group: groupId }: QueueOfGroup,
+  { topic, partitions }: ScheduleTopic,
+  id: string,
+  key: Uint8Array,
+): Promise<ScheduledJobs | undefined> {
+  const partition = partitionOfKey(key, partitions)
+  const jobs = await findScheduledJobs(cluster, { topic, partition, groupId, key, deduplicationId: Buffer.from(id) })
+  // A finished job may have been redriven as another record.
+  for (const { key: stateKey, progress: state } of jobs)
+    if (isScheduleOf(id, stateKey) && isJobUnfinished(state)) return { state, stateKey }
+  return undefined
 }
 
 export async function findInSchedules(of: QueueOfGroup, id: string, key: Uint8Array): Promise<ScheduledJobs> {
-  const { cluster, group: groupId } = of
-  const topic = await findScheduleTopic(cluster, of.topic)
-  if (topic === undefined) return {}
-  const partition = partitionOfKey(key, (await describeScheduleTopic(cluster, topic)).partitions)
-  const jobs = await findScheduledJobs(cluster, { topic, partition, groupId, key, deduplicationId: Buffer.from(id) })
-  const hasId = (scheduleKey: Uint8Array): boolean => jobIdOfSchedule(utf8TextOf(scheduleKey)) === id
-  // A finished job may have been redriven as another record.
-  for (const { key: stateKey, progress: state } of jobs)
-    if (hasId(stateKey) && isJobUnfinished(state)) return { state, stateKey }
+  const { cluster } = of
+  const described = await describeScheduleTopicOf(cluster, of.topic)
+  if (described === undefined) return {}
+  const unfinished = await findUnfinishedSchedule(of, described, id, key)
+  if (unfinished !== undefined) return unfinished
+  const { topic } = described
   // The leader can't look up an immediate job with a deduplication TTL, because its key has a random part.
   const { overdue } = await listSchedules(cluster, topic, { limit: 0 })
   if (overdue === 0) return {}
   const { schedules } = await listSchedules(cluster, topic, { limit: Math.min(overdue, SCHEDULE_LIST_MAX) })
-  const due = schedules.findLast((listed) => listed.state !== 'waiting' && !listed.repeat && hasId(listed.id))
+  const due = schedules.findLast(
+    (listed) => listed.state !== 'waiting' && !listed.repeat && isScheduleOf(id, listed.id),
+  )
   return { dueKey: due && utf8TextOf(due.id), isPartial: overdue > SCHEDULE_LIST_MAX }
 }
 

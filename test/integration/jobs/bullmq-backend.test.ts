@@ -6,6 +6,7 @@ import { JobChanges } from '#clients/bullmq/job-changes.ts'
 import { JobFinder } from '#clients/bullmq/job-finder.ts'
 import { QueueStore } from '#clients/bullmq/queue-store.ts'
 import { JobSchedulers } from '#clients/bullmq/schedulers.ts'
+import { BrokerConnection } from '#clients/client/connection.ts'
 import type { QueueEnv } from '#clients/queue/queue-env.ts'
 import { SimCluster } from '#node/server/testing/sim-cluster.ts'
 import { CONFIG } from './app.ts'
@@ -64,6 +65,24 @@ simulated('a jobId is taken until its finished job is removed, also by a later j
   await backend.promote('a')
   assert.partialDeepStrictEqual(await take(), { id: 'a', data: '4' })
   assert.deepEqual(await backend.getCounts(['delayed']), [0])
+})
+
+simulated('a jobId stays taken if its job finishes while the id is being checked', async (t) => {
+  const { backend, add, take, complete } = open(t, 'checked')
+  await add(1, { jobId: 'a' })
+  const running = await take()
+  const { request } = BrokerConnection.prototype
+  let finishing: Promise<unknown> | undefined
+  t.mock.method(
+    BrokerConnection.prototype,
+    'request',
+    async function (this: BrokerConnection, ...args: Parameters<typeof request>) {
+      if (args[0].name === 'DescribeJob') await (finishing ??= complete(running).then(() => app.sleep(100)))
+      return request.apply(this, args)
+    },
+  )
+  await add(2, { jobId: 'a' })
+  assert.deepEqual(await backend.getCounts(['waiting', 'completed']), [0, 1])
 })
 
 simulated('the last job that arrives while its id is held by a running one runs after it', async (t) => {

@@ -20,6 +20,8 @@ import { hasFeatureLevel } from './feature-level.ts'
 import { untilLeadersAgree } from './leader-configs.ts'
 
 const JOIN_POLL_MS = 20
+/** A request to a frozen leader takes its whole timeout, so only a burst of calls shares its metadata. */
+const TRUSTED_METADATA_MS = 100
 
 /** Whether the cluster's feature level allows priorities, pausing a queue, and cancelling a job. */
 export const hasJobControls = (cluster: Cluster): Promise<boolean> =>
@@ -110,8 +112,10 @@ export function askLeader<Response extends { readonly errorCode: number; readonl
   ask: (leader: BrokerConnection) => Promise<Response>,
   timeoutMs = cluster.requestTimeoutMs,
 ): Promise<Response> {
+  let isCacheTrusted = cluster.metadataAgeMs(topic) < TRUSTED_METADATA_MS
   return retryKafkaRequest(cluster, { timeoutMs }, async () => {
-    await cluster.refresh([topic])
+    if (!isCacheTrusted) await cluster.refresh([topic])
+    isCacheTrusted = false
     const [leader] = (await groupByLeader(cluster, [{ topic, partition }])).keys()
     const response = await ask(await cluster.connectionTo(leader!))
     throwIfError(response.errorCode, `jobs of ${topic}-${partition}`, response.errorMessage)

@@ -104,10 +104,15 @@ export async function listScheduleTopics(cluster: Cluster, target?: string): Pro
 
 /** The conventional schedule topic of `target`, or undefined if it does not exist. */
 export async function findScheduleTopic(cluster: Cluster, target: string): Promise<string | undefined> {
+  return (await describeScheduleTopicOf(cluster, target))?.topic
+}
+
+/** Like `findScheduleTopic`, with what is known of the topic. */
+export async function describeScheduleTopicOf(cluster: Cluster, target: string): Promise<ScheduleTopic | undefined> {
   const name = scheduleTopicOf(target)
   try {
     const found = await describeScheduleTopic(cluster, name)
-    if (found.target === target) return name
+    if (found.target === target) return found
     throw new ClientError('invalid', `topic ${name} delivers to ${found.target}, not to ${target}`)
   } catch (error) {
     if (error instanceof KafkaError && error.error === 'UNKNOWN_TOPIC_OR_PARTITION') return undefined

@@ -260,6 +260,8 @@ export async function callController<T>(
     try {
       return await attempt(await cluster.controllerConnection(elsewhere))
     } catch (error) {
+      // The controller has answered, so the next call need not look for it.
+      if (error instanceof KafkaError && error.error === limits.final) throw error
       cluster.forgetController()
       elsewhere = !elsewhere
       throw error
