@@ -68,7 +68,10 @@ const noticeable = [
     'A batch with the sequences of a stored batch, but other records, gets `OUT_OF_ORDER_SEQUENCE_NUMBER`. ' +
       'Kafka acknowledges and drops it.',
   ],
-  ['large batches', 'A batch is rejected if it decompresses to more than both 64 MiB and `max.message.bytes`.'],
+  [
+    'large batches',
+    'A batch is rejected if it decompresses to more than both 64 MiB (2 MiB in a queue) and `max.message.bytes`.',
+  ],
   ['fetch sizes', 'A response is smaller than requested while the node is short of [memory](../operations/memory.md).'],
   ['static members', 'A member of a classic group that returns with other topics starts a rebalance.'],
   [

@@ -54,6 +54,7 @@ async function startNode(t: TestContext): Promise<ChronikServer> {
     await createTopic(name, checkedBy(name))
   }
   for (const name of ['plain', 'github']) await createTopic(name)
+  await createTopic('queue', { 'chronik.queue.enable': 'true', 'max.message.bytes': '1048588' })
   for (const name of ['other', 'checked-github']) await createTopic(name, checkedBy('json'))
   for (const topic of ['github', 'checked-github']) {
     await call('/api/v1/cluster/webhooks/set', { topic, scheme: 'github', secret: GITHUB_SECRET })

@@ -5,11 +5,12 @@ import { constants, gzipSync, zstdCompressSync } from 'node:zlib'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { BATCH_HEADER_BYTES } from '#foundation/records/batch-header.ts'
 import { assembleBatchWithCrc, buildBatch } from '#foundation/records/build.ts'
-import { type Codec, compress } from '#foundation/records/codecs.ts'
+import { type Codec, compress, JOBS_UNCOMPRESSED_BYTES_MAX } from '#foundation/records/codecs.ts'
 import { recompressBatch } from '#foundation/records/rewrite.ts'
 
 const MIB = 1024 * 1024
 const NEAR_LIMIT_BYTES = 63 * MIB
+const JOBS_NEAR_LIMIT_BYTES = JOBS_UNCOMPRESSED_BYTES_MAX - 1024
 const CODECS = ['gzip', 'snappy', 'lz4', 'zstd'] as const
 export const GITHUB_SECRET = 'a secret of this test'
 
@@ -83,6 +84,11 @@ function cloudEventsPost(data: Buffer): Post {
 export const LOADS: Readonly<Record<string, () => readonly (Batch | Post)[]>> = {
   'one large value in each codec': () => batchesOf('plain', [Buffer.alloc(NEAR_LIMIT_BYTES, 'x')], ErrorCode.NONE),
   'millions of records': () => batchesOf('plain', copies(new Uint8Array(0), 24 * MIB), ErrorCode.NONE, ['zstd']),
+  'a queue, which checks and indexes ids': () => [
+    ...batchesOf('queue', [Buffer.alloc(NEAR_LIMIT_BYTES, 'x')], ErrorCode.MESSAGE_TOO_LARGE, ['gzip', 'zstd']),
+    ...batchesOf('queue', [Buffer.alloc(JOBS_NEAR_LIMIT_BYTES, 'x')], ErrorCode.NONE),
+    ...batchesOf('queue', copies(new Uint8Array(0), JOBS_NEAR_LIMIT_BYTES), ErrorCode.NONE, ['zstd']),
+  ],
   'batches beyond the limit': () => batchesOf('plain', [Buffer.alloc(80 * MIB, 'x')], ErrorCode.MESSAGE_TOO_LARGE),
   'unusual streams': () => [
     unusualBatch('zstd', (records) => zstdCompressSync(records, { params: { [constants.ZSTD_c_windowLog]: 27 } })),

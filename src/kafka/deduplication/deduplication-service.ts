@@ -7,10 +7,10 @@ import type { Metrics } from '#foundation/base/metrics/registry.ts'
 import type { Env } from '#foundation/env/env.ts'
 import { Deadline, raceTimeout } from '#foundation/env/retry.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
-import { UNCOMPRESSED_BYTES_MAX } from '#foundation/records/codecs.ts'
 import { BadBatchError } from '#foundation/records/read.ts'
 import { type BatchRecordIds, mayHaveRecordIds, recordIdsIn } from '#foundation/records/record-ids.ts'
 import type { KeyIndex } from '#kafka/key-index/key-index.ts'
+import { checksIds, uncompressedBytesMaxOf } from '#kafka/partition/job-topics.ts'
 import type { Partition } from '#kafka/partition/partition.ts'
 import type { IdAdmission } from '#kafka/partition/produce.ts'
 import type { ScheduledPartition } from '#kafka/schedule/scheduled-partition.ts'
@@ -22,7 +22,6 @@ import { IdLeader } from './id-leader.ts'
 import { FIND_ID_HOLDERS_RPC, FIND_ID_WINDOWS_RPC } from './id-rpc.ts'
 import { PartitionIds, type RecentIdMemory } from './partition-ids.ts'
 import {
-  checksIds,
   type HolderAnswer,
   type IdCluster,
   type IdQuestion,
@@ -88,8 +87,7 @@ export class DeduplicationService {
   begin(partition: Partition, batch: Uint8Array): { readonly check: BatchIdCheck; readonly done?: Promise<unknown> } {
     let records: BatchRecordIds[]
     try {
-      const bytesMax = Math.max(UNCOMPRESSED_BYTES_MAX, partition.config['max.message.bytes'])
-      records = recordIdsIn(batch, bytesMax)
+      records = recordIdsIn(batch, uncompressedBytesMaxOf(partition.config))
         .take(BATCH_IDS_MAX + 1)
         .toArray()
     } catch (error) {

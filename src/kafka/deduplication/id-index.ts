@@ -14,8 +14,8 @@ import { BadBatchError } from '#foundation/records/read.ts'
 import { type BatchRecordIds, mayHaveRecordIds, recordIdsIn, RecordIdReader } from '#foundation/records/record-ids.ts'
 import { appendTimeAt } from '#foundation/records/timestamps.ts'
 import type { IndexedReplica, KeyIndexDefinition } from '#kafka/key-index/ports.ts'
+import { checksIds } from '#kafka/partition/job-topics.ts'
 import { readLocalOrRemote } from '#kafka/partition/whole-log.ts'
-import { checksIds } from './ports.ts'
 
 /** Keeps a producer's timestamp, and the end of a TTL after it, a safe integer. */
 const TIME_MS_MAX = 1e14

@@ -1,6 +1,5 @@
 // What deduplication needs of its node, and what the partitions that share ids tell each other.
 
-import type { TopicConfigs } from '#foundation/base/config/topic/topic-configs.ts'
 import type { IdName, JobProgress, QueuedIdHolder } from '#foundation/base/features/unique-job-terms.ts'
 import type { VoterSet } from '#foundation/base/voter-set.ts'
 
@@ -14,10 +13,6 @@ export interface IdScope {
   readonly partitionCount: number
   readonly scheduleTopicId: string | undefined
 }
-
-/** Whether a topic's leaders check ids, once the feature level allows it. */
-export const checksIds = (config: TopicConfigs): boolean =>
-  config['chronik.queue.enable'] || config['chronik.webhook.deduplication.ms'] > 0
 
 export interface IdQuestion {
   readonly topicId: string

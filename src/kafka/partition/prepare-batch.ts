@@ -5,18 +5,15 @@ import { assert } from '#foundation/base/assert.ts'
 import type { TopicConfigs } from '#foundation/base/config/topic/topic-configs.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { BATCH_BYTES_MAX, BATCH_HEADER_BYTES } from '#foundation/records/batch-header.ts'
-import {
-  type Codec,
-  inspectDecompressed,
-  STORED_UNCOMPRESSED_BYTES_MAX,
-  UNCOMPRESSED_BYTES_MAX,
-} from '#foundation/records/codecs.ts'
+import { type Codec, inspectDecompressed, STORED_UNCOMPRESSED_BYTES_MAX } from '#foundation/records/codecs.ts'
 import { validateOrRepairBatch } from '#foundation/records/repair.ts'
 import { recompressBatch } from '#foundation/records/rewrite.ts'
 import type { BatchSummaries, ValidationRules, ValidBatch } from '#foundation/records/validate.ts'
+import { JOB_TOPIC_CONFIGS, uncompressedBytesMaxOf } from './job-topics.ts'
 import type { ProduceRefused } from './produce.ts'
 
 const BATCH_CONFIGS = [
+  ...JOB_TOPIC_CONFIGS,
   'cleanup.policy',
   'compression.gzip.level',
   'compression.type',
@@ -69,8 +66,7 @@ function rulesFor(config: BatchConfigs, options: PrepareOptions, nowMs: number):
     timestampBeforeMaxMs: config['message.timestamp.before.max.ms'],
     timestampAfterMaxMs: config['message.timestamp.after.max.ms'],
     batchBytesMax: Math.min(config['max.message.bytes'], BATCH_BYTES_MAX),
-    // A batch that the topic would accept uncompressed is also accepted compressed.
-    uncompressedBytesMax: Math.max(UNCOMPRESSED_BYTES_MAX, config['max.message.bytes']),
+    uncompressedBytesMax: uncompressedBytesMaxOf(config),
     decompressedRecordBytesMax: config['max.decompressed.message.bytes'],
     keyRequired: config['cleanup.policy'].includes('compact'),
     zstdAllowed: options.zstdAllowed,

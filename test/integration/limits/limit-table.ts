@@ -155,6 +155,16 @@ const TOPIC_LIMITS: readonly Limit[] = [
     isExpensive: true,
   },
   {
+    what: 'bytes of a decompressed batch of jobs',
+    max: 2 * MIB,
+    attempt: async ({ client }, size) => {
+      const [topic, configs] = ['jobs', { 'chronik.queue.enable': 'true' }]
+      if (size === 2 * MIB) await createTopic(client, { name: topic, partitions: 1, configs })
+      await writeBatch(client, { topic, partition: 0 }, [text(size - 14)], { codec: 'zstd' })
+    },
+    refusal: /MESSAGE_TOO_LARGE/,
+  },
+  {
     what: 'max.decompressed.message.bytes',
     max: 512,
     attempt: async ({ client }, size) => {

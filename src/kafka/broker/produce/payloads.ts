@@ -9,7 +9,7 @@ import { copyOf } from '#foundation/base/copy-bytes.ts'
 import { SCHEDULE_TARGET_CONFIG, TARGET_KEY_HEADER } from '#foundation/base/features/schedule-terms.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { recordCountAt } from '#foundation/records/batch-header.ts'
-import { UNCOMPRESSED_BYTES_MAX } from '#foundation/records/codecs.ts'
+import { uncompressedBytesMaxOf } from '#kafka/partition/job-topics.ts'
 import { REDELIVERY_HEADER_NAME } from '#foundation/records/delivery-receipt.ts'
 import type { BatchToCheck } from '#kafka/schema-registry/payloads/jobs.ts'
 import type { Partition } from '#kafka/partition/partition.ts'
@@ -58,9 +58,6 @@ function dutiesOf({ controller }: PayloadServices, partition: Partition): Duty[]
 
 const dutiesKeyOf = (duties: readonly Duty[]): string => duties.map(({ rules }) => rules.key).join()
 
-const uncompressedBytesMaxOf = ({ config }: Partition): number =>
-  Math.max(UNCOMPRESSED_BYTES_MAX, config['max.message.bytes'])
-
 export class PayloadChecks {
   readonly #services: PayloadServices
   readonly #wait: RequestWait
@@ -86,7 +83,11 @@ export class PayloadChecks {
     if (duties.length === 0 || batch.length > partition.config['max.message.bytes']) return
     const exemptHeader = mayRestore ? REDELIVERY_HEADER_NAME : undefined
     this.#pending.push(
-      this.#judge(duties, { bytes: batch, uncompressedBytesMax: uncompressedBytesMaxOf(partition), exemptHeader }),
+      this.#judge(duties, {
+        bytes: batch,
+        uncompressedBytesMax: uncompressedBytesMaxOf(partition.config),
+        exemptHeader,
+      }),
     )
   }
 
@@ -170,7 +171,7 @@ export function inspectPayloads(
     sender: context === undefined ? '' : senderOf(context),
     rules: payloadRulesOf(topic, config, 'warn'),
     bytes: copyOf(batch),
-    uncompressedBytesMax: uncompressedBytesMaxOf(partition),
+    uncompressedBytesMax: uncompressedBytesMaxOf(partition.config),
     onTime: (ms: number) => charge?.addThreadTime(ms),
   }
   const inspected = registry.load().then(({ payloads }) => payloads.inspect(toInspect))

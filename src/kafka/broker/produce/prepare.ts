@@ -6,7 +6,7 @@ import type { CheckedIds } from '#foundation/base/features/unique-job-terms.ts'
 import type { Partition } from '#kafka/partition/partition.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { BATCH_HEADER_BYTES, producerIdAt } from '#foundation/records/batch-header.ts'
-import { UNCOMPRESSED_BYTES_MAX } from '#foundation/records/codecs.ts'
+import { uncompressedBytesMaxOf } from '#kafka/partition/job-topics.ts'
 import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
 import { allowsOnCluster, withoutDenialLogging } from '#foundation/security/acls/authorizer.ts'
 import { localCommitTimeoutMs, withTimeout } from '../handlers/with-timeout.ts'
@@ -184,7 +184,7 @@ function checkUniqueIds(
     // An open window keeps a unique id taken until its job has finished.
     if (schedules?.mayHaveOpenWindows !== true) continue
     if (!mayWriteToTarget(withoutDenialLogging(authorizer), context, target)) continue
-    const checked = schedules.checkIds(records, Math.max(UNCOMPRESSED_BYTES_MAX, target.config['max.message.bytes']))
+    const checked = schedules.checkIds(records, uncompressedBytesMaxOf(target.config))
     const all = (ids ??= new WeakMap())
     if (checked instanceof Promise) pending.push(checked.then((outcome) => all.set(records, outcome)))
     else if (checked !== undefined) all.set(records, checked)

@@ -5,7 +5,7 @@ import { SCHEDULE_TARGET_CONFIG } from '#foundation/base/features/schedule-terms
 import type { Partition } from '#kafka/partition/partition.ts'
 import type { ProduceRefused } from '#kafka/partition/produce.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
-import { UNCOMPRESSED_BYTES_MAX } from '#foundation/records/codecs.ts'
+import { uncompressedBytesMaxOf } from '#kafka/partition/job-topics.ts'
 import { BadBatchError, TooManyPartsError } from '#foundation/records/read.ts'
 import { asTargetBatch } from '#kafka/schedule/schedule-check.ts'
 import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
@@ -33,9 +33,8 @@ export function beginTargetCheck(
   batch: Uint8Array,
 ): void {
   try {
-    const bytesMax = config['max.message.bytes']
     const copies =
-      batch.length > bytesMax ? undefined : asTargetBatch(batch, Math.max(UNCOMPRESSED_BYTES_MAX, bytesMax))
+      batch.length > config['max.message.bytes'] ? undefined : asTargetBatch(batch, uncompressedBytesMaxOf(config))
     if (copies === undefined) checks.pass(batch)
     else checks.beginFor(target, copies, batch)
   } catch (error) {

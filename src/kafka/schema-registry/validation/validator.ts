@@ -8,7 +8,7 @@ import type { Counter } from '#foundation/base/metrics/registry.ts'
 import { raceTimeout } from '#foundation/env/retry.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import * as header from '#foundation/records/batch-header.ts'
-import { UNCOMPRESSED_BYTES_MAX } from '#foundation/records/codecs.ts'
+import { uncompressedBytesMaxOf } from '#kafka/partition/job-topics.ts'
 import { BadBatchError, type LogRecord, recordsOf, TooManyPartsError } from '#foundation/records/read.ts'
 import { RECORD_ERRORS_MAX, type RecordError } from '#foundation/records/validate.ts'
 import { readSchemaId, SCHEMA_ID_HEADERS } from '#foundation/schemas/records/framing.ts'
@@ -196,7 +196,7 @@ function scan(topic: string, config: TopicConfigs, batch: Uint8Array) {
     uses: new Map<number | string, Use>(),
   }))
   const errors: RecordError[] = []
-  const bytesMax = Math.max(UNCOMPRESSED_BYTES_MAX, config['max.message.bytes'])
+  const bytesMax = uncompressedBytesMaxOf(config)
   let index = 0
   for (const record of recordsOf(batch, 0, bytesMax, RECORDS_AND_HEADERS_MAX)) {
     for (const { field, strategy, uses } of checked) {
