@@ -41,7 +41,7 @@ const FILES: Readonly<Record<string, string>> = {
 const COMMANDS: Readonly<Record<string, readonly [command: string, docsRead?: DocsRead]>> = {
   sim: ['npm run sim -- --seeds 5'],
   load: ['node verify/load/main.ts'],
-  unit: ['env EXHAUSTIVE_TESTS=1 npm run test -- log.test'],
+  unit: ['env HISTORY_SEEDS=20 npm run test -- log.test'],
   prose: ["node --test 'test/guide/g*.suite.ts'"],
   examples: ['node --test test/guide/guide.suite.ts', 'examples'],
   version: ['node --test test/guide/version.suite.ts'],
