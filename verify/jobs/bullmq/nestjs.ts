@@ -4,7 +4,6 @@
 
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
-import { createRequire } from 'node:module'
 import path from 'node:path'
 import { build } from 'esbuild'
 import { loadBuiltLibrary } from '../../../harness/built-library.ts'
@@ -84,7 +83,7 @@ async function start(language: string, rest = ''): Promise<Program> {
         name: 'installed packages',
         setup: (plugin) =>
           plugin.onResolve({ filter: /./ }, ({ path: name }) => ({
-            path: name === 'chronik/bullmq' ? createRequire(import.meta.url).resolve(name) : name,
+            path: name === 'chronik/bullmq' ? import.meta.resolve(name) : name,
             external: true,
           })),
       },
