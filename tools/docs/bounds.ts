@@ -11,7 +11,7 @@ import {
 import { RECEIVES_MAX } from '#node/admin/queues/limits.ts'
 import { HTTP_BODY_BYTES_MAX, HTTP_CONNECTIONS_MAX } from '#foundation/env/http.ts'
 import { BATCH_BYTES_MAX } from '#foundation/records/batch-header.ts'
-import { JOBS_UNCOMPRESSED_BYTES_MAX, UNCOMPRESSED_BYTES_MAX } from '#foundation/records/codecs.ts'
+import { CHECKED_UNCOMPRESSED_BYTES_MAX, UNCOMPRESSED_BYTES_MAX } from '#foundation/records/codecs.ts'
 import { INITIAL_PEERS_MAX } from '#node/server/members/cluster-options.ts'
 import { MEMBER_DETAILS_LENGTH_MAX } from '#kafka/groups/streams/heartbeat-request.ts'
 import { TASK_OFFSETS_MAX } from '#kafka/groups/streams/task-offsets.ts'
@@ -30,8 +30,8 @@ export function fixedLimitsTable(): string {
         'The batch is rejected; lower `batch.size` in the producer.',
       ],
       [
-        'The same in a queue, a schedule topic, or a topic that deduplicates webhooks',
-        `${JOBS_UNCOMPRESSED_BYTES_MAX / MIB} MiB`,
+        'The same in a queue, a schedule topic, or a topic that validates schema ids or deduplicates webhooks',
+        `${CHECKED_UNCOMPRESSED_BYTES_MAX / MIB} MiB`,
         'The same. A larger `max.message.bytes` raises both limits.',
       ],
       [

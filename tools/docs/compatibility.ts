@@ -70,7 +70,7 @@ const noticeable = [
   ],
   [
     'large batches',
-    'A batch is rejected if it decompresses to more than both 64 MiB (2 MiB in a queue) and `max.message.bytes`.',
+    'A batch is rejected if it decompresses to more than `max.message.bytes` and [a fixed limit](configuration.md#fixed-limits).',
   ],
   ['fetch sizes', 'A response is smaller than requested while the node is short of [memory](../operations/memory.md).'],
   ['static members', 'A member of a classic group that returns with other topics starts a rebalance.'],

@@ -294,7 +294,7 @@ export const processParts = (seed: number): Part[] => [
   },
   {
     name: 'payload-costs',
-    what: "the costliest payloads keep a node within a budget of 384 MiB, and another topic's p99 under 100 ms",
+    what: "the costliest payloads keep a node within a budget of 384 MiB, and let another topic's records pass",
     gate: [slot(70, node('--test verify/payloads/costs.suite.ts'))],
     sample: [],
   },

@@ -17,10 +17,12 @@ import { RawClient } from '#kafka/broker/testing/raw-client.ts'
 import { batchOf, produce } from '#kafka/broker/testing/requests.ts'
 import { sampleProcess } from '../../harness/process-sample.ts'
 import { waitFor } from '../../harness/wait.ts'
-import { type Batch, GITHUB_SECRET, LOADS, type Post, SCHEMAS } from './loads.ts'
+import { type Batch, CHECKED_LOADS, GITHUB_SECRET, LOADS, type Post, SCHEMAS } from './loads.ts'
 
 const BUDGET_MIB = 384
 const P99_MS_MAX = 100
+/** The event loop reads each of a batch's 170,000 records there, up to four times. */
+const CHECKED_P99_MS_MAX = 500
 const SENDERS = 4
 const PROBE_INTERVAL_MS = 20
 const RETRY_MS = 500
@@ -54,7 +56,10 @@ async function startNode(t: TestContext): Promise<ChronikServer> {
     await createTopic(name, checkedBy(name))
   }
   for (const name of ['plain', 'github']) await createTopic(name)
-  await createTopic('queue', { 'chronik.queue.enable': 'true', 'max.message.bytes': '1048588' })
+  const defaultSize = { 'max.message.bytes': '1048588' }
+  await createTopic('queue', { ...defaultSize, 'chronik.queue.enable': 'true' })
+  await call('/schema-registry/subjects/ids-value/versions', SCHEMAS.json)
+  await createTopic('ids', { ...defaultSize, 'confluent.value.schema.validation': 'true' })
   for (const name of ['other', 'checked-github']) await createTopic(name, checkedBy('json'))
   for (const topic of ['github', 'checked-github']) {
     await call('/api/v1/cluster/webhooks/set', { topic, scheme: 'github', secret: GITHUB_SECRET })
@@ -106,7 +111,7 @@ async function probeUntil(client: RawClient, ended: AbortSignal): Promise<number
   return (await Promise.all(probes)).toSorted((a, b) => a - b)
 }
 
-for (const [name, build] of Object.entries(LOADS)) {
+for (const [name, build] of Object.entries({ ...LOADS, ...CHECKED_LOADS })) {
   test(name, async (t) => {
     const loads = build()
     const { port, pid } = await startNode(t)
@@ -132,6 +137,6 @@ for (const [name, build] of Object.entries(LOADS)) {
       `peak ${peakMib} MiB, from ${idleMib}; p99 ${p99Ms.toFixed(0)} ms of ${latencies.length} other records`,
     )
     assert.ok(peakMib <= BUDGET_MIB, 'the node exceeded its budget')
-    assert.ok(p99Ms < P99_MS_MAX, 'another topic was delayed')
+    assert.ok(p99Ms < (name in CHECKED_LOADS ? CHECKED_P99_MS_MAX : P99_MS_MAX), 'another topic was delayed')
   })
 }

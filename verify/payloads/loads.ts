@@ -5,12 +5,12 @@ import { constants, gzipSync, zstdCompressSync } from 'node:zlib'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { BATCH_HEADER_BYTES } from '#foundation/records/batch-header.ts'
 import { assembleBatchWithCrc, buildBatch } from '#foundation/records/build.ts'
-import { type Codec, compress, JOBS_UNCOMPRESSED_BYTES_MAX } from '#foundation/records/codecs.ts'
+import { type Codec, compress, CHECKED_UNCOMPRESSED_BYTES_MAX } from '#foundation/records/codecs.ts'
 import { recompressBatch } from '#foundation/records/rewrite.ts'
 
 const MIB = 1024 * 1024
 const NEAR_LIMIT_BYTES = 63 * MIB
-const JOBS_NEAR_LIMIT_BYTES = JOBS_UNCOMPRESSED_BYTES_MAX - 1024
+const CHECKED_NEAR_LIMIT_BYTES = CHECKED_UNCOMPRESSED_BYTES_MAX - 1024
 const CODECS = ['gzip', 'snappy', 'lz4', 'zstd'] as const
 export const GITHUB_SECRET = 'a secret of this test'
 
@@ -83,12 +83,8 @@ function cloudEventsPost(data: Buffer): Post {
 
 export const LOADS: Readonly<Record<string, () => readonly (Batch | Post)[]>> = {
   'one large value in each codec': () => batchesOf('plain', [Buffer.alloc(NEAR_LIMIT_BYTES, 'x')], ErrorCode.NONE),
-  'millions of records': () => batchesOf('plain', copies(new Uint8Array(0), 24 * MIB), ErrorCode.NONE, ['zstd']),
-  'a queue, which checks and indexes ids': () => [
-    ...batchesOf('queue', [Buffer.alloc(NEAR_LIMIT_BYTES, 'x')], ErrorCode.MESSAGE_TOO_LARGE, ['gzip', 'zstd']),
-    ...batchesOf('queue', [Buffer.alloc(JOBS_NEAR_LIMIT_BYTES, 'x')], ErrorCode.NONE),
-    ...batchesOf('queue', copies(new Uint8Array(0), JOBS_NEAR_LIMIT_BYTES), ErrorCode.NONE, ['zstd']),
-  ],
+  'millions of records': () =>
+    [7, 24].flatMap((mib) => batchesOf('plain', copies(new Uint8Array(0), mib * MIB), ErrorCode.NONE, ['zstd'])),
   'batches beyond the limit': () => batchesOf('plain', [Buffer.alloc(80 * MIB, 'x')], ErrorCode.MESSAGE_TOO_LARGE),
   'unusual streams': () => [
     unusualBatch('zstd', (records) => zstdCompressSync(records, { params: { [constants.ZSTD_c_windowLog]: 27 } })),
@@ -120,5 +116,19 @@ export const LOADS: Readonly<Record<string, () => readonly (Batch | Post)[]>> = 
     githubPost('github', jsonString(25_000_000), 201),
     githubPost('checked-github', jsonString(25_000_000), 201),
     githubPost('checked-github', denseJson(25_000_000), 400),
+  ],
+}
+
+/** For topics whose records the event loop reads before their append. */
+export const CHECKED_LOADS: typeof LOADS = {
+  'a queue, which checks and indexes ids': () => [
+    ...batchesOf('queue', [Buffer.alloc(NEAR_LIMIT_BYTES, 'x')], ErrorCode.MESSAGE_TOO_LARGE, ['gzip', 'zstd']),
+    ...batchesOf('queue', [Buffer.alloc(CHECKED_NEAR_LIMIT_BYTES, 'x')], ErrorCode.NONE),
+    ...batchesOf('queue', copies(new Uint8Array(0), CHECKED_NEAR_LIMIT_BYTES), ErrorCode.NONE, ['zstd']),
+  ],
+  'schema ids': () => [
+    ...batchesOf('ids', [Buffer.alloc(NEAR_LIMIT_BYTES, 'x')], ErrorCode.MESSAGE_TOO_LARGE, ['gzip', 'zstd']),
+    ...batchesOf('ids', [framed(1, Buffer.alloc(CHECKED_NEAR_LIMIT_BYTES))], ErrorCode.NONE),
+    ...batchesOf('ids', copies(framed(1), CHECKED_NEAR_LIMIT_BYTES), ErrorCode.NONE, ['zstd']),
   ],
 }

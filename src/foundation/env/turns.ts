@@ -2,6 +2,7 @@
 // handled in between.
 
 import type { Clock, Timers } from './env.ts'
+import { sleepFor } from './retry.ts'
 
 /**
  * The work budget of one event loop turn, which adds up to less than a millisecond. A step is a few microseconds of
@@ -20,9 +21,7 @@ export const LONG_STEP_BYTES = 4 * 1024 * 1024
 const REST_MS = 10
 
 /** A request takes several turns. So one turn between two long steps would make it wait for both. */
-export function restAfterLongStep(timers: Pick<Timers, 'after'>): Promise<void> {
-  return new Promise((resolve) => void timers.after(REST_MS, resolve))
-}
+export const restAfterLongStep = (timers: Pick<Timers, 'after'>): Promise<void> => sleepFor(timers, REST_MS)
 
 export class Turns {
   readonly #timers: Pick<Timers, 'soon'>

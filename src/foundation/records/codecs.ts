@@ -46,8 +46,8 @@ export const codecOf = (id: number): Codec | undefined => CODECS[id]
  * maximum size stays below it at any realistic compression ratio.
  */
 export const UNCOMPRESSED_BYTES_MAX = 64 * 1024 * 1024
-/** The same for a topic of jobs, whose batches the event loop decodes several times: to check, index and deliver them. */
-export const JOBS_UNCOMPRESSED_BYTES_MAX = 2 * 1024 * 1024
+/** The same for a topic whose batches the event loop decodes, to check their jobs or schema ids. */
+export const CHECKED_UNCOMPRESSED_BYTES_MAX = 2 * 1024 * 1024
 
 /**
  * The decompression limit for batches that are already in a log. It is effectively unlimited, because their size was

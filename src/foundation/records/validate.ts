@@ -57,6 +57,9 @@ export const VALIDATION_ERRORS = {
 } as const
 export type ValidationError = keyof typeof VALIDATION_ERRORS
 
+export const oversizeMessage = (bytesMax: number): string =>
+  `the batch decompresses to more than ${bytesMax} bytes: send smaller batches, or raise max.message.bytes`
+
 export interface ValidBatch {
   readonly kind: 'valid'
   readonly codec: Codec
@@ -233,9 +236,7 @@ function checkPayload(bytes: Uint8Array, rules: ValidationRules): ValidBatch | I
   return inspectDecompressed(codec, compressed, rules.uncompressedBytesMax, (payload) => {
     if (payload.kind === 'corrupt') return invalid('INVALID_RECORD', payload.message)
     if (payload.kind === 'too-large') {
-      const advice = 'send smaller batches, or raise max.message.bytes'
-      const message = `the batch decompresses to more than ${rules.uncompressedBytesMax} bytes: ${advice}`
-      return { ...invalid('MESSAGE_TOO_LARGE', message), decompressesTooFar: true }
+      return { ...invalid('MESSAGE_TOO_LARGE', oversizeMessage(rules.uncompressedBytesMax)), decompressesTooFar: true }
     }
     return (
       checkRecordSizes(payload.bytes, rules.decompressedRecordBytesMax) ??

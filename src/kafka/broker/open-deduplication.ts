@@ -7,7 +7,7 @@ import { activeFeatureLevelOf, logIdOf } from '#kafka/controller/metadata/metada
 import { type DeduplicationServiceOptions, DeduplicationService } from '#kafka/deduplication/deduplication-service.ts'
 import { idIndexDefinition } from '#kafka/deduplication/id-index.ts'
 import type { IdScope } from '#kafka/deduplication/ports.ts'
-import { checksIds } from '#kafka/partition/job-topics.ts'
+import { checksIds } from '#kafka/partition/record-checks.ts'
 import type { KeyIndexDefinition } from '#kafka/key-index/ports.ts'
 import type { FinishedJobsSource } from '#kafka/partition/retention/holds.ts'
 import type { Services } from './services.ts'

@@ -14,7 +14,7 @@ import { BadBatchError } from '#foundation/records/read.ts'
 import { type BatchRecordIds, mayHaveRecordIds, recordIdsIn, RecordIdReader } from '#foundation/records/record-ids.ts'
 import { appendTimeAt } from '#foundation/records/timestamps.ts'
 import type { IndexedReplica, KeyIndexDefinition } from '#kafka/key-index/ports.ts'
-import { checksIds } from '#kafka/partition/job-topics.ts'
+import { checksIds } from '#kafka/partition/record-checks.ts'
 import { readLocalOrRemote } from '#kafka/partition/whole-log.ts'
 
 /** Keeps a producer's timestamp, and the end of a TTL after it, a safe integer. */

@@ -9,17 +9,16 @@ import { type Codec, inspectDecompressed, STORED_UNCOMPRESSED_BYTES_MAX } from '
 import { validateOrRepairBatch } from '#foundation/records/repair.ts'
 import { recompressBatch } from '#foundation/records/rewrite.ts'
 import type { BatchSummaries, ValidationRules, ValidBatch } from '#foundation/records/validate.ts'
-import { JOB_TOPIC_CONFIGS, uncompressedBytesMaxOf } from './job-topics.ts'
+import { RECORD_CHECK_CONFIGS, uncompressedBytesMaxOf } from './record-checks.ts'
 import type { ProduceRefused } from './produce.ts'
 
 const BATCH_CONFIGS = [
-  ...JOB_TOPIC_CONFIGS,
+  ...RECORD_CHECK_CONFIGS,
   'cleanup.policy',
   'compression.gzip.level',
   'compression.type',
   'compression.zstd.level',
   'max.decompressed.message.bytes',
-  'max.message.bytes',
   'message.timestamp.after.max.ms',
   'message.timestamp.before.max.ms',
   'message.timestamp.type',

@@ -193,7 +193,7 @@ const isDuplicate = ({ duplicateOf }: RefusedRecord): boolean => duplicateOf !==
  * Whether the producer will retry this rejected batch as smaller ones. The Java producer does so, keeping the original
  * sequences.
  */
-function willBeSplit(error: ErrorCode, records: Uint8Array): boolean {
+export function willBeSplit(error: ErrorCode, records: Uint8Array): boolean {
   return error === ErrorCode.MESSAGE_TOO_LARGE && lastOffsetDeltaAt(records, 0) > 0
 }
 

@@ -21,7 +21,7 @@ const TESTED_ELSEWHERE: Readonly<Record<string, Readonly<Record<string, readonly
   'test/integration/limits/limit-table.ts': {
     'bytes of a decompressed batch': ['A record batch, decompressed'],
     'bytes of a decompressed batch of jobs': [
-      'The same in a queue, a schedule topic, or a topic that deduplicates webhooks',
+      'The same in a queue, a schedule topic, or a topic that validates schema ids or deduplicates webhooks',
     ],
     'bytes of a schema': ['chronik.schema.registry.schema.bytes.max'],
     'offset.metadata.max.bytes': ['metadata of an offset'],

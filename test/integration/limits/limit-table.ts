@@ -5,6 +5,7 @@ import assert from 'node:assert/strict'
 import { addAcls } from '#clients/client/admin/acls.ts'
 import { alterConfig } from '#clients/client/admin/configs.ts'
 import { alterQuotas } from '#clients/client/admin/quotas.ts'
+import { Producer } from '#clients/client/producer/producer.ts'
 import { createTopic, increasePartitionCount, listTopics } from '#clients/client/admin/topics.ts'
 import { setPassword } from '#clients/client/admin/users.ts'
 import { throwIfError } from '#clients/client/client-error.ts'
@@ -163,6 +164,18 @@ const TOPIC_LIMITS: readonly Limit[] = [
       await writeBatch(client, { topic, partition: 0 }, [text(size - 14)], { codec: 'zstd' })
     },
     refusal: /MESSAGE_TOO_LARGE/,
+  },
+  {
+    what: 'bytes of a decompressed batch with schema ids',
+    max: 2 * MIB,
+    attempt: async ({ client }, size) => {
+      const [topic, configs] = ['checked-keys', { 'confluent.key.schema.validation': 'true' }]
+      if (size === 2 * MIB) await createTopic(client, { name: topic, partitions: 1, configs })
+      // A null key needs no schema id.
+      const producer = new Producer(client, { codec: 'zstd' })
+      await producer.send({ topic, key: null, value: Buffer.alloc(size - 13) }).finally(() => producer.abort())
+    },
+    refusal: /MESSAGE_TOO_LARGE|decompresses to more/,
   },
   {
     what: 'max.decompressed.message.bytes',

@@ -53,7 +53,7 @@ export class ProduceHandler implements ApiHandler<Request, Response> {
     '**Repaired before it is stored:** a malformed batch that Kafka accepts (wrong offset deltas, bytes after the ' +
       'compressed stream, attributes that only brokers set).',
     '**Rejected, unlike in Kafka:** a producer id above 2^53, a batch that decompresses to more than both 64 MiB ' +
-      '(2 MiB in a topic of jobs) and `max.message.bytes`, and a truncated second batch, which Kafka discards silently.',
+      '(less for jobs and schema ids) and `max.message.bytes`, and a truncated second batch, which Kafka discards silently.',
     '**A batch that decompresses to more than 8 MiB** waits for a thread, and gets `NOT_ENOUGH_REPLICAS` if its turn ' +
       'does not come in time. With `acks=0`, it waits however long that takes.',
     '**Timestamps** beyond ±2^53 reach consumers unchanged, but retention and ListOffsets use the nearest value ' +

@@ -7,12 +7,13 @@ import type { Env } from '#foundation/env/env.ts'
 import { QuietLog } from '#foundation/env/quiet-log.ts'
 import { WorkerQueue } from '#foundation/env/worker-queue.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
-import { BATCH_HEADER_BYTES, codecIdAt } from '#foundation/records/batch-header.ts'
+import { BATCH_HEADER_BYTES, codecIdAt, recordCountAt } from '#foundation/records/batch-header.ts'
 import { expectedDecompressedBytes, SMALL_BATCH_BYTES_MAX } from '#foundation/records/expected-size.ts'
 import { type BatchSummaries, measureCompressedBatch } from '#foundation/records/validate.ts'
 import { principalText } from '#foundation/security/identity/principal.ts'
 import { type BatchConfigs, batchConfigsOf, prepareBatch } from '#kafka/partition/prepare-batch.ts'
 import type { ProduceRefused } from '#kafka/partition/produce.ts'
+import { checksRecords } from '#kafka/partition/record-checks.ts'
 import type { ProduceContext } from '../handler.ts'
 import type { LargeBatchJob, LargeBatchResult } from './large-batch-program.ts'
 import type { ProduceEntry } from './produce-entry.ts'
@@ -21,6 +22,8 @@ import { mayBeAppended } from './schema-ids.ts'
 
 /** The event loop decompresses this much for one request. Its further compressed batches count as large. */
 const REQUEST_BYTES_MAX = 32 * 1024 * 1024
+/** Reading this many records takes as long as decompressing a few megabytes. */
+const SMALL_BATCH_RECORDS_MAX = 50_000
 const THREAD = { heapMegabytesMax: 256, timeoutMs: 600_000, idleMs: 30_000, lengthMax: 1, sizeMax: 1 }
 const LOG_INTERVAL_MS = 60_000
 const loadProgram = () => import('./large-batch-program.ts')
@@ -39,6 +42,12 @@ export const senderOf = ({ principal, clientHost, clientId }: ProduceContext): s
   JSON.stringify([principalText(principal), clientHost, clientId])
 
 const keyOf = (config: BatchConfigs): string => JSON.stringify(batchConfigsOf(config))
+
+/** Where the event loop decodes a batch several times, one that could not have been sent uncompressed takes a turn. */
+const smallBytesMaxOf = (target: ProduceEntry['target']): number =>
+  typeof target !== 'number' && checksRecords(target.config)
+    ? Math.min(SMALL_BATCH_BYTES_MAX, target.config['max.message.bytes'])
+    : SMALL_BATCH_BYTES_MAX
 
 export class LargeBatches {
   /** Whoever decompresses or parses a large batch takes a turn, so that the node needs the memory only once. */
@@ -66,8 +75,11 @@ export class LargeBatches {
       const { records, target } = batch
       if (records === null || records.length < BATCH_HEADER_BYTES || codecIdAt(records, 0) === 0 || batch.isRestore)
         continue
-      const bytesMax = Math.min(SMALL_BATCH_BYTES_MAX, bytesLeft)
-      batch.isLarge = bytesMax <= 0 || expectedDecompressedBytes(records) > bytesMax
+      const bytesMax = Math.min(smallBytesMaxOf(target), bytesLeft)
+      batch.isLarge =
+        bytesMax <= 0 ||
+        recordCountAt(records, 0) > SMALL_BATCH_RECORDS_MAX ||
+        expectedDecompressedBytes(records) > bytesMax
       if (batch.isLarge || (typeof target === 'number' && target !== ErrorCode.NOT_LEADER_OR_FOLLOWER)) continue
       const summary = summaries?.summaryOf(records)
       const measured = summary ? { bytes: summary.bytes, summary } : measureCompressedBatch(records, bytesMax)

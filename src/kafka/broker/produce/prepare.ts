@@ -6,7 +6,7 @@ import type { CheckedIds } from '#foundation/base/features/unique-job-terms.ts'
 import type { Partition } from '#kafka/partition/partition.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { BATCH_HEADER_BYTES, producerIdAt } from '#foundation/records/batch-header.ts'
-import { uncompressedBytesMaxOf } from '#kafka/partition/job-topics.ts'
+import { uncompressedBytesMaxOf, validatesSchemaIds } from '#kafka/partition/record-checks.ts'
 import { AclOperation } from '#foundation/security/acls/acl-operations.ts'
 import { allowsOnCluster, withoutDenialLogging } from '#foundation/security/acls/authorizer.ts'
 import { localCommitTimeoutMs, withTimeout } from '../handlers/with-timeout.ts'
@@ -17,7 +17,7 @@ import { mayRejectPayloads, PayloadChecks } from './payloads.ts'
 import type { ProduceEntry } from './produce-entry.ts'
 import type { PreAppendCheckResults, ProduceOperation, ProduceServices } from './produce-operation.ts'
 import { beginTargetCheck, mayWriteToTarget, validatingTargetOf } from './schedule-target.ts'
-import { mayBeAppended, SchemaIdChecks, validatesSchemaIds } from './schema-ids.ts'
+import { mayBeAppended, SchemaIdChecks } from './schema-ids.ts'
 
 /** Whether the batch is part of a live transaction. Batches written by a restore never are. */
 export const isTransactionalProduceEntry = ({ isRestore, records }: ProduceEntry): boolean =>
@@ -59,9 +59,12 @@ export function prepareProduce<Result>(
       return proceed()
     })
   }
-  // With acks=0, an error would lose the batch, so its turn has no deadline. It comes first, so that the checks are recent.
+  // This comes first, so that the checks are recent, and those of several senders' large batches do not run back to back.
   const afterLarge = (proceed: Next) => () => {
-    const prepared = operation.acks === 0 ? services.largeBatches.begin(operation, Infinity) : undefined
+    const waitMs = localCommitTimeoutMs(timeoutMs)
+    if (operation.acks !== 0) return after(services.largeBatches.begin(operation, waitMs), waitMs, proceed)
+    // With acks=0, an error would lose the batch, so its turn has no deadline.
+    const prepared = services.largeBatches.begin(operation, Infinity)
     if (prepared === undefined) return proceed()
     return prepared.then(() => {
       operation.resolve()
@@ -71,19 +74,12 @@ export function prepareProduce<Result>(
   const checkAndAppend: Next = () => {
     const checks = checkSchemaIds(services, batches)
     const targetChecks = checkTargetSchemaIds(services, operation)
-    const largeAnswered =
-      operation.acks === 0 ? undefined : services.largeBatches.begin(operation, localCommitTimeoutMs(timeoutMs))
     const payloads = checkPayloads(services, operation)
     const { ids, answered } = checkUniqueIds(services, operation) ?? {}
     const idChecks = IdChecks.begin(services, operation)
-    const answers = [
-      checks?.answered,
-      targetChecks?.answered,
-      payloads?.answered,
-      largeAnswered,
-      answered,
-      idChecks?.answered,
-    ].filter((answer) => answer !== undefined)
+    const answers = [checks?.answered, targetChecks?.answered, payloads?.answered, answered, idChecks?.answered].filter(
+      (answer) => answer !== undefined,
+    )
     const proceed = () =>
       after(answers.length > 1 ? Promise.all(answers) : answers[0], localCommitTimeoutMs(timeoutMs), () => {
         const joins = new ProduceTransactionVerifier(services.transactions, {

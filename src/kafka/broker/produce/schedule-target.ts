@@ -5,13 +5,13 @@ import { SCHEDULE_TARGET_CONFIG } from '#foundation/base/features/schedule-terms
 import type { Partition } from '#kafka/partition/partition.ts'
 import type { ProduceRefused } from '#kafka/partition/produce.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
-import { uncompressedBytesMaxOf } from '#kafka/partition/job-topics.ts'
+import { uncompressedBytesMaxOf, validatesSchemaIds } from '#kafka/partition/record-checks.ts'
 import { BadBatchError, TooManyPartsError } from '#foundation/records/read.ts'
 import { asTargetBatch } from '#kafka/schedule/schedule-check.ts'
 import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
 import type { Authorizer, Requester } from '#foundation/security/acls/authorizer.ts'
 import type { Services } from '../services.ts'
-import { type SchemaIdChecks, refusalByVerdict, type ValidatingTopic, validatesSchemaIds } from './schema-ids.ts'
+import { type SchemaIdChecks, refusalByVerdict, type ValidatingTopic } from './schema-ids.ts'
 
 type TargetServices = Pick<Services, 'controller' | 'authorizer'>
 

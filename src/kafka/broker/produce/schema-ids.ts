@@ -2,7 +2,8 @@
 
 import type { TopicConfigs } from '#foundation/base/config/topic/topic-configs.ts'
 import type { Partition } from '#kafka/partition/partition.ts'
-import type { ProduceRefused } from '#kafka/partition/produce.ts'
+import { type ProduceRefused, willBeSplit } from '#kafka/partition/produce.ts'
+import { uncompressedBytesMaxOf, validatesSchemaIds } from '#kafka/partition/record-checks.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { BATCH_HEADER_BYTES } from '#foundation/records/batch-header.ts'
 import type { RegistryService } from '#kafka/schema-registry/registry-service.ts'
@@ -16,9 +17,6 @@ const UNCHECKED: SchemaIdValidationResult = {
   message: 'the schema registry could not validate the schema ids yet',
   recordErrors: [],
 }
-
-export const validatesSchemaIds = (config: TopicConfigs): boolean =>
-  config['confluent.value.schema.validation'] || config['confluent.key.schema.validation']
 
 export interface ValidatingTopic {
   readonly topic: string
@@ -45,10 +43,11 @@ export class SchemaIdChecks {
 
   /** Checks `records` by the rules of `topic`, and keeps the verdict as that of `batch`. */
   beginFor(topic: ValidatingTopic, records: Uint8Array, batch: Uint8Array): void {
+    const bytesMax = uncompressedBytesMaxOf(topic.config)
     const verdict =
       this.#registry.loaded === undefined
-        ? this.#registry.load().then(({ validator }) => validator.check(topic, records))
-        : this.#registry.loaded.validator.check(topic, records)
+        ? this.#registry.load().then(({ validator }) => validator.check(topic, records, bytesMax))
+        : this.#registry.loaded.validator.check(topic, records, bytesMax)
     if (!(verdict instanceof Promise)) this.#verdicts.set(batch, verdict)
     else this.#pending.push(verdict.then((outcome) => void this.#verdicts.set(batch, outcome)))
   }
@@ -91,7 +90,8 @@ export function refusalByVerdict(
   // retry.
   if (verdict.error === ErrorCode.NOT_ENOUGH_REPLICAS) {
     partition.producers.sequences.onRejected(batch, verdict.error)
-  } else partition.producers.sequences.onInvalid(batch)
+  } else if (verdict.error !== ErrorCode.MESSAGE_TOO_LARGE) partition.producers.sequences.onInvalid(batch)
+  else if (willBeSplit(verdict.error, batch)) partition.producers.sequences.onRejected(batch, undefined)
   return { kind: 'refused', ...verdict }
 }
 

@@ -25,7 +25,7 @@ function rig() {
   } as TopicConfigs
   const check = (id = 1) => {
     const value = frameWithSchemaId(id, Buffer.from('x'))
-    return validator.check({ topic: 'orders', config }, buildBatch([{ key: null, value, timestampMs: 1 }]))
+    return validator.check({ topic: 'orders', config }, buildBatch([{ key: null, value, timestampMs: 1 }]), 1024)
   }
   return { time, answers, check }
 }

@@ -8,9 +8,14 @@ import type { Counter } from '#foundation/base/metrics/registry.ts'
 import { raceTimeout } from '#foundation/env/retry.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import * as header from '#foundation/records/batch-header.ts'
-import { uncompressedBytesMaxOf } from '#kafka/partition/job-topics.ts'
-import { BadBatchError, type LogRecord, recordsOf, TooManyPartsError } from '#foundation/records/read.ts'
-import { RECORD_ERRORS_MAX, type RecordError } from '#foundation/records/validate.ts'
+import {
+  BadBatchError,
+  type LogRecord,
+  OversizedBatchError,
+  recordsOf,
+  TooManyPartsError,
+} from '#foundation/records/read.ts'
+import { oversizeMessage, RECORD_ERRORS_MAX, type RecordError } from '#foundation/records/validate.ts'
 import { readSchemaId, SCHEMA_ID_HEADERS } from '#foundation/schemas/records/framing.ts'
 import type { Requester } from '#foundation/security/acls/authorizer.ts'
 import { nodePrincipal } from '#foundation/security/identity/principal.ts'
@@ -79,11 +84,14 @@ export class SchemaIdValidator {
   check(
     { topic, config }: { readonly topic: string; readonly config: TopicConfigs },
     batch: Uint8Array,
+    bytesMax: number,
   ): SchemaIdValidationResult | Promise<SchemaIdValidationResult> {
     let scanned
     try {
-      scanned = scan(topic, config, batch)
+      scanned = scan(topic, config, batch, bytesMax)
     } catch (error) {
+      if (error instanceof OversizedBatchError && !isDamaged(batch))
+        return { error: ErrorCode.MESSAGE_TOO_LARGE, message: oversizeMessage(bytesMax), recordErrors: [] }
       if (!(error instanceof BadBatchError || error instanceof TooManyPartsError)) throw error
       return this.#refusal(batch, [], error.message)
     }
@@ -187,7 +195,7 @@ function isDamaged(batch: Uint8Array): boolean {
 /**
  * The distinct ids of a batch, and the records that have none. A null key or value needs none. Throws as `recordsOf`.
  */
-function scan(topic: string, config: TopicConfigs, batch: Uint8Array) {
+function scan(topic: string, config: TopicConfigs, batch: Uint8Array, bytesMax: number) {
   const contextName = config['confluent.schema.validation.context.name']
   const context = contextName === 'default' ? DEFAULT_CONTEXT : parseContext(contextName)
   const checked = FIELDS.filter(({ isOn }) => config[isOn]).map(({ field, naming }) => ({
@@ -196,7 +204,6 @@ function scan(topic: string, config: TopicConfigs, batch: Uint8Array) {
     uses: new Map<number | string, Use>(),
   }))
   const errors: RecordError[] = []
-  const bytesMax = uncompressedBytesMaxOf(config)
   let index = 0
   for (const record of recordsOf(batch, 0, bytesMax, RECORDS_AND_HEADERS_MAX)) {
     for (const { field, strategy, uses } of checked) {

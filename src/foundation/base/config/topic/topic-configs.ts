@@ -146,8 +146,8 @@ export const topicConfigs = {
     min: 0,
     synonyms: ['message.max.bytes'],
     documentation:
-      'The maximum size of a record batch in bytes, after compression. A batch may decompress to 64 MiB (2 MiB in a ' +
-      'topic of jobs) or to max.message.bytes, whichever is larger.',
+      'The maximum size of a record batch in bytes, after compression. A batch may decompress to 64 MiB (less if ' +
+      'the topic holds jobs or validates schema ids) or to max.message.bytes, whichever is larger.',
   }),
   'message.timestamp.after.max.ms': longConfig({
     default: 3_600_000,
