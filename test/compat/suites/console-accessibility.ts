@@ -110,7 +110,7 @@ async function keyboardAlone(console: ConsolePage): Promise<void> {
   await console.shows('3 of 3 nodes are up')
   await keyboard.type('gt')
   await pressByTab('Create topic')
-  await typeInDialog('typed\n')
+  await typeInDialog('by-keyboard\n')
   await page.getByRole('searchbox', { name: /^Find a config/ }).waitFor()
   await keyboard.type('/max.message.bytes')
   await pressByTab('Edit max.message.bytes')
