@@ -33,7 +33,7 @@ export function resendNotes(draft: MessageDraft, target: ResendTarget, schemas: 
     notes.push({
       text:
         `This dead letter ${isEmpty ? "lacks the original's key and value" : 'keeps its error headers'}, ` +
-        "and stays pending. Redrive, on the group's page, sends the original and marks the dead letter as done.",
+        "and stays pending. Redrive, on the queue's page, sends the original and marks the dead letter as done.",
       headers: DEAD_LETTER_HEADERS,
     })
   }
