@@ -72,7 +72,7 @@ export class ConsolePage {
   async rows(table: string): Promise<string[][]> {
     const lines = this.page.getByRole('table', { name: table, exact: true }).locator('tbody tr')
     // A row that the page has removed since it was found has no tabs between its cells.
-    const texts = await lines.evaluateAll((found: { isConnected: boolean; innerText: string }[]) =>
+    const texts = await lines.evaluateAll((found: HTMLElement[]) =>
       found.filter((row) => row.isConnected).map((row) => row.innerText),
     )
     return texts.map((line) => line.split('\t').map((cell) => cell.replaceAll('\n', '')))
