@@ -9,6 +9,7 @@ import { APIS } from '#foundation/protocol/apis.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { BATCH_HEADER_BYTES } from '#foundation/records/batch-header.ts'
 import { assembleBatchWithCrc } from '#foundation/records/build.ts'
+import { CHECKED_UNCOMPRESSED_BYTES_MAX } from '#foundation/records/codecs.ts'
 import { expectedDecompressedBytes, SMALL_BATCH_BYTES_MAX } from '#foundation/records/expected-size.ts'
 import { batchOf, fetchValues, openBrokerRigForTest, produce, produceRequest } from '../testing/requests.ts'
 import { LargeBatches } from './large-batches.ts'
@@ -141,3 +142,25 @@ test('a large batch is validated and stored although its thread ends', async (t)
   assert.equal((await produce(client, 'topic', gzipped)).baseOffset, 0)
   assert.equal((await produce(client, 'compacted', gzipped)).errorCode, ErrorCode.INVALID_RECORD)
 })
+
+for (const config of ['chronik.queue.enable', 'confluent.key.schema.validation']) {
+  test(`with ${config}, no batch overtakes the parts of one that decompresses too far`, async (t) => {
+    const rig = await openBrokerRigForTest(t)
+    await rig.createTopic('topic', { configs: { [config]: 'true' } })
+    const client = await rig.connect()
+    const half = 'x'.repeat(CHECKED_UNCOMPRESSED_BYTES_MAX / 2)
+    const send = (baseSequence: number, values: readonly string[]) => {
+      const producer = { producerId: 7, producerEpoch: 0, baseSequence }
+      return produce(client, 'topic', batchOf(values, { codec: 'zstd', producer }))
+    }
+    // The partition has no state of this producer, and so would accept any first sequence.
+    const [whole, later] = await Promise.all([send(5, [half, half]), send(7, ['later'])])
+    assert.equal(whole.errorCode, ErrorCode.MESSAGE_TOO_LARGE)
+    assert.notEqual(later.errorCode, ErrorCode.NONE)
+    const retried = await Promise.all([send(5, [half]), send(6, [half]), send(7, ['later'])])
+    assert.deepEqual(
+      retried.map(({ baseOffset }) => baseOffset),
+      [0, 1, 2],
+    )
+  })
+}
