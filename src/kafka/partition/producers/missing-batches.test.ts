@@ -333,3 +333,14 @@ test('the wait for a batch that a silent peer may hold goes on when that peer wa
     ['refused', 'refused', 'accepted'],
   )
 })
+
+test('a first leader with silent peers may have been replaced, so it reports a gap as retriable', () => {
+  const { partition } = createPartitionFixture()
+  const afterGap = (peers: PeerCondition): number =>
+    produceExpectingError(partition, batchOf(['c'], idempotentProducerFields(2)), {
+      host: { peerCondition: () => peers },
+    })
+  expectAccepted(partition, batchOf(['a'], idempotentProducerFields(0)))
+  assert.equal(afterGap('responsive'), ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER)
+  assert.equal(afterGap('silent'), ErrorCode.NOT_LEADER_OR_FOLLOWER)
+})

@@ -86,7 +86,9 @@ export class SequenceValidator {
     }
     // The missing batch may be unknown here: another leader may have rejected it, or the tracker may have been full.
     const hasOverflowed = this.#missing.hasOverflowed(nowMs)
-    if (epoch <= FIRST_EPOCH && !hasOverflowed) return verdict
+    // Silent peers may have elected a successor, which has the missing batch.
+    const mayBeDeposed = isKnown && host?.peerCondition() === 'silent'
+    if (epoch <= FIRST_EPOCH && !hasOverflowed && !mayBeDeposed) return verdict
     const ledForMs = hasOverflowed ? 0 : this.#options.ledForMs()
     const peers = host?.peerCondition() ?? 'silent'
     if (peers === 'silent') this.#silentMs = nowMs
