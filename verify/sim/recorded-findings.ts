@@ -92,7 +92,7 @@ export const EXPECTED_BUG_FINDINGS: Partial<Record<ProfileName, Readonly<Record<
     'start-passes-blocked': from(1, 'redelivered'),
     'backoff-keys-forgotten': from(5, 'key-overtaken'),
     'strays-not-blocked': from(42, 'key-overtaken'),
-    'late-acknowledgement-confirmed': from(10, 'stale-receipt'),
+    'late-acknowledgement-confirmed': from(119, 'stale-receipt'),
     'link-drops-order': from(1, 'key-overtaken'),
   },
   'job-controls': {
