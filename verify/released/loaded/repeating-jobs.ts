@@ -59,7 +59,9 @@ export class RepeatingJobs {
       await this.checkScheduler(this.#site)
       assert.equal(await current.removeJobScheduler('often'), true)
       assert.deepEqual(new Set(this.#runs), new Set(['often', 'receipt', 'other receipt']))
-      assert.deepEqual(this.#problems, [])
+      // The released worker does not know that the leader has checked the id, as the changelog says.
+      assert.equal(this.#problems.length, 1, this.#problems.join('; '))
+      assert.match(this.#problems[0]!, /has the header chronik-deduplication-id, which does not delay it/)
     } finally {
       await Promise.all([current.close(), this.#queue.close(), this.#worker.close()])
     }

@@ -101,8 +101,10 @@ async function stateOf(site: Site, program: string): Promise<Record<string, unkn
   const state = Object.fromEntries(await site.jsonOfEach(program, STATE))
   state['idle'] = await offsetsOf(site, 'idle')
   for (const owner of ['topics/events', 'topics/orders', 'topics/settings', 'groups/workers']) {
-    const { configs } = await site.get<{ configs: { name: string }[] }>(`/api/v1/${owner}/configs`)
-    const isChosen = ({ name }: { name: string }): boolean => SETUP.some((line) => line.includes(` ${name}=`))
+    const { configs } = await site.get<{ configs: { name: string; source: string }[] }>(`/api/v1/${owner}/configs`)
+    // The released nodes list Chronik's own configs only where they are set.
+    const isChosen = ({ name, source }: (typeof configs)[number]): boolean =>
+      SETUP.some((line) => line.includes(` ${name}=`)) && !(name.startsWith('chronik.') && source === 'default')
     state[owner] = configs.filter(isChosen).map((config) => JSON.stringify(config, ['name', 'value', 'source']))
   }
   return state
