@@ -246,7 +246,8 @@ export class JobFinder {
       })
     }
     for (const { partitionIndex: partition, startOffset: offset, lag } of await groupProgressOf(this.#store)) {
-      if (offset < 0 || lag === 0) continue
+      // A job whose outcome is being published is no part of the lag.
+      if (offset < 0 || (lag === 0 && !states.some(isFinishedState))) continue
       let ending: number[] | undefined
       await poll(env, PASSAGE, async () => {
         const { run } = await describeJobRun(cluster, { topic, groupId, partition, offset }, JOB_RUN_LENGTH_MAX)

@@ -8,6 +8,7 @@ import { QueueStore } from '#clients/bullmq/queue-store.ts'
 import { JobSchedulers } from '#clients/bullmq/schedulers.ts'
 import { BrokerConnection } from '#clients/client/connection.ts'
 import type { QueueEnv } from '#clients/queue/queue-env.ts'
+import { OutcomeWriter } from '#kafka/share/outcomes/outcome-writer.ts'
 import { SimCluster } from '#node/server/testing/sim-cluster.ts'
 import { CONFIG } from './app.ts'
 import { BullMqApp } from './bullmq-app.ts'
@@ -51,6 +52,21 @@ simulated('a job whose lock BullMQ does not renew stalls, and fails if that happ
     const job = await take()
     assert.deepEqual([job?.id, job?.attemptsMade, job?.deferredFailure], [id, 0, deferredFailure])
   }
+})
+
+simulated("counts and lists include a queue's last job as soon as it has finished", async (t) => {
+  const { attempt } = OutcomeWriter.prototype
+  t.mock.method(OutcomeWriter.prototype, 'attempt', async function (this: OutcomeWriter, ranges: never) {
+    await app.sleep(200)
+    return attempt.call(this, ranges)
+  })
+  const { backend, add, take, complete } = open(t, 'last')
+  await add(1)
+  await complete(await take())
+  assert.deepEqual(await backend.getCounts(['completed']), [1])
+  const id = await add(2)
+  await backend.moveToFailed((await take())!, 'broken', undefined, 't', false)
+  assert.deepEqual(await backend.getRanges(['failed'], 0, -1), [[id]])
 })
 
 simulated('a jobId is taken until its finished job is removed, also by a later job', async (t) => {
