@@ -293,7 +293,9 @@ export class JobFinder {
     json.attemptsMade++
     if (outcome !== undefined) json.finishedOn = Math.max(outcome.finishedMs, json.processedOn ?? 0)
     if (outcome?.event === 'completed') json.returnvalue = JSON.stringify(outcome.returnvalue ?? null)
-    if (outcome?.event === 'failed') json.failedReason ??= outcome.failedReason
+    // The outcome has only the start of a long reason. The notes have all of it, but may be those of another run.
+    if (outcome?.event === 'failed' && json.failedReason?.toWellFormed().startsWith(outcome.failedReason) !== true)
+      json.failedReason = outcome.failedReason
     return { json, notes, found, state }
   }
 }

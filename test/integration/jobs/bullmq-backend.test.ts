@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { before, test, type TestContext } from 'node:test'
+import { Deliveries } from '#clients/bullmq/deliveries.ts'
 import { JobChanges } from '#clients/bullmq/job-changes.ts'
 import { JobFinder } from '#clients/bullmq/job-finder.ts'
 import { QueueStore } from '#clients/bullmq/queue-store.ts'
@@ -217,4 +218,22 @@ simulated('what Chronik lacks is refused by name', async (t) => {
   assert.throws(() => open(t, 'q', { settings: { repeatStrategy: () => 0 } }), /repeatStrategy/)
   assert.throws(() => open(t, 'q', { connection: { host: 'redis' } as never }), /must name a broker/)
   assert.deepEqual(await backend.getCounts(['waiting']), [0])
+})
+
+simulated("a failed job has its outcome's whole reason, even if its notes are those of another run", async (t) => {
+  const { backend, add, take } = open(t, 'reasons')
+  const reasonOf = async (id: string) => (await backend.getJobData(id))!.failedReason
+  const long = 'é'.repeat(2000)
+  const first = await add(1)
+  await backend.moveToFailed((await take())!, long, undefined, 't', false)
+  assert.equal(await reasonOf(first), long)
+  const id = await add(2)
+  await take()
+  await backend.moveToDelayed(id, 0, 100, 't', { fieldsToUpdate: { failedReason: 'earlier', stacktrace: '["at"]' } })
+  await app.sleep(100)
+  const job = (await take())!
+  // A worker that doubts its lock writes no notes, but its acknowledgement may still be confirmed.
+  t.mock.method(Deliveries.prototype, 'isLost', () => true, { times: 1 })
+  await backend.moveToFailed(job, 'final', undefined, 't', false)
+  assert.equal(await reasonOf(id), 'final')
 })
