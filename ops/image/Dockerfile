@@ -74,5 +74,5 @@ ENTRYPOINT ["chronik"]
 CMD ["start"]
 LABEL org.opencontainers.image.title="Chronik" \
       org.opencontainers.image.description="A Kafka-compatible event log that never loses an acknowledged message" \
-      org.opencontainers.image.version="0.8.0" \
+      org.opencontainers.image.version="0.9.0" \
       org.opencontainers.image.licenses="Apache-2.0"

@@ -1,4 +1,4 @@
 // The program's version, which must match the package's (`tools/version.test.ts` checks). It is a constant so that no
 // file has to be read.
 
-export const VERSION = '0.8.0'
+export const VERSION = '0.9.0'
