@@ -4,16 +4,17 @@
 // oxlint-disable-next-line no-restricted-imports -- the public interface is an EventEmitter, which does no I/O
 import { EventEmitter } from 'node:events'
 import { optionalIntegerArgument } from '#foundation/base/arguments.ts'
-import { type JobEvent, jobEventsTopicOf } from '#foundation/base/features/job-events.ts'
+import { type JobEvent, jobEventsTopicOf, parseJobEvent } from '#foundation/base/features/job-events.ts'
 import { Cluster } from '#clients/client/cluster.ts'
 import { TIMER_MS_MAX } from '#foundation/env/env.ts'
 import { retry } from '#foundation/env/retry.ts'
 import { QueueError, toQueueError, withSecurityHint } from './errors.ts'
 import type { QueueOfGroup } from './job-counts.ts'
+import { utf8TextOf } from './job-data.ts'
 import { queueEventsSettingsOf, textArgument } from './options.ts'
-import { JobEventFeed } from './outcomes/event-feed.ts'
 import { withReturnValue } from './outcomes/job-lookup.ts'
 import { JobWaits } from './outcomes/job-waits.ts'
+import { TopicFeed } from './outcomes/topic-feed.ts'
 import type { QueueEnv } from './queue-env.ts'
 import { errorOf, messageOf } from './thrown-values.ts'
 import type { QueueEventsEventMap, QueueEventsOptions } from './types.ts'
@@ -31,7 +32,7 @@ export class JobQueueEvents<Result = unknown> extends EventEmitter<QueueEventsEv
   readonly name: string
   readonly #env: QueueEnv
   readonly #of: QueueOfGroup
-  readonly #feed: JobEventFeed
+  readonly #feed: TopicFeed
   readonly #waits: JobWaits
   readonly #stopping = new AbortController()
   /** The latest attempt to find the end of the events topic. */
@@ -45,7 +46,7 @@ export class JobQueueEvents<Result = unknown> extends EventEmitter<QueueEventsEv
     this.name = name
     this.#env = env
     this.#of = { cluster: new Cluster(env, connection), topic: name, group }
-    this.#feed = new JobEventFeed(this.#of)
+    this.#feed = new TopicFeed(this.#of.cluster, jobEventsTopicOf(name))
     this.#waits = new JobWaits(this.#of)
     ;(this as EventEmitter).on('newListener', (event: string) => {
       if (MISSING_EVENTS.has(event))
@@ -103,7 +104,9 @@ export class JobQueueEvents<Result = unknown> extends EventEmitter<QueueEventsEv
     const warning = this.#env.timers.after(MISSING_TOPIC_WARNING_MS, () => this.#warnOfMissingTopic())
     try {
       while (!signal.aborted) {
-        for (const event of await retried(() => this.#feed.poll(signal))) {
+        for (const { key, value } of await retried(() => this.#feed.poll(signal))) {
+          const event = key && value && parseJobEvent(this.#of.group, utf8TextOf(key), () => utf8TextOf(value))
+          if (!event) continue
           const isWanted = this.listenerCount(event.event) > 0 || this.#waits.has(event.jobId)
           if (isWanted && !signal.aborted) await this.#dispatch(event)
         }

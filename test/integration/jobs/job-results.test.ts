@@ -357,3 +357,17 @@ test('below feature level 38, results are refused', async () => {
     assert.match((await shell.run(`topic alter early --config ${config}=true`)).said, refusal.message)
   await early.settle(Promise.all([queue.close(), plain.close()]))
 })
+
+test('the removal of a delayed job ends its wait at once', async () => {
+  const [queue, events] = [app.queue('postponed', RESULTS), app.queueEvents('postponed')]
+  const delay = 3_600_000
+  for (const options of [{ delay }, { delay, jobId: 'named' }]) {
+    const [job, other] = await app.settle(Promise.all([queue.add(1, options), queue.add(2, { delay })]))
+    const waits = [job, other].map((added) => added.waitUntilFinished(events, 3000).catch(({ code }) => code))
+    await app.cluster.pass(1000)
+    await app.settle(queue.remove(job.id))
+    assert.deepEqual(await app.settle(Promise.all(waits)), ['cancelled', 'timed-out'])
+    await app.cluster.pass(1000)
+  }
+  await close(queue, events)
+})

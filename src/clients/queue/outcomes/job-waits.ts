@@ -1,14 +1,18 @@
 // Waits for jobs to finish. An event usually ends a wait. The job is also looked up, at the start and then every few
-// seconds, because it may have finished before, or may end without an event, as a removed delayed job does.
+// seconds, because it may have finished before, or may end without an event. The removal of a delayed job has no event,
+// so the schedule topic is followed while such a job is awaited.
 
 import { type JobEvent, QUEUE_RESULTS_CONFIG } from '#foundation/base/features/job-events.ts'
-import { jobIdAt } from '#foundation/base/features/job-ids.ts'
+import { jobIdAt, jobIdOfSchedule } from '#foundation/base/features/job-ids.ts'
+import { scheduleTopicOf } from '#foundation/base/features/schedule-terms.ts'
 import { isJobUnfinished } from '#foundation/base/features/unique-job-terms.ts'
 import { Limiter } from '#foundation/env/limiter.ts'
 import { sleepFor } from '#foundation/env/retry.ts'
 import { needingAcls, QueueError, toQueueError } from '../errors.ts'
 import type { QueueOfGroup } from '../job-counts.ts'
+import { utf8TextOf } from '../job-data.ts'
 import { describeResults, findJob, findJobAgain, type FoundJob, isEventOfJob, lookupAclsOf } from './job-lookup.ts'
+import { TopicFeed } from './topic-feed.ts'
 
 const CHECK_INTERVAL_MS = 5000
 const CONCURRENT_LOOKUPS = 16
@@ -27,6 +31,9 @@ export class JobWaits {
   readonly #of: QueueOfGroup
   readonly #waits = new Map<string, Set<Wait>>()
   readonly #lookups = new Limiter(CONCURRENT_LOOKUPS)
+  /** The waits whose job is in the schedule topic. */
+  readonly #scheduled = new Set<Wait>()
+  #isFollowingSchedules = false
   #storesResults = false
 
   constructor(of: QueueOfGroup) {
@@ -53,6 +60,7 @@ export class JobWaits {
       timer?.cancel()
       wait.isOver = true
       wait.pause.abort()
+      this.#scheduled.delete(wait)
       waits.delete(wait)
       if (waits.size === 0) this.#waits.delete(id)
     }
@@ -108,6 +116,33 @@ export class JobWaits {
     if (!isJobUnfinished(job.state))
       throw new QueueError('not-found', `job ${id} has no stored outcome; its state is ${job.state}`)
     wait.job = job
+    if (job.stored !== undefined || wait.isOver) return void this.#scheduled.delete(wait)
+    this.#scheduled.add(wait)
+    if (!this.#isFollowingSchedules) void this.#followSchedules()
+  }
+
+  /** Looks a job up again when its schedule gets a tombstone. After an outage, the next check starts this again. */
+  async #followSchedules(): Promise<void> {
+    const feed = new TopicFeed(this.#of.cluster, scheduleTopicOf(this.#of.topic))
+    const checkAgain = (waits: Iterable<Wait> = []): void => {
+      for (const wait of waits) if (wait.job?.stored === undefined) wait.pause.abort()
+    }
+    this.#isFollowingSchedules = true
+    try {
+      await feed.start()
+      // A job may have been removed between its lookup and the start.
+      for (const waits of this.#waits.values()) checkAgain(waits)
+      while (this.#scheduled.size > 0) {
+        for (const { key, value } of await feed.poll())
+          if (key !== null && value === null) checkAgain(this.#waits.get(jobIdOfSchedule(utf8TextOf(key))))
+      }
+    } catch (thrown) {
+      const error = toQueueError(thrown)
+      if (error.code !== 'unavailable') for (const { result } of this.#scheduled) result.reject(error)
+    } finally {
+      this.#isFollowingSchedules = false
+      feed.close()
+    }
   }
 }
 
