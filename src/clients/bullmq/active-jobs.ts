@@ -154,7 +154,7 @@ export class ActiveJobs {
   async complete(job: ActiveJob, result: unknown, fetchesNext: boolean): Promise<NextJob | undefined> {
     let json: string | undefined
     try {
-      json = jobValueJsonOf('result', result)
+      json = jobValueJsonOf('result', result, { acceptsLoss: true })
     } catch (error) {
       throw new UnrecoverableError(errorOf(error).message)
     }

@@ -206,14 +206,14 @@ export class ChronikBackend extends BackendBase {
   }
 
   async updateData({ id }: JobOfCall, data: unknown): Promise<void> {
-    const changes = { data: jobValueJsonOf('data', data) ?? '{}' }
+    const changes = { data: jobValueJsonOf('data', data, { acceptsLoss: true }) ?? '{}' }
     const running = this.#held(id!)
     if (running !== undefined) return running.owner.change(running, changes)
     await this.#withJob(id!, 'updateData', (job) => this.#changes.annotate(job, changes, 'updateData'))
   }
 
   async updateProgress(id: string, progress: JobJson['progress']): Promise<void> {
-    const json = jobValueJsonOf('progress', progress) ?? 'null'
+    const json = jobValueJsonOf('progress', progress, { acceptsLoss: true }) ?? 'null'
     const { events, group } = this.store
     const store = ({ partition, offset, timestampMs }: { partition: number; offset: number; timestampMs: number }) =>
       events.storeProgress({ group, jobId: id, partition, offset, jobTimestamp: timestampMs }, json)

@@ -21,7 +21,7 @@ export function encodeJobData(data: unknown, encoding: JobEncoding): Buffer {
     return types.isUint8Array(data) ? Buffer.from(data) : refuseArgument("the job's data", data, 'a Uint8Array')
   }
   if (data === undefined) throw new TypeError("the job's data is undefined, which JSON can't carry")
-  return Buffer.from(JSON.stringify(data, refuseLossyValue))
+  return Buffer.from(losslessJsonOf("the job's data", data))
 }
 
 /** Throws UnrecoverableError. */
@@ -60,12 +60,15 @@ export function utf8TextOf(bytes: Uint8Array): string {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString()
 }
 
-/** A replacer for `JSON.stringify`, which has already applied `toJSON` to `value`. It throws for cycles itself. */
-function refuseLossyValue(this: Record<string, unknown>, key: string, value: unknown): unknown {
-  const kind = lossyKindOf(value, this[key], Array.isArray(this) || key === '')
-  if (kind === undefined) return value
-  const place = key === '' ? 'is' : `has, in property ${JSON.stringify(key)},`
-  throw new TypeError(`the job's data ${place} ${kind}, which JSON can't carry`)
+/** The rule for a job's data, result and progress. Throws a TypeError about `subject` if JSON would change the value. */
+export function losslessJsonOf(subject: string, whole: unknown): string {
+  // `JSON.stringify` has already applied `toJSON` to `value`. It throws for cycles itself.
+  return JSON.stringify(whole, function (this: Record<string, unknown>, key: string, value: unknown): unknown {
+    const kind = lossyKindOf(value, this[key], Array.isArray(this) || key === '')
+    if (kind === undefined) return value
+    const place = key === '' ? 'is' : `has, in property ${JSON.stringify(key)},`
+    throw new TypeError(`${subject} ${place} ${kind}, which JSON can't carry`)
+  })
 }
 
 /** An undefined property is allowed, because it reads the same after it has been left out. */
@@ -83,7 +86,7 @@ function lossyKindOf(value: unknown, original: unknown, isRequired: boolean): st
     default:
       return `a ${typeof value}`
   }
-  if (ArrayBuffer.isView(original)) return "binary data (use Base64, or the encoding 'bytes')"
+  if (ArrayBuffer.isView(original)) return "binary data (use Base64, or for data the encoding 'bytes')"
   if (value === null) return types.isDate(original) ? 'an invalid Date' : undefined
   if (Array.isArray(value)) return undefined
   const tag = Object.prototype.toString.call(value).slice('[object '.length, -1)

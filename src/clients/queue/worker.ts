@@ -321,7 +321,10 @@ export class JobWorker<Data = unknown, Result = unknown> extends EventEmitter<Wo
   }
 
   get #openReports(): JobReports {
-    return (this.#reports ??= new JobReports(this.#cluster, this.#settings, (error) => this.#report(error)))
+    return (this.#reports ??= new JobReports(this.#cluster, this.#settings, {
+      onError: (error) => this.#report(error),
+      warn: (message) => this.#warn(message),
+    }))
   }
 
   /**

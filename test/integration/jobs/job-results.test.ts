@@ -104,7 +104,7 @@ test('results of every size are stored, and one that cannot be fails its job', a
   const results = [undefined, false, ...sizes.map(textOf), textOf(JOB_VALUE_BYTES_MAX + 1), 1n]
   const jobs = await app.settle(queue.addBulk(results.map((_, data) => ({ data }))))
   const waits = Promise.all(jobs.map((job) => job.waitUntilFinished(events).catch((error: Error) => error.message)))
-  const worker = app.worker('sizes', ({ data }) => results[data as number], { concurrency: 10 })
+  const worker = app.worker('sizes', ({ data }) => results[data as number], { ...RESULTS, concurrency: 10 })
   const returned = await app.settle(waits)
   assert.deepEqual(returned.slice(0, 5), [null, ...results.slice(1, 5)])
   assert.match(returned.slice(5).join(), /limit is 1048576,the job's result can't be stored as JSON/)
@@ -369,5 +369,30 @@ test('the removal of a delayed job ends its wait at once', async () => {
     assert.deepEqual(await app.settle(Promise.all(waits)), ['cancelled', 'timed-out'])
     await app.cluster.pass(1000)
   }
+  await close(queue, events)
+})
+
+test('a result that JSON would change fails its job only in a worker that asks for results', async () => {
+  const [queue, events] = [app.queue('lossy-values', RESULTS), app.queueEvents('lossy-values')]
+  const results = [new Map([[1, 2]]), { n: NaN }, 1n, { at: new Date(0), none: undefined }]
+  const run = async (options: object): Promise<unknown[]> => {
+    const jobs = await app.settle(queue.addBulk(results.map((_, data) => ({ data }))))
+    const handler: JobHandler = async (job) => {
+      await assert.rejects(job.updateProgress(new Set()), /progress .* an instance of Set/)
+      return results[job.data as number]
+    }
+    const worker = app.worker('lossy-values', handler, options)
+    const waits = jobs.map((job) => job.waitUntilFinished(events).catch(({ message }) => message))
+    return app.settle(Promise.all(waits).finally(() => worker.close()))
+  }
+  const stored = { at: '1970-01-01T00:00:00.000Z' }
+  assert.deepEqual(await run(RESULTS), [
+    "the job's result can't be stored as JSON: it is an instance of Map, which JSON can't carry",
+    `the job's result can't be stored as JSON: it has, in property "n", NaN, which JSON can't carry`,
+    "the job's result can't be stored as JSON: it is a bigint, which JSON can't carry",
+    stored,
+  ])
+  assert.deepEqual(await run({}), [null, null, null, stored])
+  assert.deepEqual([app.count(/^completed/), app.count(/^warning .* instance of Map/), app.events.length], [4, 1, 5])
   await close(queue, events)
 })

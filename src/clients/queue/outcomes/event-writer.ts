@@ -16,14 +16,20 @@ import type { Producer } from '#clients/client/producer/producer.ts'
 import { describeTopics } from '#clients/client/admin/topics.ts'
 import { retryKafkaRequest } from '#clients/client/retrying.ts'
 import { needingAcls } from '../errors.ts'
+import { losslessJsonOf } from '../job-data.ts'
 
 const RESULT_KEY_BYTES = 16
 
-/** Undefined for a value that JSON leaves out. Throws TypeError. */
-export function jobValueJsonOf(what: 'result' | 'progress' | 'data', value: unknown): string | undefined {
+/** Undefined for no value. `acceptsLoss` is for BullMQ, which stores a `Map` as `{}`. Throws TypeError. */
+export function jobValueJsonOf(
+  what: 'result' | 'progress' | 'data',
+  value: unknown,
+  { acceptsLoss = false } = {},
+): string | undefined {
+  if (value === undefined) return undefined
   let json: string | undefined
   try {
-    json = JSON.stringify(value)
+    json = acceptsLoss ? JSON.stringify(value) : losslessJsonOf('it', value)
   } catch (error) {
     throw new TypeError(`the job's ${what} can't be stored as JSON: ${messageOfError(error)}`, { cause: error })
   }
