@@ -2,6 +2,7 @@
 // has the partition's leader archive it. Throws QueueError, or an error of the client.
 
 import { jobPlaceOfId } from '#foundation/base/features/job-ids.ts'
+import type { CancelOutcome } from '#foundation/base/features/queue-terms.ts'
 import { isJobUnfinished } from '#foundation/base/features/unique-job-terms.ts'
 import { cancelJob, describeJob, requireJobControls } from '#clients/client/admin/jobs.ts'
 import { poll } from '#foundation/env/retry.ts'
@@ -20,21 +21,21 @@ export interface JobRemoval {
   readonly wasScheduled?: boolean
 }
 
+/** `unseen`: the search has found no unfinished job. An `arriving` job is still on its way from the schedule topic. */
+export type RemovalOutcome = CancelOutcome | 'unseen' | 'delayed' | 'arriving'
+
 /** A due job leaves the schedule topic, usually within milliseconds. */
 const ARRIVAL = { delay: { firstMs: 5, maxMs: 500 }, timeoutMs: 5000 }
 
-/** Whether it has cancelled a job. Undefined if one is still on its way from the schedule topic. */
-export async function removeDueJob(of: QueueOfGroup, removal: JobRemoval): Promise<boolean | undefined> {
+export async function removeDueJob(of: QueueOfGroup, removal: JobRemoval): Promise<RemovalOutcome> {
   await requireJobControls(of.cluster, `cancelling a job of ${of.topic}`)
-  let result: boolean | undefined
-  await poll(of.cluster.env, ARRIVAL, async () => (result = await tryRemoval(of, removal)) !== undefined)
-  return result
+  return poll(of.cluster.env, { ...ARRIVAL, until: (outcome) => outcome !== 'arriving' }, () => tryRemoval(of, removal))
 }
 
 async function tryRemoval(
   of: QueueOfGroup,
   { id, scheduleKey, includesActive, wasScheduled }: JobRemoval,
-): Promise<boolean | undefined> {
+): Promise<RemovalOutcome> {
   const { cluster, topic, group: groupId } = of
   // In the order in which a job moves, so that it is not missed.
   const { state, dueKey } = await findInSchedules(of, id, scheduleKey)
@@ -47,7 +48,9 @@ async function tryRemoval(
   await search.lookUp({ mayBePosition: wasScheduled !== true && (state ?? dueKey) === undefined })
   await search.readBackTo((partition) => group.find((own) => own.partitionIndex === partition)?.startOffset ?? 0)
   const job = search.newest && { topic, groupId, partition: search.newest.partition, offset: search.newest.offset }
-  if (job !== undefined && isJobUnfinished(await describeJob(cluster, job)))
-    return (await cancelJob(cluster, { ...job, includesActive })) === 'cancelled'
-  return state === 'waiting' || dueKey !== undefined ? undefined : false
+  const progress = job && (await describeJob(cluster, job))
+  if (job !== undefined && isJobUnfinished(progress!)) return cancelJob(cluster, { ...job, includesActive })
+  if (state === 'waiting' || dueKey !== undefined) return 'arriving'
+  if (state === 'delayed') return state
+  return progress === 'finished' ? progress : 'unseen'
 }

@@ -238,7 +238,8 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
     if (scheduled === 'unknown' && !removal.includesActive) return undefined
     const { topic, group } = this.#group
     try {
-      return await removeDueJob(this.#group, removal)
+      const outcome = await removeDueJob(this.#group, removal)
+      return outcome === 'arriving' ? undefined : outcome === 'cancelled'
     } catch (thrown) {
       const error = toQueueError(thrown, `Read on group ${group}, on topic ${topic} and on its schedule topic`)
       if (error.code === 'unavailable') throw new QueueError('unknown-outcome', error.message, { cause: thrown })

@@ -3,13 +3,12 @@
 import { Command } from 'commander'
 import { jobPlaceOfId } from '#foundation/base/features/job-ids.ts'
 import { Failure } from '#foundation/base/failure.ts'
-import type { CancelOutcome } from '#foundation/base/features/queue-terms.ts'
 import { escapeControlCharacters } from '#foundation/base/text/visible-text.ts'
 import { describeTopics } from '#clients/client/admin/topics.ts'
 import { cancelJob, setQueuePaused } from '#clients/client/admin/jobs.ts'
 import { QueueError } from '#clients/queue/errors.ts'
 import type { QueueOfGroup } from '#clients/queue/job-counts.ts'
-import { removeDueJob } from '#clients/queue/job-removal.ts'
+import { type RemovalOutcome, removeDueJob } from '#clients/queue/job-removal.ts'
 import type { CliContext } from '#commands/cli-common/cli-context.ts'
 import {
   addKafkaConnectionOptions,
@@ -22,12 +21,14 @@ import { describeQueueCommand } from './queue-describe.ts'
 import { getJobCommand, listJobsCommand } from './queue-jobs.ts'
 import { giveUpJobsCommand, retryJobsCommand } from './queue-release.ts'
 
-const OUTCOMES: Readonly<Record<CancelOutcome | 'not-stopped', string>> = {
+const OUTCOMES: Readonly<Record<RemovalOutcome, string>> = {
   cancelled: 'is cancelled',
   active: 'is running; "chronik queue cancel" stops it',
   finished: 'has already finished',
   'not-found': 'is not in the queue',
-  'not-stopped': 'was not stopped; if it is delayed, use "chronik schedule cancel"',
+  unseen: 'is not among the unfinished jobs',
+  delayed: 'is delayed; "chronik schedule cancel" removes it',
+  arriving: 'is due, but has not reached the queue yet; try again',
 }
 
 const cancelHelp = (name: string): string => `
@@ -82,7 +83,7 @@ function cancel(getContext: () => CliContext, includesActive: boolean): Command 
     })
 }
 
-async function cancelOne(of: QueueOfGroup, id: string, includesActive: boolean): Promise<keyof typeof OUTCOMES> {
+async function cancelOne(of: QueueOfGroup, id: string, includesActive: boolean): Promise<RemovalOutcome> {
   const place = jobPlaceOfId(id)
   if (place !== undefined) {
     const { partitions } = (await describeTopics(of.cluster, [of.topic]))[0]!
@@ -90,7 +91,7 @@ async function cancelOne(of: QueueOfGroup, id: string, includesActive: boolean):
     return cancelJob(of.cluster, { ...place, topic: of.topic, groupId: of.group, includesActive })
   }
   try {
-    return (await removeDueJob(of, { id, scheduleKey: Buffer.from(id), includesActive })) ? 'cancelled' : 'not-stopped'
+    return await removeDueJob(of, { id, scheduleKey: Buffer.from(id), includesActive })
   } catch (error) {
     throw error instanceof QueueError ? new Failure(error.message) : error
   }
