@@ -89,7 +89,7 @@ export class JobFinder {
     const next = await this.#schedulers.nextJob(id)
     if (next !== undefined) return { json: next, state: 'delayed', notes: {}, found: undefined }
     const until = (job: FoundJob | undefined): boolean => job?.state !== 'waiting' || job.stored !== undefined
-    const lookUp = () => findJob(this.#store, id, Buffer.from(JOB_ID_PREFIX + id))
+    const lookUp = () => findJob(this.#store, id, { scheduleKey: Buffer.from(JOB_ID_PREFIX + id) })
     return this.#joined(await poll(this.#store.env, { ...PASSAGE, until }, lookUp))
   }
 

@@ -185,6 +185,10 @@ export function textHeadersOf(headers: readonly RecordHeader[]): Record<string, 
 export const jobIdOfRecord = (record: JobPlace & Pick<JobRecord, 'headers'>): string =>
   jobIdOf(record, textHeadersOf(record.headers))
 
+/** False if the job's id is its partition and offset. */
+export const hasOwnId = ({ headers }: Pick<JobRecord, 'headers'>): boolean =>
+  SCHEDULE_ID_HEADER in textHeadersOf(headers)
+
 const RECORD = Symbol('record')
 /** Only the handlers that read the key pay for its hash. All jobs share this getter, which keeps them fast objects. */
 const IDEMPOTENCY_KEY = {

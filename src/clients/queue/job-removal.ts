@@ -1,7 +1,6 @@
 // Cancels the newest job with an id once it is due, for one share group (decision 0245). It finds the job's offset, and
 // has the partition's leader archive it. Throws QueueError, or an error of the client.
 
-import { jobPlaceOfId } from '#foundation/base/features/job-ids.ts'
 import type { CancelOutcome } from '#foundation/base/features/queue-terms.ts'
 import { isJobUnfinished } from '#foundation/base/features/unique-job-terms.ts'
 import { cancelJob, describeJob, requireJobControls } from '#clients/client/admin/jobs.ts'
@@ -9,16 +8,12 @@ import { poll } from '#foundation/env/retry.ts'
 import { QueueError } from './errors.ts'
 import { findOtherReader } from './group-watch.ts'
 import { groupProgressOf, type QueueOfGroup } from './job-counts.ts'
-import { JobSearch, storedRangesOf } from './job-search.ts'
+import { findJobByPosition, type JobName } from './job-position.ts'
+import { JobSearch, type StoredJob, storedRangesOf } from './job-search.ts'
 import { findInSchedules } from './job-state.ts'
 
-export interface JobRemoval {
-  readonly id: string
-  /** The key that a delayed job with this id has in the schedule topic. */
-  readonly scheduleKey: Uint8Array
+export interface JobRemoval extends JobName {
   readonly includesActive: boolean
-  /** A delayed job had the id, so it names no position, even if it has that form. */
-  readonly wasScheduled?: boolean
 }
 
 /** `unseen`: the search has found no unfinished job. An `arriving` job is still on its way from the schedule topic. */
@@ -29,28 +24,40 @@ const ARRIVAL = { delay: { firstMs: 5, maxMs: 500 }, timeoutMs: 5000 }
 
 export async function removeDueJob(of: QueueOfGroup, removal: JobRemoval): Promise<RemovalOutcome> {
   await requireJobControls(of.cluster, `cancelling a job of ${of.topic}`)
+  const placed = await findJobByPosition(of, removal)
+  if (placed !== undefined || removal.by === 'position') return removeStored(of, placed, removal.includesActive)
   return poll(of.cluster.env, { ...ARRIVAL, until: (outcome) => outcome !== 'arriving' }, () => tryRemoval(of, removal))
 }
 
 async function tryRemoval(
   of: QueueOfGroup,
-  { id, scheduleKey, includesActive, wasScheduled }: JobRemoval,
+  { id, scheduleKey = Buffer.from(id), includesActive }: JobRemoval,
 ): Promise<RemovalOutcome> {
   const { cluster, topic, group: groupId } = of
   // In the order in which a job moves, so that it is not missed.
   const { state, dueKey } = await findInSchedules(of, id, scheduleKey)
   const group = await groupProgressOf(of)
   // Without a start offset, the search would read the whole topic, only for the leader to refuse.
-  const other = group.length === 0 && jobPlaceOfId(id) === undefined ? await findOtherReader(of) : undefined
+  const other = group.length === 0 ? await findOtherReader(of) : undefined
   if (other !== undefined)
     throw new QueueError('refused', `group ${other} reads ${topic}, but ${groupId} does not. Name the workers' group.`)
   const search = new JobSearch(cluster, id, await storedRangesOf(cluster, topic))
-  await search.lookUp({ mayBePosition: wasScheduled !== true && (state ?? dueKey) === undefined })
+  await search.lookUp()
   await search.readBackTo((partition) => group.find((own) => own.partitionIndex === partition)?.startOffset ?? 0)
-  const job = search.newest && { topic, groupId, partition: search.newest.partition, offset: search.newest.offset }
-  const progress = job && (await describeJob(cluster, job))
-  if (job !== undefined && isJobUnfinished(progress!)) return cancelJob(cluster, { ...job, includesActive })
+  const outcome = await removeStored(of, search.newest, includesActive)
+  if (outcome === 'cancelled' || outcome === 'active') return outcome
   if (state === 'waiting' || dueKey !== undefined) return 'arriving'
-  if (state === 'delayed') return state
+  return state === 'delayed' ? state : outcome
+}
+
+async function removeStored(
+  { cluster, topic, group: groupId }: QueueOfGroup,
+  stored: StoredJob | undefined,
+  includesActive: boolean,
+): Promise<RemovalOutcome> {
+  if (stored === undefined) return 'unseen'
+  const job = { topic, groupId, partition: stored.partition, offset: stored.offset }
+  const progress = await describeJob(cluster, job)
+  if (isJobUnfinished(progress)) return cancelJob(cluster, { ...job, includesActive })
   return progress === 'finished' ? progress : 'unseen'
 }

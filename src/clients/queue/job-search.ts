@@ -11,7 +11,7 @@ import { readStoredBatches } from '#clients/client/consumer/stored-batches.ts'
 import { findOffsets, type TopicPartition } from '#clients/client/partition-offsets.ts'
 import { isTransactionalAt } from '#foundation/records/batch-header.ts'
 import { dataRecordsIn, type LogRecord } from '#foundation/records/read.ts'
-import { jobIdOfRecord } from './job-record.ts'
+import { hasOwnId, jobIdOfRecord } from './job-record.ts'
 
 export interface StoredJob extends LogRecord {
   readonly partition: number
@@ -26,7 +26,7 @@ export type StoredJobRange = TopicPartition & { readonly from: number; readonly 
 const STEP = { first: 64, growth: 4 }
 
 export class JobSearch {
-  /** The newest record found so far. Records of different partitions are compared by their timestamps. */
+  /** The newest record so far with the id as its own. Records of different partitions are compared by their timestamps. */
   newest: StoredJob | undefined
   readonly #cluster: Cluster
   readonly #id: string
@@ -44,12 +44,11 @@ export class JobSearch {
     this.#unread = new Map(ranges.map((range) => [range.partition, range]))
   }
 
-  /** Reads the records that the indexes point to. A program's own id goes before a job's partition and offset. */
-  async lookUp({ mayBePosition = true } = {}): Promise<void> {
+  /** Reads the records that the indexes point to. */
+  async lookUp(): Promise<void> {
     // An occurrence is indexed under its scheduler's id.
     if (!this.#id.startsWith('repeat:'))
       await Promise.all(Array.from(this.#unread.values(), (range) => this.#readIndexed(range)))
-    if (this.newest === undefined && mayBePosition) await this.#readNamedOffset()
   }
 
   async #readIndexed(range: StoredJobRange): Promise<void> {
@@ -67,13 +66,13 @@ export class JobSearch {
     if (found !== undefined && found.timestampMs >= (this.newest?.timestampMs ?? -Infinity)) this.newest = found
   }
 
-  /** If the id has the form `partition:offset`, reads that record. Finding the job there ends the search. */
-  async #readNamedOffset(): Promise<void> {
+  /** The job whose id this is because of its partition and offset. */
+  async readPosition(): Promise<StoredJob | undefined> {
     const { partition = -1, offset = -1 } = jobPlaceOfId(this.#id) ?? {}
     const range = this.#ranges.find((stored) => stored.partition === partition)
-    if (range === undefined || offset < range.from || offset >= range.to) return
-    this.newest = await this.#lastIn({ ...range, from: offset, to: offset + 1 })
-    if (this.newest !== undefined) this.#unread.clear()
+    if (range === undefined || offset < range.from || offset >= range.to) return undefined
+    const [job] = await Array.fromAsync(storedJobsIn(this.#cluster, { ...range, from: offset, to: offset + 1 }))
+    return job !== undefined && jobIdOfRecord(job) === this.#id && !hasOwnId(job) ? job : undefined
   }
 
   /** Continues in each partition until it finds the id, or has read the offset that `floorOf` returns. */
@@ -107,11 +106,16 @@ export class JobSearch {
     let last: StoredJob | undefined
     for await (const record of storedJobsIn(this.#cluster, range)) {
       this.#onRecord?.()
-      if (jobIdOfRecord(record) === this.#id) last = record
+      if (jobIdOfRecord(record) === this.#id && hasOwnId(record)) last = record
     }
     return last
   }
 }
+
+/** Records of different partitions are compared by their timestamps. */
+export const isNewerJob = (job: StoredJob, other: StoredJob | undefined): boolean =>
+  other === undefined ||
+  (job.partition === other.partition ? job.offset > other.offset : job.timestampMs > other.timestampMs)
 
 /** For each partition, from its log start offset to its high watermark. */
 export async function storedRangesOf(cluster: Cluster, topic: string): Promise<StoredJobRange[]> {

@@ -35,7 +35,7 @@ import { needingAcls } from './errors.ts'
 import { deadLetterTopicIn, groupProgressOf, type QueueOfGroup } from './job-counts.ts'
 import { utf8TextOf } from './job-data.ts'
 import { jobIdOfRecord, textHeadersOf } from './job-record.ts'
-import { JobSearch, type StoredJob, storedJobsIn, storedRangesOf } from './job-search.ts'
+import { isNewerJob, JobSearch, type StoredJob, storedJobsIn, storedRangesOf } from './job-search.ts'
 import { LostFailures } from './lost-failures.ts'
 import { topicExists } from './topic-setup.ts'
 import type { JobStateOfId } from './types.ts'
@@ -74,6 +74,8 @@ async function stateOfId(of: QueueOfGroup, id: string, scheduleKey: Uint8Array):
   const group = await groupProgressOf(of)
   const search = new JobSearch(of.cluster, id, await storedRangesOf(of.cluster, of.topic))
   await search.lookUp()
+  const placed = dueKey === undefined ? await search.readPosition() : undefined
+  if (placed !== undefined && isNewerJob(placed, search.newest)) return stateOfStoredJob(of, placed, [])
   await search.readBackTo((partition) => (progressIn(group, partition)?.startOffset ?? 0) - FINISHED_JOBS_SEARCHED_MAX)
   const foundHeaders = (): readonly RecordHeader[] => search.newest?.headers ?? []
   if (dueKey !== undefined && textHeadersOf(foundHeaders())[SCHEDULE_ID_HEADER] !== dueKey) return 'waiting'

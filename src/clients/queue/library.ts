@@ -47,6 +47,7 @@ export type {
   JobDeserializer,
   JobEncoding,
   JobHandler,
+  JobLookupOptions,
   JobOptions,
   JobScheduler,
   JobSerializer,

@@ -29,7 +29,7 @@ import type { NetAddress } from '#foundation/env/network.ts'
 import { nodeGssClient } from '#foundation/env/node/gssapi/client-process.ts'
 import type { ConnectTls } from '#foundation/env/tls.ts'
 import { limiterArgument } from './limits.ts'
-import type { JobDeserializer, JobEncoding, JobSerializer } from './types.ts'
+import type { JobDeserializer, JobEncoding, JobLookupOptions, JobSerializer } from './types.ts'
 
 export interface CommonQueueSettings {
   readonly topic: string
@@ -299,4 +299,10 @@ function kerberosLoginOf(value: unknown): KerberosLogin {
 function secretObjectOf(name: string, value: unknown, known: readonly string[]): Record<string, unknown> {
   if (Object.prototype.toString.call(value) === '[object Object]') return objectArgument(name, value, known)
   throw new TypeError(`${name} must be an object with the properties ${known.join(', ')}`)
+}
+
+/** The option `by` of a lookup. A callback of `map` gets an index or an array instead of options. Throws TypeError. */
+export function jobIdKindArgument(options: JobLookupOptions | undefined): JobLookupOptions['by'] {
+  const by: unknown = typeof options === 'object' ? options?.by : undefined
+  return by === undefined || by === 'id' || by === 'position' ? by : refuseArgument('by', by, "'id' or 'position'")
 }

@@ -11,13 +11,13 @@ import { retry } from '#foundation/env/retry.ts'
 import { QueueError, toQueueError, withSecurityHint } from './errors.ts'
 import type { QueueOfGroup } from './job-counts.ts'
 import { utf8TextOf } from './job-data.ts'
-import { queueEventsSettingsOf, textArgument } from './options.ts'
+import { jobIdKindArgument, queueEventsSettingsOf, textArgument } from './options.ts'
 import { withReturnValue } from './outcomes/job-lookup.ts'
 import { JobWaits } from './outcomes/job-waits.ts'
 import { TopicFeed } from './outcomes/topic-feed.ts'
 import type { QueueEnv } from './queue-env.ts'
 import { errorOf, messageOf } from './thrown-values.ts'
-import type { QueueEventsEventMap, QueueEventsOptions } from './types.ts'
+import type { JobLookupOptions, QueueEventsEventMap, QueueEventsOptions } from './types.ts'
 
 const RETRY_DELAY = { firstMs: 250, maxMs: 5000 }
 const MISSING_TOPIC_WARNING_MS = 30_000
@@ -68,14 +68,15 @@ export class JobQueueEvents<Result = unknown> extends EventEmitter<QueueEventsEv
    * Resolves with the result of the newest job with this id, which may have finished already. Rejects with QueueError:
    * `job-failed`, `cancelled`, `not-found`, or after `ttl` milliseconds `timed-out`.
    */
-  async waitUntilFinished(jobId: string, ttl?: number): Promise<Result> {
+  async waitUntilFinished(jobId: string, ttl?: number, options?: JobLookupOptions): Promise<Result> {
     const [id, ttlMs] = [textArgument("the job's id", jobId), optionalIntegerArgument('ttl', ttl, 0, TIMER_MS_MAX)]
+    const by = jobIdKindArgument(options)
     if (this.#stopping.signal.aborted) throw new QueueError('closed', 'the QueueEvents was closed')
     const ready = this.#start.catch((error: QueueError) =>
       error.code === 'unavailable' ? this.#started.promise : Promise.reject(error),
     )
     // As in BullMQ, 0 is no limit.
-    return (await this.#waits.until(id, ttlMs || undefined, ready)) as Result
+    return (await this.#waits.until({ id, by }, ttlMs || undefined, ready)) as Result
   }
 
   /** Disconnects. Calls of `waitUntilFinished` reject. */

@@ -30,7 +30,14 @@ import { findJobState } from './job-state.ts'
 import { JOB_OVERHEAD_BYTES, JobWriter } from './job-writer.ts'
 import { QueueLimits } from './limits.ts'
 import { MarkerWatch } from './marker-watch.ts'
-import { ATTEMPT_OPTIONS, optionsArgument, type QueueSettings, queueSettingsOf, textArgument } from './options.ts'
+import {
+  ATTEMPT_OPTIONS,
+  jobIdKindArgument,
+  optionsArgument,
+  type QueueSettings,
+  queueSettingsOf,
+  textArgument,
+} from './options.ts'
 import { listedStatesArgument, listJobsByState } from './outcomes/job-lists.ts'
 import { findJob } from './outcomes/job-lookup.ts'
 import { asAwaitable, snapshotOf } from './outcomes/job-snapshot.ts'
@@ -42,6 +49,7 @@ import type {
   BulkJob,
   CountedState,
   JobDeserializer,
+  JobLookupOptions,
   JobOptions,
   JobScheduler,
   JobSnapshot,
@@ -59,7 +67,7 @@ import type { Revision, Sending, Upsert } from './sending.ts'
 /** How many calls of `remove` look up their job at once, and how long that may delay a cancellation. */
 const LOOKUPS = { countMax: 64, waitMsMax: 5000 }
 
-type RemoveOptions = { readonly keepDeduplication?: boolean | undefined }
+type RemoveOptions = JobLookupOptions & { readonly keepDeduplication?: boolean | undefined }
 
 export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
   readonly name: string
@@ -74,7 +82,8 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
   readonly #separatesIds: boolean
   readonly #sharedIds: SharedIds
   readonly #warnings = new Set<string>()
-  readonly #bulks = new Set<Promise<unknown>>()
+  /** The calls that `close` must wait for, beside those that the writer has. */
+  readonly #calls = new Set<Promise<unknown>>()
   readonly #retrying = new Limiter(1)
   readonly #lookingUp = new Limiter(LOOKUPS.countMax)
   #closing: Promise<void> | undefined
@@ -117,9 +126,12 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
   async addBulk(jobs: readonly BulkJob<Data>[]): Promise<AddedJob<Data>[]> {
     const checked = checkBulk<Data>(jobs, (data, options) => this.#check(data, options))
     this.#refuseIfClosed()
-    const sending = sendBulk(checked, this.#settings.bufferBytes / 2)
-    this.#bulks.add(sending)
-    return await sending.finally(() => this.#bulks.delete(sending))
+    return await this.#track(sendBulk(checked, this.#settings.bufferBytes / 2))
+  }
+
+  #track<T>(call: Promise<T>): Promise<T> {
+    this.#calls.add(call)
+    return call.finally(() => this.#calls.delete(call))
   }
 
   /** Throws TypeError. */
@@ -140,10 +152,9 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
     const admission =
       record.features.includes('uniqueId') && !this.#settings.isGroupGiven ? this.#watch.admitUniqueId() : undefined
     const stored = await this.#writer.send(record, { revise, admission, job: { data } })
-    return asAwaitable({
-      id: record.scheduleId === undefined ? jobIdAt(stored) : jobIdOfSchedule(record.scheduleId),
-      data,
-    })
+    return record.scheduleId === undefined
+      ? asAwaitable({ id: jobIdAt(stored), data }, 'position')
+      : asAwaitable({ id: jobIdOfSchedule(record.scheduleId), data }, 'id')
   }
 
   /** Calls that replace or remove a scheduler give no deserializer, so that they work even if its data can't be read. */
@@ -215,6 +226,9 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
     const keeps: unknown = typeof options === 'object' ? options?.keepDeduplication : undefined
     if (keeps !== undefined && typeof keeps !== 'boolean') refuseArgument('keepDeduplication', keeps, 'true or false')
     const cancellation = cancellationOf(id, this.#separatesIds ? JOB_ID_PREFIX : '')
+    const by = jobIdKindArgument(options)
+    // A tombstone would cancel a delayed job that has the id as its own.
+    if (by === 'position') return this.#track(this.#removeAtPosition({ id, by, includesActive }))
     const place = { topic: scheduleTopicOf(this.name), id: cancellation.key! }
     let resultOf!: () => CancelResult
     let result: boolean | undefined
@@ -225,12 +239,16 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
     const afterwards = async (): Promise<void> => {
       const scheduled = resultOf()
       if (scheduled === 'cancelled') return void (result = true)
-      const removal = { id, scheduleKey: place.id, includesActive, wasScheduled: scheduled === 'was-due' }
+      const removal: JobRemoval = { id, scheduleKey: place.id, includesActive, by: scheduled === 'was-due' ? 'id' : by }
       const isRemoved = await this.#lookingUp.within(() => this.#removeDue(removal, scheduled))
       result = isRemoved === false && scheduled !== 'not-pending' ? undefined : isRemoved
     }
     await this.#send(cancellation, { revise, removal: { releasesWindow: keeps === false, afterwards } })
     return result
+  }
+
+  async #removeAtPosition(removal: JobRemoval): Promise<boolean | undefined> {
+    return !(await this.#isMissing()) && this.#lookingUp.within(() => this.#removeDue(removal, 'not-pending'))
   }
 
   /** `remove` also serves clients that may only cancel delayed jobs, so for it a refusal is a warning. */
@@ -284,10 +302,10 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
   }
 
   /** The newest job with this id. Undefined if it was removed, or if the queue has none. */
-  async getJob(id: string): Promise<JobSnapshot<Data> | undefined> {
-    const key = scheduleKeyOfJob(id, this.#separatesIds)
+  async getJob(id: string, options?: JobLookupOptions): Promise<JobSnapshot<Data> | undefined> {
+    const name = { scheduleKey: scheduleKeyOfJob(id, this.#separatesIds), by: jobIdKindArgument(options) }
     if (await this.#isMissing()) return undefined
-    const found = await this.#withGroup('getJob', (of) => findJob(of, id, key))
+    const found = await this.#withGroup('getJob', (of) => findJob(of, id, name))
     return found && snapshotOf(found, this.#settings)
   }
 
@@ -411,7 +429,7 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
   }
 
   async #close(): Promise<void> {
-    await Promise.allSettled(this.#bulks)
+    await Promise.allSettled(this.#calls)
     await this.#writer.close()
     await this.#watch.finish()
     this.#cluster.close()

@@ -216,11 +216,18 @@ interface JobWithData<Data> {
   readonly data: Data
 }
 
+export type JobIdKind = 'id' | 'position'
+
+export interface JobLookupOptions {
+  /** Whether an id such as `0:17` is a job's own id, or its partition and offset. Needed only if the queue has both. */
+  readonly by?: JobIdKind | undefined
+}
+
 export interface AwaitableJob {
   readonly id: string
   /** Calls `queueEvents.waitUntilFinished(id, ttl)`. Not enumerable. */
   waitUntilFinished<Result>(
-    queueEvents: { waitUntilFinished(jobId: string, ttl?: number): Promise<Result> },
+    queueEvents: { waitUntilFinished(jobId: string, ttl?: number, options?: JobLookupOptions): Promise<Result> },
     ttl?: number,
   ): Promise<Result>
 }

@@ -436,6 +436,7 @@ test('an HTTP worker stores progress and results, which a caller can list and wa
   const { jobs } = await api.call('getJobs', { params: { name }, query: { group, state: 'completed' } })
   assert.deepEqual(jobs.map(({ id }) => id).sort(), ['0:0', '0:1'])
   await assert.rejects(getJob('0:3'), /no such job/)
+  await assert.rejects(api.call('getJob', { params: { name, job: '0:0' }, query: { group, by: 'id' } }), /no such job/)
   await api.call('createTopic', { body: { name: 'bare' } })
   await assert.rejects(
     api.call('updateJobProgress', asGroup('bare', { topic: 'bare', partition: 0, offset: 0, progress: 1 })),

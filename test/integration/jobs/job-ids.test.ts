@@ -167,16 +167,22 @@ test("a finished job's id is free for another group, although the first never re
   for (const { close } of [first, second]) await close()
 })
 
-test("remove takes a program's id of the form of a position for that id", async () => {
+test("remove does not guess whether an id is a program's own or a position", async () => {
   const { queue, add, close } = open('named')
   for (const data of ['plain 0', 'plain 1']) await add(data)
   await add('named', { jobId: '0:1' })
   await add('delayed', { jobId: '0:0', delay: 1 })
   await app.cluster.pass(100)
-  assert.equal((await app.settle(queue.getJob('0:1')))?.data, 'named')
+  const warnings: string[] = []
+  queue.on('warning', (message) => void warnings.push(message))
+  assert.equal(await app.settle(queue.remove('0:1')), false)
+  assert.match(warnings.join(), /0:1 is ambiguous/)
   for (const removed of [true, false])
-    for (const id of ['0:0', '0:1']) assert.equal(await app.settle(queue.remove(id)), removed)
-  assert.deepEqual(await app.runJobs('named', 2, { encoding: 'text' }), ['plain 0', 'plain 1'])
+    for (const id of ['0:0', '0:1']) assert.equal(await app.settle(queue.remove(id, { by: 'id' })), removed)
+  for (const id of ['0:0', '0:1']) await add(`late ${id}`, { jobId: id, delay: 1000 })
+  assert.equal(await app.settle(queue.remove('0:0', { by: 'position' })), true)
+  assert.equal(await app.settle(queue.remove('0:1')), true)
+  assert.deepEqual(await app.runJobs('named', 2, { encoding: 'text' }), ['plain 1', 'late 0:0'])
   await close()
 })
 

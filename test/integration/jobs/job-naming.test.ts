@@ -32,3 +32,45 @@ test('queue remove says why it has not stopped a job with an id', async () => {
   ])
   await app.settle(Promise.all([worker.close(true), queue.close()]))
 })
+
+test("an id that is one job's position and another's own is refused, unless the caller says which it means", async () => {
+  const [queue, events] = [app.queue('twins', { results: true }), app.queueEvents('twins')]
+  const plain = await app.settle(queue.addBulk([{ data: 'plain 0' }, { data: 'plain 1' }]))
+  const named = await app.settle(queue.add('named', { jobId: '0:1' }))
+  const delayed = await app.settle(queue.add('delayed', { jobId: '0:0', delay: 30_000 }))
+  await app.settle(queue.add('alone', { jobId: '12:345' }))
+  const refusal = { code: 'refused', message: /is ambiguous/ }
+  for (const [id, own] of Object.entries({ '0:0': 'delayed', '0:1': 'named' })) {
+    await assert.rejects(app.settle(queue.getJob(id)), refusal)
+    await assert.rejects(app.settle(events.waitUntilFinished(id)), refusal)
+    for (const command of ['get', 'remove'])
+      assert.match((await cli.run(`queue ${command} twins ${id}`)).said, refusal.message)
+    assert.equal((await app.settle(queue.getJob(id, { by: 'id' })))!.data, own)
+    assert.match(JSON.parse(await cli.out(`queue get twins ${id} --by position`)).data, /^plain/)
+  }
+  await assert.rejects(app.settle(queue.cancel('0:1')), refusal)
+  await assert.rejects(queue.getJob('0:1', { by: 'name' as never }), TypeError)
+  assert.equal((await app.settle(queue.getJob('12:345')))!.data, 'alone')
+  await cli.out('queue remove twins 12:345')
+
+  const listed = await app.settle(queue.getJobs(['waiting', 'delayed'], 0, -1, true))
+  const waits = Promise.all([...plain, named, delayed, ...listed].map((job) => job.waitUntilFinished(events)))
+  const worker = app.worker('twins', ({ data }) => data)
+  const all = ['plain 0', 'plain 1', 'named', 'delayed']
+  assert.deepEqual(await app.settle(waits), [...all, ...all])
+  await app.settle(Promise.all([worker.close(), queue.close(), events.close()]))
+})
+
+test('getJobState reports the newer of a job with an id and the job at that position', async () => {
+  const queue = app.queue('newer')
+  await app.settle(queue.add('named', { jobId: '0:1' }))
+  await app.runJobs('newer', 1)
+  await app.settle(queue.add('plain'))
+  await app.settle(queue.add('named', { jobId: '0:3' }))
+  assert.equal(await app.settle(queue.getJobState('0:1')), 'waiting')
+  await app.settle(queue.add('plain'))
+  await app.runJobs('newer', 3)
+  await app.settle(queue.add('named', { jobId: '0:3' }))
+  assert.equal(await app.settle(queue.getJobState('0:3')), 'waiting')
+  await app.settle(queue.close())
+})

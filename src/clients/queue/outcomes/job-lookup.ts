@@ -11,7 +11,7 @@ import {
   jobPointerKeyOf,
   parseJobEvent,
 } from '#foundation/base/features/job-events.ts'
-import { jobIdOfSchedule, type JobPlace, jobPlaceOfId } from '#foundation/base/features/job-ids.ts'
+import { jobIdOfSchedule, type JobPlace } from '#foundation/base/features/job-ids.ts'
 import {
   SCHEDULE_ID_HEADER,
   SCHEDULE_SOURCE_HEADER,
@@ -27,11 +27,12 @@ import type { LogRecord } from '#foundation/records/read.ts'
 import { needingAcls, QueueError } from '../errors.ts'
 import { groupProgressOf, type QueueOfGroup } from '../job-counts.ts'
 import { utf8TextOf } from '../job-data.ts'
+import { findJobByPosition, type JobName } from '../job-position.ts'
 import { jobIdOfRecord, textHeadersOf } from '../job-record.ts'
 import { visitScheduleRecords } from '../job-schedulers.ts'
 import { JobSearch, type StoredJob, storedJobsIn, storedRangesOf } from '../job-search.ts'
 import { findInSchedules, FINISHED_JOBS_SEARCHED_MAX, stateOfStoredJob } from '../job-state.ts'
-import type { JobStateOfId } from '../types.ts'
+import type { JobIdKind, JobStateOfId } from '../types.ts'
 
 export type JobOutcome = Extract<JobEvent, { event: 'completed' | 'failed' }> & { readonly finishedMs: number }
 
@@ -54,22 +55,19 @@ const PUBLICATION = { firstMs: 2, maxMs: 250 }
 export const lookupAclsOf = ({ topic, group }: QueueOfGroup): string =>
   `Read on the topics ${topic}, ${scheduleTopicOf(topic)} and ${jobEventsTopicOf(topic)}, and Describe on group ${group}`
 
-/**
- * The newest job with the id. Undefined if the queue has none, or if it was cancelled. `scheduleKey` is the key that a
- * delayed job with this id has in the schedule topic.
- */
+/** The newest job with the id. Undefined if the queue has none, or if it was cancelled. */
 export function findJob(
   of: QueueOfGroup,
   id: string,
-  scheduleKey: Uint8Array = Buffer.from(id),
+  { by, scheduleKey }: Omit<JobName, 'id'> = {},
 ): Promise<FoundJob | undefined> {
-  return needingAcls(lookupAclsOf(of), jobOfId(of, id, scheduleKey))
+  return needingAcls(lookupAclsOf(of), jobOfName(of, { id, by, scheduleKey }))
 }
 
 /** Finds the same job, or one that has replaced it in the schedule topic. Undefined if it was removed. */
 export async function findJobAgain(of: QueueOfGroup, job: FoundJob): Promise<FoundJob | undefined> {
   if (job.stored !== undefined) return needingAcls(lookupAclsOf(of), describeStoredJob(of, job.stored))
-  const found = await findJob(of, job.id)
+  const found = await findJob(of, job.id, { by: 'id' })
   const source = textHeadersOf(found?.stored?.headers ?? [])[SCHEDULE_SOURCE_HEADER] ?? ''
   const [, partition, offset = Infinity] = source.split('/').map(Number)
   // The removal of a schedule uncovers an earlier job with the same id: a copy, or one that was added directly.
@@ -84,30 +82,26 @@ export async function findJobAgain(of: QueueOfGroup, job: FoundJob): Promise<Fou
 export function awaitJobEnd(
   of: QueueOfGroup,
   id: string,
-  wait: Pick<RetryPolicy, 'timeoutMs' | 'signal'>,
+  { by, ...wait }: Pick<RetryPolicy, 'timeoutMs' | 'signal'> & { readonly by?: JobIdKind | undefined },
 ): Promise<FoundJob | undefined> {
   let job: FoundJob | undefined
   const until = (found: FoundJob | undefined): boolean => found === undefined || !isJobUnfinished(found.state)
   return poll(
     of.cluster.env,
     { ...wait, delay: JOB_END, until },
-    async () => (job = await (job ? findJobAgain(of, job) : findJob(of, id))),
+    async () => (job = await (job ? findJobAgain(of, job) : findJob(of, id, { by }))),
   )
 }
 
-async function jobOfId(of: QueueOfGroup, id: string, scheduleKey: Uint8Array): Promise<FoundJob | undefined> {
-  const search = async (): Promise<JobSearch> => {
-    const begun = new JobSearch(of.cluster, id, await storedRangesOf(of.cluster, of.topic), of.onSearch)
-    await begun.lookUp()
-    return begun
-  }
-  const atPlace = jobPlaceOfId(id) && (await search()).newest
-  if (atPlace !== undefined) return describeStoredJob(of, atPlace)
+async function jobOfName(of: QueueOfGroup, name: JobName): Promise<FoundJob | undefined> {
+  const { id, by, scheduleKey = Buffer.from(id) } = name
+  const placed = await findJobByPosition(of, name)
+  if (placed !== undefined || by === 'position') return placed && describeStoredJob(of, placed)
   const { state, stateKey, dueKey } = await findInSchedules(of, id, scheduleKey)
   const key = state === 'active' ? undefined : (stateKey ?? (dueKey === undefined ? undefined : Buffer.from(dueKey)))
   const scheduled = key && (await findScheduledJob(of, key))
   if (scheduled !== undefined && state !== undefined) return { ...scheduled, state }
-  const stored = await newestInQueue(of, id, await search())
+  const stored = await newestInQueue(of, id)
   // A due schedule stays listed for a moment after its copy is in the queue.
   if (scheduled !== undefined && textHeadersOf(stored?.headers ?? [])[SCHEDULE_ID_HEADER] !== dueKey) return scheduled
   return stored && describeStoredJob(of, stored)
@@ -148,7 +142,9 @@ export async function readScheduledJobs(
  * The events topic names the last job with an id to get an outcome. That finds a job far behind the group, but a newer
  * one may have finished before it, or have no outcome.
  */
-async function newestInQueue(of: QueueOfGroup, id: string, search: JobSearch): Promise<StoredJob | undefined> {
+async function newestInQueue(of: QueueOfGroup, id: string): Promise<StoredJob | undefined> {
+  const search = new JobSearch(of.cluster, id, await storedRangesOf(of.cluster, of.topic), of.onSearch)
+  await search.lookUp()
   const group = await groupProgressOf(of)
   const startOf = (partition: number): number => group.find((own) => own.partitionIndex === partition)?.startOffset ?? 0
   await search.readBackTo((partition) => startOf(partition) - FINISHED_JOBS_SEARCHED_MAX)

@@ -11,6 +11,7 @@ import { sleepFor } from '#foundation/env/retry.ts'
 import { needingAcls, QueueError, toQueueError } from '../errors.ts'
 import type { QueueOfGroup } from '../job-counts.ts'
 import { utf8TextOf } from '../job-data.ts'
+import type { JobIdKind } from '../types.ts'
 import { describeResults, findJob, findJobAgain, type FoundJob, isEventOfJob, lookupAclsOf } from './job-lookup.ts'
 import { TopicFeed } from './topic-feed.ts'
 
@@ -19,6 +20,7 @@ const CONCURRENT_LOOKUPS = 16
 
 interface Wait {
   readonly id: string
+  readonly by: JobIdKind | undefined
   readonly result: PromiseWithResolvers<unknown>
   /** The job, once it has been found. */
   job: FoundJob | undefined
@@ -41,9 +43,10 @@ export class JobWaits {
   }
 
   /** Resolves with the job's result, or rejects with QueueError. Once `ready` has resolved, `onEvent` must get all events. */
-  async until(id: string, ttlMs: number | undefined, ready: Promise<void>): Promise<unknown> {
+  async until({ id, by }: Pick<Wait, 'id' | 'by'>, ttlMs: number | undefined, ready: Promise<void>): Promise<unknown> {
     const wait: Wait = {
       id,
+      by,
       result: Promise.withResolvers(),
       job: undefined,
       pause: new AbortController(),
@@ -76,7 +79,8 @@ export class JobWaits {
     for (const wait of this.#waits.get(event.jobId) ?? []) {
       // The event may be of an earlier job with the same id.
       const stored = wait.job?.stored
-      if (stored === undefined ? event.jobId === jobIdAt(event) : isEventOfJob(event, stored)) settle(wait, event)
+      if (stored === undefined ? wait.by === 'position' && event.jobId === jobIdAt(event) : isEventOfJob(event, stored))
+        settle(wait, event)
       else wait.pause.abort()
     }
   }
@@ -101,14 +105,14 @@ export class JobWaits {
 
   async #check(wait: Wait): Promise<void> {
     if (wait.isOver) return
-    const [of, { id }] = [this.#of, wait]
+    const [of, { id, by }] = [this.#of, wait]
     this.#storesResults ||= (await needingAcls(lookupAclsOf(of), describeResults(of))).storesResults
     if (!this.#storesResults)
       throw new QueueError(
         'unsupported',
         `waiting for a job needs the option results, or ${QUEUE_RESULTS_CONFIG}=true on topic ${of.topic}`,
       )
-    const job = await (wait.job === undefined ? findJob(of, id) : findJobAgain(of, wait.job))
+    const job = await (wait.job === undefined ? findJob(of, id, { by }) : findJobAgain(of, wait.job))
     if (job === undefined && wait.job !== undefined) return settle(wait, { event: 'removed' })
     if (job === undefined)
       throw new QueueError('not-found', `queue ${of.topic} has no job ${id}; it may have been removed`)

@@ -10,7 +10,7 @@ import type { QueueOfGroup } from '#clients/queue/job-counts.ts'
 import { LISTED_JOBS_MAX, LISTED_STATES, listJobsByState } from '#clients/queue/outcomes/job-lists.ts'
 import { awaitJobEnd, findJob } from '#clients/queue/outcomes/job-lookup.ts'
 import { jobSummaryOf, snapshotOf } from '#clients/queue/outcomes/job-snapshot.ts'
-import type { ListedState } from '#clients/queue/types.ts'
+import type { JobLookupOptions, ListedState } from '#clients/queue/types.ts'
 import type { CliContext } from '#commands/cli-common/cli-context.ts'
 import {
   addKafkaConnectionOptions,
@@ -45,22 +45,36 @@ export const jobCommand = (name: string): Command =>
     .argument('<queue>', "the queue's topic")
     .option('-g, --group <id>', "the workers' share group (default: the queue's name)")
 
+export const byOption = (): Option =>
+  new Option('--by <kind>', "how to read a name such as 0:17, if it is also a job's own id").choices(['id', 'position'])
+
 export function getJobCommand(getContext: () => CliContext): Command {
   return jobCommand('get')
     .description('Prints a job as JSON, with its state, progress and result.')
     .argument('<job>', "the job's id, which is PARTITION:OFFSET unless it has another")
+    .addOption(byOption())
     .option('--wait', 'wait until the job has finished')
     .addHelpText('after', getHelp)
-    .action(async (topic: string, id: string, options: JobCommandOptions & { readonly wait?: boolean }) => {
-      const context = getContext()
-      const job = await withQueue(context, topic, options, (of) =>
-        options.wait ? awaitJobEnd(of, id, {}) : findJob(of, id),
-      )
-      if (job === undefined)
-        throw new Failure(`queue ${topic} has no such job; it may have been removed`, { exitCode: NOT_FOUND_EXIT_CODE })
-      await context.output.write(jsonText(await snapshotOf(job, { topic, encoding: 'json', deserializer: undefined })))
-      if (options.wait && job.state !== 'completed') throw new Failure(`the job's state is ${job.state}`)
-    })
+    .action(
+      async (
+        topic: string,
+        id: string,
+        options: JobCommandOptions & JobLookupOptions & { readonly wait?: boolean },
+      ) => {
+        const context = getContext()
+        const job = await withQueue(context, topic, options, (of) =>
+          options.wait ? awaitJobEnd(of, id, { by: options.by }) : findJob(of, id, { by: options.by }),
+        )
+        if (job === undefined)
+          throw new Failure(`queue ${topic} has no such job; it may have been removed`, {
+            exitCode: NOT_FOUND_EXIT_CODE,
+          })
+        await context.output.write(
+          jsonText(await snapshotOf(job, { topic, encoding: 'json', deserializer: undefined })),
+        )
+        if (options.wait && job.state !== 'completed') throw new Failure(`the job's state is ${job.state}`)
+      },
+    )
 }
 
 export function listJobsCommand(getContext: () => CliContext): Command {

@@ -6,9 +6,11 @@ import { Failure } from '#foundation/base/failure.ts'
 import { escapeControlCharacters } from '#foundation/base/text/visible-text.ts'
 import { describeTopics } from '#clients/client/admin/topics.ts'
 import { cancelJob, setQueuePaused } from '#clients/client/admin/jobs.ts'
-import { QueueError } from '#clients/queue/errors.ts'
 import type { QueueOfGroup } from '#clients/queue/job-counts.ts'
-import { type RemovalOutcome, removeDueJob } from '#clients/queue/job-removal.ts'
+import { ambiguityOf, isOwnId } from '#clients/queue/job-position.ts'
+import { type JobRemoval, type RemovalOutcome, removeDueJob } from '#clients/queue/job-removal.ts'
+import { jobAt } from '#clients/queue/outcomes/job-lookup.ts'
+import type { JobLookupOptions } from '#clients/queue/types.ts'
 import type { CliContext } from '#commands/cli-common/cli-context.ts'
 import {
   addKafkaConnectionOptions,
@@ -18,7 +20,14 @@ import {
 import { plural } from '#commands/cli-common/terminal/amounts.ts'
 import { realCliContext } from '../real-cli-context.ts'
 import { describeQueueCommand } from './queue-describe.ts'
-import { getJobCommand, listJobsCommand } from './queue-jobs.ts'
+import {
+  byOption,
+  getJobCommand,
+  jobCommand,
+  type JobCommandOptions,
+  listJobsCommand,
+  withQueue,
+} from './queue-jobs.ts'
 import { giveUpJobsCommand, retryJobsCommand } from './queue-release.ts'
 
 const OUTCOMES: Readonly<Record<RemovalOutcome, string>> = {
@@ -64,17 +73,16 @@ function pause(getContext: () => CliContext, isPaused: boolean): Command {
 
 function cancel(getContext: () => CliContext, includesActive: boolean): Command {
   const name = includesActive ? 'cancel' : 'remove'
-  return addKafkaConnectionOptions(new Command(name))
-    .argument('<queue>', "the queue's topic")
+  return jobCommand(name)
     .argument('<jobs...>', 'PARTITION:OFFSET, or the id of a job')
-    .option('-g, --group <id>', "the workers' share group (default: the queue's name)")
+    .addOption(byOption())
     .addHelpText('after', cancelHelp(name))
-    .action(async (topic: string, ids: readonly string[], options: KafkaConnectionOptions & { group?: string }) => {
+    .action(async (topic: string, ids: readonly string[], options: JobCommandOptions & JobLookupOptions) => {
       const context = getContext()
       let missed = 0
-      await withCluster(context, options, async (cluster) => {
+      await withQueue(context, topic, options, async (of) => {
         for (const id of ids) {
-          const outcome = await cancelOne({ cluster, topic, group: options.group ?? topic }, id, includesActive)
+          const outcome = await cancelOne(of, { id, by: options.by, includesActive })
           if (outcome !== 'cancelled') missed++
           context.say(`job ${escapeControlCharacters(id)} ${OUTCOMES[outcome]}`)
         }
@@ -83,16 +91,16 @@ function cancel(getContext: () => CliContext, includesActive: boolean): Command 
     })
 }
 
-async function cancelOne(of: QueueOfGroup, id: string, includesActive: boolean): Promise<RemovalOutcome> {
-  const place = jobPlaceOfId(id)
-  if (place !== undefined) {
-    const { partitions } = (await describeTopics(of.cluster, [of.topic]))[0]!
-    if (place.partition >= partitions.length) throw new Failure(`${of.topic} has no partition ${place.partition}`)
-    return cancelJob(of.cluster, { ...place, topic: of.topic, groupId: of.group, includesActive })
+/** Unlike in the library, a position also names a job that has an id of its own, as "queue describe" lists both. */
+async function cancelOne(of: QueueOfGroup, removal: JobRemoval): Promise<RemovalOutcome> {
+  const { id, by, includesActive } = removal
+  const place = by === 'id' ? undefined : jobPlaceOfId(id)
+  if (place === undefined) return removeDueJob(of, removal)
+  if (by === undefined && (await isOwnId(of, removal))) {
+    if ((await jobAt(of, place)) !== undefined) throw ambiguityOf(id)
+    return removeDueJob(of, { ...removal, by: 'id' })
   }
-  try {
-    return await removeDueJob(of, { id, scheduleKey: Buffer.from(id), includesActive })
-  } catch (error) {
-    throw error instanceof QueueError ? new Failure(error.message) : error
-  }
+  const { partitions } = (await describeTopics(of.cluster, [of.topic]))[0]!
+  if (place.partition >= partitions.length) throw new Failure(`${of.topic} has no partition ${place.partition}`)
+  return cancelJob(of.cluster, { ...place, topic: of.topic, groupId: of.group, includesActive })
 }

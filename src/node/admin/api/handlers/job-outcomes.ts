@@ -20,7 +20,7 @@ import type { jobOutcomeOperations } from '../operations/job-outcomes.ts'
 
 export const jobOutcomeHandlers: Handlers<typeof jobOutcomeOperations> = {
   getJob: async (
-    { params: { name: topic, job: id }, query: { group = topic, waitMs } },
+    { params: { name: topic, job: id }, query: { group = topic, by, waitMs } },
     context,
     may,
     visit,
@@ -31,7 +31,7 @@ export const jobOutcomeHandlers: Handlers<typeof jobOutcomeOperations> = {
     meter.beginFetch()
     const signal = waitMs > 0 ? visit.watchExchange() : undefined
     const found = await asApiErrors(
-      signal ? waitForJob(context, of, id, { timeoutMs: waitMs, signal }) : findJob(of, id),
+      signal ? waitForJob(context, of, id, { by, timeoutMs: waitMs, signal }) : findJob(of, id, { by }),
     )
     if (signal !== undefined) requireLogin(visit)
     if (found === undefined)
@@ -92,7 +92,7 @@ async function waitForJob(
   ...[of, id, wait]: Parameters<typeof awaitJobEnd>
 ): Promise<FoundJob | undefined> {
   const { jobWaits } = await context.queues()
-  return jobWaits.hasFreeSlot ? jobWaits.within(() => awaitJobEnd(of, id, wait)) : findJob(of, id)
+  return jobWaits.hasFreeSlot ? jobWaits.within(() => awaitJobEnd(of, id, wait)) : findJob(of, id, { by: wait.by })
 }
 
 /** Throws ApiError. */

@@ -43,6 +43,10 @@ export const jobOutcomeOperations = {
       "needs Read on the queue's companions too. See [results](../guides/job-results.md).",
     query: z.strictObject({
       group,
+      by: withDescription(
+        "How to read an id such as `0:17`, if it is also a job's own.",
+        z.optional(z.enum(['id', 'position'])),
+      ),
       waitMs: withDescription(
         `How long to wait for an unfinished job; default 0. While ${JOB_WAITS_MAX} requests wait on a node, further ones don't.`,
         z._default(integerField(0, JOB_WAIT_MS_MAX), 0),
