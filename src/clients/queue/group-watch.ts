@@ -23,13 +23,37 @@ const CONSEQUENCE = 'its jobs stay waiting, and their unique ids drop later jobs
 const isOfCluster = (error: unknown): boolean =>
   [QueueError, KafkaError, RequestError, ClientError].some((kind) => error instanceof kind)
 
-/** A share group that reads the queue while its own group does not, among those that this client may describe. */
-export async function findOtherReader({ cluster, topic, group }: QueueOfGroup): Promise<string | undefined> {
-  const readers = (await fetchAllGroupOffsets(cluster, { onFailure: () => undefined }))
+/** A share group that reads the queue while its own group does not. It finds none without Describe on the cluster. */
+export async function findOtherReader(of: QueueOfGroup): Promise<string | undefined> {
+  return (await otherReadersOf(of))[0]
+}
+
+/**
+ * Says that the queue has no such group, in which all its jobs would look waiting. Undefined if the group reads the queue,
+ * or if no other does that this client may describe, because the first worker may be yet to come.
+ */
+export async function missingGroupProblem(
+  of: QueueOfGroup,
+  mayName: (group: string) => boolean = () => true,
+): Promise<string | undefined> {
+  if ((await groupProgressOf(of)).length > 0) return undefined
+  const { topic, group } = of
+  const readers = await otherReadersOf(of, {
+    hidden: { readersOf: topic, exceptGroup: group, onFound: () => undefined },
+  })
+  if (readers.length === 0) return undefined
+  return `queue ${topic} has no group ${group}; it is read by ${readers.filter(mayName).join(', ') || 'others'}`
+}
+
+async function otherReadersOf(
+  { cluster, topic, group }: QueueOfGroup,
+  options?: Parameters<typeof fetchAllGroupOffsets>[1],
+): Promise<string[]> {
+  const readers = (await fetchAllGroupOffsets(cluster, { ...options, onFailure: () => undefined }))
     .filter(({ isShareGroup, topics }) => isShareGroup && topics.some(({ name }) => name === topic))
     .map((offsets) => offsets.group)
   // The group may have started meanwhile.
-  return readers.includes(group) ? undefined : readers[0]
+  return readers.includes(group) ? [] : readers
 }
 
 export class GroupWatch {

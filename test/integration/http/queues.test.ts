@@ -436,6 +436,12 @@ test('an HTTP worker stores progress and results, which a caller can list and wa
   const { jobs } = await api.call('getJobs', { params: { name }, query: { group, state: 'completed' } })
   assert.deepEqual(jobs.map(({ id }) => id).sort(), ['0:0', '0:1'])
   await assert.rejects(getJob('0:3'), /no such job/)
+  const typo = { params: { name, job: '0:0' }, query: { group: 'typo' } }
+  await assert.rejects(api.call('getJob', typo), /has no group typo; it is read by reported-workers/)
+  assert.equal(
+    (await api.refused('getJobs', { params: { name }, query: { group: 'typo', state: 'waiting' } })).status,
+    404,
+  )
   await assert.rejects(api.call('getJob', { params: { name, job: '0:0' }, query: { group, by: 'id' } }), /no such job/)
   await api.call('createTopic', { body: { name: 'bare' } })
   await assert.rejects(

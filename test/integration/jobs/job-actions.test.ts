@@ -66,7 +66,7 @@ test('blocked keys show their errors without a worker, and are released whatever
   const refused = await cli.run('queue give-up keyed 0:3 0:2 0:99')
   assert.equal(refused.code, 1)
   assert.match(refused.said, /0:3 waits for .*\n.*0:2 has already finished\n.*0:99 is not in the queue/)
-  assert.match((await cli.run('queue retry keyed 0:1 --group other')).said, /does not read this partition/)
+  assert.match((await cli.run('queue retry keyed 0:1 --group other')).said, /has no group other/)
   await cli.out('queue give-up keyed 0:0')
   await cli.out('queue retry keyed 0:1')
   assert.deepEqual(auditedJobsOf('keyed'), ['0:0 job.give-up', '0:1 job.retry'])

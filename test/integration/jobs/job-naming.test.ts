@@ -74,3 +74,21 @@ test('getJobState reports the newer of a job with an id and the job at that posi
   assert.equal(await app.settle(queue.getJobState('0:3')), 'waiting')
   await app.settle(queue.close())
 })
+
+test('the commands refuse a group that the queue lacks, unless it has none yet', async () => {
+  await app.add('grouped', 'job')
+  const stateIn = async (group: string) => JSON.parse(await cli.out(`queue get grouped 0:0 -g ${group}`)).state
+  assert.equal(await stateIn('workers'), 'waiting')
+  await app.runJobs('grouped', 1, { group: 'workers' })
+  assert.equal(await stateIn('workers'), 'completed')
+  for (const line of [
+    'get grouped 0:0',
+    'get grouped 0:0 --wait',
+    'jobs grouped',
+    'retry grouped 0:0',
+    'remove grouped 0:0',
+  ]) {
+    const { code, said } = await cli.run(`queue ${line} -g typo`)
+    assert.deepEqual([code, said], [1, 'queue grouped has no group typo; it is read by workers'], line)
+  }
+})

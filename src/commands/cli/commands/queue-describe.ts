@@ -7,14 +7,14 @@ import { parseWholeNumber } from '#foundation/base/parse-options.ts'
 import { textWithEscapedBytes } from '#foundation/base/text/escaped-bytes.ts'
 import { escapeControlCharacters } from '#foundation/base/text/visible-text.ts'
 import { formatLocalTime } from '#foundation/env/node/dates.ts'
-import { findOtherReader } from '#clients/queue/group-watch.ts'
+import { missingGroupProblem } from '#clients/queue/group-watch.ts'
 import { describeQueue, type QueueStatus } from '#clients/queue/status/queue-status.ts'
 import type { StatusJob } from '#clients/queue/status/status-job.ts'
 import { statusJsonOf } from '#clients/queue/status/status-json.ts'
 import type { CliContext } from '#commands/cli-common/cli-context.ts'
 import { alignTableRows, textTable } from '#commands/cli-common/terminal/text-table.ts'
 import { bytesJson } from '#node/admin/api/record-json.ts'
-import { jobCommand, type JobCommandOptions, jsonText, withQueue } from './queue-jobs.ts'
+import { jobCommand, type JobCommandOptions, jsonText, withQueueAndAnyGroup } from './queue-jobs.ts'
 
 interface Flags extends JobCommandOptions {
   readonly jobs?: QueueState
@@ -39,13 +39,12 @@ export function describeQueueCommand(getContext: () => CliContext): Command {
       const context = getContext()
       const limit = parseWholeNumber(options.limit, '--limit', 1)
       if (limit > STATUS_JOBS_MAX) throw usageError(`--limit must be at most ${STATUS_JOBS_MAX}`)
-      const [status, other] = await withQueue(context, topic, options, async (of) => {
+      const [status, problem] = await withQueueAndAnyGroup(context, topic, options, async (of) => {
         const described = await describeQueue(of, { jobs: options.jobs, limit })
-        return [described, described.hasStarted === false ? await findOtherReader(of) : undefined] as const
+        return [described, described.hasStarted === false ? await missingGroupProblem(of) : undefined] as const
       })
       await context.output.write(options.json ? jsonText(statusJsonOf(status, bytesJson)) : statusText(status))
-      const hints =
-        other === undefined ? [] : [`group ${status.group} does not read ${topic}, but ${other} does; see --group`]
+      const hints = problem === undefined ? [] : [`${problem}; see --group`]
       for (const warning of [...status.warnings, ...hints]) context.say(`warning: ${escapeControlCharacters(warning)}`)
       if (Object.values(status.counts).includes(null)) throw new Failure('the status is incomplete')
     })

@@ -3,9 +3,11 @@
 import { Command, Option } from 'commander'
 import { Failure } from '#foundation/base/failure.ts'
 import { parseWholeNumber } from '#foundation/base/parse-options.ts'
+import { escapeControlCharacters } from '#foundation/base/text/visible-text.ts'
 import { formatLocalTime } from '#foundation/env/node/dates.ts'
 import { describeTopics } from '#clients/client/admin/topics.ts'
 import { QueueError } from '#clients/queue/errors.ts'
+import { missingGroupProblem } from '#clients/queue/group-watch.ts'
 import type { QueueOfGroup } from '#clients/queue/job-counts.ts'
 import { LISTED_JOBS_MAX, LISTED_STATES, listJobsByState } from '#clients/queue/outcomes/job-lists.ts'
 import { awaitJobEnd, findJob } from '#clients/queue/outcomes/job-lookup.ts'
@@ -103,7 +105,21 @@ export function listJobsCommand(getContext: () => CliContext): Command {
     })
 }
 
+/** Refuses a group that the queue lacks. */
 export function withQueue<T>(
+  context: CliContext,
+  topic: string,
+  options: JobCommandOptions,
+  use: (of: QueueOfGroup) => Promise<T>,
+): Promise<T> {
+  return withQueueAndAnyGroup(context, topic, options, async (of) => {
+    const problem = await missingGroupProblem(of)
+    if (problem !== undefined) throw new Failure(escapeControlCharacters(problem))
+    return use(of)
+  })
+}
+
+export function withQueueAndAnyGroup<T>(
   context: CliContext,
   topic: string,
   options: JobCommandOptions,

@@ -5,6 +5,7 @@ import { QUEUE_RESULTS_CONFIG } from '#foundation/base/features/job-events.ts'
 import { Deadline } from '#foundation/env/retry.ts'
 import { AclOperation, AclResource } from '#foundation/security/acls/acl-operations.ts'
 import { QueueError } from '#clients/queue/errors.ts'
+import { missingGroupProblem } from '#clients/queue/group-watch.ts'
 import type { QueueOfGroup } from '#clients/queue/job-counts.ts'
 import { jobIdOfRecord, jobRecordBytes } from '#clients/queue/job-record.ts'
 import { JobEventWriter, jobValueJsonOf } from '#clients/queue/outcomes/event-writer.ts'
@@ -16,6 +17,7 @@ import { JOB_SEARCH_MS_MAX } from '../../queues/limits.ts'
 import { requireLogin, requirePermission } from '../access.ts'
 import { type ApiContext, catchUpMetadata, type Handlers } from '../context.ts'
 import { requirePartitionsExist } from '../leaders.ts'
+import type { IsAuthorized } from '../operation.ts'
 import type { jobOutcomeOperations } from '../operations/job-outcomes.ts'
 
 export const jobOutcomeHandlers: Handlers<typeof jobOutcomeOperations> = {
@@ -30,6 +32,7 @@ export const jobOutcomeHandlers: Handlers<typeof jobOutcomeOperations> = {
     const of = queueOf(context, topic, group, waitMs)
     meter.beginFetch()
     const signal = waitMs > 0 ? visit.watchExchange() : undefined
+    await requireGroupOfQueue(of, may)
     const found = await asApiErrors(
       signal ? waitForJob(context, of, id, { by, timeoutMs: waitMs, signal }) : findJob(of, id, { by }),
     )
@@ -55,6 +58,7 @@ export const jobOutcomeHandlers: Handlers<typeof jobOutcomeOperations> = {
     requirePermission(may, AclOperation.describe, AclResource.group, group)
     const of = queueOf(context, topic, group)
     meter.beginFetch()
+    await requireGroupOfQueue(of, may)
     const page = { start, end: start + limit - 1, isAscending: false, omitsValues: true }
     const jobs = (await asApiErrors(listJobsByState(of, [state], page))).map(jobSummaryOf)
     meter.fetched(Buffer.byteLength(JSON.stringify(jobs)))
@@ -85,6 +89,14 @@ export function queueOf(context: ApiContext, topic: string, group: string, waitM
     throw new QueueError('timed-out', `searching ${topic} took more than ${JOB_SEARCH_MS_MAX / 1000} s; ${advice}`)
   }
   return { cluster, topic, group, onSearch }
+}
+
+/** Rejects with ApiError. */
+async function requireGroupOfQueue(of: QueueOfGroup, may: IsAuthorized): Promise<void> {
+  const problem = await asApiErrors(
+    missingGroupProblem(of, (group) => may(AclOperation.describe, AclResource.group, group)),
+  )
+  if (problem !== undefined) throw new ApiError('GROUP_ID_NOT_FOUND', problem)
 }
 
 async function waitForJob(

@@ -58,7 +58,7 @@ export const jobOutcomeOperations = {
       progress: withDescription('The last that was reported, or 0.', z.unknown()),
       returnvalue: withDescription('Null unless the job has completed with a result.', z.unknown()),
     }),
-    errors: ['UNKNOWN_TOPIC_OR_PARTITION', 'JOB_NOT_FOUND', 'TIMED_OUT'],
+    errors: ['UNKNOWN_TOPIC_OR_PARTITION', 'GROUP_ID_NOT_FOUND', 'JOB_NOT_FOUND', 'TIMED_OUT'],
   },
   getJobs: {
     ...READING,
@@ -72,7 +72,7 @@ export const jobOutcomeOperations = {
       limit: withDescription('Default 20.', z._default(integerField(1, 100), 20)),
     }),
     answer: z.strictObject({ jobs: z.array(namedSchema('JobSummary', z.strictObject(summaryFields))) }),
-    errors: ['UNKNOWN_TOPIC_OR_PARTITION', 'TIMED_OUT'],
+    errors: ['UNKNOWN_TOPIC_OR_PARTITION', 'GROUP_ID_NOT_FOUND', 'TIMED_OUT'],
   },
   updateJobProgress: {
     method: 'POST',
