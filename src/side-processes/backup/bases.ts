@@ -53,6 +53,8 @@ export interface BackupBaseInfo {
   readonly toMs: number | null
   /** Every record acknowledged before this time is in the base. Null if it is incomplete or partial. */
   readonly upToMs: number | null
+  /** Like `upToMs`, except for the stale partitions of a partial base. */
+  readonly recordsUpToMs: number | null
   /** True if the base's index is unreadable. Only `chronik backup verify` finds damaged records. */
   readonly isDamaged: boolean
   readonly bytes: number
@@ -95,20 +97,28 @@ async function timesOf(
   folder: string,
 ): Promise<Omit<BackupBaseInfo, 'name' | 'copy' | 'bytes'>> {
   const tail = await openChainTail(store, folder)
-  const never = { fromMs: null, toMs: null, upToMs: null, isDamaged: false }
+  const never = { fromMs: null, toMs: null, upToMs: null, recordsUpToMs: null, isDamaged: false }
   if (tail === undefined) return { clusterId: null, ...never }
   const { clusterId, writtenMs: toMs, upToMs } = tail.head.index
-  if (recordsUpToMsOf(tail.head.index) < 0) return { clusterId, ...never }
+  const recordsUpToMs = recordsUpToMsOf(tail.head.index)
+  if (recordsUpToMs < 0) return { clusterId, ...never }
   for await (const { index } of allChunks(store, tail)) {
     if (recordsUpToMsOf(index) < 0) continue
-    return { clusterId, fromMs: index.writtenMs, toMs, upToMs: upToMs < 0 ? null : upToMs, isDamaged: false }
+    return {
+      clusterId,
+      fromMs: index.writtenMs,
+      toMs,
+      upToMs: upToMs < 0 ? null : upToMs,
+      recordsUpToMs,
+      isDamaged: false,
+    }
   }
   throw new Error('internal error: the last chunk of the backup was not found among its chunks')
 }
 
 function damagedBaseInfo(error: unknown): Omit<BackupBaseInfo, 'name' | 'copy' | 'bytes'> {
   damagedOr(error)
-  return { clusterId: null, fromMs: null, toMs: null, upToMs: null, isDamaged: true }
+  return { clusterId: null, fromMs: null, toMs: null, upToMs: null, recordsUpToMs: null, isDamaged: true }
 }
 
 export async function backupBaseStatus(

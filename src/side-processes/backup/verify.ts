@@ -8,6 +8,7 @@ import { baseOffsetAt, completeBatchSizeAt, nextOffsetAt } from '#foundation/rec
 import { copiedBatchesProblem } from '#foundation/records/copied-batches.ts'
 import { isFillerAt } from '#foundation/records/filler.ts'
 import { type SecretSealer, WrongKey } from '#foundation/security/crypto/sealed.ts'
+import { isTopicIncludedInBackup } from '#kafka/controller/internal-topics.ts'
 import type { NamedChunk } from './chain.ts'
 import type { ChunkByteRange, ChunkRecordRange } from './chunk-index.ts'
 import { isDamagedBackupError } from './object-footer.ts'
@@ -28,8 +29,11 @@ const PROBLEMS_MAX = 10_000
 export interface BackupVerification {
   readonly chunks: number
   readonly recordBytes: number
+  /** The partitions of which the copy has something, also those of deleted topics. */
   readonly partitions: number
+  /** The topics that a restore of everything creates, and their partitions. */
   readonly topics: number
+  readonly topicPartitions: number
   readonly groups: number
   /** The number of users. Undefined if the backup has no credentials or no key was given. */
   readonly users: number | undefined
@@ -173,7 +177,7 @@ async function contentOf(
 
 interface ClusterState extends Pick<
   BackupVerification,
-  'topics' | 'groups' | 'users' | 'isWrongKey' | 'lackingTombstones'
+  'topics' | 'topicPartitions' | 'groups' | 'users' | 'isWrongKey' | 'lackingTombstones'
 > {
   /** The `fetchPositionKey` of each partition whose topic has not been deleted. */
   readonly places: readonly string[]
@@ -200,7 +204,7 @@ async function stateOf(
   try {
     const metadata = await backup.metadata()
     lackingTombstones = topicsLackingTombstones(backup, metadata, summaries)
-    const all = [...metadata.topics.values()]
+    const all = [...metadata.topics.values()].filter(isTopicIncludedInBackup)
     topics = all.length
     places = all.flatMap(({ id: topicId, partitions }) =>
       partitions.map(({ index: partition }) => fetchPositionKey({ topicId, partition })),
@@ -214,7 +218,7 @@ async function stateOf(
     isWrongKey = error instanceof WrongKey
     problems.push(error instanceof WrongKey ? error.message : problemOf(error))
   }
-  return { topics, groups, users, isWrongKey, lackingTombstones, places }
+  return { topics, topicPartitions: places.length, groups, users, isWrongKey, lackingTombstones, places }
 }
 
 function problemOf(error: unknown): string {

@@ -144,7 +144,7 @@ function backupEndLines({ topics, groups }: RestoredCluster, { backup }: Restore
     ...(topics === 0
       ? []
       : [
-          `as of      ${formatTimeToSecond(backup.recordsUpToMs)}: later writes may be missing, even if they were acknowledged`,
+          `up to      ${formatTimeToSecond(backup.recordsUpToMs)}: later writes may be missing, even if they were acknowledged`,
         ]),
     ...(groups === 0
       ? []

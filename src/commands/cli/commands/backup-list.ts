@@ -31,14 +31,17 @@ export function backupListCommand(getContext: () => BackupCliContext): Command {
     })
 }
 
-const HEAD = ['name', 'from', 'to', 'size', 'cluster', 'copy']
+const HEAD = ['name', 'records up to', 'earliest --at', 'latest --at', 'size', 'cluster', 'copy']
 
 /** Rounds up, because `--at` leaves out every chunk that was written after the time that it is given. */
 const restorableTime = (ms: number): string => formatTimeToSecond(Math.ceil(ms / 1000) * 1000)
 
 function rowOf(facts: BackupBaseInfo): readonly string[] {
-  const { name, fromMs, toMs, upToMs, bytes, clusterId, copy, isDamaged } = facts
-  const from = isDamaged ? 'damaged' : fromMs === null ? 'not complete' : restorableTime(fromMs)
-  const to = toMs === null ? '' : `${restorableTime(toMs)}${upToMs === null ? ' (partial)' : ''}`
-  return [name, from, to, bytesText(bytes), clusterId ?? '', copy]
+  const { name, fromMs, toMs, upToMs, recordsUpToMs, bytes, clusterId, copy, isDamaged } = facts
+  const reach =
+    recordsUpToMs === null
+      ? 'not complete'
+      : `${formatTimeToSecond(recordsUpToMs)}${upToMs === null ? ' (partial)' : ''}`
+  const range = [fromMs, toMs].map((ms) => (ms === null ? '' : restorableTime(ms)))
+  return [name, isDamaged ? 'damaged' : reach, ...range, bytesText(bytes), clusterId ?? '', copy]
 }

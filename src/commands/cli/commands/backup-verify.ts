@@ -89,14 +89,14 @@ function textOf(
   { recordsUpToMs, clusterId, copy, hasSecrets }: PointInTimeBackupView,
   cut: CutSummary | null,
 ): string {
-  const { topics, partitions, recordBytes, chunks, groups, missed, problems } = verified
+  const { topics, topicPartitions, recordBytes, chunks, groups, missed, problems } = verified
   const lines = [
     `cluster    ${clusterId}`,
     `copy       ${copy}`,
     `up to      ${formatTimeToSecond(recordsUpToMs)}`,
     ...cutLines(cut),
-    `records    ${bytesText(recordBytes)} in ${plural(partitions, 'partition')}, ${plural(chunks, 'object')}`,
-    `topics     ${topics}`,
+    `records    ${bytesText(recordBytes)} in ${plural(chunks, 'object')}`,
+    `topics     ${topics}, with ${plural(topicPartitions, 'partition')}`,
     `groups     ${groups}`,
     `passwords  ${passwordsText(verified, hasSecrets)}`,
     ...(missed === 0

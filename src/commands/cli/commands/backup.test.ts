@@ -61,14 +61,14 @@ test('a cluster is backed up, listed and verified, with its credentials encrypte
   const listed = JSON.parse((await run('backup list --store STORE --json')).out) as BackupBaseInfo
   assert.equal(listed.name, 'cluster')
   assert.ok(listed.fromMs !== null && listed.toMs !== null && listed.upToMs !== null)
-  const [from, to] = (await run('backup list --store STORE')).out.match(/[\d-]{10} [\d:]{8}\S*/g)!
+  const [, from, to] = (await run('backup list --store STORE')).out.match(/[\d-]{10} [\d:]{8}\S*/g)!
   const verifiedAt = async (time: string) =>
     JSON.parse((await run(`backup verify --store STORE --json --at ${time.replace(' ', 'T')}`)).out).upToMs
   assert.ok((await verifiedAt(from!)) <= listed.upToMs)
   assert.equal(await verifiedAt(to!), listed.upToMs)
   const whole = await run('backup verify --store STORE --key-file KEY')
   assert.equal(whole.code, 0)
-  assert.match(whole.out, /\nrecords +\d+ bytes in 1 partition, \d+ objects?\n(.*\n)*passwords +of 1 user\n/)
+  assert.match(whole.out, /\nrecords +\d+ bytes in \d+ objects?\n(.*\n)*passwords +of 1 user\n/)
   assert.match((await run('backup verify --store STORE')).out, /passwords +encrypted; --key-file/)
   const config = join(directory.path, 'node.toml')
   writeFileSync(config, 'chronik.object.store = "s3://bucket"\nchronik.s3.region = "here"\n')
@@ -82,7 +82,7 @@ test('a cluster is backed up, listed and verified, with its credentials encrypte
   writeFileSync(join(directory.path, 'key'), 'another key\n')
   const shut = await run('backup verify --store STORE --key-file KEY')
   assert.deepEqual([shut.code, /encrypted with a different one/.test(shut.out)], [1, true])
-  assert.match(shut.out, /topics +1\n.*\npasswords +encrypted with another key\n/)
+  assert.match(shut.out, /topics +1, with 1 partition\n.*\npasswords +encrypted with another key\n/)
   assert.match(shut.said, /is intact, but --key-file is not the key/)
   assert.doesNotMatch(shut.said, /damage/)
   const none = await run('backup verify --store STORE --name other')

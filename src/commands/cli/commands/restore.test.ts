@@ -77,7 +77,7 @@ test('a second cluster gets the data of the first, and existing data is not over
   const restored = await atNew('restore --store STORE --key-file KEY --without-credentials --strict')
   assert.equal(restored.code, 0, restored.said)
   assert.match(restored.out, /^topics +1, with 2 partitions\nrecords +\d+ bytes\ngroups +0\nusers +0\n/)
-  assert.match(restored.out, /\nas of +\d.*: later writes may be missing/)
+  assert.match(restored.out, /\nup to +\d.*: later writes may be missing/)
   assert.doesNotMatch(restored.out, /webhooks|repeats/)
   const withKey = await atNew('restore --store STORE --key-file KEY --skip-existing')
   assert.match(withKey.out, /^topics +0,.*\nusers +1\n.*topics that already exist: orders\n/s)
@@ -224,4 +224,22 @@ test('a restore says how to resume schedules and webhooks, and what to do about 
   assert.match((await restoreDeleted()).out, /^topics +2,/)
   assert.match(out, /mails refuses webhooks until "chronik webhook set mails --scheme <github\|/)
   assert.ok(`${said}${out}`.includes(`chronik.schedule.paused --bootstrap ${newBootstrap}"`), said)
+})
+
+test('backup list, backup verify and restore report the same time and topics', async (t) => {
+  const { atOld, atNew } = await startClusters(t)
+  await atOld('topic create orders --partitions 2')
+  await atOld('produce orders')
+  // The group makes the cluster create an internal topic, which no restore has.
+  assert.equal((await atOld('consume orders --group readers --from-beginning --max 1')).code, 0)
+  assert.equal((await atOld('backup --store STORE --once')).code, 0)
+  const verified = (await atNew('backup verify --store STORE')).out
+  const restored = (await atNew('restore --store STORE')).out
+  const topicsIn = (text: string) => /^topics +(.*)/m.exec(text)?.[1]
+  assert.deepEqual([verified, restored].map(topicsIn), ['1, with 2 partitions', '1, with 2 partitions'])
+  const time = /^up to +(.*)/m.exec(verified)![1]!
+  assert.ok(restored.includes(`\nup to      ${time}: `), restored)
+  const [head, row] = (await atNew('backup list --store STORE')).out.split('\n').map((line) => line.split(/ {2,}/))
+  assert.deepEqual(head!.slice(1, 4), ['records up to', 'earliest --at', 'latest --at'])
+  assert.equal(row![1], time)
 })
