@@ -29,7 +29,7 @@ export const commands: readonly CommandEntry[] = [
   { name: 'export', summary: 'print the cluster as a file for apply', load: () => import('./commands/export.ts') },
   { name: 'produce', summary: 'send records to a topic', load: () => import('./commands/produce.ts') },
   { name: 'consume', summary: 'print the records of a topic', load: () => import('./commands/consume.ts') },
-  { name: 'queue', summary: 'pause queues and cancel their jobs', load: () => import('./commands/queue.ts') },
+  { name: 'queue', summary: 'inspect and control job queues', load: () => import('./commands/queue.ts') },
   { name: 'get', summary: 'print the latest record of a key', load: () => import('./commands/get.ts') },
   { name: 'schedule', summary: 'list and cancel scheduled records', load: () => import('./commands/schedule.ts') },
   { name: 'sql', summary: 'query topics with SQL', load: () => import('./commands/sql.ts') },
@@ -80,7 +80,7 @@ export const commands: readonly CommandEntry[] = [
 /** The headings of `chronik --help`, with their commands. A command that is not listed comes last. */
 export const COMMANDS_BY_TASK: Readonly<Record<string, readonly string[]>> = {
   'Run and monitor a cluster:': ['start', 'dev', 'cluster', 'top'],
-  'Write and read records:': ['produce', 'consume', 'get', 'search', 'sql', 'schedule'],
+  'Write and read records:': ['produce', 'consume', 'get', 'search', 'sql', 'schedule', 'queue'],
   'Manage topics, groups and schemas:': ['topic', 'group', 'transaction', 'schema', 'apply', 'export'],
   'Control access:': ['secure', 'user', 'acl', 'webhook', 'quota'],
   'Back up and copy data:': ['backup', 'restore', 'link', 'tier', 'iceberg', 'push'],
