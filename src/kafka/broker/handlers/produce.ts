@@ -54,8 +54,8 @@ export class ProduceHandler implements ApiHandler<Request, Response> {
       'compressed stream, attributes that only brokers set).',
     '**Rejected, unlike in Kafka:** a producer id above 2^53, a batch that decompresses to more than both 64 MiB ' +
       '(less for jobs and schema ids) and `max.message.bytes`, and a truncated second batch, which Kafka discards silently.',
-    '**A batch that decompresses to more than 8 MiB** waits for a thread, and gets `NOT_ENOUGH_REPLICAS` if its turn ' +
-      'does not come in time. With `acks=0`, it waits however long that takes.',
+    '**A large compressed batch**, as [`LargeBatches.mark`](produce/large-batches.ts) defines it, waits for a thread, ' +
+      'and gets `NOT_ENOUGH_REPLICAS` if its turn does not come in time. With `acks=0`, it waits however long that takes.',
     '**Timestamps** beyond ±2^53 reach consumers unchanged, but retention and ListOffsets use the nearest value ' +
       'within that range.',
     '**`chronik restore`** sends the start offset of the batches that it restores in a Chronik-specific tagged ' +
